@@ -1,4 +1,5 @@
-//! RPCs over a plain channel between two peers of one process: the id rides beside the request.
+//! An example of recording RPCs between two peers that communicate over a plain channel, in one process. The RPC's id
+//! is sent along with the request, so that both ends record the same id.
 //!
 //! ```sh
 //! PEERSCOPE_TRACE=channel.pscope cargo run -p peerscope --example channel && peerscope log --columns channel.pscope
@@ -9,7 +10,7 @@ use std::time::Duration;
 use peerscope::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use peerscope::{Peer, dprintf, reply_used, rpc, thread};
 
-/// A request on its way; the answer goes back by a channel of its own.
+/// A request in flight. The reply returns through a channel of its own.
 struct Request {
     id: u64,
     from: u64,
@@ -43,7 +44,7 @@ fn ask(me: &Peer, number: u64, to: u64, network: &Sender<Request>) -> bool {
     }
 }
 
-/// Answers until nobody asks any more; gives its one vote to whoever asks first.
+/// Handles requests until the channel closes. It grants its one vote to the first candidate that asks.
 fn serve(me: &Peer, requests: &Receiver<Request>) {
     let mut voted_for = None;
     for request in requests {
@@ -51,7 +52,7 @@ fn serve(me: &Peer, requests: &Receiver<Request>) {
         let granted = *voted_for.get_or_insert(request.candidate) == request.candidate;
         dprintf!(me, vote, "answer to {from}: {granted}", from = request.from);
         handling.reply();
-        // Whoever asked may have given up.
+        // The caller may have given up.
         let _ = request.answer.send(granted);
     }
 }

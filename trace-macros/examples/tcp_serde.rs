@@ -1,5 +1,6 @@
-//! RPCs over TCP with serde: the id is one more field of the envelope. Here both ends run in one process, and could as well
-//! be two: ids are unique among them.
+//! An example of recording RPCs over TCP with serde. The RPC's id is an extra field of the message envelope.
+//!
+//! Both ends run in one process here. They could be separate processes, because ids are unique across processes.
 //!
 //! ```sh
 //! PEERSCOPE_TRACE=tcp.pscope cargo run -p peerscope --example tcp_serde && peerscope log --columns tcp.pscope
@@ -50,7 +51,7 @@ fn append(me: &Peer, to: u64, address: SocketAddr, body: AppendEntries) -> io::R
     let call = rpc::call_with(me, |peer, id| {
         rpc_send!(peer, id, "AppendEntries", to, "msg_term": term, "prev_index": body.prev_index, "count": count);
     });
-    // Where `?` leaves, the call is recorded as cancelled.
+    // If `?` returns early, the call is recorded as cancelled.
     let stream = TcpStream::connect(address)?;
     write(&stream, &Envelope { rpc: call.id().into(), from: 0, body })?;
     let Appended { term, success } = read::<Appended>(&stream)?.body;
@@ -58,7 +59,7 @@ fn append(me: &Peer, to: u64, address: SocketAddr, body: AppendEntries) -> io::R
     Ok(success)
 }
 
-/// The follower takes what one connection brings.
+/// The follower handles the request on one connection.
 fn serve_one(me: &Peer, listener: &TcpListener) -> io::Result<()> {
     let (stream, _) = listener.accept()?;
     let Envelope { rpc, from, body } = read::<AppendEntries>(&stream)?;

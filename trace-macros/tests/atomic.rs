@@ -1,4 +1,5 @@
-//! Atomic variables, with the feature `atomic`: each access with its ordering and value, and no more than can be known.
+//! Tests the tracked atomics of the `atomic` feature. Each access must be recorded with its memory ordering and value,
+//! and a spin loop's repeated reads must be recorded only once.
 
 #![cfg(all(feature = "record", feature = "tracing", unix))]
 

@@ -1,4 +1,5 @@
-//! What other loggers say, in one file with our own events: each once, with its level, topic, line and values.
+//! Tests the bridges from `log` and `slog`. Each message must appear exactly once in the trace, with its level, topic,
+//! source line and values.
 
 #![cfg(all(feature = "record", unix))]
 

@@ -1,5 +1,7 @@
-//! What stands on the way of an event: no allocation, and no system call. The same deeds are done twice by a thread that has
-//! done them before: once their allocations are counted, and once the kernel ends the thread at the first call.
+//! Checks that recording an event neither allocates nor makes a system call.
+//!
+//! After a warm-up, a thread repeats the same operations in two tests. One counts its allocations. In the other, a
+//! seccomp filter kills the thread at its first system call.
 
 #![cfg(all(feature = "record", feature = "tracing", target_os = "linux"))]
 
@@ -50,7 +52,7 @@ impl Deeds {
     }
 }
 
-/// Deeds that fit into what is left of a thread's first chunk: the next one is taken by a few system calls.
+/// The number of repetitions that fit in the rest of a thread's first chunk. Taking a new chunk needs system calls.
 const TIMES: usize = 50;
 
 #[test]
@@ -61,7 +63,7 @@ fn no_event_allocates() {
         let before = counting::allocations();
         (0..TIMES).for_each(|_| deeds.do_all());
         assert_eq!(counting::allocations(), before);
-        // And what does is seen.
+        // Check that an allocation would be detected.
         drop(mpsc::channel::<u64>());
         assert!(counting::allocations() > before);
     });
@@ -73,7 +75,7 @@ fn no_event_is_a_system_call() {
     let trace = recorded(|| {
         let deeds: &Deeds = Box::leak(Box::new(Deeds::new()));
         assert!(survives_without_the_system(deeds, || (0..TIMES).for_each(|_| deeds.do_all())));
-        // And who makes one is seen.
+        // Check that a system call would be detected.
         assert!(!survives_without_the_system(deeds, std::thread::yield_now));
     });
     assert_eq!(trace.count(Kind::Role), TIMES + 2);
@@ -96,7 +98,7 @@ fn give_up_the_system() {
     assert!(is_done, "the kernel filters the system calls of a thread that asks for it");
 }
 
-/// Whether a thread that has done all deeds once lives through `run`, while the kernel ends it at its first system call.
+/// Whether a warmed-up thread survives `run`, while the kernel kills it at its first system call.
 fn survives_without_the_system(deeds: &'static Deeds, run: impl FnOnce() + Send + 'static) -> bool {
     let thread = Arc::new((AtomicI32::new(0), AtomicBool::new(false)));
     let own = thread.clone();

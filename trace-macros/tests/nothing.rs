@@ -1,6 +1,7 @@
-//! What a build without the feature `record` leaves of macros and helpers: nothing. One function says everything that there is
-//! to say, another nothing; they must be the same machine code, and no word of the first may stand in the program. With the
-//! feature both are otherwise, so that the test is known to see a difference.
+//! Checks that the event macros compile to nothing without the `record` feature.
+//!
+//! A function that is full of macro calls must have the same machine code as one without them, and none of its strings
+//! may appear in the binary. With the feature, both checks must find a difference, which shows that they can.
 
 use std::cell::Cell;
 

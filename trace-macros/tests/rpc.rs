@@ -1,4 +1,5 @@
-//! RPC helpers: what they record of a call's life, over examples of transports and beside faults of all sorts.
+//! Tests the events that the `rpc` helpers record for calls and messages. It runs the examples for a channel and for
+//! TCP, and covers each way in which a call can end, including network faults.
 
 #![cfg(all(feature = "record", unix))]
 

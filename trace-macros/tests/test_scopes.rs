@@ -1,4 +1,5 @@
-//! Test scopes under the real harness: each test runs a copy of this program on some of the `cases`.
+//! Checks that events are attributed to the right test under the real `cargo test` harness. Each test runs a copy of
+//! this binary on some of the tests in `cases`, and inspects the trace.
 #![cfg(all(feature = "record", target_os = "linux"))]
 
 #[allow(dead_code, reason = "other test programs use the rest")]

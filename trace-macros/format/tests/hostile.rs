@@ -1,4 +1,5 @@
-//! Damaged and hostile input: no panic, and no damage that goes unsaid where there is a sum to tell it.
+//! Tests the trace readers on damaged and malicious input. They must never panic, and must report all damage that a
+//! checksum can detect.
 
 mod common;
 

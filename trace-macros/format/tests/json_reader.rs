@@ -1,4 +1,5 @@
-//! The JSON Lines reader, told in stories: an input and what it makes of it, stated together.
+//! Example-based tests of the JSON Lines trace reader. Each gives an input next to the events and problems that the
+//! reader must produce from it.
 #![cfg(feature = "json")]
 
 mod common;

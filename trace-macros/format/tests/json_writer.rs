@@ -1,4 +1,5 @@
-//! The JSON Lines writer, told in stories: a record that no reader of ours would make, and the line it becomes.
+//! Example-based tests of the JSON Lines trace writer on unusual records, which our own JSON reader would never
+//! produce. Each gives a record next to the line that must be written for it.
 #![cfg(feature = "json")]
 
 mod common;

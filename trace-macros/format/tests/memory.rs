@@ -1,5 +1,6 @@
-//! Hostile input must not claim memory out of proportion to its size. One test only: the allocator counts for the whole
-//! process.
+//! Checks that the trace readers use memory in proportion to the size of their input, even if it is malicious.
+//!
+//! This file has only one test, because its counting allocator measures the whole process.
 
 #[path = "../../fuzz/src/counting.rs"]
 mod counting;

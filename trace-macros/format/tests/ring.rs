@@ -1,5 +1,7 @@
-//! A ring that goes round while it is read: chunks are overwritten between the look at their heads and the look at their
-//! events. What was overwritten is left out without a word; nothing else is.
+//! Tests reading a ring-buffer trace while its writer is overwriting it.
+//!
+//! Chunks are overwritten between the reader's scan of their headers and its read of their events. The reader must drop
+//! exactly the overwritten data, and must not report it as damage.
 
 use std::collections::HashMap;
 use std::io::{self, Cursor, Read, Seek, SeekFrom};

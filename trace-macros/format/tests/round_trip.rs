@@ -1,4 +1,5 @@
-//! Whatever is recorded comes back: through the native file, through JSON Lines, and through both.
+//! Round-trip tests of the trace formats. Events that are written to a native file, to JSON Lines, or through both in
+//! turn must read back unchanged.
 
 mod common;
 

@@ -1,4 +1,5 @@
-//! A global allocator that knows the most memory that was held at once.
+//! A global allocator that tracks the current and the peak number of allocated bytes. The fuzzer uses it to check that
+//! reading a damaged trace takes a bounded amount of memory.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -30,7 +31,7 @@ fn took(size: usize) {
     PEAK.fetch_max(now, Relaxed);
 }
 
-// SAFETY: everything is handed on to the system's allocator as it came.
+// SAFETY: every call is forwarded unchanged to the system allocator.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         took(layout.size());

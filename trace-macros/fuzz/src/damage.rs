@@ -1,14 +1,17 @@
-//! How traces are damaged: blindly, and with a knowledge of the format where sums would otherwise catch all of it.
+//! The fuzzer's mutations, which damage a valid trace in the native format or in JSON Lines.
+//!
+//! Some change random bytes. Others know the format and remove or repair checksums, because otherwise the checksums
+//! would reject nearly all damage before it reached the decoders.
 
 use peerscope_format::wire::{CHUNK_HEAD, ChunkHead, ChunkRole, FILE_HEAD, FileHead, Overwritten, chunk_offset};
 
-/// Numbers that follow from a seed (xorshift).
+/// A seeded random number generator (xorshift).
 pub(crate) struct Random(u64);
 
 impl Random {
     /// The numbers of `seed`.
     pub(crate) fn new(seed: u64) -> Self {
-        // Neighbouring seeds shall have nothing in common, and none may be 0.
+        // Adjacent seeds must give unrelated sequences, and the state must not be 0.
         Random((seed.wrapping_add(1)).wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
     }
 
@@ -52,7 +55,7 @@ pub(crate) fn file(whole: &[u8], other: &[u8], chunk_size: usize, random: &mut R
         swap_chunk(&mut file, other, (random.below(from), random.below(from)), chunk_size);
     }
     let chunks = chunks(&file, chunk_size);
-    // Without their sums, so that damage reaches what reads the records.
+    // Remove the checksums, so that the damage reaches the record decoder.
     if !random.one_in(8) {
         for &start in &chunks {
             file[start + chunk_offset::SEALED..][..4].fill(0);
@@ -107,7 +110,7 @@ fn damage(bytes: &mut [u8], first: usize, random: &mut Random) {
     }
     let mut at = first + random.below(room);
     if random.one_in(2) {
-        // What is sparse, as slots are, is worth a hit where there is something.
+        // In sparse data, such as slots, aim at the bytes that are in use.
         at = (at..bytes.len()).find(|at| bytes[*at] != 0).unwrap_or(at);
     }
     match random.below(4) {
@@ -134,7 +137,7 @@ fn fewer_chunks(whole: &[u8], chunk_size: usize, random: &mut Random) -> Vec<u8>
     let events = |chunk: &[u8]| chunk.get(4) == Some(&1);
     let count = chunks.clone().filter(|chunk| events(chunk)).count();
     for chunk in chunks {
-        // What carries definitions stays as a rule: without them nothing else is reached.
+        // Usually keep the definitions, because nothing else can be decoded without them.
         if if events(chunk) { random.below(count) < 3 } else { !random.one_in(32) } {
             file.extend_from_slice(chunk);
         }
@@ -168,7 +171,7 @@ fn claim_ring(file: &mut [u8], random: &mut Random) {
     file[..FILE_HEAD].copy_from_slice(&head.encode());
 }
 
-/// Gives a chunk another head, whose sum is right.
+/// Replaces a chunk's header with a different one that has a valid checksum.
 fn reword_head(file: &mut [u8], start: usize, random: &mut Random) {
     let Ok(bytes) = <[u8; CHUNK_HEAD]>::try_from(&file[start..start + CHUNK_HEAD]) else { return };
     let Ok(Some(mut head)) = ChunkHead::decode(&bytes, u32::MAX) else { return };

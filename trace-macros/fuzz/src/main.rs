@@ -1,17 +1,21 @@
-//! Feeds damaged traces to the readers and the analyzer, and sees to it that they survive: no panic, and memory and time in
-//! proportion to the input.
+//! A fuzzer that feeds damaged traces to the readers and the analyzer. It checks that they do not panic, and that they
+//! use memory and time in proportion to the input.
 //!
 //! ```text
 //! cargo run --release --manifest-path trace-macros/fuzz/Cargo.toml -- [--seconds N] [--seed N] [--save DIR] TRACE...
 //! cargo run --release --manifest-path trace-macros/fuzz/Cargo.toml -- --as-they-are TRACE...
 //! ```
 //!
-//! Real traces, as many sorts as there are, are the best to begin with: those of `samples/tests/reports/`, `cargo run -p
-//! peerscope-samples`, `PEERSCOPE_TRACE=... cargo test`. Each is damaged in its wire form ([`damage::file`]) and in JSON Lines
-//! ([`damage::text`]), or made to say what makes no sense ([`nonsense`]). What does not survive is saved in `DIR` (the working
-//! directory), and `--seed` of the message makes the same again as first execution. `--as-they-are` damages nothing: it
-//! shows what a saved trace does, and `corpus/` keeps those that once did not survive. It runs on the stable compiler; coverage
-//! does not guide it, the knowledge of the format does.
+//! The best seed inputs are real traces of many kinds: those in `samples/tests/reports/`, and those from
+//! `cargo run -p peerscope-samples` or `PEERSCOPE_TRACE=... cargo test`. Each is damaged in the native format
+//! ([`damage::file`]) and as JSON Lines ([`damage::text`]), or changed into a valid but nonsensical trace
+//! ([`nonsense`]).
+//!
+//! A failing input is saved in `DIR`, by default the working directory. The `--seed` in the failure message reproduces
+//! it in the first execution. `--as-they-are` runs traces without damaging them, for example a saved one. `corpus/`
+//! keeps the inputs that once failed.
+//!
+//! The fuzzer runs on stable Rust. It is guided by knowledge of the format, not by coverage.
 
 mod counting;
 mod damage;
@@ -30,10 +34,10 @@ use crate::counting::peak;
 use crate::damage::Random;
 use crate::survive::Survived;
 
-/// What may be held beside what the input's size allows: a chunk or line at its largest.
+/// The memory allowed regardless of the input's size: enough for the largest chunk or line.
 const MEMORY_FIXED: usize = 16 << 20;
-/// Bytes that may be held for each byte of input: a trace of the shortest records has one event for three bytes, and an event
-/// of the model takes dozens, as does what the order and the detectors note of it.
+/// The memory allowed per byte of input. The shortest records take three bytes, while an event takes dozens in the
+/// model, and as many again in the ordering and the detectors.
 const MEMORY_TIMES: usize = 200;
 /// No input of the corpus' size takes so long, on any machine.
 const TIME: Duration = Duration::from_secs(20);
@@ -46,7 +50,7 @@ struct Arguments {
     traces: Vec<PathBuf>,
 }
 
-/// A trace to begin with, in both forms; one in JSON Lines has no other.
+/// A seed trace, in both formats. One that is given as JSON Lines has only that form.
 struct Whole {
     file: Vec<u8>,
     text: Vec<u8>,

@@ -1,5 +1,6 @@
-//! Traces that every reader takes, and that make no sense: what no sum and no parser catches, the model and the detectors
-//! have to survive.
+//! Generates traces for the fuzzer that are well-formed but make no sense, with random events and extreme values.
+//!
+//! No checksum or parser rejects them, so they test that the analyzer's model and detectors survive arbitrary events.
 
 use peerscope_format::value::FieldType;
 use peerscope_format::vocabulary::Kind;
@@ -84,7 +85,7 @@ const WORDS: &[&str] = &[
     "\u{202e}\u{1b}[2J\n",
 ];
 
-/// A trace in which everybody does anything, with a few objects, so that what they do concerns each other.
+/// A trace of random events on a few objects, so that the events interact.
 pub(crate) fn invented(random: &mut Random) -> Vec<u8> {
     let kinds: Vec<Kind> = match random.below(4) {
         0 => Kind::ALL.to_vec(),
@@ -142,7 +143,7 @@ fn reword(event: &mut Value, other: &Value, random: &mut Random) {
     fields.insert(name, said.unwrap_or_else(|| anything(2, random)));
 }
 
-/// How many events: a few as a rule, and now and then so many that it shows who compares each with each.
+/// Chooses the number of events: usually a few, and sometimes enough to expose quadratic algorithms.
 fn length(random: &mut Random) -> usize {
     match random.below(60) {
         0 => 4000,

@@ -1,4 +1,5 @@
-//! All that Peerscope does with a trace that it was given.
+//! The fuzz target. It runs one input through what Peerscope does with a trace: reading it, converting it to JSON
+//! Lines, and analyzing it.
 
 use std::io::{self, Cursor};
 
@@ -21,7 +22,7 @@ pub(crate) enum Survived {
     Judged(usize),
 }
 
-/// A file in its wire form: read, read for its slots alone, written as JSON Lines, judged.
+/// Reads a native file in full and for its slots alone, converts it to JSON Lines, and analyzes it.
 pub(crate) fn file(bytes: &[u8]) -> Survived {
     if let Ok((slots, _)) = Image::read_slots(&mut Cursor::new(bytes)) {
         judge(slots);
@@ -35,7 +36,7 @@ pub(crate) fn file(bytes: &[u8]) -> Survived {
     }
 }
 
-/// A file of JSON Lines: read, and judged.
+/// Reads and analyzes a JSON Lines file.
 pub(crate) fn text(bytes: &[u8]) -> Survived {
     json::read(&mut &bytes[..]).map_or(Survived::Refused, |(image, _)| judge(image))
 }

@@ -1,4 +1,7 @@
-//! The caller's end.
+//! [`Calls`], a wrapper for a tonic client's channel that records each gRPC call and its outcome in the trace.
+//!
+//! It adds the call's id and the caller's peer id to the request's metadata, so that the server can record the same
+//! call.
 
 use std::error::Error;
 use std::panic::Location;
@@ -18,7 +21,7 @@ use crate::{FROM, RPC, method};
 #[derive(Clone, Debug)]
 pub struct Calls<S> {
     peer: Called<Peer>,
-    /// None if no header can say it: then the handler does not know who asks.
+    /// `None` if the peer's id is not a valid header value. The server then does not know the caller.
     from: Option<HeaderValue>,
     to: PeerId,
     inner: S,
@@ -72,7 +75,7 @@ where
     }
 }
 
-/// An answer without a body bears its status in its head; another ends the call later.
+/// A response without a body has its status in its headers. Any other response ends the call later.
 fn response_of<B>(call: Call, response: Response<B>) -> Response<Answer<B>> {
     let call = match Status::from_header_map(response.headers()) {
         Some(status) => {
@@ -88,7 +91,7 @@ fn ends(call: Call, status: &Status) {
     match status.code() {
         Code::Ok => call.returned(),
         Code::DeadlineExceeded => call.timed_out(),
-        // So says tonic's own server if it is the first to see that the deadline has passed.
+        // Tonic's server reports this if it is the first to notice that the deadline has passed.
         Code::Cancelled if status.message() == TimeoutExpired(()).to_string() => call.timed_out(),
         _ => call.failed(),
     }
@@ -124,7 +127,7 @@ impl<B: Body> Body for Answer<B> {
                     ends(call, &status);
                 }
             }
-            // It broke off, or came to an end without a status.
+            // The body failed, or ended without a status.
             Some(Err(_)) | None => drop(this.call.take().map(Call::failed)),
         }
         Poll::Ready(frame)

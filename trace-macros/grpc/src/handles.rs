@@ -1,4 +1,7 @@
-//! The handler's end.
+//! [`Handles`], a wrapper for a tonic server that records each gRPC request and its reply in the trace.
+//!
+//! It reads the call's id and the caller from the request's metadata, and runs the handler as a tracked task of its
+//! peer.
 
 use std::convert::Infallible;
 use std::task::{Context, Poll};

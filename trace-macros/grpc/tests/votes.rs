@@ -1,4 +1,5 @@
-//! The example, run as a user would run it, and judged.
+//! End-to-end tests of the gRPC adapter. They run the `votes` example program as a user would, and check its trace and
+//! the analyzer's findings.
 
 use std::process::Command;
 

@@ -1,5 +1,7 @@
-//! Loom's atomics under the names that `protocol.rs` uses, with one thing more: one order at a time can be weakened, to see
-//! whether any model notices.
+//! Wrappers for loom's atomics, under the names that the recorder's `protocol.rs` imports.
+//!
+//! They can weaken the memory ordering on one line of that file to `Relaxed`. The tests use this to check that some
+//! model fails without each ordering.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -7,18 +9,18 @@ use std::panic::Location;
 
 pub(crate) use loom::sync::atomic::Ordering;
 
-// Loom runs the threads of a model on one thread of the system, so that these hold for a whole model.
+// Loom runs all threads of a model on one OS thread, so these apply to the whole model.
 thread_local! {
     static WEAKENED: Cell<Option<u32>> = const { Cell::new(None) };
     static MET: RefCell<BTreeSet<u32>> = const { RefCell::new(BTreeSet::new()) };
 }
 
-/// From now on this thread's models take the order in `line` of `protocol.rs` for *relaxed*.
+/// Makes this thread's models treat the ordering on `line` of `protocol.rs` as *relaxed*.
 pub(crate) fn weaken(line: u32) {
     WEAKENED.set(Some(line));
 }
 
-/// The lines of `protocol.rs` that asked this thread's models for an order.
+/// Returns the lines of `protocol.rs` whose orderings this thread's models have executed.
 pub(crate) fn met() -> BTreeSet<u32> {
     MET.with_borrow(BTreeSet::clone)
 }

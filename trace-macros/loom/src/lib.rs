@@ -1,22 +1,25 @@
-//! The recorder's protocol, tried exhaustively.
+//! Model-checks, with loom, the memory orderings by which the recorder publishes data to concurrent readers of a trace
+//! file.
 //!
 //! ```text
 //! cargo test --manifest-path trace-macros/loom/Cargo.toml
 //! ```
 //!
-//! # What is ours here and what is a model
-//! `protocol.rs` is the recorder's own file, compiled against loom's atomics instead of the standard library's: the orders that
-//! are tried are those that run. Beside it stands what loom cannot run, reduced to what matters for order:
-//! - **Bytes of a mapped file** are loom's cells, one for each record: loom fails if one is read while it may be written. Those
-//!   of a pin are atomics, as they are in the recorder, since a reader may well come across them half written.
-//! - **A reader** has the file by `read`, hence without any order among the loads of one call. So the models' readers load
-//!   *relaxed*, with a fence between one call and the next ([`pins::Look`]), which is less than any kernel gives. Where the
-//!   reader looks at a word and then at what it stands for, in two calls, the model loads *acquire*, which is the same.
-//! - **Locks** (the pool of chunks, the definitions) are loom's mutexes around the same steps.
+//! # What is real and what is modeled
+//! `protocol.rs` is the recorder's own file, compiled against loom's atomics instead of `std`'s, so the orderings that
+//! are checked are the ones that run. The parts that loom cannot run are reduced to what matters for ordering:
+//! - **The bytes of the mapped file** are loom cells, one per record. Loom fails if one is read while it may be
+//!   written. The bytes of a *pin* (a reusable cell for one record) are atomics, as in the recorder, because a reader
+//!   may see them half written.
+//! - **A reader** uses the `read` system call, so the loads within one call are unordered. The models' readers
+//!   therefore use *relaxed* loads, with a fence between calls ([`pins::Look`]), which is weaker than what any kernel
+//!   provides. Where a reader reads a flag and then the data behind it in two calls, the model uses an equivalent
+//!   *acquire* load.
+//! - **The locks** of the chunk pool and the definitions are loom mutexes around the same steps.
 //!
 //! # What the tests show
-//! Each model holds in every order of its threads and for everything that the memory model of C11 lets a load return. And for
-//! each order that `protocol.rs` asks for, there is a model that fails without it: they are neither too few nor too many.
+//! Each model holds in every interleaving, and for every value that the C11 memory model allows a load to return. For
+//! each ordering in `protocol.rs`, some model fails without it. So the orderings are both sufficient and necessary.
 #![cfg(test)]
 
 mod atomics;
@@ -28,7 +31,7 @@ mod protocol;
 use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
 
-/// A program of two or three threads that loom runs in all ways.
+/// A program of two or three threads, which loom runs in every possible interleaving.
 type Model = (&'static str, fn());
 
 const MODELS: &[Model] = &[
@@ -43,8 +46,8 @@ const MODELS: &[Model] = &[
     ("a forked child knows a pin that was", pins::fork),
 ];
 
-/// Whether the model holds, with the order in line `weakened` of `protocol.rs` taken for *relaxed*; and the orders that it
-/// has met. On a thread of its own, because loom leaves one that failed unusable.
+/// Returns whether the model holds with the ordering on line `weakened` of `protocol.rs` made *relaxed*, and the
+/// orderings that it executed. It runs on its own thread, because a failure in loom leaves the thread unusable.
 fn try_out(model: fn(), weakened: Option<u32>) -> (bool, BTreeSet<u32>) {
     let work = move || {
         weakened.into_iter().for_each(atomics::weaken);

@@ -1,4 +1,7 @@
-//! Chunks: appending, handing over, sealing, beginning, and definitions.
+//! Loom models of how the recorder's threads write chunks of the trace file while another thread reads them.
+//!
+//! They cover appending a record, handing a chunk to another thread, sealing it with a checksum, starting a new chunk,
+//! and publishing a definition before the records that use it.
 
 use loom::cell::UnsafeCell;
 use loom::sync::{Arc, Mutex};
@@ -57,7 +60,7 @@ impl Chunk {
     }
 }
 
-/// One thread appends while another reads, twice: records are whole, and only become more.
+/// One thread appends while another reads twice. Records are complete, and their number never decreases.
 pub(crate) fn append() {
     let chunk = Chunk::new();
     let writer = {
@@ -144,7 +147,8 @@ pub(crate) fn begin() {
     taker.join().expect("it ends");
 }
 
-/// Two threads need the same definition; one of them makes it. Who reads events first and definitions then, finds it.
+/// Two threads need the same definition, and one writes it. A reader that reads events first and definitions afterwards
+/// finds it.
 pub(crate) fn define() {
     let definitions = Chunk::new();
     let tables = Arc::new(Mutex::new(0));

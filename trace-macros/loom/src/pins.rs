@@ -1,4 +1,7 @@
-//! Pins: what a task holds and waits for, written again and again, and read meanwhile.
+//! Loom models of *pins*: the reusable cells of a trace file that show what a task currently holds and waits for.
+//!
+//! A pin is overwritten repeatedly while a reader may be reading it. The models check that the reader never accepts a
+//! torn record, or attributes a record to the wrong task.
 
 use loom::sync::Arc;
 use loom::thread;
@@ -27,12 +30,12 @@ impl Pin {
 
     fn look(&self) -> Look {
         let look = (self.state.load(Ordering::Relaxed), self.value.load(Ordering::Relaxed));
-        // Between one call and the next; all that any kernel does there is more.
+        // A fence between two `read` calls. Any real kernel orders more than this.
         fence(Ordering::Acquire);
         look
     }
 
-    /// What the reader believes after as many looks.
+    /// Returns the record that the reader accepts after these reads.
     fn read(&self, looks: usize) -> Option<Look> {
         let first = self.look();
         (1..looks).all(|_| self.look() == first).then_some(first)
@@ -53,17 +56,17 @@ fn read_while_refilled(looks: usize) {
     assert_eq!(pin.read(3), Some((3, 2)));
 }
 
-/// A task that has pinned a record pins two others; who looks meanwhile believes none that never was.
+/// A task overwrites its pin twice. A concurrent reader never accepts a record that was not written.
 pub(crate) fn refill() {
     read_while_refilled(3);
 }
 
-/// The same with a reader that believes what it has seen twice.
+/// The same, with a reader that accepts a record after only two equal reads.
 pub(crate) fn seen_twice() {
     read_while_refilled(2);
 }
 
-/// A slot goes from one task to another: what a reader believes to be kept of a task is that task's.
+/// A slot passes from one task to another. A record that the reader attributes to a task is really that task's.
 pub(crate) fn another_owner() {
     let (pin, owner) = (Pin::new(), Arc::new(AtomicU64::new(0)));
     protocol::own(&owner, 1);
@@ -86,7 +89,7 @@ pub(crate) fn another_owner() {
     tasks.join().expect("it ends");
 }
 
-/// The process forks while a task pins two others: its child gets one that was, or none.
+/// The process forks while a task overwrites its pin twice. The child gets a record that was written, or none.
 pub(crate) fn fork() {
     let pin = Pin::new();
     pin.fill(1);
@@ -102,8 +105,9 @@ pub(crate) fn fork() {
     assert_eq!(protocol::look(&pin.state, |state| state), Some(3));
 }
 
-/// A guard is dropped by another thread than the one that locked. That one looks for a free pin meanwhile, and takes this one
-/// if it is free: the record that it pins then stays, and a reader sees the one, the other, or none.
+/// One thread drops a guard that another thread acquired. Meanwhile, the acquiring thread looks for a free pin, and
+/// takes this one if it is free. The record that it then pins must stay, and a reader sees the old record, the new one,
+/// or none.
 pub(crate) fn take_away() {
     let pin = Pin::new();
     pin.fill(1);

@@ -1,4 +1,5 @@
-//! The simulated network, with recorded RPCs and faults.
+//! A drop-in replacement for madsim's simulated network. It records each RPC at both ends, and the faults that a test
+//! injects, in the Peerscope trace.
 
 use std::any::{Any, TypeId, type_name};
 use std::cell::RefCell;

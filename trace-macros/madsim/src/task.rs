@@ -1,4 +1,5 @@
-//! Tasks that belong to the peer of their node.
+//! A drop-in replacement for madsim's task spawning. Each task is recorded in the trace, and belongs to the peer of the
+//! simulated node that spawns it.
 
 pub use sim::task::Task;
 

@@ -1,4 +1,5 @@
-//! Runs a small simulation and checks its trace.
+//! Tests of the madsim adapter. They run a small simulated Raft cluster, and check the RPCs, faults and simulated times
+//! in its trace.
 
 #[allow(dead_code, unused_imports)]
 #[path = "../../tests/common/mod.rs"]

@@ -1,4 +1,5 @@
-//! The state of the simulation on this thread.
+//! The madsim adapter's state for the current simulation: the peer at each address, the RPCs in flight, the cut links
+//! and the simulated time. It is thread-local, and is reset for each new simulation.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};

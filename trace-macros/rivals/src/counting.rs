@@ -1,5 +1,7 @@
-//! A global allocator that counts the allocations of each thread by itself: no contention that would slow the rivals down,
-//! and what a background thread does is not charged to the event.
+//! A global allocator that counts allocations per thread, so that the benchmark can report allocations per event.
+//!
+//! Thread-local counters add no contention that would slow the measured libraries down. They also keep a background
+//! thread's allocations from being charged to the event.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;

@@ -1,30 +1,33 @@
-//! What an event costs, ours beside the rivals', and what tracked primitives add to their originals.
+//! A benchmark that compares the cost of recording an event in Peerscope and in other tracing libraries. It also
+//! measures the overhead of Peerscope's tracked primitives over the originals. Each benchmark case is called a
+//! *contender*.
 //!
 //! ```text
 //! cargo run --release --manifest-path trace-macros/rivals/Cargo.toml -- [--markdown] [--rounds N] [--only TEXT]
 //! ```
 //!
-//! # How it is measured
-//! - **A process per contender and round.** A process can record only once, and set a global subscriber only once (a
-//!   `with_default` would charge the rivals for a look-up in thread-local storage). So this program starts itself
-//!   again with `--measure NAME DIR`; the child warms up, times some batches and prints an [`Outcome`](measure::Outcome).
-//! - **Rounds are interleaved**: contender after contender, then all again, so that a neighbour's build hits everybody. The
-//!   tables have the median over the rounds (of each round's median batch), by which targets are judged, and the minimum over
-//!   all batches, which is what the machine can do when left alone.
-//! - **The same event**: the four integers of [`measure::integers`], with names where the contender has names. All
-//!   write to files in a temporary folder, which the parent weighs after the child has ended: bytes are what is
-//!   really there, heads and definitions included.
-//! - **ns is the emitting thread's time**, as the program feels it. What a contender leaves to a background thread is
-//!   in `CPU`, the processor time of the whole process until everything is written, per event.
-//! - **adds** is the time beyond a base that was measured in the same process, batch by batch in turns: the empty loop for
-//!   disabled events, the original for tracked primitives.
-//! - **allocations** are those of the emitting thread after warm-up ([`counting`]); **system calls** are all that the process
-//!   makes, as `strace -f -c` counts them, of a long run less those of a short one (`-` where there is no strace).
-//! - **x ours** is the contender's time over that of the first row, both medians of this run.
+//! # Method
+//! - **One process per contender and round.** A process can start recording, or set a global subscriber, only once.
+//!   (`with_default` would charge the other libraries for a thread-local lookup.) So this program runs itself with
+//!   `--measure NAME DIR`. The child warms up, times some batches, and prints an [`Outcome`](measure::Outcome).
+//! - **Rounds are interleaved.** Each round runs every contender once, so that other load on the machine affects all
+//!   alike. The tables show the median over the rounds of each round's median batch, which is compared with the
+//!   targets. They also show the minimum over all batches, which is what an idle machine can do.
+//! - **The event is the same** for all: the four integers of [`measure::integers`], with names if the contender
+//!   supports them. All write to files in a temporary directory, which the parent measures after the child has exited.
+//!   The byte counts therefore include headers and definitions.
+//! - **ns** is the time spent on the emitting thread. Work on a background thread shows in `CPU`, which is the whole
+//!   process's CPU time per event until everything is written.
+//! - **adds** is the time beyond a baseline, which is measured in alternating batches in the same process. The baseline
+//!   is an empty loop for disabled events, and the original type for tracked primitives.
+//! - **allocations** are those of the emitting thread after the warm-up ([`counting`]).
+//! - **system calls** are those of the whole process, as counted by `strace -f -c`: a long run's minus a short run's.
+//!   The column shows `-` if strace is not installed.
+//! - **x ours** is the contender's median time divided by that of the first row, in the same run.
 //!
-//! Targets are those of the project's table of rivals. Where that has ns, they stand here as multiples of a floor that is measured
-//! in the same run: the least that anybody could write, which the table has too. A missed target is said, and does not fail the
-//! process: timings depend on the machine and on what else it does.
+//! The targets come from the project's table of rivals. A target that is given there in ns appears here as a multiple
+//! of a *floor*: a minimal implementation that is measured in the same run, and that the table lists too. A missed
+//! target is reported but does not fail the process, because timings depend on the machine and its load.
 
 mod contenders;
 mod counting;

@@ -1,4 +1,6 @@
-//! Timing, in the child process: batches, tails, and the outcome that goes to the parent as text.
+//! The timing code of the recorder benchmark, which runs in a child process for each benchmark case.
+//!
+//! It times batches of events, measures tail latencies, and encodes the result as text for the parent process.
 
 use std::fmt;
 use std::hint::black_box;

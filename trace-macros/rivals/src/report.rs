@@ -1,4 +1,5 @@
-//! The parent: runs the children in interleaved rounds, and hands what they say to [`tables`].
+//! The parent process of the recorder benchmark. It runs each benchmark case as a child process, in interleaved rounds,
+//! and passes the results to [`tables`].
 
 mod figures;
 mod tables;

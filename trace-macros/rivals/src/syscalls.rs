@@ -1,4 +1,5 @@
-//! System calls per event, as `strace -f -c` counts them.
+//! Measures a benchmark case's system calls per event, by running it under `strace -f -c`. A short run is subtracted
+//! from a long one, which cancels the calls of startup and exit.
 
 use std::path::Path;
 use std::process::{Command, Stdio};

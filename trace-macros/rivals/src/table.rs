@@ -1,4 +1,4 @@
-//! A table of texts, for people or as markdown.
+//! A table of strings for the benchmark's results, which is printed as aligned plain text or as Markdown.
 
 /// Rows under named columns. Numbers stand to the right: all but the first column and that of targets.
 pub(crate) struct Table {

@@ -1,4 +1,7 @@
-//! What all scenarios stand on: [`stage`] plays one in a process of its own, [`trace`] reads what it left behind.
+//! Helpers for the recorder's integration tests.
+//!
+//! A test's *scenario* is a small program that records a trace. [`stage`] runs it in a separate process, and [`trace`]
+//! reads the resulting file.
 
 pub(crate) mod stage;
 pub(crate) mod trace;
@@ -22,8 +25,8 @@ pub(crate) fn marked(file: &str, mark: &str) -> String {
     format!("{file}:{}", place + 1)
 }
 
-/// These lines, in which a wait up to a moment at most `at_most` away ends with "for a while": how far away that is when the wait
-/// begins nobody can know.
+/// Replaces each line's timeout, which must be at most `at_most`, with "for a while". For a wait with a deadline, the
+/// exact remaining time is unpredictable.
 #[allow(dead_code, reason = "waits of `std` say for how long they were told to last")]
 pub(crate) fn for_a_while(lines: &[String], at_most: Duration) -> Vec<String> {
     let told = |line: &String| match line.split_once(" for=") {
@@ -36,7 +39,7 @@ pub(crate) fn for_a_while(lines: &[String], at_most: Duration) -> Vec<String> {
     lines.iter().map(told).collect()
 }
 
-/// Asks again and again until there is an answer. Only a test that hangs ever meets the deadline.
+/// Polls until there is a result. Only a hanging test reaches the deadline.
 pub(crate) fn eventually<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
     let begin = Instant::now();
     loop {
@@ -48,12 +51,12 @@ pub(crate) fn eventually<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T
     }
 }
 
-/// In a scenario: returns when an event of this kind stands in the trace that this process is writing.
+/// In a scenario, waits until this process's trace contains an event of this kind.
 pub(crate) fn until_recorded(kind: Kind) {
     until_recorded_times(kind, 1);
 }
 
-/// In a scenario: returns when so many events of this kind stand in the trace that this process is writing.
+/// In a scenario, waits until this process's trace contains the given number of events of this kind.
 pub(crate) fn until_recorded_times(kind: Kind, times: usize) {
     let path = peerscope::trace_path().expect("the scenario is recorded");
     eventually(kind.name(), || (Trace::of(&path).count(kind) >= times).then_some(()));

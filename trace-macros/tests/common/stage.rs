@@ -1,5 +1,7 @@
-//! A process records into one file once, so every scenario plays in a process of its own: the test binary runs itself
-//! again, with this one test and an environment variable that says which part to play.
+//! Runs a test's *scenario*, the code that records a trace, in a child process.
+//!
+//! A process can record only one trace, so each scenario needs its own. The test binary runs itself again with only the
+//! current test selected, and with an environment variable that tells it to run the scenario instead of the assertions.
 
 use std::any::type_name;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -10,26 +12,26 @@ use tempfile::TempDir;
 
 use super::Trace;
 
-/// Names the test whose scenario this process plays.
+/// The environment variable that names the test whose scenario this process runs.
 const PLAYS: &str = "PEERSCOPE_TEST_PLAYS";
 
-/// Plays `scenario` in a process of its own, which must end well, and reads what it recorded.
+/// Runs `scenario` in a child process, which must succeed, and returns its trace.
 pub(crate) fn recorded<F: FnOnce()>(scenario: F) -> Trace {
     Stage::new(scenario).record()
 }
 
-/// A folder of its own and the processes that play there.
+/// A temporary directory, and the settings for the child processes that run a scenario in it.
 pub(crate) struct Stage {
     path: PathBuf,
-    /// Whoever plays there leaves the folder to the process that made it.
+    /// Only the parent process owns the directory.
     _dir: Option<TempDir>,
     test: &'static str,
     environment: Vec<(String, Option<String>)>,
 }
 
 impl Stage {
-    /// Prepares the stage for `scenario`, written as a closure right in the test. In the process that plays it, this call
-    /// does not return: the scenario runs, and the process ends with status 0.
+    /// Prepares to run `scenario`, a closure in the test. In the child process, this call does not return: it runs the
+    /// scenario and exits with status 0.
     pub(crate) fn new<F: FnOnce()>(scenario: F) -> Self {
         let stage = Self::returning(&scenario);
         if stage.plays() {
@@ -39,7 +41,7 @@ impl Stage {
         stage
     }
 
-    /// For a test that asks [`Stage::plays`] itself, because its scenario ends in another way than by `exit`.
+    /// For a test that checks [`Stage::plays`] itself, because its scenario does not end by `exit`.
     pub(crate) fn returning<F>(_of_the_test: &F) -> Self {
         // `binary::module::test::{{closure}}`: what remains is the test's name as the harness knows it.
         let test = type_name::<F>().strip_suffix("::{{closure}}").and_then(|path| path.split_once("::"));
@@ -52,7 +54,7 @@ impl Stage {
         Stage { path, _dir: dir, test, environment: vec![("PEERSCOPE_TRACE".into(), Some(trace))] }
     }
 
-    /// Whether this process is the one that plays the scenario.
+    /// Whether this is the child process that runs the scenario.
     pub(crate) fn plays(&self) -> bool {
         std::env::var(PLAYS).is_ok_and(|plays| plays == self.test)
     }
@@ -146,13 +148,13 @@ impl Stage {
     }
 }
 
-/// A process that plays a scenario. It is killed if the test gives up on it.
+/// A child process that runs a scenario. It is killed if the test drops it.
 pub(crate) struct Actor {
     child: Child,
     heard: BufReader<std::process::ChildStdout>,
 }
 
-/// How a process ended, and what it said on stderr.
+/// How a child process ended, and its stderr.
 pub(crate) struct Ended {
     pub(crate) id: u32,
     pub(crate) status: ExitStatus,

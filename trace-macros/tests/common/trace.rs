@@ -1,4 +1,5 @@
-//! A trace as tests look at it: events in the order of their times, each with the fields that the vocabulary gives it.
+//! Reads a trace file into a form that tests can assert on: a list of events in time order, each with its typed fields
+//! and a short text such as `vote for=2`.
 
 use std::fmt::Write as _;
 use std::fs::File;
@@ -9,7 +10,7 @@ use peerscope_format::value::{FieldType, FromValue, MapRef, Value, ValueRef};
 use peerscope_format::vocabulary::{Body, Common, Kind};
 use peerscope_format::wire::{Context, Image};
 
-/// A trace that is whole: reading it met no problem but lost events.
+/// A trace that was read without problems, except for lost events.
 pub(crate) struct Trace {
     pub(crate) image: Image,
     pub(crate) bytes: Vec<u8>,
@@ -79,12 +80,12 @@ impl Trace {
         self.events().into_iter().filter(|event| event.kind().topic() == topic).collect()
     }
 
-    /// What the events of a topic say, see [`Event::says`].
+    /// Returns the events of a topic as text; see [`Event::says`].
     pub(crate) fn lines_of(&self, topic: &str) -> Vec<String> {
         self.of_topic(topic).iter().map(Event::says).collect()
     }
 
-    /// What task `task` says in these topics, and where: as the program would tell its own story.
+    /// Returns the events of `task` in these topics as text, with their source lines.
     pub(crate) fn story(&self, task: u64, topics: &[&str]) -> Vec<(String, String)> {
         let events = self.events();
         let own = events.iter().filter(|event| event.task() == task && topics.contains(&event.kind().topic()));
@@ -99,7 +100,7 @@ impl Trace {
         children
     }
 
-    /// What all events say that the scenario itself caused, see [`Event::is_frame`].
+    /// Returns, as text, all events that the scenario itself caused; see [`Event::is_frame`].
     pub(crate) fn lines(&self) -> Vec<String> {
         self.events().iter().filter(|event| !event.is_frame()).map(Event::says).collect()
     }
@@ -131,8 +132,8 @@ impl<'a> Event<'a> {
         self.record.body()
     }
 
-    /// Whether it is one of those that frame every scenario: the beginnings of tasks, the ends of untracked ones (of which
-    /// nobody knows how they ended), and the end of the process.
+    /// Whether it is an event that every scenario has: the start of a task, the end of an untracked one (whose outcome
+    /// is unknown), or the end of the process.
     pub(crate) fn is_frame(&self) -> bool {
         match self.body() {
             Body::TaskBegin(_) | Body::ProcessEnd(_) => true,
@@ -166,7 +167,7 @@ impl<'a> Event<'a> {
         line
     }
 
-    /// Whose it is, as `test/cluster/peer.incarnation`; what is unknown is left empty.
+    /// Returns its owner, as `test/cluster/peer.incarnation`. Unknown parts are empty.
     pub(crate) fn whose(&self) -> String {
         let text = |value: &Option<Value>| match value {
             None => String::new(),

@@ -1,4 +1,5 @@
-//! Channels: which value came from whom, who waits for what, and how it ends.
+//! Tests the events that tracked crossbeam channels record: the id that links a receive to its send, the start of each
+//! wait, and outcomes such as timeout or closed.
 
 use std::time::Duration;
 

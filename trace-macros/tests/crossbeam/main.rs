@@ -1,5 +1,7 @@
-//! Channels and wait groups of `crossbeam`: what a program with them leaves behind (as in `tests/scenarios`, each scenario plays in a
-//! process of its own), and the proof of "change the `use` lines".
+//! Integration tests of the tracked `crossbeam` channels, wait groups and scoped threads.
+//!
+//! Most run a small program in a child process and check its trace, as in `tests/scenarios`. `originals` checks that
+//! the tracked types are drop-in replacements.
 
 #[cfg(all(feature = "record", feature = "tracing", unix))]
 mod channels;

@@ -1,5 +1,7 @@
-//! The proof of "change the `use` lines": one program, compiled against `crossbeam` and against the tracked one, does the same.
-//! Without the feature `record` there is nothing to compare: the modules are the originals.
+//! Checks that the tracked `crossbeam` types are drop-in replacements. One program is compiled against both the
+//! original and the tracked types, and must behave the same.
+//!
+//! Without the `record` feature there is nothing to compare, because the modules re-export the originals.
 
 /// A module that is the program.
 macro_rules! program {

@@ -1,4 +1,5 @@
-// Included twice, see `originals.rs`. What it needs it takes from the module around it.
+// Included twice by `originals.rs`: a program that exercises crossbeam's API. It takes its imports from the enclosing
+// module, so it runs once on the original types and once on the tracked ones.
 
 use channel::{
     IntoIter, Iter, Receiver, RecvError, Select, SelectedOperation, Sender, TryIter, after, at, bounded, never, select,

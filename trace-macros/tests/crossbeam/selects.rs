@@ -1,4 +1,5 @@
-//! Selects: one that must wait says the begin of each case, and all carry its number and line.
+//! Tests the events of a `select` over tracked crossbeam channels. One that blocks must record a wait for every case,
+//! all with the same select id and source line.
 
 use std::time::Duration;
 

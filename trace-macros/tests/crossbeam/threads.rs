@@ -1,4 +1,5 @@
-//! Threads that borrow: tasks of the trace, which their scope waits for.
+//! Tests that crossbeam's scoped threads are recorded as tasks in the trace, and that the end of the scope is recorded
+//! as a join of each.
 
 use peerscope::crossbeam::thread;
 use peerscope::dprintf;

@@ -1,4 +1,5 @@
-//! Wait groups: who is waited for, and who waits.
+//! Tests the events of the tracked crossbeam `WaitGroup`. Each clone counts until it is dropped, and the last one to
+//! call `wait` records no wait.
 
 use peerscope::crossbeam::sync::WaitGroup;
 use peerscope::thread;

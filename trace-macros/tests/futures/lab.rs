@@ -1,4 +1,5 @@
-//! Scripted elections on the wrapped network.
+//! Tests the adapter for `labrpc`, the simulated network of the talent-plan Raft labs. Each test scripts part of a Raft
+//! election, and checks the RPCs, faults and votes in the trace.
 
 use std::sync::Arc;
 

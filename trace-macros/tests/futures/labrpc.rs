@@ -1,4 +1,5 @@
-//! A minimal network with the interface that `labrpc!` expects. The caller polls the handler, so runs are deterministic.
+//! A minimal stand-in for `labrpc`, the simulated network of the talent-plan Raft labs, with the interface that the
+//! `labrpc!` macro wraps. The caller polls the handler itself, so the tests that use it are deterministic.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};

@@ -1,4 +1,5 @@
-//! The `futures` feature and the adapter for labrpc.
+//! Integration tests of the `futures` feature: the tracked executor, channels and timers, and the adapter for `labrpc`,
+//! the simulated network of the talent-plan Raft labs.
 
 #[allow(dead_code, unused_imports)]
 #[path = "../common/mod.rs"]

@@ -1,4 +1,5 @@
-//! Tasks, channels and timers.
+//! Tests the events that the tracked `futures` executor, channels and timers record, such as a task's spawn and a wait
+//! that `select!` abandons.
 
 use std::time::Duration;
 

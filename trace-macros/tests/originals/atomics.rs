@@ -1,4 +1,5 @@
-// Included once for each program, see `main.rs`: atomic variables, which are std's own unless the feature `atomic` is on.
+// Included by `main.rs`, once for the original types and once for the tracked ones: code that exercises the atomics.
+// They are `std`'s own unless the `atomic` feature is on.
 
 pub(crate) fn atomics() -> Seen {
     use sync::atomic::Ordering::{AcqRel, Acquire, Relaxed, Release, SeqCst};

@@ -1,5 +1,7 @@
-//! The proof of "change the `use` lines": one program that calls every method of the originals, compiled against `std` and
-//! against the tracked ones, does the same. And without the feature `record` they are as large as the originals.
+//! Checks that the tracked `sync` and `thread` types are drop-in replacements for those of `std`.
+//!
+//! One program that calls every method is compiled against both, and must behave the same. Without the `record`
+//! feature, the tracked types must also be no larger than the originals.
 
 /// A module that is the program, with `sync` and `thread` of this crate: once for each run, since there are statics in it.
 macro_rules! program {

@@ -1,4 +1,5 @@
-// Included twice, see `main.rs`. What it needs of `sync` and `thread` it takes from the module around it.
+// Included twice by `main.rs`: a program that exercises `sync` and `thread`. It takes those from the enclosing module,
+// so it runs once on `std`'s types and once on the tracked ones.
 
 use std::panic::{AssertUnwindSafe, RefUnwindSafe, UnwindSafe, catch_unwind};
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Condition variables and one-time calls, which share what they record with those of `std`.
+//! Tests the events of the tracked `parking_lot` `Condvar` and `Once`, which share their recording code with the
+//! replacements for `std`'s.
 
 use std::sync::Arc;
 use std::time::Duration;

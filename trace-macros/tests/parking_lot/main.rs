@@ -1,5 +1,7 @@
-//! Locks of `parking_lot`: what a program with them leaves behind (as in `tests/scenarios`, each scenario plays in a process of
-//! its own), and the proof of "change the `use` lines".
+//! Integration tests of the tracked `parking_lot` locks.
+//!
+//! Most run a small program in a child process and check its trace, as in `tests/scenarios`. `originals` checks that
+//! the tracked types are drop-in replacements.
 
 #[cfg(all(feature = "record", feature = "tracing", unix))]
 #[allow(dead_code, unused_imports, reason = "the scenarios of the other test binary use the rest")]

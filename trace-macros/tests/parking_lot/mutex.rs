@@ -1,4 +1,5 @@
-//! Mutexes: who waits, who holds, since which line; also where `lock_api` takes the lock by itself.
+//! Tests the waits, acquisitions and releases that the tracked `parking_lot` mutexes record. The source lines must be
+//! the user's, even where `lock_api` acquires the lock internally.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,7 @@
-//! The proof of "change the `use` lines": one program that calls every method of the originals, compiled against
-//! `parking_lot` and against the tracked one, does the same. And without the feature `record` they are as large as the originals.
+//! Checks that the tracked `parking_lot` types are drop-in replacements.
+//!
+//! One program that calls every method is compiled against both the original and the tracked types, and must behave the
+//! same. Without the `record` feature, the tracked types must also be no larger than the originals.
 
 /// A module that is the program: once for each run, since there are statics in it.
 macro_rules! program {

@@ -1,4 +1,5 @@
-// Included twice, see `originals.rs`. What it needs it takes from the module around it.
+// Included twice by `originals.rs`: a program that exercises `parking_lot`'s API. It takes its imports from the
+// enclosing module, so it runs once on the original types and once on the tracked ones.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -1,4 +1,5 @@
-//! Read-write locks: shared, exclusive and upgradable holds, and how one becomes the other.
+//! Tests the events of the tracked `parking_lot` `RwLock`: shared, exclusive and upgradable acquisitions, and the
+//! upgrades and downgrades between them.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! The tracked condition variable: who waits with which lock, who is told, who came for nothing.
+//! Tests the events of the tracked `Condvar`: a wait and its lock release, the notification that a wakeup is linked to,
+//! and notifications that find no waiter.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! `dprintf!`: the template stays in the program, the values are recorded with their types.
+//! Tests the `dprintf!` logging macro. It must record the template unformatted and the values with their types, even if
+//! a value's `Debug` logs or panics.
 
 use std::fmt;
 

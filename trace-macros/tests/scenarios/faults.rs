@@ -1,4 +1,5 @@
-//! What goes wrong with the file: the program goes on, and what is lost is counted or said.
+//! Tests the recorder when its trace file fails, for example because the disk is full or the file is truncated. The
+//! program must continue, and lost events must be counted or reported.
 
 use std::fs;
 use std::path::PathBuf;

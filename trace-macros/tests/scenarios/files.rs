@@ -1,4 +1,5 @@
-//! The file itself: where it lies, who may read it, and what is done when something is there already.
+//! Tests how the recorder creates its trace file: the path, the permissions, and what happens if a file already exists
+//! there.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};

@@ -1,4 +1,5 @@
-//! Own events go straight to the recorder: no filter of a `tracing` subscriber can lose one.
+//! Checks that Peerscope's own events reach the trace whatever filters a `tracing` subscriber has. They go straight to
+//! the recorder, not through `tracing`.
 
 use std::sync::{Arc, Mutex};
 

@@ -1,5 +1,6 @@
-//! The neighbourhood: foreign `tracing` events come in through our Layer, our own go out as a mirror, and neither way
-//! anything is doubled or taken from others.
+//! Tests the integration with `tracing` in both directions. Other crates' (*foreign*) events are recorded through
+//! Peerscope's layer, and Peerscope's own are mirrored to `tracing`. No event may be duplicated, or hidden from other
+//! layers.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,4 +1,5 @@
-//! Processes that fork or become other programs: each has a file of its own, and no file has two writers.
+//! Tests recording across `fork` and `exec`. Each process that records must get its own trace file, and no file may
+//! have two writers.
 
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! Barriers and wait groups: who has come, who is missing, who waits for them.
+//! Tests the events of the tracked `Barrier` and `WaitGroup`: each arrival, the remaining count, and which threads
+//! wait.
 
 use std::sync::Arc;
 

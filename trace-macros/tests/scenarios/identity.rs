@@ -1,4 +1,4 @@
-//! Whose events these are: test, cluster, peer, incarnation, term and task of each.
+//! Checks that each recorded event is attributed to the right test, cluster, peer, incarnation, Raft term and task.
 
 use peerscope::{Peer, Test, dprintf, event, term, thread};
 use peerscope_format::vocabulary::Kind;

@@ -1,5 +1,5 @@
-//! Processes that end at any moment while several threads record: every event that was announced as recorded is in the file, and
-//! none is torn.
+//! Tests crash safety, by ending a process at arbitrary moments while several of its threads are recording. Every event
+//! whose macro call had returned must be in the trace file, and no event may be partly written.
 
 use std::fs;
 use std::path::Path;

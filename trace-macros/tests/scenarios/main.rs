@@ -1,5 +1,5 @@
-//! What a program that links `peerscope` leaves behind: each scenario plays in a process of its own, and the test reads
-//! the file that it recorded.
+//! The recorder's main integration tests. Each runs a *scenario*, a small program that uses `peerscope`, in a child
+//! process, and then checks the trace file that it wrote.
 
 #![cfg(all(feature = "record", feature = "tracing", unix))]
 

@@ -1,4 +1,5 @@
-//! The tracked channel: which value went from whom to whom, who waits at which end, who closed it.
+//! Tests the events of the tracked `mpsc` channel: the id that links a receive to its send, waits at either end, and
+//! the closing of the channel.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc::{RecvTimeoutError, TryRecvError, TrySendError};

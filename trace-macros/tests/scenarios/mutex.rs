@@ -1,4 +1,4 @@
-//! The tracked mutex: who waits, who holds, since which line.
+//! Tests the waits, acquisitions and releases that the tracked `Mutex` records, and their source lines.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,7 @@
-//! Simulated networks that tell of their messages by `tracing` events, as turmoil does. (That it still does so, `samples/published`
-//! tests, which links it.)
+//! Tests the conversion of a simulated network's `tracing` events, like turmoil's, into message and fault events.
+//!
+//! These tests imitate turmoil's events. `samples/published` links the real turmoil, and checks that it still emits
+//! them.
 
 use std::net::SocketAddr;
 

@@ -1,4 +1,5 @@
-//! Peers that are seen from outside only.
+//! Tests the recording of Raft state by comparison, without a macro call at each change. It covers `Observed`, which is
+//! given a peer's state from outside, and state that is declared with `raft_state!`.
 
 use peerscope::{Observed, Peer, raft};
 

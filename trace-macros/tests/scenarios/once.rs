@@ -1,4 +1,5 @@
-//! One-time initialisation: who does it, who waits for it, who finds it done.
+//! Tests the events of the tracked `Once`, `OnceLock` and `LazyLock`: which thread runs the initializer, which threads
+//! wait for it, and which find it already done.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;

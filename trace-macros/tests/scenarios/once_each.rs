@@ -1,4 +1,5 @@
-//! Arguments are the user's code: not run when nobody wants the event, and run once however many do.
+//! Checks how often the event macros evaluate their arguments. It must be never if no one consumes the event, and
+//! exactly once if the recorder, a `tracing` subscriber or both do.
 
 use std::cell::Cell;
 use std::fmt;

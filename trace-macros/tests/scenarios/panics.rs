@@ -1,4 +1,5 @@
-//! Panics: each is said when it happens, by whom and with what he holds, and what becomes of it is said later or not at all.
+//! Tests the recording of panics. A panic must be recorded at once, on its task and before unwinding releases any lock.
+//! If it ends the task or the process, that is recorded separately, later.
 
 use std::panic::catch_unwind;
 

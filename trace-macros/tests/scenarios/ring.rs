@@ -1,5 +1,7 @@
-//! A trace that keeps its latest events only: bounded however long the program runs, whole from some moment on, and right
-//! about who holds what and waits for what since before that.
+//! Tests ring-buffer mode, in which a trace keeps only its latest events.
+//!
+//! The file must stay bounded however long the program runs, and be complete from some point on. It must also still
+//! show the held locks and waits that began before that point.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! The tracked read-write lock: who shares it, who has it alone, who waits for whom.
+//! Tests the events of the tracked `RwLock`: shared and exclusive acquisitions, waits between readers and writers,
+//! downgrades and poisoning.
 
 use std::sync::Arc;
 

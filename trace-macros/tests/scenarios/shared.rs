@@ -1,4 +1,5 @@
-//! The instrumented variable: who reads which write, and what gets lost.
+//! Tests the events of `Shared`, the variable that records its accesses. Each read must name the write that it saw, so
+//! that a lost update is visible in the trace.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Signal handlers that say something: it is recorded or counted, and what they interrupt stays whole.
+//! Tests events that are emitted from signal handlers. Each must be recorded or counted as lost, and must not corrupt
+//! the record that the signal interrupted.
 
 use std::fs::File;
 use std::io::Read as _;

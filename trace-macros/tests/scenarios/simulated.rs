@@ -1,5 +1,5 @@
-//! Simulated time: what the program's clock says stands in each event, whoever writes it, and costs bytes only when it
-//! changes.
+//! Tests simulated clocks. Once a program registers one, every event must carry its time, whichever thread records it.
+//! The time must take space in the trace only when it changes.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! What has no room is counted, so that what is there and what is lost add up.
+//! Tests the limits on the size of a trace and of one event. Events that do not fit must be counted, so that recorded
+//! and lost events add up to the total.
 
 use std::collections::BTreeMap;
 

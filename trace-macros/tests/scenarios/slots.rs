@@ -1,4 +1,5 @@
-//! What is kept of each live task beside its events: who holds what and waits for what, however long the trace has become.
+//! Tests *task slots*, the part of the trace file that shows what each live task currently holds and waits for. They
+//! must be correct without reading the events, however long the trace is.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! However a process ends, what it has said is in the file, and whether it ended by itself can be seen.
+//! Tests the trace after each way in which a process can end, such as an exit, a panic, an abort or a stack overflow.
+//! All recorded events must be in the file, and the trace must show whether the process ended normally.
 
 use peerscope::{dprintf, thread};
 use peerscope_format::value::Value;

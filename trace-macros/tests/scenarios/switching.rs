@@ -1,4 +1,5 @@
-//! The filter of `PEERSCOPE`: what it leaves out, what it never leaves out, and what is said of its mistakes.
+//! Tests the `PEERSCOPE` event filter: which events it excludes, which events it can never exclude, and how invalid
+//! directives are reported.
 
 use peerscope::sync::Mutex;
 use peerscope::{Builder, LogEntry, Peer, dprintf, log_append, role, rpc_send, term, vote};

@@ -1,4 +1,4 @@
-//! Threads as tasks: who started whom, who waited for whose end, how each ended.
+//! Tests how threads are recorded as tasks: their spawn, start, end and join, and the test and peer that they inherit.
 
 use std::collections::{BTreeMap, BTreeSet};
 

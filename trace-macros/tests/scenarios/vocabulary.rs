@@ -1,4 +1,5 @@
-//! Every macro writes exactly the kind and the fields that the vocabulary has for it, with the right types and line.
+//! Checks each event macro against the *vocabulary*, the list of event kinds and their fields. A macro must record
+//! exactly its kind and fields, with the right types and source line.
 
 use peerscope::{
     LogEntry, Peer, Test, allow, apply, commit, event, fault, invariant, log_append, log_truncate, persist, phase,

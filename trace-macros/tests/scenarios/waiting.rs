@@ -1,4 +1,5 @@
-//! Scopes, sleep and park: who waits for whose end, for time, or for nothing in particular.
+//! Tests the waits that the tracked `thread` module records: the implicit join at the end of a scope, `sleep` and
+//! `park`.
 
 use std::panic::catch_unwind;
 use std::time::Duration;

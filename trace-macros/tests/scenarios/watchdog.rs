@@ -1,4 +1,5 @@
-//! The watchdog: what hangs is told on stderr while the program goes on, and what merely waits is not.
+//! Tests the in-process watchdog. It must report a deadlock on stderr while the program keeps running, and must not
+//! report an ordinary wait.
 
 use std::sync::{Arc, Barrier};
 use std::time::Duration;

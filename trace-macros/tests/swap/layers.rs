@@ -1,4 +1,5 @@
-//! However `layer()` is combined with another layer, that one sees the same events.
+//! Checks that adding Peerscope's `tracing` layer does not change which events another layer receives, however the two
+//! are combined.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 

@@ -1,4 +1,5 @@
-//! Tracked types together with the crates around their originals.
+//! Checks that the tracked types work with the crates that are commonly used with their originals, such as `serde`,
+//! `tokio-stream`, `tokio-util` and `tracing`.
 #![cfg(all(feature = "record", feature = "tracing", unix))]
 
 #[allow(dead_code, unused_imports, reason = "other test programs use the rest")]

@@ -1,4 +1,5 @@
-//! `tokio-stream`, `tokio-util`, and conversions to and from tokio's types.
+//! Tests the tracked tokio types with the wrappers of `tokio-stream` and `tokio-util`, and their conversions to and
+//! from tokio's own types.
 
 use std::future::poll_fn;
 use std::sync::Arc;

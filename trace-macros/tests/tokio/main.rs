@@ -1,6 +1,8 @@
-//! What a program on tokio leaves behind: as in `tests/scenarios`, each scenario plays in a process of its own. They run on one
-//! thread, where the order of polls is tokio's and always the same; time is tokio's own and does not pass by itself. And the proof
-//! of "change the `use` lines".
+//! Integration tests of the tracked tokio types.
+//!
+//! As in `tests/scenarios`, each scenario runs in a child process, and the test checks its trace. The scenarios use a
+//! single-threaded runtime with paused time, so the order of polls is deterministic. `originals` checks that the
+//! tracked types are drop-in replacements.
 
 mod originals;
 #[cfg(all(feature = "record", feature = "tracing", unix))]

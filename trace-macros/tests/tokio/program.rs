@@ -1,4 +1,5 @@
-// Included once for each program, see `originals.rs`. What it needs of `tokio` it takes from the module around it.
+// Included by `originals.rs`: the common part of a program that exercises tokio's API. It takes `tokio` from the
+// enclosing module, so it runs once on the original types and once on the tracked ones.
 
 use std::future::{Future, pending, poll_fn, ready};
 use std::pin::{Pin, pin};

@@ -1,4 +1,5 @@
-//! The scenarios, by what they are about.
+//! The tests that check the traces of small tokio programs (*scenarios*), in one submodule per topic. This file has the
+//! helpers that run a scenario and list its events.
 
 mod channels;
 mod closed;

@@ -1,4 +1,5 @@
-//! What the tests of this crate share: events as plain data, how to make arbitrary ones, how to read them back.
+//! Helpers for the tests of the trace formats: a plain-data event type, generators of random events for property tests,
+//! and functions that write events to a trace and read them back.
 
 // Each test binary uses its own part of this module.
 #![allow(dead_code)]

@@ -1,4 +1,5 @@
-//! Other spellings of a trace are read like the canonical one, and ambiguous input is reported.
+//! Tests the JSON Lines reader's normalization. A trace with alternative spellings of names, values and times must read
+//! the same as the canonical one, and ambiguous input must be reported.
 
 use peerscope_format::json::{MAX_LINE, is_trace, read};
 use proptest::prelude::*;

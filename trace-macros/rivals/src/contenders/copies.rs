@@ -1,5 +1,8 @@
-//! A plain copy of as many bytes into the same kind of mapping, beside ours: what a mapped writer must pay for page faults
-//! and write-back, and what two threads of this machine can do at best.
+//! A baseline for the recorder's benchmark: a plain copy of as many bytes as an event has into the same kind of
+//! memory-mapped file.
+//!
+//! It shows what any writer to a mapped file pays for page faults and write-back, and the best that two threads can do
+//! on this machine.
 
 use std::fs::File;
 use std::io;

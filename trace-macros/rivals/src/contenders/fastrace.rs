@@ -1,8 +1,9 @@
-//! `fastrace`, with a reporter that writes its spans to a file, on fastrace's own background thread.
+//! Benchmarks the `fastrace` library for comparison with Peerscope's recorder. A reporter writes its spans to a file,
+//! on fastrace's own background thread.
 //!
-//! A local parent holds at most 10,240 spans and events and drops more silently; so a new root begins every
-//! [`SPANS_A_ROOT`] events, as in its own benchmarks (many spans a root are to its advantage). Its properties are texts, so
-//! an integer must be formatted by the program.
+//! A local parent holds at most 10,240 spans and events, and silently drops further ones. So a new root span begins
+//! every [`SPANS_A_ROOT`] events, as in fastrace's own benchmarks; many spans per root favor it. Its properties are
+//! strings, so the program has to format integers.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};

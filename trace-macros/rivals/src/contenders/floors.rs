@@ -1,4 +1,5 @@
-//! Floors: what no emitter can go below.
+//! Benchmarks of lower bounds (*floors*) on the cost of recording an event, such as reading the clock, or writing a
+//! timestamp and four integers to a mapped file. The recorder's targets are multiples of these.
 
 use std::cell::Cell;
 use std::fmt::Debug;

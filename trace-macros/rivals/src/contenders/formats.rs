@@ -1,4 +1,5 @@
-//! Other binary formats for events.
+//! Benchmarks writing an event in other binary trace formats (dial9 and Perfetto), for comparison with Peerscope's
+//! recorder.
 
 use std::fs::File;
 use std::io::BufWriter;

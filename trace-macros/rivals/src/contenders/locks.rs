@@ -1,4 +1,5 @@
-//! Other tracked locks. The base is the plain mutex, measured in the same process in turns.
+//! Benchmarks another instrumented lock, `tracing-mutex`, for comparison with Peerscope's. The baseline is a plain
+//! mutex, measured in alternating batches in the same process.
 
 use std::sync::{Mutex, PoisonError};
 

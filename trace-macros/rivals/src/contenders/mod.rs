@@ -1,4 +1,6 @@
-//! Who takes part: one slice, from which the children, the rounds and the table derive.
+//! The list of *contenders*: the benchmark cases that compare Peerscope's recorder with other tracing libraries.
+//!
+//! The child processes, the rounds and the result tables are all derived from this one list.
 
 mod copies;
 mod fastrace;

@@ -1,4 +1,5 @@
-//! Ours: own events, foreign events through our Layer, and both while nothing is recorded.
+//! The benchmark cases for Peerscope's own recorder: events from its macros, `tracing` events through its layer, and
+//! both with recording off.
 
 use std::hint::black_box;
 

@@ -1,5 +1,5 @@
-//! What tracked primitives add to the originals, while something is recorded and while nothing is. The base is the same
-//! operation by the original, measured in the same process in turns.
+//! Benchmarks the overhead of Peerscope's tracked locks and other primitives, with recording on and off. The baseline
+//! is the same operation on the original type, measured in alternating batches in the same process.
 
 use std::hint::black_box;
 use std::pin::pin;

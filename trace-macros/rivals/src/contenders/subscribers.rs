@@ -1,5 +1,5 @@
-//! What programs use today: subscribers and layers of `tracing`, each set up as its documentation does first, all writing
-//! to a file.
+//! Benchmarks common `tracing` subscribers and layers, for comparison with Peerscope's recorder. Each is set up as in
+//! the first example of its documentation, and writes to a file.
 
 use std::fs::File;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! What came out of a contender's rounds, as numbers, and what its targets say to them.
+//! Reduces the rounds of one benchmark case to summary figures, such as the median and the minimum time, and compares
+//! them with that case's performance targets.
 
 use super::Rounds;
 use crate::contenders::{Contender, Group, Target};

@@ -1,4 +1,5 @@
-//! What the figures look like: a table for each group, since each has other columns.
+//! Formats the results of the recorder benchmark. Each group of benchmark cases gets its own table, because the groups
+//! have different columns.
 
 use super::figures::Figures;
 use crate::contenders::primitives::{NOT_RECORDED, RECORDED};

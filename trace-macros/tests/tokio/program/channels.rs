@@ -1,4 +1,5 @@
-// Included once for each program, see `originals.rs`: the channels.
+// Included by `originals.rs`: code that exercises tokio's channels. It runs once on the original types and once on the
+// tracked ones, and the results are compared.
 
 fn queues() -> Seen {
     let mut seen = Seen::new();

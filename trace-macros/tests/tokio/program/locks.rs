@@ -1,4 +1,5 @@
-// Included once for each program, see `originals.rs`: locks, permits, and whatever is done once or together.
+// Included by `originals.rs`: code that exercises tokio's locks, semaphores, `Notify`, barriers and cells. It runs once
+// on the original types and once on the tracked ones, and the results are compared.
 
 fn mutexes() -> Seen {
     static MUTEX: Mutex<u32> = Mutex::const_new(1);

@@ -1,4 +1,5 @@
-// Included once for each program, see `originals.rs`: tasks, runtimes and time.
+// Included by `originals.rs`: code that exercises tokio's tasks, runtimes and timers. It runs once on the original
+// types and once on the tracked ones, and the results are compared.
 
 fn tasks() -> Seen {
     let mut seen = Seen::new();

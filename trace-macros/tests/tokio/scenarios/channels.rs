@@ -1,4 +1,5 @@
-//! Channels that are awaited: which value went where, who waited for room or for a value, who gave up.
+//! Tests the events of the tracked tokio `mpsc` and `oneshot` channels: sends and receives, waits for capacity or for a
+//! value, and cancelled waits.
 
 use peerscope::thread;
 use peerscope::tokio::sync::mpsc::error::{TryRecvError, TrySendError};

@@ -1,4 +1,5 @@
-//! Senders that wait until nobody receives any more, which in the trace is a latch.
+//! Tests `closed()` on the tracked tokio senders, which waits until all receivers are gone. The trace must show it as a
+//! wait on a latch (a one-time gate) that the last receiver opens.
 
 use std::future::Future;
 use std::pin::Pin;

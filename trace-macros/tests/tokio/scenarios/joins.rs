@@ -1,4 +1,5 @@
-//! The wakers that tokio keeps after a join.
+//! Tests the handling of the waker that tokio keeps after a join has completed. The trace must not count it as an open
+//! wait, and it must still wake its task.
 
 use std::future::poll_fn;
 use std::task::Poll;

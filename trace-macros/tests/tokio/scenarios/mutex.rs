@@ -1,4 +1,5 @@
-//! The mutex that is awaited: who waits, who holds, who gave up.
+//! Tests the events of the tracked tokio `Mutex`: waits, acquisitions, releases, and waits that a `select!` or an abort
+//! cancels.
 
 use std::sync::Arc;
 use std::time::Duration;

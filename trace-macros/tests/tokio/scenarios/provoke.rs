@@ -1,4 +1,5 @@
-//! Plans of delays.
+//! Tests the injection of delays into async tasks from a plan file, as `peerscope --provoke` does it. A delayed task
+//! must not block its thread, and an invalid plan must end the program.
 
 use peerscope::tokio::runtime::Builder;
 use peerscope::tokio::sync::{Mutex, mpsc};

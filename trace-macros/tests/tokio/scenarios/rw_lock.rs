@@ -1,4 +1,5 @@
-//! The read-write lock that is awaited: who shares it, who excludes whom.
+//! Tests the events of the tracked tokio `RwLock`: readers that share it, a writer that waits for them, and guards that
+//! are downgraded or mapped.
 
 use std::sync::Arc;
 

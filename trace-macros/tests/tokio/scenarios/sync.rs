@@ -1,4 +1,4 @@
-//! Semaphores, notifies and barriers.
+//! Tests the events that the tracked tokio `Semaphore`, `Notify` and `Barrier` record in the trace.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! Tasks: who started whom, how each was polled and woken, how each ended, and in whose name.
+//! Tests how tokio tasks are recorded: their spawn, polls, wakeups, end and join, and the peer that their events are
+//! attributed to.
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;

@@ -1,4 +1,5 @@
-//! Sleeps, timeouts and ticks, in a time that passes only when all tasks wait.
+//! Tests the events of the tracked tokio sleeps, timeouts and intervals. Tokio's clock is paused, so it advances only
+//! when all tasks are waiting.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Channels of one value for many: `watch`, `broadcast`, and cells that are set once.
+//! Tests the events of the tracked tokio types that deliver one value to many tasks: the `watch` and `broadcast`
+//! channels, `OnceCell` and `SetOnce`.
 
 use std::future::pending;
 use std::sync::Arc;

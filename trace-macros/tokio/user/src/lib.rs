@@ -1,4 +1,5 @@
-//! A crate that has `peerscope-tokio` under the name `tokio`.
+//! A test crate that depends on `peerscope-tokio` under the name `tokio`. It checks that ordinary tokio code compiles
+//! against the tracked types without any import.
 
 use tokio::sync::Mutex;
 

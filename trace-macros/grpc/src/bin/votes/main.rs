@@ -1,12 +1,13 @@
-//! A candidate asks two voters over gRPC, and makes one of three mistakes if asked to.
+//! An example of recording gRPC calls: a Raft candidate requests votes from two voters. An optional argument injects
+//! one of three bugs.
 //!
 //! ```sh
 //! PEERSCOPE_TRACE=votes.pscope cargo run --manifest-path trace-macros/grpc/Cargo.toml -- lock && peerscope check votes.pscope
 //! ```
 //!
-//! - `lock`: it holds its state's lock while it waits for the answers;
-//! - `late`: a voter takes longer than the candidate's deadline;
-//! - `left`: the candidate lets go of a call, since it has heard enough.
+//! - `lock`: the candidate holds its state lock while it waits for the replies.
+//! - `late`: a voter takes longer than the candidate's deadline.
+//! - `left`: the candidate drops a call, because it already has enough replies.
 
 mod service;
 

@@ -1,4 +1,4 @@
-//! The service, as `tonic-prost-build` would make it of this:
+//! The gRPC messages, client and server of the voting example, as `tonic-prost-build` would generate them from this:
 //!
 //! ```proto
 //! package raft;
@@ -7,7 +7,7 @@
 //! service Votes { rpc RequestVote(VoteRequest) returns (VoteReply); }
 //! ```
 //!
-//! It is written by hand here, so that nobody needs `protoc` to build the example.
+//! The code is written by hand, so that building the example does not require `protoc`.
 
 use std::convert::Infallible;
 use std::sync::Arc;
