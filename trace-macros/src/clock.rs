@@ -16,11 +16,11 @@ static CLOCK: RwLock<Option<Arc<Clock>>> = RwLock::new(None);
 /// Whether a simulated clock is registered. A program without one only ever reads this flag.
 static SIMULATED: AtomicBool = AtomicBool::new(false);
 
-/// Adds the simulated time to all later events. `clock` returns the time since the simulation began, or `None` outside the
-/// simulation. A later call replaces the clock.
+/// Adds the simulated time to all later events. `clock` returns the time since the simulation began, or `None` outside
+/// the simulation. A later call replaces the clock.
 ///
-/// `peerscope log --sim` and `check --sim` show this time; in JSON Lines it is the field `sim`. It adds overhead only when it
-/// changes.
+/// `peerscope log --sim` and `check --sim` show this time; in JSON Lines it is the field `sim`. It adds overhead only
+/// when it changes.
 ///
 /// With [turmoil](https://docs.rs/turmoil), whose clock returns `None` outside the simulation:
 ///
@@ -43,9 +43,9 @@ static SIMULATED: AtomicBool = AtomicBool::new(false);
 /// peerscope::clock::simulated(|| Some(std::time::Duration::from_nanos(NOW.load(Relaxed))));
 /// ```
 ///
-/// `clock` is called once per event, on the event's thread, before the record begins. It may acquire locks, but none that the
-/// program holds while it emits events. Events that it emits itself carry the previous time. If it panics, it is disabled, with
-/// a warning on stderr.
+/// `clock` is called once per event, on the event's thread, before the record begins. It may acquire locks, but none
+/// that the program holds while it emits events. Events that it emits itself carry the previous time. If it panics, it
+/// is disabled, with a warning on stderr.
 pub fn simulated(clock: impl Fn() -> Option<Duration> + Send + Sync + 'static) {
     *CLOCK.write().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(clock));
     SIMULATED.store(true, Ordering::Release);

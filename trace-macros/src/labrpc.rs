@@ -1,7 +1,7 @@
 //! The adapter for `labrpc`, the simulated network of PingCAP's talent-plan labs. See [`labrpc!`](crate::labrpc!).
 //!
-//! `labrpc` is part of each student's checkout, so a macro defines the wrappers inside it. The course's code still delivers,
-//! delays and drops every message.
+//! `labrpc` is part of each student's checkout, so a macro defines the wrappers inside it. The course's code still
+//! delivers, delays and drops every message.
 
 mod calls;
 mod network;

@@ -38,8 +38,8 @@
 //! ...
 //! ```
 //!
-//! The finding, `double-vote`, lists both votes with their source lines. To fix it, grant the vote only if `voted_for` is
-//! `None` or the same candidate. To run the check in every `cargo test`, use `peerscope_analyzer::testing::checked`.
+//! The finding, `double-vote`, lists both votes with their source lines. To fix it, grant the vote only if `voted_for`
+//! is `None` or the same candidate. To run the check in every `cargo test`, use `peerscope_analyzer::testing::checked`.
 //!
 //! Recording is off until you set `PEERSCOPE_TRACE` to a file path (`%p` expands to the process id, `%n` to the program
 //! name) or call [`Builder::start`]. `PEERSCOPE` filters events by topic, level and peer; see [`Builder::filter`].
@@ -132,8 +132,8 @@ pub use crate::recording::test_hooks as __beside;
 pub use crate::tracking::marks::mark_daemon;
 pub use crate::watchdog::{Watchdog, watchdog};
 
-/// Starts the recorder if the environment enables it, and installs a global subscriber that records `tracing` events. If you
-/// have your own subscriber, add [`layer`] to it instead.
+/// Starts the recorder if the environment enables it, and installs a global subscriber that records `tracing` events.
+/// If you have your own subscriber, add [`layer`] to it instead.
 ///
 /// # Errors
 /// If a global subscriber is already set. The recorder still works.

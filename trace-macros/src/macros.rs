@@ -321,8 +321,8 @@ macro_rules! rpc_return {
 /// Without `rpc`, it refers to the RPC that returned last *on this thread*. Do not use it for stepping down on a higher
 /// term.
 ///
-/// On a thread pool, another future's reply can return in between. The short form is therefore recorded as `inferred`, and
-/// the analyzer reports a coverage gap where it could mean another reply. Pass the id to close that gap.
+/// On a thread pool, another future's reply can return in between. The short form is therefore recorded as `inferred`,
+/// and the analyzer reports a coverage gap where it could mean another reply. Pass the id to close that gap.
 #[macro_export]
 macro_rules! reply_used {
     ($peer:expr, $purpose:expr $(,)?) => {

@@ -1,5 +1,5 @@
-//! `Serialize` and `Deserialize` for the tracked types whose originals have them. Serializing acquires the lock, which is
-//! recorded like any other acquisition.
+//! `Serialize` and `Deserialize` for the tracked types whose originals have them. Serializing acquires the lock, which
+//! is recorded like any other acquisition.
 
 use ::serde::ser::Error as _;
 use ::serde::{Deserialize, Deserializer, Serialize, Serializer};

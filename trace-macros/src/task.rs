@@ -1,7 +1,7 @@
 //! Tracks async tasks on any executor.
 //!
-//! A tracked task keeps its id, peer and test on whichever thread polls it. The `tokio` and `futures` modules track the tasks
-//! that they spawn; for another executor, wrap the future before you spawn it.
+//! A tracked task keeps its id, peer and test on whichever thread polls it. The `tokio` and `futures` modules track the
+//! tasks that they spawn; for another executor, wrap the future before you spawn it.
 //!
 //! ```
 //! # let executor = tokio::runtime::Builder::new_current_thread().build().unwrap();

@@ -31,9 +31,9 @@
 //! For a library that takes or returns tokio's own types, `into` converts in both directions: `JoinHandle`, `Interval`,
 //! `Handle`, and the senders and receivers of `mpsc` and `oneshot`.
 //!
-//! Converting a channel end spawns a task that relays the values through a second channel. Order is preserved, but values
-//! and closing arrive only when that task runs, and a bounded channel buffers two more values. For `tokio-stream` and
-//! `tokio-util`, use the features of those names, which need no relay.
+//! Converting a channel end spawns a task that relays the values through a second channel. Order is preserved, but
+//! values and closing arrive only when that task runs, and a bounded channel buffers two more values. For
+//! `tokio-stream` and `tokio-util`, use the features of those names, which need no relay.
 //!
 //! # Recorded events
 //! A spawned task keeps its id, peer and term on whichever thread polls it. It records `task.spawn` (in the parent),

@@ -7,7 +7,8 @@
 //! let _stream = tokio_stream::wrappers::ReceiverStream::new(receiver);
 //! ```
 //!
-//! Channel streams record the values that they receive. They record no waits, because the caller may stop polling at any time.
+//! Channel streams record the values that they receive. They record no waits, because the caller may stop polling at
+//! any time.
 
 pub use ::tokio_stream::*;
 

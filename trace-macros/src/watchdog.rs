@@ -18,9 +18,10 @@ use std::time::Duration;
 use self::hangs::{History, Hung};
 use self::picture::Picture;
 
-/// Prints the waiting tasks to stderr when a task has waited for `after` and can never continue: it is blocked by a cycle of locks,
-/// joins, calls or full channels, by a lock whose holder has ended, or (on Linux) every thread is blocked. Idle workers and slow
-/// lock holders are not reported. Each hung wait is reported once. Dropping the result stops the watchdog.
+/// Prints the waiting tasks to stderr when a task has waited for `after` and can never continue: it is blocked by a
+/// cycle of locks, joins, calls or full channels, by a lock whose holder has ended, or (on Linux) every thread is
+/// blocked. Idle workers and slow lock holders are not reported. Each hung wait is reported once. Dropping the result
+/// stops the watchdog.
 ///
 /// ```no_run
 /// let _watchdog = peerscope::watchdog(std::time::Duration::from_secs(5));

@@ -1,8 +1,8 @@
 //! The procedural macro behind `peerscope::dprintf!`. Do not depend on this crate directly: use the crate `peerscope`,
 //! whose documentation has the syntax and an example.
 //!
-//! The macro splits the template into constant text and values, and passes them to `peerscope::__dprintf!`. It uses only
-//! `proc_macro`, to keep build times short.
+//! The macro splits the template into constant text and values, and passes them to `peerscope::__dprintf!`. It uses
+//! only `proc_macro`, to keep build times short.
 
 mod template;
 
@@ -200,8 +200,8 @@ fn literal_at(text: &str, span: Span) -> TokenTree {
     TokenTree::Literal(literal)
 }
 
-/// Splits at the separators of the top level. Commas between the angle brackets of a turbofish are not told apart: put such an
-/// expression into parentheses.
+/// Splits at the separators of the top level. Commas between the angle brackets of a turbofish are not told apart: put
+/// such an expression into parentheses.
 fn split(tokens: Tokens, separator: char) -> Vec<Tokens> {
     let mut parts = vec![Tokens::new()];
     for token in tokens {

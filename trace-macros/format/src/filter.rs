@@ -17,8 +17,9 @@
 //! An event's topic defaults to the prefix of its kind (`lock` for `lock.wait`). For `tracing` and other loggers it is
 //! the target.
 //!
-//! Roles, terms, votes and faults have the level `info`; log lines, RPCs and log changes `debug`; locks, channels, polls and
-//! sleeps `trace`. Panics and structural events (those that declare tests, peers, tasks and objects) are never filtered out.
+//! Roles, terms, votes and faults have the level `info`; log lines, RPCs and log changes `debug`; locks, channels,
+//! polls and sleeps `trace`. Panics and structural events (those that declare tests, peers, tasks and objects) are
+//! never filtered out.
 
 use std::fmt;
 

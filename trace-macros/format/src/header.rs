@@ -15,25 +15,26 @@ pub struct TraceHeader {
     pub pid: Option<u64>,
     /// The clock of `ts`, `monotonic` or a simulator's.
     pub clock: Option<String>,
-    /// Whether a single writer wrote all events, so that file order is the order in which it observed them. Otherwise, only
-    /// causal edges and times order the events of different threads.
+    /// Whether a single writer wrote all events, so that file order is the order in which it observed them. Otherwise,
+    /// only causal edges and times order the events of different threads.
     pub one_writer: bool,
     /// Free-form metadata, such as `program`, `args`, `seed` and `test`.
     pub meta: Vec<(String, Value)>,
 }
 
-/// The `meta` key that an emitter sets to `all` if the trace shows every task of the process. Only then do blocked tasks prove
-/// that no other task can wake them.
+/// The `meta` key that an emitter sets to `all` if the trace shows every task of the process. Only then do blocked
+/// tasks prove that no other task can wake them.
 pub const TASKS_KEY: &str = "tasks";
 
-/// The `meta` key for the start of the trace on the machine's monotonic clock, in ns. It gives the age of a running process.
+/// The `meta` key for the start of the trace on the machine's monotonic clock, in ns. It gives the age of a running
+/// process.
 pub const MONOTONIC_START: &str = "monotonic_start";
 
 /// The `meta` key for an id that all traces of one run share.
 pub const RUN: &str = "run";
 
-/// The `meta` key under which the JSON reader lists ambiguous input, as a map from kinds to messages. It is derived from
-/// the events, so JSON output omits it.
+/// The `meta` key under which the JSON reader lists ambiguous input, as a map from kinds to messages. It is derived
+/// from the events, so JSON output omits it.
 pub const AMBIGUOUS: &str = "peerscope.ambiguous";
 
 /// The `meta` key that a test program sets if peers started outside any test's scope. Unless its last value is
@@ -45,8 +46,8 @@ pub const UNSCOPED_ONE_TEST: &str = "one-test";
 const STOPPED_AT: &str = "stopped_at";
 const STOPPED_WHY: &str = "stopped_why";
 
-/// When and why a supervisor ended a process: the `meta` keys `stopped_at` and `stopped_why`. The process was alive at that
-/// time, so a wait that is open at the end of its trace lasted at least until then.
+/// When and why a supervisor ended a process: the `meta` keys `stopped_at` and `stopped_why`. The process was alive at
+/// that time, so a wait that is open at the end of its trace lasted at least until then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Stopped {

@@ -1,7 +1,7 @@
 //! Decodes the fields of a recorded event, either by name or into the typed struct of its kind.
 //!
-//! A record stores only values. Their names and encodings are in its [`Shape`], which is stored once for each call
-//! site. A reader can therefore decode even the kinds and fields that it does not know.
+//! A record stores only values. Their names and encodings are in its *shape*, which is stored once for each call site.
+//! A reader can therefore decode even the kinds and fields that it does not know.
 
 use crate::corrupt::Corrupt;
 use crate::table::Strings;

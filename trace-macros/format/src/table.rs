@@ -5,8 +5,8 @@
 
 use crate::corrupt::Corrupt;
 
-/// A table whose ids may have holes where a definition was damaged. Boxed, so that a hole is small: a hostile file can make
-/// one for every few of its bytes.
+/// A table whose ids may have holes where a definition was damaged. Boxed, so that a hole is small: a hostile file can
+/// make one for every few of its bytes.
 #[derive(Clone, Debug)]
 pub struct Sparse<T>(Vec<Option<Box<T>>>);
 

@@ -1,4 +1,5 @@
-//! Field values, either owned ([`Value`]) or borrowed from a record ([`ValueRef`]), and the typed ids of the vocabulary.
+//! Field values, either owned ([`Value`]) or borrowed from a record ([`ValueRef`]), and the typed ids of the
+//! vocabulary.
 //!
 //! In the native format, each value starts with a tag for its type:
 //!
@@ -24,7 +25,8 @@ use crate::corrupt::Corrupt;
 use crate::table::Strings;
 use crate::varint::{Cursor, Sink, put_u64, unzigzag, zigzag};
 
-/// The maximum nesting depth of lists and maps. Deeper values are rejected, so that a file cannot overflow the reader's stack.
+/// The maximum nesting depth of lists and maps. Deeper values are rejected, so that a file cannot overflow the reader's
+/// stack.
 pub const MAX_DEPTH: usize = 32;
 
 /// An owned value of a field.

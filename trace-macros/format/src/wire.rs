@@ -53,8 +53,8 @@
 //! # Crash safety
 //!
 //! The file is mapped shared, so every store is in the kernel's page cache the moment it retires; only a loss of power
-//! takes it away. A chunk has one writer at a time. The writer stores a record's bytes and then, with *release*, the new
-//! `committed`; a reader that loads `committed` with *acquire* (or by a `read` of the file, later than that store)
+//! takes it away. A chunk has one writer at a time. The writer stores a record's bytes and then, with *release*, the
+//! new `committed`; a reader that loads `committed` with *acquire* (or by a `read` of the file, later than that store)
 //! therefore sees whole records only. A definition is committed before the first record that uses it, so a reader that
 //! reads definitions *after* records finds them all. The length of a chunk whose writer died is its `committed`.
 //!

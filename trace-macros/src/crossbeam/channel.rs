@@ -86,8 +86,8 @@ pub fn tick(duration: Duration) -> Receiver<Instant> {
     Receiver(Source::Timer { timer: Timer::new("tick", None), inner: crossbeam_channel::tick(duration) })
 }
 
-/// As [`mark_external`](crate::sync::mpsc::Receiver::mark_external) of other receivers. It is a function because these are
-/// the original types without the feature `record`.
+/// As [`mark_external`](crate::sync::mpsc::Receiver::mark_external) of other receivers. It is a function because these
+/// are the original types without the feature `record`.
 pub fn mark_external<T>(receiver: &Receiver<T>) {
     if let receiver::Source::Channel { end, .. } = &receiver.0 {
         end.mark_external();

@@ -7,7 +7,8 @@ use crate::tracking::group::Group;
 use crate::tracking::identity::Name;
 use crate::tracking::seen::{Line, Seen};
 
-/// As [`crossbeam_utils::sync::WaitGroup`]. Each clone, including the original, counts until it is dropped or calls `wait`.
+/// As [`crossbeam_utils::sync::WaitGroup`]. Each clone, including the original, counts until it is dropped or calls
+/// `wait`.
 pub struct WaitGroup {
     // Declared first, so that its drop is recorded before waiters can continue.
     share: Share,

@@ -96,9 +96,9 @@ impl LayerBuilder {
 
     /// Takes an event's peer id from this field of the innermost span that has it, wherever that span was entered.
     ///
-    /// Use it for crates that put the node's id only in an outer span, such as `id` in openraft. Events outside such spans
-    /// belong to the current task's peer. The span's level must be enabled by [`LayerBuilder::up_to`], but the `PEERSCOPE`
-    /// filter may omit it.
+    /// Use it for crates that put the node's id only in an outer span, such as `id` in openraft. Events outside such
+    /// spans belong to the current task's peer. The span's level must be enabled by [`LayerBuilder::up_to`], but the
+    /// `PEERSCOPE` filter may omit it.
     ///
     /// ```
     /// use tracing_subscriber::layer::SubscriberExt as _;
@@ -110,8 +110,8 @@ impl LayerBuilder {
         LayerBuilder { peer_field: Some(name), ..self }
     }
 
-    /// Converts the `tracing` events of a simulated network into message events: sender, receiver, content and delivery. All
-    /// events inside a host's span, including Peerscope's own, belong to the peer of that name, as with
+    /// Converts the `tracing` events of a simulated network into message events: sender, receiver, content and
+    /// delivery. All events inside a host's span, including Peerscope's own, belong to the peer of that name, as with
     /// [`Peer::enter_as_host`](crate::Peer::enter_as_host).
     pub fn network(self, network: SimulatedNetwork) -> Self {
         LayerBuilder { network: Some(network), ..self }
@@ -123,7 +123,8 @@ impl LayerBuilder {
         S: Subscriber + for<'l> LookupSpan<'l>,
     {
         let (layer, filter) = self.parts();
-        // Only layers on a bare `Registry` support per-layer filters. Other subscribers panic, and cannot be queried first.
+        // Only layers on a bare `Registry` support per-layer filters. Other subscribers panic, and cannot be queried
+        // first.
         if type_name::<S>().trim_end_matches('>').ends_with(type_name::<Registry>()) {
             Box::new(layer.with_filter(filter))
         } else {
@@ -151,7 +152,8 @@ impl LayerBuilder {
     }
 }
 
-/// The layer's filter: it accepts other crates' events up to a level. It is a per-layer filter, so other layers are unaffected.
+/// The layer's filter: it accepts other crates' events up to a level. It is a per-layer filter, so other layers are
+/// unaffected.
 #[derive(Clone, Debug)]
 pub struct ForeignEvents {
     level: LevelFilter,

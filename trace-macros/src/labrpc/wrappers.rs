@@ -6,8 +6,9 @@
 
 /// Wraps `Network`, `Client` and `ServerBuilder` of talent-plan's `labrpc` so that they record RPCs and faults.
 ///
-/// In `labrpc/src/lib.rs`, it replaces the `pub use` lines of the modules `client`, `network` and `server`. It adds one method,
-/// `Network::start_peer(i)`, whose guard the tester holds while it creates the clients, the state and the services of server `i`.
+/// In `labrpc/src/lib.rs`, it replaces the `pub use` lines of the modules `client`, `network` and `server`. It adds one
+/// method, `Network::start_peer(i)`, whose guard the tester holds while it creates the clients, the state and the
+/// services of server `i`.
 #[macro_export]
 macro_rules! labrpc {
     () => {

@@ -13,8 +13,8 @@ use crate::tracking::seen::Seen;
 /// The guard that the original condition variable needs.
 type OriginalGuard<'a> = ::parking_lot::MutexGuard<'a, ()>;
 
-/// As [`parking_lot::Condvar`](::parking_lot::Condvar), tracked. It takes guards of [`Mutex`](super::Mutex), and records the
-/// same events as [`sync::Condvar`](crate::sync::Condvar).
+/// As [`parking_lot::Condvar`](::parking_lot::Condvar), tracked. It takes guards of [`Mutex`](super::Mutex), and
+/// records the same events as [`sync::Condvar`](crate::sync::Condvar).
 pub struct Condvar {
     condition: Condition,
     inner: ::parking_lot::Condvar,

@@ -35,8 +35,8 @@ pub fn while_restoring<R>(run: impl FnOnce() -> R) -> R {
     run()
 }
 
-/// Records that term, vote and log are now on disk. Does nothing unless `state` is in a locked [`Mutex`] or a write-locked
-/// [`RwLock`].
+/// Records that term, vote and log are now on disk. Does nothing unless `state` is in a locked [`Mutex`] or a
+/// write-locked [`RwLock`].
 #[track_caller]
 pub fn persisted(state: &impl State) {
     let find = |held: &RefCell<Vec<(usize, Shared)>>| held.borrow().iter().find(|it| it.0 == address(state)).cloned();

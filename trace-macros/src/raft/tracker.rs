@@ -26,7 +26,8 @@ pub struct Tracker {
 crate::forward::default!(Tracker);
 
 impl Tracker {
-    /// Creates a tracker for the entered peer. After a restart, the first state that it observes counts as restored from disk.
+    /// Creates a tracker for the entered peer. After a restart, the first state that it observes counts as restored
+    /// from disk.
     pub fn new() -> Self {
         Tracker {
             #[cfg(feature = "record")]

@@ -1,7 +1,7 @@
 //! Records Raft RPCs for the adapter of an in-process network, such as madsim or labrpc.
 //!
-//! In addition to what [`rpc`] records, it links calls to the [declared state](crate::raft_state): a reply counts as used if
-//! the next recorded change makes the caller leader, or moves its indexes for the peer that replied.
+//! In addition to what [`rpc`] records, it links calls to the [declared state](crate::raft_state): a reply counts as
+//! used if the next recorded change makes the caller leader, or moves its indexes for the peer that replied.
 
 use std::ops::RangeInclusive;
 use std::panic::Location;
@@ -109,8 +109,8 @@ impl Request {
         self.id
     }
 
-    /// Whether the sender still holds the state lock that it held at the send. Delivering the request now would record its
-    /// effects before their cause.
+    /// Whether the sender still holds the state lock that it held at the send. Delivering the request now would record
+    /// its effects before their cause.
     pub fn is_early(&self) -> bool {
         self.change.as_ref().is_some_and(|(change, activity)| activity.change() == Some(*change))
     }

@@ -19,7 +19,7 @@ pub use self::text_id::TextId;
 /// The maximum length of a string, in bytes. A longer one is truncated and gets a marker at its end.
 pub const MAX_TEXT: usize = 4 << 10;
 
-/// How an argument is written: an [`Encoding`] that can stand in a constant.
+/// How an argument is written: an [`Encoding`] that can be used in a constant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Layout {
     /// [`Encoding::U64`].
@@ -359,7 +359,8 @@ impl Arg for RpcId {
     }
 }
 
-/// A log entry for [`log_append!`](crate::log_append): the term in which a leader created it, and a digest of its command.
+/// A log entry for [`log_append!`](crate::log_append): the term in which a leader created it, and a digest of its
+/// command.
 #[derive(Clone, Copy, Debug)]
 pub struct LogEntry<D> {
     /// The entry's term.

@@ -201,7 +201,8 @@ fn decide_now() -> io::Result<Begun> {
 /// Notifies `tracing` that recording has started, and installs the panic hook. It must run without the startup lock,
 /// because a thread that waits for that lock may hold one that these calls need.
 fn has_begun() {
-    // Only if a layer exists: without a subscriber, a rebuild enables every level and events would be mirrored for nothing.
+    // Only if a layer exists: without a subscriber, a rebuild enables every level and events would be mirrored for
+    // nothing.
     #[cfg(feature = "tracing")]
     if crate::recording::globals::LAYER_EXISTS.load(Ordering::SeqCst) {
         tracing::callsite::rebuild_interest_cache();
@@ -243,12 +244,13 @@ impl Builder {
         self
     }
 
-    /// Keeps only about the last `bytes` of events, so that recording can stay on for weeks. Older events are overwritten and
-    /// counted.
+    /// Keeps only about the last `bytes` of events, so that recording can stay on for weeks. Older events are
+    /// overwritten and counted.
     ///
-    /// Object names, and what each live task holds and waits for, are stored separately, so a hang is reported correctly
-    /// however long the program has run. Objects that you declare with [`event!`](crate::event) have no known lifetime: their
-    /// names are kept until such declarations fill a quarter of `bytes`, and later ones are overwritten like other events.
+    /// Object names, and what each live task holds and waits for, are stored separately, so a hang is reported
+    /// correctly however long the program has run. Objects that you declare with [`event!`](crate::event) have no known
+    /// lifetime: their names are kept until such declarations fill a quarter of `bytes`, and later ones are overwritten
+    /// like other events.
     ///
     /// The environment variable [`RING_VARIABLE`] overrides this, with a value such as `64MiB`.
     pub fn ring(mut self, bytes: u64) -> Self {
@@ -264,12 +266,12 @@ impl Builder {
 
     /// Records only the events that match `filter`, such as `vote,log=debug,lock=off,peer.2=trace`.
     ///
-    /// Each comma-separated part is a default level, a topic (`vote`, `lock`, `raft::log`) or a peer (`peer.2`), the last two
-    /// with an optional `=LEVEL`. See [`peerscope_format::filter`] for the full syntax. The environment variable
-    /// [`FILTER_VARIABLE`] overrides this without a rebuild. Invalid parts are reported on stderr and ignored.
+    /// Each comma-separated part is a default level, a topic (`vote`, `lock`, `raft::log`) or a peer (`peer.2`), the
+    /// last two with an optional `=LEVEL`. See [`peerscope_format::filter`] for the full syntax. The environment
+    /// variable [`FILTER_VARIABLE`] overrides this without a rebuild. Invalid parts are reported on stderr and ignored.
     ///
-    /// A filtered call site costs about as much as it does with recording off. The trace stores the filter, and `peerscope
-    /// check` never reports a detector as clean if its events were filtered out.
+    /// A filtered call site costs about as much as it does with recording off. The trace stores the filter, and
+    /// `peerscope check` never reports a detector as clean if its events were filtered out.
     pub fn filter(mut self, filter: &str) -> Self {
         self.filter = Some(filter.to_owned());
         self
@@ -283,8 +285,8 @@ impl Builder {
 
     /// Starts recording.
     ///
-    /// In a forked child that has not recorded an event yet, this sets the child's path and adds its metadata. All other
-    /// options are inherited from the parent.
+    /// In a forked child that has not recorded an event yet, this sets the child's path and adds its metadata. All
+    /// other options are inherited from the parent.
     ///
     /// # Errors
     /// If the file cannot be created, or this process is already recording.

@@ -465,8 +465,8 @@ const fn check_names(kind: Kind, names: &[&str]) {
     }
 }
 
-/// The template with `{name:?}` as `{name}` wherever the value was formatted while the program ran, so that a reader does
-/// not format the text again. Templates arrive with every place named (see `peerscope-dprintf`).
+/// The template with `{name:?}` as `{name}` wherever the value was formatted while the program ran, so that a reader
+/// does not format the text again. Templates arrive with every place named (see `peerscope-dprintf`).
 fn without_done_formats(template: &str, names: &[&str], layouts: &[Layout]) -> String {
     let mut out = String::new();
     let mut rest = template;

@@ -10,7 +10,8 @@ use super::Id;
 use crate::recording::context::peer::{Called, InScope, PeerId};
 use crate::{__event, rpc_return, rpc_send};
 
-/// An RPC that has been sent and has not returned. Dropping it records the outcome `cancelled`, or `error` during a panic.
+/// An RPC that has been sent and has not returned. Dropping it records the outcome `cancelled`, or `error` during a
+/// panic.
 #[derive(Debug)]
 #[must_use = "a call that is dropped is recorded as cancelled"]
 pub struct Call<P: InScope> {
@@ -37,7 +38,8 @@ pub fn call_with<P: InScope>(peer: P, send: impl FnOnce(&Called<&P>, Id)) -> Cal
     begin(peer, Location::caller(), None, send)
 }
 
-/// As [`call`], for a message that cannot carry an id. The analyzer pairs the two ends by link and content where it can.
+/// As [`call`], for a message that cannot carry an id. The analyzer pairs the two ends by link and content where it
+/// can.
 #[track_caller]
 pub fn call_unmarked<P: InScope>(peer: P, to: impl Into<PeerId>, method: impl Into<Cow<'static, str>>) -> Call<P> {
     let (to, method) = (to.into(), method.into());

@@ -51,8 +51,8 @@ impl<P: InScope> Handling<P> {
         }
     }
 
-    /// As [`Handling::reply`], with extra fields. `reply` records the event, as in `|peer, id| rpc_reply!(peer, id, "granted":
-    /// true)`.
+    /// As [`Handling::reply`], with extra fields. `reply` records the event, as in
+    /// `|peer, id| rpc_reply!(peer, id, "granted": true)`.
     pub fn reply_with(self, reply: impl FnOnce(&Called<&P>, Id)) {
         reply(&Called::new(&self.peer, self.caller), self.id);
     }

@@ -14,8 +14,8 @@ use crate::recording::globals::RPC_PREFIX;
 
 /// The id of an RPC or a message, to be sent with it.
 ///
-/// The last nine decimal digits are a per-process counter that starts at 1. The leading digits are random for each process,
-/// because a run can span several.
+/// The last nine decimal digits are a per-process counter that starts at 1. The leading digits are random for each
+/// process, because a run can span several.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Id(u64);
 

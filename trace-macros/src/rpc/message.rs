@@ -33,7 +33,8 @@ pub fn lost(network: impl InScope, id: impl Into<Id>, from: impl Into<PeerId>, t
     __event!((network) MsgDrop "debug" DEBUG "msg" (id) "from" (from.as_id()) "to" (to.as_id()) "why" (why));
 }
 
-/// Records that a simulated network dropped the request or the reply of an RPC. The caller still records the call's outcome.
+/// Records that a simulated network dropped the request or the reply of an RPC. The caller still records the call's
+/// outcome.
 #[track_caller]
 pub fn dropped(network: impl InScope, id: impl Into<Id>, from: impl Into<PeerId>, to: impl Into<PeerId>) {
     let (id, from, to) = (id.into(), from.into(), to.into());

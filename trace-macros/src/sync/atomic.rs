@@ -1,5 +1,5 @@
-//! Atomics that record their accesses. Without the `atomic` feature, these are the types of [`std`], and the
-//! compiler warns that they are not recorded. Atomics can dominate a trace; `PEERSCOPE=var=off` omits them without a rebuild.
+//! Atomics that record their accesses. Without the `atomic` feature, these are the types of [`std`], and the compiler
+//! warns that they are not recorded. Atomics can dominate a trace; `PEERSCOPE=var=off` omits them without a rebuild.
 //!
 //! Each access uses the ordering you pass, then records that ordering and the value. A read-modify-write is a read
 //! followed by a write. A task's repeated reads of one value with one ordering are recorded once, until it writes.

@@ -8,8 +8,8 @@ use crate::tracking::seen::Seen;
 
 /// As [`std::sync::Barrier`], tracked.
 ///
-/// It is recorded as a wait group that counts the missing threads. Each arrival is a `group.done`, and all but the last thread
-/// wait. The last resets the count (`group.add`), and all continue.
+/// It is recorded as a wait group that counts the missing threads. Each arrival is a `group.done`, and all but the last
+/// thread wait. The last resets the count (`group.add`), and all continue.
 pub struct Barrier {
     parties: Parties,
     inner: std::sync::Barrier,

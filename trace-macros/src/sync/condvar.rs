@@ -11,9 +11,9 @@ use crate::tracking::seen::Seen;
 
 /// As [`std::sync::Condvar`], tracked. It takes guards of [`Mutex`](super::Mutex).
 ///
-/// `std` reacquires the lock before `wait` returns, so the moment of the wakeup is not observable. `cond.wake` is therefore
-/// recorded once the lock is held again, with no `lock.wait`, and the time spent waiting for the lock counts as part of the
-/// wait. A waiter that was notified but cannot get the lock has a `cond.notify` after its `cond.wait`.
+/// `std` reacquires the lock before `wait` returns, so the moment of the wakeup is not observable. `cond.wake` is
+/// therefore recorded once the lock is held again, with no `lock.wait`, and the time spent waiting for the lock counts
+/// as part of the wait. A waiter that was notified but cannot get the lock has a `cond.notify` after its `cond.wait`.
 ///
 /// The `waiters` field of a notification counts the threads that were waiting just before it. A wakeup is linked to a
 /// notification only if there was exactly one during the wait.

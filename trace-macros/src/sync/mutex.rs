@@ -13,7 +13,8 @@ use crate::tracking::seen::Seen;
 
 /// As [`std::sync::Mutex`], tracked.
 ///
-/// Use its guards with this crate's [`Condvar`](super::Condvar). The one in `std` would release the lock without recording it.
+/// Use its guards with this crate's [`Condvar`](super::Condvar). The one in `std` would release the lock without
+/// recording it.
 pub struct Mutex<T: ?Sized> {
     lock: Lock,
     inner: std::sync::Mutex<T>,

@@ -13,11 +13,11 @@ use crate::tracking::identity::{Identity, Name, Sort, short_type_name};
 use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
-/// A plain shared variable, as in Go: any thread can read or write it, with or without a lock. The trace records which write
-/// each read observed, so safe Rust can demonstrate a lost update or an unguarded read.
+/// A plain shared variable, as in Go: any thread can read or write it, with or without a lock. The trace records which
+/// write each read observed, so safe Rust can demonstrate a lost update or an unguarded read.
 ///
-/// Each access is atomic, so there is no undefined behavior. That internal synchronization is not recorded, and runs no user
-/// code except the allocator. Two accesses that no recorded lock or message orders count as a race.
+/// Each access is atomic, so there is no undefined behavior. That internal synchronization is not recorded, and runs no
+/// user code except the allocator. Two accesses that no recorded lock or message orders count as a race.
 ///
 /// ```
 /// use peerscope::sync::Shared;
@@ -85,7 +85,8 @@ impl<T: fmt::Debug> Shared<T> {
         T::clone(&self.read(Seen::here()))
     }
 
-    /// Reads the value without cloning it. `look` sees the value as of this call, even if another thread writes concurrently.
+    /// Reads the value without cloning it. `look` sees the value as of this call, even if another thread writes
+    /// concurrently.
     #[track_caller]
     pub fn with<R>(&self, look: impl FnOnce(&T) -> R) -> R {
         look(&self.read(Seen::here()))

@@ -90,8 +90,8 @@ impl Sleep {
         self.inner.is_elapsed()
     }
 
-    /// As [`Sleep::reset`](::tokio::time::Sleep::reset). The current sleep is recorded as cancelled, and a new one starts at
-    /// the next poll.
+    /// As [`Sleep::reset`](::tokio::time::Sleep::reset). The current sleep is recorded as cancelled, and a new one
+    /// starts at the next poll.
     #[track_caller]
     pub fn reset(self: Pin<&mut Self>, deadline: Instant) {
         let this = self.project();
@@ -131,7 +131,8 @@ pub fn interval_at(start: Instant, period: Duration) -> Interval {
     Interval { inner: ::tokio::time::interval_at(start, period) }
 }
 
-/// As [`tokio::time::Interval`]. Waiting for a tick is recorded as a sleep with no duration. `poll_tick` records nothing.
+/// As [`tokio::time::Interval`]. Waiting for a tick is recorded as a sleep with no duration. `poll_tick` records
+/// nothing.
 #[derive(Debug)]
 pub struct Interval {
     inner: ::tokio::time::Interval,

@@ -14,7 +14,8 @@ use crate::tokio::sync::{AcquireError, OwnedSemaphorePermit, Semaphore};
 use crate::tracking::channel::{Item, SendingEnd};
 use crate::tracking::seen::Line;
 
-/// As [`tokio_util::sync::PollSender`](original::PollSender). It records sends, with the line that created it, but no waits.
+/// As [`tokio_util::sync::PollSender`](original::PollSender). It records sends, with the line that created it, but no
+/// waits.
 pub struct PollSender<T> {
     /// Kept for as long as `inner` keeps the channel open.
     sender: Option<Sender<T>>,

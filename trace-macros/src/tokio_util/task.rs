@@ -18,7 +18,8 @@ pub mod task_tracker {
     pub use super::TaskTracker;
 }
 
-/// As [`tokio_util::task::TaskTracker`](original::TaskTracker), to which it dereferences. Its tasks are recorded; `wait` is not.
+/// As [`tokio_util::task::TaskTracker`](original::TaskTracker), to which it dereferences. Its tasks are recorded;
+/// `wait` is not.
 #[derive(Clone, Default)]
 pub struct TaskTracker(original::TaskTracker);
 

@@ -108,10 +108,8 @@ impl Mode {
 }
 
 /// The recording state of a lock.
-///
-/// The fields are ordered so that `kept`, which every release reads, is next to the original lock, which follows this
-/// struct in the wrapper.
-// In this order, so that what every release looks at lies beside the original, which stands behind this.
+// The fields are ordered so that `kept`, which every release reads, is next to the original lock, which follows this
+// struct in the wrapper.
 #[derive(Debug)]
 #[repr(C)]
 pub(crate) struct Lock {

@@ -8,8 +8,8 @@ use peerscope_format::vocabulary::Kind;
 use crate::recording::site::Site;
 use crate::tracking::seen::Seen;
 
-/// Marks the current thread or async task as a daemon: it may wait for work forever without being reported as hung or leaked.
-/// A daemon that is part of a deadlock cycle is still reported. Call it once, at the start of the task.
+/// Marks the current thread or async task as a daemon: it may wait for work forever without being reported as hung or
+/// leaked. A daemon that is part of a deadlock cycle is still reported. Call it once, at the start of the task.
 ///
 /// To declare instead that something outside the trace feeds a channel, condition variable or semaphore, call its
 /// `mark_external` method, such as [`Receiver::mark_external`](crate::sync::mpsc::Receiver::mark_external).
@@ -34,8 +34,8 @@ pub fn mark_daemon() {
 /// Defines `mark_external` for a tracked type; the expression marks its recording part.
 macro_rules! mark_external {
     (|$this:ident| $mark:expr) => {
-        /// Declares that something outside the trace can end waits on this object: a signal handler, a callback from C, an
-        /// untracked thread. A task that waits on it is idle, never hung. Call it once, after recording has started.
+        /// Declares that something outside the trace can end waits on this object: a signal handler, a callback from C,
+        /// an untracked thread. A task that waits on it is idle, never hung. Call it once, after recording has started.
         pub fn mark_external(&self) {
             #[cfg(feature = "record")]
             {

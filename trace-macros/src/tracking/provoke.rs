@@ -96,7 +96,8 @@ fn load() -> Option<Plan> {
     }))
 }
 
-/// A virtual clock would skip to the program's last timeout during a real delay, and a simulator's seed would lose its meaning.
+/// A virtual clock would skip to the program's last timeout during a real delay, and a simulator's seed would lose its
+/// meaning.
 fn has_virtual_clock() -> bool {
     #[cfg(feature = "tokio")]
     {

@@ -34,9 +34,8 @@ impl Seen {
         recorder().map(|recorder| Seen { recorder, caller })
     }
 
-    /// Records an event of `site` for the current task and scope. It is not inlined, so that the code is not duplicated
-    /// wherever a program uses a primitive.
-    // A call by itself, so that it does not stand wherever a program uses a primitive.
+    /// Records an event of `site` for the current task and scope.
+    // Not inlined, so that the code is not duplicated wherever a program uses a primitive.
     #[inline(never)]
     pub(crate) fn record<A: Args>(self, site: &'static Site, args: &A) {
         site.record_at(self.recorder, &here(), args, self.caller);

@@ -173,8 +173,8 @@ fn message(payload: &(dyn Any + Send)) -> String {
 #[derive(Debug)]
 #[must_use = "futures do nothing unless you `.await` or poll them"]
 pub struct Tracked<F: Future> {
-    /// Boxed, because an unoptimized build copies a future in each frame that it passes through. `None` once dropped, which
-    /// must happen inside the task.
+    /// Boxed, because an unoptimized build copies a future in each frame that it passes through. `None` once dropped,
+    /// which must happen inside the task.
     inner: Option<Pin<Box<F>>>,
     life: Life,
     turns: Turns,

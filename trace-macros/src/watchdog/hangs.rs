@@ -17,7 +17,7 @@ use super::picture::{Object, On, Picture, Task, Wait, object, show};
 /// Hung tasks, each with the time at which its wait began.
 pub(super) type Hung = BTreeSet<(String, u64)>;
 
-/// What the events show and the slots do not.
+/// Facts that only the events show, and the task slots do not.
 #[derive(Default)]
 pub(super) struct History {
     /// By channel: the tasks that have received from it.

@@ -48,8 +48,8 @@ pub fn read(input: &mut impl BufRead) -> Result<(Image, Vec<Problem>), ReadError
     }
 }
 
-/// Whether a file that starts with `begin` is a trace for [`read`]: it contains a header, or an event whose `kind` is in
-/// the vocabulary.
+/// Whether a file that starts with `begin` is a trace for [`read`]: it contains a header, or an event whose `kind` is
+/// in the vocabulary.
 pub fn is_trace(begin: &[u8]) -> bool {
     let (mut input, mut line) = (begin, Line::default());
     let mut lines = Lines::new(&mut input, begin);

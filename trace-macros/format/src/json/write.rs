@@ -73,8 +73,8 @@ impl<W: Write> LineWriter<W> {
         self.end()
     }
 
-    /// Writes an event. `ts` is in ns since the start of the trace. The `simulated` time, in ns, is written unless the record
-    /// has its own.
+    /// Writes an event. `ts` is in ns since the start of the trace. The `simulated` time, in ns, is written unless the
+    /// record has its own.
     ///
     /// # Errors
     /// If writing fails.
@@ -108,7 +108,7 @@ impl<W: Write> LineWriter<W> {
         let infos = record.kind().map_or(&[][..], |kind| kind.fields());
         for (place, info) in infos.iter().enumerate() {
             let own = fields.iter().rfind(|(_, slot, _)| *slot == Slot::Own(place as u8));
-            // A typed field that is null says nothing, except that a null vote means "no vote".
+            // Null in a typed field means absent, except that a null vote means "no vote".
             let is_vote = rules::is_vote(info);
             let said = |value: &ValueRef<'_>| is_vote || info.ty == FieldType::Any || !matches!(value, ValueRef::Null);
             if let Some((.., own)) = own.filter(|(.., own)| said(own)) {

@@ -103,7 +103,8 @@ impl ImageBuilder {
         id
     }
 
-    /// The context id and task for [`Self::push_as`]. Once there are many contexts, numbered tasks share that of their peer.
+    /// The context id and task for [`Self::push_as`]. Once there are many contexts, numbered tasks share that of their
+    /// peer.
     pub fn writer(&mut self, context: &Context) -> (u32, Option<u64>) {
         match context.task {
             Some(Value::U64(task)) if self.contexts.len() >= MAX_TASK_CONTEXTS => {

@@ -20,7 +20,8 @@ pub const TASK: u64 = 3;
 /// The smallest id that a shape is given.
 pub const FIRST_SHAPE: u32 = 4;
 
-/// Appends a control record: from here on, records belong to `context` and carry `term`. The task is again the context's own.
+/// Appends a control record: from here on, records belong to `context` and carry `term`. The task is again the
+/// context's own.
 #[inline]
 pub fn put_context(sink: &mut impl Sink, context: u32, term: Option<Term>) {
     put_u64(sink, CONTEXT);

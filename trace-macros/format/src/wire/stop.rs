@@ -1,5 +1,5 @@
-//! The stop record: when and why a supervisor ended the process. It occupies reserved bytes of the file head, so another
-//! process can write it, and readers that predate it ignore it.
+//! The stop record: when and why a supervisor ended the process. It occupies reserved bytes of the file head, so
+//! another process can write it, and readers that predate it ignore it.
 
 use std::io::{Read, Seek, SeekFrom, Write};
 

@@ -14,8 +14,8 @@ use super::{
 use crate::tracking::channel::{ReceivingEnd, SendingEnd};
 use crate::tracking::seen::Seen;
 
-/// As [`crossbeam_channel::Select`]. A select that blocks records the start of every case and the end of the chosen one, all
-/// with the same `select` id. One that does not block records only the chosen operation.
+/// As [`crossbeam_channel::Select`]. A select that blocks records the start of every case and the end of the chosen
+/// one, all with the same `select` id. One that does not block records only the chosen operation.
 #[derive(Clone)]
 pub struct Select<'a> {
     inner: crossbeam_channel::Select<'a>,

@@ -5,15 +5,17 @@
 
 /// As [`crossbeam_channel::select!`]: waits for several operations and runs the first that is ready.
 ///
-/// A case is `recv(receiver) -> result => body`, `send(sender, value) -> result => body`, `default => body` (nothing is possible
-/// now), or `default(timeout) => body` (nothing was possible in time). All its events carry the line of the macro.
+/// A case is `recv(receiver) -> result => body`, `send(sender, value) -> result => body`, `default => body` (nothing is
+/// possible now), or `default(timeout) => body` (nothing was possible in time). All its events carry the line of the
+/// macro.
 #[macro_export]
 #[doc(hidden)]
 macro_rules! __crossbeam_select {
     ($($cases:tt)*) => { $crate::__crossbeam_cases!(@parse new [] [] $($cases)*) };
 }
 
-/// As [`crossbeam_channel::select_biased!`]: as [`select!`](super::select!), but the first case that is possible goes first.
+/// As [`crossbeam_channel::select_biased!`]: as [`select!`](super::select!), but the first case that is possible goes
+/// first.
 #[macro_export]
 #[doc(hidden)]
 macro_rules! __crossbeam_select_biased {
@@ -94,7 +96,8 @@ macro_rules! __crossbeam_cases {
         )
     }};
 
-    // Everything that borrows the channels is moved before a body runs, so that the body can borrow their owner mutably.
+    // Everything that borrows the channels is moved before a body runs, so that the body can borrow their owner
+    // mutably.
     (@select $select:ident [] $cases:tt) => {{
         let selected = { $select }.select();
         $crate::__crossbeam_cases!(@complete selected $cases)

@@ -14,8 +14,8 @@ use peerscope_format::filter::Level;
 ///
 /// A program has only one logger, so install the bridge and pass your own logger to [`LogBridge::and`].
 ///
-/// While a bridge is installed, the `tracing` layer ignores events from `tracing-log`, to avoid duplicates. The `log-always`
-/// feature of `tracing` emits every event both ways: with it, use either the bridge or the layer.
+/// While a bridge is installed, the `tracing` layer ignores events from `tracing-log`, to avoid duplicates. The
+/// `log-always` feature of `tracing` emits every event both ways: with it, use either the bridge or the layer.
 ///
 /// ```
 /// use log::LevelFilter;

@@ -25,8 +25,8 @@ use crate::rpc;
 
 /// The names of the `tracing` events and fields that a simulated network emits.
 ///
-/// [`LayerBuilder::network`](super::LayerBuilder::network) uses them to record when each message is sent, received, delayed or
-/// lost, and the viewer draws it as an arrow. The messages do not need to carry an id.
+/// [`LayerBuilder::network`](super::LayerBuilder::network) uses them to record when each message is sent, received,
+/// delayed or lost, and the viewer draws it as an arrow. The messages do not need to carry an id.
 #[derive(Clone, Copy, Debug)]
 pub struct SimulatedNetwork {
     /// The `tracing` target of the network's events and spans. Its submodules match too.
@@ -52,8 +52,8 @@ pub struct SimulatedNetwork {
 }
 
 impl SimulatedNetwork {
-    /// The names that [turmoil](https://docs.rs/turmoil) uses. Its clock cannot be read during a send, so sends and losses
-    /// carry no simulated time.
+    /// The names that [turmoil](https://docs.rs/turmoil) uses. Its clock cannot be read during a send, so sends and
+    /// losses carry no simulated time.
     ///
     /// ```
     /// use peerscope::{PeerscopeLayer, SimulatedNetwork};

@@ -45,7 +45,7 @@ impl Prepared {
         let run = |own: &Belongings| {
             let Ok(mut buffer) = own.prepared.try_borrow_mut() else { return false };
             if buffer.capacity() == 0 {
-                // So that a thread that lives for one event need not have it grow.
+                // Reserve once, so that a thread that records a single event does not have to grow the buffer.
                 buffer.reserve(FIRST);
             }
             write(&mut buffer);

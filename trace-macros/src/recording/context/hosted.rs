@@ -32,8 +32,8 @@ pub struct Hosted {
 }
 
 impl Peer {
-    /// As [`Peer::enter`], for a simulator that runs several peers on one thread. Each peer is recorded as a separate task, as
-    /// if it had its own machine, so only messages order the events of different peers.
+    /// As [`Peer::enter`], for a simulator that runs several peers on one thread. Each peer is recorded as a separate
+    /// task, as if it had its own machine, so only messages order the events of different peers.
     ///
     /// ```
     /// let peers = [peerscope::Peer::new(0), peerscope::Peer::new(1)];

@@ -8,8 +8,8 @@ use std::panic::Location;
 use super::peer::{Called, InScope, Peer, PeerId, ScopeRef, TermArg};
 use crate::{commit, role, term, vote};
 
-/// Records a peer that another library runs, from repeated observations of its state, such as its messages or metrics. Only
-/// changes become events.
+/// Records a peer that another library runs, from repeated observations of its state, such as its messages or metrics.
+/// Only changes become events.
 ///
 /// ```
 /// let mut node = peerscope::Observed::follower(peerscope::Peer::new(0), 0);

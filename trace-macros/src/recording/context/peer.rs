@@ -17,8 +17,8 @@ use crate::recording::arg::Arg;
 use crate::recording::recorder::recorder;
 use crate::recording::site::Site;
 
-/// One incarnation of a peer (a node of a distributed program, from a start to the next stop), with its current term. Clones
-/// are cheap and share the term.
+/// One incarnation of a peer (a node of a distributed program, from a start to the next stop), with its current term.
+/// Clones are cheap and share the term.
 ///
 /// After [`Peer::enter`], the events of a thread belong to the peer, as do those of the threads that it spawns through
 /// [`crate::thread`].
@@ -53,8 +53,8 @@ impl Peer {
         scope::current().filter(|scope| scope.peer.is_some()).map(|scope| Peer { scope })
     }
 
-    /// Starts an incarnation of the peer `id` (a number or a short string) in the thread's current test. A second call with the
-    /// same id in one test records a restart, as incarnation 1.
+    /// Starts an incarnation of the peer `id` (a number or a short string) in the thread's current test. A second call
+    /// with the same id in one test records a restart, as incarnation 1.
     #[track_caller]
     pub fn new(id: impl Into<PeerId>) -> Self {
         PeerBuilder::new(id).start()
@@ -65,8 +65,8 @@ impl Peer {
         PeerBuilder::new(id)
     }
 
-    /// Returns the latest incarnation of the peer `id` in the thread's current test and cluster, if a handle to it still
-    /// exists. Use it in a transport that knows only the id.
+    /// Returns the latest incarnation of the peer `id` in the thread's current test and cluster, if a handle to it
+    /// still exists. Use it in a transport that knows only the id.
     pub fn running(id: impl Into<PeerId>) -> Option<Peer> {
         let scope = scope::current();
         let (test, cluster) = match &scope {
@@ -86,8 +86,8 @@ impl Peer {
         }
     }
 
-    /// Attributes this thread's events to the peer until the guard is dropped. Write `let _in = peer.enter();`, since `let _ =
-    /// ...` drops the guard immediately.
+    /// Attributes this thread's events to the peer until the guard is dropped. Write `let _in = peer.enter();`, since
+    /// `let _ = ...` drops the guard immediately.
     pub fn enter(&self) -> Entered {
         scope::enter(self.scope.clone())
     }
@@ -97,8 +97,8 @@ impl Peer {
         self.scope.clone()
     }
 
-    /// Attributes events to the given source location. A transport or other library uses it to record its caller's line instead
-    /// of its own.
+    /// Attributes events to the given source location. A transport or other library uses it to record its caller's line
+    /// instead of its own.
     ///
     /// ```
     /// # use std::panic::Location;

@@ -18,10 +18,8 @@ use super::{belongings, task};
 
 /// The owner of a group of events. All handles to one incarnation of a peer share one `Scope`, which also holds the
 /// peer's current term.
-///
-/// The alignment keeps it off the cache line of its `Arc`'s reference count, which every thread writes when it enters
-/// the scope.
-// So aligned, it shares no line of the processor's cache with the number of its handles, which each thread changes that enters it.
+// The alignment keeps it off the cache line of its `Arc`'s reference count, which every thread writes when it enters
+// the scope.
 #[derive(Debug)]
 #[repr(align(64))]
 pub(crate) struct Scope {

@@ -58,8 +58,7 @@ impl Task {
 
 thread_local! {
     // These have no destructors, so they can be read until the thread is gone.
-    // `OWN` is the thread's own task. Its id is 0 until the thread is registered.
-    /// The thread itself; its id is 0 until it says its first word.
+    /// The thread's own task. Its id is 0 until the thread is registered.
     static OWN: Task = const { Task::new(0) };
     static CURRENT: Cell<*const Task> = const { Cell::new(std::ptr::null()) };
     static ENDS_UNSEEN: Cell<bool> = const { Cell::new(false) };

@@ -34,11 +34,11 @@ pub(crate) fn runs() -> MutexGuard<'static, Runs> {
     RUNS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A guard for a running test. Until it is dropped, this thread, the peers that it creates and the threads that it spawns
-/// belong to the test.
+/// A guard for a running test. Until it is dropped, this thread, the peers that it creates and the threads that it
+/// spawns belong to the test.
 ///
-/// Dropping it ends the test, as failed if the thread is panicking and otherwise as passed. Call [`Test::end`] to set the
-/// verdict yourself.
+/// Dropping it ends the test, as failed if the thread is panicking and otherwise as passed. Call [`Test::end`] to set
+/// the verdict yourself.
 ///
 /// ```
 /// let test = peerscope::Test::begin("re-election");

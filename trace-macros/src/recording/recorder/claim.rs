@@ -115,7 +115,8 @@ impl Found {
     }
 }
 
-/// `trace.pscope` becomes `trace.4711.pscope`, then `trace.4711.2.pscope`; `run.4711.pscope` becomes `run.4711.2.pscope`.
+/// `trace.pscope` becomes `trace.4711.pscope`, then `trace.4711.2.pscope`; `run.4711.pscope` becomes
+/// `run.4711.2.pscope`.
 fn other_name(path: &Path, names: &mut u32) -> PathBuf {
     let mut name = path.file_stem().unwrap_or_default().to_owned();
     let id = std::process::id().to_string();

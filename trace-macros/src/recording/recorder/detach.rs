@@ -1,7 +1,7 @@
 //! Completes the trace on Windows after `std::process::exit`, which skips the C runtime's exit hooks.
 //!
-//! The loader still runs TLS callbacks, but only after it has killed all other threads. A lock that one of them held is never
-//! released, so in that case the trace is left as after a crash.
+//! The loader still runs TLS callbacks, but only after it has killed all other threads. A lock that one of them held is
+//! never released, so in that case the trace is left as after a crash.
 
 use std::cell::Cell;
 use std::ffi::c_void;
@@ -19,8 +19,8 @@ use super::{OFF, STATE, started};
 static CALLBACK: extern "system" fn(*mut c_void, u32, *mut c_void) = on_loader_event;
 
 thread_local! {
-    /// Ctrl-C ends a process by the same call as `exit`, on the thread that ran the console's handlers. It must not look like
-    /// a normal exit, which would hide a hang.
+    /// Ctrl-C ends a process by the same call as `exit`, on the thread that ran the console's handlers. It must not
+    /// look like a normal exit, which would hide a hang.
     static IS_INTERRUPT: Cell<bool> = const { Cell::new(false) };
 }
 

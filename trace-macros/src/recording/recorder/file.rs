@@ -51,18 +51,18 @@ pub(crate) struct TraceFile {
     complete: AtomicBool,
     /// The number of chunks that were taken but whose header is not written yet.
     headless: AtomicU32,
-    /// Of a ring: the time of the latest event in a chunk that was closed.
+    /// For a ring, the time of the latest event in any closed chunk.
     closed_until: AtomicU64,
 }
 
-// SAFETY: the pointers lead into shared mappings that are never unmapped; chunks are handed out under the lock, each once,
-// and the head's counters are only touched as atomics.
+// SAFETY: the pointers lead into shared mappings that are never unmapped; chunks are handed out under the lock, each
+// once, and the head's counters are only touched as atomics.
 unsafe impl Send for TraceFile {}
 // SAFETY: as above.
 unsafe impl Sync for TraceFile {}
 
 impl TraceFile {
-    /// Creates the file with room for at most `size_limit` bytes, of which events take about `ring` where that is given.
+    /// Creates the file, limited to `size_limit` bytes. With `ring`, only about that many bytes of events are kept.
     pub(crate) fn create(
         path: &Path,
         head: &FileHead,
@@ -128,8 +128,8 @@ impl TraceFile {
     /// In a forked child, maps `new` at the address of `old`, a chunk of the parent's file, so that existing pointers
     /// stay valid.
     ///
-    /// Chunks are not page-aligned everywhere, so this also replaces the edges of both neighbors. Definitions must have been copied
-    /// already, and adjacent chunks must be replaced by adjacent chunks.
+    /// Chunks are not page-aligned everywhere, so this also replaces the edges of both neighbors. Definitions must have
+    /// been copied already, and adjacent chunks must be replaced by adjacent chunks.
     #[cfg(unix)]
     pub(super) fn put_over(&self, old: &Chunk, new: &Chunk) -> io::Result<()> {
         let number = new.u32_at(chunk_offset::NUMBER).load(Ordering::Relaxed);
@@ -263,7 +263,7 @@ impl TraceFile {
         self.closed_until.load(Ordering::Relaxed) >= ticks
     }
 
-    /// Closes a chunk of events for good.
+    /// Seals an event chunk. A ring may reuse it later.
     pub(crate) fn close_chunk(&self, chunk: Chunk, contents: Contents) {
         let again = Chunk { start: chunk.start };
         chunk.seal(contents.len);

@@ -61,7 +61,7 @@ pub(super) struct Ring {
     pub(super) closed: VecDeque<Closed>,
 }
 
-/// A chunk of events that nobody writes into any more.
+/// A sealed event chunk.
 pub(super) struct Closed {
     pub(super) chunk: Chunk,
     pub(super) contents: Contents,
@@ -81,7 +81,7 @@ impl Ring {
     fn new(chunks: u64) -> Self {
         // With fewer chunks, two threads would overwrite each other's latest events.
         let limit = usize::try_from(chunks).unwrap_or(usize::MAX).max(4);
-        // So that closing one later does not allocate, as a rule.
+        // Preallocate, so that closing a chunk normally does not allocate.
         Ring { limit, chunks: 0, closed: VecDeque::with_capacity(limit.min(1 << 16)) }
     }
 
@@ -121,8 +121,8 @@ impl Growing {
         self.limit = self.limit.saturating_add(2);
     }
 
-    /// The ring, if a chunk that is closed now may be reused. During the exit it may not: readers drop everything older than an
-    /// overwritten event, which would include `process.end`.
+    /// The ring, if a chunk that is closed now may be reused. During the exit it may not: readers drop everything older
+    /// than an overwritten event, which would include `process.end`.
     pub(super) fn open_ring(&mut self) -> Option<&mut Ring> {
         self.ring.as_mut().filter(|_| self.limit_at_exit.is_none())
     }

@@ -146,8 +146,8 @@ fn hand_on(signal: libc::c_int, code: libc::c_int, info: *mut libc::siginfo_t, c
     match before.sa_sigaction {
         libc::SIG_IGN if code <= 0 => {}
         libc::SIG_DFL | libc::SIG_IGN => {
-            // SAFETY: the action is the one that the system gave us. Once this handler returns, the store is tried again and fails
-            // again, or the signal that was sent comes again.
+            // SAFETY: the action is the one that the system gave us. Once this handler returns, the store is tried
+            // again and fails again, or the signal that was sent comes again.
             unsafe {
                 libc::sigaction(signal, before, null_mut());
                 if code <= 0 {

@@ -16,8 +16,8 @@ use peerscope_format::wire::Tick;
 
 pub(crate) use self::machine::{boot, host, monotonic_ns};
 
-/// Mappings start and end at multiples of this in the file, so that a forked child can replace parts of them. It is the page size of
-/// Apple silicon. Windows has no fork, and cannot map beyond the end of a file.
+/// Mappings start and end at multiples of this in the file, so that a forked child can replace parts of them. It is the
+/// page size of Apple silicon. Windows has no fork, and cannot map beyond the end of a file.
 const MAPPING_UNIT: usize = if cfg!(unix) { 16 << 10 } else { 4 << 10 };
 
 /// The clock of a trace: cheap ticks, and nanoseconds since its start for calibration.
@@ -159,9 +159,9 @@ fn write_zeros(file: &File, from: u64, len: u64) -> io::Result<()> {
 
 /// Takes the page faults of a mapped range now, in one go, and not one by one under the program's events.
 ///
-/// The range must lie in a mapping of `file` at `offset`, begin at a page and be unused. It is written with zeros first:
-/// a fault on a page that is not in the page cache makes the kernel read ahead by megabytes, which holds the thread up for
-/// more than a millisecond, though there is nothing to read in a file that is new.
+/// The range must lie in a mapping of `file` at `offset`, begin at a page and be unused. It is written with zeros
+/// first: a fault on a page that is not in the page cache makes the kernel read ahead by megabytes, which holds the
+/// thread up for more than a millisecond, though there is nothing to read in a file that is new.
 ///
 /// An error means that the disk is full after all. Not every file system honors a reservation.
 pub(crate) fn populate(file: &File, offset: u64, start: *mut u8, len: usize) -> io::Result<()> {
@@ -247,7 +247,7 @@ pub(crate) fn let_debuggers_look(process: u32) {
 /// Returns the start time of this process, in the system's units. Together with the process id, it identifies the
 /// process.
 pub(crate) fn process_start() -> Option<u64> {
-    // The program's name stands in parentheses, and may itself have some.
+    // The program's name is in parentheses, and may itself contain some.
     let status = std::fs::read_to_string("/proc/self/stat").ok()?;
     status.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()
 }
@@ -262,7 +262,8 @@ pub(crate) fn threads() -> Option<std::fs::ReadDir> {
     if cfg!(target_os = "linux") { std::fs::read_dir("/proc/self/task").ok() } else { None }
 }
 
-/// Creates a file that only its owner can read, or everybody if `shared`; an existing one is replaced, never written into.
+/// Creates a file that only its owner can read, or everybody if `shared`; an existing one is replaced, never written
+/// into.
 pub(crate) fn create_private(path: &Path, shared: bool) -> io::Result<File> {
     let mut options = File::options();
     options.read(true).write(true).create_new(true);
@@ -416,15 +417,15 @@ pub(crate) fn map(file: &File, offset: u64, len: usize) -> io::Result<*mut u8> {
     Ok(std::mem::ManuallyDrop::new(mapping).as_mut_ptr().wrapping_add(before))
 }
 
-/// Replaces a range from [`map`] with a range of `file` at the same position within a mapping unit. The rest of the first and
-/// last unit is replaced too.
+/// Replaces a range from [`map`] with a range of `file` at the same position within a mapping unit. The rest of the
+/// first and last unit is replaced too.
 #[cfg(unix)]
 pub(crate) fn map_over(start: *mut u8, len: usize, file: &File, offset: u64) -> io::Result<()> {
     use std::os::fd::AsRawFd;
     let (before, len) = widen(offset, len);
     let (start, offset) = (start.wrapping_sub(before), offset - before as u64);
     let (access, sort) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_FIXED);
-    // SAFETY: the range is mapped shared already, and used as bytes that anybody may change at any time.
+    // SAFETY: the range is already a shared mapping, and is only used as bytes that may change at any time.
     let mapped = unsafe { libc::mmap(start.cast(), len, access, sort, file.as_raw_fd(), offset as libc::off_t) };
     if mapped == start.cast() { Ok(()) } else { Err(io::Error::last_os_error()) }
 }

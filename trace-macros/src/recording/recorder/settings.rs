@@ -15,8 +15,9 @@ pub const RING_VARIABLE: &str = "PEERSCOPE_RING";
 /// The environment variable that limits the size of the trace; see [`crate::Builder::size_limit`].
 pub const LIMIT_VARIABLE: &str = "PEERSCOPE_LIMIT";
 
-/// The environment variable that identifies a run: any string that is unique to its processes. With it, a peer that restarts in
-/// a new process is recognized as the next incarnation, not as part of another run. `peerscope run` sets it.
+/// The environment variable that identifies a run: any string that is unique to its processes. With it, a peer that
+/// restarts in a new process is recognized as the next incarnation, not as part of another run. `peerscope run` sets
+/// it.
 pub const RUN_VARIABLE: &str = "PEERSCOPE_RUN";
 
 /// The environment variable with the id of a process whose debuggers may attach to this one.
@@ -45,7 +46,8 @@ impl Place {
     }
 }
 
-/// The folder of the workspace in which the user ran `cargo test`, which starts each test program in its own package instead.
+/// The folder of the workspace in which the user ran `cargo test`, which starts each test program in its own package
+/// instead.
 fn cargo_invoked_in() -> Option<PathBuf> {
     let folder = |variable| std::fs::canonicalize(std::env::var_os(variable)?).ok();
     let (package, shell) = (folder("CARGO_MANIFEST_DIR")?, folder("PWD")?);
@@ -56,8 +58,8 @@ fn cargo_invoked_in() -> Option<PathBuf> {
     (is_moved && package.ancestors().any(contains_shell)).then_some(shell)
 }
 
-/// The file that `pattern` stands for: `%p` becomes the process id, `%n` the program's name, `%%` a percent sign. A folder,
-/// or what ends in a slash, gets a file of this process's own.
+/// The file that `pattern` stands for: `%p` becomes the process id, `%n` the program's name, `%%` a percent sign. A
+/// folder, or what ends in a slash, gets a file of this process's own.
 fn trace_file(pattern: &str, folder: &Path) -> PathBuf {
     let path = folder.join(expand(pattern));
     if pattern.ends_with(std::path::is_separator) {

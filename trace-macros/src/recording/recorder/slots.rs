@@ -282,7 +282,8 @@ impl Slot {
     #[inline]
     fn u64_at(&self, offset: usize) -> &'static AtomicU64 {
         debug_assert!(offset.is_multiple_of(8) && offset + 8 <= SLOT);
-        // SAFETY: the slot is mapped for the life of the process and aligned to 64 bytes; the offset is a multiple of 8 in it.
+        // SAFETY: the slot is mapped for the life of the process and aligned to 64 bytes; the offset is a multiple of 8
+        // in it.
         unsafe { AtomicU64::from_ptr(self.0.add(offset).cast()) }
     }
 
@@ -297,9 +298,8 @@ impl Slot {
         unsafe { AtomicU32::from_ptr(self.0.add(offset::MORE).cast()) }
     }
 
-    /// Copies a record into the pin at `place`, which has `size` bytes, and returns whether it fits. This is a separate
-    /// function so that the code exists once, not once for each sort of record.
-    // A function by itself, so that there is one of it and not one for each sort of record.
+    /// Copies a record into the pin at `place`, which has `size` bytes, and returns whether it fits.
+    // A separate function, so that the code exists once and not once for each sort of record.
     #[inline(never)]
     fn pin(&self, place: usize, size: usize, record: &Written) -> bool {
         self.pin_here(place, size, record, None)

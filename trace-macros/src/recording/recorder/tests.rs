@@ -46,8 +46,8 @@ fn no_event_waits_for_a_lock() {
     talker.join().expect("it ends well");
 }
 
-/// Fills a file of `limit` chunks until tick 100 and begins the exit. Another thread records until tick 200 before the exiting
-/// one continues. Returns the latest overwritten tick.
+/// Fills a file of `limit` chunks until tick 100 and begins the exit. Another thread records until tick 200 before the
+/// exiting one continues. Returns the latest overwritten tick.
 fn exit_while_another_thread_records(limit: u64, ring: Option<u64>) -> u64 {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let head = FileHead {

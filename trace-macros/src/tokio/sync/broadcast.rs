@@ -16,7 +16,8 @@ use crate::tracking::identity::{Name, short_type_name};
 use crate::tracking::provoke::Point;
 use crate::tracking::seen::Seen;
 
-/// As [`tokio::sync::broadcast::channel`](original::channel), named in the trace after its item type: `broadcast<Event>`.
+/// As [`tokio::sync::broadcast::channel`](original::channel), named in the trace after its item type:
+/// `broadcast<Event>`.
 ///
 /// # Panics
 /// If `capacity` is 0 or more than tokio allows.

@@ -165,8 +165,8 @@ impl<T: ?Sized> Mutex<T> {
 
 crate::forward::lock_traits!(Mutex => inner);
 
-/// As [`tokio::sync::MutexGuard`](original::MutexGuard). The release is recorded before the lock is free, by the task that
-/// drops it, with the line that acquired it.
+/// As [`tokio::sync::MutexGuard`](original::MutexGuard). The release is recorded before the lock is free, by the task
+/// that drops it, with the line that acquired it.
 #[must_use = "if unused the Mutex will immediately unlock"]
 pub struct MutexGuard<'a, T: ?Sized> {
     // First, so that it has recorded the release before the lock is free.

@@ -19,9 +19,9 @@ use crate::tracking::seen::Seen;
 
 /// As [`tokio::sync::Notify`](::tokio::sync::Notify), tracked.
 ///
-/// It is recorded as a semaphore: a notification releases a permit (`sem.release`), and the notified task acquires it. As in
-/// tokio, a permit is stored if no task is waiting. `notify_waiters` releases one permit per waiter, so a call that comes too
-/// early releases 0 and stores nothing.
+/// It is recorded as a semaphore: a notification releases a permit (`sem.release`), and the notified task acquires it.
+/// As in tokio, a permit is stored if no task is waiting. `notify_waiters` releases one permit per waiter, so a call
+/// that comes too early releases 0 and stores nothing.
 pub struct Notify {
     permits: Permits,
     /// The number of tasks that are waiting.

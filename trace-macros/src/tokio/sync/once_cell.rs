@@ -21,7 +21,8 @@ pub struct OnceCell<T> {
 }
 
 impl<T> OnceCell<T> {
-    /// As [`OnceCell::new`](::tokio::sync::OnceCell::new), named in the trace after the type it holds: `OnceCell<Config>`.
+    /// As [`OnceCell::new`](::tokio::sync::OnceCell::new), named in the trace after the type it holds:
+    /// `OnceCell<Config>`.
     #[track_caller]
     pub fn new() -> Self {
         Self::const_new()

@@ -84,8 +84,8 @@ impl<T> Sender<T> {
         watch_closed(Seen::here(), &self.end, self.inner.closed())
     }
 
-    /// As [`Sender::poll_closed`](original::Sender::poll_closed). It records no wait, because the caller may stop polling at
-    /// any time.
+    /// As [`Sender::poll_closed`](original::Sender::poll_closed). It records no wait, because the caller may stop
+    /// polling at any time.
     pub fn poll_closed(&mut self, context: &mut Context<'_>) -> Poll<()> {
         self.inner.poll_closed(context)
     }
@@ -100,7 +100,8 @@ crate::forward::debug!(Sender<T> => inner, for T: fmt::Debug);
 
 /// As [`tokio::sync::oneshot::Receiver`](original::Receiver).
 ///
-/// A wait carries the source line of the `.await`. If you await `&mut receiver`, it carries the line that created the channel.
+/// A wait carries the source line of the `.await`. If you await `&mut receiver`, it carries the line that created the
+/// channel.
 pub struct Receiver<T> {
     // First, so that it has recorded the close before the sender can see it.
     wait: Waiting,

@@ -1,5 +1,5 @@
-//! Conversions between tracked channel ends and tokio's. Tracked values carry an id, so a conversion cannot reuse the channel:
-//! it creates a second one, and a task that relays the values.
+//! Conversions between tracked channel ends and tokio's. Tracked values carry an id, so a conversion cannot reuse the
+//! channel: it creates a second one, and a task that relays the values.
 
 use std::future::poll_fn;
 use std::pin::pin;

@@ -72,8 +72,8 @@ impl Semaphore {
         self.inner.add_permits(n);
     }
 
-    /// As [`Semaphore::forget_permits`](::tokio::sync::Semaphore::forget_permits). The permits are recorded as acquired and
-    /// never released.
+    /// As [`Semaphore::forget_permits`](::tokio::sync::Semaphore::forget_permits). The permits are recorded as acquired
+    /// and never released.
     #[track_caller]
     pub fn forget_permits(&self, n: usize) -> usize {
         let seen = Seen::here();
@@ -273,8 +273,8 @@ impl Semaphore {
 
 crate::forward::debug!(Semaphore => inner);
 
-/// As [`tokio::sync::SemaphorePermit`](::tokio::sync::SemaphorePermit). The release is recorded before other tasks can acquire
-/// the permit, with the line that acquired it.
+/// As [`tokio::sync::SemaphorePermit`](::tokio::sync::SemaphorePermit). The release is recorded before other tasks can
+/// acquire the permit, with the line that acquired it.
 #[must_use = "if unused the permit is released immediately"]
 pub struct SemaphorePermit<'a> {
     // First, so that it has recorded the release before others can take the permits.

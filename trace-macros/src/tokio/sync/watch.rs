@@ -1,8 +1,8 @@
 //! A drop-in replacement for [`tokio::sync::watch`], the channel that keeps only the latest value.
 //!
 //! Sends, waits for a change and each receiver's first read of a value are recorded; sequence numbers show skipped
-//! values. The read-write lock around the value is recorded under the channel's name: a [`Ref`] holds it for reading, and
-//! a send for writing.
+//! values. The read-write lock around the value is recorded under the channel's name: a [`Ref`] holds it for reading,
+//! and a send for writing.
 
 #[cfg_attr(not(feature = "record"), path = "watch/value_lock_off.rs")]
 mod value_lock;

@@ -16,10 +16,11 @@ use crate::tracking::seen::Line;
 
 /// As [`tokio::task::JoinHandle`](::tokio::task::JoinHandle).
 ///
-/// A join carries the source line of the `.await`. Inside a combinator such as `join_all`, it carries the line of the spawn.
+/// A join carries the source line of the `.await`. Inside a combinator such as `join_all`, it carries the line of the
+/// spawn.
 ///
-/// A task can stop awaiting `&mut handle` at any time. The wait is therefore recorded at each poll that returns `Pending`, and
-/// is known to last only until the next poll.
+/// A task can stop awaiting `&mut handle` at any time. The wait is therefore recorded at each poll that returns
+/// `Pending`, and is known to last only until the next poll.
 pub struct JoinHandle<T> {
     child: Child,
     spawned_at: Line,

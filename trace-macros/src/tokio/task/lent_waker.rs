@@ -11,7 +11,7 @@ use std::task::{Context, Poll};
 #[cfg(feature = "record")]
 use std::task::{Wake, Waker};
 
-/// Stands between a joining task and tokio; has no size without the feature `record`.
+/// Forwards wakeups from tokio to a joining task. It is zero-sized without the `record` feature.
 #[derive(Default)]
 pub(super) struct LentWaker(#[cfg(feature = "record")] Option<Arc<Slot>>);
 
@@ -57,7 +57,8 @@ impl LentWaker {
         poll(context)
     }
 
-    /// Stops counting the waker, because there is no task left to wait for. It still wakes its task, as it would in tokio.
+    /// Stops counting the waker, because there is no task left to wait for. It still wakes its task, as it would in
+    /// tokio.
     pub(super) fn retire(&self) {
         #[cfg(feature = "record")]
         if let Some(slot) = &self.0

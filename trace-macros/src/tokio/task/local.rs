@@ -13,7 +13,8 @@ use super::{JoinHandle, announced};
 
 /// As [`tokio::task::spawn_local`](::tokio::task::spawn_local).
 ///
-/// A local task may hold the guard of [`Peer::enter`](crate::Peer::enter) across an `.await`; it affects only that task.
+/// A local task may hold the guard of [`Peer::enter`](crate::Peer::enter) across an `.await`; it affects only that
+/// task.
 #[track_caller]
 pub fn spawn_local<F>(future: F) -> JoinHandle<F::Output>
 where

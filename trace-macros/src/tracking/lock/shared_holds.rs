@@ -31,8 +31,7 @@ impl Place {
 
 thread_local! {
     // These have no destructor and do not allocate, so they work until the thread is gone, and inside an allocator.
-    // `USED` has one bit for each occupied entry.
-    /// A bit for each place where one lies.
+    /// One bit for each occupied entry.
     static USED: Cell<u32> = const { Cell::new(0) };
     /// The entry of the thread's most recent shared acquisition.
     static LATEST: Cell<Place> = const { Cell::new(Place::NONE) };

@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::{MAY_HAVE_PLAN, Point, arrive};
 use crate::tracking::seen::Seen;
 
-/// A point in a future. It is pending from its first poll for as long as the plan says.
+/// A delay point in a future. From its first poll, it is pending for as long as the plan specifies.
 #[derive(Debug)]
 pub(crate) struct Pause(Option<Box<State>>);
 
@@ -54,7 +54,8 @@ impl Pause {
     }
 }
 
-/// Uses a thread, because the runtime may have no timer. The census sees that thread sleep, so the task does not count as hung.
+/// Uses a thread, because the runtime may have no timer. The census sees that thread sleep, so the task does not count
+/// as hung.
 fn wake_after(duration: Duration, waker: &Waker) -> Option<Arc<Mutex<Option<Waker>>>> {
     let alarm = Arc::new(Mutex::new(Some(waker.clone())));
     let unless_cancelled = Arc::downgrade(&alarm);

@@ -99,7 +99,8 @@ pub(super) struct Notes {
     waker: usize,
     /// Recorded waits that share the waker of another.
     pub(super) shared: usize,
-    /// A wait began under a combinator with wakers of its own, such as `FuturesUnordered`, which may hide untracked waits.
+    /// A wait began under a combinator with wakers of its own, such as `FuturesUnordered`, which may hide untracked
+    /// waits.
     pub(super) is_nested: bool,
     /// Recorded waits that were polled with the task's own waker.
     pub(super) direct: usize,

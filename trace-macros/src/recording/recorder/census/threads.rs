@@ -30,7 +30,8 @@ static ROLES: [AtomicU64; 8192] = [const { AtomicU64::new(0) }; 8192];
 const TASK_BITS: u32 = 40;
 const TASK_MASK: u64 = (1 << TASK_BITS) - 1;
 
-/// How long a spawned thread that the trace does not show must stay parked before it no longer counts as a possible waker.
+/// How long a spawned thread that the trace does not show must stay parked before it no longer counts as a possible
+/// waker.
 const STRANGER_NS: u64 = 1_000_000_000;
 
 /// Sets the role of this thread. Safe in a signal handler.
@@ -70,8 +71,8 @@ enum State {
 pub(super) struct Threads(HashMap<u64, (String, u64)>);
 
 impl Threads {
-    /// Fills in `census` and returns the number of threads. Threads are read one by one, so one counts as parked only if it has not
-    /// run since the previous count.
+    /// Fills in `census` and returns the number of threads. Threads are read one by one, so one counts as parked only
+    /// if it has not run since the previous count.
     pub(super) fn count(&mut self, census: &mut Census) -> u32 {
         let Some(threads) = crate::recording::recorder::os::threads() else { return 0 };
         let before = std::mem::take(&mut self.0);
@@ -124,8 +125,8 @@ fn switches(path: &Path) -> Option<String> {
 mod system {
     use super::State;
 
-    /// Called at the start and end of every thread, so it avoids a system call: the C library computes the id of a thread's CPU
-    /// clock from its cached thread id, and the kernel's ABI defines that as `!tid << 3 | 6`.
+    /// Called at the start and end of every thread, so it avoids a system call: the C library computes the id of a
+    /// thread's CPU clock from its cached thread id, and the kernel's ABI defines that as `!tid << 3 | 6`.
     pub(crate) fn thread_id() -> u64 {
         let mut clock = 0;
         // SAFETY: the calling thread is alive, and `clock` is writable.
@@ -140,7 +141,8 @@ mod system {
     pub(super) fn state(call: &str) -> State {
         let mut words = call.split(' ');
         match words.next().and_then(|number| number.parse().ok()) {
-            // The operations of parking_lot, std and `pthread_join`. Not that of `sem_wait`, which a signal handler can end.
+            // The operations of parking_lot, std and `pthread_join`. Not that of `sem_wait`, which a signal handler can
+            // end.
             Some(libc::SYS_futex) => match (words.nth(1), words.nth(1)) {
                 (Some("0x80" | "0x89" | "0x109"), Some("0x0")) => State::Parked,
                 _ => State::Idle,

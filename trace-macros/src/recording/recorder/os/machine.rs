@@ -7,7 +7,8 @@ pub(crate) use self::system::{boot, host, monotonic_ns};
 
 #[cfg(unix)]
 mod system {
-    /// The clock behind `Instant` and Go's runtime, in ns. On macOS, `CLOCK_MONOTONIC` differs from it by the time spent asleep.
+    /// The clock behind `Instant` and Go's runtime, in ns. On macOS, `CLOCK_MONOTONIC` differs from it by the time
+    /// spent asleep.
     pub(crate) fn monotonic_ns() -> Option<u64> {
         let clock = cfg_select! {
             target_vendor = "apple" => libc::CLOCK_UPTIME_RAW,

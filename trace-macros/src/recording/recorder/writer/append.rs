@@ -101,8 +101,8 @@ pub(crate) fn append_hold(
     end_held(recorder, shape, values, out)
 }
 
-/// The fast path of [`append_hold`] for a lock. Returns the pin, and the values for [`try_release`]. If it returns `None`, it has
-/// recorded nothing.
+/// The fast path of [`append_hold`] for a lock. Returns the pin, and the values for [`try_release`]. If it returns
+/// `None`, it has recorded nothing.
 #[inline(always)]
 pub(crate) fn try_acquire(
     recorder: &Recorder,
@@ -336,7 +336,7 @@ impl Writer {
         };
         let (mut out, term) = (Reserved::at(self.next), scope.encoded_term());
         if !self.is_said {
-            // A context ends what was said of a task.
+            // A context record also resets the current task.
             let is_new = self.context != self.context_id || self.task == NOBODY;
             out = put_whose(out, is_new.then_some(self.context_id), self.task, (self.term != term, term));
             (self.is_said, self.context, self.term) = (true, self.context_id, term);
