@@ -33,7 +33,7 @@ pub fn watchdog(after: Duration) -> Watchdog {
     let (stop, stopped) = channel();
     let thread = crate::trace_path().and_then(|path| {
         let trace = File::open(path).ok()?;
-        let told = Arc::clone(&reports);
+        let printed = Arc::clone(&reports);
         let watch = move || {
             let mut watch =
                 Watch { trace, after, known: Hung::new(), suspects: Hung::new(), history: History::default() };
@@ -41,8 +41,8 @@ pub fn watchdog(after: Duration) -> Watchdog {
             let pause = (after / 4).clamp(Duration::from_millis(10), Duration::from_secs(1));
             while stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
                 if let Some(text) = watch.look() {
-                    tell(&text);
-                    told.fetch_add(1, Ordering::Release);
+                    print_report(&text);
+                    printed.fetch_add(1, Ordering::Release);
                 }
             }
         };
@@ -106,12 +106,12 @@ impl Watch {
         }
         let is_new = !waits.is_subset(&self.known);
         self.known = waits;
-        is_new.then(|| picture.in_words(self.known.len(), self.after))
+        is_new.then(|| picture.report_text(self.known.len(), self.after))
     }
 }
 
 /// Writes to stderr, bypassing the stderr lock, which the program may hold.
-fn tell(text: &str) {
+fn print_report(text: &str) {
     #[cfg(unix)]
     {
         use std::os::fd::AsFd as _;

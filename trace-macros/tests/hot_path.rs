@@ -26,22 +26,22 @@ use common::{eventually, recorded};
 static ALLOCATOR: counting::Counting = counting::Counting;
 
 /// A peer, and what it shares with others.
-struct Deeds {
+struct Workload {
     peer: Peer,
     mutex: Mutex<u64>,
     members: RwLock<[u64; 3]>,
 }
 
-impl Deeds {
+impl Workload {
     fn new() -> Self {
         let subscriber = tracing_subscriber::registry().with(peerscope::layer());
         tracing::subscriber::set_global_default(subscriber).expect("there is no other");
-        Deeds { peer: Peer::new(1), mutex: Mutex::new(0), members: RwLock::new([0, 1, 2]) }
+        Workload { peer: Peer::new(1), mutex: Mutex::new(0), members: RwLock::new([0, 1, 2]) }
     }
 
     /// All of it takes about 200 bytes.
     fn do_all(&self) {
-        let Deeds { peer, mutex, members } = self;
+        let Workload { peer, mutex, members } = self;
         let mut term = mutex.lock().expect("nobody panics");
         *term += 1;
         dprintf!(peer, vote, "term {term}, ask {} peers", 3, name = "candidate");
@@ -58,10 +58,10 @@ const TIMES: usize = 50;
 #[test]
 fn no_event_allocates() {
     let trace = recorded(|| {
-        let deeds = Deeds::new();
-        deeds.do_all();
+        let workload = Workload::new();
+        workload.do_all();
         let before = counting::allocations();
-        (0..TIMES).for_each(|_| deeds.do_all());
+        (0..TIMES).for_each(|_| workload.do_all());
         assert_eq!(counting::allocations(), before);
         // Check that an allocation would be detected.
         drop(mpsc::channel::<u64>());
@@ -73,10 +73,10 @@ fn no_event_allocates() {
 #[test]
 fn no_event_is_a_system_call() {
     let trace = recorded(|| {
-        let deeds: &Deeds = Box::leak(Box::new(Deeds::new()));
-        assert!(survives_without_the_system(deeds, || (0..TIMES).for_each(|_| deeds.do_all())));
+        let workload: &Workload = Box::leak(Box::new(Workload::new()));
+        assert!(survives_without_the_system(workload, || (0..TIMES).for_each(|_| workload.do_all())));
         // Check that a system call would be detected.
-        assert!(!survives_without_the_system(deeds, std::thread::yield_now));
+        assert!(!survives_without_the_system(workload, std::thread::yield_now));
     });
     assert_eq!(trace.count(Kind::Role), TIMES + 2);
 }
@@ -99,11 +99,11 @@ fn give_up_the_system() {
 }
 
 /// Whether a warmed-up thread survives `run`, while the kernel kills it at its first system call.
-fn survives_without_the_system(deeds: &'static Deeds, run: impl FnOnce() + Send + 'static) -> bool {
+fn survives_without_the_system(workload: &'static Workload, run: impl FnOnce() + Send + 'static) -> bool {
     let thread = Arc::new((AtomicI32::new(0), AtomicBool::new(false)));
     let own = thread.clone();
     std::thread::spawn(move || {
-        deeds.do_all();
+        workload.do_all();
         // SAFETY: the call has no argument.
         own.0.store(unsafe { libc::gettid() }, Ordering::Release);
         give_up_the_system();

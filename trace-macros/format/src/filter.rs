@@ -159,9 +159,9 @@ impl Filter {
 
     /// Returns for which peers events of this topic and level are recorded.
     pub fn wanted(&self, topic: &str, level: Level) -> Wanted {
-        let nobody = self.wants(topic, level, None);
-        let differs = |(peer, _): &(Value, Level)| self.wants(topic, level, Some(peer)) != nobody;
-        match nobody {
+        let without_peer = self.wants(topic, level, None);
+        let differs = |(peer, _): &(Value, Level)| self.wants(topic, level, Some(peer)) != without_peer;
+        match without_peer {
             _ if self.peers.iter().any(differs) => Wanted::ByPeer,
             true => Wanted::Always,
             false => Wanted::Never,
@@ -244,8 +244,8 @@ impl<'a> Part<'a> {
             }
         };
         if let Some(peer) = name.strip_prefix("peer.") {
-            let say = "missing peer id; write `peer.2=debug`";
-            return if peer.is_empty() { Err(say.into()) } else { Ok(Part::Peer(Id::parse(peer).into(), level)) };
+            let message = "missing peer id; write `peer.2=debug`";
+            return if peer.is_empty() { Err(message.into()) } else { Ok(Part::Peer(Id::parse(peer).into(), level)) };
         }
         if let Some(kind) = Kind::from_name(name).filter(|kind| kind.topic() != name) {
             return Err(format!("expected a topic, found an event kind; write `{}`", kind.topic()));

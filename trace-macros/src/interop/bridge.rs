@@ -22,7 +22,7 @@ use peerscope_format::vocabulary::Kind;
 #[cfg(feature = "log")]
 pub use self::log::LogBridge;
 #[cfg(all(feature = "log", feature = "tracing"))]
-pub(crate) use self::log::hears_log;
+pub(crate) use self::log::has_log_bridge;
 #[cfg(feature = "slog")]
 pub use self::slog::SlogDrain;
 use crate::recording::arg::{Arg, Formatted, constant, source_line};
@@ -31,7 +31,7 @@ use crate::recording::recorder::{Form, append, recorder};
 use crate::recording::site::Pinning;
 
 /// A record of another logger.
-struct Told<'a> {
+struct LogRecord<'a> {
     level: Level,
     topic: &'a str,
     message: fmt::Arguments<'a>,
@@ -62,22 +62,22 @@ fn is_wanted(level: Level, topic: &str) -> bool {
 
 /// Records a message with the key-value pairs that `collect` finds. Both involve user code, so they are encoded before
 /// the record begins.
-fn tell(told: &Told<'_>, collect: impl FnOnce(&mut KeyValues)) {
+fn record_entry(entry: &LogRecord<'_>, collect: impl FnOnce(&mut KeyValues)) {
     let Some(recorder) = recorder() else { return };
-    let message = Formatted::new(told.message);
+    let message = Formatted::new(entry.message);
     KeyValues::with(collect, |values| {
-        let (key, variant) = told.shape_key();
-        let Some(shape) = recorder.foreign_shape(key, variant, || told.shape()) else { return recorder.lose() };
-        let source = told.source();
-        let max_len = message.max_len() + values.bytes.len() + 32 + told.topic.max_len() + source.max_len();
+        let (key, variant) = entry.shape_key();
+        let Some(shape) = recorder.foreign_shape(key, variant, || entry.shape()) else { return recorder.lose() };
+        let source = entry.source();
+        let max_len = message.max_len() + values.bytes.len() + 32 + entry.topic.max_len() + source.max_len();
         with_current(|scope| {
             append(recorder, scope, Form { shape, pinning: Pinning::Talks }, max_len, |out| {
                 message.put(out);
                 out.put(9);
                 put_u64(out, values.count);
                 out.put_slice(&values.bytes);
-                if let Place::Somewhere { .. } = told.place {
-                    told.topic.put(out);
+                if let Place::Somewhere { .. } = entry.place {
+                    entry.topic.put(out);
                     source.put(out);
                 }
             });
@@ -85,7 +85,7 @@ fn tell(told: &Told<'_>, collect: impl FnOnce(&mut KeyValues)) {
     });
 }
 
-impl Told<'_> {
+impl LogRecord<'_> {
     /// Returns the cache key of its shape.
     fn shape_key(&self) -> (usize, u64) {
         static ELSEWHERE: u8 = 0;

@@ -32,7 +32,7 @@ use self::numbers::Numbers;
 use self::peers::{SpanPeer, peer_of};
 use self::values::{Described, MAX_VALUES, Named, Values, with_values};
 #[cfg(feature = "log")]
-use crate::interop::bridge::hears_log;
+use crate::interop::bridge::has_log_bridge;
 use crate::recording::arg::{Arg, constant, source_line};
 use crate::recording::context::hosted::{self, Hosted};
 use crate::recording::context::scope::{self, Scope};
@@ -214,7 +214,7 @@ fn is_from_log(metadata: &Metadata<'_>) -> bool {
 
 /// Without the `log` feature, there is no bridge.
 #[cfg(not(feature = "log"))]
-fn hears_log() -> bool {
+fn has_log_bridge() -> bool {
     false
 }
 
@@ -251,11 +251,11 @@ impl PeerscopeLayer {
         S: Subscriber + for<'l> LookupSpan<'l>,
     {
         let network = self.network.as_ref();
-        network.is_some_and(|network| context.metadata(id).is_some_and(|metadata| network.says.owns(metadata)))
+        network.is_some_and(|network| context.metadata(id).is_some_and(|metadata| network.schema.owns(metadata)))
     }
 
     fn peer_field(&self, metadata: &Metadata<'_>) -> Option<&'static str> {
-        peer_field(self.peer_field, self.network.as_ref().map(|network| &network.says), metadata)
+        peer_field(self.peer_field, self.network.as_ref().map(|network| &network.schema), metadata)
     }
 }
 
@@ -266,13 +266,13 @@ where
     fn on_event(&self, event: &Event<'_>, context: Context<'_, S>) {
         let Some(recorder) = recorder() else { return };
         // Check this here and not in the filter, which `tracing-log` calls with the record's own target.
-        if hears_log() && is_from_log(event.metadata()) || self.ignores(|| Some(event.metadata())) {
+        if has_log_bridge() && is_from_log(event.metadata()) || self.ignores(|| Some(event.metadata())) {
             return;
         }
         let names_peers = self.peer_field.is_some() || self.network.is_some();
         let span = if names_peers { context.event_span(event) } else { None };
         let peer = span.and_then(|span| span.extensions().get::<SpanPeer>().cloned());
-        if let Some(network) = self.network.as_ref().filter(|network| network.says.wants(event.metadata())) {
+        if let Some(network) = self.network.as_ref().filter(|network| network.schema.wants(event.metadata())) {
             let here = peer.as_ref().map(|peer| &*peer.0);
             if network.record(recorder, event, here) || !self.is_line(recorder, event.metadata()) {
                 return;
@@ -280,14 +280,14 @@ where
         }
         if let Some(numbers) = Numbers::usual_at(event.metadata()) {
             let mut done = false;
-            in_name_of(peer.as_ref(), |scope| done = record_numbers(recorder, scope, event, numbers));
+            with_peer_scope(peer.as_ref(), |scope| done = record_numbers(recorder, scope, event, numbers));
             if done {
                 return;
             }
         }
         with_values(|values| {
             event.record(values);
-            in_name_of(peer.as_ref(), |scope| record_event(recorder, scope, event, values));
+            with_peer_scope(peer.as_ref(), |scope| record_event(recorder, scope, event, values));
         });
     }
 
@@ -373,7 +373,7 @@ thread_local! {
 struct SpanFields(Vec<u8>, u64);
 
 /// Runs `run` with the scope of a span's peer, else with the current one.
-fn in_name_of(peer: Option<&SpanPeer>, run: impl FnOnce(&Scope)) {
+fn with_peer_scope(peer: Option<&SpanPeer>, run: impl FnOnce(&Scope)) {
     match peer {
         Some(SpanPeer(scope)) => run(scope),
         None => scope::with_current(run),
@@ -469,7 +469,7 @@ where
     };
     let extensions = span.extensions();
     let (entries, count) = extensions.get::<SpanFields>().map_or((&[][..], 0), |fields| (&fields.0[..], fields.1));
-    in_name_of(extensions.get::<SpanPeer>(), |scope| {
+    with_peer_scope(extensions.get::<SpanPeer>(), |scope| {
         if !recorder.filter().wants(metadata.target(), level(metadata.level()), scope.peer.as_ref()) {
             return;
         }

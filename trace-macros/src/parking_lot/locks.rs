@@ -12,7 +12,7 @@ use lock_api::GetThreadId as _;
 use super::ReentrantMutexGuard;
 use super::raw_mutex::{RawFairMutex, RawMutex};
 use super::raw_rw_lock::RawRwLock;
-use super::tracked::Said;
+use super::tracked::CallerLine;
 use crate::tracking::identity::{Name, short_type_name};
 
 macro_rules! lock {
@@ -114,7 +114,7 @@ impl<T: ?Sized> ReentrantMutex<T> {
     #[inline]
     #[track_caller]
     pub fn lock(&self) -> ReentrantMutexGuard<'_, T> {
-        let _said = Said::here();
+        let _caller = CallerLine::here();
         self.0.lock()
     }
 
@@ -122,21 +122,21 @@ impl<T: ?Sized> ReentrantMutex<T> {
     #[inline]
     #[track_caller]
     pub fn try_lock(&self) -> Option<ReentrantMutexGuard<'_, T>> {
-        let _said = Said::here();
+        let _caller = CallerLine::here();
         self.0.try_lock()
     }
 
     /// Same as in the original type.
     #[track_caller]
     pub fn try_lock_for(&self, timeout: Duration) -> Option<ReentrantMutexGuard<'_, T>> {
-        let _said = Said::here();
+        let _caller = CallerLine::here();
         self.0.try_lock_for(timeout)
     }
 
     /// Same as in the original type.
     #[track_caller]
     pub fn try_lock_until(&self, timeout: Instant) -> Option<ReentrantMutexGuard<'_, T>> {
-        let _said = Said::here();
+        let _caller = CallerLine::here();
         self.0.try_lock_until(timeout)
     }
 }

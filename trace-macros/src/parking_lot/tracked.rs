@@ -10,7 +10,7 @@ use std::panic::Location;
 
 use peerscope_format::vocabulary::Kind;
 
-pub(super) use self::lines::Said;
+pub(super) use self::lines::CallerLine;
 use crate::recording::site::Site;
 use crate::tracking::condition::Condition;
 use crate::tracking::identity::Name;
@@ -89,7 +89,7 @@ impl Tracked {
     fn upgraded(&self, seen: Seen, upgraded: bool, otherwise: &str) -> bool {
         static REFUSED: Site = Site::primitive(Kind::LockUpgrade, &["lock", "outcome"]);
         if upgraded {
-            self.lock.goes_on(Some(seen), (Mode::Upgradable, Mode::Exclusive));
+            self.lock.change_mode(Some(seen), (Mode::Upgradable, Mode::Exclusive));
         } else {
             seen.record(&REFUSED, &(self.lock.id(seen), otherwise));
         }
@@ -99,7 +99,7 @@ impl Tracked {
     /// Records a downgrade. Call it while the lock is still held in the mode `from`.
     #[track_caller]
     pub(super) fn downgrade(&self, from: Mode, to: Mode) {
-        self.lock.goes_on(self.seen(), (from, to));
+        self.lock.change_mode(self.seen(), (from, to));
     }
 
     /// Records a wait on `condition`. `wait` releases the lock, acquires it again, and returns whether it timed out.

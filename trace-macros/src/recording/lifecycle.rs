@@ -31,6 +31,6 @@ pub(crate) fn process_end(how: String) {
     use crate::recording::context::{peer, task};
     use crate::recording::emit;
     static SITE: Site = Site::primitive(Kind::ProcessEnd, &["how"]);
-    task::become_task(task::NOBODY);
+    task::become_task(task::NO_TASK);
     emit::emit(&SITE, &peer::Current, (how,));
 }

@@ -167,7 +167,7 @@ fn decide() -> bool {
     }
     match alone(decide_now) {
         Some(Ok(Begun::Anew)) => has_begun(),
-        Some(Err(error)) => os::say(format_args!("recording is disabled: {error}")),
+        Some(Err(error)) => os::warn(format_args!("recording is disabled: {error}")),
         Some(Ok(Begun::Already)) | None => {}
     }
     STATE.now.load(Ordering::Relaxed) == ON
@@ -187,7 +187,7 @@ fn decide_now() -> io::Result<Begun> {
     }
     let pattern = || std::env::var_os(TRACE_VARIABLE).filter(|pattern| !pattern.is_empty());
     let begun = match RECORDER.get() {
-        Some(of_parent) => Builder::at(of_parent.place.clone()).go_on(of_parent, &of_parent.folder),
+        Some(of_parent) => Builder::at(of_parent.place.clone()).resume_in_child(of_parent, &of_parent.folder),
         None => pattern().map_or(Ok(Begun::Already), |pattern| {
             Builder::at(Place::Pattern(pattern.to_string_lossy().into_owned())).begin()
         }),
@@ -300,13 +300,13 @@ impl Builder {
     }
 
     /// In a forked child, continues recording in a new file. A relative path is resolved against `folder`.
-    fn go_on(self, recorder: &Recorder, folder: &Path) -> io::Result<Begun> {
+    fn resume_in_child(self, recorder: &Recorder, folder: &Path) -> io::Result<Begun> {
         let path = self.place.file(folder);
         if !fork::is_new_child() {
             return Err(named(&path, &io::Error::other("this process is already recording")));
         }
         STATE.has_begun.store(true, Ordering::Relaxed);
-        if let Err(error) = fork::go_on(recorder, &path) {
+        if let Err(error) = fork::resume_in_child(recorder, &path) {
             // The recorder's mappings may still be those of the parent.
             STATE.has_begun.store(false, Ordering::Relaxed);
             STATE.now.store(OFF, Ordering::Relaxed);
@@ -319,7 +319,7 @@ impl Builder {
 
     fn begin(self) -> io::Result<Begun> {
         if let Some(recorder) = RECORDER.get() {
-            return self.go_on(recorder, Path::new(""));
+            return self.resume_in_child(recorder, Path::new(""));
         }
         let path = self.place.file(Path::new(""));
         os::empty_in_children(&STATE);
@@ -379,7 +379,7 @@ impl Builder {
             recorder.measure_tick(first);
         }
         let recorder = RECORDER.get_or_init(|| recorder);
-        settings::let_debuggers_look();
+        settings::allow_debuggers();
         // Register the exit hook before any thread can record an event.
         os::at_exit(ending::at_exit);
         #[cfg(windows)]
@@ -407,7 +407,7 @@ impl Recorder {
 
     fn give_back(&self, continued: writer::Continued) {
         self.pool().push(continued);
-        self.file.look_again();
+        self.file.clear_full();
     }
 
     fn pool(&self) -> MutexGuard<'_, Pool> {

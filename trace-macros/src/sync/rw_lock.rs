@@ -155,7 +155,7 @@ impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
         let RwLockWriteGuard { held, inner } = guard;
         let lock = held.into_lock();
         // Recorded while nobody else can read yet.
-        lock.goes_on(Seen::here(), (Mode::Exclusive, Mode::Shared));
+        lock.change_mode(Seen::here(), (Mode::Exclusive, Mode::Shared));
         RwLockReadGuard::new(lock, std::sync::RwLockWriteGuard::downgrade(inner))
     }
 }

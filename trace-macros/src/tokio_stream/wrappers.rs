@@ -11,7 +11,7 @@ use futures_core::{FusedStream, Stream};
 use crate::tokio::sync::{broadcast, mpsc, watch};
 use crate::tokio::task::{JoinError, JoinSet};
 use crate::tokio::time::{Instant, Interval};
-use crate::tracking::channel::{Item, ReceivingEnd, Told};
+use crate::tracking::channel::{Item, ReadVersion, ReceivingEnd};
 use crate::tracking::seen::Line;
 
 /// Defines a stream type that owns an `$inner` and gives access to it.
@@ -127,7 +127,7 @@ impl<T: 'static> Stream for JoinSetStream<T> {
 /// As [`tokio_stream::wrappers::WatchStream`](original::WatchStream).
 pub struct WatchStream<T> {
     end: ReceivingEnd,
-    told: Told,
+    last_read: ReadVersion,
     line: Line,
     inner: original::WatchStream<Item<T>>,
 }
@@ -136,15 +136,15 @@ impl<T: Clone + Send + Sync + 'static> WatchStream<T> {
     /// Yields the current value, then each change.
     #[track_caller]
     pub fn new(receiver: watch::Receiver<T>) -> Self {
-        let watch::Receiver { end, told, inner, .. } = receiver;
-        Self { end, told, line: Line::here(), inner: original::WatchStream::new(inner) }
+        let watch::Receiver { end, last_read, inner, .. } = receiver;
+        Self { end, last_read, line: Line::here(), inner: original::WatchStream::new(inner) }
     }
 
     /// Yields only changes.
     #[track_caller]
     pub fn from_changes(receiver: watch::Receiver<T>) -> Self {
-        let watch::Receiver { end, told, inner, .. } = receiver;
-        Self { end, told, line: Line::here(), inner: original::WatchStream::from_changes(inner) }
+        let watch::Receiver { end, last_read, inner, .. } = receiver;
+        Self { end, last_read, line: Line::here(), inner: original::WatchStream::from_changes(inner) }
     }
 }
 
@@ -161,7 +161,7 @@ impl<T: Clone + Send + Sync + 'static> Stream for WatchStream<T> {
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<T>> {
         let item = ready!(Pin::new(&mut self.inner).poll_next(context));
         match (self.line.seen(), &item) {
-            (Some(seen), Some(item)) => self.end.looks_at(seen, &self.told, item),
+            (Some(seen), Some(item)) => self.end.looks_at(seen, &self.last_read, item),
             (Some(seen), None) => self.end.refused(seen, "closed"),
             (None, _) => {}
         }

@@ -24,7 +24,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use peerscope_format::vocabulary::Kind;
 
 #[cfg(feature = "tokio")]
-pub(crate) use self::awaited::{LentEnd, Told, WeakSendingEnd, ends_of_subscribers};
+pub(crate) use self::awaited::{LentEnd, ReadVersion, WeakSendingEnd, ends_of_subscribers};
 #[cfg(feature = "tokio")]
 use self::last_receiver::LastReceiver;
 #[cfg(feature = "tokio")]

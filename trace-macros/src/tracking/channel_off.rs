@@ -89,7 +89,7 @@ impl ReceivingEnd {
 }
 
 #[cfg(feature = "tokio")]
-pub(crate) use self::awaited::{Latch, LentEnd, Told, WeakSendingEnd, ends_of_subscribers};
+pub(crate) use self::awaited::{Latch, LentEnd, ReadVersion, WeakSendingEnd, ends_of_subscribers};
 
 /// Stubs of the operations that only tokio's channels have.
 #[cfg(feature = "tokio")]
@@ -148,7 +148,7 @@ mod awaited {
             match *seen.recorder {}
         }
 
-        pub(crate) fn looks_at<T>(&self, seen: Seen, _: &Told, _: &Item<T>) {
+        pub(crate) fn looks_at<T>(&self, seen: Seen, _: &ReadVersion, _: &Item<T>) {
             match *seen.recorder {}
         }
 
@@ -183,11 +183,11 @@ mod awaited {
 
     /// A zero-sized stub.
     #[derive(Clone, Debug)]
-    pub(crate) struct Told;
+    pub(crate) struct ReadVersion;
 
-    impl Told {
+    impl ReadVersion {
         pub(crate) fn nothing() -> Self {
-            Told
+            ReadVersion
         }
     }
 

@@ -52,9 +52,9 @@ struct Sites {
 impl Sites {
     /// `mode` is the constant `mode` field. Unless the flag is set, only mode changes carry it, since exclusive is the
     /// default.
-    const fn of(change: Kind, mode: &'static [(&'static str, &'static str)], is_said: bool) -> Self {
+    const fn of(change: Kind, mode: &'static [(&'static str, &'static str)], is_explicit: bool) -> Self {
         let change = Site::primitive(change, &["lock", "seq"]).with(mode);
-        let mode = if is_said { mode } else { &[] };
+        let mode = if is_explicit { mode } else { &[] };
         Sites {
             wait: Site::primitive(Kind::LockWait, &["lock", "thread", "alone", "for"]).with(mode),
             acquire: Site::primitive(Kind::LockAcquire, &["lock", "seq"]).with(mode),

@@ -105,7 +105,7 @@ impl Lock {
     }
 
     #[inline]
-    pub(crate) fn goes_on(&self, _: Option<Seen>, _: (Mode, Mode)) {}
+    pub(crate) fn change_mode(&self, _: Option<Seen>, _: (Mode, Mode)) {}
 }
 
 /// Records nothing.

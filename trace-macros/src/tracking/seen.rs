@@ -50,7 +50,7 @@ impl Seen {
 
     /// Whether the filter accepted the event of `site` that was just recorded.
     #[cfg(feature = "tokio")]
-    pub(crate) fn has_told(self, site: &'static Site) -> bool {
+    pub(crate) fn was_recorded(self, site: &'static Site) -> bool {
         site.is_wanted_of(self.recorder, &here())
     }
 

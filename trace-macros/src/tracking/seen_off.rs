@@ -12,14 +12,14 @@ use crate::recording::recorder::Recorder;
 /// Uninhabited, because no operation is recorded.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Seen {
-    pub(crate) recorder: Nobody,
+    pub(crate) recorder: NoRecorder,
 }
 
 /// An uninhabited stand-in for the recorder.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Nobody {}
+pub(crate) enum NoRecorder {}
 
-impl Deref for Nobody {
+impl Deref for NoRecorder {
     type Target = Recorder;
 
     fn deref(&self) -> &Recorder {

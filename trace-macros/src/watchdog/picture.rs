@@ -13,7 +13,7 @@ use peerscope_format::vocabulary::{Body, Common, Kind, Waiting};
 use peerscope_format::wire::{Image, RawRecord};
 
 /// The maximum number of tasks in a report. The others are only counted.
-const MAX_TOLD: usize = 30;
+const MAX_REPORTED: usize = 30;
 
 /// What is known of all live tasks.
 #[derive(Debug, Default)]
@@ -142,12 +142,12 @@ impl Picture {
     }
 
     /// Formats the report of all waiting tasks. `stale` of them are hung and have waited for `after`.
-    pub(super) fn in_words(&self, stale: usize, after: Duration) -> String {
+    pub(super) fn report_text(&self, stale: usize, after: Duration) -> String {
         let (tasks, have) = if stale == 1 { ("task", "has") } else { ("tasks", "have") };
         let mut text =
             format!("--- peerscope: {stale} {tasks} {have} waited for {after:?} and cannot make progress ---\n");
         let waiting = || self.tasks.iter().filter(|(_, task)| !task.has_ended && !task.waits.is_empty());
-        for (id, task) in waiting().take(MAX_TOLD) {
+        for (id, task) in waiting().take(MAX_REPORTED) {
             let who = self.task(id);
             for wait in &task.waits {
                 // Writing to a `String` cannot fail.
@@ -158,7 +158,7 @@ impl Picture {
                 let _ = writeln!(text, "      holds {} for {}{}", self.lock(lock), lasting(self.now, *since), at(src));
             }
         }
-        let more = waiting().count().saturating_sub(MAX_TOLD);
+        let more = waiting().count().saturating_sub(MAX_REPORTED);
         if more > 0 {
             let _ = writeln!(text, "  and {more} more; run `peerscope stuck` to list them");
         }
@@ -293,7 +293,7 @@ mod tests {
   task `handler` (2) of peer 1 waits for lock `raft` (7), held by task 1
       for 8.0 s at a.rs:1
 ";
-        assert_eq!(picture.in_words(2, Duration::from_secs(5)), expected);
+        assert_eq!(picture.report_text(2, Duration::from_secs(5)), expected);
     }
 
     #[test]

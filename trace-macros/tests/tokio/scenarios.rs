@@ -33,7 +33,7 @@ fn run<F: Future>(future: F) -> F::Output {
 }
 
 /// The task's own events in the trace, without the scheduling.
-fn deeds(trace: &Trace, task: u64) -> Vec<String> {
+fn events_of(trace: &Trace, task: u64) -> Vec<String> {
     let scheduling = ["task.poll", "task.pend", "task.wake"];
     let events = trace.events().into_iter().filter(|event| event.task() == task);
     events.filter(|event| !scheduling.contains(&event.kind().name())).map(|event| event.says()).collect()

@@ -115,7 +115,7 @@ impl Troubles {
     /// Returns all problems, in file order.
     pub(super) fn into_problems(self) -> Vec<Problem> {
         let mut problems = self.lines;
-        let mut say = |kind, tally: Option<Tally>, what: &dyn Fn(String) -> String| {
+        let mut report = |kind, tally: Option<Tally>, what: &dyn Fn(String) -> String| {
             if let Some(Tally { first, count }) = tally {
                 let lines = match count {
                     1 => format!("line {}", first.number),
@@ -124,20 +124,20 @@ impl Troubles {
                 problems.push(Problem { kind, offset: first.offset, detail: what(lines) });
             }
         };
-        say(ProblemKind::Corrupt, self.more_lines, &|lines| format!("also skipped {lines}"));
-        say(ProblemKind::Unexpected, self.without_ts, &|lines| {
+        report(ProblemKind::Corrupt, self.more_lines, &|lines| format!("also skipped {lines}"));
+        report(ProblemKind::Unexpected, self.without_ts, &|lines| {
             format!("missing or invalid `ts` in {lines}; using the time of the previous event")
         });
-        say(ProblemKind::Unexpected, self.backwards, &|lines| {
+        report(ProblemKind::Unexpected, self.backwards, &|lines| {
             format!("`ts` goes backwards in {lines}; using the time of the previous event")
         });
-        say(ProblemKind::Unexpected, self.guessed_unit, &|lines| {
+        report(ProblemKind::Unexpected, self.guessed_unit, &|lines| {
             format!(
                 "`ts` has a fraction in {lines}; assuming seconds (set `unit` in the header to \"s\", \"ms\" or \"us\")"
             )
         });
         for (whose, field, tally) in self.unexpected {
-            say(ProblemKind::Unexpected, tally, &|lines| {
+            report(ProblemKind::Unexpected, tally, &|lines| {
                 format!("`{field}` of {whose} has the wrong type in {lines}; kept as an untyped field")
             });
         }

@@ -110,8 +110,9 @@ impl<W: Write> LineWriter<W> {
             let own = fields.iter().rfind(|(_, slot, _)| *slot == Slot::Own(place as u8));
             // Null in a typed field means absent, except that a null vote means "no vote".
             let is_vote = rules::is_vote(info);
-            let said = |value: &ValueRef<'_>| is_vote || info.ty == FieldType::Any || !matches!(value, ValueRef::Null);
-            if let Some((.., own)) = own.filter(|(.., own)| said(own)) {
+            let is_present =
+                |value: &ValueRef<'_>| is_vote || info.ty == FieldType::Any || !matches!(value, ValueRef::Null);
+            if let Some((.., own)) = own.filter(|(.., own)| is_present(own)) {
                 self.pair(info.name, |line| value(line, *own, info.ty, 0))?;
             }
         }

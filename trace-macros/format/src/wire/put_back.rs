@@ -31,7 +31,7 @@ pub(super) fn put_back(
         kept.sort_by_key(|kept| kept.ticks);
         let behind = kept.partition_point(|kept| kept.ticks <= begin);
         pins.extend(kept.drain(behind..));
-        kept.push(said(tables, begin, lost));
+        kept.push(lost_event(tables, begin, lost));
     } else {
         kept.sort_by_key(|kept| kept.ticks);
     }
@@ -73,7 +73,7 @@ fn append(payload: &mut Vec<u8>, kept: &Kept, delta: u64, simulated: &mut Option
 }
 
 /// Creates the `lost` event, which records what the ring has overwritten.
-fn said(tables: &mut Tables, ticks: u64, lost: Overwritten) -> Kept {
+fn lost_event(tables: &mut Tables, ticks: u64, lost: Overwritten) -> Kept {
     let field = |name: &str, value: &Value| Field { name: name.into(), encoding: Encoding::constant(value) };
     let fields = vec![
         field("events", &Value::U64(lost.events)),

@@ -200,9 +200,9 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
     fn slots(&mut self, numbers: &[u32]) -> io::Result<Found> {
         let mut found = Found::default();
         for &number in numbers {
-            let said = self.problems.len();
+            let reported = self.problems.len();
             let chunk = self.committed(number)?;
-            self.problems.truncate(said);
+            self.problems.truncate(reported);
             let Ok(Some((_, payload))) = chunk else { continue };
             found.take_in(self.file, self.offset(number) + CHUNK_HEAD as u64, &payload)?;
         }
@@ -378,9 +378,9 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
 
     fn definitions(&mut self, number: u32) -> io::Result<()> {
         // This chunk's problems were reported when it was first read.
-        let said = self.problems.len();
+        let reported = self.problems.len();
         let chunk = self.committed(number)?;
-        self.problems.truncate(said);
+        self.problems.truncate(reported);
         let Ok(Some((_, payload))) = chunk else { return Ok(()) };
         let offset = self.offset(number) + CHUNK_HEAD as u64;
         let mut cursor = Cursor::new(&payload);

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use log::kv::{Error, Key, Value, VisitSource, VisitValue};
 use log::{LevelFilter, Log, Metadata, Record, SetLoggerError};
 
-use super::{KeyValues, Place, Told, is_wanted, tell};
+use super::{KeyValues, LogRecord, Place, is_wanted, record_entry};
 use crate::recording::arg::Formatted;
 use peerscope_format::filter::Level;
 
@@ -42,19 +42,19 @@ impl std::fmt::Debug for LogBridge {
 }
 
 /// Whether there is a bridge.
-static THERE: AtomicBool = AtomicBool::new(false);
+static BRIDGE_EXISTS: AtomicBool = AtomicBool::new(false);
 
 /// Whether a bridge exists, so that `log` messages are already recorded directly.
 #[cfg(feature = "tracing")]
-pub(crate) fn hears_log() -> bool {
-    THERE.load(Ordering::Relaxed)
+pub(crate) fn has_log_bridge() -> bool {
+    BRIDGE_EXISTS.load(Ordering::Relaxed)
 }
 
 impl LogBridge {
     /// Creates a bridge that records messages up to `level`.
     pub fn up_to(level: LevelFilter) -> Self {
         crate::is_recording();
-        THERE.store(true, Ordering::Relaxed);
+        BRIDGE_EXISTS.store(true, Ordering::Relaxed);
         LogBridge { level, other: None }
     }
 
@@ -92,9 +92,10 @@ impl Log for LogBridge {
                 }
                 _ => Place::Somewhere { file: record.file(), line: record.line() },
             };
-            let told = Told { level: level(record.level()), topic: record.target(), message: *record.args(), place };
+            let entry =
+                LogRecord { level: level(record.level()), topic: record.target(), message: *record.args(), place };
             // A value that cannot be visited is left out.
-            tell(&told, |values| drop(record.key_values().visit(&mut Each(values))));
+            record_entry(&entry, |values| drop(record.key_values().visit(&mut Each(values))));
         }
         if let Some(other) = self.other.as_ref().filter(|other| other.enabled(record.metadata())) {
             other.log(record);

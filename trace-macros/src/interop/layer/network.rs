@@ -91,7 +91,7 @@ impl SimulatedNetwork {
 /// The layer's state for a simulated network.
 #[derive(Debug)]
 pub(super) struct Network {
-    pub(super) says: SimulatedNetwork,
+    pub(super) schema: SimulatedNetwork,
     known: Mutex<Known>,
 }
 
@@ -103,12 +103,12 @@ struct Known {
     hosts: BTreeMap<String, Arc<Scope>>,
     /// The messages in flight, oldest first, by sender, receiver and content. It does not matter which of several equal
     /// messages arrives: when n have arrived, at least n have been sent.
-    on_their_way: HashMap<[String; 3], VecDeque<rpc::Id>>,
+    in_flight: HashMap<[String; 3], VecDeque<rpc::Id>>,
 }
 
 impl Network {
-    pub(super) fn new(says: SimulatedNetwork) -> Self {
-        Network { says, known: Mutex::default() }
+    pub(super) fn new(schema: SimulatedNetwork) -> Self {
+        Network { schema, known: Mutex::default() }
     }
 
     /// Keeps a host's scope alive as long as the network. Otherwise it could be dropped between two of the host's
@@ -123,64 +123,73 @@ impl Network {
     /// Records the message or fault that `event` describes, and returns whether it describes one. `here` is the host in
     /// whose span it occurred.
     pub(super) fn record(&self, recorder: &Recorder, event: &Event<'_>, here: Option<&Scope>) -> bool {
-        let mut told = Told::default();
-        event.record(&mut Reading { says: &self.says, told: &mut told });
+        let mut parsed = EventFields::default();
+        event.record(&mut Reading { schema: &self.schema, parsed: &mut parsed });
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        if !told.name.is_empty() && !told.address.is_empty() {
-            known.names.insert(without_port(&told.address), told.name);
+        if !parsed.name.is_empty() && !parsed.address.is_empty() {
+            known.names.insert(without_port(&parsed.address), parsed.name);
             return false;
         }
-        let Some((scope, deed)) = known.understand(&self.says, &told, here) else { return false };
+        let Some((scope, translated)) = known.translate(&self.schema, &parsed, here) else { return false };
         drop(known);
-        deed.record(recorder, event, &scope);
+        translated.record(recorder, event, &scope);
         true
     }
 }
 
 impl Known {
     /// Translates a network event into a trace event and the scope that it belongs to.
-    fn understand(&mut self, says: &SimulatedNetwork, told: &Told, here: Option<&Scope>) -> Option<(Arc<Scope>, Deed)> {
-        let (crash, restart) = says.crash_and_restart;
-        if told.message == crash || told.message == restart {
-            let host = self.host(&told.address, here);
-            let what = if told.message == crash { "crash" } else { "restart" };
-            return Some((self.scope(&host), Deed::new(Kind::Fault).with("what", what).with("peers", [host.as_str()])));
+    fn translate(
+        &mut self,
+        schema: &SimulatedNetwork,
+        parsed: &EventFields,
+        here: Option<&Scope>,
+    ) -> Option<(Arc<Scope>, TraceEvent)> {
+        let (crash, restart) = schema.crash_and_restart;
+        if parsed.message == crash || parsed.message == restart {
+            let host = self.host(&parsed.address, here);
+            let what = if parsed.message == crash { "crash" } else { "restart" };
+            return Some((
+                self.scope(&host),
+                TraceEvent::new(Kind::Fault).with("what", what).with("peers", [host.as_str()]),
+            ));
         }
-        if told.from.is_empty() || told.to.is_empty() {
+        if parsed.from.is_empty() || parsed.to.is_empty() {
             return None;
         }
-        let (from, to) = (self.host(&told.from, here), self.host(&told.to, here));
-        let method = told.content.split(" [").next().unwrap_or_default();
-        let key = [from.clone(), to.clone(), told.content.clone()];
+        let (from, to) = (self.host(&parsed.from, here), self.host(&parsed.to, here));
+        let method = parsed.content.split(" [").next().unwrap_or_default();
+        let key = [from.clone(), to.clone(), parsed.content.clone()];
         let of = |scope, kind, id: Option<rpc::Id>| {
             let id = id.map(u64::from);
-            Some((scope, Deed::new(kind).with("msg", id).with("method", method)))
+            Some((scope, TraceEvent::new(kind).with("msg", id).with("method", method)))
         };
-        if told.message == says.sent {
+        if parsed.message == schema.sent {
             let id = rpc::Id::new();
-            self.on_their_way.entry(key).or_default().push_back(id);
-            let (scope, deed) = of(self.scope(&from), Kind::MsgSend, Some(id))?;
-            return Some((scope, deed.with("to", to.as_str())));
+            self.in_flight.entry(key).or_default().push_back(id);
+            let (scope, translated) = of(self.scope(&from), Kind::MsgSend, Some(id))?;
+            return Some((scope, translated.with("to", to.as_str())));
         }
-        let mut waiting = self.on_their_way.remove(&key).unwrap_or_default();
-        let found = if told.message == says.received {
-            let (scope, deed) = of(self.scope(&to), Kind::MsgRecv, waiting.pop_front())?;
-            Some((scope, deed.with("from", from.as_str())))
-        } else if told.message == says.held {
+        let mut waiting = self.in_flight.remove(&key).unwrap_or_default();
+        let found = if parsed.message == schema.received {
+            let (scope, translated) = of(self.scope(&to), Kind::MsgRecv, waiting.pop_front())?;
+            Some((scope, translated.with("from", from.as_str())))
+        } else if parsed.message == schema.held {
             let detail = waiting.back().map(ToString::to_string);
-            let deed = Deed::new(Kind::Fault).with("what", "delay").with("peers", [from.as_str(), to.as_str()]);
-            Some((self.scope(&from), deed.with("detail", detail)))
-        } else if let Some(why) = told.message.strip_prefix(says.lost) {
+            let translated =
+                TraceEvent::new(Kind::Fault).with("what", "delay").with("peers", [from.as_str(), to.as_str()]);
+            Some((self.scope(&from), translated.with("detail", detail)))
+        } else if let Some(why) = parsed.message.strip_prefix(schema.lost) {
             // A message that is dropped without a reason is dropped as it is sent, so it is the newest.
             let id = if why.is_empty() { waiting.pop_back() } else { waiting.pop_front() };
             let why = why.split_once('(').map(|(_, why)| why.trim_end_matches(')'));
-            let (scope, deed) = of(self.scope(&from), Kind::MsgDrop, id)?;
-            Some((scope, deed.with("from", from.as_str()).with("to", to.as_str()).with("why", why)))
+            let (scope, translated) = of(self.scope(&from), Kind::MsgDrop, id)?;
+            Some((scope, translated.with("from", from.as_str()).with("to", to.as_str()).with("why", why)))
         } else {
             None
         };
         if !waiting.is_empty() {
-            self.on_their_way.insert(key, waiting);
+            self.in_flight.insert(key, waiting);
         }
         found
     }
@@ -210,15 +219,15 @@ fn without_port(address: &str) -> String {
 }
 
 /// An event of the trace: its kind, its fields, and their values as they are written.
-struct Deed {
+struct TraceEvent {
     kind: Kind,
     fields: Vec<ShapeField>,
     values: Vec<u8>,
 }
 
-impl Deed {
+impl TraceEvent {
     fn new(kind: Kind) -> Self {
-        Deed { kind, fields: Vec::new(), values: Vec::new() }
+        TraceEvent { kind, fields: Vec::new(), values: Vec::new() }
     }
 
     fn with(mut self, name: &str, value: impl Arg) -> Self {
@@ -229,7 +238,7 @@ impl Deed {
 
     /// Records it instead of the network's own event.
     fn record(self, recorder: &Recorder, event: &Event<'_>, scope: &Scope) {
-        let Deed { kind, mut fields, values } = self;
+        let TraceEvent { kind, mut fields, values } = self;
         if !recorder.filter().wants(kind.topic(), Level::Debug, scope.peer.as_ref()) {
             return;
         }
@@ -252,7 +261,7 @@ impl Deed {
 
 /// The fields of a network event.
 #[derive(Default)]
-struct Told {
+struct EventFields {
     message: String,
     name: String,
     address: String,
@@ -262,8 +271,8 @@ struct Told {
 }
 
 struct Reading<'t> {
-    says: &'t SimulatedNetwork,
-    told: &'t mut Told,
+    schema: &'t SimulatedNetwork,
+    parsed: &'t mut EventFields,
 }
 
 impl Visit for Reading<'_> {
@@ -272,14 +281,14 @@ impl Visit for Reading<'_> {
     }
 
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        let (says, told) = (self.says, &mut *self.told);
+        let (schema, parsed) = (self.schema, &mut *self.parsed);
         let places = [
-            ("message", &mut told.message),
-            (says.name_and_address.0, &mut told.name),
-            (says.name_and_address.1, &mut told.address),
-            (says.from_and_to.0, &mut told.from),
-            (says.from_and_to.1, &mut told.to),
-            (says.content, &mut told.content),
+            ("message", &mut parsed.message),
+            (schema.name_and_address.0, &mut parsed.name),
+            (schema.name_and_address.1, &mut parsed.address),
+            (schema.from_and_to.0, &mut parsed.from),
+            (schema.from_and_to.1, &mut parsed.to),
+            (schema.content, &mut parsed.content),
         ];
         for (_, place) in places.into_iter().filter(|(name, _)| *name == field.name()) {
             *place = format!("{value:?}");

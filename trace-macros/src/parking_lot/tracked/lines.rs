@@ -16,31 +16,31 @@ type Line = &'static Location<'static>;
 
 thread_local! {
     // No destructors, so that they can be used until the thread's very last moment.
-    static SAID: Cell<Option<Line>> = const { Cell::new(None) };
+    static CALLER: Cell<Option<Line>> = const { Cell::new(None) };
     /// The released locks with the lines that had acquired them, most recent first.
-    static LET_GO: [Cell<(*const Lock, Option<Line>)>; REMEMBERED] =
+    static RELEASED: [Cell<(*const Lock, Option<Line>)>; REMEMBERED] =
         const { [const { Cell::new((std::ptr::null(), None)) }; REMEMBERED] };
 }
 
 /// While this guard lives, the thread's operations through `lock_api` are attributed to the line that created it.
 #[derive(Debug)]
-pub(in super::super) struct Said {
+pub(in super::super) struct CallerLine {
     before: Option<Line>,
 }
 
-impl Said {
+impl CallerLine {
     /// Stores the caller's line.
     #[inline]
     #[track_caller]
     pub(in super::super) fn here() -> Self {
-        Said { before: SAID.replace(Some(Location::caller())) }
+        CallerLine { before: CALLER.replace(Some(Location::caller())) }
     }
 }
 
-impl Drop for Said {
+impl Drop for CallerLine {
     #[inline]
     fn drop(&mut self) {
-        SAID.set(self.before);
+        CALLER.set(self.before);
     }
 }
 
@@ -55,15 +55,15 @@ pub(super) fn of_the_program(line: Line, lock: &Lock) -> Line {
 #[cold]
 fn behind(line: Line, lock: &Lock) -> Line {
     let is_this = |place: &(*const Lock, _)| std::ptr::eq(place.0, lock);
-    let let_go = || LET_GO.with(|places| places.iter().map(Cell::get).find(is_this));
-    SAID.get().or_else(|| let_go()?.1).unwrap_or(line)
+    let let_go = || RELEASED.with(|places| places.iter().map(Cell::get).find(is_this));
+    CALLER.get().or_else(|| let_go()?.1).unwrap_or(line)
 }
 
 /// Remembers that the thread is releasing `lock`, possibly only temporarily, and that `line` had acquired it.
 #[cold]
 #[inline(never)]
 pub(super) fn remember(lock: &Lock, line: Line) {
-    LET_GO.with(|places| {
+    RELEASED.with(|places| {
         // Move this lock to the front, and shift the others back as far as its old position.
         let mut latest = (std::ptr::from_ref(lock), Some(line));
         for place in places {

@@ -131,7 +131,7 @@ impl Stack {
 
 /// Whether the recorder will be notified when this thread exits. It is not if the thread is already being torn down.
 #[cfg(feature = "record")]
-pub(crate) fn hears_of_its_end() -> bool {
+pub(crate) fn has_exit_hook() -> bool {
     belongings::with(|_| ()).is_some()
 }
 

@@ -17,7 +17,7 @@ static NEXT: Apart<AtomicU64> = Apart(AtomicU64::new(1));
 /// The number of threads that are registered and have not ended.
 static THREADS: AtomicUsize = AtomicUsize::new(0);
 /// The number of helper threads that are not part of the traced program.
-static ONLOOKERS: AtomicUsize = AtomicUsize::new(0);
+static HELPERS: AtomicUsize = AtomicUsize::new(0);
 /// A thread of a test of `cargo test` has been seen.
 static RUNS_TESTS: AtomicBool = AtomicBool::new(false);
 
@@ -290,14 +290,14 @@ pub(crate) fn is_alone() -> Option<bool> {
         return None;
     }
     let seems_alone = THREADS.load(Ordering::Relaxed) == 1 && LIMIT.get().is_none();
-    let others = || usize::from(IS_TEST.get()) + usize::from(has_census) + ONLOOKERS.load(Ordering::Relaxed);
+    let others = || usize::from(IS_TEST.get()) + usize::from(has_census) + HELPERS.load(Ordering::Relaxed);
     (seems_alone && has_threads_at_most(1 + others())).then_some(true)
 }
 
 /// Marks this thread as a helper that is not part of the traced program and lives until the process exits.
 #[cfg(feature = "record")]
 pub(crate) fn look_on() {
-    ONLOOKERS.fetch_add(1, Ordering::Relaxed);
+    HELPERS.fetch_add(1, Ordering::Relaxed);
     census::enroll(census::Role::Helper);
 }
 
@@ -310,13 +310,13 @@ pub(crate) fn thread_id() -> u64 {
 
 /// The task id of events that belong to no task. The end of the process is one, because it may be recorded after the
 /// exiting thread has ended.
-pub(crate) const NOBODY: u64 = u64::MAX;
+pub(crate) const NO_TASK: u64 = u64::MAX;
 
 /// Makes this thread the task that its parent announced as `id`.
 pub(crate) fn become_task(id: u64) {
     set_id(id);
     #[cfg(feature = "record")]
-    if id != NOBODY {
+    if id != NO_TASK {
         super::unscoped::exclude_thread();
     }
 }

@@ -15,7 +15,7 @@ pub(super) fn at_exit(status: Option<i32>) {
 pub(super) fn finish(how: String) -> bool {
     // A forked child that has recorded nothing has no trace to finish.
     let Some(recorder) = started() else { return false };
-    busy(|| recorder.file.make_room_for_last_words());
+    busy(|| recorder.file.reserve_exit_chunks());
     // This thread waits for nothing more. The locks that it holds stay held until the end.
     crate::recording::context::task::retire();
     crate::recording::lifecycle::process_end(how);

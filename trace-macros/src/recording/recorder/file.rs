@@ -109,7 +109,7 @@ impl TraceFile {
     /// In a forked child, switches to a new file at `path`, or under a similar name. The old mappings stay, because
     /// pointers into them still exist.
     #[cfg(unix)]
-    pub(super) fn begin_anew(&self, path: &Path, folder_of_parent: &Path) -> io::Result<()> {
+    pub(super) fn switch_file(&self, path: &Path, folder_of_parent: &Path) -> io::Result<()> {
         let mut growing = self.lock();
         let Claimed { file, lock, path } = claim(path, Some(&folder_of_parent.join(self.path())), self.shared)?;
         os::replace(&self.file, &file)?;
@@ -121,7 +121,7 @@ impl TraceFile {
         *self.path.lock().unwrap_or_else(PoisonError::into_inner) = path;
         self.headless.store(0, Ordering::Relaxed);
         self.complete.store(false, Ordering::Relaxed);
-        self.look_again();
+        self.clear_full();
         Ok(())
     }
 
@@ -206,7 +206,7 @@ impl TraceFile {
             let path = self.path.lock().unwrap_or_else(PoisonError::into_inner);
             let is_there = is_long_enough() && is_ours();
             let what = if is_there { "ran out of disk space" } else { "was truncated or replaced" };
-            os::say(format_args!("{} {what} during recording; recording has stopped", path.display()));
+            os::warn(format_args!("{} {what} during recording; recording has stopped", path.display()));
         }
         false
     }
@@ -225,7 +225,7 @@ impl TraceFile {
         self.full.store(true, Ordering::Relaxed);
         if !std::mem::replace(&mut growing.has_complained, true) {
             let path = self.path.lock().unwrap_or_else(PoisonError::into_inner);
-            os::say(format_args!(
+            os::warn(format_args!(
                 "{} cannot grow: {error}; events are dropped and counted until space is available",
                 path.display()
             ));
@@ -271,7 +271,7 @@ impl TraceFile {
         if let Some(ring) = growing.open_ring() {
             self.closed_until.fetch_max(contents.last_ticks, Ordering::Relaxed);
             ring.closed.push_back(Closed { chunk: again, contents });
-            self.look_again();
+            self.clear_full();
         }
     }
 
@@ -300,7 +300,7 @@ impl TraceFile {
     }
 
     /// Clears the `full` flag, because space may be available again.
-    pub(crate) fn look_again(&self) {
+    pub(crate) fn clear_full(&self) {
         // Check before storing: a load does not take the cache line away from other cores.
         if self.is_full() {
             self.full.store(false, Ordering::Relaxed);
@@ -320,15 +320,15 @@ impl TraceFile {
         let before = self.u64_at(LOST_EVENTS_OFFSET).fetch_add(1, Ordering::Relaxed);
         self.u64_at(LOST_EVENTS_OFFSET + 8).fetch_add(bytes, Ordering::Relaxed);
         if (before + 1).is_multiple_of(TRY_AGAIN) {
-            self.look_again();
+            self.clear_full();
         }
     }
 
     /// Reserves two extra chunks, so that even a full trace records that the process exited normally. One is for the
     /// event, and one for its definitions. Only the calling thread gets them, because the others continue to record.
-    pub(crate) fn make_room_for_last_words(&self) {
+    pub(crate) fn reserve_exit_chunks(&self) {
         IS_EXITING.set(true);
-        self.lock().make_room_for_last_words();
+        self.lock().reserve_exit_chunks();
     }
 
     /// Hands out no more chunks and gives the unused rest of the file back. Chunks in use stay usable.

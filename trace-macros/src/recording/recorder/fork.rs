@@ -130,14 +130,14 @@ pub(super) fn is_new_child() -> bool {
 }
 
 /// Gives this forked child its own file, at `path` or under a similar name.
-pub(super) fn go_on(recorder: &Recorder, path: &Path) -> io::Result<()> {
+pub(super) fn resume_in_child(recorder: &Recorder, path: &Path) -> io::Result<()> {
     let parent = PARENT_ID.swap(0, Ordering::Relaxed);
-    recorder.file.begin_anew(path, &recorder.folder)?;
+    recorder.file.switch_file(path, &recorder.folder)?;
     let slots = recorder.pool().forget();
     recorder.slots.lock().free.extend(slots);
     recorder.definitions.write_again(&recorder.target()).ok_or(io::ErrorKind::StorageFull)?;
     recorder.slots.write_again(recorder)?;
-    settings::let_debuggers_look();
+    settings::allow_debuggers();
     recorder.definitions.meta(&recorder.target(), PARENT, Value::U64(u64::from(parent)));
     Ok(())
 }

@@ -12,6 +12,6 @@ pub(super) fn is_new_child() -> bool {
     false
 }
 
-pub(super) fn go_on(_recorder: &Recorder, _path: &Path) -> io::Result<()> {
+pub(super) fn resume_in_child(_recorder: &Recorder, _path: &Path) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }

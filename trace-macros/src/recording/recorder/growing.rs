@@ -115,7 +115,7 @@ impl Growing {
     }
 
     /// Reserves two chunks beyond the limit for the exiting thread. A ring grows from now on, by at most its own size.
-    pub(super) fn make_room_for_last_words(&mut self) {
+    pub(super) fn reserve_exit_chunks(&mut self) {
         let room = self.ring.as_ref().and_then(|ring| u32::try_from(ring.limit).ok()).unwrap_or(u32::MAX);
         self.limit_at_exit = Some(self.limit.min(self.used.saturating_add(room)));
         self.limit = self.limit.saturating_add(2);

@@ -117,7 +117,7 @@ extern "C" fn on_signal(signal: libc::c_int, info: *mut libc::siginfo_t, context
     let (code, address) = unsafe { ((*info).si_code, (*info).si_addr().addr()) };
     // A signal that a process sent has a code of at most 0, and no fault address.
     if code <= 0 || !cover_at(address) {
-        hand_on(signal, code, info, context);
+        forward_signal(signal, code, info, context);
     }
 }
 
@@ -141,7 +141,7 @@ fn cover_at(address: usize) -> bool {
 }
 
 /// Handles the signal as if our handler were not installed.
-fn hand_on(signal: libc::c_int, code: libc::c_int, info: *mut libc::siginfo_t, context: *mut libc::c_void) {
+fn forward_signal(signal: libc::c_int, code: libc::c_int, info: *mut libc::siginfo_t, context: *mut libc::c_void) {
     let Some(before) = BEFORE.get() else { return };
     match before.sa_sigaction {
         libc::SIG_IGN if code <= 0 => {}

@@ -210,7 +210,7 @@ pub(crate) fn cover_by_memory(start: usize, len: usize) -> bool {
 }
 
 /// Prints a warning to stderr, bypassing the stderr lock, which the program may hold.
-pub(crate) fn say(text: fmt::Arguments<'_>) {
+pub(crate) fn warn(text: fmt::Arguments<'_>) {
     let line = format!("peerscope: {text}\n");
     #[cfg(unix)]
     {
@@ -234,7 +234,7 @@ pub(crate) fn say(text: fmt::Arguments<'_>) {
 
 /// Allows `process` and its descendants to attach to this process with `ptrace`. Under Linux's Yama module, which most
 /// distributions enable, they could otherwise attach only to their own descendants. Elsewhere it has no effect.
-pub(crate) fn let_debuggers_look(process: u32) {
+pub(crate) fn allow_debuggers(process: u32) {
     #[cfg(target_os = "linux")]
     // SAFETY: the call takes numbers only.
     unsafe {

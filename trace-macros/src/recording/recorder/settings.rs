@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use peerscope_format::filter::Filter;
 
-use super::os::say;
+use super::os::warn;
 use super::{FILTER_VARIABLE, os};
 
 /// The environment variable that names the trace file or its directory.
@@ -99,9 +99,9 @@ pub(super) fn program() -> String {
 }
 
 /// Allows debuggers to attach to this process, if the environment names the process that starts them.
-pub(super) fn let_debuggers_look() {
+pub(super) fn allow_debuggers() {
     let process = std::env::var(DEBUGGER_VARIABLE).ok().and_then(|id| id.parse().ok());
-    process.into_iter().for_each(os::let_debuggers_look);
+    process.into_iter().for_each(os::allow_debuggers);
 }
 
 /// Returns the size in bytes that the variable specifies, if it is set. An invalid value is reported and ignored.
@@ -109,7 +109,7 @@ pub(super) fn bytes(variable: &str) -> Option<u64> {
     let text = std::env::var_os(variable).filter(|text| !text.is_empty())?;
     let bytes = text.to_str().and_then(parse_bytes);
     if bytes.is_none() {
-        say(format_args!(
+        warn(format_args!(
             "{variable}: ignoring invalid size `{}`; expected a size such as 64MiB",
             Path::new(&text).display()
         ));
@@ -138,7 +138,7 @@ pub(super) fn filter(of_program: Option<String>) -> (Filter, String) {
     let text = of_environment.or(of_program).unwrap_or_default();
     let (filter, troubles) = Filter::parse(&text);
     for trouble in &troubles {
-        say(format_args!("{of_whom}: {trouble}"));
+        warn(format_args!("{of_whom}: {trouble}"));
     }
     let text = if troubles.is_empty() { text } else { filter.to_string() };
     (filter, text)

@@ -70,7 +70,7 @@ fn exit_while_another_thread_records(limit: u64, ring: Option<u64>) -> u64 {
         }
     };
     (1..=100).for_each(fill);
-    file.make_room_for_last_words();
+    file.reserve_exit_chunks();
     std::thread::scope(|scope| drop(scope.spawn(|| (101..=200).for_each(fill))));
 
     assert!(!file.is_full());

@@ -35,13 +35,13 @@ use super::reserved::Reserved;
 use super::slots::{Slot, keep_slot};
 use super::{Recorder, is_own, is_recording, started};
 use crate::recording::context::scope::{self, Scope};
-use crate::recording::context::task::{self, NOBODY, Task};
+use crate::recording::context::task::{self, NO_TASK, Task};
 use crate::recording::site::Pinning;
 
 /// The maximum size of a record without its arguments: control records, shape id, time and source line.
 const HEAD_ROOM: usize = 64;
 /// The context id that means that the chunk has no context record from this thread yet.
-const NOT_SAID: u32 = u32::MAX;
+const NO_CONTEXT: u32 = u32::MAX;
 /// A returned chunk with less free space than this is sealed instead of reused.
 const WORTH_KEEPING: usize = 2048;
 /// The size of the thread's own cache of source lines, for those that the shared table does not find at once. A
@@ -74,7 +74,7 @@ struct Writer {
     /// Records in the chunk.
     records: u32,
     /// Whether the chunk's latest control records already name the context and task of the next record.
-    is_said: bool,
+    is_owner_written: bool,
     /// The context and the term that they name.
     context: u32,
     term: u64,
@@ -107,8 +107,8 @@ thread_local! {
             last_ticks: 0,
             ticks: 0,
             records: 0,
-            is_said: false,
-            context: NOT_SAID,
+            is_owner_written: false,
+            context: NO_CONTEXT,
             term: 0,
             simulated: 0,
             scope: u64::MAX,
@@ -140,8 +140,8 @@ pub(crate) fn thread_ends() {
 fn with_writer<R>(run: impl FnOnce(&mut Writer) -> R) -> Option<R> {
     // SAFETY: the busy flag gives exclusive access until it is cleared. If `run` unwinds, the flag is never cleared, so
     // no code sees the state that it left.
-    let result = run(unsafe { &mut *set_to_work()? });
-    rest();
+    let result = run(unsafe { &mut *mark_busy()? });
+    mark_idle();
     Some(result)
 }
 
@@ -154,12 +154,12 @@ fn guarded() -> &'static Guarded {
     unsafe { &*guarded }
 }
 
-/// Marks the thread's writer as busy until [`rest`] is called, and returns it.
+/// Marks the thread's writer as busy until [`mark_idle`] is called, and returns it.
 ///
 /// Returns `None` if it is already busy. Only an event from an allocator or a signal handler can cause that, because
 /// the user's `Display` and `Debug` have already run (see `crate::recording::arg`).
 #[inline(always)]
-fn set_to_work() -> Option<*mut Writer> {
+fn mark_busy() -> Option<*mut Writer> {
     let guarded = guarded();
     if guarded.busy.load(Ordering::Relaxed) {
         return None;
@@ -173,13 +173,13 @@ fn set_to_work() -> Option<*mut Writer> {
 
 /// Returns the thread's writer to a caller that has already marked it as busy.
 #[inline(always)]
-fn at_work() -> *mut Writer {
+fn busy_writer() -> *mut Writer {
     guarded().writer.get()
 }
 
 /// Marks the thread's writer as no longer busy.
 #[inline(always)]
-fn rest() {
+fn mark_idle() {
     compiler_fence(Ordering::SeqCst);
     guarded().busy.store(false, Ordering::Relaxed);
 }
@@ -278,9 +278,9 @@ impl Writer {
         // Only timestamps order a task's records across chunks, so the clock must advance here.
         recorder.clock.ticks_after(floor);
         (self.records, self.last_ticks) = (contents.records, contents.last_ticks);
-        (self.is_said, self.context, self.term, self.simulated) = (false, NOT_SAID, 0, simulated);
+        (self.is_owner_written, self.context, self.term, self.simulated) = (false, NO_CONTEXT, 0, simulated);
         self.has_begun = true;
-        self.orphan = !scope::hears_of_its_end();
+        self.orphan = !scope::has_exit_hook();
         true
     }
 
@@ -290,7 +290,7 @@ impl Writer {
         match scope.context_id(|context| recorder.definitions.context(&recorder.target(), context)) {
             Some(id) => {
                 (self.scope, self.task, self.context_id) = (scope.number(), task.id(), id);
-                self.is_said = false;
+                self.is_owner_written = false;
                 true
             }
             None => {
@@ -318,13 +318,13 @@ impl Writer {
 /// Writes the control records that attribute the following records to a task, and to a context and a term if those have
 /// changed.
 #[inline(never)]
-fn put_whose(mut out: Reserved, context: Option<u32>, task: u64, (is_new, term): (bool, u64)) -> Reserved {
+fn put_owner(mut out: Reserved, context: Option<u32>, task: u64, (is_new, term): (bool, u64)) -> Reserved {
     match context {
         Some(id) => put_context(&mut out, id, decoded(term)),
         None if is_new => put_term(&mut out, decoded(term)),
         None => {}
     }
-    if task != NOBODY {
+    if task != NO_TASK {
         put_task(&mut out, task);
     }
     out

@@ -52,7 +52,7 @@ impl Permits {
     pub(super) fn acquired(&self, seen: Seen, n: usize) -> bool {
         static ACQUIRE: Site = Site::primitive(Kind::SemAcquire, &["sem", "n"]);
         seen.record(&ACQUIRE, &(self.id(seen), n as i64));
-        seen.has_told(&ACQUIRE)
+        seen.was_recorded(&ACQUIRE)
     }
 
     /// Records a failed acquisition. `outcome` is `closed`, `busy` or `cancelled`.

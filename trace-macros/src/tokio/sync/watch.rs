@@ -18,7 +18,7 @@ pub use original::error;
 use self::value_lock::{Request, ValueLock};
 use super::super::wait::{Wait, watch};
 use super::senders::watch_closed;
-use crate::tracking::channel::{Item, ReceivingEnd, SendingEnd, Told, ends_of_subscribers};
+use crate::tracking::channel::{Item, ReadVersion, ReceivingEnd, SendingEnd, ends_of_subscribers};
 use crate::tracking::identity::{Name, short_type_name};
 use crate::tracking::lock::{Held, Mode};
 use crate::tracking::provoke::Point;
@@ -124,7 +124,7 @@ impl<T> Sender<T> {
     pub fn subscribe(&self) -> Receiver<T> {
         Receiver {
             end: self.end.subscribe(),
-            told: Told::nothing(),
+            last_read: ReadVersion::nothing(),
             lock: self.lock.clone(),
             inner: self.inner.subscribe(),
         }
@@ -192,7 +192,7 @@ impl<T: Default> Default for Sender<T> {
 pub struct Receiver<T> {
     pub(crate) end: ReceivingEnd,
     /// The last version that this receiver was recorded as reading.
-    pub(crate) told: Told,
+    pub(crate) last_read: ReadVersion,
     lock: ValueLock,
     pub(crate) inner: original::Receiver<Item<T>>,
 }
@@ -200,7 +200,7 @@ pub struct Receiver<T> {
 /// A task that waits for a change.
 struct Watching<'a> {
     end: &'a ReceivingEnd,
-    told: &'a Told,
+    last_read: &'a ReadVersion,
     waits: bool,
 }
 
@@ -225,7 +225,7 @@ impl<T> Receiver<T> {
     pub fn borrow(&self) -> Ref<'_, T> {
         let seen = Seen::here();
         let request = self.lock.request(seen, Mode::Shared);
-        looked_at(&self.end, &self.told, seen, Ref::new(request, self.inner.borrow()))
+        looked_at(&self.end, &self.last_read, seen, Ref::new(request, self.inner.borrow()))
     }
 
     /// As [`Receiver::borrow_and_update`](original::Receiver::borrow_and_update).
@@ -233,7 +233,7 @@ impl<T> Receiver<T> {
     pub fn borrow_and_update(&mut self) -> Ref<'_, T> {
         let seen = Seen::here();
         let request = self.lock.request(seen, Mode::Shared);
-        looked_at(&self.end, &self.told, seen, Ref::new(request, self.inner.borrow_and_update()))
+        looked_at(&self.end, &self.last_read, seen, Ref::new(request, self.inner.borrow_and_update()))
     }
 
     /// As [`Receiver::has_changed`](original::Receiver::has_changed).
@@ -262,7 +262,7 @@ impl<T> Receiver<T> {
     /// As [`Receiver::changed`](original::Receiver::changed). The value that was received is recorded when it is read.
     #[track_caller]
     pub fn changed(&mut self) -> impl Future<Output = Result<(), error::RecvError>> {
-        let watching = Watching { end: &self.end, told: &self.told, waits: false };
+        let watching = Watching { end: &self.end, last_read: &self.last_read, waits: false };
         watch(Seen::here(), self.inner.changed(), watching, |watching, seen, result| {
             match seen {
                 Some(seen) if result.is_err() => watching.end.refused(seen, "closed"),
@@ -279,12 +279,12 @@ impl<T> Receiver<T> {
         &mut self,
         mut is_wanted: impl FnMut(&T) -> bool,
     ) -> impl Future<Output = Result<Ref<'_, T>, error::RecvError>> {
-        let watching = Watching { end: &self.end, told: &self.told, waits: false };
+        let watching = Watching { end: &self.end, last_read: &self.last_read, waits: false };
         let wanted = self.inner.wait_for(move |item| is_wanted(item.value()));
         let lock = &self.lock;
         watch(Seen::here(), wanted, watching, move |watching, seen, result| match result {
             Ok(found) => {
-                Ok(looked_at(watching.end, watching.told, seen, Ref::new(lock.enter(seen, Mode::Shared), found)))
+                Ok(looked_at(watching.end, watching.last_read, seen, Ref::new(lock.enter(seen, Mode::Shared), found)))
             }
             Err(error) => {
                 if let Some(seen) = seen {
@@ -303,16 +303,21 @@ impl<T> Receiver<T> {
 
 impl<T> Clone for Receiver<T> {
     fn clone(&self) -> Self {
-        Receiver { end: self.end.clone(), told: self.told.clone(), lock: self.lock.clone(), inner: self.inner.clone() }
+        Receiver {
+            end: self.end.clone(),
+            last_read: self.last_read.clone(),
+            lock: self.lock.clone(),
+            inner: self.inner.clone(),
+        }
     }
 }
 
 crate::forward::debug!(Receiver<T> => inner, for T: fmt::Debug);
 
 /// Records a receiver's first read of a value.
-fn looked_at<'a, T>(end: &ReceivingEnd, told: &Told, seen: Option<Seen>, found: Ref<'a, T>) -> Ref<'a, T> {
+fn looked_at<'a, T>(end: &ReceivingEnd, last_read: &ReadVersion, seen: Option<Seen>, found: Ref<'a, T>) -> Ref<'a, T> {
     if let Some(seen) = seen {
-        end.looks_at(seen, told, &found.inner);
+        end.looks_at(seen, last_read, &found.inner);
     }
     found
 }

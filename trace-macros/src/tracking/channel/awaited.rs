@@ -81,9 +81,9 @@ impl ReceivingEnd {
     /// Records that the receiver reads a `watch` channel's value. Each version is recorded once, except the initial
     /// value, which was never sent.
     #[inline]
-    pub(crate) fn looks_at<T>(&self, seen: Seen, told: &Told, item: &Item<T>) {
+    pub(crate) fn looks_at<T>(&self, seen: Seen, last_read: &ReadVersion, item: &Item<T>) {
         static LOOKED: Site = Site::primitive(Kind::ChanReceived, &["chan", "seq"]);
-        if item.id != 0 && told.0.swap(item.id, Ordering::Relaxed) != item.id {
+        if item.id != 0 && last_read.0.swap(item.id, Ordering::Relaxed) != item.id {
             seen.record(&LOOKED, &(self.0.id(seen), item.id));
         }
     }
@@ -91,17 +91,17 @@ impl ReceivingEnd {
 
 /// The last version of a `watch` value that a receiver was recorded as reading.
 #[derive(Debug)]
-pub(crate) struct Told(AtomicU64);
+pub(crate) struct ReadVersion(AtomicU64);
 
-impl Told {
+impl ReadVersion {
     pub(crate) fn nothing() -> Self {
-        Told(AtomicU64::new(0))
+        ReadVersion(AtomicU64::new(0))
     }
 }
 
-impl Clone for Told {
+impl Clone for ReadVersion {
     fn clone(&self) -> Self {
-        Told(AtomicU64::new(self.0.load(Ordering::Relaxed)))
+        ReadVersion(AtomicU64::new(self.0.load(Ordering::Relaxed)))
     }
 }
 

@@ -133,7 +133,7 @@ impl Lock {
     }
 
     /// Records an upgrade or downgrade. Call it while the lock is held in the stronger of the two modes.
-    pub(crate) fn goes_on(&self, seen: Option<Seen>, (from, to): (Mode, Mode)) {
+    pub(crate) fn change_mode(&self, seen: Option<Seen>, (from, to): (Mode, Mode)) {
         // If the acquisition was not recorded, the change is not recorded either.
         let hold = self.kept(from).zip(seen).and_then(|(hold, seen)| {
             if to == Mode::Shared && !shared_holds::has_room() {

@@ -7,12 +7,12 @@ use peerscope::tokio::sync::{mpsc, oneshot};
 use peerscope::tokio::{self, select, task};
 use peerscope_format::vocabulary::Kind;
 
-use super::{deeds, recorded_async};
+use super::{events_of, recorded_async};
 use crate::common::{Event, Trace, marked, recorded, until_recorded};
 
 /// What task `task` says of channels.
 fn of_channels(trace: &Trace, task: u64) -> Vec<String> {
-    deeds(trace, task).into_iter().filter(|line| line.starts_with("chan.")).collect()
+    events_of(trace, task).into_iter().filter(|line| line.starts_with("chan.")).collect()
 }
 
 #[test]

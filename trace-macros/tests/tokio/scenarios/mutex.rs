@@ -8,7 +8,7 @@ use peerscope::tokio::sync::{Mutex, MutexGuard, OwnedMutexGuard};
 use peerscope::tokio::{self, select, task};
 use peerscope_format::vocabulary::Kind;
 
-use super::{deeds, recorded_async, run};
+use super::{events_of, recorded_async, run};
 use crate::common::{Event, marked, recorded};
 
 #[test]
@@ -115,7 +115,7 @@ fn an_abort_ends_wait_and_hold_in_the_name_of_the_aborted() {
         drop(one.try_lock().expect("it is free"));
     });
     assert_eq!(
-        deeds(&trace, 2),
+        events_of(&trace, 2),
         [
             "task.begin",
             "lock.new lock=2 name=one awaited=true",
@@ -200,7 +200,7 @@ fn a_thread_may_block_on_it_but_no_task() {
     });
     let waiter = trace.the(Kind::LockWait).task();
     assert_eq!(
-        deeds(&trace, waiter)[1..4],
+        events_of(&trace, waiter)[1..4],
         ["lock.wait lock=1", "lock.acquire lock=1 seq=4", "lock.release lock=1 seq=4"]
     );
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use peerscope::tokio::sync::{OwnedRwLockWriteGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use peerscope::tokio::{self, task};
 
-use super::{deeds, recorded_async};
+use super::{events_of, recorded_async};
 
 #[test]
 fn readers_share_and_a_writer_waits_for_them() {
@@ -27,7 +27,7 @@ fn readers_share_and_a_writer_waits_for_them() {
         writer.await.expect("it ends well");
         assert_eq!(*lock.read().await, 1);
     });
-    let main: Vec<_> = deeds(&trace, 1).into_iter().filter(|line| line.starts_with("lock.")).collect();
+    let main: Vec<_> = events_of(&trace, 1).into_iter().filter(|line| line.starts_with("lock.")).collect();
     assert_eq!(
         main,
         [
@@ -43,7 +43,7 @@ fn readers_share_and_a_writer_waits_for_them() {
         ]
     );
     assert_eq!(
-        deeds(&trace, 2),
+        events_of(&trace, 2),
         ["task.begin", "lock.wait lock=1", "lock.acquire lock=1 seq=3", "lock.release lock=1 seq=3", "task.end how=ok"]
     );
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use peerscope::tokio::sync::{Barrier, Notify, Semaphore};
 use peerscope::tokio::{self, select, task};
 
-use super::{deeds, recorded_async};
+use super::{events_of, recorded_async};
 use crate::common::marked;
 
 #[test]
@@ -31,7 +31,8 @@ fn permits_are_taken_waited_for_and_given_back() {
         semaphore.close();
         assert!(waits.await.expect("it ends well"));
     });
-    let sem = |task: u64| deeds(&trace, task).into_iter().filter(|line| line.starts_with("sem.")).collect::<Vec<_>>();
+    let sem =
+        |task: u64| events_of(&trace, task).into_iter().filter(|line| line.starts_with("sem.")).collect::<Vec<_>>();
     assert_eq!(
         sem(1),
         [
@@ -71,7 +72,8 @@ fn a_notify_that_comes_too_early_is_kept_and_one_to_all_is_not() {
         notify.notify_waiters();
         late.await.expect("it ends well");
     });
-    let sem = |task: u64| deeds(&trace, task).into_iter().filter(|line| line.starts_with("sem.")).collect::<Vec<_>>();
+    let sem =
+        |task: u64| events_of(&trace, task).into_iter().filter(|line| line.starts_with("sem.")).collect::<Vec<_>>();
     assert_eq!(
         sem(1),
         [
@@ -108,7 +110,7 @@ fn a_barrier_counts_who_is_missing() {
         gone.await.expect_err("it was aborted");
     });
     let group =
-        |task: u64| deeds(&trace, task).into_iter().filter(|line| line.starts_with("group.")).collect::<Vec<_>>();
+        |task: u64| events_of(&trace, task).into_iter().filter(|line| line.starts_with("group.")).collect::<Vec<_>>();
     assert_eq!(
         group(2),
         [

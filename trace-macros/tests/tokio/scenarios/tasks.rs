@@ -11,7 +11,7 @@ use peerscope::tokio::{self, runtime};
 use peerscope::{Peer, dprintf, term};
 use peerscope_format::vocabulary::Kind;
 
-use super::{deeds, recorded_async, run};
+use super::{events_of, recorded_async, run};
 use crate::common::{Event, Stage, Trace, marked, recorded};
 
 /// How the tasks ended, in the order of their ids.
@@ -65,7 +65,7 @@ fn a_task_is_announced_polled_woken_ended_and_joined() {
     });
     let main = trace.of_topic("task")[0].task();
     assert_eq!(
-        deeds(&trace, main)[1..5],
+        events_of(&trace, main)[1..5],
         ["log msg=main", "task.spawn child=2 thread=1", "task.join child=2", "task.joined child=2"]
     );
     let child: Vec<_> =
@@ -142,11 +142,11 @@ fn what_is_aborted_is_dropped_in_its_own_name() {
         assert!(never.await.expect_err("it was aborted").is_cancelled());
     });
     assert_eq!(
-        deeds(&trace, 2),
+        events_of(&trace, 2),
         ["task.begin", "log msg=last words {text} args={text: \"of the child\"}", "task.end how=cancelled"]
     );
     assert_eq!(
-        deeds(&trace, 3),
+        events_of(&trace, 3),
         ["log msg=last words {text} args={text: \"of one that never began\"}", "task.end how=cancelled"]
     );
     let logs: Vec<_> = trace.of_topic("log").iter().map(Event::whose).collect();
@@ -360,7 +360,7 @@ fn a_future_that_another_spawns_is_tracked_if_asked() {
         let child = original.spawn(task::tracked("ticker", async { dprintf!("tick") })); // line: tracked
         runtime.block_on(child).expect("it ends well");
     });
-    assert_eq!(deeds(&trace, 2), ["task.begin name=ticker", "log msg=tick", "task.end how=ok"]);
+    assert_eq!(events_of(&trace, 2), ["task.begin name=ticker", "log msg=tick", "task.end how=ok"]);
     assert_eq!(trace.the(Kind::TaskSpawn).says(), "task.spawn child=2 name=ticker");
     assert_eq!(trace.the(Kind::TaskSpawn).src(), marked(file!(), "tracked"));
 }

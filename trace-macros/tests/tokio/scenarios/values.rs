@@ -9,7 +9,7 @@ use peerscope::tokio::sync::{OnceCell, SetOnce, broadcast, watch};
 use peerscope::tokio::{self, select, task};
 use peerscope_format::vocabulary::Kind;
 
-use super::{deeds, recorded_async};
+use super::{events_of, recorded_async};
 use crate::common::marked;
 
 #[test]
@@ -34,7 +34,7 @@ fn each_receiver_of_a_watch_tells_once_what_it_sees() {
         waiter.await.expect("it ends well");
     });
     assert_eq!(
-        deeds(&trace, 2),
+        events_of(&trace, 2),
         [
             "task.begin",
             "chan.new chan=1 name=watch<&str> flavor=watch",
@@ -48,7 +48,7 @@ fn each_receiver_of_a_watch_tells_once_what_it_sees() {
             "task.end how=ok",
         ]
     );
-    let mine: Vec<_> = deeds(&trace, 1).into_iter().filter(|line| line.starts_with("chan.")).collect();
+    let mine: Vec<_> = events_of(&trace, 1).into_iter().filter(|line| line.starts_with("chan.")).collect();
     assert_eq!(
         mine,
         ["chan.sent chan=1 seq=1", "chan.sent chan=1 seq=2", "chan.received chan=1 seq=2", "chan.close chan=1"]
@@ -103,7 +103,7 @@ fn every_receiver_gets_what_is_broadcast_unless_it_lags() {
         assert_eq!(other.recv().await, Ok(3));
         assert_eq!(waiter.await.expect("it ends well"), (Ok(1), Err(RecvError::Lagged(1))));
     });
-    let of = |task| deeds(&trace, task).into_iter().filter(|line| line.starts_with("chan.")).collect::<Vec<_>>();
+    let of = |task| events_of(&trace, task).into_iter().filter(|line| line.starts_with("chan.")).collect::<Vec<_>>();
     assert_eq!(
         of(1),
         [
@@ -150,7 +150,7 @@ fn who_initialises_a_cell_holds_it_and_others_wait() {
     });
     let of = |task| {
         let of_cell = |line: &String| line.starts_with("lock.") || line.starts_with("once.");
-        deeds(&trace, task).into_iter().filter(of_cell).collect::<Vec<_>>()
+        events_of(&trace, task).into_iter().filter(of_cell).collect::<Vec<_>>()
     };
     assert_eq!(
         of(2),

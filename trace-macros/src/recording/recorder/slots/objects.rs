@@ -14,7 +14,7 @@ use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::slot::{LONG_PIN, OWN_TASK, PIN_HEAD, SHORT_PIN, pins};
 
 use super::{Slot, Written};
-use crate::recording::context::task::NOBODY;
+use crate::recording::context::task::NO_TASK;
 use crate::recording::recorder::{Recorder, protocol};
 
 /// The pinned object declarations of a ring-buffer trace.
@@ -67,7 +67,7 @@ impl Objects {
         let Ok(id) = Cursor::new(values).u64() else { return };
         let mut bytes = Vec::with_capacity(LONG_PIN);
         // Store the task with the values: the slot has no task, and the creator may end before the object does.
-        put_u64(&mut bytes, if task == NOBODY { 0 } else { task });
+        put_u64(&mut bytes, if task == NO_TASK { 0 } else { task });
         bytes.extend_from_slice(values);
         let shape_and_context = record.shape_and_context | u64::from(OWN_TASK) << 32;
         let own = Written { shape_and_context, values: bytes.as_ptr(), len: bytes.len(), ..*record };

@@ -13,10 +13,10 @@ use std::ptr::NonNull;
 use peerscope_format::varint::{Sink as _, put_u64};
 use peerscope_format::wire::{put_head, put_simulated, put_term};
 
-use super::{Form, HEAD_ROOM, Packed, Writer, at_work, decoded, put_whose, rest, set_to_work};
+use super::{Form, HEAD_ROOM, Packed, Writer, busy_writer, decoded, mark_busy, mark_idle, put_owner};
 use crate::clock;
 use crate::recording::context::scope::Scope;
-use crate::recording::context::task::{self, NOBODY, Task};
+use crate::recording::context::task::{self, NO_TASK, Task};
 use crate::recording::recorder::reserved::Reserved;
 use crate::recording::recorder::slots::{Pin, Written};
 use crate::recording::recorder::{Recorder, protocol};
@@ -133,15 +133,15 @@ fn try_append<R>(
     pin: impl FnOnce(&Task, &Written) -> R,
 ) -> Option<R> {
     let task = task::known().filter(|task| !task.slot().waits())?;
-    let (values, _) = begin_as_before(recorder, scope, shape, size_of::<Packed>(), None)?;
+    let (values, _) = begin_fast(recorder, scope, shape, size_of::<Packed>(), None)?;
     // SAFETY: as in `end`.
-    let writer = unsafe { &mut *at_work() };
+    let writer = unsafe { &mut *busy_writer() };
     debug_assert!(!writer.orphan, "an orphan returns its chunk after every record");
     // The padding is not committed, and the next record overwrites it.
     Reserved::at(values.as_ptr()).put_slice(&packed.word().to_le_bytes());
     writer.commit(values.as_ptr().wrapping_add(packed.len()));
     let result = pin(task, &Written { len: packed.len(), ..writer.written(shape, values) });
-    rest();
+    mark_idle();
     Some(result)
 }
 
@@ -159,7 +159,7 @@ pub(super) fn append_pinned(
     let Some(begun) = begin(recorder, scope, shape, max_len, Some(line)) else { return };
     let (values, out) = write(begun, put);
     // SAFETY: as in `end`.
-    unsafe { &mut *at_work() }.commit(out);
+    unsafe { &mut *busy_writer() }.commit(out);
     end_pinned(recorder, shape, values, pin);
 }
 
@@ -184,8 +184,8 @@ fn begin(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, line: O
 
 #[inline(always)]
 fn begin_here(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, line: Option<Line>) -> Option<Begun> {
-    match begin_as_before(recorder, scope, shape, max_len, line) {
-        None => begin_anew(recorder, scope, shape, max_len, line),
+    match begin_fast(recorder, scope, shape, max_len, line) {
+        None => begin_slow(recorder, scope, shape, max_len, line),
         begun => begun,
     }
 }
@@ -193,25 +193,19 @@ fn begin_here(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, li
 /// The fast path of [`begin`], for the usual case that nothing has changed since the previous record. It needs no
 /// control record and no function call. In any other case it does nothing and returns `None`.
 #[inline(always)]
-fn begin_as_before(
-    recorder: &Recorder,
-    scope: &Scope,
-    shape: u32,
-    max_len: usize,
-    line: Option<Line>,
-) -> Option<Begun> {
+fn begin_fast(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, line: Option<Line>) -> Option<Begun> {
     let task = task::known()?;
     if clock::is_simulated() {
         return None;
     }
-    let writer = set_to_work()?;
+    let writer = mark_busy()?;
     // SAFETY: the busy flag gives exclusive access until it is cleared.
     let writer = unsafe { &mut *writer };
     let line = match line {
         None => Some(0),
         Some(line) => recorder.definitions.usual_location(line),
     };
-    let is_as_before = writer.is_said
+    let is_as_before = writer.is_owner_written
         && writer.scope == scope.number()
         && writer.task == task.id()
         && writer.term == scope.encoded_term()
@@ -220,7 +214,7 @@ fn begin_as_before(
     match line {
         Some(line) if is_as_before => Some((writer.put_head(recorder, Reserved::at(writer.next), shape), line)),
         _ => {
-            rest();
+            mark_idle();
             None
         }
     }
@@ -229,11 +223,11 @@ fn begin_as_before(
 /// The slow path of [`begin`], which can get a new chunk and write control records.
 #[cold]
 #[inline(never)]
-fn begin_anew(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, line: Option<Line>) -> Option<Begun> {
+fn begin_slow(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, line: Option<Line>) -> Option<Begun> {
     // The simulated clock is user code, so call it before the writer is busy.
     let simulated = clock::now();
     task::with_current(|task| {
-        let Some(writer) = set_to_work() else {
+        let Some(writer) = mark_busy() else {
             recorder.file.lose(max_len as u64);
             return None;
         };
@@ -241,7 +235,7 @@ fn begin_anew(recorder: &Recorder, scope: &Scope, shape: u32, max_len: usize, li
         let writer = unsafe { &mut *writer };
         let begun = writer.begin(recorder, (scope, task), shape, max_len, line, simulated);
         if begun.is_none() {
-            rest();
+            mark_idle();
         }
         begun
     })
@@ -256,10 +250,10 @@ fn end(recorder: &Recorder, form: Form, values: NonNull<u8>, out: *mut u8) {
 #[inline(always)]
 fn end_here(recorder: &Recorder, form: Form, values: NonNull<u8>, out: *mut u8) {
     // SAFETY: beginning the record marked the writer as busy, which gives exclusive access until the flag is cleared.
-    let writer = unsafe { &mut *at_work() };
+    let writer = unsafe { &mut *busy_writer() };
     writer.commit(out);
     let is_noted = form.pinning.always() || task::known().is_none_or(|task| task.slot().waits());
-    if is_noted || writer.orphan { end_noted(recorder, form, values) } else { rest() }
+    if is_noted || writer.orphan { end_noted(recorder, form, values) } else { mark_idle() }
 }
 
 /// The remainder of [`end`], for a record that changes its task's slot.
@@ -276,7 +270,7 @@ fn end_noted(recorder: &Recorder, form: Form, values: NonNull<u8>) {
 #[inline(never)]
 fn end_held(recorder: &Recorder, shape: u32, values: NonNull<u8>, out: *mut u8) -> Pin {
     // SAFETY: as in `end`.
-    unsafe { &mut *at_work() }.commit(out);
+    unsafe { &mut *busy_writer() }.commit(out);
     let mut pin = Pin::NONE;
     end_pinned(recorder, shape, values, |task, record| {
         if task.slot().waits() {
@@ -291,12 +285,12 @@ fn end_held(recorder: &Recorder, shape: u32, values: NonNull<u8>, out: *mut u8) 
 #[inline(always)]
 fn end_pinned(recorder: &Recorder, shape: u32, values: NonNull<u8>, pin: impl FnOnce(&Task, &Written)) {
     // SAFETY: as in `end`.
-    let writer = unsafe { &mut *at_work() };
+    let writer = unsafe { &mut *busy_writer() };
     task::with_current(|task| pin(task, &writer.written(shape, values)));
     if writer.orphan {
         writer.leave_at_once(recorder);
     }
-    rest();
+    mark_idle();
 }
 
 /// Abandons the record that was begun.
@@ -305,10 +299,10 @@ fn end_pinned(recorder: &Recorder, shape: u32, values: NonNull<u8>, pin: impl Fn
 #[inline(never)]
 fn give_up() {
     // SAFETY: as above.
-    let writer = unsafe { &mut *at_work() };
+    let writer = unsafe { &mut *busy_writer() };
     // The control records before it are discarded too, so they must be written again.
-    (writer.is_said, writer.context, writer.simulated) = (false, super::NOT_SAID, u64::MAX);
-    rest();
+    (writer.is_owner_written, writer.context, writer.simulated) = (false, super::NO_CONTEXT, u64::MAX);
+    mark_idle();
 }
 
 impl Writer {
@@ -335,11 +329,11 @@ impl Writer {
             }
         };
         let (mut out, term) = (Reserved::at(self.next), scope.encoded_term());
-        if !self.is_said {
+        if !self.is_owner_written {
             // A context record also resets the current task.
-            let is_new = self.context != self.context_id || self.task == NOBODY;
-            out = put_whose(out, is_new.then_some(self.context_id), self.task, (self.term != term, term));
-            (self.is_said, self.context, self.term) = (true, self.context_id, term);
+            let is_new = self.context != self.context_id || self.task == NO_TASK;
+            out = put_owner(out, is_new.then_some(self.context_id), self.task, (self.term != term, term));
+            (self.is_owner_written, self.context, self.term) = (true, self.context_id, term);
         } else if self.term != term {
             put_term(&mut out, decoded(term));
             self.term = term;

@@ -13,7 +13,7 @@ use super::append::append_pinned;
 use super::{Form, HEAD_ROOM, append, append_at, decoded, with_writer};
 use crate::clock;
 use crate::recording::context::scope::Scope;
-use crate::recording::context::task::{self, NOBODY};
+use crate::recording::context::task::{self, NO_TASK};
 use crate::recording::recorder::Recorder;
 use crate::recording::recorder::reserved::Reserved;
 use crate::recording::recorder::slots::Objects;
@@ -78,7 +78,7 @@ fn define(recorder: &Recorder, scope: &Scope, shape: u32, line: Option<&'static 
             }
             let mut record = Vec::with_capacity(values.len() + HEAD_ROOM);
             put_context(&mut record, writer.context_id, decoded(scope.encoded_term()));
-            if writer.task != NOBODY {
+            if writer.task != NO_TASK {
                 put_task(&mut record, writer.task);
             }
             if simulated != 0 {
