@@ -1,9 +1,14 @@
-//! Root cause analysis: starts at each failure and works back.
+//! Root cause analysis: explains a failed test with the findings (possible bugs) that the detectors reported.
 //!
-//! [`crate::course`] classifies the failure, [`stall`] and [`hang`] find what it waited for, and [`path`] decides which findings lie on
-//! its path. [`links`] connects findings to each other. If no finding is on the path, [`steps`] shows the path itself.
+//! A real run has several bugs, and most of them do not cause the failure. The analysis therefore starts at each
+//! failure and works backwards:
+//! - [`crate::course`] classifies the failure by its message.
+//! - [`stall`] and [`hang`] find what the test was waiting for.
+//! - [`links`] connects findings to each other as cause and effect.
+//! - [`path`] decides which findings concern the log entry, term, task or lock that failed.
+//! - [`steps`] lists the events that led to the failure if no finding explains it.
 //!
-//! Findings with the same peers, source lines and causes become one with a count.
+//! Finally, findings of one detector with the same peers, source lines and causes are merged into one with a count.
 
 mod explain;
 mod extent;
@@ -34,26 +39,26 @@ type Family = fn(&str) -> &'static str;
 pub struct Raised {
     /// The detector's name.
     pub detector: &'static str,
-    /// What it said.
+    /// The finding that the detector reported.
     pub finding: Finding,
 }
 
-/// Findings of one story.
+/// A group of equivalent findings, with links to the groups that caused it.
 #[derive(Clone, Debug)]
 pub struct Linked {
-    /// `detector/1`: the detector's name and the place among its findings, by key event.
+    /// An id such as `detector/1`: the detector's name and the group's number among that detector's groups.
     pub id: String,
     /// The detector's name.
     pub detector: &'static str,
-    /// The first of them that led to a failed test; otherwise the first.
+    /// The finding that represents the group: the first that led to a failed test, or else the first.
     pub finding: Finding,
-    /// How many there are.
+    /// The number of occurrences in the group.
     pub count: usize,
-    /// The places of its causes in the list, all smaller than its own.
+    /// The indexes of this group's causes in the list of groups. Causes always come earlier in the list.
     pub caused_by: Vec<usize>,
 }
 
-/// Links and groups `raised`.
+/// Links the detectors' findings to their causes, merges equivalent ones and puts the failed tests first.
 pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -> Vec<Linked> {
     noise::remove(facts, &mut raised, family);
     hang::blame_workers(facts, &mut raised);
@@ -101,12 +106,12 @@ fn key(raised: &Raised) -> (EventId, &'static str, &str) {
     (raised.finding.key_event(), raised.detector, &raised.finding.title)
 }
 
-/// An order in which causes stand first; otherwise that of `starts`.
+/// Sorts the findings topologically, causes first, by a depth-first search from each of `starts` in turn.
 fn order(causes: &[Vec<usize>], starts: impl Iterator<Item = usize>) -> Vec<usize> {
     let mut order = Vec::with_capacity(causes.len());
     let mut done = vec![false; causes.len()];
     for start in starts {
-        // A place, and how many of its causes have been looked at.
+        // Each stack entry is the index of a finding and the number of its causes that have been visited.
         let mut open = vec![(start, 0)];
         while let Some((place, looked_at)) = open.last_mut() {
             let place = *place;
@@ -130,7 +135,7 @@ fn order(causes: &[Vec<usize>], starts: impl Iterator<Item = usize>) -> Vec<usiz
     order
 }
 
-/// What findings of one group have in common.
+/// The key by which findings are merged into one group.
 #[derive(PartialEq, Eq, Hash)]
 struct Group<'t> {
     detector: &'static str,
@@ -157,7 +162,7 @@ fn group(
     for &place in order {
         let Some(Raised { detector, finding }) = raised[place].take() else { continue };
         let mut caused_by: Vec<usize> = causes[place].iter().map(|&cause| group_of[cause]).collect();
-        // A failed test has a few causes, the best first.
+        // The causes of a failed test are already ranked, best first, so keep their order.
         if detector != TEST_FAILED {
             caused_by.sort();
         }
@@ -190,8 +195,9 @@ fn group(
     linked
 }
 
-/// What makes two findings of a detector the same: the source lines of their witnesses. Where a line is unknown, the
-/// title, which has the real names, keeps different stories apart.
+/// Returns what two findings of a detector must share to be merged: their class and the source lines of their
+/// witnesses. If a line is unknown, the title is added. It names the objects involved, and so keeps different bugs
+/// apart.
 fn signature<'t>(trace: &'t Trace, finding: &Finding) -> Vec<Cow<'t, str>> {
     let mut lines = vec![finding.class.name().into()];
     let mut known = true;

@@ -1,4 +1,8 @@
-//! Connects each failed test to the findings on its path.
+//! Chooses the causes of each failed test among the findings that the detectors reported.
+//!
+//! Every earlier finding of the test is ranked by how directly it explains the failure, and only those of the best rank
+//! become causes. If none qualifies, the report says that the cause is unknown and lists the events that led to the
+//! failure.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
@@ -14,14 +18,23 @@ use crate::facts::trace::panics;
 use crate::facts::{Facts, PeerStates, STATE_KINDS};
 use crate::model::{EventId, PeerId, TestId};
 
-/// How many failures of one run get the analyses that take linear time each.
+/// How many failures of one run get the full analysis, which takes time linear in the trace for each.
+///
+/// Without a limit, a run with thousands of failures would take quadratic time. With a much lower one, an ordinary
+/// suite in which every test fails would lose its diagnoses. The exact value is a judgement.
 const MAX_FOLLOWED: usize = 64;
-/// How many of a test's latest findings are considered for each failure after those.
+/// How many of a test's latest findings are considered for each failure beyond [`MAX_FOLLOWED`], and how many equally
+/// good candidates are compared for any failure.
+///
+/// Each candidate costs a search through its causes, so a bug that recurs thousands of times needs a limit. A much
+/// lower limit would let the repeats of one finding crowd out the real cause. The exact value is a judgement.
 const MAX_SUSPECTS: usize = 64;
-/// A reply before the write does no harm unless its peer restarts.
+/// The detector whose findings are harmless unless the peer restarts later. Replying before persisting loses state only
+/// in a crash.
 const NEEDS_RESTART: &str = "answer-before-persist";
 
-/// Adds the causes of the failed tests to `causes`, or else their paths to their findings.
+/// Adds the causes of each failed test to `causes`. If a test has none, adds the events that led to the failure to its
+/// finding.
 pub(super) fn failed_tests(
     facts: &Facts<'_>,
     extents: &Extents<'_, '_>,
@@ -36,7 +49,7 @@ pub(super) fn failed_tests(
     if failed.is_empty() {
         return;
     }
-    // Peers may name no test where only one runs.
+    // In a trace with only one test, events of peers may not name the test, so everything shares one key.
     let key = |test: Option<TestId>| test.filter(|_| trace.tests().len() > 1);
     let mut peers: FxHashMap<Option<TestId>, Vec<PeerId>> = FxHashMap::default();
     trace.peers().ids().for_each(|peer| peers.entry(key(trace.peers().scope(peer).test)).or_default().push(peer));
@@ -53,7 +66,7 @@ pub(super) fn failed_tests(
         let test = trace.event(raised[place].finding.key_event()).test();
         let suspects = suspects.get(&key(test)).map_or(&[][..], Vec::as_slice);
         let suspects = &suspects[if number < MAX_FOLLOWED { 0 } else { suspects.len().saturating_sub(MAX_SUSPECTS) }..];
-        // The first panic of another task is the failure; the test only notices it.
+        // If another task panicked first, that panic is the real failure, and the test only noticed it.
         let crash = suspects.iter().copied().find(|it| {
             let Raised { detector, finding } = &raised[*it];
             *detector == TASK_PANICKED && finding.severity() == Severity::Error && finding.key_event() <= recorded.event
@@ -89,7 +102,7 @@ pub(super) fn failed_tests(
     }
 }
 
-/// Makes the suspects that fit best the causes of `target`, the finding of the failure.
+/// Makes the best-fitting `suspects` the causes of `target`, the index of the finding that reports the failure.
 fn link(
     failure: &Failure<'_, '_>,
     extents: &Extents<'_, '_>,
@@ -117,7 +130,7 @@ fn link(
     let Some(best) = fits.iter().map(|(fit, _)| *fit).min() else { return };
     let best_fits = fits.iter().rev().filter(|(fit, _)| *fit == best).take(MAX_SUSPECTS);
     let chains = best_fits.map(|(_, place)| (ancestors(causes, [*place]), *place));
-    // The chain that starts earliest leads.
+    // Among equal fits, the one whose chain of causes starts earliest comes first.
     let mut chains: Vec<_> = chains
         .filter(|(chain, _)| !chain.contains(&target))
         .map(|(chain, place)| (chain.into_iter().min(), place))
@@ -128,7 +141,8 @@ fn link(
         let is_new = chosen.iter().all(|other| raised[*other].detector != raised[place].detector);
         chosen.extend(is_new.then_some(place));
     }
-    // A step that spoiled a result that the test checked is a better cause than any other of the same kind.
+    // Prefer a step that corrupted a result which the test checked to any other wrong step. These steps are found as
+    // causes of the findings that only report a wrong client history.
     let spoilers: Vec<usize> = restating.iter().take(MAX_CAUSES).flat_map(|place| causes[*place].clone()).collect();
     if best == Fit::Step && !spoilers.is_empty() {
         chosen.clear();

@@ -1,4 +1,7 @@
-//! The log entries and terms that a finding concerns, derived from its witnesses.
+//! Computes the extent of a finding: the range of Raft log indexes and the terms that its witness events refer to.
+//!
+//! Root cause analysis compares extents, so that a bug in one part of the log is not blamed for a failure in an
+//! unrelated part. Extents are derived from the events, so detectors do not have to declare them.
 
 use std::cell::OnceCell;
 
@@ -19,7 +22,7 @@ pub(super) struct Extent {
 }
 
 impl Extent {
-    /// Whether it includes one of these entries; false if it concerns none.
+    /// Whether the extent includes an index from `first` to `last`. False if the extent has no indexes.
     pub(super) fn overlaps(&self, (first, last): Indexes) -> bool {
         self.indexes.is_some_and(|own| own.0 <= last && first <= own.1)
     }
@@ -54,7 +57,7 @@ impl<'f, 't> Extents<'f, 't> {
         self.previous.get_or_init(steps).get(&event).copied()
     }
 
-    /// The entries that an event writes, removes, passes over or asks about.
+    /// The range of log indexes that an event writes, removes, advances over or refers to in a message.
     pub(super) fn indexes(&self, event: Event<'_>) -> Option<Indexes> {
         let number = |name| event.field::<u64>(name);
         match event.kind()? {

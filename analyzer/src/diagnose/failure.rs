@@ -1,4 +1,8 @@
-//! Everything that is known about one failure before any finding is considered.
+//! Collects the context of one test failure: its message and kind, the state of each Raft peer at that moment, and what
+//! was stalled or blocked.
+//!
+//! Root cause analysis then checks each reported bug against this context, to decide whether it can explain the
+//! failure.
 
 use peerscope_format::vocabulary::Kind;
 
@@ -8,7 +12,10 @@ use crate::course::{self, Symptom};
 use crate::facts::{Facts, PeerStates};
 use crate::model::{Event, EventId, PeerId, TaskId};
 
-/// How long before a failure to make progress the lab testers begin to wait, in ns.
+/// How long a test is assumed to have waited before it reported a lack of progress, in ns.
+///
+/// The lab testers wait 10 seconds for an agreement. A shorter period would miss what happened early in that wait. A
+/// longer one would blame faults from an earlier phase of the test, from which the cluster recovered.
 const PERIOD_NS: u64 = 10 * LONG_NS;
 
 pub(super) struct Failure<'f, 't> {
@@ -20,7 +27,7 @@ pub(super) struct Failure<'f, 't> {
     /// The peers of the test, and their states at the failure.
     pub(super) peers: &'f [PeerId],
     pub(super) states: &'f PeerStates<'t>,
-    /// Whether it is the failure of a Go lab's test.
+    /// Whether the test is treated as a Go lab test, that is, a Go test that has peers.
     pub(super) is_lab: bool,
     pub(super) stalls: Vec<Stall>,
     pub(super) obstructions: Obstructions,
@@ -39,7 +46,7 @@ impl<'f, 't> Failure<'f, 't> {
         let symptom = match course::classify(message) {
             Symptom::Race => Symptom::Race,
             _ if peers.is_empty() && course::classify(message) != Symptom::Hang => Symptom::Other,
-            // The remaining messages of the labs are checks of a service's results.
+            // In a lab with a service, a message that is not recognized comes from a check of the service's results.
             Symptom::Other if is_lab && !message.is_empty() && has_service() => Symptom::WrongValue,
             symptom => symptom,
         };
@@ -56,7 +63,8 @@ impl<'f, 't> Failure<'f, 't> {
         let firsts = self.peers.iter().filter(|peer| facts.cluster_of(**peer).first() == Some(peer));
         self.stalls = firsts.filter_map(|peer| stall::find(facts, self.states, facts.cluster_of(*peer), now)).collect();
         if self.symptom == Symptom::Hang {
-            // A run is stopped at an arbitrary moment, when a healthy cluster usually has an entry under way too.
+            // A hung run is stopped at an arbitrary moment, when even a healthy cluster usually has an entry in flight.
+            // Keep a stall only if it has lasted, or if the cluster has not committed anything recently.
             let is_old = |event| elapsed(facts.trace().event(event), self.event) >= LONG_NS;
             let states = self.states;
             self.stalls.retain(|stall| {
@@ -68,8 +76,10 @@ impl<'f, 't> Failure<'f, 't> {
         self.obstructions = Obstructions::at(facts, self.event, test_task);
     }
 
-    /// The newest `count` events of the test before its failure that pass `test`, newest first.
+    /// Returns up to `count` of the test's events before the failure that satisfy the predicate, newest first.
     pub(super) fn latest(&self, count: usize, test: impl Fn(Event<'t>) -> bool) -> Vec<Event<'t>> {
+        // Bounds each search, which would otherwise scan the whole trace whenever too few events match. A much lower
+        // limit would cover only the last moments of a busy cluster. The exact value is a judgement.
         const MAX_SEARCHED: u32 = 200_000;
         let (trace, end) = (self.facts.trace(), self.event.id().0);
         let earlier = (end.saturating_sub(MAX_SEARCHED)..end).rev().map(|id| trace.event(EventId(id)));
@@ -77,8 +87,12 @@ impl<'f, 't> Failure<'f, 't> {
         earlier.filter(is_ours).filter(|event| test(*event)).take(count).collect()
     }
 
-    /// The request that the failing task was handling or sending; or the reply that it was handling, and its request.
+    /// Returns the message that the failing task was working on. This is a request that it received or sent, or else a
+    /// reply that it received followed by the request for it.
     pub(super) fn input(&self) -> Vec<Event<'t>> {
+        // How many of the task's events to search. A handler records locks and state changes after its request, so a
+        // much lower limit would miss the request. A much higher one would present an old, unrelated message of a
+        // long-lived task as its input. The exact value is a judgement.
         const MAX_DISTANCE: usize = 256;
         let trace = self.facts.trace();
         let Some(task) = self.event.task() else { return Vec::new() };
@@ -91,7 +105,7 @@ impl<'f, 't> Failure<'f, 't> {
         last.into_iter().chain(request).collect()
     }
 
-    /// Whether it is a panic that a wrong log index can cause.
+    /// Whether the failure is a panic that a wrong log index can cause.
     pub(super) fn is_bad_access(&self) -> bool {
         ["out of range", "out of bounds", "nil pointer"].iter().any(|words| self.message.contains(words))
     }
@@ -101,7 +115,7 @@ impl<'f, 't> Failure<'f, 't> {
         self.event.field::<u64>("status").is_some()
     }
 
-    /// Whether the test was already waiting at `event`.
+    /// Whether `event` is recent enough that the test was probably already waiting; see [`PERIOD_NS`].
     pub(super) fn is_in_period(&self, event: Event<'_>) -> bool {
         elapsed(event, self.event) <= PERIOD_NS
     }

@@ -1,4 +1,7 @@
-//! What a detector says: findings, each a story with witnesses; and gaps, where it could not look.
+//! The types in which a bug detector returns its results.
+//!
+//! A [`Finding`] describes one bug, with the trace events that prove it (its witnesses) and a suggested fix. A [`Gap`]
+//! says that the trace lacks data which the detector needs, so that missing data is not mistaken for a clean result.
 
 use peerscope_format::value::Term;
 
@@ -75,39 +78,42 @@ impl Severity {
     }
 }
 
-/// Something that one finding does harm with and another suffers from: the joint of a causal chain.
+/// Something that one bug can damage and another can depend on. Diagnosis links two findings through an object that the
+/// first [affects](Finding::affects) and the second is [affected by](Finding::affected_by).
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Object {
-    /// A hold of a lock, by its acquire.
+    /// One period during which a task holds a lock, identified by the acquire event.
     Hold(EventId),
     /// A task.
     Task(TaskId),
-    /// A request and its answer.
+    /// An RPC: a request and its reply.
     Rpc(RpcId),
-    /// What a task did from one moment at which it held no lock to the next, by the acquire that began it.
+    /// A critical section, from a task's first acquire until it holds no lock again. Identified by that acquire.
     Section(EventId),
-    /// That a peer is in a term (again).
+    /// A peer's entering a term, possibly not for the first time.
     Term(PeerId, Term),
-    /// What a peer remembers of its vote in a term.
+    /// A peer's stored vote in a term.
     Ballot(PeerId, Term),
-    /// Who leads a term of a cluster.
+    /// The election of a cluster's leader for a term.
     Election(PeerScope, Term),
-    /// What a cluster has committed: once a rule that guards it is broken, nothing of it is sure.
+    /// A cluster's committed log. Once a rule that protects it is broken, any of its entries may be wrong.
     History(PeerScope),
-    /// How far a peer has committed and applied.
+    /// A peer's commit index and last applied index.
     Progress(PeerId),
-    /// A panic that ended a task, by the event that says it.
+    /// A panic that ended a task, identified by the event that records it.
     Panic(EventId),
-    /// A variable to whose accesses nothing gives an order.
+    /// A variable whose accesses are not synchronized.
     Variable(VariableId),
-    /// What a client was told, by the event at which he was.
+    /// A response to a client, identified by the event at which the client received it.
     Answer(EventId),
 }
 
 impl Object {
-    /// Whether the harm lasts: who is stuck stays so, and it matters not whether somebody came to suffer from it before or
-    /// after. Other harm must be done before it can be suffered from.
+    /// Whether damage to this object can explain a finding regardless of which came first.
+    ///
+    /// For example, a stuck task also blocks the tasks that began to wait for it before it got stuck. For the other
+    /// objects, the damage must come before its effect.
     pub fn lasts(self) -> bool {
         match self {
             Object::Hold(_) | Object::Task(_) | Object::Variable(_) | Object::Answer(_) => true,
@@ -117,18 +123,18 @@ impl Object {
     }
 }
 
-/// One event of the proof, and what it means to the story.
+/// An event that is part of the evidence for a finding, with a description of its role.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Witness {
     /// The event.
     pub event: EventId,
-    /// What happened there, in words: "peer 2 votes for peer 1 in term 2".
+    /// A description of the event, such as "peer 2 votes for peer 1 in term 2".
     pub text: String,
 }
 
 impl Witness {
-    /// A witness.
+    /// Creates a witness.
     pub fn new(event: EventId, text: impl Into<String>) -> Self {
         Witness { event, text: text.into() }
     }
@@ -141,11 +147,11 @@ impl Witness {
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Finding {
-    /// How sure it is.
+    /// How strong the evidence is.
     pub class: Class,
-    /// What it is about.
+    /// Whether this is a violation or a risky pattern.
     pub nature: Nature,
-    /// One sentence with the real names.
+    /// A one-sentence summary that names the tasks, locks or peers involved.
     pub title: String,
     /// The peers that it concerns.
     pub peers: Vec<PeerId>,
@@ -163,15 +169,15 @@ pub struct Finding {
     pub suffers: Vec<(Object, EventId)>,
     /// The event at which the bug occurred, or first occurred. Read it with [`Finding::key_event`].
     pub deed: EventId,
-    /// How often it came true, where the detector itself gathered several cases into one story.
+    /// The number of occurrences. It is more than 1 if the detector merged several into this finding.
     pub count: usize,
-    /// Of a prediction, the run that shows it: all events up to these, the last of each task that has a part in it, in the trace's
-    /// order.
+    /// For a predicted bug, the schedule that triggers it, given as the last event of each participating task. The
+    /// schedule runs all events up to these, in trace order.
     pub schedule: Vec<EventId>,
 }
 
 impl Finding {
-    /// A finding that is still to be given its witnesses, peers and objects.
+    /// Creates a finding that has no witnesses, peers or objects yet.
     pub fn new(
         class: Class,
         nature: Nature,
@@ -211,7 +217,7 @@ impl Finding {
         &self.suffers
     }
 
-    /// How loud it is.
+    /// The severity, which follows from the class and the nature.
     pub fn severity(&self) -> Severity {
         Severity::of(self.class, self.nature)
     }
@@ -227,23 +233,24 @@ impl Finding {
         self.witnesses.push(Witness::new(event, text));
     }
 
-    /// Puts the witnesses into the trace's order, which extends happens-before. An event that several parts of the story
-    /// named keeps the first of their texts.
+    /// Sorts the witnesses into trace order, which is consistent with happens-before. An event that was added several
+    /// times keeps its first description.
     pub fn order_witnesses(&mut self) {
         self.witnesses.sort_by_key(|witness| witness.event);
         self.witnesses.dedup_by_key(|witness| witness.event);
     }
 }
 
-/// Where a detector could not look, and why: absence of evidence is no evidence of absence.
+/// A coverage gap: a part of the trace that a detector could not check, and the reason. The absence of findings there
+/// does not show that the program is correct.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
-    /// Why not: a clause that names the peers, in the same words for all detectors that it keeps from judging.
+    /// The reason, as a clause that names the peers. All detectors with the same gap use the same words.
     pub why: String,
-    /// The peers for which it holds; empty = all.
+    /// The affected peers. Empty means all of them.
     pub peers: Vec<PeerId>,
-    /// What whoever instruments the program can do about it; may be empty.
+    /// How to instrument the program to close the gap. May be empty.
     pub advice: &'static str,
 }
 
@@ -258,26 +265,27 @@ impl Gap {
         Gap { why: why.into(), peers, advice: "" }
     }
 
-    /// The gap with a word on what to do about it.
+    /// Adds advice on how to close the gap.
     pub fn advise(self, advice: &'static str) -> Self {
         Gap { advice, ..self }
     }
 }
 
-/// What a detector's run gives. No findings and no gaps = clean, or idle where there was nothing to look at.
+/// The result of running one detector. Without findings and gaps, the trace is clean, or the detector did not apply
+/// because the trace has nothing for it to check.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
-    /// What it found.
+    /// The bugs that the detector found.
     pub findings: Vec<Finding>,
-    /// Where it was blind.
+    /// The parts of the trace that it could not check.
     pub gaps: Vec<Gap>,
     /// Whether it saw a bug that another detector reports. It is then not clean, even without findings of its own.
     pub told_elsewhere: bool,
 }
 
 impl Outcome {
-    /// Findings and gaps.
+    /// Creates an outcome from findings and gaps.
     pub fn new(findings: Vec<Finding>, gaps: Vec<Gap>) -> Self {
         Outcome { findings, gaps, told_elsewhere: false }
     }

@@ -1,4 +1,7 @@
-//! Follows waits to the task that the others wait for.
+//! Finds the blocked tasks that explain a hung test or a cluster that makes no progress.
+//!
+//! It follows chains in the wait-for graph, from a blocked task to the task that it waits for, and so on. The task at
+//! the end of a chain holds up all the others, so the report points there.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -10,10 +13,14 @@ use crate::facts::{Facts, Outlook, Root, Stuck, Wait, WaitGraph, WaitOn};
 use crate::model::{Event, TaskId, TestId};
 use crate::text::{duration, enumerate};
 
-/// A wait of this length, in ns, is no ordinary contention.
+/// One second, in ns: a wait or a stall of this length is no longer ordinary contention. The other time thresholds of
+/// diagnosis are multiples or fractions of it.
+///
+/// A much lower value would flag healthy elections, whose timeouts are hundreds of milliseconds. A much higher one
+/// would miss real stalls, because the lab testers give up after a few seconds. The exact value is a judgement.
 pub(super) const LONG_NS: u64 = 1_000_000_000;
 
-/// The time from `then` to `now`, in ns; simulated if both events have it.
+/// The time from `then` to `now`, in ns. Uses simulated time if both events have it.
 pub(super) fn elapsed(then: Event<'_>, now: Event<'_>) -> u64 {
     let (then, now) = then.sim().zip(now.sim()).unwrap_or((then.ts(), now.ts()));
     now.saturating_sub(then)
@@ -22,9 +29,10 @@ pub(super) fn elapsed(then: Event<'_>, now: Event<'_>) -> u64 {
 /// The waits that obstruct a test or its live peers when it fails.
 #[derive(Default)]
 pub(super) struct Obstructions {
-    /// Every task on such a chain of waits.
+    /// Every task on a chain of waits that starts at the test's task or at a long-blocked task of a live peer.
     pub(super) tasks: FxHashSet<TaskId>,
-    /// The tasks at their ends that have long been unable to send, or have long waited while holding a contended lock.
+    /// The tasks at the ends of those chains that have waited for at least [`LONG_NS`], either to send on a channel or
+    /// while holding a lock that another task wants.
     pub(super) roots: FxHashSet<TaskId>,
     /// The chain that best shows the hang.
     pub(super) chain: Vec<Wait>,
@@ -32,7 +40,8 @@ pub(super) struct Obstructions {
 
 impl Obstructions {
     pub(super) fn at(facts: &Facts<'_>, failure: Event<'_>, test_task: Option<TaskId>) -> Self {
-        /// Bounds the work where thousands of tasks queue up.
+        /// Bounds the work when thousands of tasks are queued. Most of their chains end at the same few tasks, so more
+        /// chains add little. With far fewer, one long queue could hide another. The exact value is a judgement.
         const MAX_CHAINS: usize = 256;
         let (trace, graph) = (facts.trace(), WaitGraph::at(facts, failure.id()));
         let is_long = |wait: &Wait| elapsed(trace.event(wait.begin), failure) >= LONG_NS;
@@ -60,12 +69,16 @@ impl Obstructions {
     }
 }
 
-/// The waits of the test's longest chains at its failure, the longest first, with how long each had lasted.
+/// Describes the chains of long waits at the test's failure, with the duration of each wait. Waits that provably never
+/// end come first, then those that lead to another task, then the oldest.
 pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witness> {
+    // These limit a report to three chains of three waits each. More would bury the failure under a list of all blocked
+    // tasks. Fewer would hide a second hang, or the task behind the one that holds a lock.
     const MAX_CHAINS: usize = 3;
     const MAX_WAITS: usize = 3;
     let trace = facts.trace();
-    // A test that is stopped has no failing event, and its last one may be long ago.
+    // A test that was stopped from outside has no failing event, and its last event may be long ago. Its waits are
+    // measured up to the stop, or up to the last census of its goroutines.
     let source = trace.source(failure.source());
     let census = source.header.census().map(|census| source.run_ns(census.at_ns));
     let stopped =
@@ -80,12 +93,15 @@ pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witnes
     let is_notable = |stuck: &&Stuck| {
         let (wait, begin) = (&stuck.wait, trace.event(stuck.wait.begin));
         let is_ours = begin.test().is_none() || begin.test() == failure.test();
-        // The tasks of a peer idle on conditions and channels, and wait for seconds for lost requests.
+        // A healthy peer's tasks idle on condition variables and channels, and wait for seconds for lost requests. In a
+        // cluster, only a wait for a lock or a blocked send is therefore notable.
         let is_obstructed = matches!(wait.on, WaitOn::Lock(_) | WaitOn::Channel { sends: true, .. });
         let is_ordinary = matches!(wait.on, WaitOn::Sleep { .. } | WaitOn::Join(_) | WaitOn::Rpc(_) | WaitOn::Poll)
             || trace.lifetime(wait.task).daemon
             || facts.sockets().is_idle(trace, wait, |on| awaited.contains(&on))
             || has_nodes && (!is_obstructed || facts.stops().killed(begin, failure.id()));
+        // These waits are context and not a verdict, so a quarter of `LONG_NS` suffices. A higher threshold would show
+        // nothing for a test with a short timeout, and a much lower one would list ordinary contention.
         is_ours && !is_ordinary && lasted(wait) >= LONG_NS / 4
     };
     let mut starts = Vec::from_iter(graph.stuck().iter().filter(is_notable));
@@ -104,8 +120,11 @@ pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witnes
     waits.map(witness).collect()
 }
 
-/// Where a test waits for a result while the tasks that it started are blocked too, makes those tasks the cause.
+/// If a test waits to receive from a channel while its worker tasks are blocked too, makes the workers the cause. The
+/// test only waits for their results, so the bug is where they are blocked.
 pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
+    // How many workers the title names; the rest are counted. The title must stay one readable sentence, yet show
+    // whether the workers are blocked in different places.
     const MAX_NAMED: usize = 4;
     let trace = facts.trace();
     let blocked = raised.iter().flat_map(|it| &it.finding.acts);

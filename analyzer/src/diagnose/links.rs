@@ -1,7 +1,11 @@
-//! Links between findings: A causes B if A acts on an object that B suffers from, and what A changed lies on B's path.
+//! Links the findings (reported bugs) of a run to each other as cause and effect.
 //!
-//! Where the harm lasts (a stuck task), the shared object is enough. Otherwise A must come first in happens-before. A cluster's
-//! history and a peer's progress span the whole run, so there both findings must also concern the same entries or term.
+//! Each finding lists the objects that it affects and those that it is affected by, such as a task, a held lock or a
+//! Raft log. Finding A causes finding B if A affects an object that B is affected by.
+//!
+//! For lasting damage, such as a stuck task, the shared object is enough. Otherwise A must also happen before B. A
+//! cluster's log and a peer's commit and apply indexes exist for the whole run, so nearly all Raft findings share them.
+//! For those objects, A and B must also concern the same log entries or term.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -12,11 +16,13 @@ use crate::diagnose::finding::{Finding, Object, Severity};
 use crate::facts::Facts;
 use crate::model::EventId;
 
-/// How many findings of one detector count as causes through one object. A bug that recurs would otherwise link every pair of
-/// occurrences.
+/// How many findings of one detector count as causes through one object.
+///
+/// Without a limit, a recurring bug would link every pair of occurrences, which takes quadratic time. With a much lower
+/// one, the occurrence that concerns the same entries could be missed. The exact value is a judgement.
 pub(super) const MAX_CAUSES: usize = 16;
 
-/// For each finding, the places of its causes, without cycles. `raised` is sorted by event.
+/// Returns the indexes of each finding's causes. The links form no cycle. `raised` must be sorted by key event.
 pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Raised]) -> Vec<Vec<usize>> {
     let mut actors: FxHashMap<Object, Vec<(&str, Vec<usize>)>> = FxHashMap::default();
     for (place, Raised { detector, finding }) in raised.iter().enumerate() {
@@ -35,7 +41,7 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
         for &(object, at) in &effect.finding.suffers {
             let is_broad = matches!(object, Object::History(_) | Object::Progress(_));
             for (_, places) in actors.get(&object).into_iter().flatten() {
-                // Of a recurring bug, the latest occurrences are the most likely to concern the same entries.
+                // If a bug recurs, its latest occurrences are the most likely to concern the same entries.
                 let end = if is_broad { places.partition_point(|it| raised[*it].finding.key_event() <= at) } else { 0 };
                 for &actor in places[end.saturating_sub(MAX_CAUSES)..].iter().take(MAX_CAUSES) {
                     let is_cause = actor != place
@@ -54,7 +60,7 @@ pub(super) fn causes(facts: &Facts<'_>, extents: &Extents<'_, '_>, raised: &[Rai
                 }
             }
         }
-        // A step that wrote the entry wrongly explains it, however its leader was elected.
+        // If a step wrote the entry wrongly, that is the cause, and flaws in the leader's election are irrelevant.
         let is_write = |cause: &usize| {
             let kind = facts.trace().event(raised[*cause].finding.key_event()).kind();
             matches!(kind, Some(Kind::LogAppend | Kind::LogTruncate)) && raised[*cause].finding.affected_by().is_empty()
@@ -91,12 +97,14 @@ fn share_entries(
     let shares_term = term.is_none_or(|term| path.terms.is_empty() || path.terms.contains(&term.0));
     match (changed.indexes, path.indexes) {
         (Some((first, last)), Some(_)) if matches!(object, Object::Progress(_)) => {
+            // A wrong commit or apply index also affects the adjacent entry, which is then skipped or repeated. A
+            // margin of more than one would link unrelated entries.
             path.overlaps((first.saturating_sub(1), last.saturating_add(1)))
         }
         _ if matches!(object, Object::Progress(_)) => {
             event.incarnation() == facts.trace().event(other.key_event()).incarnation()
         }
-        // A stall acts on nothing, and any wrong step of the same term may have blocked the entries after it.
+        // A stall affects no object. Any wrong step of the same term may have blocked the entries after it.
         (Some(indexes), Some(_)) if !is_election(facts, &raised[actor]) => {
             path.overlaps(indexes) || shares_term && other.affects().is_empty() && is_stall(facts, other.key_event())
         }
@@ -127,7 +135,7 @@ fn is_stall(facts: &Facts<'_>, event: EventId) -> bool {
     facts.trace().event(event).kind() != Some(Kind::Apply)
 }
 
-/// Whether a finding at `event` can have harmed the use of `object` at `at`.
+/// Whether a finding at `event` is early enough to have affected the use of `object` at `at`.
 fn comes_first(facts: &Facts<'_>, object: Object, event: EventId, at: EventId) -> bool {
     match object {
         _ if object.lasts() => true,
@@ -137,7 +145,7 @@ fn comes_first(facts: &Facts<'_>, object: Object, event: EventId, at: EventId) -
     }
 }
 
-/// These findings with their direct and indirect causes.
+/// Returns the findings in `of` together with their direct and indirect causes.
 pub(super) fn ancestors(causes: &[Vec<usize>], of: impl IntoIterator<Item = usize>) -> FxHashSet<usize> {
     let mut seen = FxHashSet::default();
     let mut open = Vec::from_iter(of);

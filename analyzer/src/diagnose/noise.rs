@@ -1,4 +1,8 @@
-//! Removes findings that a Go programmer cannot act on.
+//! Removes findings (reported bugs) from a Go run that the programmer cannot act on.
+//!
+//! These are warnings about the course's test harness, Raft findings on a peer that the test has already killed, and
+//! waits for a task that panicked or for a lock that it still held. Left in the report, they would distract from the
+//! real bug.
 
 use rustc_hash::FxHashSet;
 
@@ -41,7 +45,7 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
         let holds_course_lock =
             finding.affects().iter().any(|it| matches!(it, Object::Hold(acquire) if is_course(*acquire)));
         let is_about_course = holds_course_lock || is_course(finding.key_event()) && placed.all(is_course);
-        // An error there is a hang or a race that the user's code takes part in.
+        // An error in the course's code is kept: it is a hang or a race in which the user's code takes part.
         let is_noise = is_about_course && finding.severity() != Severity::Error;
         !is_noise && !finding.affected_by().iter().any(is_abandoned)
     });

@@ -1,6 +1,10 @@
-//! Decides whether what a finding changed lies on the path to a failure.
+//! Decides whether a finding (a reported bug) can explain a test failure, and how directly.
 //!
-//! The tests use a finding's events, objects and detector family, so a new detector needs no entry here.
+//! Each kind of failure has a path: the tasks, locks, log entries or terms that the failed check depends on. For
+//! example, if two peers apply different entries at one index, the path is the writes of that index and the elections
+//! of their leaders. A finding is a candidate cause only if it affects something on the path.
+//!
+//! The rules use a finding's events, objects and detector family, so a new detector needs no entry here.
 
 use peerscope_format::vocabulary::{Kind, RpcReturn};
 
@@ -58,7 +62,7 @@ impl Suspect<'_> {
         self.acts_on(|object| matches!(object, Object::Task(_) | Object::Hold(_)))
     }
 
-    /// Whether it only states that the clients' history is wrong.
+    /// Whether the finding only reports that the client history is wrong, without showing the step that made it so.
     pub(super) fn restates_wrong_value(&self) -> bool {
         self.suffers_from(is_answer) && !self.acts_on(is_answer)
     }
@@ -94,11 +98,13 @@ pub(super) fn fit(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, suspect:
     }
     let error = |fit: Option<Fit>| fit.filter(|_| suspect.is_error());
     if suspect.family == "raft/liveness" && suspect.finding.witnesses.iter().any(|it| it.event == failure.event.id()) {
-        // Its detector worked back from this failure, but a wrong step explains it better.
+        // This detector worked back from the failure itself. It ranks below a wrong step, which explains more.
         return error(Some(Fit::Effect));
     }
     if let Some((_, claims_to_lead)) = course::wrong_state(suspect.event) {
-        // The tester learns of leaders and terms only from GetState, and fails soon after it reads them.
+        // The tester learns of leaders and terms only from GetState, and fails soon after it reads them. A window of
+        // 100 ms leaves it time to ask the other peers. A much longer one would include wrong values from earlier
+        // checks that passed.
         let is_checked =
             failure.symptom == Symptom::WrongLeader || failure.symptom == Symptom::NoLeader && !claims_to_lead;
         return (is_checked && elapsed(suspect.event, failure.event) <= LONG_NS / 10).then_some(Fit::Decisive);
@@ -119,7 +125,7 @@ pub(super) fn fit(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, suspect:
     }
 }
 
-/// A task or lock that the test or a live peer was waiting for.
+/// Ranks a finding about a task or lock that the test or a live peer was waiting for.
 fn blocked(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     if !matches!(failure.symptom, Symptom::NoLeader | Symptom::NoAgreement | Symptom::Hang) || !suspect.blocks() {
         return None;
@@ -144,12 +150,15 @@ fn blocked(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     (is_awaited || is_live && (is_deadlock || !failure.is_lab)).then_some(Fit::Decisive)
 }
 
-/// The state that a panic tripped over: the same peer's log or indexes, the reply that it got, or the operation that it was executing.
+/// Ranks a finding against a panic. It must concern state that the panicking task used: its peer's log or indexes, the
+/// reply that it received, or the operation that it was executing.
 fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     let (panic, event) = (failure.event, suspect.event);
     if suspect.acts_on(is_log) && suspect.finding.witnesses.iter().any(|witness| witness.event == panic.id()) {
         return Some(Fit::Decisive);
     }
+    // Bad state usually causes a panic on its next use, so allow 100 ms, about one heartbeat interval. A much longer
+    // window would blame steps that the peer survived. A much shorter one would miss a task that was descheduled.
     let is_recent = elapsed(event, panic) <= LONG_NS / 10;
     if suspect.is_service() {
         return (is_recent && event.cluster() == panic.cluster()).then_some(Fit::Step);
@@ -168,7 +177,7 @@ fn crash(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
         && failure.states.get(peer).commit > Some(end)
         && suspect.extent.overlaps((end.saturating_add(1), u64::MAX));
     let is_same_step = is_recent && event.task() == panic.task() && suspect.acts_on(is_log);
-    // A wrong lastApplied or commitIndex that the apply loop has not got past.
+    // A wrong lastApplied or commitIndex, after which the peer applied no further entry.
     let is_unapplied = suspect.acts_on(|object| object == Object::Progress(peer))
         && failure
             .latest(1, |it| it.kind() == Some(Kind::Apply) && it.peer() == Some(peer) && it.id() > event.id())
@@ -189,7 +198,7 @@ fn is_in_last_call(failure: &Failure<'_, '_>, event: Event<'_>) -> bool {
     rpc.send == Some(event.id()) || rpc.recvs.iter().zip(rpc.replies).any(encloses)
 }
 
-/// Raft affects a client's result only through the entries that it applies.
+/// Ranks a finding against a wrong result at a client. Raft affects results only through the entries that it applies.
 fn wrong_value(extents: &Extents<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     let event = suspect.event;
     if suspect.restates_wrong_value() {
@@ -201,7 +210,8 @@ fn wrong_value(extents: &Extents<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> 
     if event.kind() != Some(Kind::Apply) {
         return None;
     }
-    // A service detects an entry that is delivered again, but not one that is skipped or differs.
+    // A service detects an entry that is delivered again, but not one that is skipped or differs. Consecutive applies
+    // are one index apart, so any larger step skips an entry.
     let skips = extents
         .previous(event.id())
         .zip(event.field::<u64>("index"))
@@ -210,7 +220,8 @@ fn wrong_value(extents: &Extents<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> 
     if differs { Some(Fit::Decisive) } else { skips.then_some(Fit::Effect) }
 }
 
-/// The steps that wrote, committed or applied the entry, and the elections of the leaders that created it.
+/// Ranks a finding against peers that applied different entries at one index. The path is the steps that wrote,
+/// committed or applied the entry, and the elections of the leaders that created it.
 fn divergence(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     let newest = || failure.peers.iter().filter_map(|peer| failure.states.get(*peer).applied).max();
     let index = failure.index().or_else(newest);
@@ -227,7 +238,8 @@ fn divergence(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     suspect.acts_on(elects).then_some(Fit::Effect)
 }
 
-/// The tester fails at the first such apply, so the finding concerns the peer's last one.
+/// Ranks a finding against an out-of-order apply. The tester fails at the first one, so the finding must concern the
+/// last entry that the peer applied.
 fn apply_order(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     let peer = failure.peer().or(suspect.event.peer())?;
     let (state, progress) = (failure.states.get(peer), |object| object == Object::Progress(peer));
@@ -238,8 +250,11 @@ fn apply_order(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> 
     {
         return Some(Fit::Step);
     }
+    // A skipped or repeated entry is next to the last applied one, hence the margin of one index.
     let is_last =
         state.applied.is_some_and(|last| suspect.extent.overlaps((last.saturating_sub(1), last.saturating_add(1))));
+    // Failing that, accept a finding from the last second; the peer kept applying in order after an older one. A
+    // finding with a count above 1 has only the events of its first occurrence, so its age proves nothing.
     let is_current = !state.supersedes(suspect.event) && (is_last || elapsed(suspect.event, failure.event) <= LONG_NS);
     ((is_current || suspect.finding.count > 1) && (suspect.acts_on(progress) || suspect.suffers_from(progress)))
         .then_some(Fit::Step)
@@ -265,7 +280,9 @@ fn no_progress(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> 
             .then_some(Fit::Effect);
     }
     if !suspect.is_raft() {
-        // A lock that a peer held for longer than a heartbeat interval, while the test waited.
+        // Look for a lock that a stalled peer held for longer than a heartbeat interval while the test waited. The labs
+        // send about ten heartbeats a second, so a hold of 200 ms delays at least one. A much lower threshold would
+        // blame ordinary critical sections, and a much higher one would miss holds that trigger an election.
         let delays = |object| {
             let Object::Hold(acquire) = object else { return false };
             let Some(hold) = facts.holds().began_at(acquire) else { return false };
@@ -285,7 +302,9 @@ fn no_progress(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> 
     }
     let cluster = facts.cluster_of(suspect.event.peer()?);
     let stall = failure.stalls.iter().find(|stall| stall.peers.iter().all(|peer| cluster.contains(peer)));
-    // A finding that sums up many cases has the events of its first.
+    // A finding that merges many occurrences has the events of the first, so it may look old while the bug continues.
+    // Three occurrences count as recurring. With fewer, a passing fault early in the test would be blamed. With many
+    // more, a bug that recurs slowly would be missed.
     let is_ongoing = failure.is_in_period(suspect.event) || suspect.finding.count > 2;
     let is_liveness = suspect.family == "raft/liveness" && suspect.is_error();
     let Some(stall) = stall else {
@@ -311,6 +330,7 @@ fn no_progress(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> 
             concerns_entry || (is_current || is_on_slow_peer) && matches!(stall.step, Step::Replication | Step::Commit)
         }
         Object::Election(_, term) | Object::Term(_, term) => {
+            // A flaw in an older term counts only if elections are stalled and it recurs, by the same count as above.
             term.0 >= stall.term || stall.step == Step::Election && is_ongoing && suspect.finding.count > 2
         }
         _ => false,
@@ -326,7 +346,8 @@ fn no_progress(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> 
     }
 }
 
-/// The message gives no path. In a test without consensus every task can affect the assertion; in a cluster, only recent steps.
+/// Ranks a finding against a failure whose message implies no path. In a test without consensus, any task can affect
+/// the assertion. Among Raft findings, only recent errors count.
 fn unclassified(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     if failure.is_lab && failure.message.is_empty() {
         // The race detector fails a test without a message.
@@ -335,7 +356,7 @@ fn unclassified(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit>
     match suspect.finding.severity() {
         Severity::Error if suspect.blocks() => Some(Fit::Decisive),
         Severity::Error => (!suspect.is_raft() || failure.is_in_period(suspect.event)).then_some(Fit::Step),
-        // A Raft warning means that the run was not harmed.
+        // A Raft warning means that a rule was broken without harm to this run.
         _ => (!suspect.is_raft()).then_some(Fit::Hazard),
     }
 }

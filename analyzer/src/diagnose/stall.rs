@@ -1,4 +1,7 @@
-//! Finds the step at which a cluster stopped making progress.
+//! Finds the step at which a Raft cluster stopped making progress: election, replication, commit or apply.
+//!
+//! It takes the first log entry that some reachable peer has not applied, and determines which step the entry still
+//! needs, on which peers, and since when. A failure such as "no agreement" can then be traced to that step.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
@@ -24,7 +27,7 @@ pub(super) struct Stall {
     pub(super) term: u64,
     /// The peers on which the step did not happen.
     pub(super) peers: Vec<PeerId>,
-    /// The event since which the step has been due, with the same leader and the same peers reachable.
+    /// The event since which the step has been pending, with no change of the leader or of the reachable peers.
     pub(super) since: EventId,
     /// Whether a majority is reachable. Without one, a correct cluster waits too.
     pub(super) has_majority: bool,
@@ -37,7 +40,8 @@ pub(super) fn is_leader(state: &PeerState<'_>) -> bool {
 /// The stall of one cluster at `now`; `None` if it has applied everything, is shut down, or records no roles.
 pub(super) fn find(facts: &Facts<'_>, states: &PeerStates<'_>, cluster: &[PeerId], now: EventId) -> Option<Stall> {
     let state = |peer: &PeerId| states.get(*peer);
-    // Some tests stop all peers before they report the failure.
+    // Some tests stop all peers before they report the failure. This applies only to a trace with one cluster; among
+    // several, one may have been stopped on purpose.
     let is_torn_down = cluster.iter().all(|peer| state(peer).is_stopped) && facts.trace().clusters().len() < 2;
     let steps = facts.trace().events_of(&[Kind::Role, Kind::LogAppend, Kind::Commit]);
     let last_step = steps.map(|event| event.id()).take_while(|event| is_torn_down && *event < now).last();
@@ -88,8 +92,9 @@ pub(super) fn find(facts: &Facts<'_>, states: &PeerStates<'_>, cluster: &[PeerId
     stall(step, Some(leader), state(&leader).term.unwrap_or(0), peers)
 }
 
-/// The last event before `now` after which the stalled step needed time: a change of the leader or of the reachable peers, or an
-/// earlier step of the entry. Peers that stop after `teardown` do not count.
+/// Returns the last event before `now` that restarts the stall's clock: a change of the leader or of the reachable
+/// peers, or an earlier step of the entry. Even a healthy cluster needs time after these. Peers that stop after
+/// `teardown` do not count.
 fn due_since(facts: &Facts<'_>, stall: &Stall, cluster: &[PeerId], teardown: EventId, now: EventId) -> Option<EventId> {
     let trace = facts.trace();
     let leaders = facts.roles().all().iter().filter(|role| &*role.role == "leader" && cluster.contains(&role.peer));

@@ -1,4 +1,11 @@
-//! Shows the path to a failure that no finding explains, and the context of a panic.
+//! Adds context to the report of a test failure, so that the user knows where to start debugging.
+//!
+//! If no detected bug explains the failure, this lists the last relevant events, such as the votes of a disputed term,
+//! with a hint. For a panic, it adds the callers, the message that was being handled and the bounds of the peer's Raft
+//! log.
+//!
+//! The number of events in each list is a judgement. It aims to show one complete instance of the failed step. Fewer
+//! would cut that step off, and many more would bury it.
 
 use peerscope_format::shape::Slot;
 use peerscope_format::vocabulary::Kind;
@@ -35,8 +42,10 @@ fn is(event: Event<'_>, kinds: &[Kind]) -> bool {
     event.kind().is_some_and(|kind| kinds.contains(&kind))
 }
 
-/// `peer 1 receives AppendEntries: from=0 msg_term=2 prev_index=4`.
+/// Describes an event and its fields, for example `peer 1 receives AppendEntries: from=0 msg_term=2 prev_index=4`.
 fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
+    // In characters: enough to recognize a key or a command. A whole log or snapshot would push the other fields out of
+    // view.
     const MAX_VALUE: usize = 60;
     let method = event.field::<&str>("method").unwrap_or("a request");
     let action = match event.kind() {
@@ -83,7 +92,8 @@ fn add(finding: &mut Finding, witnesses: impl IntoIterator<Item = Witness>) {
     finding.witnesses.sort_by_key(|witness| witness.event);
 }
 
-/// Adds the path to a `test-failed` finding without a cause. A hint says only what the events that it adds show.
+/// Adds the events that led to the failure, and a hint, to a `test-failed` finding that has no cause. The hint claims
+/// only what the added events show.
 pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, finding: &mut Finding) {
     let (facts, words) = (failure.facts, Words(failure.facts.trace()));
     let of_peer = |event: Event<'_>| failure.peer().is_none_or(|peer| event.peer() == Some(peer));
@@ -96,26 +106,31 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
         (Symptom::Divergence, _) if failure.index().is_some() => {
             let index = failure.index().unwrap_or(0);
             let touches = |event| extents.indexes(event).is_some_and(|(first, last)| (first..=last).contains(&index));
+            // Nine events cover the append, commit and apply of the entry on three peers.
             let events =
                 failure.latest(9, |event| is(event, &[Kind::LogAppend, Kind::Commit, Kind::Apply]) && touches(event));
             (events, format!("follow entry {index} from its append to its apply on each peer"))
         }
         (Symptom::ApplyOrder | Symptom::Divergence, _) => {
             let kinds = [Kind::PeerStart, Kind::Snapshot, Kind::Commit, Kind::Apply];
+            // Six events cover a restart and a snapshot, with the commits and applies around them.
             let events = failure.latest(6, |event| is(event, &kinds) && of_peer(event));
             (events, "start at the last commits, applies, snapshots and restarts, shown above".into())
         }
         (Symptom::WrongLeader, _) => {
             let terms = failure.terms();
             let in_term = |event: Event<'_>| event.term().is_some_and(|term| terms.contains(&term.0));
+            // Eight events cover about one election in a small cluster: the votes and the role changes.
             let events = failure.latest(8, |event| is(event, &[Kind::Role, Kind::Vote]) && in_term(event));
             (events, "start at the last votes and role changes of that term, shown above".into())
         }
         (Symptom::Size, _) => {
+            // Two of each kind, so that the reader can see whether the saved state grows or shrinks.
             let events = [Kind::Snapshot, Kind::Persist].map(|kind| failure.latest(2, |event| is(event, &[kind])));
             (events.concat(), "start at the last saved state, shown above".into())
         }
         (Symptom::RpcCount, _) => {
+            // Six requests cover three rounds to two followers, which is enough to show their rate.
             let events = failure.latest(6, |event| is(event, &[Kind::RpcSend]));
             (events, "start at the last requests, shown above".into())
         }
@@ -144,11 +159,13 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
     let longest = hang::longest_waits(facts, failure.event);
     finding.witnesses.retain(|known| longest.iter().all(|wait| wait.event != known.event));
     add(finding, longest);
+    // Six waits cover an ordinary chain from the test to its cause. A longer chain is truncated for readability.
     add(finding, waits.chain.iter().take(6).map(|wait| Witness::new(wait.begin, words.waiting(facts, wait))));
     finding.fix = format!("{CAUSE_UNKNOWN}; {advice}");
 }
 
-/// The last completed call from outside the peers, if it is recent.
+/// Returns the events of the last completed call from outside the peers, if it is at most [`LONG_NS`] old. An older
+/// call would not show that a client was still active at the failure.
 fn last_client_call<'t>(failure: &Failure<'_, 't>) -> Vec<Event<'t>> {
     let is_recent_call = |event: Event<'_>| {
         is(event, &[Kind::RpcReturn]) && event.peer().is_none() && elapsed(event, failure.event) <= LONG_NS
@@ -157,7 +174,10 @@ fn last_client_call<'t>(failure: &Failure<'_, 't>) -> Vec<Event<'t>> {
     last.into_iter().flat_map(|call| round_trip(failure, call)).collect()
 }
 
-/// The last client operation, with the earlier ones on its key.
+/// Returns the failing task's last client operation, with the earlier operations on the same key.
+///
+/// Four calls usually reach back to the write that a wrong read should have seen. If the task recorded no operation,
+/// four RPC events show the clients' last two round trips.
 fn operations<'t>(failure: &Failure<'_, 't>) -> Vec<Event<'t>> {
     let key =
         |event: Event<'_>| event.record().fields().find(|(name, ..)| *name == "key").map(|(.., key)| key.to_string());
@@ -170,14 +190,14 @@ fn operations<'t>(failure: &Failure<'_, 't>) -> Vec<Event<'t>> {
     events
 }
 
-/// All steps of the RPC that `request` is a step of.
+/// Returns the send, receive, reply and return events of the RPC that `request` belongs to.
 fn round_trip<'t>(failure: &Failure<'_, 't>, request: Event<'t>) -> Vec<Event<'t>> {
     let Some(id) = request.field::<u64>("rpc") else { return vec![request] };
     let steps = [Kind::RpcSend, Kind::RpcRecv, Kind::RpcReply, Kind::RpcReturn];
     failure.latest(steps.len(), |event| is(event, &steps) && event.field("rpc") == Some(id))
 }
 
-/// The last attempt at the stalled step.
+/// Returns the events of the last attempt at the stalled step, and a hint that describes the stall.
 fn stalled<'t>(failure: &Failure<'_, 't>, extents: &Extents<'_, '_>, stall: &Stall) -> (Vec<Event<'t>>, String) {
     let (trace, index) = (failure.facts.trace(), stall.index);
     let who = Words(trace).peers(&stall.peers);
@@ -253,7 +273,8 @@ pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
     let applied = failure.latest(1, |event| is(event, &[Kind::Apply]) && is_own(event));
     let mut inputs = failure.input();
     let is_handler = !inputs.is_empty();
-    // Without a message, its input is probably the entry that was just applied.
+    // A task that handles no message is probably working on the entry that was just applied. The limit of 100 ms allows
+    // for scheduling delays; a much older entry has most likely been processed already.
     inputs.extend(applied.iter().filter(|apply| !is_handler && elapsed(**apply, panic) < LONG_NS / 10));
     for input in inputs {
         finding.witnesses.retain(|known| known.event != input.id());
