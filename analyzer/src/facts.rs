@@ -1,4 +1,8 @@
-//! Analyses of a trace that detectors share. Each is computed once, on first use.
+//! Data that is derived from a trace and shared by the bug detectors, such as lock holds, the wait-for graph and each
+//! Raft peer's log.
+//!
+//! [`Facts`] computes each analysis on first use and caches it. A detector therefore never repeats another's work, and
+//! a check pays only for the analyses that it needs.
 
 #[doc(hidden)]
 pub mod cluster;
@@ -109,8 +113,10 @@ struct Cache<'t> {
     broken_invariants: OnceLock<Vec<invariants::Broken<'t>>>,
 }
 
-/// The key of a header's `meta` that says what makes a leader unique: `term`, as in Raft, or `term,peer` where a term
-/// may have several leaders by design, each of which needs a quorum that prefers the larger peer.
+/// The key, in a trace header's `meta`, that says what identifies a leader.
+///
+/// The value is `term` for standard Raft. It is `term,peer` if a term may have several leaders by design. Each of those
+/// needs a quorum, and voters prefer the larger peer id.
 #[doc(hidden)]
 pub const LEADER_ID: &str = "leader-id";
 
@@ -120,12 +126,12 @@ impl<'t> Facts<'t> {
         Facts { trace, problems, cache: Cache::default() }
     }
 
-    /// Computes what a picture of the trace shows (all but the order), on three threads.
+    /// Computes the facts that the timeline viewer needs, on three threads. Happens-before is not among them.
     #[doc(hidden)]
     pub fn compute_for_view(&self) {
-        // The holds take about as long as the waits with their RPCs; of the rest, each is computed by who is free first.
+        // The holds take about as long as the waits with their RPCs. Whichever thread finishes first computes the rest.
         let holds = || (self.holds(), self.coverage(), self.roles());
-        // The first lane that shows how far a log is would make all others wait for this.
+        // Otherwise the first lane that shows a log's length would compute these, and all other lanes would wait.
         let logs = || (self.logs(), self.timeline());
         parallel::both(holds, || parallel::both(logs, || (self.waits(), self.roles(), self.coverage())));
         self.wait_graph();
@@ -158,7 +164,7 @@ impl<'t> Facts<'t> {
         self.problems
     }
 
-    /// Where events are missing, and whose.
+    /// Where events were lost, and which tasks and peers they may belong to.
     pub(crate) fn losses(&self) -> &Losses {
         self.cache.losses.get_or_init(|| Losses::new(self.trace, self.problems))
     }
@@ -224,26 +230,26 @@ impl<'t> Facts<'t> {
         self.cache.broken_invariants.get_or_init(|| invariants::broken(self))
     }
 
-    /// Happens-before.
+    /// The happens-before order of the events.
     #[doc(hidden)]
     pub fn order(&self) -> &Order<'t> {
         self.cache.order.get_or_init(|| Order::lazy(self.trace))
     }
 
-    /// Who held which lock, from when to when; and whose the locks are.
+    /// Which task held which lock and for how long, and the peer that each lock belongs to.
     #[doc(hidden)]
     pub fn holds(&self) -> &Holds<'t> {
         self.cache.holds.get_or_init(|| Holds::new(self.trace, self.losses()))
     }
 
-    /// Who waited for what, from when to when.
+    /// Every wait of a task: what it waited for, and when the wait began and ended.
     #[doc(hidden)]
     pub fn waits(&self) -> &Waits<'t> {
         self.cache.waits.get_or_init(|| Waits::new(self.trace, self.losses(), self.rpcs()))
     }
 
-    /// How sure it is that `wait` is one. In a circle it is: its task can do nothing else, whatever other calls from the
-    /// same place did.
+    /// How certain it is that `wait` really blocks its task. A wait in a deadlock cycle is certain, because its task
+    /// can do nothing else, whatever other calls from the same source line did.
     #[doc(hidden)]
     pub fn certainty(&self, wait: &Wait) -> Certainty {
         match self.waits().certainty(wait) {
@@ -253,13 +259,13 @@ impl<'t> Facts<'t> {
         }
     }
 
-    /// Who waits for whom at the end of the trace.
+    /// The wait-for graph at the end of the trace.
     #[doc(hidden)]
     pub fn wait_graph(&self) -> &WaitGraph {
         self.cache.wait_graph.get_or_init(|| WaitGraph::at_end(self))
     }
 
-    /// Who had which role, and who claimed to lead which term.
+    /// Each peer's roles over time, and the peers that claimed to lead each term.
     #[doc(hidden)]
     pub fn roles(&self) -> &Roles {
         self.cache.roles.get_or_init(|| Roles::new(self.trace))
@@ -270,7 +276,7 @@ impl<'t> Facts<'t> {
         self.cache.rounds.get_or_init(|| raft::rounds::Rounds::new(self))
     }
 
-    /// Each RPC with its fate.
+    /// Each RPC with its outcome.
     #[doc(hidden)]
     pub fn rpcs(&self) -> &Rpcs<'t> {
         self.cache.rpcs.get_or_init(|| Rpcs::new(self.trace))
@@ -287,25 +293,25 @@ impl<'t> Facts<'t> {
         self.cache.coverage.get_or_init(|| Coverage::new(self.trace, self.problems))
     }
 
-    /// From which term on the trace shows all that a peer did.
+    /// For each peer, the first term from which the trace records everything that it did.
     #[doc(hidden)]
     pub fn accounts(&self) -> &Accounts {
         self.cache.accounts.get_or_init(|| Accounts::new(self.trace, self.coverage()))
     }
 
-    /// Who votes, in whose view.
+    /// The cluster membership, as each peer saw it over time.
     #[doc(hidden)]
     pub fn configs(&self) -> &Configs {
         self.cache.configs.get_or_init(|| Configs::new(self.trace, self.losses()))
     }
 
-    /// Who voted for whom.
+    /// The votes that the peers cast.
     #[doc(hidden)]
     pub fn ballots(&self) -> &Ballots {
         self.cache.ballots.get_or_init(|| Ballots::new(self.trace))
     }
 
-    /// Which entry stood where in whose log.
+    /// The contents of each peer's log at any event.
     #[doc(hidden)]
     pub fn logs(&self) -> &Logs {
         self.cache
@@ -324,7 +330,7 @@ impl<'t> Facts<'t> {
         self.steps().expanded()
     }
 
-    /// Who writes `commit`, `apply` or `snapshot` and does not say up to which index.
+    /// The peers that record a `commit`, `apply` or `snapshot` event without its index.
     pub(crate) fn unread_advances(&self) -> &BTreeSet<PeerId> {
         &self.steps().unread
     }
@@ -334,13 +340,14 @@ impl<'t> Facts<'t> {
         self.cache.advances.get_or_init(|| raft::advances::of(self.trace, self.losses()))
     }
 
-    /// Whether a task writes what it has read before, and neither the trace's order nor a count says that nobody wrote in between.
+    /// Whether some read-modify-write may be stale: neither happens-before nor a version count rules out a write by
+    /// another task between the read and the write.
     pub(crate) fn has_uncounted_updates(&self) -> bool {
         *self.cache.uncounted_updates.get_or_init(|| state::updates::may_be_stale(self))
     }
 
-    /// Whether `one` certainly came before `other`: by happens-before, or since one peer wrote them in two
-    /// incarnations.
+    /// Whether `one` certainly came before `other`, either by happens-before or because one peer recorded them in an
+    /// earlier and a later incarnation.
     #[doc(hidden)]
     pub fn precedes(&self, one: EventId, other: EventId) -> bool {
         let [from, to] = [one, other].map(|event| self.trace.event(event));
@@ -356,7 +363,7 @@ impl<'t> Facts<'t> {
     }
 }
 
-/// By peer: the number of its cluster, from 0.
+/// Returns the number of each peer's cluster, indexed by peer. Clusters are numbered from 0.
 pub(crate) fn clusters(trace: &Trace) -> Vec<u32> {
     let mut numbers: FxHashMap<PeerScope, u32> = FxHashMap::default();
     let scopes = trace.peers().ids().map(|peer| trace.peers().scope(peer));

@@ -1,4 +1,5 @@
-//! Facts about Raft: roles, votes, logs, commits and round trips.
+//! Reconstructs the state and history of a Raft cluster from trace events: roles, votes, membership, logs, commits and
+//! round trips. The Raft bug detectors query these results.
 
 pub(crate) mod accounts;
 pub(crate) mod advances;

@@ -1,4 +1,4 @@
-//! Facts about RPCs and messages.
+//! Matches the events at both ends of an RPC or message: exactly if they carry an id, and by a heuristic otherwise.
 
 pub(crate) mod guesses;
 pub(crate) mod rpcs;

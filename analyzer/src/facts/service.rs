@@ -1,4 +1,7 @@
-//! The service above Raft: each client request from its clerk to its reply, and what each replica did with each entry.
+//! Analyzes a service that is replicated with Raft, such as a key/value store.
+//!
+//! It follows each request from the client (the labs call it a clerk) to its reply, and records what each replica did
+//! with each log entry. From that it finds replicas that diverge, and snapshots that omit part of the state.
 
 mod comparison;
 mod replicas;

@@ -1,4 +1,5 @@
-//! Facts about locks, waits and signaling.
+//! Analyses of how the tasks of a traced program synchronize: which locks they hold, what they wait for, and which
+//! tasks block each other. The detectors for deadlocks, hangs and lost wakeups are built on these.
 
 pub(crate) mod conditions;
 pub(crate) mod groups;

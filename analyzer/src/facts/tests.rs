@@ -1,4 +1,5 @@
-//! Facts of short stories, each with the verdict beside it.
+//! Unit tests of the data that the analyzer derives from a trace: lock holds, waits, the wait-for graph, Raft roles,
+//! RPCs and coverage. Each test has a short trace in JSON Lines next to its expected result.
 
 mod by_hand;
 mod programs;
@@ -120,7 +121,7 @@ fn a_thread_may_wait_for_its_answer_on_a_channel() {
 
 #[test]
 fn other_calls_from_its_site_decide_the_certainty_of_an_open_call() {
-    // Of the calls at `src`: whether they were waited for before; then one that the trace's end cuts short.
+    // `before` says whether each earlier call from the line was waited for. One more call is then left open.
     let open = |before: &[bool]| {
         let mut jsonl = String::new();
         for (rpc, waited) in before.iter().enumerate() {
@@ -249,7 +250,7 @@ fn a_cycle_runs_through_locks_and_rpcs_of_both_peers() {
         let tick = graph.of(task(facts, "tick")).expect("it waits");
         assert_eq!(tick.root, Root::Cycle(0));
         assert_eq!(graph.chain(task(facts, "tick")).len(), 5);
-        // Before the handlers ask for their locks, nothing is in a circle.
+        // There is no cycle until the handlers try to acquire their locks.
         let before = WaitGraph::at(facts, EventId(5));
         assert_eq!(before.cycles(), []);
         assert_eq!(

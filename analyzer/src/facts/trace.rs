@@ -1,4 +1,5 @@
-//! Facts about the run as a whole: coverage, lost events, stopped peers, panics and failed tests.
+//! Analyses of a recorded run as a whole: what the trace covers, where events were lost, which peers were stopped or
+//! restarted, which tasks panicked and which tests failed.
 
 pub(crate) mod coverage;
 pub(crate) mod failures;

@@ -1,4 +1,7 @@
-//! Folds logs of any length into columns of a given total width.
+//! Lays out the Raft logs of several peers as a table that fits a given width in characters.
+//!
+//! Important log indexes, such as a commit index or the point where logs diverge, get their own column. The ranges
+//! between them are folded into one column each, so a log of any length fits.
 
 use std::collections::BTreeSet;
 

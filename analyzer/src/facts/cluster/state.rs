@@ -1,4 +1,7 @@
-//! The state of one Raft group at one event, as plain data.
+//! Plain data types for a table of one Raft group's state at one event of a trace.
+//!
+//! Each row is a peer, with its role, term, vote and indexes. Each column is a log index or a folded range of indexes.
+//! The `state` command, the HTML report and the viewer all display this table.
 
 use crate::facts::Entry;
 use crate::model::{EventId, PeerId, PeerScope};

@@ -1,8 +1,8 @@
-//! Accounts: from which term on the trace shows all that a peer did.
+//! Finds, for each Raft peer, the first term from which the trace records everything that the peer did.
 //!
-//! Terms never fall. So whoever was seen in one term, or before it had any, did all that it did in later terms within
-//! the trace. What is proved by something that a peer did *not* do stands on that: that it did not vote, that an entry
-//! never came into its log.
+//! Some checks rest on what a peer did *not* do: it never voted, or an entry never reached its log. That is sound only
+//! where the trace is complete, and a peer may have run before recording began. Terms never decrease, so once a peer is
+//! seen in one term, all its actions in later terms are in the trace.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
@@ -11,22 +11,22 @@ use rustc_hash::FxHashSet;
 use crate::facts::Coverage;
 use crate::model::{Dense, Event, PeerId, SourceId, Trace};
 
-/// Of each peer: the first term of which the trace shows all.
+/// For each peer, the first term from which the trace is complete.
 #[derive(Debug, Default)]
 pub struct Accounts {
     /// By peer.
     since: Vec<Since>,
-    /// By peer: the only file in which it writes.
+    /// By peer: the file that contains all its events, if there is one.
     files: Vec<Option<SourceId>>,
     cut_off: bool,
 }
 
-/// What is known of where a peer begins.
+/// What is known about a peer's state at the start of the trace.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Since {
-    /// It was in this term when it first spoke of one.
+    /// The first term that the peer recorded.
     first: Option<Term>,
-    /// Whether there is more to come that it read back from its disk.
+    /// Whether `first` is final, because the peer has no more state to restore from disk.
     settled: bool,
     start: Start,
 }
@@ -34,20 +34,20 @@ struct Since {
 /// How the peer's first incarnation in the trace began.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Start {
-    /// Nothing says it.
+    /// No start was recorded.
     #[default]
     Unseen,
     /// As a new peer.
     Fresh,
-    /// With what an earlier one left.
+    /// With the state of an earlier incarnation.
     Later,
 }
 
 impl Accounts {
-    /// Finds where peers begin.
+    /// Finds each peer's first recorded term.
     pub(crate) fn new(trace: &Trace, coverage: &Coverage) -> Self {
         let mut since = vec![Since::default(); trace.peers().len()];
-        // How many peers have yet to say their first term. Most do so at once.
+        // Count the peers whose first term is still unknown, to stop early. Most record it at once.
         let speaking: FxHashSet<PeerId> =
             trace.base_scopes().iter().filter(|scope| scope.term.is_some()).filter_map(|scope| scope.peer).collect();
         let mut open = speaking.len();
@@ -73,17 +73,17 @@ impl Accounts {
         Accounts { since, files: files(trace), cut_off: coverage.ends_early || coverage.cut_off && may_buffer }
     }
 
-    /// The first term of which the trace shows all that the peer did; `None` if there is none.
+    /// The first term from which the trace records everything that the peer did, if there is one.
     pub fn since(&self, peer: PeerId) -> Option<Term> {
         let Since { first, start, .. } = self.since[peer.index()];
         match first? {
-            // A new peer comes from term 0, whether it says so or not.
+            // A new peer starts in term 0, whether or not it records that.
             Term(0 | 1) if start == Start::Fresh => Some(Term(1)),
             Term(first) => first.checked_add(1).map(Term),
         }
     }
 
-    /// Whether the peer may have done something before `event` that was written behind the end of a file.
+    /// Whether some of the peer's events before `event` may be missing because its file is truncated.
     pub fn may_lack_end(&self, peer: PeerId, event: Event<'_>) -> bool {
         self.cut_off && self.files[peer.index()] != Some(event.source())
     }
@@ -97,7 +97,7 @@ impl Since {
             let how = if body.how == Some("fresh") { Start::Fresh } else { Start::Later };
             if self.start == Start::Unseen && self.first.is_none() {
                 self.start = how;
-                // Whoever goes on with what is on its disk has not read it yet.
+                // A peer that resumes from its disk has not read its term yet.
                 self.first = event.term().filter(|_| how == Start::Fresh);
             }
             return;
@@ -107,7 +107,7 @@ impl Since {
             self.first = self.first.max(Some(term));
             return;
         }
-        // Peers may begin in term 0 before they have read theirs.
+        // A restarted peer may be in term 0 until it has read its persisted term.
         if self.start == Start::Later && term == Term(0) {
             return;
         }
@@ -137,7 +137,7 @@ mod tests {
     use crate::facts::Facts;
     use crate::testing::trace_from_jsonl;
 
-    /// The first term that the trace shows whole of peer 0.
+    /// The first term from which the trace is complete for peer 0.
     fn since(jsonl: &str) -> Option<u64> {
         let trace = trace_from_jsonl(jsonl);
         Facts::new(&trace, &[]).accounts().since(PeerId(0)).map(|term| term.0)

@@ -1,4 +1,7 @@
-//! Commit and apply indexes: how far each peer came, and how far it had come before.
+//! Lists every step in which a Raft peer commits, applies, installs a snapshot or compacts its log.
+//!
+//! Each step has the log index that the peer reached and the index that it had before. Detectors use the pair to find
+//! an index that goes backwards or an entry that is skipped.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -19,47 +22,51 @@ pub enum Step {
     Commit,
     /// It applied an entry.
     Apply,
-    /// It took over a leader's snapshot.
+    /// It installed a leader's snapshot.
     Install,
     /// It compacted its log.
     Compact,
 }
 
-/// Up to which index a peer had come, and where it said so.
+/// A log index that a peer reached, and the event that recorded it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mark {
     /// The index.
     pub index: u64,
-    /// The event; a `peer.start` for 0, where an incarnation begins.
+    /// The event. For index 0, this is the `peer.start` that began the incarnation.
     pub event: EventId,
 }
 
-/// One step of a peer.
+/// One commit, apply or snapshot of a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Advance {
-    /// Whose.
+    /// The peer.
     pub peer: PeerId,
     /// What it did.
     pub step: Step,
-    /// Up to which index it is now.
+    /// The index after the step.
     pub to: Mark,
-    /// Where it was before in the same incarnation: its commit index; the last entry that it applied; the farther of
-    /// both if it takes over a snapshot; its last snapshot. `None` if that is unknown.
+    /// The index before the step, in the same incarnation; `None` if it is unknown.
+    ///
+    /// For a commit this is the previous commit index, and for an apply the last applied entry. For an installed
+    /// snapshot it is the higher of those two, and for a compaction the previous snapshot.
     pub from: Option<Mark>,
-    /// The farthest that it had committed before in the same incarnation; `None` if that is unknown.
+    /// The highest index that the peer had committed earlier in the same incarnation; `None` if it is unknown.
     pub committed: Option<Mark>,
 }
 
-/// What all peers did with their logs.
+/// The commits, applies and snapshots of all peers, in packed form.
 #[derive(Debug, Default)]
 pub(crate) struct Advances {
-    /// In the trace's order, but for what was read back from disk: the peer with the step in its lower bits, and `to`.
+    /// The steps in trace order, without those restored from disk. The columns are the peer (with the kind of step in
+    /// its low two bits), and the event and index of `to`.
     steps: Packed<3>,
-    /// `from` and `committed`: how far before `to` each is, plus one (0 = unknown), and its index.
+    /// Two columns each for `from` and `committed`: the distance in events before `to` plus one (0 if unknown), and the
+    /// log index.
     before: Packed<4>,
     /// All steps in full, for [`Facts::advances`](crate::facts::Facts::advances), which returns a slice.
     expanded: OnceLock<Vec<Advance>>,
-    /// Who writes steps that do not say where they lead.
+    /// The peers that recorded a step without its index.
     pub(crate) unread: BTreeSet<PeerId>,
 }
 
@@ -85,7 +92,7 @@ impl Advances {
         })
     }
 
-    /// The steps of one sort.
+    /// The steps of one kind.
     pub(crate) fn of(&self, step: Step) -> impl Iterator<Item = Advance> {
         self.iter().filter(move |advance| advance.step == step)
     }
@@ -95,7 +102,7 @@ impl Advances {
     }
 }
 
-/// Where an incarnation is.
+/// The current indexes of one incarnation of a peer.
 #[derive(Clone, Copy, Debug, Default)]
 struct Now {
     committed: Option<Mark>,
@@ -120,7 +127,7 @@ pub(crate) fn of(trace: &Trace, losses: &Losses) -> Advances {
             continue;
         }
         if event.kind() == Some(Kind::Fault) {
-            // Not everybody says when it starts again.
+            // Not every peer records its restart, so forget its indexes here.
             if let Some(Fault { what: Some("crash" | "restart"), peers: Some(ids), .. }) = event.typed() {
                 forget(trace, event, ids, &mut peers);
             }
@@ -137,7 +144,7 @@ pub(crate) fn of(trace: &Trace, losses: &Losses) -> Advances {
             let how = event.typed::<PeerStart<'_>>().and_then(|body| body.how);
             let begin = Some(Mark { index: 0, event: event.id() });
             let known = begin.filter(|_| how != Some("attached"));
-            // A commit index may have been read back from the disk without a word.
+            // A restarted peer may have restored its commit index from disk without recording that.
             *now = Now {
                 committed: known,
                 applied: known,
@@ -183,8 +190,8 @@ fn step(event: Event<'_>, now: &mut Now) -> Option<(Step, u64)> {
 }
 
 impl Now {
-    /// What a snapshot up to `last` is of which nobody says whether it was taken or installed: nobody takes one of what it has
-    /// not applied.
+    /// Infers whether a snapshot up to `last` was taken or installed, when its event does not say. A peer cannot take a
+    /// snapshot of entries that it has not applied.
     fn either(&mut self, last: u64) -> Step {
         match self.applied {
             Some(applied) if last > applied.index => Step::Install,
@@ -196,7 +203,7 @@ impl Now {
         }
     }
 
-    /// Takes the step, and says where it led from.
+    /// Applies the step and returns the index before it.
     fn advance(&mut self, step: Step, to: Mark, is_restored: bool) -> Option<Mark> {
         match step {
             Step::Commit => {
@@ -217,7 +224,7 @@ impl Now {
     }
 }
 
-/// The incarnations of these peers are over.
+/// Resets the indexes of these peers, whose incarnations have ended.
 fn forget(trace: &Trace, event: Event<'_>, ids: Ids<'_>, peers: &mut [Now]) {
     for peer in ids.iter().filter_map(|id| trace.peer_of(event, id)) {
         peers[peer.index()] = Now::default();

@@ -1,4 +1,7 @@
-//! Votes: who gave which, in which term.
+//! Collects the votes that Raft peers cast in leader elections, indexed by voter and by candidate.
+//!
+//! A program may write its vote before it updates its term. The term of a vote is therefore taken from the task's next
+//! few events as well as from the vote itself.
 
 use peerscope_format::value::{FromValue, Id, Term, ValueRef};
 use peerscope_format::vocabulary::{Kind, RpcReply};
@@ -10,15 +13,15 @@ use crate::model::{Event, EventId, PeerId, Trace};
 /// A vote that a peer gave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ballot {
-    /// Who gave it.
+    /// The peer that voted.
     pub voter: PeerId,
-    /// In which term.
+    /// The term of the vote.
     pub term: Term,
-    /// To whom.
+    /// The peer that it voted for.
     pub candidate: PeerId,
-    /// Where.
+    /// The event that recorded the vote.
     pub event: EventId,
-    /// Whether it was read back from disk: then it was given before.
+    /// Whether the vote was restored from disk, and so was cast earlier.
     pub restored: bool,
 }
 
@@ -27,9 +30,9 @@ pub struct Ballot {
 pub struct Ballots {
     /// By voter and term, in the trace's order.
     all: Vec<Ballot>,
-    /// Places in `all`, by candidate and term.
+    /// Indexes into `all`, sorted by candidate and term.
     by_candidate: Vec<u32>,
-    /// Peers some of whose votes do not say the term, or for whom: it may have been any.
+    /// The peers that recorded a vote without its term or candidate. Such a vote could be any vote.
     unreadable: Vec<PeerId>,
     /// The writes that cleared a vote, by voter and in the trace's order.
     cleared: Vec<(PeerId, EventId)>,
@@ -148,7 +151,7 @@ impl Ballots {
         before.last().filter(|at| **at > (first.voter, first.event)).map(|(_, event)| *event)
     }
 
-    /// Peers some of whose votes do not say the term, or for whom.
+    /// The peers that recorded a vote without its term or candidate.
     pub fn unreadable(&self) -> &[PeerId] {
         &self.unreadable
     }

@@ -1,4 +1,5 @@
-//! What peers say of themselves: the events in which a peer's term, role or vote changes, by peer.
+//! Indexes, by Raft peer, the events that change its term, role or vote. Detectors use it to look up the changes of one
+//! peer between two events.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,7 @@ use crate::model::{Event, EventId, PeerId, Trace};
 pub(crate) struct Changes(BTreeMap<PeerId, Vec<EventId>>);
 
 impl Changes {
-    /// Finds them all.
+    /// Collects the events from the trace.
     pub(crate) fn new(trace: &Trace) -> Self {
         let mut changes: BTreeMap<PeerId, Vec<EventId>> = BTreeMap::new();
         for event in trace.events_of(&KINDS) {
@@ -21,7 +22,7 @@ impl Changes {
         Changes(changes)
     }
 
-    /// Those of `peer` after `from` and before `to`.
+    /// The changes of `peer` after `from` and before `to`.
     pub(crate) fn between(&self, peer: PeerId, from: EventId, to: EventId) -> &[EventId] {
         let all = self.0.get(&peer).map_or(&[][..], |all| all);
         let start = all.partition_point(|event| *event <= from);
@@ -29,7 +30,7 @@ impl Changes {
         all.get(start..end).unwrap_or(&[])
     }
 
-    /// All of them, by peer.
+    /// All changes, ordered by peer.
     pub(crate) fn all(&self) -> impl Iterator<Item = EventId> {
         self.0.values().flatten().copied()
     }
@@ -38,7 +39,7 @@ impl Changes {
 /// The kinds of events that state their peer's term, role or vote.
 pub(crate) const KINDS: [Kind; 3] = [Kind::Role, Kind::TermChange, Kind::Vote];
 
-/// Whether the event is of one of these kinds.
+/// Whether the event is of one of the [`KINDS`].
 #[inline]
 pub(crate) fn is_change(event: Event<'_>) -> bool {
     matches!(event.kind(), Some(Kind::Role | Kind::TermChange | Kind::Vote))

@@ -1,4 +1,7 @@
-//! Configurations: who votes, in whose view, from which event on; and what a quorum is.
+//! Tracks Raft cluster membership: which set of voters each peer considers current at each event.
+//!
+//! Quorum checks need this per peer, because peers adopt a membership change at different times. During joint
+//! consensus, a configuration has several sets of voters, and a quorum needs a majority of each.
 
 use peerscope_format::value::{IdSets, Ids};
 use peerscope_format::vocabulary::{Body, Kind};
@@ -7,10 +10,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::facts::Losses;
 use crate::model::{Event, EventId, PeerId, PeerScope, Trace};
 
-/// Who votes: a quorum has a majority of each set. There are several while a joint configuration is in force.
+/// The voters of a cluster. A joint configuration has several sets, and a quorum needs a majority of each.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Config {
-    /// Each in order, and none empty.
+    /// Each set is sorted and not empty.
     sets: Vec<Vec<PeerId>>,
 }
 
@@ -30,7 +33,7 @@ impl Config {
         (!sets.is_empty()).then_some(Config { sets })
     }
 
-    /// The sets of voters, those of each in order.
+    /// The sets of voters, each sorted.
     pub fn sets(&self) -> &[Vec<PeerId>] {
         &self.sets
     }
@@ -45,13 +48,13 @@ impl Config {
     }
 }
 
-/// The configurations of a trace; each is known by its place among all that are different.
+/// The distinct configurations of a trace, each identified by its number.
 #[derive(Debug, Default)]
 pub struct Configs {
     all: Vec<Config>,
-    /// By peer: from which event on which is in force; `None` = it is unknown.
+    /// By peer: each configuration with the event from which it applies; `None` if it is unknown from there on.
     by_peer: FxHashMap<PeerId, Vec<(EventId, Option<u32>)>>,
-    /// By cluster: the only one that anybody ever named; `None` if there were several.
+    /// By cluster: its configuration if only one was ever recorded; `None` if there were several.
     only: FxHashMap<PeerScope, Option<u32>>,
 }
 
@@ -59,13 +62,13 @@ impl Configs {
     pub(crate) fn new(trace: &Trace, losses: &Losses) -> Self {
         let mut configs = Configs::default();
         let mut places: FxHashMap<Config, u32> = FxHashMap::default();
-        // By peer: whether what is in force was said by a `config`, which a restart may have forgotten.
+        // By peer: whether the current configuration came from a `config` event, which a restart may forget.
         let mut changed: FxHashMap<PeerId, bool> = FxHashMap::default();
-        // Who ever writes a `config`, and in which clusters.
+        // The peers that record `config` events, and their clusters.
         let recording: FxHashSet<_> = trace.events_of(&[Kind::Config]).filter_map(Event::peer).collect();
         let changing: FxHashSet<_> = recording.iter().map(|peer| trace.peers().scope(*peer)).collect();
         for event in trace.events_of(&[Kind::PeerStart, Kind::Config, Kind::Lost]) {
-            // Where membership changes, it may have done so in what was lost.
+            // If the cluster's membership ever changes, the lost events may have included a change.
             for peer in losses.concerned(event).filter(|peer| changing.contains(&trace.peers().scope(*peer))) {
                 configs.by_peer.entry(peer).or_default().push((event.id(), None));
             }
@@ -98,8 +101,8 @@ impl Configs {
                 in_force.push((event.id(), recorded));
             }
         }
-        // Where membership changes, whoever never says so goes by nobody knows what; and so does who was no member at
-        // first.
+        // The view of a peer that records no `config` event is unknown if its cluster's membership changes, or if the
+        // peer was not an initial member.
         let is_member = |peer: PeerId, config: u32| configs.all[config as usize].has(peer);
         configs.by_peer.retain(|peer, in_force| {
             let stays = !changing.contains(&trace.peers().scope(*peer))
@@ -109,14 +112,15 @@ impl Configs {
         configs
     }
 
-    /// What `peer` goes by right after `event`, as far as it says so.
+    /// The number of the configuration that `peer` uses right after `event`, if that is known.
     pub fn at(&self, peer: PeerId, event: EventId) -> Option<u32> {
         let in_force = self.by_peer.get(&peer)?;
         let known = in_force.partition_point(|(since, _)| *since <= event);
         in_force[known.checked_sub(1)?].1
     }
 
-    /// The configuration of the peer's cluster, if it never changed, all who spoke had the same view, and `peer` votes.
+    /// The configuration of the peer's cluster, if it is the only one that was ever recorded and `peer` is a voter in
+    /// it.
     pub fn only(&self, trace: &Trace, peer: PeerId) -> Option<u32> {
         let only = self.only.get(&trace.peers().scope(peer)).copied().flatten()?;
         self.get(only).has(peer).then_some(only)

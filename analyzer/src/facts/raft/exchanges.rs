@@ -1,4 +1,7 @@
-//! What requests and replies mean to Raft, and when a leader exchanged them.
+//! Recognizes Raft messages by their method names, and indexes when each peer sent and received them.
+//!
+//! Implementations name their RPCs differently, so names are matched by keywords such as "vote". The index shows
+//! whether a leader committed an entry before any follower could have acknowledged it.
 
 use peerscope_format::vocabulary::{Body, Kind, MsgSend, RpcRecv, RpcReply, RpcSend};
 use rustc_hash::FxHashMap;
@@ -33,12 +36,12 @@ pub(crate) fn reply_content(event: Event<'_>) -> Option<(Option<bool>, Option<bo
     reply.or_else(|| message().filter(|content| *content != (None, None)))
 }
 
-/// Whether it is only asked who would vote: that is no promise.
+/// Whether the method is a pre-vote, which only asks whether a peer would vote and does not bind it.
 pub(crate) fn is_prevote(method: Option<&str>) -> bool {
     is_named(method, &["prevote"])
 }
 
-/// The last index that a request of this name speaks of: who grants it confirms all up to there.
+/// The last log index that this request covers. A successful reply acknowledges all entries up to it.
 pub(crate) fn last_of_request(trace: &Trace, rpc: &Rpc<'_>) -> Option<u64> {
     rpc.send.iter().chain(rpc.recvs).find_map(|request| {
         let request = trace.event(*request);

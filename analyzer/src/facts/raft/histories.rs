@@ -1,4 +1,7 @@
-//! What clusters have committed, and what became of it.
+//! Tracks how far each Raft cluster had committed its log in each term, and finds entries that a peer later removed or
+//! overwrote.
+//!
+//! The safety detectors use this to check that a committed entry is never lost, and that later leaders have it.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
@@ -8,24 +11,24 @@ use super::steps::{Section, last_of_section, last_of_step};
 use crate::facts::{Advanced, Entry, Facts, Log, Mark, Rewrite, Slot, clusters};
 use crate::model::{Dense, EventId, PeerId};
 
-/// A peer's word that all up to an index is committed.
+/// A peer's claim that all entries up to an index are committed.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Commitment {
     cluster: u32,
-    /// The largest term in which the peer had committed anything: the entries were committed in that one or before. `None`
-    /// if the commit names no term.
+    /// The highest term in which the peer had committed anything, so the entries were committed in this term or
+    /// earlier. `None` if the commit has no term.
     pub(crate) term: Option<Term>,
     pub(crate) peer: PeerId,
     pub(crate) at: Mark,
 }
 
-/// All commitments with which a peer went farther than ever before.
+/// The commitments that raised a peer's highest commit index.
 pub(crate) struct Commitments {
     /// By peer: the number of its cluster.
     clusters: Vec<u32>,
     /// In the trace's order.
     pub(crate) all: Vec<Commitment>,
-    /// For each cluster and term, in their order: the farthest of that term or before.
+    /// Sorted by cluster and term: the highest commitment of that term or an earlier one.
     farthest: Vec<Commitment>,
     /// By peer, in the trace's order.
     by_peer: FxHashMap<PeerId, Vec<Mark>>,
@@ -40,11 +43,12 @@ impl Commitments {
             farthest: Vec::new(),
             by_peer: FxHashMap::default(),
         };
-        // By peer. After a restart, some have a commit index before they have read their term.
+        // By peer: the highest term of its commits. After a restart, a peer may have a commit index before it has read
+        // its term.
         let mut terms: FxHashMap<PeerId, Term> = FxHashMap::default();
         let mut farthest: FxHashMap<(u32, Term), Commitment> = FxHashMap::default();
         for advance in facts.steps().iter() {
-            // Who never says what is committed applies nothing else.
+            // If a peer records no commits, its applies stand in for them, since it applies only committed entries.
             let commits = match advance.step {
                 Advanced::Commit => true,
                 Advanced::Apply => !facts.coverage().peer(advance.peer).writes(Kind::Commit),
@@ -79,7 +83,7 @@ impl Commitments {
         found
     }
 
-    /// The farthest commitment in a term before `term`, in the cluster of `peer`.
+    /// The highest commitment of any term before `term`, in the cluster of `peer`.
     pub(crate) fn before(&self, peer: PeerId, term: Term) -> Option<&Commitment> {
         let cluster = self.clusters[peer.index()];
         let past_end = self.farthest.partition_point(|other| (other.cluster, other.term) < (cluster, Some(term)));
@@ -98,12 +102,12 @@ impl Commitments {
     }
 }
 
-/// Changes to a peer's log that follow each other without another deed between: only behind the last is it as the peer
-/// wants it.
+/// Consecutive changes to a peer's log, such as a truncation and an append, with no other operation in between. The log
+/// is in its intended state only after the last one.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Run {
     pub(crate) peer: PeerId,
-    /// The event that first touched what was there.
+    /// The first event that changed an existing entry.
     pub(crate) first: EventId,
     pub(crate) last: EventId,
     /// The smallest index that was touched.
@@ -112,8 +116,8 @@ pub(crate) struct Run {
     pub(crate) is_over: bool,
 }
 
-/// The runs to which some rewrites belong, those in the trace's order. A run of which the end is not in the trace is
-/// left out, unless it has already replaced an entry with another.
+/// Groups `rewrites`, which must be in trace order, into runs. A run whose end is not in the trace is omitted, unless
+/// it has already replaced an entry with another.
 pub(crate) fn runs(facts: &Facts<'_>, rewrites: impl Iterator<Item = Rewrite>) -> Vec<Run> {
     let mut runs: Vec<Run> = Vec::new();
     let mut latest: FxHashMap<PeerId, (EventId, Option<usize>)> = FxHashMap::default();
@@ -158,7 +162,7 @@ pub(crate) fn committed_log<'f>(facts: &'f Facts<'_>, peer: PeerId, at: Mark) ->
     }
 }
 
-/// The first entry from `from` up to `to` that `before` has and `after` has not, and what stands in its place.
+/// The first entry in `from..=to` that is in `before` but not in `after`, and the entry that replaced it, if any.
 pub(crate) fn first_lost(before: &Log<'_>, after: &Log<'_>, from: u64, to: u64) -> Option<(Entry, Option<Entry>)> {
     for index in from..=to {
         let (had, has) = (before.slot(index).entry()?, after.slot(index));

@@ -1,8 +1,10 @@
-//! Replicated logs: which entry stood where in whose log, at any event.
+//! Reconstructs each Raft peer's log, so that a detector can ask which entry was at an index at any event.
 //!
-//! What a peer never said is unknown, not absent. Its log is known from an index on, up to where it certainly reaches;
-//! behind that there may be more, unless it was seen to end. All that is kept is each entry that was ever written, and
-//! how far the log reached after each change; a question is answered by two searches.
+//! An entry that a peer never recorded is unknown, not absent. A log is known only within a range of indexes. More
+//! entries may follow that range, unless the trace shows where the log ends.
+//!
+//! Logs are not copied for each event. The module stores every entry ever written and the known range after each
+//! change, and answers a query with two binary searches.
 
 mod anomalies;
 mod walk;
@@ -17,7 +19,7 @@ use rustc_hash::FxHashSet;
 use crate::facts::{Accounts, Coverage, Facts, Losses, Stops};
 use crate::model::{Dense, Event, EventId, Grouped, PeerId, Trace};
 
-/// What identifies the content of an entry, as a number: two that differ are different.
+/// A hash of an entry's content. Entries with different digests are different.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Digest(u64);
 
@@ -35,37 +37,37 @@ impl Digest {
     }
 }
 
-/// An entry as a peer wrote it; what is absent is unknown and matches anything.
+/// A log entry as a peer wrote it. A field that is `None` is unknown and matches anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Whose log it came into.
+    /// The peer whose log it was written to.
     pub peer: PeerId,
-    /// Where it stands.
+    /// The log index.
     pub index: u64,
-    /// The term in which a leader took it in.
+    /// The term in which a leader created the entry.
     pub term: Option<Term>,
-    /// Its content.
+    /// The hash of its content.
     pub digest: Option<Digest>,
     /// The event that wrote it.
     pub event: EventId,
 }
 
 impl Entry {
-    /// Whether it is certainly another than `other`, at the same index.
+    /// Whether this entry certainly differs from `other`, an entry at the same index.
     pub fn differs(&self, other: &Entry) -> bool {
         let terms = self.term.zip(other.term).is_some_and(|(one, other)| one != other);
         terms || self.digest.zip(other.digest).is_some_and(|(one, other)| one != other)
     }
 }
 
-/// What stands at an index of a log.
+/// The content of a log at one index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Slot {
     /// This entry.
     Entry(Entry),
-    /// Nothing: the log ends before.
+    /// No entry: the log ends before this index.
     Absent,
-    /// Nobody knows.
+    /// The trace does not show it.
     Unknown,
 }
 
@@ -76,20 +78,20 @@ impl Slot {
     }
 }
 
-/// An event that wrote over entries which were there, or removed them.
+/// An event that overwrote or removed existing entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rewrite {
-    /// Whose log.
+    /// The peer whose log changed.
     pub peer: PeerId,
     /// The event.
     pub event: EventId,
     /// The first index that it concerns.
     pub from: u64,
-    /// The entry with this index, and those behind it, were left as they were; `None` if none was left.
+    /// The index from which the existing entries were left unchanged; `None` if no later entry was left.
     pub left: Option<u64>,
 }
 
-/// An entry, as small as it goes.
+/// The compact form of an [`Entry`].
 #[derive(Clone, Copy, Debug)]
 struct Row {
     index: u64,
@@ -101,7 +103,7 @@ struct Row {
     event: EventId,
 }
 
-/// No term is as large; one that says so is not compared.
+/// Marks an unknown term. No real term is this large; a recorded one is treated as unknown.
 const UNKNOWN: u64 = u64::MAX;
 
 impl Row {
@@ -112,26 +114,26 @@ impl Row {
     }
 }
 
-/// How far a log is known.
+/// The range of indexes in which a log is known.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Extent {
     /// Below this index nothing is known.
     start: u64,
-    /// It certainly reaches up to here; this index is the first behind.
+    /// The log certainly has entries up to this index, exclusive.
     certain: u64,
-    /// There may be more, up to here.
+    /// It may have more entries up to this index, exclusive.
     next: u64,
-    /// Whether nothing stands at `next` or behind.
+    /// Whether the log is known to have no entry at or after `next`.
     bounded: bool,
 }
 
-/// How far the log of `peer` is known from `event` on; from its beginning, if there is none.
+/// The known range of `peer`'s log from `event` on, or from the start of the trace if `event` is `None`.
 #[derive(Clone, Copy, Debug)]
 struct Change {
     peer: PeerId,
     event: Option<EventId>,
     extent: Extent,
-    /// Whether the log changed without a word before the next change: then all this is known at `event` alone.
+    /// Whether the log had an unrecorded change before the next recorded one. The range then holds only at `event`.
     fades: bool,
 }
 
@@ -142,20 +144,20 @@ pub struct Logs {
     rows: Vec<Row>,
     /// By peer, in the trace's order.
     changes: Vec<Change>,
-    /// By peer: where its rows and its changes begin; one more than there are peers.
+    /// By peer: the offsets of its first row and its first change. One extra element marks the end.
     starts: Vec<[u32; 2]>,
     /// By peer: the number of its cluster.
     clusters: Vec<u32>,
-    /// Places in `rows`, by cluster, index and term, then in the trace's order.
+    /// Indexes into `rows`, sorted by cluster, log index and term, then in trace order.
     by_entry: Vec<u32>,
     rewrites: Vec<Rewrite>,
-    /// Peers whose logs changed without a word at some time.
+    /// The peers whose logs had an unrecorded change.
     silent: rustc_hash::FxHashSet<PeerId>,
     /// Peers with a `log.append` or `snapshot` that does not record which entries it brought.
     incomplete: FxHashSet<PeerId>,
-    /// Entries of which it is unknown what stands before them, by event.
+    /// The events that wrote entries whose predecessor in the log is unknown.
     unled: FxHashSet<EventId>,
-    /// By peer: the largest term of a snapshot that it installed: up to there it has entries that it never wrote.
+    /// By peer: the highest term of a snapshot that it installed. Up to that term, it has entries that it never wrote.
     installed: Vec<Option<Term>>,
 }
 
@@ -165,7 +167,7 @@ impl Logs {
         let peers = trace.peers().len();
         logs.changes = Grouped::new(peers, || logs.changes.iter().map(|one| (one.peer.index(), *one))).into_values();
         logs.rows = Grouped::new(peers, || logs.rows.iter().map(|row| (row.peer.index(), *row))).into_values();
-        // Those of a peer come nearly in order.
+        // The rows of one peer are already nearly sorted.
         logs.rows.sort_by_key(|row| u128::from(row.peer.0) << 64 | u128::from(row.index));
         let (mut row, mut change) = (0, 0);
         for peer in 0..=trace.peers().len() {
@@ -184,7 +186,7 @@ impl Logs {
         logs
     }
 
-    /// Whether nobody wrote an entry.
+    /// Whether the trace has no log entries.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
@@ -208,8 +210,9 @@ impl Logs {
         &self.changes[begin..end]
     }
 
-    /// How long the log of `peer` certainly was: the index of its last entry, 0 if it had none, `None` where that is unknown; and
-    /// from which event on, if not from the beginning.
+    /// The known length of `peer`'s log over time, as pairs of an event and the last index that the log certainly had.
+    ///
+    /// The event is `None` for the start of the trace. The index is 0 for an empty log, and `None` if it is unknown.
     pub fn lengths(&self, peer: PeerId) -> impl Iterator<Item = (Option<EventId>, Option<u64>)> {
         self.changes_of(peer).iter().map(|change| (change.event, change.extent.certain.checked_sub(1)))
     }
@@ -219,8 +222,8 @@ impl Logs {
         self.at(peer, EventId(event.0.checked_sub(1)?))
     }
 
-    /// The entries of each cluster with the same index and the same term, which is known, in the trace's order: by Log
-    /// Matching they are one entry.
+    /// Groups each cluster's entries by index and term, each group in trace order. By Raft's Log Matching property, the
+    /// entries of a group must be identical. Entries with an unknown term are omitted.
     pub fn same_entries(&self) -> impl Iterator<Item = impl Iterator<Item = Entry> + Clone> {
         let key = |place: &u32| {
             let row = self.rows[*place as usize];
@@ -231,7 +234,7 @@ impl Logs {
         known.map(|group| group.iter().map(|place| self.rows[*place as usize].entry()))
     }
 
-    /// Who ever had an entry of `entry`'s cluster that may be the same.
+    /// Every entry ever written at the same index in `entry`'s cluster that may be identical to it.
     pub fn copies(&self, entry: &Entry) -> impl Iterator<Item = Entry> {
         let cluster = self.clusters[entry.peer.index()];
         let key = |place: &u32| {
@@ -245,8 +248,8 @@ impl Logs {
         at_index.filter(move |copy| !copy.differs(&entry))
     }
 
-    /// Whether it is certain that `entry` stood in its peer's log at `at`, an event of that peer: since nothing else ever
-    /// stood there, or by the order of events.
+    /// Whether `entry` was certainly in its peer's log at `at`, an event of that peer. This holds if no different entry
+    /// was ever at that index, or if happens-before proves it.
     pub fn is_settled(&self, facts: &Facts<'_>, entry: &Entry, at: EventId) -> bool {
         let rows = self.rows_of(entry.peer);
         let at_index = &rows[rows.partition_point(|row| row.index < entry.index)..];
@@ -260,7 +263,7 @@ impl Logs {
         &self.rows[begin..end]
     }
 
-    /// The entry before `entry` in the same log when that was written.
+    /// The entry that preceded `entry` in its log when `entry` was written.
     pub fn previous(&self, entry: &Entry) -> Option<Entry> {
         let index = entry.index.checked_sub(1)?;
         if self.unled.contains(&entry.event) && self.is_first(entry) {
@@ -275,18 +278,17 @@ impl Logs {
         before.is_none_or(|row| row.event != entry.event)
     }
 
-    /// Where entries were overwritten or removed, in the trace's order; not what a restart read back.
+    /// The events that overwrote or removed entries, in trace order. Entries restored after a restart do not count.
     pub fn rewrites(&self) -> &[Rewrite] {
         &self.rewrites
     }
 
-    /// The peers whose logs changed without a word: they wrote behind what they had.
+    /// The peers whose logs had an unrecorded change, as shown by a write past the known end of the log.
     pub fn silent(&self) -> &rustc_hash::FxHashSet<PeerId> {
         &self.silent
     }
 
-    /// The first term of which all entries that ever came into the peer's log were written in the trace; `None` if
-    /// there is none.
+    /// The first term from which the trace records every entry that ever entered the peer's log, if there is one.
     pub fn written_since(&self, facts: &Facts<'_>, peer: PeerId) -> Option<Term> {
         let since = facts
             .accounts()
@@ -313,7 +315,7 @@ pub struct Log<'l> {
     event: EventId,
     /// Whether it may have changed unrecorded since its last change.
     fades: bool,
-    /// The events that changed it last before and first after.
+    /// The last change at or before `event`, and the first change after it.
     changed: [Option<EventId>; 2],
 }
 
@@ -328,7 +330,7 @@ impl Log<'_> {
         last(self.rows, index, self.event).filter(|_| self.slot(index) == Slot::Absent).map(Row::entry)
     }
 
-    /// What stands at `index`.
+    /// The content of the log at `index`.
     pub fn slot(&self, index: u64) -> Slot {
         let Extent { start, certain, next, bounded } = self.extent;
         if bounded && index >= next {
@@ -338,13 +340,13 @@ impl Log<'_> {
         known.map_or(Slot::Unknown, |row| Slot::Entry(row.entry()))
     }
 
-    /// Whether a snapshot covers `index`, so that nobody knows the entry and it is there all the same.
+    /// Whether a snapshot covers `index`. The peer then has the entry, although its content is unknown.
     pub fn is_compacted(&self, facts: &Facts<'_>, index: u64) -> bool {
         let first = last(self.rows, self.extent.start, self.event).filter(|_| index < self.extent.start);
         first.is_some_and(|row| facts.trace().event(row.event).kind() == Some(Kind::Snapshot))
     }
 
-    /// The last entry of which it is certain that it stands there; there may be more.
+    /// The last entry that is certainly in the log. More may follow it.
     pub fn reaches(&self) -> Option<Entry> {
         self.slot(self.extent.certain.checked_sub(1)?).entry()
     }
@@ -361,8 +363,8 @@ impl Log<'_> {
         self.reaches().and_then(|entry| Some((entry.index, entry.term?)))
     }
 
-    /// Whether the order of the trace proves that the log was this at `at`, an event of the same peer: what changed it
-    /// last happened before, and what changed it next after.
+    /// Whether happens-before proves that the log had this content at `at`, an event of the same peer. The previous
+    /// change must happen before `at`, and the next change after it.
     pub fn is_ordered(&self, facts: &Facts<'_>, at: EventId) -> bool {
         let [last, next] = self.changed;
         last.is_none_or(|last| last == at || facts.precedes(last, at))

@@ -1,4 +1,5 @@
-//! The periods in which a peer was down or unreachable.
+//! Lists the periods in which a peer of a cluster was down, disconnected or partitioned. They are derived from the
+//! faults that the test injected and from the peer's starts and stops.
 
 use peerscope_format::vocabulary::{Body, Kind};
 

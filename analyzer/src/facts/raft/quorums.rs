@@ -1,6 +1,7 @@
-//! Quorums: whether there can have been one, by who did something and of whom it is unknown.
+//! Decides whether a majority of a Raft cluster's voters did something, such as vote for a candidate or store an entry.
 //!
-//! A majority is missing only if even those of whom the trace does not show all would not have made it one.
+//! The trace may be incomplete for some voters. They are assumed to have taken part, so a quorum is reported as missing
+//! only if it would be missing even with them.
 
 use peerscope_format::value::Term;
 use rustc_hash::FxHashMap;
@@ -11,11 +12,11 @@ use crate::model::{Event, PeerId, SourceId};
 /// A set of voters that had no majority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Minority {
-    /// How many did it, or may have.
+    /// The number of voters that took part or may have.
     pub(crate) most: usize,
-    /// Of how many voters.
+    /// The size of the set.
     pub(crate) of: usize,
-    /// Whether some of them merely may have.
+    /// Whether `most` is only an upper bound, because the trace is incomplete for some voters.
     pub(crate) is_guess: bool,
 }
 
@@ -24,20 +25,20 @@ pub(crate) struct Minority {
 pub(crate) enum Quorum {
     /// There was one.
     Seen,
-    /// There may have been one: not all voters show what they did.
+    /// There may have been one, because the trace is incomplete for some voters.
     Possible,
     /// There was none.
     Missing(Minority),
 }
 
-/// From which term on the trace shows all that matters of a peer; `None` = never.
+/// Returns the first term from which the trace has all relevant events of a peer, if there is one.
 type Since = fn(&Facts<'_>, PeerId) -> Option<Term>;
 
-/// Looks for quorums among those who did one sort of thing.
+/// Checks for quorums of one kind of action.
 pub(crate) struct Quorums<'f, 't> {
     facts: &'f Facts<'t>,
     since: Since,
-    /// By configuration and file: for each set of voters, the first terms that the trace shows whole, in order.
+    /// By configuration and file: for each set of voters, the sorted terms from which their records are complete.
     known: FxHashMap<(u32, SourceId), Vec<Vec<Option<Term>>>>,
 }
 
@@ -46,8 +47,8 @@ impl<'f, 't> Quorums<'f, 't> {
         Quorums { facts, since, known: FxHashMap::default() }
     }
 
-    /// Whether there was a quorum of `config` before `event`; `did` are those who are known to have done it, each once,
-    /// and `term` is that in which it can have been done first.
+    /// Whether a quorum of `config` acted before `event`. `did` lists, without duplicates, the peers that are known to
+    /// have acted. `term` is the earliest term in which they could have.
     pub(crate) fn evaluate(&mut self, config: u32, term: Term, event: Event<'_>, did: &[PeerId]) -> Quorum {
         let (facts, since) = (self.facts, self.since);
         let shown = |peer| since(facts, peer).filter(|_| !facts.accounts().may_lack_end(peer, event));

@@ -1,5 +1,8 @@
-//! Writes to `votedFor` that are not votes. Some peers set it whenever they adopt a term: to a candidate whose request they then
-//! reject, or to the peer whose reply had the higher term.
+//! Recognizes writes to a Raft peer's `votedFor` that are not real votes, so that they are not reported as double
+//! votes.
+//!
+//! Some implementations set the field whenever they adopt a term. They set it to a candidate whose request they then
+//! reject, or to the peer whose reply carried the higher term.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};

@@ -1,4 +1,7 @@
-//! Roles: who was follower, candidate or leader, from which event to which; and who claimed to lead which term.
+//! Reconstructs the periods in which each Raft peer was a follower, a candidate or a leader.
+//!
+//! It also lists the peers that claimed to lead each term, by recording the role or by acting as only a leader does.
+//! Two such peers in one term violate Raft's Election Safety.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
@@ -14,15 +17,15 @@ pub struct Role {
     pub peer: PeerId,
     /// Its incarnation, from 0.
     pub incarnation: u64,
-    /// The word that the emitter wrote: `follower candidate leader precandidate learner` in lower case, however they
-    /// were written; any other as it is.
+    /// The name of the role. The known names (`follower`, `candidate`, `leader`, `precandidate` and `learner`) are
+    /// converted to lowercase; any other is kept as recorded.
     pub role: Box<str>,
     /// The term, where known.
     pub term: Option<Term>,
     /// The `role` event.
     pub begin: EventId,
-    /// The event that ended it: the next `role`, the rise of the term (for a leader), the incarnation's end, or a loss of
-    /// events, behind which it is unknown.
+    /// The event that ended it: the next `role`, a higher term (for a leader), the end of the incarnation, or a loss of
+    /// events, after which the role is unknown.
     pub end: Option<EventId>,
 }
 
@@ -36,12 +39,12 @@ impl Role {
 /// A peer's claim to lead a term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Claim {
-    /// Who.
+    /// The peer.
     pub peer: PeerId,
-    /// Which term.
+    /// The term.
     pub term: Term,
-    /// The event that makes the claim: `role: leader` (perhaps restored from disk), or what a leader of an earlier term
-    /// did as leader in this one.
+    /// The event that makes the claim. This is a `role` event for `leader`, possibly restored from disk, or an event in
+    /// which the leader of an earlier term acts as leader in this one.
     pub event: EventId,
 }
 
@@ -49,7 +52,7 @@ pub struct Claim {
 #[derive(Debug, Default)]
 pub struct Roles {
     roles: Vec<Role>,
-    /// By peer and incarnation: places in `roles`.
+    /// By peer and incarnation: indexes into `roles`.
     by_life: FxHashMap<(PeerId, u64), Vec<u32>>,
     claims: Vec<Claim>,
     /// The claims by peer, term, and whether they were restored.
@@ -70,9 +73,10 @@ impl Roles {
     pub fn new(trace: &Trace) -> Self {
         let mut walk = Walk::default();
         let (lives, count) = trace.lives();
-        // By life: the term that it leads. Beside statements of roles and lives, only larger terms of leaders say anything.
+        // By incarnation: the term that it leads. Apart from roles, starts, stops and losses, the only relevant events
+        // are those of a leader in a higher term.
         let mut led: Vec<Option<Term>> = vec![None; count];
-        // By life: its last term, if some roles do not name theirs.
+        // By incarnation: its latest term. Needed only if some `role` events have no term.
         let is_termless = trace.events_of(&[Kind::Role]).any(|role| role.term().is_none());
         let mut terms: Vec<Option<Term>> = vec![None; if is_termless { count } else { 0 }];
         for event in trace.events() {
@@ -109,24 +113,26 @@ impl Roles {
         Some(&self.roles[roles[known.checked_sub(1)?] as usize])
     }
 
-    /// The role in which the author of `event` leads at that moment.
+    /// The leader role of the peer that recorded `event`, if it is a leader at that moment.
     pub fn leading_at(&self, event: Event<'_>) -> Option<&Role> {
         let role = self.stated_at(event.peer()?, event.incarnation(), event.id())?;
         (&*role.role == "leader" && role.covers(event.id())).then_some(role)
     }
 
-    /// All roles in the order of their begins.
+    /// All roles, ordered by their first event.
     pub fn all(&self) -> &[Role] {
         &self.roles
     }
 
-    /// The peer's roles in the order of their begins.
+    /// The peer's roles, ordered by their first event.
     pub fn of_peer(&self, peer: PeerId) -> impl Iterator<Item = &Role> {
         self.roles.iter().filter(move |role| role.peer == peer)
     }
 
-    /// The claims to lead, in the trace's order; for each peer and term the first, and the first of those that a restart
-    /// restored, which is no new deed and hides none.
+    /// The claims to lead, in trace order.
+    ///
+    /// Only the first claim for each peer and term is listed, plus the first that was restored after a restart. A
+    /// restored claim is not a new election, and it does not hide one.
     pub fn claims(&self) -> &[Claim] {
         &self.claims
     }
@@ -136,8 +142,8 @@ impl Roles {
         self.claimed.get(&(peer, term, false)).copied()
     }
 
-    /// Words for roles that the vocabulary does not know, so that it is unknown whether they mean leading: each once for
-    /// each peer, with the event that says it first.
+    /// The role names that are not recognized, and so may or may not mean leader. Each is listed once per peer, with
+    /// the first event that uses it.
     pub fn unknown_words(&self) -> &[(PeerId, Box<str>, EventId)] {
         &self.unknown_words
     }
@@ -153,19 +159,19 @@ struct Walk {
     live: FxHashMap<PeerId, Vec<u64>>,
 }
 
-/// What a peer's incarnation is now.
+/// The current role of one incarnation of a peer.
 #[derive(Clone, Copy)]
 struct Now {
-    /// Place of its last role in the list.
+    /// The index of its last role in the list.
     role: usize,
     /// Whether that role is `leader`.
     leader: bool,
-    /// Its term, and whether it has risen since.
+    /// The term of that role.
     term: Option<Term>,
 }
 
 impl Walk {
-    /// What is missing may have changed the roles of those who wrote it.
+    /// Ends the roles that the lost events may have changed.
     fn lose(&mut self, lost: Event<'_>) {
         let roles = &mut self.found.roles;
         self.now.retain(|(peer, _), now| {
@@ -238,7 +244,7 @@ impl Walk {
         }
     }
 
-    /// Ends the role, unless something ended it before.
+    /// Ends the role, unless it has already ended.
     fn end(&mut self, role: usize, event: EventId) {
         self.found.roles[role].end.get_or_insert(event);
     }
@@ -250,10 +256,12 @@ impl Walk {
     }
 }
 
-/// The term that `event` claims to lead, if it is what only a leader does: noting what a follower has, or
-/// sending entries or heartbeats, which are the requests that carry a `prev_index` or `leader_commit`. The name of a
-/// method says nothing: `PutAppend`, `AppendEntriesAck` and `FetchSnapshot` are what anybody sends. Nor does what somebody clears
-/// who steps down, or sends that was ready before its term rose: a request says its own term.
+/// The term that `event` claims to lead, if only a leader would record such an event.
+///
+/// Only a leader advances a follower's `matchIndex`, or sends requests with a `prev_index` or `leader_commit`. Method
+/// names are not evidence: any peer may send `PutAppend`, `AppendEntriesAck` or `FetchSnapshot`. Clearing `matchIndex`
+/// when stepping down does not count either. A request may have been built before its sender's term rose, so it counts
+/// for the term that it carries.
 fn claimed_term(event: Event<'_>) -> Option<Term> {
     let (leads, msg_term) = match event.kind()? {
         Kind::Progress => {

@@ -1,7 +1,9 @@
-//! Completed Raft round trips, grouped by sender and term: the unit in which liveness is measured.
+//! Groups completed Raft round trips by sender and term. The liveness checks measure progress in round trips instead of
+//! seconds, so that a slow machine does not look like a bug.
 //!
-//! A round is a request whose reply reached the sender. It proves that both peers ran and could communicate, so a
-//! partition, a lost message or a paused process adds no rounds, whether or not the trace records the fault.
+//! A round trip is a request whose reply reached the sender. It proves that both peers were running and could
+//! communicate. A partition, a lost message or a paused process therefore adds none, whether or not the trace records
+//! the fault.
 
 mod collect;
 pub(crate) mod message;

@@ -1,4 +1,6 @@
-//! The Raft state of each peer at one moment, found by replaying the events that change it.
+//! Computes each Raft peer's state at one point of a trace: its role, term, vote, log indexes and connectivity.
+//!
+//! The caller feeds in events in trace order, and can read the state after any of them.
 
 use peerscope_format::vocabulary::{Body, Fault, Kind};
 

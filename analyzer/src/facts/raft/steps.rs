@@ -1,4 +1,8 @@
-//! Steps: changes to a peer's state that no other task or peer can observe one by one, so that their order does not matter.
+//! Divides a Raft peer's events into atomic steps, such as one RPC handler or one critical section.
+//!
+//! No other task or peer can observe the state in the middle of a step, so the order of its changes does not matter.
+//! Detectors therefore check the state at the end of a step. Checking after each event would report harmless
+//! intermediate states.
 
 mod replay;
 mod step;
@@ -14,11 +18,12 @@ use crate::model::{Event, EventId, granted};
 /// The most events that one step can have.
 const LONGEST: usize = 1 << 12;
 
-/// What shows nobody the state between two changes.
+/// The event kinds that do not expose the peer's state to others, and so do not end a step.
 const UNSEEN: [Kind; 7] =
     [Kind::Log, Kind::Persist, Kind::LockWait, Kind::TimerSet, Kind::TimerStop, Kind::SpanEnter, Kind::SpanExit];
 
-/// What may stand between two commits of a step: each entry is applied, or handed to whoever applies it.
+/// The event kinds that may occur between two commits of one step: each entry is applied, or is handed to the task that
+/// applies it.
 pub(crate) const HANDING_ON: [Kind; 6] =
     [Kind::Apply, Kind::ChanSend, Kind::ChanSent, Kind::CondNotify, Kind::SemRelease, Kind::TaskWake];
 

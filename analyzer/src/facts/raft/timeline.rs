@@ -1,4 +1,7 @@
-//! An index of every change to the Raft state, which gives the state at any event by binary search.
+//! Indexes every change to the Raft state in a trace, so that the state at any event can be looked up quickly.
+//!
+//! Each peer's state is saved at regular checkpoints. A query finds the last checkpoint by binary search and replays
+//! the few changes after it.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
@@ -183,7 +186,7 @@ impl<'t> Timeline<'t> {
             let groups = self.active.get(&test)?;
             Some(&self.groups[value_at(groups, at).unwrap_or(groups[0].1) as usize])
         };
-        // Peers may name no test where only one runs.
+        // In a trace with only one test, peers may not name the test.
         let testless = || active(None).filter(|group| self.scope(group).test.is_none());
         own.filter(|group| !group.peers.is_empty()).or_else(|| active(event.test())).or_else(testless)
     }

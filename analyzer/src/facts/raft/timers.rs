@@ -1,4 +1,7 @@
-//! Which timers are election timers, whatever they are called.
+//! Identifies which of a program's timers are Raft election timers.
+//!
+//! A timer with "election" in its name is one. Programs name timers freely, so if none has such a name, they are
+//! recognized by behavior: they are reused, and they fire just before a peer becomes a candidate.
 
 use peerscope_format::vocabulary::{Kind, TimerSet};
 use rustc_hash::{FxHashMap, FxHashSet};

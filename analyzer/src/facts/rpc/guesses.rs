@@ -1,11 +1,11 @@
-//! Guesses: which message without an id is which, by its link, its method and what both ends say of its content.
+//! Guesses which send belongs to which receive, for messages that were recorded without an id.
 //!
-//! A guess is shown where people read and is marked as one. It orders nothing and proves nothing: it is no edge of
-//! happens-before, and no detector sees it.
+//! Guesses are only displayed, and are marked as guesses. They add no happens-before edge, and no detector sees them.
 //!
-//! A receive is matched if, of the sends on its link that stand before it and were not matched yet, exactly one agrees
-//! with it. Where several do, one of them has been used up and nobody knows which: the receive stays alone, and the oldest
-//! of them is given up. A call that has returned is given up as well, so that one that was lost does not spoil those that follow.
+//! The candidates for a receive are the earlier unmatched sends with the same sender, receiver and method. The receive
+//! is matched if exactly one of them agrees with it on the fields that both recorded. If several agree, the receive
+//! stays unmatched and the oldest of them is dropped, since one of them was consumed. A call that has returned is
+//! dropped too, so that a lost request does not make later ones ambiguous.
 
 use std::collections::VecDeque;
 
@@ -16,7 +16,7 @@ use rustc_hash::FxHashMap;
 
 use crate::model::{ClusterId, Event, EventId, LineId, PeerId, TestId, Trace};
 
-/// So many sends of a link are kept as candidates; a trace of losses alone must not cost more and more.
+/// How many unmatched sends of one link are kept as candidates. This bounds the cost when most messages are lost.
 const MAX_OPEN: usize = 64;
 
 /// The receives of a trace for which there is a guess.
@@ -24,12 +24,12 @@ const MAX_OPEN: usize = 64;
 pub struct Guesses {
     /// Receive and send, in the order of the receives.
     pairs: Vec<(EventId, EventId)>,
-    /// Receives without an id that several sends could be.
+    /// The number of receives without an id that match several sends.
     pub ambiguous: usize,
 }
 
 impl Guesses {
-    /// Guesses all that can be guessed in `trace`.
+    /// Matches the messages without ids in `trace`.
     pub fn new(trace: &Trace) -> Self {
         let mut guesses = Guesses::default();
         let mut open: FxHashMap<Link<'_>, VecDeque<Send<'_>>> = FxHashMap::default();
@@ -44,7 +44,7 @@ impl Guesses {
             } else {
                 guesses.receive(event, &end, sends);
             }
-            // Whatever became of it, the call is over: its request is waited for no more.
+            // The call has returned, whatever its outcome, so its request is no longer a candidate.
             if event.kind() == Some(Kind::RpcReturn) {
                 let request = Link { leg: Leg::Request, from: end.link.to, to: end.link.from, ..end.link };
                 if let Some(sends) = open.get_mut(&request)
@@ -58,7 +58,7 @@ impl Guesses {
     }
 
     fn receive(&mut self, event: Event<'_>, end: &End<'_>, sends: &mut VecDeque<Send<'_>>) {
-        // An outcome other than `ok` may have come about without the answer.
+        // A call can fail without receiving any reply.
         if let Body::RpcReturn(body) = event.body()
             && !matches!(body.outcome, None | Some("ok"))
         {
@@ -81,18 +81,18 @@ impl Guesses {
         Some(self.pairs[place].1)
     }
 
-    /// How many there are.
+    /// The number of matched receives.
     pub fn len(&self) -> usize {
         self.pairs.len()
     }
 
-    /// Whether there is none.
+    /// Whether no receive was matched.
     pub fn is_empty(&self) -> bool {
         self.pairs.is_empty()
     }
 }
 
-/// A send that nobody has received yet.
+/// A send that has not been matched yet.
 struct Send<'t> {
     event: EventId,
     line: Option<LineId>,
@@ -106,7 +106,7 @@ enum Leg {
     Message,
 }
 
-/// From whom to whom, and by what method.
+/// The sender, receiver and method of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Link<'t> {
     leg: Leg,
@@ -117,7 +117,7 @@ struct Link<'t> {
     method: Option<&'t str>,
 }
 
-/// What an end says of a message beside its link.
+/// The fields of a message, other than those that identify its link.
 type Content<'t> = Vec<(&'t str, ValueRef<'t>)>;
 
 /// One end of a message that has no id.
@@ -164,7 +164,7 @@ impl<'t> End<'t> {
     }
 }
 
-/// Whether both ends say the same of what both speak of.
+/// Whether both ends have equal values in the fields that both recorded.
 fn agree(one: &Content<'_>, other: &Content<'_>) -> bool {
     let recorded = |name: &str| other.iter().find(|(known, _)| *known == name).map(|(_, value)| value.to_value());
     one.iter().all(|(name, value)| recorded(name).is_none_or(|recorded| recorded == value.to_value()))
@@ -175,7 +175,7 @@ mod tests {
     use super::*;
     use crate::testing::trace_from_jsonl;
 
-    /// What is guessed of these events, as `receive<-send` by their source lines.
+    /// The guessed pairs as `receive<-send`, named by their source lines, and the number of ambiguous receives.
     fn guessed(jsonl: &str) -> (String, usize) {
         let trace = trace_from_jsonl(jsonl);
         let guesses = Guesses::new(&trace);

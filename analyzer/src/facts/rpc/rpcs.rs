@@ -1,4 +1,8 @@
-//! RPCs: request, handler, answer and use of each as one object with its fate.
+//! Joins the events of each remote procedure call into one record: the send, the receive, the reply, the return to the
+//! caller and any use of the reply.
+//!
+//! Events are matched by the call's id. A trace can have very many calls, so they are stored as packed numbers and
+//! decoded on access.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -14,19 +18,19 @@ use crate::model::{Dense, Event, EventId, EventLists, Grouped, OrNone, PeerId, R
 /// One remote procedure call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rpc<'a> {
-    /// Which.
+    /// The id of the call.
     pub id: RpcId,
-    /// What is called.
+    /// The name of the method.
     pub method: Option<&'a str>,
-    /// Who calls.
+    /// The calling peer.
     pub caller: Option<PeerId>,
-    /// Who is called.
+    /// The called peer.
     pub callee: Option<PeerId>,
     /// `rpc.send`; `None` if it is not in the trace.
     pub send: Option<EventId>,
     /// `rpc.recv`; several if the network duplicated the request.
     pub recvs: &'a [EventId],
-    /// `rpc.reply`, at most one a handler.
+    /// `rpc.reply`; at most one for each handler.
     pub replies: &'a [EventId],
     /// `rpc.return`; `None` if the caller never had an outcome.
     pub return_: Option<EventId>,
@@ -36,7 +40,7 @@ pub struct Rpc<'a> {
     pub used: &'a [EventId],
     /// The term that the request carries.
     pub msg_term: Option<Term>,
-    /// Whether it was sent more than once under one id, which ids must not: which reply is to which request is unknown.
+    /// Whether the id was wrongly used for several sends. It is then unknown which reply belongs to which request.
     pub ambiguous: bool,
 }
 
@@ -53,9 +57,9 @@ pub struct Rpcs<'t> {
     rows: Rows,
     /// Methods and outcomes.
     texts: Texts<'t>,
-    /// By RPC, by [`List`]: its events.
+    /// The event lists of all RPCs, ordered by RPC and then by [`List`].
     listed: Vec<EventId>,
-    /// By line: the events with which it began to handle requests.
+    /// By line of execution: the events at which it began to handle a request.
     recvs_by_line: OnceLock<EventLists>,
     /// Those that were sent more than once under one id.
     ambiguous: Vec<RpcId>,
@@ -64,15 +68,16 @@ pub struct Rpcs<'t> {
     timed_out: FxHashSet<Option<&'t str>>,
 }
 
-/// The RPCs but for their lists, as numbers.
+/// The RPCs as packed numbers, without their event lists.
 #[derive(Debug, Default)]
 struct Rows {
-    /// Some event, before which none of the RPC stands; how far [`offset_from`] that are the request and the outcome; where in
-    /// `Rpcs::listed` the lists begin.
+    /// A base event, at or before all events of the RPC; the [`offset_from`] it of the send and of the return; the
+    /// start of the RPC's lists in `Rpcs::listed`.
     steps: Packed<4>,
-    /// How long the first lists are, the last of which ends where those of the next RPC begin; method and outcome.
+    /// The lengths of the first two lists, the method and the outcome. The third list ends where the next RPC's lists
+    /// begin.
     details: Packed<4>,
-    /// Caller and callee, the term of the request, and what [`Row::flags`] says.
+    /// The caller, the callee, the term of the request and [`Row::flags`].
     whose: Packed<4>,
 }
 
@@ -80,7 +85,7 @@ const ALL: [usize; 4] = [0, 1, 2, 3];
 /// A column of [`Rows::steps`].
 const LISTS_BEGIN: usize = 3;
 
-/// An RPC but for its lists; what they mean, [`Rpc`] says.
+/// One RPC without its event lists. [`Rpc`] documents the fields.
 #[derive(Clone, Copy, Debug, Default)]
 struct Row {
     msg_term: u64,
@@ -117,7 +122,7 @@ impl Rows {
         let (mut steps, mut details, mut whose) = (Packer::default(), Packer::default(), Packer::default());
         let mut first = EventId(0);
         for (rpc, row) in rows.iter().enumerate() {
-            // One that no event names takes the place of the one before, which is near that of the next.
+            // An RPC without events reuses the previous base event, which keeps neighboring values close for packing.
             first = row.first.get().unwrap_or(first);
             let list = |list: List| lists.range(list.of(RpcId::from_index(rpc)));
             let begin = list(List::Recvs).start as u64;
@@ -138,7 +143,7 @@ impl Rows {
         self.steps.len()
     }
 
-    /// Where the RPC's lists begin; for the one behind the last, where they all end.
+    /// The start of the RPC's lists. For one past the last RPC, returns `all`, the end of all lists.
     fn begin(&self, rpc: usize, all: usize) -> usize {
         if rpc < self.len() { self.steps.get(rpc, LISTS_BEGIN) as usize } else { all }
     }
@@ -239,7 +244,7 @@ impl<'t> Rpcs<'t> {
         self.ambiguous.binary_search(&id).is_ok()
     }
 
-    /// How many events of requests and answers name no RPC, by who wrote them: nothing says which belong together.
+    /// By peer: the number of request and reply events that have no RPC id, and so cannot be matched.
     pub fn nameless(&self) -> &BTreeMap<Option<PeerId>, usize> {
         &self.nameless
     }
@@ -249,8 +254,8 @@ impl<'t> Rpcs<'t> {
         self.timed_out.contains(&method)
     }
 
-    /// Whether `recv`'s task may still handle its request right after `now`: until it takes the next one. (Whether it has
-    /// answered is another question.)
+    /// Whether the task of `recv` may still be handling that request right after `now`, because it has not received
+    /// another. This does not check whether it has replied.
     pub(crate) fn is_handled_at(&self, trace: &Trace, recv: EventId, now: EventId) -> bool {
         let Some(line) = trace.event(recv).line() else { return true };
         let recvs = || {
@@ -299,7 +304,7 @@ impl<'t> Rpcs<'t> {
     }
 }
 
-/// What an event says of its RPC.
+/// The fields of an RPC that one event records.
 struct RpcFields<'t> {
     rpc: Option<Id<'t>>,
     method: Option<&'t str>,
@@ -337,8 +342,8 @@ impl<'t> RpcFields<'t> {
     }
 }
 
-/// Enters what `event` says of its RPC. The request's own event speaks first; the others fill in what it left open. `false` if
-/// it is a request or an answer that does not say of which.
+/// Adds the fields of `event` to its RPC. The send takes precedence, and other events fill in what it lacks. Returns
+/// `false` for a request or reply without an RPC id.
 fn note<'t>(
     trace: &'t Trace,
     event: Event<'t>,
@@ -353,7 +358,7 @@ fn note<'t>(
     let Some(rpc) = details.rpc.and_then(|id| trace.tables().rpcs.get((), id)) else { return is_named };
     let row = &mut rows[rpc.index()];
     row.first.fill(Some(event.id()));
-    // Whoever writes the event is the one or the other, whatever the event says.
+    // The peer that recorded the event is the caller or the callee, even if the event's fields name another.
     let (mut is_caller, mut is_callee) = (false, false);
     match kind {
         Kind::RpcSend => {
@@ -402,7 +407,7 @@ mod tests {
 
     const WORDS: [&str; 3] = ["ok", "AppendEntries", "RequestVote"];
 
-    /// Where events stand, whose they are, what was called, and how many events each list has.
+    /// The offsets of the send and return, the peers, the method and outcome, the term, and the length of each list.
     type RpcFields = ([Option<u16>; 2], [Option<u32>; 2], [Option<u8>; 2], Option<u64>, [usize; LISTS]);
 
     fn details() -> impl Strategy<Value = RpcFields> {

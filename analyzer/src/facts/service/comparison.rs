@@ -1,4 +1,7 @@
-//! Compares what the replicas of a service wrote for the same entry.
+//! Finds replicas of a Raft-based service that applied the same log entry differently.
+//!
+//! A replicated state machine must be deterministic, so all replicas should make the same writes for an entry. Only the
+//! first difference in each cluster is returned, because later ones may follow from it.
 
 use peerscope_format::value::ValueRef;
 use rustc_hash::{FxHashMap, FxHashSet};

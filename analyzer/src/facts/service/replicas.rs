@@ -1,4 +1,7 @@
-//! The entries that each replica of a service took, with their writes, and its snapshots and restores.
+//! Collects what each replica of a Raft-based service did: the log entries that it applied, the writes that each entry
+//! caused, and the snapshots that it saved and restored.
+//!
+//! It also separates replicated state, which must be equal on all replicas, from fields that are local to one.
 
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::{Apply, Kind};

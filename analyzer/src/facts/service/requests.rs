@@ -1,4 +1,7 @@
-//! Follows each client request through its RPCs and log entries to the writes that executed it.
+//! Follows each client request to a Raft-based service, from the client's call through its RPCs and log entries to the
+//! writes that executed it.
+//!
+//! All retries of a call belong to one request, so detectors can tell whether it was executed twice or not at all.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,7 @@
-//! Finds replicated state that a replica lacks after a snapshot.
+//! Finds state that a replica of a Raft-based service lost when it resumed from a snapshot.
+//!
+//! A snapshot must contain the effects of all log entries that it covers. This compares the fields that those entries
+//! wrote with the fields that the replica restored.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,8 @@
-//! Reads a service's steps: `log` events whose field `service` names the step, with its values in `args`.
+//! Reads the events that record the steps of a Raft-based service, such as taking a log entry, writing a field or
+//! decoding a snapshot.
+//!
+//! These steps have no event kind of their own. Each is a `log` event whose field `service` names the step, with its
+//! values in `args`.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 

@@ -1,12 +1,14 @@
-//! Invariants that the program itself found broken, and what that proves.
+//! Decides whether a failed invariant check in the traced program proves a bug.
 //!
-//! Whoever has the lock that protects an invariant may break it, and must mend it before letting go. So it matters who looked. A
-//! task that has the lock and changed nothing sees what was there when the lock was released. One that has changed something
-//! may be about to mend it, unless that was its last look and its last change. One without the lock sees what others are in the
-//! midst of, unless nobody has the lock at that moment.
+//! The holder of the lock that protects an invariant may break it, but must restore it before unlocking. The verdict
+//! therefore depends on the task that made the check:
+//! - A holder that has changed nothing sees the state as it was at the last unlock, so the violation is real.
+//! - A holder that has changed something may be about to restore the invariant. The violation counts only if this was
+//!   its last check and no change followed.
+//! - A task without the lock may see another task's unfinished update, unless the lock is free at that moment.
 //!
-//! Which lock it is, the event says, or else what the task holds; if that is nothing, the lock under which the same peer evaluates
-//! the same invariant elsewhere.
+//! The protecting lock is the one that the event names, or else one that the task holds. Failing both, it is the lock
+//! under which the same peer checks the same invariant elsewhere.
 
 use peerscope_format::value::MapRef;
 use peerscope_format::vocabulary::{Body, Kind};
@@ -20,18 +22,18 @@ use crate::model::{Event, EventId, LineId, LockId, PeerId, VariableId};
 pub(crate) struct Broken<'t> {
     /// `invariant`, with `holds` false.
     pub(crate) look: EventId,
-    /// What should hold.
+    /// The name of the invariant.
     pub(crate) name: &'t str,
-    /// `alice = 99, bob = 100`, as far as the program said it.
+    /// The values that the program recorded, such as `alice = 99, bob = 100`.
     pub(crate) values: String,
-    /// What the task had read under the lock.
+    /// The variables that the task had accessed under the lock.
     pub(crate) variables: Vec<VariableId>,
     /// What it proves.
     pub(crate) place: Place,
 }
 
 impl Broken<'_> {
-    /// `finds alice = 99, bob = 100`.
+    /// Describes what the check saw, such as `observes alice = 99, bob = 100`.
     pub(crate) fn sees(&self) -> String {
         format!("observes {}", if self.values.is_empty() { "the violation" } else { &self.values })
     }
@@ -39,25 +41,26 @@ impl Broken<'_> {
 
 /// Where an invariant was broken.
 pub(crate) enum Place {
-    /// It did not hold at the end of this hold of its lock; and the last change before that, where variables are tracked.
+    /// It was false when this hold of its lock ended. `write` is the last change before that, if variables are tracked.
     Released { hold: Hold, release: EventId, write: Option<EventId> },
-    /// Nobody had a right to have it broken; and who changed something without its lock.
+    /// It was false while no update was in progress. `write` is the change that caused it, if that is known; the write
+    /// was not made in a completed hold of the lock.
     Quiet { write: Option<EventId> },
-    /// Somebody may be about to mend it, who has this lock.
+    /// The holder of this lock may be about to restore it.
     Amid(LockId),
 }
 
-/// How many events of a critical section, or holds of readers, are looked at.
+/// The most events of a critical section, or holds by readers, that a search examines.
 const FARTHEST: usize = 1024;
 
-/// One look that found an invariant broken, before it is known who wrote what was seen.
+/// One failed check, before the writes that it saw have been looked up.
 struct Found<'t> {
     look: Event<'t>,
     name: &'t str,
     values: Option<MapRef<'t>>,
     lock: Option<LockId>,
     hold: Option<Hold>,
-    /// Whether it held when the task looked again, under the same hold.
+    /// Whether the invariant was true at the task's next check during the same hold.
     restored: bool,
     section: Section,
 }
@@ -65,15 +68,15 @@ struct Found<'t> {
 /// What a task did since it took the lock.
 #[derive(Default)]
 struct Section {
-    /// The versions that it saw, each variable's last.
+    /// The last version of each variable that it accessed.
     seen: Vec<Version>,
     /// Its own last change.
     write: Option<EventId>,
-    /// Whether there was more than was looked at.
+    /// Whether the section has more events than were examined.
     is_long: bool,
 }
 
-/// All invariants that were found broken, but for those that the same task was only about to mend.
+/// Returns all failed invariant checks, except those that the same task was about to put right.
 pub(crate) fn broken<'t>(facts: &Facts<'t>) -> Vec<Broken<'t>> {
     let found = find(facts);
     let writes = versions::writes(facts, found.iter().flat_map(|found| found.section.seen.iter().copied()));
@@ -105,7 +108,7 @@ fn find<'t>(facts: &Facts<'t>) -> Vec<Found<'t>> {
     if looks().all(|(_, body, _)| body.holds != Some(false)) {
         return found;
     }
-    // By whose invariant it is: under which lock it is evaluated.
+    // By peer and invariant: the lock under which it is checked.
     let mut locks: FxHashMap<(Option<PeerId>, &str), LockId> = FxHashMap::default();
     let mut last: FxHashMap<(Option<LineId>, &str), usize> = FxHashMap::default();
     for (look, body, name) in looks() {
@@ -151,7 +154,8 @@ impl Section {
     }
 }
 
-/// What a look proves whose task has the lock; `None` if that may have been about to mend it.
+/// Classifies a failed check by a task that holds the lock. `None` if the task may have been about to restore the
+/// invariant.
 fn under_lock(facts: &Facts<'_>, found: &Found<'_>, hold: Hold, writes: &FxHashMap<Version, EventId>) -> Option<Place> {
     let (trace, section) = (facts.trace(), &found.section);
     let own = |write| match hold.release {
@@ -174,7 +178,7 @@ fn under_lock(facts: &Facts<'_>, found: &Found<'_>, hold: Hold, writes: &FxHashM
     if section.seen.is_empty() {
         return own(None);
     }
-    // It has changed nothing: what it saw was there when it took the lock.
+    // The task has changed nothing, so the invariant was already false when it acquired the lock.
     let write = section.seen.iter().filter_map(|version| writes.get(version)).max().copied();
     let Some((write, line)) = write.and_then(|write| Some((write, trace.event(write).line()?))) else {
         return Some(Place::Quiet { write });
@@ -186,13 +190,13 @@ fn under_lock(facts: &Facts<'_>, found: &Found<'_>, hold: Hold, writes: &FxHashM
     })
 }
 
-/// Whether nobody can have had the lock at `event` to change what it protects.
+/// Whether it is certain that no task held the lock for writing at `event`.
 fn is_free(facts: &Facts<'_>, lock: LockId, event: EventId) -> bool {
     let changes = |hold: &Hold| hold.mode != Mode::Shared;
     let (holds, order) = (facts.holds(), facts.order());
     let mut before = holds.of_lock_until(lock, event).take(FARTHEST);
     let mut after = holds.of_lock_after(lock, event).take(FARTHEST);
-    // Who had it earlier, or comes later, is ordered by the lock itself.
+    // Check only the nearest holds. The lock itself orders the earlier and later ones.
     let is_over = |hold: Hold| hold.release.is_some_and(|release| order.before(release, event));
     before.find(changes).is_none_or(is_over) && after.find(changes).is_none_or(|hold| order.before(event, hold.acquire))
 }

@@ -1,7 +1,9 @@
-//! Whether somebody may have written to a variable between a read and the write that was made of it.
+//! Determines whether a trace may contain a lost update: another task's write between a read and the write that is
+//! based on it.
 //!
-//! Variables that count their writes say it. Of the others only the order of events does: nobody has if each write came after the one
-//! before it, and the read after the last of those.
+//! A variable with version numbers shows this directly. This module handles the other variables, for which only
+//! happens-before is available. They are safe if each write happens after the previous one, and so does the read that
+//! it is based on.
 
 use peerscope_format::vocabulary::{Kind, VarRead, VarWrite};
 use rustc_hash::FxHashMap;
@@ -9,15 +11,15 @@ use rustc_hash::FxHashMap;
 use crate::facts::Facts;
 use crate::model::{Dense, Event, EventId, LineId, VariableId};
 
-/// A write to a variable that counts none.
+/// A write to a variable that has no version numbers.
 struct Write {
     variable: VariableId,
     event: EventId,
-    /// The last read before it, by the same task; itself if there was none.
+    /// The same task's last read before the write, or the write itself if there is none.
     made_of: EventId,
 }
 
-/// Whether that is so of any variable that counts no writes.
+/// Whether an update of any variable without version numbers may be based on a stale read.
 pub(crate) fn may_be_stale(facts: &Facts<'_>) -> bool {
     let (writes, is_updated) = uncounted_writes(facts);
     let mut last: FxHashMap<VariableId, EventId> = FxHashMap::default();
@@ -27,7 +29,7 @@ pub(crate) fn may_be_stale(facts: &Facts<'_>) -> bool {
     })
 }
 
-/// All such writes in the trace's order, and by variable whether any of them was made of a read.
+/// Returns all unversioned writes in trace order and, by variable, whether any of them follows a read.
 fn uncounted_writes(facts: &Facts<'_>) -> (Vec<Write>, Vec<bool>) {
     let trace = facts.trace();
     let mut reads: FxHashMap<(LineId, VariableId), EventId> = FxHashMap::default();
@@ -55,7 +57,8 @@ fn uncounted(event: Event<'_>) -> Option<VariableId> {
     event.trace().tables().variables.get(event.source(), id.filter(|_| version.is_none())?)
 }
 
-/// Whether an atomic operation, such as `fetch_add`, did both: it reads and writes at one place and in one order.
+/// Whether the read and the write are one atomic operation, such as `fetch_add`. They are then consecutive events with
+/// the same source line and memory ordering.
 fn is_one_step(read: Event<'_>, write: Event<'_>) -> bool {
     let of_read = read.typed::<VarRead<'_>>().and_then(|read| read.atomic);
     let of_write = || write.typed::<VarWrite<'_>>().and_then(|write| write.atomic);

@@ -1,4 +1,6 @@
-//! Tracked variables count their writes: so a read says which write it has seen.
+//! Finds the write that a read of a traced variable observed.
+//!
+//! A traced variable numbers its writes, and each read or write event records that version number.
 
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::{Body, Kind};
@@ -7,10 +9,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::facts::Facts;
 use crate::model::{Event, EventId, VariableId};
 
-/// A variable as one write has left it, by that write's number; 0 = as it was made.
+/// A variable and the number of a write to it. Version 0 is the initial value.
 pub(crate) type Version = (VariableId, u64);
 
-/// Which variable an event accesses, and the version that it has seen or made.
+/// The variable that an event accesses, and the version that it read or wrote.
 pub(crate) fn accessed(event: Event<'_>) -> Option<Version> {
     let (id, version) = match event.body() {
         Body::VarRead(body) => (body.var, body.version),
@@ -20,7 +22,7 @@ pub(crate) fn accessed(event: Event<'_>) -> Option<Version> {
     Some((event.trace().tables().variables.get(event.source(), id?)?, version?))
 }
 
-/// What was read or written, in comparable form; `None` if it was not said.
+/// The value that was read or written, in comparable form; `None` if it was not recorded.
 pub(crate) fn value(event: Event<'_>) -> Option<Value> {
     match event.body() {
         Body::VarRead(body) => body.value.map(|value| value.to_value()),

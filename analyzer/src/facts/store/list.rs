@@ -1,11 +1,14 @@
-//! Lists of facts that are kept as numbers: each is put together when somebody asks for it.
+//! A read-only list over packed records, such as the lock holds of a trace.
+//!
+//! The records are stored as numbers to save memory. The list decodes each one on access, so it yields values instead
+//! of references.
 
 use std::fmt;
 use std::ops::Range;
 
-/// Where facts of one sort are kept.
+/// Packed storage for facts of one type.
 pub trait Store {
-    /// What they are.
+    /// The decoded type.
     type Fact;
 
     /// The fact at `place`.
@@ -15,7 +18,7 @@ pub trait Store {
     fn fact(&self, place: usize) -> Self::Fact;
 }
 
-/// Facts in their order, from either end.
+/// A range of facts in a [`Store`], as a double-ended iterator.
 pub struct List<'s, S> {
     store: &'s S,
     places: Range<usize>,
@@ -31,12 +34,12 @@ impl<'s, S: Store> List<'s, S> {
         self.places.is_empty()
     }
 
-    /// The one at `index`, if there are so many.
+    /// The fact at `index`, or `None` if the index is out of range.
     pub fn get(&self, index: usize) -> Option<S::Fact> {
         self.clone().nth(index)
     }
 
-    /// The same facts, as a slice gives them.
+    /// Returns an iterator over the same facts, like `iter` on a slice.
     pub fn iter(&self) -> List<'s, S> {
         self.clone()
     }
@@ -60,7 +63,7 @@ impl<S: Store> Iterator for List<'_, S> {
         self.places.size_hint()
     }
 
-    /// What is passed over is not put together.
+    /// Skips facts without decoding them.
     fn nth(&mut self, count: usize) -> Option<S::Fact> {
         self.places.nth(count).map(|place| self.store.fact(place))
     }

@@ -1,43 +1,47 @@
-//! Optional events and texts in few bytes, for the rows of facts: there is one for each hold, wait and RPC.
+//! Helpers that store optional event ids and repeated strings in a few bytes.
+//!
+//! The analyzer keeps a row for every lock hold, wait and RPC of a trace, so the size of a row matters. An event is
+//! stored as its distance from the row's first event, and a string as an index into a shared table.
 
 use rustc_hash::FxHashMap;
 
 use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, EventId, OrNone};
 
-/// How far behind `begin` an event stands, plus one; 0 = there is none.
+/// Encodes `event` as its distance after `begin` plus one, or as 0 if it is `None`.
 #[inline]
 pub(crate) fn offset_from(begin: EventId, event: Option<EventId>) -> u64 {
     event.map_or(0, |event| u64::from(event.0 - begin.0) + 1)
 }
 
-/// The event of which [`offset_from`] has made a number.
+/// Decodes the result of [`offset_from`].
 #[inline]
 pub(crate) fn at(begin: EventId, offset_from: u64) -> Option<EventId> {
     offset_from.checked_sub(1).map(|offset_from| EventId(begin.0 + offset_from as u32))
 }
 
-/// In the course of which facts events are missing, and from where on. Takes next to nothing where that is so of none.
+/// For each hold or wait, the point from which events were lost while it was open. It takes almost no memory if nothing
+/// was lost.
 #[derive(Debug, Default)]
 pub(crate) struct Lost {
-    /// By the fact's place: how far [`offset_from`] its begin. Shorter than the facts where nothing is missing of all later ones.
+    /// By the fact's index: the [`offset_from`] its first event. The list ends at the last fact with a loss.
     offset_from: Packed<1>,
 }
 
 impl Lost {
-    /// From where on the fact at `place`, which began with `begin`, is not known to go on.
+    /// The event from which the fact at `place`, which began with `begin`, is no longer known to continue.
     #[inline]
     pub(crate) fn of(&self, place: usize, begin: EventId) -> Option<EventId> {
         if place < self.offset_from.len() { at(begin, self.offset_from.get(place, 0)) } else { None }
     }
 }
 
-/// Takes in a [`Lost`], fact by fact.
+/// Builds a [`Lost`], one fact at a time.
 #[derive(Default)]
 pub(crate) struct LostPacker(Packer<1>);
 
 impl LostPacker {
-    /// Notes that the fact at `place`, which stands behind all that it has notes of, is `lost` there.
+    /// Records the loss, if any, of the fact at `place`. Calls must come in increasing order of `place`.
     #[inline]
     pub(crate) fn note(&mut self, place: usize, begin: EventId, lost: Option<EventId>) {
         if lost.is_some() {
@@ -51,7 +55,7 @@ impl LostPacker {
     }
 }
 
-/// A place in [`Texts`].
+/// An index into [`Texts`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct TextId(u32);
 
@@ -65,7 +69,7 @@ impl Dense for TextId {
     }
 }
 
-/// Texts of a trace that many rows share.
+/// Interned strings of a trace, which many rows share.
 #[derive(Debug, Default)]
 pub(crate) struct Texts<'t> {
     all: Vec<&'t str>,

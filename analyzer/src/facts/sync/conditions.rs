@@ -1,8 +1,9 @@
-//! Condition variables: who was told when, and what a task had looked at before it decided to wait.
+//! Analyzes the use of condition variables: when each was notified, and which variables a task read before it decided
+//! to wait.
 //!
-//! What a program waits for stands in variables of its own. Where these are tracked, a trace shows that a task waits
-//! for a change which has been made already, or goes on though nothing has changed. What lies within the lock itself is
-//! not seen.
+//! The condition that a task waits for lives in the program's own variables. If those are traced, the trace can show
+//! that a task waits for a change that has already happened, or continues although nothing has changed. Untraced data
+//! inside the mutex is not visible.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -11,30 +12,31 @@ use crate::facts::state::versions::value;
 use crate::facts::{Facts, Outlook, Root, Wait, WaitOn};
 use crate::model::{ConditionId, Event, EventId, LineId, LockId, VariableId};
 
-/// One notify.
+/// One notification.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Notify {
     /// `cond.notify`.
     pub(crate) event: EventId,
     /// Whether all are woken.
     pub(crate) all: bool,
-    /// How many waited, where that is known.
+    /// The number of waiting tasks, if known.
     pub(crate) waiters: Option<u64>,
-    /// Its number, where it has one.
+    /// Its sequence number, if it has one.
     pub(crate) seq: Option<u64>,
 }
 
-/// All notifies of one condition variable.
+/// All notifications of one condition variable.
 #[derive(Debug, Default)]
 pub(crate) struct Notified {
     /// In the trace's order.
     pub(crate) all: Vec<Notify>,
-    /// By line, the last for which somebody may have waited: whoever waits longer than these came first.
+    /// By line of execution: its last notification that may have found a waiter. If these precede a wait, so do the
+    /// line's earlier ones.
     last_heard: FxHashMap<Result<LineId, EventId>, EventId>,
 }
 
 impl Notified {
-    /// By condition variable.
+    /// Collects the notifications of each condition variable.
     pub(crate) fn of(facts: &Facts<'_>) -> FxHashMap<ConditionId, Notified> {
         let trace = facts.trace();
         let mut found: FxHashMap<ConditionId, Notified> = FxHashMap::default();
@@ -51,12 +53,12 @@ impl Notified {
         found
     }
 
-    /// Whether all of them are known to have been made before `wait` began: nobody waited then, or their order says it.
+    /// Whether all notifications are known to precede `wait`, because they found no waiter or by happens-before.
     pub(crate) fn came_before(&self, facts: &Facts<'_>, wait: &Wait) -> bool {
         self.last_heard.values().all(|notify| facts.order().before(*notify, wait.begin))
     }
 
-    /// Those behind `event`, in the trace's order.
+    /// The notifications after `event`, in trace order.
     pub(crate) fn after(&self, event: EventId) -> &[Notify] {
         &self.all[self.all.partition_point(|notify| notify.event <= event)..]
     }
@@ -70,7 +72,7 @@ pub(crate) fn condition(wait: &Wait) -> Option<ConditionId> {
     }
 }
 
-/// Those who wait for a condition variable where the trace ends, and do not give up by themselves.
+/// The waits on condition variables that are open at the end of the trace, have no timeout and are not idle.
 pub(crate) fn unfinished(facts: &Facts<'_>) -> impl Iterator<Item = (Wait, ConditionId)> {
     let gives_up =
         |wait: &Wait| facts.wait_graph().of(wait.task).is_some_and(|stuck| stuck.root == Root::Sleeping(wait.task));
@@ -78,13 +80,13 @@ pub(crate) fn unfinished(facts: &Facts<'_>) -> impl Iterator<Item = (Wait, Condi
     waits.filter(move |(wait, _)| !gives_up(wait) && facts.outlook(facts.wait_graph(), wait.task) != Outlook::Idle)
 }
 
-/// A variable that a task looked at.
+/// A task's read of a variable.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Look {
     /// `var.read`.
     pub(crate) event: EventId,
     pub(crate) variable: VariableId,
-    /// The write that it saw, where that is known.
+    /// The version that it read, if known.
     version: Option<u64>,
 }
 
@@ -97,33 +99,33 @@ impl Look {
     }
 }
 
-/// What a task looked at before it decided to wait.
+/// The reads that a task made before it decided to wait.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Looks {
-    /// The last look at each variable, the latest first.
+    /// The last read of each variable, newest first.
     pub(crate) all: Vec<Look>,
-    /// Whether it looked while it had the lock that it then gave up.
+    /// Whether it read them while holding the lock that the wait released.
     pub(crate) under_lock: bool,
     /// That lock.
     pub(crate) lock: Option<LockId>,
 }
 
-/// How far back it is sought what a task looked at.
+/// The most events, or writes, that one search examines.
 const FARTHEST: usize = 64;
 
 impl Looks {
-    /// What was looked at.
+    /// The variables that were read.
     pub(crate) fn variables(&self) -> impl Iterator<Item = VariableId> {
         self.all.iter().map(|look| look.variable)
     }
 
-    /// Whether `read` is something newer than what was looked at, whoever wrote it.
+    /// Whether `read` saw a newer version of one of these variables, whichever task wrote it.
     pub(crate) fn are_outdated_by(&self, read: &Look) -> bool {
         self.all.iter().any(|look| look.variable == read.variable && look.version < read.version)
     }
 
-    /// Before `wait`, which is for a condition variable: since the task took the lock; if it looked at nothing since,
-    /// right before it took it.
+    /// Collects the reads before `wait`, a wait on a condition variable. These are the reads since the task acquired
+    /// the lock or, if there are none, those just before the acquire.
     pub(crate) fn before(facts: &Facts<'_>, wait: &Wait) -> Looks {
         let trace = facts.trace();
         let begin = trace.event(wait.begin);
@@ -158,8 +160,8 @@ impl Looks {
     }
 }
 
-/// Whether an event of this kind is no deed of the program's own: it names something, says something, or is the
-/// scheduler's.
+/// Whether events of this kind are bookkeeping and not operations of the program: declarations, log messages, spans and
+/// scheduler events.
 fn is_aside(kind: Kind) -> bool {
     use Kind::{Log, SpanEnter, SpanExit, TaskPend, TaskPoll, TaskWake};
     kind.introduces() || matches!(kind, Log | SpanEnter | SpanExit | TaskPend | TaskPoll | TaskWake)
@@ -191,8 +193,8 @@ impl Writes {
         writes
     }
 
-    /// The last write of what was looked at, if another task made it, the look saw an earlier one, and the value
-    /// differs. Where events are missing since, nobody knows which was the last.
+    /// The write that `look` missed: the variable's last write, if it is newer than the read, comes from another task
+    /// and has a different value. `None` if events were lost since the read, because the last write is then unknown.
     pub(crate) fn missed(&self, facts: &Facts<'_>, look: &Look) -> Option<EventId> {
         let trace = facts.trace();
         if facts.losses().may_hide(trace.event(look.event), EventId(u32::MAX)) {
@@ -202,7 +204,7 @@ impl Writes {
         (write.task() != read.task() && value(write) != value(read)).then_some(write.id())
     }
 
-    /// The last write of what was looked at, if the look saw an earlier one.
+    /// The variable's last write, if `look` saw an earlier version.
     fn last_since(&self, look: &Look) -> Option<EventId> {
         let (version, write) = *self.all.get(&look.variable)?.last()?;
         let is_newer = match (look.version, version) {
@@ -212,14 +214,14 @@ impl Writes {
         is_newer.then_some(write)
     }
 
-    /// Whether nothing of what was looked at has changed again since `notify` told of a change: else somebody may have
-    /// used up what it told.
+    /// Whether the variables in `looks` have not changed since `notify`. If they have, another task may have consumed
+    /// what the notification announced.
     pub(crate) fn are_as_notified(&self, facts: &Facts<'_>, looks: &Looks, notify: EventId) -> bool {
         let mut last = looks.all.iter().filter_map(|look| self.last_since(look));
         last.all(|write| facts.order().before(write, notify))
     }
 
-    /// Whether `read` saw what another task wrote since `since`.
+    /// Whether `read` saw a value that another task wrote after `since`.
     pub(crate) fn are_news(&self, facts: &Facts<'_>, read: &Look, since: EventId) -> bool {
         let writes = self.all.get(&read.variable).map_or(&[][..], |writes| writes);
         let known = writes.partition_point(|(version, write)| match read.version.zip(*version) {
@@ -230,7 +232,7 @@ impl Writes {
         last.is_some_and(|last| facts.trace().event(last).task() != facts.trace().event(read.event).task())
     }
 
-    /// Whether nobody else wrote what was looked at until `event`, as far as versions say it.
+    /// Whether the version numbers show that no other task wrote the variable between `look` and `event`.
     pub(crate) fn is_unchanged(&self, facts: &Facts<'_>, look: &Look, event: EventId) -> bool {
         let writes = self.all.get(&look.variable).map_or(&[][..], |writes| writes);
         let is_counted = look.version.is_some() && writes.first().is_none_or(|(version, _)| version.is_some());
@@ -239,17 +241,17 @@ impl Writes {
         }
         let newer = &writes[writes.partition_point(|(version, _)| *version <= look.version)..];
         let own = facts.trace().event(look.event).task();
-        // Those behind the next one came later than it.
+        // Only the next write by another task matters, since the others come after it.
         let next = newer.iter().take(FARTHEST).find(|(_, write)| facts.trace().event(*write).task() != own);
         next.map_or(newer.len() < FARTHEST, |(_, write)| facts.order().before(event, *write))
     }
 }
 
-/// The begin of the wait that the `cond.wake` at `wake` ended.
+/// The wait that the `cond.wake` event `wake` ended.
 pub(crate) fn wait_of(facts: &Facts<'_>, wake: EventId) -> Option<Wait> {
     let trace = facts.trace();
     let before = trace.task_events(trace.event(wake).task()?).before(wake);
-    // Between them stand the release that is implied, and the scheduling of an async task.
+    // Only the implied lock release and the scheduling events of an async task come between the two.
     let mut before = before.iter().rev().take(8).map(|event| trace.event(event));
     let begin = before.find(|event| event.kind() == Some(Kind::CondWait))?;
     facts.waits().began_at(begin.id())

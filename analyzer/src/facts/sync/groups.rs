@@ -1,4 +1,7 @@
-//! Wait groups: all that was done to each, in the trace's order.
+//! Collects the history of each wait group (a counter such as Go's `sync.WaitGroup`, a barrier or a latch).
+//!
+//! The history has the initial count, every change to it and every completed wait, in trace order. Detectors use it to
+//! find misuse of the counter.
 
 use std::collections::BTreeMap;
 
@@ -7,16 +10,16 @@ use peerscope_format::vocabulary::{Body, Kind};
 use crate::facts::Facts;
 use crate::model::{EventId, GroupId};
 
-/// The kinds by which groups are judged.
+/// The event kinds that the checks of wait groups need.
 pub(crate) const KINDS: &[Kind] = &[Kind::GroupNew, Kind::GroupAdd, Kind::GroupDone, Kind::GroupWait, Kind::GroupPass];
 
-/// What was done to one group.
+/// The history of one group.
 #[derive(Debug, Default)]
 pub(crate) struct Group {
     /// Its count when it was made, where that is known. Barriers and latches begin above zero.
     pub(crate) initial: Option<i64>,
     pub(crate) changes: Vec<Change>,
-    /// Of each pass: where, and the number of the last change that it saw.
+    /// Each completed wait: its event, and the sequence number of the last change that it saw.
     pub(crate) passes: Vec<(EventId, Option<u64>)>,
 }
 
@@ -24,15 +27,15 @@ pub(crate) struct Group {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Change {
     pub(crate) event: EventId,
-    /// How much the count rose; negative if it fell.
+    /// The amount added to the count; negative for a decrease.
     pub(crate) by: i64,
     /// The count after it, where that is known.
     pub(crate) now: Option<i64>,
-    /// Its number, where it has one.
+    /// Its sequence number, if it has one.
     pub(crate) seq: Option<u64>,
 }
 
-/// All groups. `idle` for those who judge them is [`unused`].
+/// Collects the history of every group.
 pub(crate) fn all(facts: &Facts<'_>) -> BTreeMap<GroupId, Group> {
     let trace = facts.trace();
     let mut groups: BTreeMap<GroupId, Group> = BTreeMap::new();

@@ -1,11 +1,11 @@
-//! Holds: who had which lock, from which event to which; and whose the locks are.
+//! Reconstructs lock holds from a trace. A hold is the period from a task's acquire of a lock to the release.
 //!
-//! A lock belongs to the peer in whose name more than half of its acquisitions were made; those of tasks outside any peer
-//! (a test that looks on) do not count. Where no peer has that many, the lock is nobody's.
+//! A hold ends with the `lock.release` that has its sequence number (`seq`), or with a release that can only refer to
+//! it. A later acquire in a conflicting mode also proves that it has ended. If events were lost during a hold
+//! ([`Hold::lost`]), the release may be among them, so the lock is not known to be held from there on.
 //!
-//! A hold ends with the `lock.release` that names it by `seq`, with one that must mean it, or with a later grant that it
-//! would have excluded, which proves that it is over. Where events are missing after its begin ([`Hold::lost`]), it is not
-//! known to go on: its release may be among them.
+//! The module also assigns each lock to the peer (node of the cluster) that made more than half of its acquisitions, if
+//! there is one. Acquisitions by tasks outside any peer, such as the test itself, do not count.
 
 mod held_bits;
 mod index;
@@ -26,11 +26,11 @@ use crate::model::{Dense, EventId, LineId, LockId, OrNone, PeerId, TaskId, Trace
 /// How a lock is held or wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Mode {
-    /// Alone.
+    /// No other task may hold the lock.
     Exclusive,
-    /// Beside others that read.
+    /// Held together with other readers.
     Shared,
-    /// Beside others that read, with the right to become exclusive when they have gone.
+    /// Held together with readers, with the right to become exclusive once they have released the lock.
     Upgradable,
 }
 
@@ -50,14 +50,14 @@ impl Mode {
     }
 }
 
-/// Whom a read-write lock lets in first.
+/// The order in which a read-write lock admits waiting tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Policy {
-    /// Writers: as long as one waits, nobody else comes to read.
+    /// Writers first: no new reader is admitted while a writer waits.
     WriterFirst,
-    /// Readers: they pass a writer who waits.
+    /// Readers first: they overtake a waiting writer.
     ReaderFirst,
-    /// Whoever came first.
+    /// First come, first served.
     Fair,
 }
 
@@ -66,20 +66,20 @@ pub enum Policy {
 pub struct Hold {
     /// The lock.
     pub lock: LockId,
-    /// Who took it.
+    /// The task that acquired it.
     pub task: Option<TaskId>,
-    /// Whose line took it: the task's, or that of a peer which names no task.
+    /// The line of execution that acquired it: that of the task, or that of a peer whose events name no task.
     pub line: Option<LineId>,
     /// `lock.wait`, if the task had to wait.
     pub wait: Option<EventId>,
     /// `lock.acquire`.
     pub acquire: EventId,
-    /// What ended it: `lock.release`, by whomever, or the grant that proves that it is over; `None` if the trace ends
-    /// first.
+    /// The event that ended it: a `lock.release` by any task, or a later acquire that proves it has ended. `None` if
+    /// the trace ends first.
     pub release: Option<EventId>,
-    /// Where events are missing in the course of it: from there on it is not known to go on.
+    /// The point from which events were lost during the hold. From there on, it is not known to continue.
     pub lost: Option<EventId>,
-    /// How it began; `lock.upgrade` and `lock.downgrade` change that, see [`Holds::mode_at`].
+    /// The initial mode. `lock.upgrade` and `lock.downgrade` change it; see [`Holds::mode_at`].
     pub mode: Mode,
 }
 
@@ -89,18 +89,18 @@ impl Hold {
         self.acquire <= event && self.end().is_none_or(|end| event < end)
     }
 
-    /// Whether it is known to go on at the trace's end.
+    /// Whether the lock is known to be still held at the end of the trace.
     pub fn is_open(&self) -> bool {
         self.end().is_none()
     }
 
-    /// Whether whoever asked for the lock would not have waited for ever.
+    /// Whether the acquire had a limit, so that the task would not have waited forever.
     pub(crate) fn gives_up(&self, trace: &Trace) -> bool {
         let body = trace.event(self.acquire).typed::<LockAcquire<'_>>();
         body.is_some_and(|body| body.limit.is_some())
     }
 
-    /// The event before which it is known to go on.
+    /// The event up to which the hold is known to last, exclusive.
     fn end(&self) -> Option<EventId> {
         self.lost.or(self.release)
     }
@@ -117,15 +117,15 @@ pub struct Holds<'t> {
     held_bits: HeldBits,
     /// Changes of mode, by the acquire of their hold, in the trace's order.
     changes: FxHashMap<EventId, Vec<(EventId, Mode)>>,
-    /// By lock: whose it is.
+    /// By lock: the peer that owns it.
     owners: Vec<Option<PeerId>>,
     /// Locks that share their name and their owner with another.
     namesakes: FxHashSet<LockId>,
-    /// Locks of a name of which one was released by another task than took it.
+    /// The locks that share their name with a lock which was released by a task other than its holder.
     passed_on: FxHashSet<LockId>,
     /// Locks that were ever acquired in shared mode.
     shared: FxHashSet<LockId>,
-    /// Of read-write locks that say it.
+    /// The policies of the read-write locks that record one.
     policies: FxHashMap<LockId, Policy>,
 }
 
@@ -138,7 +138,7 @@ impl Store for Holds<'_> {
 }
 
 impl<'t> Holds<'t> {
-    /// Finds all holds of `trace`, of which `losses` are missing.
+    /// Finds all holds of `trace`. `losses` says where events are missing.
     pub(crate) fn new(trace: &'t Trace, losses: &Losses) -> Self {
         let mut walk = Walk::new(trace);
         for event in trace.events_of(&Walk::KINDS) {
@@ -169,7 +169,7 @@ impl<'t> Holds<'t> {
         List::new(self, 0..self.spans.len())
     }
 
-    /// The acquires of those who had to wait for their lock, in the trace's order. No hold is put together for that.
+    /// The acquires that had to wait for their lock, in trace order. No hold is decoded.
     pub fn waited(&self) -> impl Iterator<Item = EventId> {
         self.spans.waited()
     }
@@ -206,7 +206,7 @@ impl<'t> Holds<'t> {
         (entries.start..self.known(lock, event)).rev().map(|entry| self.fact(self.by_lock.place(entry)))
     }
 
-    /// Where the holds of `lock` end in its index that began at `event` or before.
+    /// The end of those index entries of `lock` that began at or before `event`.
     fn known(&self, lock: LockId, event: EventId) -> usize {
         self.by_lock.begun_by(&self.spans, lock.index(), event)
     }
@@ -221,7 +221,7 @@ impl<'t> Holds<'t> {
         self.by_lock.covering(&self.spans, lock.index(), event).map(|place| self.fact(place))
     }
 
-    /// The holds of `lock` that are known to go on at the trace's end, the youngest first.
+    /// The holds of `lock` that are known to be open at the end of the trace, the youngest first.
     pub fn still_held(&self, lock: LockId) -> impl Iterator<Item = Hold> {
         self.holders_at(lock, EventId(u32::MAX))
     }
@@ -231,8 +231,8 @@ impl<'t> Holds<'t> {
         self.held_by(self.group(task), event)
     }
 
-    /// The holds that `line` took, a task's or that of a peer which names none, and that cover `event`, the youngest
-    /// first.
+    /// The holds that `line` took and that cover `event`, the youngest first. A line belongs to a task, or to a peer
+    /// whose events name no task.
     pub fn held_by_line_at(&self, line: LineId, event: EventId) -> impl Iterator<Item = Hold> {
         self.held_by(line.index(), event)
     }
@@ -244,8 +244,8 @@ impl<'t> Holds<'t> {
         covering.into_iter().flatten().map(|place| self.fact(place))
     }
 
-    /// Whether tasks release what others took, of this lock or of another with its name: then who waits for a lock of
-    /// his own may yet be helped.
+    /// Whether this lock, or another with its name, was ever released by a task other than its holder. A task that
+    /// waits for a lock which it holds itself may then still be unblocked.
     pub fn released_by_others(&self, lock: LockId) -> bool {
         self.passed_on.contains(&lock)
     }
@@ -255,12 +255,12 @@ impl<'t> Holds<'t> {
         &self.shared
     }
 
-    /// Whom the lock lets in first, if it says so.
+    /// The lock's admission policy, if it was recorded.
     pub fn policy(&self, lock: LockId) -> Option<Policy> {
         self.policies.get(&lock).copied()
     }
 
-    /// The group of a task's holds; beyond all groups if it wrote nothing.
+    /// The index group of a task's holds. It is out of range if the task recorded no event.
     fn group(&self, task: TaskId) -> usize {
         self.trace.lifetime(task).line.map_or(usize::MAX - 1, Dense::index)
     }
@@ -277,7 +277,7 @@ impl<'t> Holds<'t> {
         known.checked_sub(1).map_or(hold.mode, |last| changes[last].1)
     }
 
-    /// The peer to which `lock` belongs (see the module's words on that).
+    /// The peer that made more than half of the acquisitions of `lock` by peers, if there is one.
     pub fn owner(&self, lock: LockId) -> Option<PeerId> {
         self.owners[lock.index()]
     }
@@ -302,8 +302,8 @@ fn policies(trace: &Trace) -> FxHashMap<LockId, Policy> {
     recorded.collect()
 }
 
-/// How many of a lock's acquisitions were whose. The walk leaves the only peer that can have more than half of them
-/// (whoever outnumbers all others together outlasts them); where others took the lock as well, it is counted.
+/// A Boyer-Moore majority vote over the peers that acquire a lock. It leaves the only peer that can have more than half
+/// of the acquisitions. If other peers acquired the lock too, a second pass must verify that.
 #[derive(Clone, Copy, Debug, Default)]
 struct Takers {
     candidate: Option<PeerId>,
@@ -351,7 +351,7 @@ fn namesakes(trace: &Trace, owners: &[Option<PeerId>]) -> FxHashSet<LockId> {
     found
 }
 
-/// The locks whose name, in their file, is that of a lock of which `is_so` says yes.
+/// The locks that have the same name and file as a lock for which `is_so` is true.
 fn of_the_same_name(trace: &Trace, is_so: impl Fn(LockId) -> bool) -> FxHashSet<LockId> {
     let key = |lock: LockId| (trace.locks().scope(lock), trace.locks().name(lock));
     let names: FxHashSet<_> = trace.locks().ids().filter(|lock| is_so(*lock)).map(key).collect();

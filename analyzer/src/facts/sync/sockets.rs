@@ -1,5 +1,8 @@
-//! Sockets. A recorder declares each direction of a connection as an external channel with the field `socket`, and records only
-//! the operations that block. A listener may be a peer, whose `peer.start` has the field `listener`.
+//! Identifies which waits in a trace are for network sockets, and whether such a wait is just an idle server.
+//!
+//! Sockets have no event kinds of their own. A recorder declares each direction of a connection as an external channel
+//! with the field `socket`, and records only the operations that block. A listener may be recorded as a peer, whose
+//! `peer.start` has the field `listener`.
 
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind};
@@ -9,10 +12,10 @@ use crate::facts::sync::wait_graph::flag;
 use crate::facts::{Facts, Wait, WaitOn};
 use crate::model::{ChannelId, Event, PeerId, Trace};
 
-/// What flows to a socket.
+/// The kind of a socket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Socket {
-    /// New connections.
+    /// A listener, which receives new connections.
     Listener,
     Datagram,
     /// One direction of a connection. `reverse` is the other one, if a task has waited for it.
@@ -62,8 +65,8 @@ impl Sockets {
         }
     }
 
-    /// Whether `wait` is a server's for its next client or request. `is_awaited` tells what other tasks wait for: a server
-    /// that reads from a client which reads too is not idle.
+    /// Whether `wait` is a server waiting for its next client or request. `is_awaited` returns whether another task
+    /// waits for something. A server is not idle if it reads from a client that is reading too.
     pub(crate) fn is_idle(&self, trace: &Trace, wait: &Wait, is_awaited: impl Fn(WaitOn) -> bool) -> bool {
         let begin = trace.event(wait.begin);
         self.of(wait.on).is_some()
@@ -82,8 +85,8 @@ pub(crate) fn is_over_connection(event: Event<'_>) -> bool {
 }
 
 impl Facts<'_> {
-    /// Whether `event` is one of a peer that the program starts and stops as a whole. Such a peer needs all of its tasks, and
-    /// may leave them behind when it is stopped. Neither is known of a listener.
+    /// Whether `event` belongs to a node: a peer that the program starts and stops as a whole. A node needs all of its
+    /// tasks, and may leave them behind when it is stopped. Neither is known of a listener.
     pub(crate) fn is_of_node(&self, event: Event<'_>) -> bool {
         event.peer().is_some_and(|peer| !self.sockets().is_listener(peer))
     }

@@ -1,15 +1,17 @@
-//! Who waits for whom, through locks, joins and RPCs across peers, at one moment of the trace.
+//! Builds the wait-for graph at one point of a trace: which task waits for which, through locks, joins and RPCs.
 //!
-//! A task that waits for a lock needs all its holders to let go; one that waits for an RPC needs any of its handlers to
-//! answer (the network may have duplicated the request). A task is *helpless* if by that it can never go on: whoever
-//! could help is helpless as well, or has ended with the lock. Circles are sought among the helpless alone, so that a
-//! way round that somebody can still break is none.
+//! A task that waits for a lock needs all its holders to release it. A task that waits for an RPC needs any one of its
+//! handlers to reply; there are several if the network duplicated the request. A task is *helpless* if it can never
+//! continue, because the tasks that it needs are helpless too or have ended while holding the lock. Only cycles of
+//! helpless tasks are deadlocks. A cycle that some task can still break is not reported.
 //!
-//! A notify, a value, a free place in a channel, a permit, the last of a group: those may come from anybody who can reach
-//! the object, and who can, no trace says. So whoever waits for such a thing is helpless only if all of its process are:
-//! a *standstill*. The exception is a cycle through the known [partners] of long waits. [`Facts::outlook`] gives the verdict.
+//! Condition variables, channels, semaphores and wait groups have no holder. Any task that can reach the object may end
+//! the wait, and the trace does not show which tasks can. Such a waiter is helpless only if all tasks of its process
+//! are, which is a global deadlock or *standstill*. The exception is a cycle of long waits through tasks that used the
+//! objects before, their [partners]. [`Facts::outlook`] gives the final verdict.
 //!
-//! An async task waits to be [polled](polls) where that cannot come, whatever it waits for itself.
+//! If the only thread that can [poll](polls) an async task is blocked, the task waits for that thread, whatever it
+//! awaits itself.
 
 mod any_task;
 mod causes;
@@ -46,40 +48,40 @@ use crate::facts::trace::stops::{Stops, test_ends};
 use crate::facts::{Facts, Hold, Mode, Policy, Wait, WaitOn};
 use crate::model::{Event, EventId, LockId, RpcId, SourceId, TaskId, TestId};
 
-/// Readers of one lock that a wait is said to be for at most: the youngest. More would make the graph quadratic. (The
-/// others are taken to let go in time.)
+/// The most readers of one lock that count as blockers of a wait. More would make the graph quadratic. The youngest
+/// readers are kept, and the others are assumed to release the lock eventually.
 const MAX_HOLDERS: usize = 64;
 
-/// Whom a wait is for.
+/// The task that a wait depends on, and the reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Blocker {
     /// The lock is held.
     Holder {
         /// The `lock.acquire` of the hold.
         acquire: EventId,
-        /// Who took it.
+        /// The task that holds the lock.
         task: Option<TaskId>,
     },
     /// The joined task has not ended.
     Child(TaskId),
-    /// The only thread that can poll the task is blocked in the midst of another's poll.
+    /// The only thread that can poll the task is blocked inside another task's poll.
     Poller {
-        /// What began the wait that blocks it.
+        /// The first event of the wait that blocks the thread.
         wait: EventId,
-        /// Who waits there.
+        /// The task that blocks the thread.
         task: TaskId,
     },
-    /// The RPC's handler has not answered.
+    /// The RPC's handler has not replied.
     Handler {
         /// `rpc.recv`.
         recv: EventId,
-        /// Who handles it.
+        /// The task that handles the request.
         task: Option<TaskId>,
     },
 }
 
 impl Blocker {
-    /// The task that must move.
+    /// The task that must make progress for the wait to end.
     pub fn task(&self) -> Option<TaskId> {
         match *self {
             Blocker::Child(task) | Blocker::Poller { task, .. } => Some(task),
@@ -91,42 +93,41 @@ impl Blocker {
 /// What a chain of waits ends in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Root {
-    /// A cycle: a place in [`WaitGraph::cycles`].
+    /// A deadlock cycle, as an index into [`WaitGraph::cycles`].
     Cycle(usize),
     /// The lock's holder has ended without releasing it.
     HolderEnded {
-        /// Who.
+        /// The task that ended.
         task: TaskId,
         /// The `lock.acquire` of its hold.
         acquire: EventId,
     },
-    /// A standstill: somebody would have to send, notify or the like, and all tasks of the process wait and can never go
-    /// on.
+    /// A global deadlock: another task would have to send or notify, but all tasks of the process are blocked forever.
     Standstill,
-    /// An async task whose last poll left nobody a way to wake it.
+    /// An async task whose last poll left no way to wake it.
     Forsaken(TaskId),
     /// A task that waits for nothing.
     Running(TaskId),
     /// A task that sleeps, or whose wait has a time limit.
     Sleeping(TaskId),
-    /// An RPC that nobody has received.
+    /// An RPC that no peer has received.
     NotHandled(RpcId),
-    /// The trace does not say whom the last task waits for.
+    /// The trace does not show which task the last one waits for.
     Unknown,
 }
 
-/// A task that waits, and what becomes of its chain.
+/// A waiting task: one node of the graph.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stuck {
     /// The wait; for a select, that of one of its cases.
     pub wait: Wait,
-    /// Whom it waits for; several where readers share a lock. Empty: see `root`.
+    /// The tasks that it waits for; several if readers share a lock. If it is empty, see `root`.
     pub blockers: Vec<Blocker>,
     /// What its chain ends in.
     pub root: Root,
-    /// Whether one of them is enough to let it go on, and not all must.
+    /// Whether any one of the blockers can end the wait. Otherwise all of them must make progress.
     pub needs_any: bool,
-    /// The blocker along which its chain goes on; one of `blockers`.
+    /// The element of `blockers` through which its chain continues.
     pub via: Option<Blocker>,
 }
 
@@ -139,19 +140,19 @@ pub struct Step {
     pub blocker: Blocker,
 }
 
-/// Tasks that wait for each other in a circle.
+/// A deadlock cycle: tasks that each wait for the next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cycle {
     /// The steps, the task with the earliest wait first; the last waits for the first.
     pub steps: Vec<Step>,
 }
 
-/// Who waits for whom.
+/// The wait-for graph at one point of a trace.
 #[derive(Clone, Debug, Default)]
 pub struct WaitGraph {
     stuck: Vec<Stuck>,
     cycles: Vec<Cycle>,
-    /// By place in `stuck`.
+    /// Parallel to `stuck`.
     outlooks: Vec<Outlook>,
     causes: Causes,
     /// Processes that are known to have no waker outside the trace.
@@ -160,18 +161,18 @@ pub struct WaitGraph {
     proven: FxHashSet<TaskId>,
     /// By process: nothing runs, and no callback is expected.
     is_still: Vec<bool>,
-    /// By lock: the first of those who wait to have it alone, without a limit.
+    /// By lock: the earliest wait for exclusive access that has no timeout.
     writers: FxHashMap<LockId, Wait>,
-    /// By place in `stuck`.
+    /// Parallel to `stuck`.
     ends: Vec<End>,
 }
 
-/// Where a task's chain ends, or enters a circle.
+/// Where a task's chain of waits ends or enters a cycle.
 #[derive(Clone, Copy, Debug, Default)]
 struct End {
-    /// The place of the last who waits before that.
+    /// The index in `stuck` of the last waiting task before that point.
     last: u32,
-    /// How many waits that is, from the task's own on.
+    /// The number of waits up to that point, including the task's own.
     waits: u32,
     /// Whether the task itself is part of a cycle.
     is_task_in_cycle: bool,
@@ -195,13 +196,14 @@ impl WaitGraph {
         &self.stuck
     }
 
-    /// The task's wait and what becomes of it, if it waits.
+    /// The task's node in the graph, if it is waiting.
     pub fn of(&self, task: TaskId) -> Option<&Stuck> {
         self.place(task).map(|place| &self.stuck[place])
     }
 
-    /// The waits from `task` on, each for the next one's task, up to the root or once round a cycle. A chain may have all tasks in
-    /// it: who asks for many takes [`WaitGraph::end`].
+    /// The chain of waits from `task`, each for the task of the next, up to the root or once around a cycle.
+    ///
+    /// A chain may contain every task. To query many tasks, use [`WaitGraph::end`] instead.
     pub fn chain(&self, task: TaskId) -> Vec<&Stuck> {
         let mut seen = FxHashSet::default();
         let mut chain = Vec::new();
@@ -214,8 +216,8 @@ impl WaitGraph {
         chain
     }
 
-    /// The last wait of the chain from `task` on before it enters a circle, and how many waits it has up to there; of a task of a circle
-    /// its own.
+    /// The last wait of the chain from `task` before it ends or enters a cycle, and the number of waits up to there.
+    /// For a task in a cycle, this is its own wait.
     pub fn end(&self, task: TaskId) -> Option<(&Stuck, usize)> {
         let end = self.ends[self.place(task)?];
         Some((&self.stuck[end.last as usize], end.waits as usize))
@@ -231,19 +233,19 @@ impl WaitGraph {
         self.place(task).is_some_and(|place| self.ends[place].is_task_in_cycle)
     }
 
-    /// The cycles, ordered by the earliest wait of each. Where several cycles share tasks (readers of one lock), the
-    /// shortest through the task that waits longest stands for all of them.
+    /// The cycles, ordered by the earliest wait of each. If several cycles share tasks, as with readers of one lock,
+    /// only the shortest cycle through the longest-waiting task is listed.
     pub fn cycles(&self) -> &[Cycle] {
         &self.cycles
     }
 
-    /// Whether `wait` is one of a cycle.
+    /// Whether `wait` is part of a cycle.
     pub fn is_in_cycle(&self, wait: &Wait) -> bool {
         self.place(wait.task)
             .is_some_and(|place| self.ends[place].is_task_in_cycle && self.stuck[place].wait.begin == wait.begin)
     }
 
-    /// The writer who keeps `wait` from reading `lock` beside others that read it.
+    /// The waiting writer that keeps the reader `wait` from joining the current readers of `lock`.
     pub(crate) fn writer_before(&self, facts: &Facts<'_>, wait: &Wait, lock: LockId) -> Option<Wait> {
         let first = self.writers.get(&lock).filter(|writer| writer.task != wait.task)?;
         let keeps_out = match facts.holds().policy(lock) {
@@ -273,7 +275,7 @@ impl WaitGraph {
         self.stuck.binary_search_by_key(&task, |stuck| stuck.wait.task).ok()
     }
 
-    /// The graph of `waits`, which are open right after `now`, in the order of their begins.
+    /// Builds the graph from `waits`, which are open right after `now` and ordered by their first event.
     fn of_waits(facts: &Facts<'_>, mut waits: Vec<Wait>, now: EventId) -> Self {
         waits.sort_by_key(|wait| wait.task);
         let trace = facts.trace();
@@ -300,7 +302,7 @@ impl WaitGraph {
             proven: waits.iter().filter(|wait| moment.is_proven(wait)).map(|wait| wait.task).collect(),
             ..WaitGraph::default()
         };
-        // What these wait for themselves would not help them.
+        // A task that cannot be polled stays blocked even if its own wait ends, so ignore that wait.
         waits.retain(|wait| graph.of(wait.task).is_none());
         for cases in waits.chunk_by(|one, other| one.task == other.task) {
             let (blockers, root) = moment.blockers(&graph, cases);
@@ -319,7 +321,7 @@ impl WaitGraph {
         graph
     }
 
-    /// The place of the one whom `blocker` names, if it waits itself.
+    /// The index in `stuck` of the blocker's task, if that task is waiting too.
     fn next(&self, blocker: Blocker) -> Option<usize> {
         blocker.task().and_then(|task| self.place(task))
     }
@@ -342,7 +344,7 @@ pub(crate) fn wanted(facts: &Facts<'_>, wait: &Wait) -> Option<Mode> {
 struct Moment<'f, 't> {
     facts: &'f Facts<'t>,
     now: EventId,
-    /// Source lines at which waits that begin with such an event have a time limit.
+    /// The source lines and event kinds whose waits have a timeout.
     limited: FxHashSet<(&'t str, Kind)>,
     /// Processes whose only thread is blocked, and by which wait.
     alone: Vec<(SourceId, Wait)>,
@@ -358,7 +360,8 @@ struct Moment<'f, 't> {
 }
 
 impl Moment<'_, '_> {
-    /// Whom the waits of one task (cases of a select, mostly one) are for; and the root, if it is for nobody.
+    /// Returns the blockers of one task, and the root to use if it has none. `cases` has one wait, or one for each case
+    /// of a select.
     fn blockers(&self, graph: &WaitGraph, cases: &[Wait]) -> (Vec<Blocker>, Root) {
         let first = cases[0];
         if self.is_proven(&first) {
@@ -371,7 +374,7 @@ impl Moment<'_, '_> {
         for wait in cases {
             match self.of_case(graph, wait) {
                 (_, Root::Standstill) => of_all = Root::Standstill,
-                // Whoever may be helped by somebody whom the trace does not name is not known to be stuck.
+                // If an unknown task may end one of the cases, the task is not known to be stuck.
                 (blockers, root) if blockers.is_empty() => return (blockers, root),
                 (blockers, _) => all.extend(blockers),
             }
@@ -399,8 +402,10 @@ impl Moment<'_, '_> {
         (Vec::new(), if continues { Root::Unknown } else { Root::Standstill })
     }
 
-    /// Who keeps the lock from `wait`. An upgradable hold of the task itself is what it wants to upgrade; it waits for the others.
-    /// And readers keep nobody from reading, unless a writer waits in between.
+    /// The holds that keep `wait` from acquiring the lock.
+    ///
+    /// The task's own upgradable hold is the one being upgraded, so it is not a blocker. Readers block another reader
+    /// only if a writer is queued between them.
     fn holders(&self, graph: &WaitGraph, wait: &Wait, lock: LockId) -> Vec<Blocker> {
         let facts = self.facts;
         let wanted = wanted(facts, wait).unwrap_or(Mode::Exclusive);
@@ -417,7 +422,7 @@ impl Moment<'_, '_> {
         holders
     }
 
-    /// By lock: the first of `waits` that is to have it alone, and lasts until that is so. Readers may have to let him pass.
+    /// By lock: the earliest of `waits` for exclusive access that has no timeout. Readers may have to queue after it.
     fn writers(&self, waits: &[Wait]) -> FxHashMap<LockId, Wait> {
         let mut writers: FxHashMap<LockId, Wait> = FxHashMap::default();
         for wait in waits.iter().filter(|wait| wanted(self.facts, wait) == Some(Mode::Exclusive)) {
@@ -440,11 +445,11 @@ impl Moment<'_, '_> {
             return (Vec::new(), if replies.is_empty() { Root::NotHandled(rpc.id) } else { Root::Unknown });
         }
         if !replies.is_empty() {
-            // An answer is on its way or was lost; the trace does not say which.
+            // A reply is in flight or was lost; the trace does not show which.
             return (Vec::new(), Root::Unknown);
         }
         let handler = |recv: &EventId| Blocker::Handler { recv: *recv, task: trace.event(*recv).task() };
-        // The same request again takes the place of the first in its line.
+        // If one line received the same request twice, the later copy replaces the earlier.
         let mut lines = FxHashSet::default();
         let mut recvs: Vec<_> = recvs
             .iter()
@@ -452,7 +457,7 @@ impl Moment<'_, '_> {
             .filter(|recv| trace.event(**recv).line().is_none_or(|line| lines.insert(line)))
             .collect();
         recvs.reverse();
-        // Who has taken another request has passed this one on, or answered it without a word.
+        // A handler that has taken another request has passed this one on, or has replied without recording it.
         if recvs.iter().all(|recv| self.facts.rpcs().is_handled_at(trace, **recv, self.now)) {
             (recvs.into_iter().map(handler).collect(), Root::Unknown)
         } else {

@@ -1,34 +1,39 @@
-//! Waits: what a task had begun and not yet ended, from which event to which.
+//! Reconstructs the periods in which each task was waiting, for example for a lock, a channel, a sleep or an RPC.
 //!
-//! A task's next event ends what it had begun, with these exceptions: the scheduling of an async task (`task.poll`,
-//! `task.pend`, `task.wake`) is no deed of its own; `cond.wait` is followed by the release that it implies; and a select
-//! begins several waits, which end together. The waits of an async task are a matter of their own: [`side_by_side`].
+//! A wait begins with an event such as `lock.wait`, and normally ends with the task's next event. There are three
+//! exceptions:
+//! - Scheduling events (`task.poll`, `task.pend`, `task.wake`) do not end a wait.
+//! - The lock release that follows a `cond.wait` is part of that wait.
+//! - A select begins one wait for each case, and they all end together.
 //!
-//! An RPC is sent by one event and answered by another, and nothing says whether the task waits in between. It does if
-//! it wrote the `rpc.return` itself and between the two only *talk*: what a call's own machinery writes in the caller's
-//! name, and what neither blocks nor touches what others see of the task:
+//! An async task can have several independent waits at once; see [`side_by_side`]. If events were lost during a wait
+//! ([`Wait::lost`]), it is not known to continue from there.
 //!
-//! - `log`, `span.enter`, `span.exit`: words;
-//! - `task.spawn`: the library hands the request to a helper;
-//! - `timer.set`, `timer.stop` outside a select: the call's own time-out. `timer.fire` is no talk: the task is awake;
-//! - `msg.send`, `msg.drop`, `fault`: the packet that carries the request, and what the network does to it. `msg.recv`
-//!   is no talk: the task has been given something else than the answer.
+//! # RPCs
 //!
-//! Nor does it speak against a wait that the task sends and receives on channels, or takes permits: that is how many a
-//! call waits for its answer, and such waits stand within the call's. Where the trace ends in the midst of one, that wait
-//! is certain, and the call's, which is not, is left out.
+//! No event says whether a task blocks between sending a request and getting its reply. It counts as waiting if it
+//! recorded the `rpc.return` itself, and only *talk* in between. Talk is what an RPC library records on the caller's
+//! behalf, which neither blocks nor changes what other tasks can see:
+//! - `log`, `span.enter` and `span.exit`.
+//! - `task.spawn`, when the library hands the request to a helper.
+//! - `timer.set` and `timer.stop` outside a select, for the call's timeout. `timer.fire` is not talk, because it shows
+//!   that the task is awake.
+//! - `msg.send`, `msg.drop` and `fault`, for the packet that carries the request. `msg.recv` is not talk, because the
+//!   task received something other than the reply.
 //!
-//! Whatever else it does first (takes a lock, sends another request, ends, says that events were lost, writes a kind that
-//! the vocabulary does not know) shows that it did not wait.
+//! Channel operations and semaphore acquires are allowed too, since many calls use them to wait for the reply. Such
+//! waits are nested in the call's wait. If the trace ends during one, only that wait is certain, and the call's is
+//! dropped.
 //!
-//! Where the trace ends after such a send, the wait is open: the task did nothing else. How sure that is, [`Certainty`]
-//! says, after what became of other calls from the same place (source line, else method). That is a hint and no more:
-//! other tasks' calls never make a wait vanish, since a task that is stuck in a call looks the same whatever others do.
+//! Any other event shows that the task did not wait: taking a lock, sending another request, ending, reporting lost
+//! events, or an event of an unknown kind.
 //!
-//! Where the recorder's filter left out what a task does, an open call is not taken for a wait.
+//! If the trace ends after a send and the task did nothing else, the wait is open. Its [`Certainty`] depends on whether
+//! other calls from the same source line (or else the same method) were waited for. That is only a hint and never
+//! removes the wait, because a task that is stuck in a call looks the same whatever other tasks do.
 //!
-//! A wait in whose course events are missing ([`Wait::lost`]) is not known to go on. An RPC that was sent twice under one
-//! id is none that a wait could be for.
+//! An open call is not a wait if the recorder's filter may have hidden the task's later events. Neither is an RPC whose
+//! id was used for two sends.
 
 mod open;
 mod side_by_side;
@@ -57,42 +62,42 @@ pub enum WaitOn {
     Join(TaskId),
     /// The outcome of an RPC.
     Rpc(RpcId),
-    /// Time.
+    /// The end of a sleep.
     Sleep {
-        /// How long, in ns, where the program said so.
+        /// The duration in ns, if it was recorded.
         for_ns: Option<u64>,
     },
-    /// A condition variable's notify.
+    /// A notification on a condition variable.
     Condition(ConditionId),
     /// A channel.
     Channel {
-        /// Which.
+        /// The channel.
         channel: ChannelId,
         /// Whether the task wants to send rather than to receive.
         sends: bool,
     },
     /// A wait group, barrier or latch.
     Group(GroupId),
-    /// Permits.
+    /// Permits of a semaphore.
     Semaphore(SemaphoreId),
     /// A timer, as one case of a select.
     Timer(TimerId),
-    /// To be polled: only in a [`WaitGraph`](crate::facts::WaitGraph), of async tasks whose turn cannot come.
+    /// The next poll of an async task that cannot be polled. Occurs only in a [`WaitGraph`](crate::facts::WaitGraph).
     Poll,
 }
 
 /// One wait of a task. A select that waits has one for each of its cases, with the same end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Wait {
-    /// Who waits.
+    /// The waiting task.
     pub task: TaskId,
     /// The event that began it.
     pub begin: EventId,
     /// The task's next event, for an RPC its `rpc.return`; `None` if the trace ends first.
     pub end: Option<EventId>,
-    /// Where events are missing in the course of it: from there on it is not known to go on.
+    /// The point from which events were lost during the wait. From there on, it is not known to continue.
     pub lost: Option<EventId>,
-    /// For what.
+    /// What the task waits for.
     pub on: WaitOn,
 }
 
@@ -108,14 +113,14 @@ impl Wait {
     }
 }
 
-/// How sure it is that a task waits.
+/// How certain it is that a task really waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Certainty {
-    /// An RPC's open call, and calls from the same place were shown not to be waited for (some, or all).
+    /// An open RPC, where at least one other call from the same place was not waited for.
     Doubtful,
-    /// An RPC's open call, with no other call to compare with.
+    /// An open RPC, with no other call to compare it with.
     Likely,
-    /// The wait says so itself, or has ended; or calls from the same place were waited for, and never not.
+    /// The wait was recorded explicitly or has ended, or the other calls from the same place were all waited for.
     Certain,
 }
 
@@ -125,7 +130,7 @@ pub struct Waits<'t> {
     trace: &'t Trace,
     /// In the order of their begins.
     spans: Spans,
-    /// Sends of RPCs that are open at the trace's end, in its order.
+    /// The sends of the RPCs that are open at the end of the trace, in trace order.
     open_calls: Vec<(EventId, Certainty)>,
 }
 
@@ -138,7 +143,7 @@ impl Store for Waits<'_> {
 }
 
 impl<'t> Waits<'t> {
-    /// Finds all waits of `trace`, of which `losses` are missing.
+    /// Finds all waits of `trace`. `losses` says where events are missing.
     pub(crate) fn new(trace: &'t Trace, losses: &Losses, rpcs: &Rpcs<'_>) -> Self {
         let mut walk =
             Walk { trace, rpcs, found: Vec::new(), tasks: Opens::new(trace.tasks().len()), not_waited_for: Vec::new() };
@@ -170,7 +175,7 @@ impl<'t> Waits<'t> {
         List::new(self, 0..self.spans.begun_by(event))
     }
 
-    /// The waits that the trace's end cut short, in the order of their begins.
+    /// The waits that are still open at the end of the trace, in the order of their begins.
     pub fn unfinished(&self) -> impl Iterator<Item = Wait> {
         self.spans.open().map(|place| self.fact(place))
     }
@@ -180,19 +185,19 @@ impl<'t> Waits<'t> {
         self.spans.began_at(event).map(|place| self.fact(place))
     }
 
-    /// How sure it is that `wait` is one, as far as tasks and places alone show; see [`crate::facts::Facts::certainty`].
+    /// How certain it is that `wait` is real, without using the wait-for graph; see [`crate::facts::Facts::certainty`].
     pub fn certainty(&self, wait: &Wait) -> Certainty {
         let call = self.open_calls.binary_search_by_key(&wait.begin, |(send, _)| *send);
         call.map_or(Certainty::Certain, |place| self.open_calls[place].1)
     }
 
-    /// Whether that is [`Certainty::Certain`].
+    /// Whether the certainty of `wait` is [`Certainty::Certain`].
     pub fn is_certain(&self, wait: &Wait) -> bool {
         self.certainty(wait) == Certainty::Certain
     }
 }
 
-/// What an event begins.
+/// The wait that an event begins.
 struct Begin<'t> {
     on: WaitOn,
     select: Option<Id<'t>>,
@@ -201,7 +206,7 @@ struct Begin<'t> {
 struct Walk<'t, 'r> {
     trace: &'t Trace,
     rpcs: &'r Rpcs<'r>,
-    /// `None` where a wait turned out to be none.
+    /// The waits so far; `None` for a call that turned out not to be waited for.
     found: Vec<Option<Span>>,
     tasks: Opens<'t>,
     /// Sends of RPCs after which the task did something else.
@@ -257,8 +262,8 @@ impl<'t> Walk<'t, '_> {
         }
     }
 
-    /// A thread that may wait for an answer does something by which that is not decided: what it had begun since it sent the
-    /// request ends, and it may begin something else.
+    /// Handles an event that does not settle whether the thread waits for its RPC. The event ends the waits nested in
+    /// the call, and may begin a new one.
     fn within_call(&mut self, event: Event<'t>, begins: bool, task: TaskId) {
         let begin = begins.then(|| self.begin(event, &event.body())).flatten();
         let open = &mut self.tasks[task];
@@ -275,7 +280,8 @@ impl<'t> Walk<'t, '_> {
         }
     }
 
-    /// Ends what `task` had begun; an RPC, which stands first, was waited for only if it is the one that `returned`.
+    /// Ends the open waits of `task`. An RPC, which is always the first, counts as a wait only if it is the one that
+    /// `returned`.
     fn end(&mut self, event: Event<'t>, task: TaskId, returned: Option<Id<'t>>) {
         let open = &mut self.tasks[task];
         let was_none = open.maybe_rpc.is_some() && open.maybe_rpc != returned;
@@ -295,12 +301,12 @@ impl<'t> Walk<'t, '_> {
         let open = std::mem::take(&mut self.tasks[task]);
         self.tasks[task].is_async = open.is_async;
         for place in &open.waits {
-            // Nor is it known whether there was a wait.
+            // It is also unknown whether the task waited for its call at all.
             self.found[*place as usize].take_if(|wait| wait.is_call());
         }
     }
 
-    /// Where the recorder left events out, a task that shows nothing after a send may well have gone on.
+    /// Drops open calls in filtered files. A task that shows nothing after a send may have continued unrecorded.
     fn forget_what_a_filter_may_hide(&mut self) {
         let hides: Vec<bool> = self.trace.sources().iter().map(hides_progress).collect();
         if !hides.contains(&true) {
@@ -315,7 +321,7 @@ impl<'t> Walk<'t, '_> {
         }
     }
 
-    /// Looks at what became of other calls from the places of those that are open at the trace's end.
+    /// Rates each call that is open at the end of the trace by the other calls from the same place.
     fn classify_open_calls(&self) -> Vec<(EventId, Certainty)> {
         let trace = self.trace;
         let calls = || self.found.iter().flatten().filter(|wait| wait.is_call());
@@ -371,7 +377,7 @@ fn body_of(event: Event<'_>) -> Body<'_> {
     if event.kind() == Some(Kind::Sleep) { Body::Sleep(Sleep::default()) } else { event.body() }
 }
 
-/// The kinds by which waits begin and end, and those by which it is known who could end them.
+/// The event kinds that begin and end waits, or that show which task could end them.
 pub const WAITING_KINDS: &[Kind] = &[
     Kind::RpcSend,
     Kind::RpcRecv,
@@ -390,7 +396,7 @@ pub const WAITING_KINDS: &[Kind] = &[
     Kind::Sleep,
 ];
 
-/// Whether a file was recorded with a filter that left out what would show that a task goes on.
+/// Whether a file was recorded with a filter that may hide a task's progress.
 fn hides_progress(source: &Source) -> bool {
     let Some(Value::Text(filter)) = source.header.meta(FILTER_KEY) else { return false };
     let (filter, _) = Filter::parse(filter);
@@ -410,13 +416,13 @@ fn place(trace: &Trace, send: EventId) -> Place<'_> {
     }
 }
 
-/// Whether it may be by such an event that a thread's call waits for its answer.
+/// Whether a thread's RPC may use events of this kind to wait for its reply.
 fn is_how_threads_wait(kind: Kind) -> bool {
     use Kind::{ChanReceived, ChanRecv, ChanSend, ChanSent, SemAcquire, SemWait};
     matches!(kind, ChanReceived | ChanRecv | ChanSend | ChanSent | SemAcquire | SemWait)
 }
 
-/// Whether the event says nothing against a wait for an RPC's answer (see the module's words on talk).
+/// Whether the event is consistent with waiting for an RPC's reply; the module documentation calls this talk.
 fn is_talk(event: Event<'_>, kind: Kind) -> bool {
     match kind {
         Kind::TimerSet => matches!(event.body(), Body::TimerSet(body) if body.select.is_none()),

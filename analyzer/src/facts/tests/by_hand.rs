@@ -1,8 +1,11 @@
-//! Stories written by hand to mislead: each looks like something that it is not, or hides what it is.
+//! Tests the analysis of locks, waits and Raft roles on short traces that are designed to mislead it.
+//!
+//! Each trace either looks like a bug and is not one, or hides a real one. Examples are missing releases, lost events
+//! and duplicated requests.
 
 use super::*;
 
-/// By acquire: the event that ended the hold, and from where on it is unknown.
+/// For each hold: its acquire, the event that ended it, and the point from which events were lost.
 fn holds(facts: &Facts<'_>) -> Vec<(u32, Option<u32>, Option<u32>)> {
     let number = |event: Option<EventId>| event.map(|event| event.0);
     facts.holds().all().iter().map(|hold| (hold.acquire.0, number(hold.release), number(hold.lost))).collect()
@@ -26,7 +29,7 @@ fn a_later_grant_proves_that_a_hold_is_over() {
         assert_eq!(holds(facts), [(0, Some(1), None), (1, Some(2), None), (2, Some(3), None), (3, None, None)]);
         assert_eq!(root(facts, "a"), Some(Root::Running(task(facts, "b"))));
     });
-    // The holder ended, but somebody else had the lock afterwards.
+    // The holder ended, but another task acquired the lock afterwards.
     let jsonl = r#"
         {"ts":1,"task":"gone","kind":"lock.acquire","lock":"L","seq":1}
         {"ts":2,"task":"gone","kind":"task.end","how":"ok"}
@@ -64,7 +67,7 @@ fn a_lock_that_its_holder_takes_twice_is_held_until_the_outer_release() {
 
 #[test]
 fn a_release_ends_the_hold_that_it_names() {
-    // By a third task: the hold of the reader who ended, not that of the one who still reads.
+    // A third task releases the hold of the reader that ended, not that of the one that still reads.
     let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":"L","mode":"shared","seq":1}
         {"ts":2,"task":"b","kind":"lock.acquire","lock":"L","mode":"shared","seq":2}
@@ -77,7 +80,7 @@ fn a_release_ends_the_hold_that_it_names() {
         assert_eq!(root(facts, "d"), Some(Root::Running(task(facts, "a"))));
         assert!(facts.holds().released_by_others(LockId(0)));
     });
-    // By a reader of another's hold: it waits for its own.
+    // A reader releases another reader's hold, and then waits for its own.
     let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":"L","mode":"shared","seq":1}
         {"ts":2,"task":"b","kind":"lock.acquire","lock":"L","mode":"shared","seq":2}
@@ -108,7 +111,7 @@ fn who_still_holds_a_lock_is_asked_at_the_end() {
 
 #[test]
 fn a_reader_waits_for_another_one_only_behind_a_writer() {
-    // Task b has come when a wrote. Since then c reads, which waits for b.
+    // Task b began to wait while a held the write lock. Then c took a read lock and now waits for b.
     let jsonl = |policy: &str, writer: &str| {
         format!(
             r#"
@@ -147,7 +150,7 @@ fn after_a_loss_nothing_is_known_to_continue() {
             "#
         )
     };
-    // The task's own loss, its peer's, and nobody's.
+    // A loss of the task, of its peer, and of the whole file.
     for lost in [r#""peer":0,"task":"a""#, r#""peer":0"#, r#""level":"warn""#] {
         check(&jsonl(lost), |facts| {
             assert_eq!(holds(facts), [(0, None, Some(2))], "{lost}");
@@ -156,7 +159,7 @@ fn after_a_loss_nothing_is_known_to_continue() {
             assert_eq!(root(facts, "a"), Some(Root::Unknown), "{lost}");
         });
     }
-    // Another peer's, another task's, and none.
+    // A loss of another peer, of another task, and of zero events.
     for lost in [r#""peer":1"#, r#""task":"z""#, r#""events":0"#] {
         check(&jsonl(lost), |facts| assert_eq!(root(facts, "a"), Some(Root::Cycle(0)), "{lost}"));
     }
@@ -191,7 +194,7 @@ fn what_is_open_at_the_end_of_a_damaged_file_is_unknown() {
 
 #[test]
 fn one_call_that_was_not_waited_for_hides_no_deadlock() {
-    // The first task sends and goes on; two others are stuck in the same call, each under its lock.
+    // The first task sends and continues. Two others are stuck in the same call, each holding its lock.
     let jsonl = format!(
         r#"
         {{"ts":0,"peer":0,"task":"hasty","kind":"rpc.send","rpc":"r0","to":1}}

@@ -1,4 +1,7 @@
-//! Random programs under random schedules: who can go on, the machine that runs them knows.
+//! Property tests of deadlock and data race detection, on random concurrent programs under random schedules.
+//!
+//! An interpreter runs each program and writes its trace. The interpreter knows which tasks are really blocked, and the
+//! detectors must report exactly those. Races are compared with a check of every pair of accesses.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +18,7 @@ use crate::test_support::fixture::detect_all;
 use crate::test_support::program::{cases, programs, run_scheduled, schedules};
 use crate::testing::trace_from_jsonl;
 
-/// The tasks that are said to be stuck for good.
+/// The tasks that the detectors report as blocked forever.
 fn stuck(trace: &Trace, verdict: &Verdict) -> BTreeSet<String> {
     let findings = verdict.findings.iter().map(|linked| &linked.finding);
     let certain = findings.filter(|finding| (finding.class, finding.nature) == (Class::Happened, Nature::Violation));
@@ -26,12 +29,12 @@ fn stuck(trace: &Trace, verdict: &Verdict) -> BTreeSet<String> {
     tasks.collect()
 }
 
-/// What a reader says of a program that was killed.
+/// The problem that the trace reader reports for a program that was killed.
 fn cut() -> Problem {
     Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: "killed".into() }
 }
 
-/// Of all who are stuck and of all circles: who waits, and for whom.
+/// The edges of all wait chains and cycles, as pairs of a waiting task and the task that it waits for.
 fn chains(trace: &Trace, problems: &[Problem]) -> Vec<(usize, usize)> {
     let number = |task: TaskId| trace.tasks().id(task).to_string().parse().expect("the machine numbers its tasks");
     let facts = Facts::new(trace, problems);
@@ -41,7 +44,7 @@ fn chains(trace: &Trace, problems: &[Problem]) -> Vec<(usize, usize)> {
     links.filter_map(|(wait, blocker)| Some((number(wait.task), number(blocker?.task()?)))).collect()
 }
 
-/// The variables of which two accesses are in no order, of which one at least writes: each is compared with each.
+/// The variables with two concurrent accesses, at least one of them a write. Compares every pair.
 fn racing(trace: &Trace) -> BTreeSet<Object> {
     let order = Order::new(trace);
     let access = |event: Event<'_>| {
@@ -59,7 +62,7 @@ fn racing(trace: &Trace) -> BTreeSet<Object> {
     race.map(|((_, variable, _), _)| Object::Variable(*variable)).collect()
 }
 
-/// What detectors say of tasks that end in disorder; those of random programs never do.
+/// The detectors for tasks that end uncleanly, which the tasks of random programs never do.
 const DISORDER: [&str; 4] = ["lock-never-released", "task-outlives-kill", "task-panicked", "unanswered-rpc"];
 
 proptest! {
@@ -77,7 +80,7 @@ proptest! {
             let disorder = verdict.findings.iter().find(|linked| DISORDER.contains(&linked.detector));
             prop_assert!(disorder.is_none(), "{:#?}\n{}", disorder, run.jsonl);
         } else {
-            // It hangs until somebody kills it.
+            // The program hangs until it is killed.
             let trace = trace_from_jsonl(&run.jsonl);
             let verdict = detect_all(&trace, &[cut()]);
             prop_assert_eq!(stuck(&trace, &verdict), blocked, "{}", run.jsonl);

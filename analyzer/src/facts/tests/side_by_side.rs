@@ -1,10 +1,11 @@
-//! Async tasks, whose futures wait side by side.
+//! Tests how waits and deadlock cycles are derived for an async task, which can wait for several things at once, as in
+//! `select!` or `join!`.
 
 use super::{check, task};
 use crate::facts::{Facts, Root};
 use crate::testing::trace_from_jsonl;
 
-/// Begins and ends of all waits, as places in the story.
+/// The first and last event of each wait, as positions in the trace.
 fn waits(jsonl: &str) -> Vec<(u32, Option<u32>)> {
     let trace = trace_from_jsonl(jsonl);
     let facts = Facts::new(&trace, &[]);
@@ -25,7 +26,7 @@ fn what_one_future_does_ends_no_wait_of_another() {
         {"ts":8,"task":"a","kind":"lock.acquire","lock":1,"outcome":"cancelled"}
     "#;
     assert_eq!(waits(jsonl), [(1, Some(8)), (2, Some(7))]);
-    // As a thread's, which has no polls, the same events are one wait after the other.
+    // Without the polls, the task is a thread, and the same events are consecutive waits.
     let of_a_thread: String =
         jsonl.lines().filter(|line| !line.contains("task.po")).map(|line| format!("{line}\n")).collect();
     assert_eq!(waits(&of_a_thread), [(0, Some(1)), (1, Some(2))]);
@@ -72,7 +73,7 @@ fn a_call_may_wait_for_its_answer_on_a_channel() {
         {"ts":4,"task":"a","kind":"chan.received","chan":1}"#;
     assert_eq!(call(on_a_channel), [(1, Some(5)), (2, Some(4))]);
     assert_eq!(call(r#"{"ts":2,"task":"a","kind":"lock.acquire","lock":1}"#), [], "it did something else");
-    // Cut short, the wait on the channel is certain, and for what the channel was is not.
+    // If the trace ends here, the wait on the channel is certain, but it may not belong to the call.
     let cut = r#"
         {"ts":0,"task":"a","kind":"task.poll","seq":1}
         {"ts":1,"task":"a","kind":"rpc.send","rpc":1,"to":1}
@@ -81,7 +82,7 @@ fn a_call_may_wait_for_its_answer_on_a_channel() {
     assert_eq!(waits(cut), [(2, None)]);
 }
 
-/// Tasks `a` and `b` hold one lock each and wait for the other's; beside that, `a` does what `beside` says.
+/// Tasks `a` and `b` each hold one lock and wait for the other's. Task `a` also records the events in `beside`.
 fn crossed(beside: &str) -> String {
     format!(
         r#"
@@ -107,7 +108,7 @@ fn who_waits_for_something_else_beside_is_stuck_only_if_that_is() {
         r#"{"ts":7,"task":"a","kind":"chan.recv","chan":1}"#,
         r#"{"ts":7,"task":"a","kind":"sleep","for":1000}"#,
         r#"{"ts":7,"task":"a","kind":"timer.set","timer":1,"select":1}"#,
-        // Somebody who runs holds the third lock.
+        // A running task holds the third lock.
         r#"{"ts":7,"task":"c","kind":"lock.acquire","lock":3,"seq":1}
            {"ts":8,"task":"a","kind":"lock.wait","lock":3}"#,
     ] {
@@ -117,7 +118,7 @@ fn who_waits_for_something_else_beside_is_stuck_only_if_that_is() {
             assert!(!matches!(of_b.root, Root::Cycle(_)), "{beside}");
         });
     }
-    // Two ways out, both of which lead into the circle.
+    // Task `a` has two waits, and both lead into the cycle.
     let both = r#"{"ts":7,"task":"a","kind":"task.join","child":"b"}"#;
     check(&crossed(both), |facts| assert_eq!(facts.wait_graph().cycles().len(), 1));
 }

@@ -1,4 +1,7 @@
-//! Coverage: what the trace does not show, so that a detector can say what it could not judge.
+//! Summarizes what a trace contains and lacks: the event kinds that each peer records, and whether events were lost or
+//! a file is truncated or damaged.
+//!
+//! A detector uses this to report what it could not check, instead of treating missing data as a bug or as a pass.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
@@ -10,7 +13,7 @@ use crate::read::{Problem, ProblemKind};
 /// What the trace shows of one peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PeerCoverage {
-    /// Bit n: it writes events of the nth kind of the vocabulary.
+    /// Bit n is set if the peer records events of the nth [`Kind`].
     kinds: u128,
     /// The same for events that name no task.
     kinds_without_task: u128,
@@ -20,11 +23,11 @@ pub struct PeerCoverage {
     pub events: u64,
     /// Whether what it did before its first event is unknown: no `peer.start`, or one that says `attached`.
     pub joined_in_mid_life: bool,
-    /// Whether a `peer.start` says that the trace joined it in mid-life (`how: attached`).
+    /// Whether a `peer.start` says that the peer was already running when recording began (`how: attached`).
     pub attached: bool,
-    /// Whether a `lost` event of its own says that something of it is missing, with or without saying how much.
+    /// Whether the peer recorded a `lost` event, with or without a count.
     pub lost: bool,
-    /// Events that its own `lost` events say are missing, where they say it.
+    /// The sum of the counts in the peer's `lost` events.
     pub lost_events: u64,
 }
 
@@ -34,8 +37,8 @@ impl PeerCoverage {
         self.kinds >> kind as u32 & 1 == 1
     }
 
-    /// Whether the peer writes events of this kind that name no task. The order of their lines is that of the peer, but
-    /// whether one task wrote them or several, which of them waits, and which holds a lock, they do not say.
+    /// Whether the peer records events of this kind that name no task. Such events are ordered within the peer, but
+    /// they do not show how many tasks recorded them, which task waits, or which holds a lock.
     pub fn writes_without_task(&self, kind: Kind) -> bool {
         self.kinds_without_task >> kind as u32 & 1 == 1
     }
@@ -45,7 +48,7 @@ impl PeerCoverage {
 #[derive(Debug, Default)]
 pub struct Coverage {
     peers: Vec<PeerCoverage>,
-    /// Bit n: anybody writes events of the nth kind.
+    /// Bit n is set if the trace has any event of the nth [`Kind`].
     kinds_written: u128,
     /// The same for events that name no task.
     kinds_without_task: u128,
@@ -61,11 +64,12 @@ pub struct Coverage {
     pub(crate) ends_early: bool,
     /// Those processes.
     pub(crate) killed: FxHashSet<SourceId>,
-    /// Whether anything is said to be missing, with or without saying how much.
+    /// Whether any events were reported as lost, with or without a count.
     pub lost: bool,
-    /// Whether a loss is nobody's (a recorder's, or a `lost` event without a peer), so that it concerns all peers.
+    /// Whether a loss names no peer, and so may affect all of them. The recorder's own count of lost events is such a
+    /// loss.
     pub lost_for_all: bool,
-    /// Events that are said to be missing, in all, where it is said: by recorders and by `lost` events.
+    /// The total of the counts of lost events, from recorders and from `lost` events.
     pub lost_events: u64,
     /// Whether some part of a file could not be read.
     pub damaged: bool,
@@ -74,7 +78,7 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Finds what `trace` covers; `problems` are what reading it said.
+    /// Computes the coverage of `trace`. `problems` are those returned when it was read.
     pub fn new(trace: &Trace, problems: &[Problem]) -> Self {
         let has = |kinds: &[ProblemKind]| problems.iter().any(|problem| kinds.contains(&problem.kind));
         let recorders = trace.sources().iter().fold(0_u64, |sum, source| sum.saturating_add(source.lost_events));
@@ -110,7 +114,7 @@ impl Coverage {
         coverage
     }
 
-    /// Takes in all that was seen of one scope.
+    /// Adds the event kinds and the event count of one scope.
     fn take_in(&mut self, scope: &Scope, seen: Seen) {
         self.kinds_without_peer |= if scope.peer.is_none() { seen.kinds } else { 0 };
         self.kinds_written |= seen.kinds;
@@ -157,7 +161,7 @@ impl Coverage {
         self.polled.get(task.index()) == Some(&true)
     }
 
-    /// Whether any event of this kind is in the trace, whoever wrote it.
+    /// Whether the trace has any event of this kind.
     pub fn writes(&self, kind: Kind) -> bool {
         self.kinds_written >> kind as u32 & 1 == 1
     }

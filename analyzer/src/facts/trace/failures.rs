@@ -1,4 +1,6 @@
-//! The tests that failed, with their messages.
+//! Finds the tests that failed in a trace, each with its name, its message and the event at which it failed.
+//!
+//! A run that was killed for not finishing also counts as a failure. Root cause analysis starts from these failures.
 
 use std::borrow::Cow;
 

@@ -1,11 +1,14 @@
-//! Which incarnation of each peer lives, while a trace passes by.
+//! Tracks the current incarnation of each peer while a trace is scanned in order. An incarnation is one run of a peer,
+//! from a start to the next restart.
+//!
+//! Threads of a killed incarnation may keep running and recording events. The Raft analyses use this module to ignore
+//! them, because the new incarnation has already read its state from disk without their changes.
 
 use std::cmp::Ordering;
 
 use crate::model::{Dense, Event, Trace};
 
-/// By peer: its latest incarnation so far. What threads of an earlier one still do after the next has started is no
-/// deed of the peer: it has read its disk without that.
+/// By peer: its latest incarnation so far.
 pub(crate) struct Lives(Vec<u64>);
 
 impl Lives {
@@ -13,12 +16,12 @@ impl Lives {
         Lives(vec![0; trace.peers().len()])
     }
 
-    /// Whether the incarnation that wrote `event` is over, since a later one has spoken.
+    /// Whether `event` is from an old incarnation, because a later one has already recorded an event.
     pub(crate) fn is_over(&mut self, event: Event<'_>) -> bool {
         self.turn(event) == Turn::Over
     }
 
-    /// What `event` says of its peer's incarnations.
+    /// Compares the incarnation of `event` with its peer's latest, and updates the latest.
     pub(crate) fn turn(&mut self, event: Event<'_>) -> Turn {
         let Some(latest) = event.peer().map(|peer| &mut self.0[peer.index()]) else { return Turn::Same };
         let turn = match event.incarnation().cmp(latest) {
@@ -31,13 +34,13 @@ impl Lives {
     }
 }
 
-/// Which incarnation speaks.
+/// How the incarnation of an event compares with the latest one of its peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Turn {
-    /// One that is over.
+    /// It is an earlier one.
     Over,
-    /// The one that spoke last.
+    /// It is the latest one.
     Same,
-    /// The next one, for the first time.
+    /// It is a new one, and this is its first event.
     New,
 }

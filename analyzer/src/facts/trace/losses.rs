@@ -1,8 +1,10 @@
-//! Losses: where in the trace's order events are missing, and whose.
+//! Locates the points at which a trace is missing events, and the peers or tasks that they may belong to. Analyses use
+//! this to avoid concluding that something did not happen when it was only not recorded.
 //!
-//! A `lost` event with a peer is that peer's; without one, but with a task, it is that task's; with neither it concerns
-//! its whole file. One that says `events: 0` is none. What a recorder merely counted, and what a damaged file lacks,
-//! has no place: whatever is open at the end may have ended in it.
+//! A `lost` event applies to its peer, or else to its task, or else to its whole file. One with `events: 0` is ignored.
+//!
+//! Some losses have no known position: those that the recorder only counted, and those in a damaged file. Any hold or
+//! wait that is open at the end of such a file may really have ended.
 
 use std::collections::BTreeSet;
 
@@ -15,14 +17,14 @@ use crate::read::{Problem, ProblemKind};
 /// The losses of a trace.
 #[derive(Debug, Default)]
 pub(crate) struct Losses {
-    /// All that have a place, whosever they are.
+    /// By file: all losses with a known position.
     all: FxHashMap<SourceId, Vec<EventId>>,
     by_file: FxHashMap<SourceId, Vec<EventId>>,
     by_peer: FxHashMap<(SourceId, PeerId), Vec<EventId>>,
     by_task: FxHashMap<TaskId, Vec<EventId>>,
-    /// Who writes in a file that lacks events.
+    /// The peers of each file that has such a loss.
     writers: FxHashMap<SourceId, BTreeSet<PeerId>>,
-    /// Files of which events are missing that have no place.
+    /// The files that are missing events at an unknown position.
     unplaced: Vec<SourceId>,
     /// Files that lack only their end.
     torn: Vec<SourceId>,
@@ -58,7 +60,7 @@ impl Losses {
         losses
     }
 
-    /// Of whom something may be missing where `event` says that events were lost; nobody, if it says nothing of the kind.
+    /// The peers that may be missing events at `event`; none unless it reports a loss.
     pub(crate) fn concerned(&self, event: Event<'_>) -> impl Iterator<Item = PeerId> {
         let lost = lost_count(event).map(|_| event);
         let others = lost.filter(|lost| lost.peer().is_none()).and_then(|lost| self.writers.get(&lost.source()));
@@ -74,21 +76,21 @@ impl Losses {
         self.all.contains_key(&file) || self.unplaced.contains(&file) || self.torn.contains(&file)
     }
 
-    /// Whether something may be missing that anybody of the file wrote between `from` and `to`: that it did not happen, or that
-    /// nothing orders the two, is then unknown.
+    /// Whether any task of `from`'s file may be missing events between `from` and `to`. If so, it is unknown whether
+    /// something happened in between, or whether the two are ordered.
     pub(crate) fn may_hide(&self, from: Event<'_>, to: EventId) -> bool {
         let placed = self.all.get(&from.source());
         let first = placed.and_then(|placed| placed.get(placed.partition_point(|lost| *lost <= from.id())));
         first.is_some_and(|lost| *lost < to) || self.unplaced.contains(&from.source())
     }
 
-    /// The same, of what only the peer or the task of `from` could have written.
+    /// Like [`Losses::may_hide`], but only for events of the peer or task of `from`.
     pub(crate) fn may_hide_own(&self, from: Event<'_>, to: EventId) -> bool {
         self.between(from, Some(to)).is_some() || self.unplaced.contains(&from.source())
     }
 
-    /// From where on it is no longer known whether what `begin` began and `end` ended still goes on. What is ended was
-    /// seen to end, so that a loss of unknown place hides nothing of it.
+    /// The first loss during a hold or wait that lasts from `begin` to `end`. From there on, it is not known to
+    /// continue. If its end was recorded, losses at an unknown position are ignored.
     pub(crate) fn between(&self, begin: Event<'_>, end: Option<EventId>) -> Option<EventId> {
         if self.is_none() {
             return None;
@@ -118,7 +120,7 @@ pub(crate) fn leaves_holes(trace: &Trace, problem: &Problem) -> bool {
     }
 }
 
-/// How many events are missing, if `event` says that some are; 0 = it does not say how many.
+/// The number of missing events, if `event` reports a loss; 0 if it gives no count.
 pub(crate) fn lost_count(event: Event<'_>) -> Option<u64> {
     if event.kind() != Some(Kind::Lost) {
         return None;

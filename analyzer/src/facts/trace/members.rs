@@ -1,4 +1,7 @@
-//! Who belongs to a group of peers.
+//! Determines which peers belong to each cluster of a test.
+//!
+//! It uses the voters that the peers declare when they start or change the configuration. If they declare none, it
+//! falls back to all peers that the trace mentions in the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +12,7 @@ use crate::model::{ClusterId, PeerId, TestId, Trace};
 /// Peers that work together: those of one cluster in one test.
 pub(crate) type Group = (Option<TestId>, Option<ClusterId>);
 
-/// By group: who votes in it, as far as it says so.
+/// By group: all peers that were ever declared as voters.
 pub(crate) fn voters(trace: &Trace) -> BTreeMap<Group, BTreeSet<PeerId>> {
     let mut voters: BTreeMap<Group, BTreeSet<PeerId>> = BTreeMap::new();
     for event in trace.events_of(&[Kind::PeerStart, Kind::Config]) {
@@ -26,7 +29,7 @@ pub(crate) fn voters(trace: &Trace) -> BTreeMap<Group, BTreeSet<PeerId>> {
     voters
 }
 
-/// By group: its [`voters`]; else all who are known to belong to it, whether they write anything or not.
+/// By group: its [`voters`], or else all peers that are known to belong to it, even if they record no events.
 pub(crate) fn members(trace: &Trace) -> BTreeMap<Group, BTreeSet<PeerId>> {
     let mut known: BTreeMap<Group, BTreeSet<PeerId>> = BTreeMap::new();
     for peer in trace.peers().ids() {

@@ -1,4 +1,6 @@
-//! Panics that ended tasks: whose, where they were said, and who saw them and went on.
+//! Finds the panics that ended a task or the whole program, each with its message and the event that recorded it.
+//!
+//! It also finds tasks that joined a panicked task and then continued, which may have hidden the failure.
 
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::value::FromValue;
@@ -11,17 +13,17 @@ use crate::model::{Event, EventId, TaskId, Trace};
 /// A panic that ended a task.
 pub(crate) struct Panic<'t> {
     pub(crate) task: TaskId,
-    /// Where it was said: before anything was unwound.
+    /// The log event that recorded the panic, before any unwinding.
     pub(crate) said: Option<EventId>,
-    /// The task's last word.
+    /// The event that ended the task or the program, or else the task's last event.
     pub(crate) end: EventId,
     pub(crate) message: &'t str,
-    /// Nothing shows that it ended the task but that the trace ends there.
+    /// Whether the only evidence that the panic ended the task is that the trace ends there.
     pub(crate) is_last_word: bool,
 }
 
 impl Panic<'_> {
-    /// Where it came about.
+    /// The event at which the panic occurred, or the end of the task if that was not recorded.
     pub(crate) fn key_event(&self) -> EventId {
         self.said.unwrap_or(self.end)
     }
@@ -40,7 +42,7 @@ pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
                 let message = message.trim_start_matches([':', ' ']);
                 panics.push(Panic { task, said: said(trace, event), end, message, is_last_word: false });
             }
-            // What a Rust program ends with if its main thread panics.
+            // A Rust program exits with status 101 if its main thread panics.
             Body::ProcessEnd(body) if matches!(body.how, Some("panic" | "exit 101")) => {
                 let said = said(trace, event).or_else(|| last_logged(trace, event));
                 let Some((said, task)) = said.and_then(|said| Some((said, trace.event(said).task()?))) else {
@@ -73,7 +75,7 @@ fn is_panic(event: Event<'_>) -> bool {
     event.kind() == Some(Kind::Log) && event.topic() == Some(PANIC_TOPIC)
 }
 
-/// Whether whoever wrote `event` went on after it, rather than falling by a panic.
+/// Whether the task that recorded `event` continued afterwards, instead of panicking.
 pub(crate) fn goes_on(trace: &Trace, event: EventId) -> bool {
     let next = trace.next_in_line(event).map(|next| trace.event(next));
     next.is_some_and(|next| match next.body() {
@@ -83,17 +85,17 @@ pub(crate) fn goes_on(trace: &Trace, event: EventId) -> bool {
     })
 }
 
-/// How many events a task's destructors are taken to write at most.
+/// The most events that a task's destructors are assumed to record while it unwinds.
 const LONGEST_UNWINDING: usize = 1_000;
 
-/// The line of the log that says the panic by which `end` came about.
+/// The log event that recorded the panic which led to `end`.
 fn said(trace: &Trace, end: Event<'_>) -> Option<EventId> {
     let before = trace.line_events(end.line()?).before(end.id());
     before.iter().rev().take(LONGEST_UNWINDING).find(|event| is_panic(trace.event(*event)))
 }
 
-/// The same where the program's end is no task's deed: the last panic of a task of that program that never said its end, which
-/// only the main thread can be.
+/// Finds the panic for a `process.end` that has no task. It is the last panic of any task of that process which never
+/// recorded its end, and only the main thread can be such a task.
 fn last_logged(trace: &Trace, end: Event<'_>) -> Option<EventId> {
     let unended = trace.tasks().ids().filter(|task| trace.lifetime(*task).end.is_none());
     let of_program = unended.filter(|task| trace.tasks().scope(*task) == end.source());
@@ -113,7 +115,8 @@ pub(crate) fn message(event: Event<'_>) -> &str {
     message.or(body.msg).unwrap_or_default()
 }
 
-/// For each, who joined its task and went on: with something else than a panic, or with one that was caught.
+/// For each panic, the event at which another task joined the panicked one and then continued. A task that panicked in
+/// turn counts as continuing if its panic was caught.
 pub(crate) fn survivors(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Option<EventId>> {
     let trace = facts.trace();
     let mut survivors = vec![None; panics.len()];
@@ -122,7 +125,7 @@ pub(crate) fn survivors(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Option<E
         let child = event.typed::<TaskJoined<'_>>().and_then(|body| trace.task_of(event, body.child?));
         let Some(place) = child.and_then(|child| place_of.get(&child)) else { continue };
         let next = trace.next_in_line(event.id()).map(|next| trace.event(next));
-        // Whoever ends by it, or the program with it, did not go on.
+        // A task did not continue if the panic ended it too, or ended the program.
         let went_on = next.is_some_and(|next| match next.body() {
             _ if is_panic(next) => {
                 let ended = next.task().is_none_or(|task| place_of.contains_key(&task));

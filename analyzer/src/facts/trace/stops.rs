@@ -1,4 +1,7 @@
-//! Peers that were ended: by whom a trace says so, and when.
+//! Finds when each peer of a cluster stopped, and whether it was killed or returned by itself.
+//!
+//! A killed peer's tasks may keep running or stay blocked, and detectors must not report that as a bug. The module also
+//! finds the ends of tests, and the processes that a test killed on purpose.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -12,8 +15,7 @@ pub(crate) struct Stop {
     pub(crate) event: EventId,
     /// Whether it was ended from outside, rather than having returned.
     pub(crate) by_force: bool,
-    /// Where the peer begins anew, if it says no other incarnation then: what it writes from there on is of its next
-    /// life.
+    /// The peer's next start, if that has the same incarnation number. Later events belong to its next run.
     over: Option<EventId>,
 }
 
@@ -22,7 +24,7 @@ pub(crate) struct Stop {
 pub(crate) struct Stops(FxHashMap<(PeerId, u64), Vec<Stop>>);
 
 impl Stops {
-    /// Finds them all.
+    /// Collects the stops from the trace.
     pub(crate) fn new(trace: &Trace) -> Stops {
         let mut stops = Stops::default();
         let mut lives: FxHashMap<PeerId, u64> = FxHashMap::default();
@@ -57,25 +59,25 @@ impl Stops {
 
     fn note(&mut self, life: (PeerId, u64), event: Event<'_>, by_force: bool) {
         let stops = self.0.entry(life).or_default();
-        // A crash is told by who causes it and by the peer.
+        // A crash is recorded twice, by the test that causes it and by the peer. Keep the first.
         if stops.last().is_none_or(|stop| stop.over.is_some()) {
             stops.push(Stop { event: event.id(), by_force, over: None });
         }
     }
 
-    /// The stop of the life in which `event` was written, before it or after.
+    /// The stop of the incarnation that recorded `event`, whether it comes before or after the event.
     pub(crate) fn of(&self, event: Event<'_>) -> Option<Stop> {
         let stops = self.0.get(&(event.peer()?, event.incarnation()))?;
         stops.iter().find(|stop| stop.over.is_none_or(|over| event.id() < over)).copied()
     }
 
-    /// Whether that life was ended by force before `end`. Many a test kills all its peers when it is done: what went wrong before that
-    /// went wrong all the same.
+    /// Whether the incarnation that recorded `event` was killed before `end`. Many tests kill all peers when they
+    /// finish, which does not excuse an earlier bug.
     pub(crate) fn killed(&self, event: Event<'_>, end: EventId) -> bool {
         self.of(event).is_some_and(|stop| stop.by_force && stop.event < end)
     }
 
-    /// The same, if it stands before `event`.
+    /// The stop of the incarnation that recorded `event`, if it comes before the event.
     pub(crate) fn before(&self, event: Event<'_>) -> Option<Stop> {
         self.of(event).filter(|stop| stop.event < event.id())
     }

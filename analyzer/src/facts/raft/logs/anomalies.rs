@@ -1,4 +1,7 @@
-//! Where the logs of a Raft group first differ or are out of order, at every event.
+//! Tracks two anomalies in the logs of a Raft group over time: the lowest index at which two peers hold different
+//! entries, and the lowest index at which an entry has a lower term than its predecessor.
+//!
+//! The table of the cluster's state always shows these indexes, however much of the log it folds away.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -44,8 +47,8 @@ impl Logs {
         })
     }
 
-    /// Tracks the lowest of the sorted `candidates` at which `holds`. It may become true at an index only when a log gains
-    /// that entry or the one before.
+    /// Tracks the lowest of the sorted `candidates` for which `holds` is true. The predicate may become true at an
+    /// index only when a log gains that entry or the one before it.
     fn lowest(&self, peers: &[PeerId], candidates: &[u64], holds: impl Fn(&[Log<'_>], u64) -> bool) -> Lowest {
         // Each change with the positions of the candidates that it concerns.
         let mut touched = Vec::new();

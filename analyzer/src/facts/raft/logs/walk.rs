@@ -1,4 +1,7 @@
-//! The one pass over a trace that finds its logs.
+//! Builds every Raft peer's log in a single pass over the trace's appends, truncations, snapshots and restarts.
+//!
+//! It records each entry that was written, and the range of indexes that is known after each change. Lost events or a
+//! restart shrink that range, so that missing data is never mistaken for a missing entry.
 
 use peerscope_format::value::{Entries, LogIndex, Term};
 use peerscope_format::vocabulary::{Body, Kind, LogAppend, Persist, Snapshot};
@@ -8,33 +11,33 @@ use crate::facts::trace::lives::{Lives, Turn};
 use crate::facts::{Accounts, Coverage, Losses, Stops};
 use crate::model::{Dense, Event, EventId, PeerId, Trace};
 
-/// The state of one peer while the trace passes by.
+/// The state of one peer at the current point of the pass.
 #[derive(Clone, Copy, Debug, Default)]
 struct Now {
     extent: Extent,
-    /// Up to here, this index excluded, the log has not changed since it was made durable; `None` if nobody says what
-    /// is.
+    /// The entries below this index have not changed since they were persisted. `None` if the peer does not record how
+    /// much of its log is durable.
     durable: Option<u64>,
-    /// Whether this incarnation has begun to read its log back.
+    /// Whether this incarnation has begun to restore its log.
     restoring: bool,
-    /// Where the snapshot ends that this incarnation read back before its log.
+    /// The last index of the snapshot that this incarnation restored before its log.
     restored_snapshot: Option<u64>,
     /// The last index of the snapshot that this incarnation installed. Discarding the log does not discard the snapshot.
     installed: u64,
     /// Whether an incarnation was seen before.
     lived: bool,
-    /// Where its last change stands.
+    /// The position of its last change in the list of changes.
     last: Option<usize>,
 }
 
 impl Now {
-    /// An incarnation begins.
+    /// Starts a new incarnation.
     fn start(&mut self, how: Option<&str>) {
         (self.restoring, self.restored_snapshot, self.installed) = (false, None, 0);
         if self.lived {
             match (how, self.durable) {
                 (Some("fresh"), _) => self.extent = Extent::default(),
-                // The rest may have been lost with the memory.
+                // Entries that were not persisted may have been lost in the crash.
                 (_, Some(durable)) => self.extent.certain = self.extent.certain.min(durable),
                 _ => {}
             }
@@ -53,13 +56,13 @@ pub(super) struct Walk<'t> {
 
 impl<'t> Walk<'t> {
     pub(super) fn new(trace: &'t Trace, coverage: &'t Coverage, accounts: &Accounts, stops: &'t Stops) -> Self {
-        // Who was seen before it had any term had an empty log; if it ever says what it has.
+        // A peer that is traced from term 0 starts with an empty log, provided that it records its appends at all.
         let empty = Extent { start: 0, certain: 1, next: 1, bounded: true };
         let records_durability = records_durability(trace, coverage);
         let first = |peer: PeerId| {
             let is_new = accounts.since(peer) == Some(Term(1)) && coverage.peer(peer).writes(Kind::LogAppend);
             let extent = if is_new { empty } else { Extent::default() };
-            // Who says what is durable has nothing on its disk before it says so.
+            // If a peer records what it persists, nothing is durable until its first such record.
             Now { extent, durable: records_durability[peer.index()].then_some(NOTHING), ..Now::default() }
         };
         let mut peers: Vec<_> = trace.peers().ids().map(first).collect();
@@ -78,14 +81,14 @@ impl<'t> Walk<'t> {
             return self.found;
         }
         self.found.changes.reserve(changes);
-        // Most bring one entry.
+        // Most changes write one entry.
         self.found.rows.reserve(changes);
         for event in self.trace.events_of(&kinds) {
             if event.kind() == Some(Kind::Lost) {
                 losses.concerned(event).for_each(|peer| self.lose(event.id(), peer));
                 continue;
             }
-            // Who never says what it appends may have anything behind what it says.
+            // The log of a peer that records no appends could contain anything, so leave it unknown.
             let Some(peer) = event.peer().filter(|peer| self.coverage.peer(*peer).writes(Kind::LogAppend)) else {
                 continue;
             };
@@ -114,7 +117,7 @@ impl<'t> Walk<'t> {
         self.found.changes.push(Change { peer, event: Some(event), extent: now.extent, fades: false });
     }
 
-    /// Whatever the peer did to its log may be among the lost events.
+    /// Forgets the peer's log, because the lost events may have changed it in any way.
     fn lose(&mut self, event: EventId, peer: PeerId) {
         let before = self.peers[peer.index()].extent;
         self.forget(peer);
@@ -137,7 +140,7 @@ impl<'t> Walk<'t> {
         let now = &mut self.peers[peer.index()];
         let end = first.saturating_add(entries.as_ref().map_or(0, Entries::len) as u64);
         if event.restored() && !std::mem::replace(&mut now.restoring, true) {
-            // What was read back is all that there is.
+            // The restored entries are the whole log.
             let start = match now.restored_snapshot {
                 Some(last) if last.saturating_add(1) == first => last,
                 _ if first <= 1 => 0,
@@ -150,7 +153,7 @@ impl<'t> Walk<'t> {
             let before = now.extent;
             now.extent = grown(before, first, end);
             if !event.restored() && !self.coverage.writes(Kind::LogTruncate) {
-                // Who never says that it removes entries may do so as it writes.
+                // If the program records no truncations, any write may also have removed the later entries.
                 now.extent.certain = end;
             }
             if event.restored() {
@@ -183,8 +186,11 @@ impl<'t> Walk<'t> {
         }));
     }
 
-    /// A log that is compacted has what it had. One that a leader's snapshot replaced ends there, or goes on as before
-    /// if it reached farther. Where nobody says which it was, it is known only that the log has what the snapshot covers.
+    /// Applies a snapshot event.
+    ///
+    /// Compaction leaves the known entries unchanged. After a leader's snapshot is installed, the log ends at the
+    /// snapshot, or may keep its later entries if it was longer. If the event does not say which kind it is, only the
+    /// entries that the snapshot covers are certain.
     fn snapshot(&mut self, event: Event<'_>, peer: PeerId) {
         let Some(Snapshot { last_index: Some(LogIndex(last)), last_term, how, .. }) = event.typed() else {
             self.found.incomplete.insert(peer);
@@ -199,7 +205,7 @@ impl<'t> Walk<'t> {
         let replaced = Extent { start: last, certain: next_index, next: next_index, bounded: true };
         if event.restored() {
             now.restored_snapshot = Some(last);
-            // The log may go on behind it, as it did before the restart.
+            // The log may continue after the snapshot, as it did before the restart.
             now.extent = match last {
                 _ if last < before.certain => before,
                 _ if last < before.next => Extent { next: before.next, bounded: before.bounded, ..replaced },
@@ -213,7 +219,7 @@ impl<'t> Walk<'t> {
             now.extent = replaced;
             now.durable = now.durable.map(|durable| durable.min(last));
         } else if last >= before.next {
-            // It had what it compacts, and never said so.
+            // The peer compacts entries whose append it never recorded.
             if is_taken && before.bounded {
                 self.found.jumps(peer, now.last);
             }
@@ -221,13 +227,13 @@ impl<'t> Walk<'t> {
         } else {
             return;
         }
-        // What it reads back of its own brings nothing that it did not have.
+        // Restoring its own snapshot gives the peer no entries that it did not have.
         if !(event.restored() && before.bounded && last < before.next) {
             let installed = &mut self.found.installed[peer.index()];
             *installed = (*installed).max(Some(last_term.or(event.term()).unwrap_or(Term(u64::MAX))));
         }
         let (term, event) = (last_term.map_or(UNKNOWN, |term| term.0), event.id());
-        // What stood before it is gone.
+        // The entry before the snapshot's last one is unknown.
         self.found.unled.insert(event);
         self.found.rows.push(Row { index: last, term, digest: 0, peer, event });
     }
@@ -259,10 +265,10 @@ impl<'t> Walk<'t> {
     }
 }
 
-/// The first index that is not durable where nothing is.
+/// The first index that is not durable when nothing has been persisted.
 const NOTHING: u64 = 1;
 
-/// By peer: whether it ever says how much of its log is durable.
+/// By peer: whether it ever records how much of its log is durable.
 fn records_durability(trace: &Trace, coverage: &Coverage) -> Vec<bool> {
     let mut records = vec![false; trace.peers().len()];
     let mut open = trace.peers().ids().filter(|peer| coverage.peer(*peer).writes(Kind::Persist)).count();
@@ -281,7 +287,7 @@ fn records_durability(trace: &Trace, coverage: &Coverage) -> Vec<bool> {
 }
 
 impl Logs {
-    /// The log of `peer` changed without a word, some time after its last change.
+    /// Notes that the log of `peer` had an unrecorded change after its last recorded one.
     fn jumps(&mut self, peer: PeerId, last: Option<usize>) {
         self.silent.insert(peer);
         if let Some(last) = last {
@@ -290,11 +296,11 @@ impl Logs {
     }
 }
 
-/// The extent of a log into which entries from `first` up to `end`, which is excluded, were written.
+/// The known range of a log after the entries `first..end` were written to it.
 fn grown(before: Extent, first: u64, end: u64) -> Extent {
     let Extent { start, certain, next, bounded } = before;
     if first > next || end < start {
-        // What is between is unknown, so that what was known counts no more.
+        // The entries in between are unknown. The known range must be contiguous, so drop the old one.
         return Extent { start: first, certain: end, next: end, bounded: false };
     }
     Extent { start: start.min(first), certain: certain.max(end), next: next.max(end), bounded }

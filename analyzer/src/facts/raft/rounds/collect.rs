@@ -1,4 +1,7 @@
-//! Pairs requests with replies, in one pass over the RPCs and one over the one-way messages.
+//! Pairs each Raft request with its reply, to build the round trips in which the liveness checks measure progress.
+//!
+//! It makes one pass over the RPCs and one over the one-way messages. A one-way reply does not name its request, so it
+//! is paired with the latest request of the same type between the same peers.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend};

@@ -1,4 +1,6 @@
-//! One view of Raft requests and replies, whether they travel as RPCs or as one-way messages.
+//! Extracts the Raft fields of a request or reply, such as the term and `prevLogIndex`, and classifies the request.
+//!
+//! It gives the same result for RPCs and for one-way messages, so the Raft checks need not know the transport.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend, RpcRecv, RpcReply, RpcReturn, RpcSend};

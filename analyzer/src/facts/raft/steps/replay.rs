@@ -1,4 +1,7 @@
-//! The pass that divides each peer's events into steps. Steps are visited, not stored: there is one per request.
+//! Replays a trace and divides each Raft peer's events into steps, such as the handling of one request. Detectors check
+//! each step against the rules in Figure 2 of the Raft paper.
+//!
+//! There is a step for every request, so steps are passed to a callback instead of being stored.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Commit, Kind, Progress, Role, Snapshot};

@@ -1,4 +1,7 @@
-//! One step of a Raft peer: its input, its state before and after, its output, and the events that locate them.
+//! The data types for one atomic step of a Raft peer, such as the handling of one request.
+//!
+//! A [`Step`] holds the request, the peer's state before and after, the reply, and the events that made each change.
+//! Detectors check it against the rules in Figure 2 of the Raft paper.
 
 use peerscope_format::value::Term;
 

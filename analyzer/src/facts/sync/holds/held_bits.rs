@@ -1,10 +1,12 @@
-//! At which events whoever wrote them has a lock in hand: one bit each. Most have none, and then nobody need search for it.
+//! A bitmap with one bit per trace event, which is set if the event's task holds a lock at that point.
+//!
+//! Most events occur with no lock held. For those, the bitmap avoids a search of the index of lock holds.
 
 use std::mem::replace;
 
 use crate::model::{Dense, EventId, Trace};
 
-/// Events of a word.
+/// The number of events per word.
 const WORD: usize = u64::BITS as usize;
 
 #[derive(Debug, Default)]
@@ -19,7 +21,7 @@ impl HeldBits {
         let mut full = vec![0_u64; trace.len().div_ceil(WORD)];
         let mut holds = holds.map(|(acquire, end)| (acquire.index(), end.map_or(u32::MAX, |end| end.0)));
         let Some(mut next) = holds.next() else { return HeldBits { full } };
-        // By line: when the last of the holds ends that it has begun by now.
+        // By line of execution: the latest end of the holds that it has begun so far.
         let mut until = vec![0_u32; trace.line_count()];
         for (event, line) in trace.event_lines().enumerate() {
             let end = if event == next.0 { replace(&mut next, holds.next().unwrap_or_default()).1 } else { 0 };

@@ -1,4 +1,8 @@
-//! Which of many spans cover a moment: each group's holds as a tree over their ends.
+//! An interval tree that finds the lock holds (periods from acquire to release) that are open at a given event.
+//!
+//! Holds are grouped by lock or by task, and sorted by acquire. Each group forms an implicit balanced tree, whose nodes
+//! store the latest end in their subtree. A query skips subtrees in which every hold has ended, so it stays fast even
+//! if one early hold never ends.
 
 use std::ops::Range;
 
@@ -11,9 +15,8 @@ use crate::model::{EventId, OrNone, for_each_group};
 pub(super) struct Index {
     /// Where in `entries` each group begins; one entry more than there are groups.
     starts: Vec<u32>,
-    /// A hold's place among all, and an entry of a balanced tree over each group's holds: that in the middle of a range says
-    /// when the last of the range's holds ends ([`NEVER`] = it does not). Ranges in which nothing is open any more are
-    /// passed over, so that a hold that never ends does not make every later one be looked at.
+    /// Two columns: the hold's index among all holds, and its tree node. The entry in the middle of a range stores the
+    /// latest end of the range's holds, or [`NEVER`] if one of them does not end.
     entries: Packed<2>,
 }
 
@@ -39,7 +42,7 @@ impl Index {
         Index { entries: entries.finish(), starts }
     }
 
-    /// Where the entries of `group` stand; nowhere if there is no such group.
+    /// The range of entries of `group`; empty if there is no such group.
     pub(super) fn range(&self, group: usize) -> Range<usize> {
         match (self.starts.get(group), self.starts.get(group + 1)) {
             (Some(start), Some(end)) => *start as usize..*end as usize,
@@ -47,7 +50,7 @@ impl Index {
         }
     }
 
-    /// The place among all holds of the one that stands at `entry`.
+    /// The index, among all holds, of the hold at `entry`.
     #[inline]
     pub(super) fn place(&self, entry: usize) -> usize {
         self.entries.get(entry, PLACE) as usize
@@ -58,10 +61,10 @@ impl Index {
         self.entries.lower_bound(self.range(group), PLACE, spans.begun_by(event) as u64)
     }
 
-    /// The places among all holds of the group's that cover `event`, the youngest first.
+    /// The indexes, among all holds, of the group's holds that cover `event`, the youngest first.
     pub(super) fn covering<'h>(&'h self, spans: &'h Spans, group: usize, event: EventId) -> Covering<'h> {
         let range = self.range(group);
-        // What covers the end of the trace covers every moment behind it.
+        // A hold that is open at the end of the trace also covers every later event id.
         let event = event.0.min(NEVER - 1);
         let known = self.begun_by(spans, group, EventId(event));
         let mut to_visit = Vec::with_capacity(32);
@@ -96,7 +99,7 @@ pub(super) struct Covering<'h> {
     known: usize,
     event: u32,
     to_visit: Vec<Visit>,
-    /// How many ranges and holds were looked at: what a question costs.
+    /// The number of ranges and holds visited, which measures the cost of the query.
     pub(super) visits: usize,
 }
 
@@ -109,7 +112,7 @@ impl Iterator for Covering<'_> {
             match self.to_visit.pop()? {
                 Visit::Hold(entry) => {
                     let place = self.index.place(entry);
-                    // Whoever is known to `covering` was acquired by then.
+                    // Only holds that were acquired by `event` are pushed, so only the end needs checking.
                     if self.spans.end(place).is_none_or(|end| self.event < end.0) {
                         return Some(place);
                     }
@@ -120,7 +123,7 @@ impl Iterator for Covering<'_> {
                     if from >= to.min(self.known) || latest_end() <= self.event {
                         continue;
                     }
-                    // The last in is the first out.
+                    // Push in reverse order of visiting, so that the youngest holds come first.
                     self.to_visit.push(Visit::Range(from, middle));
                     if middle < self.known {
                         self.to_visit.push(Visit::Hold(middle));

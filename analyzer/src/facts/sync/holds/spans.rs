@@ -1,4 +1,7 @@
-//! Holds as numbers: what each span of a lock's life is, without what its `lock.acquire` says itself.
+//! Packed storage for the lock holds of a trace. A hold is the period from an acquire to its release.
+//!
+//! Each hold is a few small numbers: its acquire event, its lock and mode, and the distances to its wait and its
+//! release. The task is not stored, because the acquire event has it.
 
 use super::{Hold, Mode};
 use crate::facts::store::packed::{Lost, LostPacker, at, offset_from};
@@ -10,7 +13,7 @@ use crate::model::{Dense, EventId, LockId, Trace};
 pub(super) struct Spans {
     /// The acquire; how far before it the wait began; the lock with the mode in its lower bits.
     rows: Packed<3>,
-    /// How far behind the acquire the release is, plus one (0 = it has none).
+    /// The distance from the acquire to the release plus one, or 0 if there is no release.
     releases: Packed<1>,
     lost: Lost,
 }
@@ -20,7 +23,7 @@ const ACQUIRE: usize = 0;
 const WAIT: usize = 1;
 const LOCK: usize = 2;
 
-/// How many bits say the mode.
+/// The number of bits that store the mode.
 const MODE_BITS: u32 = 2;
 const MODES: [Mode; 3] = [Mode::Exclusive, Mode::Shared, Mode::Upgradable];
 
@@ -74,7 +77,7 @@ impl Spans {
         self.rows.lower_bound(0..self.len(), ACQUIRE, u64::from(event.0) + 1)
     }
 
-    /// The place of the one that began at `event`.
+    /// The index of the hold that began at `event`.
     pub(super) fn began_at(&self, event: EventId) -> Option<usize> {
         self.begun_by(event).checked_sub(1).filter(|place| self.acquire(*place) == event)
     }
@@ -84,14 +87,14 @@ impl Spans {
         EventId(self.rows.get(place, ACQUIRE) as u32)
     }
 
-    /// The event before which the hold is known to go on.
+    /// The event up to which the hold is known to last, exclusive.
     #[inline]
     pub(super) fn end(&self, place: usize) -> Option<EventId> {
         let acquire = self.acquire(place);
         self.lost.of(place, acquire).or_else(|| at(acquire, self.releases.get(place, 0)))
     }
 
-    /// The whole hold, which is one of `trace`.
+    /// Decodes the hold at `place`. `trace` must be the trace that it came from.
     pub(super) fn hold(&self, trace: &Trace, place: usize) -> Hold {
         let [acquire, wait, lock] = self.rows.row(place);
         let acquire = EventId(acquire as u32);

@@ -1,4 +1,7 @@
-//! One walk over the lock events of a trace, which finds the holds.
+//! Pairs each lock acquire in a trace with the event that ends it, in a single pass over the lock events.
+//!
+//! Sequence numbers identify the matching release where they were recorded. The pass also handles missing releases,
+//! releases by another task, reentrant locks, and upgrades and downgrades of read-write locks.
 
 use std::collections::VecDeque;
 
@@ -32,9 +35,10 @@ pub(super) struct Walk<'t> {
     pub(super) found: Found,
     /// The holds whose `lock.release` has not been seen, by place. This includes all that are not over.
     unreleased: FxHashMap<u32, Unreleased>,
-    /// Places of the holds that a line has not released, the youngest last; of some that others have released, too.
+    /// By lock and line: the indexes of its unreleased holds, the youngest last. Holds that another line released are
+    /// removed lazily.
     own: Stacks<(LockId, Option<LineId>)>,
-    /// By the number of its grant: the hold, until it is released.
+    /// By lock and sequence number: the hold, until it is released.
     by_seq: FxHashMap<(LockId, u64), u32>,
     pub(super) locks: Vec<LockNow>,
     /// The last `lock.wait` of a line that waits.
@@ -55,7 +59,7 @@ struct Unreleased {
 pub(super) struct LockNow {
     /// Its latest hold, which enters `own` and `by_seq` only if the lock's next event is not its release.
     unindexed: Option<u32>,
-    /// Places of its open holds, the oldest first; of some that have ended, too.
+    /// The indexes of its open holds, the oldest first. Holds that have ended are removed lazily.
     open: VecDeque<u32>,
     /// Those of them that exclude readers or writers.
     excluding: Vec<u32>,
@@ -70,7 +74,7 @@ pub(super) struct LockNow {
 }
 
 impl<'t> Walk<'t> {
-    /// The kinds of events that it has to see.
+    /// The event kinds that the pass needs.
     pub(super) const KINDS: [Kind; 5] =
         [Kind::LockWait, Kind::LockAcquire, Kind::LockRelease, Kind::LockUpgrade, Kind::LockDowngrade];
 
@@ -132,7 +136,7 @@ impl<'t> Walk<'t> {
         if now.run.is_none_or(|(last, _)| last != line) {
             now.run = Some((line, event.id()));
         }
-        // A grant that excluded this one and has come already: so has the end of this hold.
+        // If a later exclusive acquire has already been seen, this hold is already over.
         let is_over = body.seq.zip(now.latest).is_some_and(|(seq, latest)| seq < latest);
         let place = self.found.ends.len() as u32;
         let wait = wait.filter(|(other, _)| *other == lock).map(|(_, begin)| begin);
@@ -163,8 +167,10 @@ impl<'t> Walk<'t> {
         self.by_seq.extend(self.unreleased[&place].seq.map(|seq| ((lock, seq), place)));
     }
 
-    /// A grant proves that the holds before it that it excludes are over, whether or not their release was written.
-    /// Which were before it, `seq` says; where there is none, the order of the file, if one writer wrote it.
+    /// Ends the earlier holds that conflict with this acquire, whether or not their release was recorded.
+    ///
+    /// `seq` says which holds are earlier. Without it, the order in the file is used, provided that the file has a
+    /// single writer.
     fn end_those_before(&mut self, event: Event<'_>, lock: LockId, seq: Option<u64>, mode: Mode, keep: Option<u32>) {
         let Walk { trace, found, unreleased, locks, .. } = self;
         let one_writer = trace.source(event.source()).header.one_writer;
@@ -209,7 +215,7 @@ impl<'t> Walk<'t> {
             (Some(place), _) => Some(place),
             (None, None) => self.own_youngest(lock, event.line()).or_else(|| self.oldest_open(lock)),
             (None, Some(seq)) => {
-                // Its grant is not in the trace, but was one; or grants have no `seq` here.
+                // Either the matching acquire is missing from the trace, or the acquires have no `seq`.
                 self.end_those_before(event, lock, Some(seq), Mode::Exclusive, None);
                 let candidates = [self.own_youngest(lock, event.line()), self.oldest_open(lock)];
                 candidates.into_iter().flatten().find(|place| self.unreleased[place].seq.is_none())
@@ -219,14 +225,15 @@ impl<'t> Walk<'t> {
             return;
         };
         self.found.is_exact[place as usize] = named.is_some();
-        // It went by another number than its release says.
+        // The hold is indexed under a different number than the release names.
         if let Some(seq) = hold.seq.filter(|seq| Some(*seq) != body.seq && unindexed.is_none()) {
             self.by_seq.remove(&(lock, seq));
         }
         let taker = self.line(place);
         let (now, end) = (&mut self.locks[lock.index()], &mut self.found.ends[place as usize]);
         now.passed_on |= taker != event.line();
-        // Granted to the same line again, and to nobody else since: a lock that its holder may take several times.
+        // If only this line has acquired the lock since, the lock is reentrant, and the second acquire did not end the
+        // first hold.
         let taken_again = || now.run.is_some_and(|(line, first)| line == taker && first <= hold.acquire);
         if end.get().is_none_or(|end| end > hold.acquire && taken_again()) {
             *end = Some(event.id()).into();
@@ -257,7 +264,7 @@ impl<'t> Walk<'t> {
         }
         let Some(hold) = self.unreleased.get_mut(&place) else { return };
         if let Some(seq) = seq {
-            // From now on the hold goes by the number of its new grant; its release may still name the old one.
+            // The hold takes the sequence number of the mode change, but its release may still name the old one.
             self.by_seq.insert((lock, seq), place);
             hold.seq = Some(seq);
         }
@@ -268,8 +275,8 @@ impl<'t> Walk<'t> {
         self.changes.entry(hold.acquire).or_default().push((event.id(), mode));
     }
 
-    /// The youngest hold of `lock` that `line` took and nobody has released; perhaps one that a later grant has proved to
-    /// be over, for the line of a release may come late.
+    /// The youngest hold of `lock` that `line` took and that has not been released. A later acquire may already have
+    /// ended it, because a release can be recorded late.
     fn own_youngest(&mut self, lock: LockId, line: Option<LineId>) -> Option<u32> {
         self.own.top((lock, line), |place| self.unreleased.contains_key(&(place as u32)))
     }

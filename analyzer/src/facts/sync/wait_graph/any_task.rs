@@ -1,4 +1,8 @@
-//! Waits that any task of the process could end, and whether a task is left that can run.
+//! Determines whether anything in a process can still run, for deadlock detection.
+//!
+//! A wait on a channel or a condition variable has no known blocker, because any task of the process could end it. Such
+//! a wait is hopeless only if no task is left that can run. The module also recognizes a process in which only periodic
+//! timer loops still run.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;

@@ -1,4 +1,7 @@
-//! What the wait-for graph has learned about the causes of its hangs, for the detectors that name them.
+//! Collects the specific causes of hangs other than plain deadlock cycles, such as an exhausted semaphore, a missed
+//! notification or a future that is no longer polled.
+//!
+//! They are derived once from the wait-for graph, and each is then reported by its own detector.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 

@@ -1,11 +1,14 @@
-//! Circles among those who can never go on, and in which of them everybody's chain ends.
+//! Finds the deadlock cycles in the wait-for graph, and the cycle or other root that each blocked task leads to.
+//!
+//! Only tasks that can never continue are considered. Tarjan's algorithm finds their strongly connected components, and
+//! a breadth-first search picks one shortest cycle to represent each component.
 
 use std::collections::VecDeque;
 
 use super::{Blocker, Cycle, End, Moment, Root, Step, WaitGraph};
 
 impl WaitGraph {
-    /// Finds the cycles among the helpless, and says of each of these what its chain ends in.
+    /// Finds the cycles among the helpless tasks, and sets the root of each such task.
     pub(super) fn find_cycles(&mut self, moment: &Moment<'_, '_>, helpless: &[bool]) {
         let next = self.helpless_blockers(helpless);
         let knots = knots(&next);
@@ -20,7 +23,7 @@ impl WaitGraph {
             self.lead_into(&cycle, knot, &next);
             self.cycles.push(cycle);
         }
-        // Those for whom others wait stand first.
+        // In this order, a task comes after the tasks that it waits for, so their roots are already set.
         for &place in knots.iter().flatten().filter(|place| helpless[**place]) {
             if self.stuck[place].via.is_some() {
                 continue;
@@ -29,7 +32,7 @@ impl WaitGraph {
                 Some(next) => helpless[next].then(|| (*blocker, self.stuck[next].root)),
                 None => Some((*blocker, moment.end_of_chain(*blocker))),
             });
-            // A circle tells more than a holder that has ended.
+            // A cycle explains more than a holder that has ended.
             let ends: Vec<_> = ends.collect();
             let of = |wanted: fn(&Root) -> bool| ends.iter().find(|(_, root)| wanted(root)).copied();
             let cycle = of(|root| matches!(root, Root::Cycle(_)));
@@ -40,7 +43,7 @@ impl WaitGraph {
         }
     }
 
-    /// Finds where each chain ends, or enters a circle.
+    /// Finds where each chain ends or enters a cycle.
     pub(super) fn find_ends(&mut self) {
         let mut ends = vec![End::default(); self.stuck.len()];
         for place in self.cycles.iter().flat_map(|cycle| &cycle.steps).filter_map(|step| self.place(step.wait.task)) {
@@ -49,9 +52,9 @@ impl WaitGraph {
         let mut way = Vec::new();
         for start in 0..ends.len() {
             let mut next = Some(start);
-            // Whoever has been here knows the rest.
+            // Stop at a task that was visited before: the rest of its chain is known.
             while let Some(place) = next.filter(|place| ends[*place].waits == 0) {
-                // In no circle: a chain that comes back to itself would be one.
+                // Mark the task as being on the current path. It is in no cycle, since those were marked above.
                 ends[place].waits = u32::MAX;
                 way.push(place);
                 next = self.stuck[place].via.and_then(|blocker| self.next(blocker));
@@ -66,7 +69,7 @@ impl WaitGraph {
         self.ends = ends;
     }
 
-    /// By place: the helpless for whom it waits; nobody for those who can go on.
+    /// By task: the helpless tasks that it waits for. The list is empty for a task that can continue.
     fn helpless_blockers(&self, helpless: &[bool]) -> Vec<Vec<(usize, Blocker)>> {
         let next = |(stuck, helpless_self): (&super::Stuck, &bool)| {
             let blockers = stuck.blockers.iter().filter(|_| *helpless_self);
@@ -77,7 +80,7 @@ impl WaitGraph {
         self.stuck.iter().zip(helpless).map(next).collect()
     }
 
-    /// The shortest way from `start` back to it within `knot`.
+    /// The shortest cycle through `start` within `knot`.
     fn shortest_cycle(&self, start: usize, knot: &[usize], next: &[Vec<(usize, Blocker)>]) -> Option<Cycle> {
         let mut members = knot.to_vec();
         members.sort();
@@ -110,7 +113,7 @@ impl WaitGraph {
         None
     }
 
-    /// Leads the chains of all of `knot` into its `cycle`, and round it, so that none goes round elsewhere.
+    /// Points the chain of every task in `knot` toward `cycle` and around it, so that no chain loops elsewhere.
     fn lead_into(&mut self, cycle: &Cycle, knot: &[usize], next: &[Vec<(usize, Blocker)>]) {
         let mut members = knot.to_vec();
         members.sort();
@@ -141,7 +144,8 @@ impl WaitGraph {
     }
 }
 
-/// The strongly connected sets of a graph (Tarjan, without recursion); whoever a set waits for stands before it.
+/// The strongly connected components of a graph, by Tarjan's algorithm without recursion. A component comes after those
+/// that it has edges to.
 pub(super) fn knots<Edge>(next: &[Vec<(usize, Edge)>]) -> Vec<Vec<usize>> {
     const NEW: usize = usize::MAX;
     let count = next.len();

@@ -1,4 +1,7 @@
-//! Reasons why a cycle of waits may dissolve after all.
+//! Finds reasons why a cycle in the wait-for graph may not be a real deadlock.
+//!
+//! For example, a task other than the holder may release the lock, a reader may be allowed to overtake a waiting
+//! writer, or an RPC may time out. Such a cycle is not treated as a certain deadlock.
 
 use peerscope_format::vocabulary::Kind;
 
@@ -8,15 +11,16 @@ use crate::model::{EventId, TaskId};
 
 /// Why a task waits for itself.
 pub(crate) struct Own {
-    /// Its hold of the very lock that it waits for, to the end of the wait.
+    /// Its hold of the same lock that it waits for, which lasts until the wait ends.
     pub(crate) hold: Hold,
-    /// It reads and wants to read again: the writer that waits in between.
+    /// If it holds a read lock and requests another, the writer that is queued in between.
     pub(crate) writer: Option<Wait>,
 }
 
-/// Whether the task waits for itself. Reading twice is allowed unless a writer waits in between, and so is to wait
-/// until an upgradable hold may become exclusive. Who had the lock when the wait began may have lost it since: another
-/// task can release it. So the question is who has it when the wait ends.
+/// Returns the task's own hold that blocks `wait`, if there is one.
+///
+/// A second read lock is allowed unless a writer is queued in between, and so is upgrading an upgradable hold. Another
+/// task may release the lock during the wait, so the hold must last until the wait ends.
 pub(crate) fn own_hold(facts: &Facts<'_>, graph: &WaitGraph, wait: &Wait) -> Option<Own> {
     let WaitOn::Lock(lock) = wait.on else { return None };
     let wanted = wanted(facts, wait)?;
@@ -38,7 +42,7 @@ pub(crate) fn own_hold(facts: &Facts<'_>, graph: &WaitGraph, wait: &Wait) -> Opt
 }
 
 impl Own {
-    /// Why it may go on after all; none = it cannot.
+    /// The reason why the task may still continue, or `None` if it cannot.
     fn doubt(&self, facts: &Facts<'_>, wait: &Wait) -> Option<&'static str> {
         if facts.holds().released_by_others(self.hold.lock) {
             return Some(RELEASED_BY_OTHERS);
@@ -52,14 +56,15 @@ impl Own {
     }
 }
 
-/// Whether an async task has started another or sent something since it took the lock: its guard may have gone that way.
+/// Whether an async task has spawned a task or sent a value since it acquired the lock. It may have moved the guard
+/// that way.
 fn may_have_moved(facts: &Facts<'_>, hold: &Hold) -> bool {
     hold.task.is_some_and(|task| facts.coverage().is_polled(task) && may_have_passed_on(facts, task, hold.acquire))
 }
 
-/// Whether `task` has started another or sent something since `acquire`.
+/// Whether `task` may have spawned a task or sent a value since `acquire`.
 pub(super) fn may_have_passed_on(facts: &Facts<'_>, task: TaskId, acquire: EventId) -> bool {
-    /// Of a task that does more than that with its lock in its hands, it is taken for granted.
+    /// The most events to search. A task with more events since the acquire is assumed to have done so.
     const SOON: usize = 256;
     let since = facts.trace().task_events(task).after(acquire);
     let mut kinds = since.iter().take(SOON).map(|event| facts.trace().event(event).kind());
@@ -69,9 +74,9 @@ pub(super) fn may_have_passed_on(facts: &Facts<'_>, task: TaskId, acquire: Event
 const GUARD_MAY_HAVE_MOVED: &str =
     "the async task spawned or signaled other tasks after acquiring the lock, and may have passed the guard on";
 pub(super) const READERS_MAY_PASS: &str = "it is unknown whether this lock queues readers after a waiting writer";
-/// Whether the caller has set a timer since: a call may have a time-out of its own.
+/// Whether the caller has set a timer since the call began, which may be the call's timeout.
 fn sets_timer(facts: &Facts<'_>, call: &Wait) -> bool {
-    /// What a call's machinery writes is little.
+    /// The most events to search. The code that sets up a call records only a few.
     const SOON: usize = 64;
     let since = facts.trace().task_events(call.task).after(call.begin);
     since.iter().take(SOON).any(|event| facts.trace().event(event).kind() == Some(Kind::TimerSet))
@@ -82,8 +87,8 @@ pub(super) const RELEASED_BY_OTHERS: &str = "other tasks release such locks in t
 pub(super) const HANDOFF: &str = "the program has code that unlocks this mutex without locking it";
 pub(super) const TIMES_OUT: &str = "such calls have timed out before, and the trace is truncated";
 
-/// Whether the task waits to read a lock that the hold has for reading as well, and it is not known that readers have to wait there
-/// behind a writer who waits.
+/// Whether `wait` is for a read lock that is compatible with the hold at `acquire`, and it is unknown whether this lock
+/// queues readers after a waiting writer.
 pub(crate) fn may_pass_writer(facts: &Facts<'_>, wait: &Wait, acquire: EventId) -> bool {
     let WaitOn::Lock(lock) = wait.on else { return false };
     let hold = facts.holds().began_at(acquire).zip(wanted(facts, wait));
@@ -91,7 +96,7 @@ pub(crate) fn may_pass_writer(facts: &Facts<'_>, wait: &Wait, acquire: EventId) 
     reads_beside && facts.holds().policy(lock).is_none()
 }
 
-/// Why a circle may dissolve after all; none = it cannot, so whoever is in it can never go on.
+/// The reason why a cycle may still resolve, or `None` if its tasks can never continue.
 pub(super) fn doubt(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle) -> Option<&'static str> {
     if cycle.steps.iter().any(|step| is_handoff(facts, &step.wait)) {
         return Some(HANDOFF);
@@ -133,8 +138,8 @@ pub(crate) fn is_released_by_others(facts: &Facts<'_>, acquire: EventId) -> bool
     facts.holds().began_at(acquire).is_some_and(|hold| facts.holds().released_by_others(hold.lock))
 }
 
-/// Whether somebody else may release the lock of this hold: others do so with such locks, or its task was polled, and
-/// guards of async locks can move to other tasks.
+/// Whether another task may release this hold. That is so if it happened to such a lock elsewhere in the trace, or if
+/// the holder is async, since the guard of an async lock can move to another task.
 pub(crate) fn may_be_released_by_others(facts: &Facts<'_>, hold: &Hold) -> bool {
     facts.holds().released_by_others(hold.lock) || hold.task.is_some_and(|task| facts.coverage().is_polled(task))
 }

@@ -1,4 +1,7 @@
-//! Finds the tasks that can never continue, by propagating from those that can.
+//! Finds the tasks in a wait-for graph that can never continue, which the code calls helpless.
+//!
+//! It first assumes that every waiting task is helpless. Starting from the tasks that can run, it then clears each task
+//! whose blockers can continue, until nothing changes. The tasks that remain are blocked forever.
 
 use std::collections::VecDeque;
 
@@ -7,7 +10,7 @@ use super::{Blocker, Moment, Root, Stuck, WaitGraph};
 use crate::facts::Wait;
 use crate::model::Dense;
 
-/// The state of the propagation. Tasks are places in the graph.
+/// The state of the propagation. Tasks are identified by their index in the graph.
 struct Search {
     helpless: Vec<bool>,
     /// By task: the tasks that it blocks.
@@ -28,7 +31,8 @@ impl WaitGraph {
     pub(super) fn find_helpless(&mut self, moment: &Moment<'_, '_>, waits: &[Wait]) -> (Vec<bool>, Vec<bool>) {
         let partners = Partners::new(moment, self, waits);
         let mut search = Search::new(moment, self, &partners);
-        // Assume that only partners can end a long wait, then withdraw that for every task outside a knot.
+        // First assume that only a long wait's partners can end it. Then withdraw that assumption for every task
+        // outside a knot, which is a group of tasks that wait only for each other.
         let (mut assumed, mut tickers) = (Vec::new(), None);
         let is_open = |stuck: &Stuck| stuck.root == Root::Standstill && !self.is_proven(stuck.wait.task);
         for (place, stuck) in self.stuck.iter().enumerate().filter(|(_, stuck)| is_open(stuck)) {

@@ -1,5 +1,8 @@
-//! The state of the objects on which tasks wait: which tasks have used them, and whether a wait is about to end. A program may be
-//! killed after a value was sent and before its receiver woke.
+//! Reconstructs the state of the channels, condition variables, wait groups and semaphores on which tasks are waiting.
+//!
+//! Deadlock detection needs two things from it: which tasks have used each object, and whether a wait is about to end.
+//! The latter matters because a program may be killed after a value was sent and before its receiver woke up. That
+//! receiver looks blocked, but is not.
 
 use std::collections::VecDeque;
 
@@ -166,7 +169,7 @@ impl Objects {
     }
 }
 
-/// What is waited for, from whichever end.
+/// The object that a wait is for, ignoring the direction of a channel.
 fn object(on: WaitOn) -> WaitOn {
     match on {
         WaitOn::Channel { channel, .. } => WaitOn::Channel { channel, sends: false },
@@ -205,7 +208,7 @@ pub(crate) fn object_of(event: Event<'_>) -> Option<WaitOn> {
     }
 }
 
-/// Tasks, as far as one must know them to know whether another one is among them.
+/// A summary of a set of tasks, which can only tell whether the set contains a task other than a given one.
 #[derive(Default)]
 struct Tasks {
     first: Option<TaskId>,
@@ -222,20 +225,22 @@ impl Tasks {
     }
 }
 
-/// What was given to those who wait for one object, and what was taken of it.
+/// The state of one object: the values, permits or notifications that it was given, and those that were consumed.
 #[derive(Default)]
 struct Given {
-    /// Permits, or notifies that have woken nobody yet. Of a channel, the values that were sent and not received; where values
-    /// have numbers, the second counts, as events without any reserve room.
+    /// The available permits, the notifications that have not woken a task yet, or a channel's unreceived values.
+    ///
+    /// The second element counts numbered values. If a channel has any, only that count applies, because its events
+    /// without a number merely reserve capacity.
     left: [i64; 2],
     has_numbers: bool,
-    /// Who waits to receive, and who to send.
+    /// The tasks that wait to receive, and those that wait to send.
     offers: [Tasks; 2],
     capacity: Option<u64>,
     /// Each receiver gets each value.
     is_for_all: bool,
     is_closed: bool,
-    /// The last event by which something was given; of a group, all.
+    /// The last send, notification or release. For a wait group, the event at which its count reached zero.
     last: Option<EventId>,
     /// The last event that gave or took something.
     last_use: Option<EventId>,
@@ -345,7 +350,7 @@ impl Given {
                 self.left[0] = self.left[0].saturating_add(woken);
                 self.last = Some(event.id());
             }
-            // Some wake without having been notified.
+            // A wakeup may be spurious, so the count must not become negative.
             Body::CondWake(body) if is_done(body.outcome) => {
                 self.left[0] = self.left[0].saturating_sub(1).max(0);
                 self.last_wake = Some(event.id());
@@ -375,7 +380,7 @@ impl Given {
             }
             WaitOn::Channel { sends: true, .. } => {
                 let has_capacity = match self.capacity {
-                    // It was taken already, if one more was received than was sent.
+                    // The value was already taken if more receives than sends were recorded.
                     Some(0) => values < 0,
                     Some(capacity) => values < i64::try_from(capacity).unwrap_or(i64::MAX),
                     None => false,

@@ -1,4 +1,8 @@
-//! The one rule that decides whether a task can ever continue.
+//! Gives the final verdict on whether a waiting task can ever continue: it continues, is idle on purpose, may be hung,
+//! or is hung.
+//!
+//! It combines the wait-for graph with evidence such as lost events, daemon tasks and the duration of the wait. All of
+//! the analyzer's hang reports use this one rule, so that they agree with each other.
 
 use super::doubts::{self, HANDOFF, READERS_MAY_PASS, RELEASED_BY_OTHERS, SETS_TIMER, TIMES_OUT};
 use super::processes::LONG_NS;
@@ -99,13 +103,13 @@ impl WaitGraph {
 }
 
 impl Moment<'_, '_> {
-    /// Whether it is no bug if `wait` never ends: it is a daemon's, or a server's for work.
+    /// Whether it is normal for `wait` never to end, because its task is a daemon or a server that waits for work.
     fn may_last(&self, wait: &Wait) -> bool {
         let trace = self.facts.trace();
         trace.lifetime(wait.task).daemon || self.facts.sockets().is_idle(trace, wait, |on| self.objects.is_awaited(on))
     }
 
-    /// Whether `wait` has outlasted `doubt`.
+    /// Whether `wait` has lasted long enough, or its process is so clearly stuck, that `doubt` can be dismissed.
     fn settles(&self, doubt: &str, wait: &Wait, awake: &[bool]) -> bool {
         let process = self.process(wait.task);
         let is_asleep = !awake[self.facts.trace().tasks().scope(wait.task).index()];

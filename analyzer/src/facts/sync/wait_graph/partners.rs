@@ -1,7 +1,8 @@
-//! Groups of tasks that block each other through channels, conditions or permits.
+//! Finds groups of tasks that block each other through channels, condition variables or semaphores.
 //!
-//! A trace does not show which tasks own the other end of a channel, only which have used it: the *partners* of a wait. A *knot* is
-//! a cycle of waits through partners. Once all its waits have lasted long it is a hang, even while unrelated tasks run.
+//! A trace does not show which tasks own the other end of a channel. It shows only which tasks have used it, and these
+//! are the *partners* of a wait. A *knot* is a cycle of waits through partners. Once all its waits have lasted long, a
+//! knot counts as a hang, even while unrelated tasks are still running.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
@@ -19,14 +20,14 @@ const CONTEXT: usize = 64;
 /// The waits with known partners. Waits on one object share an entry, which keeps the graph linear.
 #[derive(Default)]
 pub(super) struct Partners {
-    /// For each entry, the places of the partners.
+    /// For each entry, the partners' indexes in the graph.
     pub(super) helpers: Vec<Vec<usize>>,
-    /// By place: its entries; empty if any task could end its wait.
+    /// By task: its entries; empty if any task could end its wait.
     pub(super) of: Vec<Vec<usize>>,
 }
 
 impl Partners {
-    /// The partners of `waits`, which are sorted by task, where all of them wait too.
+    /// Finds the partners of each of `waits` whose partners are all waiting too. `waits` must be sorted by task.
     pub(super) fn new(moment: &Moment<'_, '_>, graph: &WaitGraph, waits: &[Wait]) -> Partners {
         let mut partners = Partners { helpers: Vec::new(), of: vec![Vec::new(); graph.stuck.len()] };
         let mut entries: FxHashMap<WaitOn, Option<usize>> = FxHashMap::default();
@@ -52,8 +53,8 @@ impl Partners {
         partners
     }
 
-    /// The knots among the `helpless`, as places. Tasks that merely wait for work from each other are none, unless another task
-    /// waits for one of them.
+    /// The knots among the `helpless` tasks, as indexes in the graph. Tasks that merely wait for work from each other
+    /// form no knot, unless another task waits for one of them.
     pub(super) fn knots(&self, moment: &Moment<'_, '_>, graph: &WaitGraph, helpless: &[bool]) -> Vec<Vec<usize>> {
         if self.helpers.is_empty() {
             return Vec::new();
@@ -110,7 +111,7 @@ pub(super) fn request(moment: &Moment<'_, '_>, wait: &Wait) -> Option<(WaitOn, E
     }
 }
 
-/// The queue in which the request still lies whose reply `wait` expects: only its receivers can reply.
+/// If `wait` expects the reply to a request that is still queued, returns that queue. Only its receivers can reply.
 fn unread_request(moment: &Moment<'_, '_>, wait: &Wait) -> Option<WaitOn> {
     let (queue, sent) = request(moment, wait)?;
     (moment.objects.is_oneshot(wait.on) && moment.objects.is_unread(queue, sent)).then_some(queue)

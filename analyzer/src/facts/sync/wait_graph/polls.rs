@@ -1,8 +1,9 @@
-//! Async tasks whose next poll cannot come.
+//! Finds async tasks that are stuck because they cannot be polled, whatever they are awaiting.
 //!
-//! Where one thread alone polls a task, and somebody blocks that thread in the midst of another's poll, the task's turn does not
-//! come, whatever it waits for itself. No more does anybody's where the only thread of the process is blocked, in a poll or outside
-//! of all runtimes. And whom the last poll left without a way to be woken, nobody polls again.
+//! This happens when:
+//! - Only one thread can poll the task, and that thread is blocked inside another task's poll.
+//! - The only thread of the process is blocked, either in a poll or outside any runtime.
+//! - The task's last poll registered no waker, so nothing will schedule it again.
 
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind};
@@ -15,7 +16,7 @@ use crate::model::{Event, EventId, SourceId, TaskId, Trace};
 /// A suspended task records few events, if any, after its `task.pend`.
 const AFTER_PEND: usize = 16;
 
-/// The thread that the wait which `event` begins blocks in the midst of a poll.
+/// The thread that is blocked inside a poll by the wait that `event` begins, if there is one.
 pub(crate) fn blocked_thread(event: Event<'_>) -> Option<TaskId> {
     let thread: Option<Id<'_>> = match event.body() {
         Body::LockWait(body) => body.thread,
@@ -49,7 +50,7 @@ pub(super) fn alone(trace: &Trace, waits: &[Wait]) -> Vec<(SourceId, Wait)> {
     alone
 }
 
-/// Those that live at this moment and cannot be polled, in the order of their ids; `waits` are open then.
+/// The live tasks that cannot be polled at this moment, sorted by id. `waits` are the open waits.
 pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
     let trace = moment.facts.trace();
     let blocked = |wait: &Wait| Some((blocked_thread(trace.event(wait.begin))?, (wait.task, wait.begin)));
@@ -58,7 +59,7 @@ pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
     let blocked: FxHashMap<TaskId, (TaskId, EventId)> = waits.iter().filter_map(blocked).chain(stalled).collect();
     let mut found = Vec::new();
     if !blocked.is_empty() {
-        // A thread's own future, on which it blocks, is polled by nobody else, either.
+        // A future that a thread runs with `block_on` cannot be polled by another thread either.
         let own = blocked
             .keys()
             .filter(|thread| moment.facts.coverage().is_polled(**thread))
@@ -80,7 +81,7 @@ pub(super) fn unpolled(moment: &Moment<'_, '_>, waits: &[Wait]) -> Vec<Stuck> {
         let blockers = || vec![Blocker::Poller { wait: wait.begin, task: wait.task }];
         let others = trace.tasks().ids().filter(|task| trace.tasks().scope(*task) == *process && *task != wait.task);
         for task in others.filter(|task| moment.lives(*task)) {
-            // A thread that lives no more may have ended without a word.
+            // Skip threads: a thread may have ended without recording it.
             let is_async = trace.lifetime(task).first.is_none() || last_poll(trace, moment.now, task).is_some();
             let begin = last_word(trace, moment.now, task).filter(|_| is_async);
             found.extend(begin.map(|begin| stuck(task, begin, blockers(), Root::Unknown)));
@@ -105,7 +106,7 @@ pub(super) fn stuck(task: TaskId, begin: EventId, blockers: Vec<Blocker>, root: 
     Stuck { wait, blockers, root, needs_any: false, via: None }
 }
 
-/// The tasks that only one thread can poll, as far as was known when they were started, and those threads.
+/// The tasks that were pinned to one thread when they were spawned, each with that thread.
 fn homes(trace: &Trace, now: EventId) -> impl Iterator<Item = (TaskId, TaskId)> {
     let spawns = trace.events_with_field(&[Kind::TaskSpawn], "thread").take_while(move |spawn| spawn.id() <= now);
     spawns.filter_map(move |spawn| match spawn.body() {
@@ -121,12 +122,12 @@ pub(super) fn back_from(trace: &Trace, now: EventId, task: TaskId) -> impl Itera
     own.iter().rev().map(move |event| trace.event(event))
 }
 
-/// The last that it did; before its first word, that it was started.
+/// The task's last event up to `now`, or its spawn if it has recorded none.
 pub(super) fn last_word(trace: &Trace, now: EventId, task: TaskId) -> Option<EventId> {
     back_from(trace, now, task).next().map(|event| event.id()).or(trace.lifetime(task).spawn)
 }
 
-/// Who polled it last.
+/// The thread that last polled the task.
 fn last_poll(trace: &Trace, now: EventId, task: TaskId) -> Option<TaskId> {
     back_from(trace, now, task).find_map(|event| match event.body() {
         Body::TaskPoll(body) => trace.task_of(event, body.by?),
@@ -134,8 +135,8 @@ fn last_poll(trace: &Trace, now: EventId, task: TaskId) -> Option<TaskId> {
     })
 }
 
-/// Whether nobody can wake the task any more, whose last poll ended with `pend` and left nobody a way to: nobody has polled it
-/// since, or woken it in the midst of that very poll.
+/// Whether nothing can wake the task, whose last poll ended with `pend` and left no waker. That holds if it was not
+/// woken during that poll, and has not been woken or polled since.
 fn is_forsaken(moment: &Moment<'_, '_>, pend: Event<'_>, task: TaskId) -> bool {
     let trace = pend.trace();
     let kind = |event: EventId| trace.event(event).kind();

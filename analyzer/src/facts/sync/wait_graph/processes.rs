@@ -1,4 +1,8 @@
-//! What is known about each process besides its waits: how long it lived, and whether something outside the trace can wake it.
+//! Collects what deadlock detection knows about each process besides its waits: how long it lived, how it ended, and
+//! whether something outside the trace can wake its tasks.
+//!
+//! Much of this comes from a *census*, a snapshot of the process's threads that says which are parked and how many are
+//! not traced.
 
 use peerscope_format::header::StopReason;
 use peerscope_format::value::{Id, Value};
@@ -108,7 +112,8 @@ impl Moment<'_, '_> {
         &self.processes[self.facts.trace().tasks().scope(task).index()]
     }
 
-    /// Whether the runtime has shown that no task can end `wait`. A wait for one particular task is judged by that task.
+    /// Whether the runtime has shown that no task can end `wait`. A wait for one particular task depends on that task
+    /// instead.
     pub(super) fn is_proven(&self, wait: &Wait) -> bool {
         let is_for_any_task = !matches!(wait.on, WaitOn::Lock(_) | WaitOn::Join(_) | WaitOn::Rpc(_));
         is_for_any_task && wait.end.is_none() && self.process(wait.task).proven.contains(&wait.task)

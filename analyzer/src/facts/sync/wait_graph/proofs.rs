@@ -1,7 +1,8 @@
-//! The hangs for which a supervisor may end a run.
+//! Selects the hangs that are certain enough for the `peerscope` command to kill a running test early.
 //!
-//! [`Outlook::Hung`] also covers waits whose known partners are all blocked. That explains a run that has failed, but in Go it
-//! proves nothing, because any goroutine may own the other end of a channel or unlock a mutex.
+//! The verdict [`Outlook::Hung`] also covers a wait for which all tasks that are known to use the channel or lock are
+//! blocked. That is enough to explain a run that has failed. In Go it proves nothing, because any goroutine may own the
+//! other end of a channel or unlock a mutex, so Go hangs need stronger evidence.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;

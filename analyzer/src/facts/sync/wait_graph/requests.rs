@@ -1,4 +1,7 @@
-//! Requests that a task received and then dropped, because the future that handled them was cancelled.
+//! Finds async callers that wait for the reply to a request which its receiver dropped.
+//!
+//! This happens when a task receives and handles requests in one branch of a `select!`. If another branch completes
+//! first, the future that was handling the request is cancelled, and no reply is ever sent.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;

@@ -1,5 +1,8 @@
-//! The scheduling state of async tasks. Their open waits count only while they are suspended, and only if those are all that
-//! they wait for: a task with more wakers than recorded waits also waits for something untracked, such as I/O.
+//! Determines the scheduling state of each async task, such as suspended, woken or blocking its thread, for deadlock
+//! detection.
+//!
+//! An async task's recorded waits block it only while it is suspended, and only if it waits for nothing else. A task
+//! with more wakers than recorded waits also waits for something untraced, such as I/O, and may still continue.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -17,9 +20,11 @@ pub(super) struct Schedule {
     pub(super) active: FxHashSet<TaskId>,
     /// Suspended tasks that were not woken, in a trace that records wakes.
     pub(super) asleep: FxHashSet<TaskId>,
-    /// Those with a waker for every wait. A wait that is satisfied keeps none, so then one belongs to something untracked.
+    /// Tasks that have a waker for every wait. A wait that is already satisfied keeps no waker, so in that case one of
+    /// the wakers belongs to something untracked.
     pub(super) has_all_wakers: FxHashSet<TaskId>,
-    /// Suspended tasks that were woken or wait for a timer, and so need nothing but a thread, and from what time on.
+    /// Suspended tasks that were woken or wait for a timer, and so need only a thread. Each comes with the time from
+    /// which it is runnable.
     pub(super) due: Vec<(TaskId, u64)>,
     /// Tasks that another thread polled last, each with the `task.pend` by which it released that thread, if it has.
     pub(super) on_workers: Vec<(TaskId, Option<EventId>)>,
@@ -209,7 +214,8 @@ fn has_abandoned_combinator(pend: Event<'_>) -> bool {
     wakers.zip(pend.field::<u64>("direct")).is_some_and(|(wakers, direct)| wakers <= direct)
 }
 
-/// Whether a poll would long have ended `wait`. `given` caches the last send on each channel that no receive has followed.
+/// Whether `wait` was satisfied long ago, so that any poll would have ended it. `given` caches the last send on each
+/// channel that no receive has followed.
 fn is_over(moment: &Moment<'_, '_>, wait: &Wait, given: &mut Option<FxHashMap<WaitOn, EventId>>) -> bool {
     let trace = moment.facts.trace();
     let ended = match wait.on {

@@ -1,4 +1,7 @@
-//! Notifications that woke a task which had no use for them, or no task at all.
+//! Recognizes two kinds of lost wakeup that leave a task hung.
+//!
+//! A notification for one waiter may wake the wrong task, which just waits again while the intended task stays blocked.
+//! Or a non-blocking send may be dropped because its receiver was not waiting yet.
 
 use peerscope_format::vocabulary::{Body, Kind};
 

@@ -1,5 +1,7 @@
-//! Tasks that need nothing but a thread, while every thread that could run them is blocked: the workers of an async runtime, or the
-//! threads of a blocking pool. Any one of those threads would do.
+//! Finds tasks that are ready to run but have no thread, because every thread that could run them is blocked.
+//!
+//! The threads are the workers of an async runtime, or those of its pool for blocking jobs. In the wait-for graph, such
+//! a task waits for any one of them.
 
 use std::collections::BTreeMap;
 

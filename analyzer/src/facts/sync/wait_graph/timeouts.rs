@@ -1,4 +1,6 @@
-//! Which waits end by themselves after a time.
+//! Determines which waits have a timeout. Such a wait ends by itself, so it cannot be part of a deadlock.
+//!
+//! A wait has a timeout if its event records one, or if a wait of the same kind has timed out at the same source line.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
@@ -6,9 +8,11 @@ use rustc_hash::FxHashSet;
 use super::Moment;
 use crate::facts::{Facts, Wait, WaitOn};
 
-/// Which sorts of waits have timed out at which lines: those that are open there will as well. Not every emitter says of a wait
-/// that it has a limit before it has ended by it. (Who has waited for a notify in vain waits at the same line for his lock, and
-/// for that without a limit.)
+/// The source lines and event kinds of the waits that have timed out. Open waits that match are assumed to time out
+/// too, because some emitters reveal a timeout only when it expires.
+///
+/// The kind matters. After a wait on a condition variable times out, the task waits for its lock at the same line, and
+/// that wait has no timeout.
 pub(super) fn limited<'t>(facts: &Facts<'t>, waits: &[Wait]) -> FxHashSet<(&'t str, Kind)> {
     if waits.is_empty() {
         return FxHashSet::default();
@@ -40,7 +44,7 @@ impl Moment<'_, '_> {
             || begin.src().zip(begin.kind()).is_some_and(|place| self.limited.contains(&place))
     }
 
-    /// Whether the wait itself says that it ends when its time is over.
+    /// Whether the wait's own event records a timeout.
     pub(super) fn records_timeout(&self, wait: &Wait) -> bool {
         let begin = self.facts.trace().event(wait.begin);
         let limit = match begin.body() {

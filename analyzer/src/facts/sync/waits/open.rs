@@ -1,4 +1,7 @@
-//! What each task has begun and not ended. Only tasks that are waiting take up memory.
+//! Tracks each task's open waits while a trace is scanned from start to end.
+//!
+//! A trace can have very many tasks, but few of them wait at the same time. Idle tasks therefore share one entry, and
+//! only a waiting task takes its own from a pool.
 
 use std::ops::{Index, IndexMut};
 

@@ -1,12 +1,12 @@
-//! Waits of an async task (one that is polled): its futures wait side by side, as the branches of a `select!` or a `join!`.
+//! Reconstructs the waits of an async task, which can wait for several things at once, as in `select!` or `join!`.
 //!
-//! So what one of them does says nothing about the others, and a wait goes on until its own end, the task's end, or
-//! `lost`. Only a join ends with the next poll: a handle may be given up without a word, and is recorded anew by each
-//! poll that still waits for it.
+//! Progress in one future says nothing about the others. A wait therefore lasts until its own end event, the end of the
+//! task, or a loss of events. The exception is a wait for another task to finish, which ends at the next poll. Its
+//! handle may be dropped without a record, so each poll that still waits records the join again.
 //!
-//! A call of an RPC is waited for as elsewhere, with this difference: what else the task waits for meanwhile on channels,
-//! permits and timers is how the call waits for its answer. Where the trace ends in the midst of it, such a wait
-//! is certain and the call's is not, which is then left out.
+//! An RPC counts as a wait by the same rules as in a thread, except that waits on timers, as well as on channels and
+//! semaphores, are treated as part of the call. If the trace ends during such a wait, only that wait is certain, and
+//! the call's is dropped.
 
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind, Waiting};
@@ -24,7 +24,7 @@ impl<'t> Walk<'t, '_> {
         self.end_where(event, task, |on| matches!(on, WaitOn::Join(_)));
     }
 
-    /// An async `task` does something.
+    /// Handles an event of the async `task`.
     pub(super) fn step_among_others(&mut self, event: Event<'t>, kind: Option<Kind>, task: TaskId) {
         let open = &self.tasks[task];
         let begins = kind.is_some_and(|kind| kind.waiting() == Waiting::Begins);
@@ -52,7 +52,7 @@ impl<'t> Walk<'t, '_> {
         }
     }
 
-    /// Leaves out calls that the trace's end cut short while something else was waited for.
+    /// Drops the calls that are open at the end of the trace while their task also waits for something else.
     pub(super) fn forget_calls_during_waits(&mut self) {
         for open in self.tasks.iter().filter(|open| open.maybe_rpc.is_some() && open.waits.len() > 1) {
             for place in &open.waits {
@@ -106,7 +106,7 @@ impl<'t> Walk<'t, '_> {
         }
     }
 
-    /// What the event is the end of. Attempts that never wait (`busy empty full`) end nothing.
+    /// The wait that the event ends. Non-blocking attempts (outcome `busy`, `empty` or `full`) end none.
     fn ended_by(&self, event: Event<'t>, body: &Body<'t>) -> Option<WaitOn> {
         let (file, tables) = (event.source(), self.trace.tables());
         let is_end = |outcome: Option<&str>| !matches!(outcome, Some("busy" | "empty" | "full"));
@@ -116,7 +116,7 @@ impl<'t> Walk<'t, '_> {
         };
         match body {
             Body::LockAcquire(body) if is_end(body.outcome) => Some(WaitOn::Lock(tables.locks.get(file, body.lock?)?)),
-            // The right to initialise is a lock, and who finds it done needs it no more.
+            // One-time initialization is modeled as a lock. A task that finds it complete no longer needs that lock.
             Body::OncePass(body) => Some(WaitOn::Lock(tables.locks.get(file, body.once?)?)),
             Body::SemAcquire(body) if is_end(body.outcome) => {
                 Some(WaitOn::Semaphore(tables.semaphores.get(file, body.sem?)?))
@@ -143,7 +143,7 @@ fn ends_own(kind: Kind) -> bool {
     ) || matches!(kind, Kind::OncePass | Kind::TimerStop | Kind::TimerFire)
 }
 
-/// Whether it may be by such an event that a call waits for its answer.
+/// Whether an async RPC may use events of this kind to wait for its reply.
 fn is_how_calls_wait(kind: Kind) -> bool {
     use Kind::{ChanReceived, ChanRecv, ChanSend, ChanSent, SemAcquire, SemWait, Sleep, SleepEnd, TimerFire, TimerSet};
     matches!(

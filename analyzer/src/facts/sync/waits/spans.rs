@@ -1,4 +1,7 @@
-//! Waits as numbers, without what the events that began them say themselves.
+//! Packed storage for the waits of a trace. A wait is a period in which a task is blocked on something.
+//!
+//! Each wait is three numbers: its first event, the distance to its end, and the object that it waits for. The task and
+//! the duration of a sleep are not stored, because the first event has them.
 
 use std::num::NonZeroU64;
 
@@ -46,7 +49,7 @@ impl Span {
 /// The waits of a trace in the order of their begins.
 #[derive(Debug, Default)]
 pub(super) struct Spans {
-    /// The begin; how far behind it the end is, plus one (0 = it has none); what the wait is for, see [`number`].
+    /// The first event; the distance to the end plus one (0 if there is none); what the wait is for, see [`number`].
     rows: Packed<3>,
     lost: Lost,
 }
@@ -56,7 +59,7 @@ const BEGIN: usize = 0;
 const END: usize = 1;
 const ON: usize = 2;
 
-/// How many bits say what sort of thing a wait is for.
+/// The number of bits that store the kind of object that a wait is for.
 const SORT_BITS: u32 = 4;
 
 impl Spans {
@@ -80,7 +83,7 @@ impl Spans {
         self.rows.lower_bound(0..self.len(), BEGIN, u64::from(event.0) + 1)
     }
 
-    /// The place of the one that began at `event`.
+    /// The index of the wait that began at `event`.
     pub(super) fn began_at(&self, event: EventId) -> Option<usize> {
         self.begun_by(event).checked_sub(1).filter(|place| self.begin(*place) == event)
     }
@@ -90,19 +93,19 @@ impl Spans {
         EventId(self.rows.get(place, BEGIN) as u32)
     }
 
-    /// The places of the waits that are known to go on at the trace's end.
+    /// The indexes of the waits that are known to be open at the end of the trace.
     pub(super) fn open(&self) -> impl Iterator<Item = usize> {
         let unended = self.rows.scan([END]).enumerate().filter(|(_, [end])| *end == 0);
         unended.map(|(place, _)| place).filter(|place| self.lost.of(*place, EventId(0)).is_none())
     }
 
-    /// The places of the waits for locks.
+    /// The indexes of the waits for locks.
     pub(super) fn on_locks(&self) -> impl Iterator<Item = usize> {
         let all = self.rows.scan([ON]).enumerate();
         all.filter_map(|(place, [on])| matches!(of_number(on, || None), WaitOn::Lock(_)).then_some(place))
     }
 
-    /// The whole wait, which is one of `trace`.
+    /// Decodes the wait at `place`. `trace` must be the trace that it came from.
     pub(super) fn wait(&self, trace: &Trace, place: usize) -> Wait {
         let [begin, end, on] = self.rows.row(place);
         let begin = EventId(begin as u32);
@@ -116,8 +119,8 @@ impl Spans {
     }
 }
 
-/// What a wait is for: its sort in the lower bits, above them its row in the table of that sort. Of a sleep the event says how
-/// long.
+/// Encodes what a wait is for: the kind of object in the low bits, and the object's index above them. The duration of a
+/// sleep is not stored.
 fn number(on: WaitOn) -> u64 {
     let (sort, row) = match on {
         WaitOn::Lock(lock) => (0, lock.index()),
@@ -135,7 +138,7 @@ fn number(on: WaitOn) -> u64 {
     (row as u64) << SORT_BITS | sort
 }
 
-/// What [`number`] has made a number of; `for_ns` says how long a sleep is.
+/// Decodes the result of [`number`]. `for_ns` supplies the duration of a sleep.
 fn of_number(number: u64, for_ns: impl Fn() -> Option<u64>) -> WaitOn {
     let row = (number >> SORT_BITS) as usize;
     match number & ((1 << SORT_BITS) - 1) {
