@@ -1,7 +1,15 @@
-//! The events of a run, and tables of the objects that they refer to. Start with [`Trace::events`].
+//! The in-memory model of a recorded run: its events, and tables of the objects that they refer to, such as tasks,
+//! locks and RPCs. Start with [`Trace::events`].
 //!
-//! [`Trace`] is columnar and uses about 6 bytes per event plus the event's fields, which are decoded on demand
-//! ([`Event::body`]). This module does no I/O.
+//! A [`Trace`] can have millions of events, so it is stored in columns. It uses about 6 bytes per event plus the
+//! event's fields, which are decoded on demand ([`Event::body`]). This module does no I/O.
+//!
+//! These terms are used throughout:
+//!
+//! - A *line* is the sequence of one task's events in program order.
+//! - An *edge* is a happens-before relation between events of different lines, such as a send and its receive.
+//! - A *scope* is the context of an event: its file, test, cluster, peer, task and Raft term.
+//! - A *shape* is the layout of an event record: its kind, and the names and encodings of its fields.
 
 mod build;
 mod clock;
@@ -72,14 +80,14 @@ pub struct Trace {
     scopes: Scopes,
     /// By base scope: a summary of its events. Built on first use.
     seen: OnceLock<Vec<Seen>>,
-    /// Which kinds of events stand where, once they are in their order.
+    /// An index of the event kinds in each block of events. It reflects the final order of the trace.
     present: Present,
     columns: Columns,
     line_count: usize,
     lines: OnceLock<EventLists>,
     has_terms: OnceLock<bool>,
     tables: Tables,
-    /// Built on first use: most queries need no task's life.
+    /// The lifetimes of tasks. Built on first use, because most queries do not need them.
     tasks: OnceLock<Tasks>,
     edges: Edges,
     /// Whether the clock of any file is corrected.
@@ -95,7 +103,7 @@ pub struct Source {
     pub header: TraceHeader,
     /// When recording began, in ns since the start of the earliest file from the same machine, whose clock it shares.
     pub begin_ns: u64,
-    /// What turns the time of its machine into that of the run.
+    /// Converts timestamps from the clock of its machine to the common time of the run.
     #[doc(hidden)]
     pub clock: Correction,
     /// The number of its events in the trace.
@@ -127,16 +135,16 @@ impl Source {
     }
 }
 
-/// A shape of one file.
+/// An event layout, with the file that defines it.
 #[derive(Debug)]
 struct SourceShape {
     source: SourceId,
     resolved: ResolvedShape,
-    /// Whether it has a field that says whether the state was read back from disk; hardly any has.
+    /// Whether it has the `restored` field, which marks state that was read back from disk. Few shapes do.
     may_restore: bool,
 }
 
-/// Whose events are: what stands at their heads. Each may be unknown.
+/// The context in which an event was recorded. Every part but the file may be unknown.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Scope {
@@ -150,13 +158,13 @@ pub struct Scope {
     pub peer: Option<PeerId>,
     /// The peer's incarnation, from 0; unknown counts as the first.
     pub incarnation: u64,
-    /// Whether the event says which incarnation of the peer wrote it.
+    /// Whether the incarnation was recorded, rather than assumed to be 0.
     pub says_incarnation: bool,
     /// The task.
     pub task: Option<TaskId>,
     /// The peer's current term.
     pub term: Option<Term>,
-    /// The sequence of events in program order.
+    /// The line: the sequence of events in program order that the event belongs to.
     pub line: Option<LineId>,
 }
 
@@ -192,7 +200,7 @@ impl Trace {
         Events::new(self, 0, self.len())
     }
 
-    /// When its events were, in ns, in the trace's order.
+    /// Returns the timestamps of all events, in ns, in trace order.
     #[doc(hidden)]
     pub fn times(&self) -> impl Iterator<Item = u64> {
         (0..self.len().div_ceil(BLOCK)).flat_map(|block| {
@@ -201,7 +209,7 @@ impl Trace {
             if self.is_corrected {
                 let mut scopes = [0; BLOCK];
                 self.columns.read_scopes(block, &mut scopes);
-                // Behind the last event stands anything.
+                // The entries after the last event are unspecified.
                 for (time, scope) in times.iter_mut().zip(scopes).take(self.len() - block * BLOCK) {
                     *time = self.source(self.scopes.base(scope as u32).source).clock.apply(*time);
                 }
@@ -263,7 +271,7 @@ impl Trace {
         of_kind.any(|shape| shape.resolved.shape.fields.iter().any(|one| &*one.name == field))
     }
 
-    /// Adds to what the programs said of themselves: `key` is `value` for all that did not say.
+    /// Sets the metadata `key` to `value` for every file that does not have that key.
     #[doc(hidden)]
     pub fn assume(&mut self, key: &str, value: &Value) {
         for source in &mut self.sources {
@@ -341,13 +349,13 @@ impl Trace {
         self.lifetime(task).line.map_or_else(EventList::default, |line| self.line_events(line))
     }
 
-    /// How many lines there are.
+    /// Returns the number of lines. A line is the sequence of one task's events in program order.
     #[doc(hidden)]
     pub fn line_count(&self) -> usize {
         self.line_count
     }
 
-    /// The events of `line` in program order. The first who asks for any line's waits until those of all are sorted.
+    /// Returns the events of `line` in program order. The first call builds the index for all lines.
     #[doc(hidden)]
     pub fn line_events(&self, line: LineId) -> EventList<'_> {
         self.lines.get_or_init(|| lines::of_trace(self)).of(line.index())
@@ -383,26 +391,27 @@ impl Trace {
         self.tables.tasks.set_name(task, name);
     }
 
-    /// The same of a peer.
+    /// As [`Trace::name_task`], for a peer.
     pub(crate) fn name_peer(&mut self, peer: PeerId, name: &str) {
         self.tables.peers.set_name(peer, name);
     }
 
-    /// Which events of other lines each event is known to follow.
+    /// The happens-before edges between events of different lines.
     pub(crate) fn edges(&self) -> &Edges {
         &self.edges
     }
 
-    /// Which events of other lines the events from `first` on are known to follow: each with one of those right before it, which
-    /// is given first; in the order of those that follow.
+    /// Returns the happens-before edges between lines as `(cause, effect)` pairs, sorted by effect. Only edges whose
+    /// effect is `first` or a later event are included.
     #[doc(hidden)]
     pub fn follows_from(&self, first: EventId) -> impl Iterator<Item = (EventId, EventId)> {
         self.edges.from(first).map(|edge| (edge.giver, edge.taker))
     }
 
-    /// How `event` came about: the last event of another line that is known to have happened before it, behind the event of its own line
-    /// that learned of it. `None` if there is none, or none among the last 10,000 events of its line. That somebody had a lock
-    /// which was free again says little: it counts only if there is nothing else.
+    /// Returns the latest edge into the line of `event`, at or before `event`, as `(own event, cause on another line)`.
+    ///
+    /// Returns `None` if the last 10,000 events of the line have no such edge. Acquiring an uncontended lock explains
+    /// little, so such an edge is returned only if no other is found.
     #[doc(hidden)]
     pub fn learned_from(&self, event: EventId) -> Option<(EventId, EventId)> {
         let mut line = std::iter::successors(Some(event), |event| self.previous_in_line(*event)).take(10_000);
@@ -416,8 +425,10 @@ impl Trace {
         Some((news.taker, news.giver))
     }
 
-    /// What `event` led to: the first event of another line that learned of it, or of what followed it on its own line, which is given first.
-    /// `None` if there is none, or none soon. Locks count as in [`Trace::learned_from`].
+    /// Returns the first edge out of the line of `event`, at or after `event`, as
+    /// `(own event, effect on another line)`.
+    ///
+    /// Returns `None` if the next 200,000 edges include no such edge. Locks are treated as in [`Trace::learned_from`].
     #[doc(hidden)]
     pub fn told_to(&self, event: EventId) -> Option<(EventId, EventId)> {
         let line = self.event(event).line()?;
@@ -428,7 +439,7 @@ impl Trace {
         Some((news.giver, news.taker))
     }
 
-    /// Whether an edge is more than that a task took a lock for which it had not to wait.
+    /// Whether `edge` is anything other than the acquisition of a lock that the task did not have to wait for.
     fn is_news(&self, edge: Edge) -> bool {
         let takes_lock = self.event(edge.taker).kind() == Some(Kind::LockAcquire);
         !takes_lock || self.previous_in_line(edge.taker).is_some_and(|before| before < edge.giver)
@@ -470,7 +481,8 @@ impl Trace {
         (lives.collect(), numbers.len())
     }
 
-    /// Counts further: what a file calls incarnation 0 of a peer is the one that `before` says.
+    /// Renumbers incarnations across files: adds `before(file, peer)` to each incarnation that a file recorded for a
+    /// peer.
     pub(crate) fn count_incarnations(&mut self, before: impl Fn(SourceId, PeerId) -> u64) {
         for scope in &mut self.scopes.bases {
             if let Some(peer) = scope.peer {

@@ -1,4 +1,8 @@
-//! Building a trace: events are taken in as their files hold them, then put into one order.
+//! Builds a [`Trace`] from decoded events.
+//!
+//! A [`Draft`] first collects the events in file order. [`Draft::connect`] then fills the tables of objects (tasks,
+//! locks and so on) and finds the happens-before edges. Finally, [`Draft::finish`] puts the events into the order that
+//! the reader computed from those edges.
 
 use std::ops::Range;
 use std::sync::OnceLock;
@@ -20,30 +24,30 @@ use super::{
 };
 use crate::parallel;
 
-/// Events are numbered with 32 bits, of which the last values have meanings of their own.
+/// Event ids have 32 bits, and the highest values are reserved as markers.
 const MAX_EVENTS: usize = u32::MAX as usize - 16;
 
-/// How many events are walked between two words on the progress.
+/// The number of events between two progress reports.
 const BETWEEN_WORDS: usize = 1 << 16;
 
-/// A trace whose events are still in the order in which they were taken in.
+/// A trace under construction. Its events are still in the order in which they were appended.
 #[derive(Debug)]
 pub(crate) struct Draft {
-    /// Its columns are empty until no more events come.
+    /// Its columns stay empty until [`Draft::connect`] is called.
     trace: Trace,
     growing: Growing,
     scopes: Interner,
     edges: Vec<Edge>,
 }
 
-/// Where the events of a draft go.
+/// How to reorder the events of a draft.
 #[derive(Debug)]
 pub(crate) enum Order {
-    /// They stay.
+    /// Keep the order.
     Same,
-    /// Few go elsewhere: by place, and in that order, the event that is to stand there.
+    /// Move a few events. Each pair is `(new position, old position)`, sorted by new position.
     Moved(Vec<(u32, u32)>),
-    /// All go elsewhere: each, named once by its place, in the order in which they are to stand.
+    /// Reorder all events. The list has the old position of every event, in the new order.
     New(Vec<u32>),
 }
 
@@ -67,17 +71,17 @@ impl Draft {
         Draft { trace, growing: Growing::default(), scopes: Interner::default(), edges: Vec::new() }
     }
 
-    /// How many events were taken in.
+    /// The number of events appended so far.
     pub(crate) fn len(&self) -> usize {
         self.growing.len() + self.trace.len()
     }
 
-    /// The events in the order in which they were taken in, once they are connected.
+    /// The events in the order in which they were appended. Valid after [`Draft::connect`].
     pub(crate) fn trace(&self) -> &Trace {
         &self.trace
     }
 
-    /// Which events each is known to follow, by taker, then by giver, once they are connected.
+    /// The happens-before edges, sorted by taker and then by giver. Valid after [`Draft::connect`].
     pub(crate) fn edges(&self) -> &[Edge] {
         &self.edges
     }
@@ -87,7 +91,7 @@ impl Draft {
         SourceId::from_index(self.trace.sources.len() - 1)
     }
 
-    /// The row of a shape; `None` if there are too many to tell apart.
+    /// Adds a shape and returns its row, or `None` if the limit on shapes is reached.
     pub(crate) fn add_shape(&mut self, source: SourceId, resolved: ResolvedShape) -> Option<u32> {
         let row = self.trace.shapes.len();
         (row < MAX_SHAPES).then(|| {
@@ -126,30 +130,33 @@ impl Draft {
         self.scopes.row(base, task, &mut self.trace.tables.tasks)
     }
 
-    /// Makes room for events whose own fields take so many `bytes`, or fewer: growing would copy those that are there.
+    /// Reserves space for `bytes` bytes of event fields, to avoid copying them when the buffer grows.
     pub(crate) fn reserve(&mut self, bytes: usize) {
         self.growing.reserve(bytes);
     }
 
-    /// Takes in some `events` of `part`, all of this `source` and this `scope`. There must be room.
+    /// Appends the range `events` of `part`, which all belong to `source` and `scope`. The caller must stay within
+    /// [`Draft::remaining_capacity`].
     #[inline]
     pub(crate) fn append(&mut self, source: SourceId, part: &Part, events: Range<usize>, scope: u32) {
         self.trace.sources[source.index()].events += events.len() as u32;
         self.growing.append(part, events, scope);
     }
 
-    /// How many more events can be numbered.
+    /// How many more events fit before the ids run out.
     pub(crate) fn remaining_capacity(&self) -> usize {
         MAX_EVENTS - self.len()
     }
 
-    /// Enters all that the events name into the tables, and finds which events follow which of other lines. `goes_on` is
-    /// told now and then how many are done, and ends it (`false`) where it says no.
+    /// Adds every object that the events refer to to the tables, and finds the happens-before edges between lines.
+    ///
+    /// `goes_on` is called periodically with the number of events processed. If it returns `false`, this function stops
+    /// and returns `false`.
     pub(crate) fn connect(&mut self, goes_on: &mut dyn FnMut(usize) -> bool) -> bool {
         self.trace.columns = std::mem::take(&mut self.growing).finish();
         (self.trace.scopes, self.trace.line_count) = std::mem::take(&mut self.scopes).finish();
         self.trace.present = Present::new(&self.trace);
-        // The tables are taken out for the walk, which reads the events that stand beside them.
+        // Move the tables out of the trace, so that they can be changed while its events are borrowed.
         let mut tables = std::mem::take(&mut self.trace.tables);
         let mut locks = Locks::new(std::mem::take(&mut tables.locks));
         let mut task_tables = Tables { tasks: std::mem::take(&mut tables.tasks), ..Tables::default() };
@@ -198,7 +205,7 @@ impl Draft {
         true
     }
 
-    /// From here on the times of `source` are those of the run, as `clock` says.
+    /// Sets the correction that converts the timestamps of `source` to the time of the run.
     pub(crate) fn correct(&mut self, source: SourceId, clock: Correction) {
         self.trace.sources[source.index()].clock = clock;
         self.trace.is_corrected |= !clock.is_none();
@@ -229,8 +236,8 @@ impl Draft {
     }
 }
 
-/// Hands all events of the `wanted` shapes to `take_in`, in their order; `false` if `goes_on` ended it, which is told now
-/// and then how many are done.
+/// Calls `take_in` for each event of the `wanted` shapes, in order. Reports progress to `goes_on` periodically, and
+/// returns `false` as soon as that does.
 fn walk<'t>(
     trace: &'t Trace,
     wanted: impl Fn(usize) -> bool,
@@ -250,14 +257,14 @@ fn walk<'t>(
     true
 }
 
-/// What events of one shape can tell at all; the rest need not be decoded.
+/// Which passes of [`Draft::connect`] need the events of a shape. The other passes skip them without decoding.
 #[derive(Clone, Copy)]
 struct Concerns {
-    /// They name a lock, or take or release one.
+    /// The events refer to a lock, for example to acquire or release it.
     locks: bool,
-    /// They name a task, or begin, end or poll one.
+    /// The events refer to a task, or begin, end or poll one.
     tasks: bool,
-    /// They name other things, or follow events of other lines for another reason.
+    /// The events refer to other objects, or create edges for another reason.
     others: bool,
 }
 
@@ -267,10 +274,10 @@ impl Concerns {
         let own = own.iter().filter(|info| shape.shape.fields.iter().any(|field| *field.name == *info.name));
         let (mut locks, mut others) = (false, false);
         for field in own.filter(|field| matches!(field.ty, FieldType::Id | FieldType::Ids | FieldType::IdSets)) {
-            // Only the fields of this name are ids of locks.
+            // Only fields called `lock` hold lock ids.
             if field.name == "lock" { locks = true } else { others = true }
         }
-        // Of some, the head names the thing.
+        // For these kinds, the object is identified by the event's scope rather than by a field.
         use Kind::{PeerStart, TaskBegin, TaskEnd, TaskPoll, TestBegin};
         others |= matches!(shape.kind, Some(TaskBegin | TaskEnd | TaskPoll | TestBegin | PeerStart));
         let is_of_task = shape.kind.is_some_and(|kind| kind.name().starts_with("task."));
@@ -278,7 +285,7 @@ impl Concerns {
     }
 }
 
-/// The id that a context carries, if it is one.
+/// Converts a value of a context to an id, if it is an integer or a string.
 fn id_of(value: Option<&Value>) -> Option<Id<'_>> {
     Id::from_value(match value? {
         Value::U64(number) => ValueRef::U64(*number),

@@ -1,82 +1,88 @@
-//! The clock of a file beside that of the run. Events keep the times that their file gives them; what that is in the time of
-//! the run is worked out when somebody asks.
+//! Converts the timestamps of one trace file to the common time of the run.
+//!
+//! Files from different machines have different clocks. Each file therefore gets a linear [`Correction`], made of an
+//! offset and a drift. Events keep their recorded timestamps, and the correction is applied on access, so that only one
+//! column of timestamps is stored.
 
-/// What turns the times of a file's clock into times of the run, and how sure that is.
+/// A linear map from a file's timestamps to the time of the run, with its error bound.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Correction {
-    /// When the file's clock showed this, its drift had done nothing yet.
+    /// The time on the file's clock from which the drift is measured.
     pivot_ns: u64,
-    /// What is added to its times: how much at the pivot, and how much more for each ns since; both in parts of a ns.
+    /// The offset at the pivot. `drift` is the additional offset per ns after the pivot. Both are fixed-point numbers,
+    /// in units of 2^-`PART_BITS` ns.
     offset: i128,
     drift: i64,
     accuracy: Accuracy,
 }
 
-/// How far the times of a file can be off from those of the run.
+/// The error bound of a file's corrected timestamps.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Accuracy {
-    /// Not at all: its clock is the one to which all others are compared.
+    /// No error: this is the reference clock, to which all others are aligned.
     Reference,
-    /// By no more than so many ns at any of its events. Messages both ways say so, if both clocks are steady.
+    /// The error is at most this many ns at every event. The bound follows from messages in both directions, and
+    /// assumes that both clocks ran at a constant rate.
     Within(u64),
-    /// By any time: no messages went both ways between its clock and the reference, not by way of others either. It is moved just so
-    /// far that none arrives before it was sent.
+    /// No bound: this clock and the reference did not exchange messages in both directions, even indirectly. The clock
+    /// is shifted just enough that no message arrives before it was sent.
     Unknown,
-    /// By any time: its clock was set or ran unevenly, so that some messages seem to arrive before they were sent.
+    /// No bound: the clock jumped or ran unevenly, so some messages appear to arrive before they were sent.
     Unsteady,
 }
 
-/// A ns has so many parts: 2 to this power.
+/// The number of fractional bits in a fixed-point time. One *part* is 2^-`PART_BITS` ns.
 const PART_BITS: u32 = 50;
 
 impl Correction {
-    /// The clock of the run itself.
+    /// The identity correction, for the reference clock.
     pub const NONE: Correction = Correction { pivot_ns: 0, offset: 0, drift: 0, accuracy: Accuracy::Reference };
 
     pub(crate) const PARTS_PER_NS: i128 = 1 << PART_BITS;
 
-    /// Adds `whole_ns + part_ns` at the moment `pivot_ns`, and `drift` ns more for each ns after it; that must be less than 1.
+    /// Creates a correction that adds `whole_ns + part_ns` at time `pivot_ns`, plus `drift` ns for each ns after that.
+    /// `drift` must be less than 1.
     pub(crate) fn new(pivot_ns: u64, whole_ns: i128, part_ns: f64, drift: f64, accuracy: Accuracy) -> Correction {
         let parts = (1_u64 << PART_BITS) as f64;
         let offset = (whole_ns << PART_BITS).saturating_add((part_ns * parts) as i128);
         Correction { pivot_ns, offset, drift: (drift * parts) as i64, accuracy }
     }
 
-    /// The time of the run when the file's clock showed `ns`. What is later by that clock is never earlier in the run.
+    /// Converts `ns` on the file's clock to the time of the run. The conversion is monotonic.
     pub(crate) fn apply(&self, ns: u64) -> u64 {
         (self.parts(ns) >> PART_BITS).clamp(0, u64::MAX.into()) as u64
     }
 
-    /// The same before it is rounded down, in parts of a ns.
+    /// As [`Correction::apply`], but returns the fixed-point value before rounding down.
     pub(crate) fn parts(&self, ns: u64) -> i128 {
         let since = i128::from(ns) - i128::from(self.pivot_ns);
         (i128::from(ns) << PART_BITS) + self.offset + since * i128::from(self.drift)
     }
 
-    /// This, with all times later by so many parts of a ns.
+    /// Returns this correction with all times shifted later by the fixed-point amount `parts`.
     pub(crate) fn later(self, parts: i128) -> Correction {
         Correction { offset: self.offset + parts, ..self }
     }
 
-    /// By how much the file's clock is behind that of the run when the file begins, in ns; negative if it is ahead.
+    /// Returns how far the file's clock lags the run's at the start of the file, in ns. Negative if it is ahead.
     pub fn offset_ns(&self) -> i64 {
         (self.offset >> PART_BITS).clamp(i64::MIN.into(), i64::MAX.into()) as i64
     }
 
-    /// By how much the file's clock is slow, in ns a second (parts per thousand million); negative if it is fast. 0 unless
-    /// messages show it.
+    /// Returns how slow the file's clock runs, in parts per billion (ns per second). The value is negative for a fast
+    /// clock, and 0 unless the messages show a drift.
     pub fn drift_ppb(&self) -> i64 {
         ((i128::from(self.drift) * 1_000_000_000) >> PART_BITS) as i64
     }
 
-    /// How sure all that is.
+    /// Returns the error bound of the corrected timestamps.
     pub fn accuracy(&self) -> Accuracy {
         self.accuracy
     }
 
-    /// Whether any time is changed by it.
+    /// Returns whether the correction leaves all timestamps unchanged.
     pub fn is_none(&self) -> bool {
         self.offset == 0 && self.drift == 0
     }

@@ -1,25 +1,29 @@
-//! The columns of events: about 6 bytes an event, and the bytes of their own fields.
+//! Columnar storage for the events of a trace.
+//!
+//! Each event's timestamp, context (scope) and record layout (shape) are bit-packed, which takes about 6 bytes per
+//! event. The event's own fields stay encoded, in one shared byte buffer.
 
 use std::ops::Range;
 
 use super::EventId;
 use super::packed::{BLOCK, Packed, Packer};
 
-/// How many bits of a part's place say where the values stand.
+/// The number of low bits of [`Part::place`] that hold the offset of an event's values.
 const OFFSET_BITS: u32 = 40;
-/// The most shapes that a part can tell apart.
+/// The number of shapes that fit in the remaining bits.
 pub(crate) const MAX_SHAPES: usize = 1 << (64 - OFFSET_BITS);
 
-/// The columns of heads: ns since the trace's start; rows in [`super::Trace::scopes`] and in [`super::Trace::shapes`].
+/// The column indexes of `heads`: the time in ns since the start of the trace, and the event's rows in
+/// [`super::Trace::scopes`] and [`super::Trace::shapes`].
 const TS: usize = 0;
 const SCOPE: usize = 1;
 const SHAPE: usize = 2;
 
-/// One row an event.
+/// The event columns, with one row per event.
 #[derive(Debug, Default)]
 pub(super) struct Columns {
     heads: Packed<3>,
-    /// Simulated time in ns, plus one; 0 = unknown. Shorter than the others where nothing after it has one.
+    /// Simulated time in ns, plus one; 0 means unknown. The column may end after the last event that has one.
     simulated: Packed<1>,
     /// Where in `values` the encoded fields begin.
     places: Packed<1>,
@@ -71,7 +75,7 @@ impl Columns {
         self.heads.read(block, SHAPE, into);
     }
 
-    /// The event's values and all that follow them: a record knows its own end.
+    /// The encoded fields of the event, followed by those of other events. The decoder knows where a record ends.
     #[inline(never)]
     pub(super) fn values_of(&self, id: EventId) -> &[u8] {
         &self.values[self.places.get(id.0 as usize, 0) as usize..]
@@ -84,33 +88,33 @@ impl Columns {
         std::hint::black_box(events.fold(0, |any, id| any | first_byte(id).unwrap_or(0)));
     }
 
-    /// The simulated time in ns that stands at the event's head.
+    /// The simulated time in the event's record header, in ns.
     #[inline]
     pub(super) fn simulated(&self, id: EventId) -> Option<u64> {
         let is_known = (id.0 as usize) < self.simulated.len();
         if is_known { self.simulated.get(id.0 as usize, 0).checked_sub(1) } else { None }
     }
 
-    /// Whether any event has a simulated time at its head.
+    /// Whether any record header has a simulated time.
     pub(super) fn is_simulated(&self) -> bool {
         !self.simulated.is_empty()
     }
 
-    /// The events but for those of `moved`, which says by place, and in that order, which event now stands there. Their values
-    /// stay where they are.
+    /// Moves a few events. `moved` has `(new position, old position)` pairs, sorted by new position. The encoded fields
+    /// are not moved.
     pub(super) fn rearranged(self, moved: &[(u32, u32)]) -> Columns {
         let Columns { heads, simulated, places, values } = self;
         let simulated = if simulated.is_empty() {
             simulated
         } else {
-            // It may be shorter than the others.
+            // This column may be shorter than the others, so pad it first.
             let unknown = std::iter::repeat_n([0], heads.len() - simulated.len());
             simulated.rows().chain(unknown).collect::<Packed<1>>().rearranged(moved)
         };
         Columns { heads: heads.rearranged(moved), simulated, places: places.rearranged(moved), values }
     }
 
-    /// The events in `order`, which names each once.
+    /// Reorders all events. `order` has the old position of every event, in the new order.
     pub(super) fn in_order(self, order: &[u32]) -> Columns {
         let Columns { heads, simulated, places, values } = self;
         let heads_and_times = || {
@@ -125,7 +129,7 @@ impl Columns {
     }
 }
 
-/// The values in `order`, and where those of each event then begin.
+/// Copies the encoded fields in `order`. Returns each event's new offset, and the new buffer.
 fn in_order(places: &Packed<1>, values: &[u8], order: &[u32]) -> (Packed<1>, Vec<u8>) {
     let mut moved = Vec::with_capacity(values.len());
     let begin = |event: usize| if event < places.len() { places.get(event, 0) as usize } else { values.len() };
@@ -151,7 +155,7 @@ impl Growing {
         self.heads.len()
     }
 
-    /// Makes room for events whose own fields take so many `bytes`, or fewer.
+    /// Reserves space for `bytes` bytes of event fields.
     pub(super) fn reserve(&mut self, bytes: usize) {
         self.values.reserve(bytes);
     }
@@ -166,7 +170,7 @@ impl Growing {
             self.simulated.extend(part.simulated[known].iter().map(|time| [*time]));
         }
         let values = part.offset(events.start)..part.offset(events.end);
-        // Where the part's first value would stand: perhaps before the first of all.
+        // The offset that the part's first value would have in `self.values`. It can be negative, hence the wrapping.
         let base = (self.values.len() as u64).wrapping_sub(values.start as u64);
         self.values.extend_from_slice(&part.values[values]);
         for event in events {
@@ -183,21 +187,21 @@ impl Growing {
     }
 }
 
-/// Events that follow one another in a file, apart from their scopes: what threads can decode side by side.
+/// Consecutive decoded events of one file, without their scopes. A part can be built on a separate thread.
 #[derive(Debug, Default)]
 pub(crate) struct Part {
     ts: Vec<u64>,
     /// As [`Columns::simulated`].
     simulated: Vec<u64>,
-    /// Row of the shape, and in the lower bits where in `values` the event's own begin.
+    /// The row of the event's shape in the high bits, and its offset in `values` in the low bits.
     place: Vec<u64>,
     values: Vec<u8>,
 }
 
 impl Part {
-    /// A part with room for the events of a chunk of `bytes`.
+    /// Creates a part with capacity for the events of a chunk of `bytes` bytes.
     pub(crate) fn with_capacity(bytes: usize) -> Part {
-        // Hardly a record is shorter than 8 bytes.
+        // Few records are shorter than 8 bytes.
         let events = bytes / 8;
         Part {
             ts: Vec::with_capacity(events),
@@ -211,7 +215,7 @@ impl Part {
         self.ts.len()
     }
 
-    /// When its events were, in ns.
+    /// The timestamps of its events, in ns.
     #[inline]
     pub(crate) fn times(&self) -> &[u64] {
         &self.ts
@@ -223,13 +227,13 @@ impl Part {
         (self.place[event] >> OFFSET_BITS) as u32
     }
 
-    /// Where the values of an event begin; for the one behind the last, where all end.
+    /// The offset of an event's values. For the index after the last event, this is the end of all values.
     #[inline]
     fn offset(&self, event: usize) -> usize {
         self.place.get(event).map_or(self.values.len(), |place| (place & ((1 << OFFSET_BITS) - 1)) as usize)
     }
 
-    /// Takes in an event whose `values` have been walked once; `shape` is a row of the draft.
+    /// Appends an event whose encoded `values` the decoder has already scanned. `shape` is a row of the draft.
     #[inline]
     pub(crate) fn push(&mut self, ts: u64, simulated: Option<u64>, shape: u32, values: &[u8]) {
         if let Some(simulated) = simulated {

@@ -1,9 +1,13 @@
-//! The cross edges of happens-before: which event of another line each event is known to follow.
+//! Derives the happens-before edges between tasks, such as from a message's send to its receive.
 //!
-//! This is the one place that says what orders events of different lines. A kind that gives or takes a [`Signal`] is a
-//! row in [`Collector::take_in`]. What has a number or an order of its own has a module: [`items`] of channels,
-//! [`notifies`], [`groups`], the [`versions`] of atomic variables; locks, where one release frees many, have [`Locks`]
-//! and [`super::grants`]. The merge of files and [`crate::order`] both use the result.
+//! The events of one task form a *line*, which program order already orders. An edge connects two lines: its *giver* is
+//! the earlier event, and its *taker* the later one. This module is the only place that defines which events create
+//! edges. Both the merging of files and [`crate::order`] use the result.
+//!
+//! A simple pairing, such as spawn and begin, is a [`Signal`] with a match arm in [`Collector::take_in`]. Primitives
+//! that have sequence numbers or their own ordering rules have a module each: [`items`] for channels, [`notifies`] for
+//! condition variables, [`groups`] for wait groups and [`versions`] for atomics. One lock release can precede many
+//! acquisitions, so locks are handled by [`Locks`] and [`super::grants`].
 
 mod after_last;
 mod groups;
@@ -26,10 +30,10 @@ use super::naming::OfLock;
 use super::packed::Packed;
 use super::{Dense, Event, EventId, LineId, LockId, SourceId, Table, Tables, Trace};
 
-/// For each event, the events of other lines right before it. Together with the lines this is happens-before.
+/// For each event, its direct predecessors on other lines. Together with program order, they define happens-before.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Edges {
-    /// Sorted by taker, then by giver; no pair stands twice. Taker, and how far before it the giver stands.
+    /// Rows of `(taker, taker - giver)`, sorted by taker and then by giver, without duplicates.
     pairs: Packed<2>,
 }
 
@@ -57,8 +61,8 @@ impl Edge {
 }
 
 impl Edges {
-    /// The edges of events that `place` has put where they now stand. Those that this order contradicts are left out, and
-    /// counted.
+    /// Renumbers the events of `edges` with `place`, which maps old ids to final ones. Edges that point backwards in
+    /// the final order are dropped, and their number is returned.
     pub(crate) fn new(mut edges: Vec<Edge>, place: impl Fn(EventId) -> EventId) -> (Self, u64) {
         let before = edges.len();
         edges.iter_mut().for_each(|edge| *edge = Edge { taker: place(edge.taker), giver: place(edge.giver) });
@@ -76,12 +80,12 @@ impl Edges {
         (first..since(first, u64::from(takers.end().0) + 1)).map(|place| Edge::unpack(self.pairs.row(place)))
     }
 
-    /// The edges from that taker on, in their order.
+    /// The edges whose taker is `taker` or a later event, in order.
     pub(crate) fn from(&self, taker: EventId) -> impl Iterator<Item = Edge> {
         self.to(taker..=EventId(u32::MAX))
     }
 
-    /// The edges to `last` and to whatever stands before it, the latest taker first.
+    /// The edges whose taker is `last` or an earlier event, in reverse order.
     pub(crate) fn back_from(&self, last: EventId) -> impl Iterator<Item = Edge> {
         self.to(EventId(0)..=last).rev()
     }
@@ -92,7 +96,7 @@ impl Edges {
     }
 }
 
-/// Brings `edges` into the order of their takers and givers; none stands twice.
+/// Sorts `edges` by taker and then by giver, and removes duplicates.
 pub(super) fn in_order(mut edges: Vec<Edge>) -> Vec<Edge> {
     sort(&mut edges);
     edges.dedup();
@@ -101,12 +105,12 @@ pub(super) fn in_order(mut edges: Vec<Edge>) -> Vec<Edge> {
 
 /// Sorts by taker, then by giver.
 fn sort(pairs: &mut [Edge]) {
-    // One number to compare instead of two takes half the time. They come in a few long runs that are sorted already,
-    // which a stable sort merges.
+    // Comparing one number instead of two halves the time. The input consists of a few long sorted runs, which a stable
+    // sort merges.
     pairs.sort_by_key(|edge| u64::from(edge.taker.0) << 32 | u64::from(edge.giver.0));
 }
 
-/// What one event gives and another takes.
+/// A kind of edge where one event per object is the giver, and the takers are matched by the object's id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Signal {
     /// `task.spawn` to `task.begin`, by task.
@@ -130,15 +134,15 @@ fn is_ok(outcome: Option<&str>) -> bool {
 }
 
 const SIGNALS: usize = Signal::Closed as usize + 1;
-/// Nobody gave the signal.
+/// Marks a signal that no event gave.
 const NO_GIVER: u32 = u32::MAX;
-/// Several events gave it: whom a taker follows is not known.
+/// Marks a signal that several events gave. The giver is ambiguous, so no edge is created.
 const SEVERAL: u32 = u32::MAX - 1;
 
-/// Gathers edges while the events of a trace pass by, in any order that keeps each line's.
+/// Collects edges from a stream of events. The events may come in any order that preserves program order.
 #[derive(Debug, Default)]
 pub(super) struct Collector {
-    /// By signal, by object: the giver.
+    /// The giver, indexed by signal and then by object.
     given: [Vec<u32>; SIGNALS],
     taken: Vec<(Signal, u32, EventId)>,
     items: Items,
@@ -148,8 +152,8 @@ pub(super) struct Collector {
     wakes: after_last::Wakes,
 }
 
-/// Gathers the locks and their grants while the events that name locks pass by, in any order that keeps each line's. It
-/// shares nothing with a [`Collector`], so that each can have a thread.
+/// Collects the table of locks and their acquisitions from a stream of lock events, in any order that preserves program
+/// order. It shares no state with [`Collector`], so the two can run on separate threads.
 #[derive(Debug)]
 pub(super) struct Locks {
     table: Table<LockId, SourceId>,
@@ -157,12 +161,12 @@ pub(super) struct Locks {
 }
 
 impl Locks {
-    /// No grant yet; `table` has the locks that are known already.
+    /// Creates a collector with no acquisitions. `table` has the locks that are already known.
     pub(super) fn new(table: Table<LockId, SourceId>) -> Self {
         Locks { table, grants: Grants::default() }
     }
 
-    /// Notes which lock `event` names, and what it does to it.
+    /// Records the lock that `event` refers to, and the operation on it.
     pub(super) fn take_in(&mut self, event: Event<'_>) {
         let Some(fields) = OfLock::of(event) else { return };
         let lock = self.table.take_in_lock(event.source(), &fields);
@@ -171,7 +175,8 @@ impl Locks {
         }
     }
 
-    /// The locks, and the edges of their grants in their order, without those that [`Collector::finish`] leaves out too.
+    /// Returns the table of locks and the sorted edges between their holders. Edges are filtered as in
+    /// [`Collector::finish`].
     pub(super) fn finish(
         self,
         line_of: impl Fn(EventId) -> Option<LineId>,
@@ -184,8 +189,8 @@ impl Locks {
     }
 }
 
-/// Adds an edge, unless the lines say it already or it contradicts the order of a file that one writer wrote; the latter
-/// is what `false` means.
+/// Adds `edge`, unless program order already implies it or it contradicts the order of a single-writer file. Returns
+/// `false` only in the second case.
 fn add(
     pairs: &mut Vec<Edge>,
     edge: Edge,
@@ -202,14 +207,15 @@ fn add(
 }
 
 impl Collector {
-    /// Notes what the end of a message gives or takes; `message` is its row in the table of RPCs or of one-way messages.
+    /// Records one end of a message as a giver or taker. `message` is its row in the table of RPCs or of one-way
+    /// messages.
     #[inline]
     pub(super) fn take_in_end(&mut self, event: Event<'_>, message: usize) {
         match event.kind() {
             Some(Kind::RpcSend) => self.give(Signal::Request, Some(message), event),
             Some(Kind::RpcRecv) => self.take(Signal::Request, Some(message), event),
             Some(Kind::RpcReply) => self.give(Signal::Answer, Some(message), event),
-            // An outcome other than `ok` may have come about without the answer.
+            // A call with an outcome other than `ok` may have returned without receiving the reply.
             Some(Kind::RpcReturn) if event.typed::<RpcReturn<'_>>().is_some_and(|body| is_ok(body.outcome)) => {
                 self.take(Signal::Answer, Some(message), event);
             }
@@ -219,7 +225,7 @@ impl Collector {
         }
     }
 
-    /// Notes what any other `event` gives and takes; `tables` knows all that it names.
+    /// Records any other `event` as a giver or taker. The objects that it refers to must already be in `tables`.
     pub(super) fn take_in(&mut self, event: Event<'_>, body: &Body<'_>, tables: &Tables) {
         let file = event.source();
         let task = |id: Option<Id<'_>>| id.and_then(|id| tables.tasks.get(file, id)).map(Dense::index);
@@ -252,7 +258,7 @@ impl Collector {
         }
     }
 
-    /// Things that count what is done to them.
+    /// Handles the primitives that number their operations: condition variables, wait groups and atomics.
     fn take_in_counted(&mut self, event: Event<'_>, body: &Body<'_>, tables: &Tables) {
         let file = event.source();
         let condition = |id: Option<Id<'_>>| id.and_then(|id| tables.conditions.get(file, id));
@@ -294,8 +300,10 @@ impl Collector {
         self.taken.extend(object.map(|object| (signal, object as u32, event.id())));
     }
 
-    /// The edges in their order, without those that the lines say already and those that contradict the order of a file
-    /// that one writer wrote. `line_of` and `file_order` (a file's number, if one writer wrote it) are asked for events.
+    /// Returns the sorted edges. Those that program order implies, or that contradict the order of a single-writer
+    /// file, are omitted.
+    ///
+    /// `line_of` returns an event's line. `file_order` returns the number of its file, if that has a single writer.
     pub(super) fn finish(
         self,
         trace: &Trace,
@@ -307,7 +315,7 @@ impl Collector {
         let mut add = |giver: EventId, taker: EventId| add(&mut pairs, Edge { taker, giver }, &line_of, &file_order);
         let giver = |signal: Signal, object: u32| given[signal as usize].get(object as usize).copied();
         for (signal, object, taker) in taken {
-            // A request that was sent twice under one id has no answer of its own.
+            // If two requests share an id, a reply cannot be matched to either.
             let ambiguous = signal == Signal::Answer && giver(Signal::Request, object) == Some(SEVERAL);
             match giver(signal, object) {
                 None | Some(NO_GIVER | SEVERAL) => {}

@@ -1,4 +1,7 @@
-//! One event, seen through the trace's columns.
+//! [`Event`], a cheap handle to one event of a trace.
+//!
+//! A trace stores its events in columns, not as structs. The accessors of the handle read the time, task, kind and
+//! other fields from those columns on demand.
 
 use peerscope_format::shape::Record;
 use peerscope_format::value::{FromValue, Term};
@@ -137,7 +140,7 @@ impl<'t> Event<'t> {
         self.trace.scopes.task(self.scope_row())
     }
 
-    /// The sequence of events in program order that it stands in.
+    /// The line (sequence of events in program order) that it belongs to.
     #[doc(hidden)]
     #[inline(always)]
     pub fn line(self) -> Option<LineId> {

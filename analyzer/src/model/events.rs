@@ -1,4 +1,7 @@
-//! All events of a trace in their order.
+//! Iterators over the events of a trace, in trace order.
+//!
+//! [`Events`] yields all events, and [`EventsOf`] only those of selected kinds. Both decode the packed columns in
+//! batches, which is faster than looking up one event at a time.
 
 use super::packed::BLOCK;
 use super::present;
@@ -10,7 +13,7 @@ pub struct Events<'t> {
     trace: &'t Trace,
     next: usize,
     end: usize,
-    /// Up to which event the heads of a block have been read.
+    /// The end of the block that `scopes` and `shapes` currently hold.
     read: usize,
     scopes: [u64; BLOCK],
     shapes: [u64; BLOCK],
@@ -66,7 +69,7 @@ impl ExactSizeIterator for Events<'_> {}
 #[derive(Clone)]
 pub struct EventsOf<'t> {
     trace: &'t Trace,
-    /// By row of a shape: whether it is of one of the kinds.
+    /// For each shape, whether its events are yielded.
     wanted: Vec<bool>,
     /// The kinds of those shapes, a bit for each.
     kinds: u128,
@@ -79,7 +82,7 @@ pub struct EventsOf<'t> {
     taken: usize,
 }
 
-/// From so many events of a block on, it takes less time to read all their heads at once than one by one.
+/// If a block has at least this many wanted events, decoding the whole block is faster than decoding each of them.
 const MANY: u32 = 5;
 /// How many events are read ahead. Sparse events miss the CPU's cache, and the misses of a batch overlap.
 const AHEAD: usize = 48;
@@ -122,7 +125,7 @@ impl<'t> EventsOf<'t> {
     /// Reads the next events of the wanted kinds, whatever their shapes.
     fn read_batch(&mut self) {
         let (trace, mut scopes, mut shapes) = (self.trace, [0; BLOCK], [0; BLOCK]);
-        // The positions in `ahead` of the events whose heads are still to be read.
+        // The positions in `ahead` of the events whose scope and shape are still to be read.
         let (mut sparse, mut sparse_count) = ([0_u8; AHEAD + MANY as usize], 0);
         while self.ahead.len() < AHEAD {
             let Some((block, found)) = trace.present.next_with(self.next, self.kinds) else {

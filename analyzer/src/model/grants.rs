@@ -1,11 +1,14 @@
-//! Locks: in which order each was granted, and what that orders.
+//! Happens-before edges for locks, derived from the order in which each lock was acquired.
 //!
-//! A grant that excludes others follows every hold before it; a shared one follows the last that excluded others. Which
-//! grant came first, `seq` says; where there is none, the order of the file says it, if one writer wrote that.
+//! A successful acquisition is called a *grant*. An exclusive grant is ordered after all earlier holds of the lock. A
+//! shared grant is ordered after the last exclusive hold. The `seq` field gives the order of grants. Without it, file
+//! order is used, provided that the file has a single writer.
 //!
-//! What a later grant follows is the release before it. Where the file has that release only behind the grant (it was
-//! written when the lock was free already), the grant follows what the holder did last before. Where another line
-//! wrote the release, it follows the grant before it as well.
+//! An edge normally runs from a release to the next grant. There are two special cases:
+//!
+//! - The release was recorded after the lock was already free, and comes after the next grant in the file. The edge
+//!   then starts at the holder's last event before that grant.
+//! - A task other than the holder recorded the release. The next grant is then also ordered after the holder's grant.
 
 use std::collections::VecDeque;
 
@@ -17,7 +20,7 @@ use super::{Dense, Event, EventId, LineId, LockId, OrNone, Stacks};
 /// What an event does to a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LockStep {
-    /// It is granted.
+    /// The lock is acquired.
     Acquire { seq: Option<u64>, shared: bool },
     /// A shared hold becomes exclusive.
     Upgrade { seq: Option<u64> },
@@ -32,15 +35,15 @@ pub(crate) fn granted(outcome: Option<&str>) -> bool {
     matches!(outcome, None | Some("ok" | "poisoned"))
 }
 
-/// One grant of a lock.
+/// One successful acquisition of a lock.
 #[derive(Clone, Copy, Debug)]
 struct Grant {
     lock: LockId,
     shared: bool,
-    /// If it is unknown, the grant's place in a file of one writer orders it.
+    /// Its number in the lock's order. If unknown, its position in a single-writer file is used.
     seq: Option<u64>,
     begin: EventId,
-    /// Its release, or its begin if no release is known: a later grant follows at least that.
+    /// The release, or the acquisition if no release is known. A later grant is ordered after at least this event.
     end: EventId,
 }
 
@@ -52,13 +55,14 @@ struct Latest {
     seq: Option<u64>,
 }
 
-/// How far before a grant the holder's last deed is looked for, if its release was written late.
+/// How many events to search backwards from a grant for the previous holder's last event, if the release was recorded
+/// late.
 const FARTHEST: usize = 1024;
 
-/// All grants, gathered while events pass by.
+/// The grants collected so far.
 #[derive(Debug, Default)]
 pub(super) struct Grants {
-    /// In the order in which they passed by: the lock with two flags (shared, numbered), `seq` and the event.
+    /// One row per grant, in the order of collection: the lock with two flags (shared, numbered), `seq` and the event.
     begins: Packer<3>,
     /// By row of `begins`: the release.
     releases: Vec<OrNone<EventId>>,
@@ -67,14 +71,14 @@ pub(super) struct Grants {
     latest: Vec<Option<Latest>>,
     /// By row: the `seq` of each open grant in the maps below.
     indexed: FxHashMap<u32, Option<u64>>,
-    /// Ends that name a grant which had not passed by.
+    /// Releases whose `seq` names a grant that had not been seen yet.
     ends: FxHashMap<(LockId, u64), EventId>,
-    /// By number: rows of grants whose end has not passed by.
+    /// The rows of unreleased grants, by lock and `seq`.
     by_seq: FxHashMap<(LockId, u64), u32>,
-    /// Rows of what each line holds.
+    /// The rows of the grants that each line holds.
     open: Stacks<(Option<LineId>, LockId)>,
-    /// Rows of what is held, by lock, the oldest first, and of some that has ended since: for releases by
-    /// another line, in files of one writer.
+    /// For each lock, the rows of its unreleased grants, oldest first, and possibly some that were released since. Used
+    /// when another line releases the lock in a single-writer file.
     open_in_file: FxHashMap<LockId, VecDeque<u32>>,
 }
 
@@ -121,7 +125,8 @@ impl Grants {
         }
     }
 
-    /// Ends the hold that `seq` names; without `seq`, the line's own youngest, or the oldest in a file of one writer.
+    /// Ends the hold with number `seq`. Without `seq`, ends the line's most recent hold, or else the lock's oldest hold
+    /// in a single-writer file.
     fn end(&mut self, event: Event<'_>, lock: LockId, seq: Option<u64>, one_writer: bool) {
         let is_named =
             |latest: &mut Latest| if seq.is_some() { latest.seq == seq } else { latest.line == event.line() };
@@ -142,7 +147,7 @@ impl Grants {
         match (row, seq) {
             (Some(row), _) => {
                 self.releases[row as usize] = Some(event.id()).into();
-                // It went by another number than its release says.
+                // The grant has a different `seq` than its release.
                 if let Some(own) = self.indexed.remove(&row).flatten().filter(|own| Some(*own) != seq) {
                     self.by_seq.remove(&(lock, own));
                 }
@@ -155,8 +160,8 @@ impl Grants {
         }
     }
 
-    /// Hands each edge (giver, taker) to `add`, which says whether the order of a file contradicts it; `line_of` says
-    /// in which line an event stands.
+    /// Passes each edge to `add(giver, taker)`, which returns `false` if file order contradicts it. `line_of` returns
+    /// an event's line.
     pub(super) fn finish(
         self,
         line_of: impl Fn(EventId) -> Option<LineId>,

@@ -1,8 +1,10 @@
-//! Values sorted into numbered groups: the shape of every index here, two allocations for all groups together.
+//! A compact replacement for `Vec<Vec<T>>`, built with a counting sort and used for the analyzer's indexes.
+//!
+//! All groups share one vector of values and one of offsets, so any number of groups takes two allocations.
 
 use std::ops::Range;
 
-/// Values in groups that are numbered from 0; within a group they keep the order in which they came.
+/// Values in groups that are numbered from 0. Within a group, values keep their input order.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Grouped<T> {
@@ -18,8 +20,8 @@ impl<T> Default for Grouped<T> {
 }
 
 impl<T: Copy> Grouped<T> {
-    /// Sorts values into `count` groups. `pairs` yields each group's number and value; it is asked twice and must say
-    /// the same both times.
+    /// Sorts values into `count` groups. `pairs` yields `(group, value)` pairs. It is called twice, and must yield the
+    /// same pairs both times.
     pub fn new<P: Iterator<Item = (usize, T)>>(count: usize, pairs: impl Fn() -> P) -> Self {
         let mut starts = vec![0_u32; count + 1];
         let mut any = None;
@@ -55,7 +57,7 @@ impl<T: Copy> Grouped<T> {
         &self.values[self.range(group)]
     }
 
-    /// Where the values of `group` stand among those of all groups.
+    /// Returns the positions of the values of `group` among all values.
     #[inline]
     pub fn range(&self, group: usize) -> Range<usize> {
         match (self.starts.get(group), self.starts.get(group + 1)) {

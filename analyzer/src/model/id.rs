@@ -1,4 +1,7 @@
-//! Typed, dense ids: each is the place of a row in a table of [`super::Trace`], from 0.
+//! Typed ids for the events, tasks, locks and other objects of a trace.
+//!
+//! Each id is the index of a row in a table of [`super::Trace`]. Ids are dense and start at 0, so they can index a
+//! vector. They are not the ids that the traced program recorded.
 
 use std::marker::PhantomData;
 
@@ -10,7 +13,7 @@ pub trait Dense: Copy + Ord {
     fn index(self) -> usize;
 }
 
-/// An id that may be missing: an `Option` would take twice the memory. No table has a row of the last number.
+/// An optional id in 4 bytes, half the size of an `Option`. `u32::MAX` means none; no table has such a row.
 #[derive(Debug)]
 pub(crate) struct OrNone<I>(u32, PhantomData<I>);
 
@@ -41,19 +44,20 @@ impl<I: Dense> OrNone<I> {
         (self.0 != u32::MAX).then(|| I::from_index(self.0 as usize))
     }
 
-    /// Itself as a number that is small where the id is, for a [`Packed`](super::packed::Packed).
+    /// Encodes it for a [`Packed`](super::packed::Packed) column: 0 for none, and otherwise the id plus one, so that
+    /// small ids stay small.
     #[inline]
     pub(crate) fn number(self) -> u64 {
         u64::from(self.0.wrapping_add(1))
     }
 
-    /// What [`OrNone::number`] has made a number of.
+    /// The inverse of [`OrNone::number`].
     #[inline]
     pub(crate) fn of_number(number: u64) -> Self {
         OrNone((number as u32).wrapping_sub(1), PhantomData)
     }
 
-    /// Sets it unless it is there already.
+    /// Sets the id unless it is already set.
     #[inline]
     pub(crate) fn fill(&mut self, id: Option<I>) {
         if self.0 == u32::MAX {

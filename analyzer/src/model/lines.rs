@@ -1,9 +1,9 @@
-//! Lists of events, and the lines of a trace: which events stand in which, in program order.
+//! Compact lists of event ids, and the index that lists each task's events in program order (the task's *line*).
 
 use super::packed::{Packed, Packer};
 use super::{Dense, EventId, Trace, for_each_group};
 
-/// Events in groups that are numbered from 0, those of each in the trace's order.
+/// Events in groups that are numbered from 0. Each group is in trace order.
 #[derive(Debug, Default)]
 pub(crate) struct EventLists {
     /// Where in `events` each group begins; one entry more than there are groups.
@@ -11,7 +11,7 @@ pub(crate) struct EventLists {
     events: Packed<1>,
 }
 
-/// By line: its events. Few ask for them, so that they are sorted when somebody does.
+/// Builds the list of events of each line. Few callers need it, so the trace calls this on first use.
 pub(super) fn of_trace(trace: &Trace) -> EventLists {
     let events = || trace.event_lines().enumerate().filter_map(|(id, line)| Some((line?.index(), EventId(id as u32))));
     EventLists::new(trace.line_count(), events)
@@ -39,7 +39,7 @@ pub struct EventList<'t> {
     end: usize,
 }
 
-/// Those of whoever has none.
+/// The storage behind an empty list.
 static NONE: Packed<1> = Packed::new();
 
 impl Default for EventList<'_> {
@@ -90,7 +90,7 @@ impl<'t> EventList<'t> {
         EventList { begin: if is_last { self.end } else { self.place(EventId(event.0 + 1)) }, ..self }
     }
 
-    /// Where the first stands that is not before `event`.
+    /// The position of the first event that is not before `event`.
     fn place(self, event: EventId) -> usize {
         self.events.lower_bound(self.begin..self.end, 0, event.0.into())
     }

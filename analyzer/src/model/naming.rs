@@ -1,4 +1,6 @@
-//! Which fields of which kinds name things: the one place from which the tables are filled.
+//! Fills the trace's tables of objects (peers, tasks, locks, channels and so on) from the ids and names in events.
+//!
+//! This is the only place that lists which fields of which event kinds refer to an object.
 
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{
@@ -10,8 +12,8 @@ use super::grants::{LockStep, granted};
 use super::{Dense, Event, LockId, PeerScope, Scope, SourceId, Table, Tables};
 
 impl Tables {
-    /// Enters whatever an event with this `scope` and `body` names but locks, which [`Table::take_in_lock`] does, and messages,
-    /// which [`Tables::take_in_end`] does.
+    /// Adds the objects that an event with this `scope` and `body` refers to. Locks are added by
+    /// [`Table::take_in_lock`] instead, and messages by [`Tables::take_in_end`].
     pub(super) fn take_in(&mut self, scope: &Scope, body: &Body<'_>) {
         let file = scope.source;
         match body {
@@ -95,7 +97,7 @@ impl Tables {
         enter(&mut self.peers, PeerScope { test: scope.test, cluster: scope.cluster }, id, None);
     }
 
-    /// Enters what an end of a message names; gives the row of the message, if it has an id.
+    /// Adds the message and the peers that `end` refers to. Returns the row of the message, if it has an id.
     pub(super) fn take_in_end(&mut self, scope: &Scope, end: &End<'_>) -> Option<usize> {
         let row = match end.of {
             Sort::Rpc => end.id.map(|id| self.rpcs.intern((), id).index()),
@@ -111,15 +113,15 @@ fn is_candidate(id: &Id<'_>) -> bool {
     !matches!(id, Id::Negative(_) | Id::Text(""))
 }
 
-/// What an event says of the message that it sends, receives or drops: most events that name anything but a lock are such
-/// ends, and have a way of their own.
+/// One end of a message: the ids in an event that sends, receives or drops it. Apart from lock events, most events that
+/// refer to an object are of this sort, so they have their own decoding path.
 pub(super) struct End<'t> {
     of: Sort,
     id: Option<Id<'t>>,
     peers: [Option<Id<'t>>; 2],
 }
 
-/// What the id of a message is one of.
+/// The table that a message id belongs to.
 enum Sort {
     Rpc,
     Message,
@@ -151,16 +153,16 @@ impl<'t> End<'t> {
     }
 }
 
-/// What an event says of a lock.
+/// The lock-related fields of an event.
 pub(super) struct OfLock<'t> {
     lock: Option<Id<'t>>,
     name: Option<&'t str>,
-    /// What it does to it, if anything.
+    /// The operation on the lock, if any.
     pub(super) step: Option<LockStep>,
 }
 
 impl<'t> OfLock<'t> {
-    /// `None` if no event of this kind says anything of a lock.
+    /// Returns `None` if events of this kind do not refer to a lock.
     #[inline]
     pub(super) fn of(event: Event<'t>) -> Option<OfLock<'t>> {
         let names = |lock, name| Some(OfLock { lock, name, step: None });
@@ -195,7 +197,7 @@ impl<'t> OfLock<'t> {
 }
 
 impl Table<LockId, SourceId> {
-    /// Enters the lock that an event of `file` names, if it names one.
+    /// Adds the lock that an event of `file` refers to, if any.
     #[inline]
     pub(super) fn take_in_lock(&mut self, file: SourceId, fields: &OfLock<'_>) -> Option<LockId> {
         let lock = fields.lock.map(|id| self.intern(file, id));

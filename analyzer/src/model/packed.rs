@@ -1,19 +1,18 @@
-//! Rows of numbers in as few bits as their neighbours allow.
+//! Bit-packed tables of integers, with random access (frame-of-reference compression).
 //!
-//! Times, ids and places that stand next to each other are mostly close to each other. So 64 rows are a block, which keeps
-//! the least number of each column, and for each number the distance from that in as many bits as the largest distance
-//! needs. One that lies far off makes its column wide in this block and nowhere else, and a column in which all are the
-//! same takes no bits at all.
+//! Neighboring timestamps, ids and offsets are usually close in value. Rows are therefore grouped in blocks of 64. For
+//! each column, a block stores the minimum, and each value's distance from it in as many bits as the largest distance
+//! needs. An outlier widens its column in one block only, and a constant column needs no bits for its distances.
 //!
 //! To read many rows in order, use [`Packed::read`], which decodes a column of a whole block at once.
 
 use std::ops::Range;
 
-/// Rows of a block.
+/// The number of rows in a block.
 pub const BLOCK: usize = 64;
-/// Distances of more bits than this take all 64: read from any bit on, they would not fit into one word.
+/// The widest distance that one 64-bit load can read at any bit offset. Wider distances are stored in 64 bits.
 const WIDEST: u32 = 57;
-/// How many bits say how wide a column is.
+/// The number of bits that store the width of a column.
 const WIDTH: usize = 7;
 
 /// Evaluates `$body` for each `$place` below `$count`, which is at most 8.
@@ -33,12 +32,12 @@ macro_rules! unrolled {
 }
 pub(super) use unrolled;
 
-/// Rows of `N` numbers that no longer change; a [`Packer`] makes them.
+/// An immutable table with `N` numbers per row. Build one with a [`Packer`].
 #[derive(Clone, Debug)]
 pub struct Packed<const N: usize> {
     blocks: Vec<Block<N>>,
-    /// Of each block one column after the other. A block of 64 numbers fills whole words of 8 bytes, whatever their width.
-    /// Behind the last block stands a word more, so that each number can be read as part of a whole one.
+    /// The distances, block by block and then column by column. At any width, 64 numbers fill whole 8-byte words. A
+    /// spare word follows the last block, so that every number can be read with a whole-word load.
     distances: Vec<u8>,
     len: usize,
 }
@@ -47,7 +46,8 @@ pub struct Packed<const N: usize> {
 struct Block<const N: usize> {
     /// By column: the least number.
     least: [u64; N],
-    /// The widths of the columns in bits, the first in the lowest; above them where the distances begin, in words.
+    /// The low bits hold the column widths, starting with the first column. The high bits hold the offset of the
+    /// block's distances, in words.
     place: u64,
 }
 
@@ -73,7 +73,7 @@ impl<const N: usize> Default for Packed<N> {
 }
 
 impl<const N: usize> Packed<N> {
-    /// No rows.
+    /// Creates an empty table.
     pub const fn new() -> Self {
         Packed { blocks: Vec::new(), distances: Vec::new(), len: 0 }
     }
@@ -84,7 +84,7 @@ impl<const N: usize> Packed<N> {
         self.len
     }
 
-    /// Whether there is none.
+    /// Returns whether there are no rows.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
@@ -131,8 +131,8 @@ impl<const N: usize> Packed<N> {
         (0..self.len).map(|index| self.row(index))
     }
 
-    /// Reads `column` of the rows of a whole block, of which the first has the index `block * BLOCK`. Behind the last row stands
-    /// anything.
+    /// Decodes `column` for the whole block that starts at row `block * BLOCK`. Entries after the last row are
+    /// unspecified.
     ///
     /// # Panics
     /// If there is no such block.
@@ -140,7 +140,7 @@ impl<const N: usize> Packed<N> {
     pub fn read(&self, block: usize, column: usize, into: &mut [u64; BLOCK]) {
         let block = &self.blocks[block];
         let (least, width, begin) = (block.least[column], block.width(column), block.begin(column));
-        // A word more, as for the last number.
+        // Include one more word, because the last number is also read with a whole-word load.
         let distances = &self.distances[begin..begin + 8 * width + 8];
         unpack(distances, least, width, into);
     }
@@ -259,7 +259,8 @@ fn unpack(distances: &[u8], least: u64, width: usize, into: &mut [u64; BLOCK]) {
 }
 
 impl<const N: usize> Packed<N> {
-    /// The same rows but for those of `moved`, which says by place, and in that order, which row now stands there.
+    /// Returns a copy with some rows replaced. `moved` has `(new position, old position)` pairs, sorted by new
+    /// position.
     pub fn rearranged(&self, moved: &[(u32, u32)]) -> Packed<N> {
         let mut packer = Packer::default();
         let mut moved = moved.iter().peekable();
@@ -290,13 +291,13 @@ fn distance(distances: &[u8], bit: usize, width: usize) -> u64 {
     u64::from_le_bytes(word) >> (bit % 8) & mask
 }
 
-/// Takes in the rows of a [`Packed`], one after the other.
+/// Builds a [`Packed`] table, one row at a time.
 #[derive(Clone, Debug)]
 pub struct Packer<const N: usize> {
     packed: Packed<N>,
-    /// By column: the numbers of the last block, as they came.
+    /// The rows of the unfinished block, by column and not yet packed.
     open: [[u64; BLOCK]; N],
-    /// How many rows of it there are.
+    /// The number of rows in `open`.
     count: usize,
 }
 
@@ -307,18 +308,18 @@ impl<const N: usize> Default for Packer<N> {
 }
 
 impl<const N: usize> Packer<N> {
-    /// How many rows it has taken in.
+    /// Returns the number of rows appended so far.
     #[inline]
     pub fn len(&self) -> usize {
         self.packed.len + self.count
     }
 
-    /// Whether it has taken in none.
+    /// Returns whether no rows have been appended.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Takes in a row.
+    /// Appends a row.
     #[inline(always)]
     pub fn push(&mut self, row: [u64; N]) {
         unrolled!(column < N => self.open[column][self.count] = row[column]);
@@ -328,7 +329,7 @@ impl<const N: usize> Packer<N> {
         }
     }
 
-    /// Takes in `len` rows that are packed already. It must have taken in whole blocks so far.
+    /// Appends `len` rows that are already packed. There must be no unfinished block.
     fn push_block(&mut self, block: &Block<N>, distances: &[u8], len: usize) {
         debug_assert!(self.count == 0);
         let widths = block.place & ((1 << (N * WIDTH)) - 1);
@@ -338,7 +339,7 @@ impl<const N: usize> Packer<N> {
         self.packed.len += len;
     }
 
-    /// All rows that it has taken in.
+    /// Returns the table of all appended rows.
     pub fn finish(mut self) -> Packed<N> {
         if self.count > 0 {
             self.seal();
@@ -355,7 +356,7 @@ impl<const N: usize> Packer<N> {
         let Packed { blocks, distances, len } = &mut self.packed;
         let mut block = Block { least: [0; N], place: (distances.len() as u64 / 8) << (N * WIDTH) };
         for (column, open) in self.open.iter_mut().enumerate() {
-            // A last block that is not full is filled with what makes it no wider.
+            // Pad a partial block with its first value, which does not widen the column.
             let first = open[0];
             open[self.count..].fill(first);
             let (least, most) = open.iter().fold((u64::MAX, 0), |(least, most), n| (least.min(*n), most.max(*n)));
@@ -409,7 +410,7 @@ mod tests {
 
     use super::*;
 
-    /// Numbers as columns have them: stretches that are narrow, all the same, or as wide as can be.
+    /// Generates a realistic column: runs of values that are close together, constant, or spread over all 64 bits.
     fn column() -> impl Strategy<Value = Vec<u64>> {
         let stretch = (any::<u64>(), 0_u32..=64, 1_usize..100).prop_flat_map(|(base, bits, count)| {
             let number = move |any: u64| base.saturating_add(any.checked_shr(64 - bits).unwrap_or(0));
@@ -475,7 +476,7 @@ mod tests {
         assert_eq!(bytes(&[u64::MAX; 640]), 8);
         let mut numbers: Vec<u64> = (0..640).map(|number| 1 << 40 | number).collect();
         assert_eq!(bytes(&numbers), 640 * 6 / 8 + 8);
-        // One that lies far off is dear for its own block alone.
+        // An outlier costs space only in its own block.
         numbers[70] = u64::MAX;
         assert_eq!(bytes(&numbers), (9 * 6 + 64) * 8 + 8);
     }

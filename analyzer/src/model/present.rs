@@ -1,16 +1,18 @@
-//! Which kinds of events stand where in a trace: whoever looks for rare ones passes over the rest of it.
+//! A bitmap index of which event kinds occur in each block of 64 events.
+//!
+//! A search for rare kinds uses it to skip the rest of the trace without decoding it.
 
 use peerscope_format::vocabulary::Kind;
 
 use super::Trace;
 use super::packed::{BLOCK, unrolled};
 
-/// What there is of each kind.
+/// The number and positions of the events of each kind.
 #[derive(Debug, Default)]
 pub(super) struct Present {
-    /// By row of a shape: how many events there are.
+    /// The number of events of each shape.
     pub(super) counts: Vec<u32>,
-    /// By block: bit n = it has some of the nth kind of the vocabulary.
+    /// For each block, bit n is set if it has an event of the nth kind of the vocabulary.
     blocks: Vec<u128>,
     /// By block: bit e of word n is bit n of the kind number of its eth event, so a few operations find all of a kind.
     planes: Vec<[u64; PLANES]>,

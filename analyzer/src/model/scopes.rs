@@ -1,4 +1,8 @@
-//! The scopes of a trace. There is at least one per task, so what they have in common is stored once.
+//! Compact storage for the scopes of a trace. A scope is the context of an event: its file, test, cluster, peer, task
+//! and Raft term.
+//!
+//! There is at least one scope per task, and a run can have very many tasks. Everything but the task is therefore
+//! stored once, as a *base scope* that many scopes share.
 
 use std::sync::OnceLock;
 
@@ -7,10 +11,10 @@ use rustc_hash::FxHashMap;
 
 use super::{Dense, LineId, PeerId, Scope, SourceId, Table, TaskId};
 
-/// The scopes that the heads of events refer to, by row.
+/// All scopes of a trace. An event refers to its scope by row.
 #[derive(Debug, Default)]
 pub(super) struct Scopes {
-    /// The distinct scopes without their task and line, each also without its term.
+    /// The distinct scopes without their task and line. For each, the variant without a term is included too.
     pub(super) bases: Vec<Scope>,
     rows: Vec<Row>,
     /// All rows in full, for [`Event::scope`](super::Event::scope), which returns a reference.

@@ -1,4 +1,6 @@
-//! A summary of the events of each base scope.
+//! Summarizes the events of each *base scope*: one combination of file, test, cluster, peer, incarnation and Raft term.
+//!
+//! A summary has the number of events, the first and last of them, and the kinds that occur.
 
 use peerscope_format::vocabulary::Kind;
 

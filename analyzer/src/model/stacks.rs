@@ -1,4 +1,7 @@
-//! A stack of row numbers per key, such as the open holds of each task and lock.
+//! A map from keys to stacks of row numbers, used to track what is still open during a scan of a trace.
+//!
+//! For example, the key can be a task and a lock, and the stack that task's unreleased holds of the lock. Rows that
+//! have since been closed are removed lazily, when they reach the top.
 
 use std::hash::Hash;
 

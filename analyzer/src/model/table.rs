@@ -1,4 +1,7 @@
-//! Tables of things that events name: from the id that an emitter wrote, in its scope, to a dense typed id and back.
+//! An interning table for the objects that events refer to, such as locks or tasks.
+//!
+//! It maps the id that the program recorded, a number or a string, to a dense typed index, and back. A recorded id is
+//! unique only within a scope such as one file, so the scope is part of the key.
 
 use std::borrow::Cow;
 use std::hash::Hash;
@@ -16,9 +19,10 @@ pub struct Table<I, S> {
     rows: Vec<Row<S>>,
     /// The ids that do not fit in a row.
     large_ids: Vec<OwnedId>,
-    /// By row, up to the last named one: the place of its name in `texts` plus one; 0 = none.
+    /// For each row up to the last named one, the index of its name in `texts` plus one; 0 means no name.
     names: Vec<u32>,
-    /// Ids that an emitter counts up, which are most: those in the scope of the first row, which is usually the only one.
+    /// The index of sequential numeric ids, which most ids are, for the scope of the first row. That is usually the
+    /// only scope.
     first_counted: Counted,
     /// The same for the other scopes.
     counted: FxHashMap<S, Counted>,
@@ -37,16 +41,17 @@ struct Row<S> {
 
 const LARGE: u32 = 1 << 31;
 
-/// An index by number, for numbers that are about as dense as if they were counted up.
+/// A direct-mapped index for numeric ids that are nearly sequential.
 #[derive(Clone, Debug, Default)]
 struct Counted {
-    /// By number: the place after that of its row; 0 = none.
+    /// For each id, its row plus one; 0 means none.
     rows: Vec<u32>,
     things: u64,
 }
 
 impl Counted {
-    /// Enters a number, unless it is so large that the index would be mostly holes, apart from `slack` entries.
+    /// Adds `number` with row `place`, and returns `true`. Returns `false` if the index would then be mostly holes, not
+    /// counting `slack` entries.
     fn add(&mut self, number: u64, place: u32, slack: u64) -> bool {
         let dense = number <= self.things * 4 + slack;
         if dense {
@@ -59,7 +64,7 @@ impl Counted {
     }
 }
 
-/// An [`Id`] whose text stands in the table's own store.
+/// An [`Id`] whose text is stored in the table's `texts`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum OwnedId {
     Number(u64),
@@ -155,7 +160,7 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
         name.map_or_else(|| self.id(thing), |name| Id::Text(&self.texts.all[name as usize]))
     }
 
-    /// The thing that `id` names in `scope`, a new one if need be.
+    /// Returns the object with the recorded `id` in `scope`, adding it if it is new.
     #[inline]
     pub(crate) fn intern(&mut self, scope: S, id: Id<'_>) -> I {
         match self.get(scope, id) {
@@ -191,7 +196,7 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
         I::from_index(place as usize)
     }
 
-    /// Gives the thing its name.
+    /// Sets the object's name.
     pub(crate) fn set_name(&mut self, thing: I, name: &str) {
         self.names.resize(self.names.len().max(thing.index() + 1), 0);
         self.names[thing.index()] = self.texts.intern(name) + 1;

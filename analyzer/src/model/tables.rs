@@ -1,4 +1,4 @@
-//! The tables of a trace: one per sort of thing that events name.
+//! The tables of all objects that the events of a trace refer to, one per type: peers, tasks, locks, RPCs and so on.
 
 use super::{
     ChannelId, ClientId, ClusterId, ConditionId, EventId, GroupId, LineId, LockId, MessageId, OnceId, PeerId, RpcId,
@@ -50,17 +50,17 @@ pub struct Tables {
     pub clients: Table<ClientId, ()>,
 }
 
-/// A task's life, as far as the trace knows it.
+/// The lifetime of a task, as far as it was recorded.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Task {
-    /// Its events; `None` if it wrote none.
+    /// The line of its events; `None` if it recorded none.
     pub line: Option<LineId>,
     /// The first of its events.
     pub first: Option<EventId>,
     /// The last of its events.
     pub last: Option<EventId>,
-    /// The peer for which it worked first.
+    /// The first peer on whose behalf it recorded an event.
     pub peer: Option<PeerId>,
     /// The task that spawned it.
     pub parent: Option<TaskId>,
@@ -70,6 +70,6 @@ pub struct Task {
     pub begin: Option<EventId>,
     /// `task.end`.
     pub end: Option<EventId>,
-    /// Whether it may outlive the rest.
+    /// Whether it is a daemon, which may outlive the other tasks.
     pub daemon: bool,
 }

@@ -1,4 +1,6 @@
-//! When each task began and ended. A Go lab starts a task every 13 to 22 events, so the rows are compact.
+//! An index of task lifetimes: each task's parent, its peer, and the events at which it was spawned, began and ended.
+//!
+//! The Go tests of a Raft lab start a task every 13 to 22 events, so the rows are kept compact.
 
 use std::sync::OnceLock;
 

@@ -1,10 +1,13 @@
-//! Givers that no event names: the last thing that a line did before something else.
+//! Resolves happens-before edges whose earlier event is known only as "the last event of that task before this point".
+//!
+//! This happens when an operation is recorded after it took effect, or among the events of another task, as the wake-up
+//! of an async task is. One scan of the trace resolves all such edges.
 
 use rustc_hash::FxHashMap;
 
 use crate::model::{Dense, Event, EventId, LineId, TaskId, Trace};
 
-/// `taker` follows the last event of `line` that stands before `at`.
+/// An unresolved edge to `taker` from the last event of `line` before `at`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct AfterLast {
     pub(super) at: EventId,
@@ -12,7 +15,7 @@ pub(super) struct AfterLast {
     pub(super) taker: EventId,
 }
 
-/// Tells `found` of each giver that there is, and its taker.
+/// Resolves `wanted`, and calls `found(giver, taker)` for each edge that has a giver.
 pub(super) fn last_before(trace: &Trace, mut wanted: Vec<AfterLast>, mut found: impl FnMut(EventId, EventId)) {
     if wanted.is_empty() {
         return;
@@ -36,15 +39,16 @@ pub(super) fn last_before(trace: &Trace, mut wanted: Vec<AfterLast>, mut found: 
     }
 }
 
-/// Async tasks that are woken: their next poll follows what the one who woke them had done by then.
+/// Collects the wake-ups of async tasks. A task's next poll happens after everything that its waker did before the
+/// wake-up.
 ///
-/// `task.wake` stands in the line of the one who is woken, and names the other. Whoever wakes writes it, after all that
-/// he has written before: so here the order of the file counts whoever else wrote it.
+/// A `task.wake` event belongs to the line of the woken task, and names the waker. The waker records it, after its own
+/// earlier events. File order can therefore be trusted here, even if the file has several writers.
 #[derive(Debug, Default)]
 pub(super) struct Wakes {
-    /// By line: who has woken it since its last poll, and where.
+    /// For each line, the wake-ups since its last poll: the waker and the `task.wake` event.
     woken: FxHashMap<LineId, Vec<(TaskId, EventId)>>,
-    /// Who woke, where, and the poll to which that led.
+    /// The waker, the `task.wake` event, and the poll that followed.
     polls: Vec<(TaskId, EventId, EventId)>,
 }
 

@@ -1,18 +1,20 @@
-//! Wait groups, barriers and latches: who passes follows all who were done by then.
+//! Happens-before edges for wait groups, barriers and latches.
 //!
-//! `seq` counts the changes of a group, and a pass names the last that it saw. Where nobody counts them, the order of
-//! the file says it, if one writer wrote that.
+//! A task that finishes waiting (`group.pass`) is ordered after every earlier `group.done` on the same group. The `seq`
+//! field numbers the changes to a group, and a pass records the last one that it saw. If the recorder does not number
+//! them, file order is used instead, provided that the file has a single writer.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::model::{Event, EventId, GroupId, LineId};
 
-/// So many may wait for one group before each `group.done` no longer has an edge to each of them, whose number would be
-/// quadratic. Then each follows the one before it instead, and who passes the last of them. That orders tasks which
-/// need not know of each other; but every group that counts under a lock does so as well.
+/// The most waiters for which each `group.done` gets an edge to each waiter. The number of such edges is quadratic.
+///
+/// With more waiters, the `group.done` events are chained, and a pass follows the last of them. This orders tasks that
+/// may be independent, but so does any wait group whose counter is protected by a lock.
 const MOST_WAITERS: usize = 16;
 
-/// What happened to groups, in the order in which it passed by.
+/// The operations on groups, in the order in which they were collected.
 #[derive(Debug, Default)]
 pub(super) struct Groups(Vec<Step>);
 
@@ -21,7 +23,7 @@ struct Step {
     group: GroupId,
     passes: bool,
     seq: Option<u64>,
-    /// Whether the order of the file can stand for the number.
+    /// Whether file order can replace a missing `seq`.
     in_order: bool,
     event: EventId,
 }
@@ -54,7 +56,7 @@ impl Groups {
                 None if !is_counted && step.in_order => Some(u64::from(step.event.0)),
                 seq => seq,
             };
-            // A pass names the last change that it saw, and stands behind it.
+            // A pass has the number of the last change that it saw, and sorts after that change.
             let mut known: Vec<(u64, bool, EventId)> =
                 steps.iter().filter_map(|step| Some((place(step)?, step.passes, step.event))).collect();
             known.sort_unstable();
@@ -63,18 +65,18 @@ impl Groups {
     }
 }
 
-/// The edges of one group, whose steps stand in their order: number, whether it is a pass, event.
+/// Adds the edges of one group. `steps` is sorted, and has tuples of `(number, is a pass, event)`.
 fn link(
     steps: &[(u64, bool, EventId)],
     line_of: impl Fn(EventId) -> Option<LineId>,
     add: &mut impl FnMut(EventId, EventId) -> bool,
 ) {
-    // Who has no line is somebody else each time.
+    // Each event without a line counts as a different waiter.
     let waiter = |event: EventId| line_of(event).ok_or(event);
     let passes = steps.iter().filter(|(_, passes, _)| *passes);
     let waiters: FxHashSet<_> = passes.map(|(.., event)| waiter(*event)).collect();
     let mut done: Vec<EventId> = Vec::new();
-    // By waiter: of how many it has heard.
+    // For each waiter, how many entries of `done` it is already ordered after.
     let mut heard: FxHashMap<Result<LineId, EventId>, usize> = FxHashMap::default();
     for &(_, passes, event) in steps {
         let few = waiters.len() <= MOST_WAITERS;

@@ -1,11 +1,11 @@
-//! Values in channels.
+//! Happens-before edges for values that are sent through channels.
 //!
-//! The begin of a send happens before its receive ends. Both ends name the value, by its `seq` or by an `item`. Of a
-//! send that need not wait there is only the end, which may stand behind the receive; but whatever its task did before,
-//! it did before the send.
+//! The start of a send happens before the end of the matching receive. The two are matched by their `seq` or `item`
+//! field. A send that did not block records only its end, which may come after the receive in the trace. The edge then
+//! starts at the sender's previous event, which certainly preceded the send.
 //!
-//! Where a channel keeps so many values and no more, receiving the nth happens before the end of the send for which it
-//! made room.
+//! A bounded channel adds edges in the other direction: a receive happens before the end of the send that used the slot
+//! which it freed.
 
 use peerscope_format::value::Id;
 use rustc_hash::FxHashMap;
@@ -13,18 +13,18 @@ use rustc_hash::FxHashMap;
 use super::AfterLast;
 use crate::model::{ChannelId, Event, EventId, LineId};
 
-/// Sends and receives, gathered while events pass by.
+/// The sends and receives collected so far.
 #[derive(Debug, Default)]
 pub(super) struct Items {
-    /// By line: the send that has begun.
+    /// For each line, the send that is in progress.
     begun: FxHashMap<LineId, (ChannelId, EventId)>,
     sends: FxHashMap<(ChannelId, Mark), Send>,
     received: Vec<Received>,
-    /// Of channels that make their senders wait: how many values they keep.
+    /// The capacity of each channel whose senders can block.
     capacities: FxHashMap<ChannelId, u64>,
 }
 
-/// What pairs the two ends.
+/// The key that matches a receive to its send.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Mark {
     Seq(u64),
@@ -33,7 +33,7 @@ pub(super) enum Mark {
 }
 
 impl Mark {
-    /// An `item` pairs the ends of whoever writes one; a `seq` may be known at one end only.
+    /// Prefers `item`: a recorder that writes it does so at both ends, whereas `seq` may be known at only one.
     pub(super) fn of(seq: Option<u64>, item: Option<Id<'_>>) -> Option<Mark> {
         match item {
             None => seq.map(Mark::Seq),
@@ -45,12 +45,12 @@ impl Mark {
 
 #[derive(Clone, Copy, Debug)]
 struct Send {
-    /// `None` if there is only its end.
+    /// `None` if only the end of the send was recorded.
     begin: Option<EventId>,
     end: EventId,
-    /// Its place in the channel's order, if the sender knows it.
+    /// Its position in the channel's order, if the sender knows it.
     seq: Option<u64>,
-    /// Several values are called the same.
+    /// Whether several sends have the same key.
     ambiguous: bool,
 }
 
@@ -63,7 +63,7 @@ struct Received {
 }
 
 impl Items {
-    /// A channel is made. Those of other flavors than these keep nobody waiting who sends.
+    /// Records the capacity of a new channel. Other flavors than those listed never block a sender.
     pub(super) fn made(&mut self, channel: Option<ChannelId>, capacity: Option<u64>, flavor: Option<&str>) {
         if let (Some(channel), Some(capacity), None | Some("queue" | "oneshot")) = (channel, capacity, flavor) {
             self.capacities.insert(channel, capacity);
@@ -96,8 +96,8 @@ impl Items {
         }
     }
 
-    /// Hands each edge (giver, taker) to `add`, which says whether the order of a file contradicts it; returns those
-    /// whose giver is yet to be found.
+    /// Passes each edge to `add(giver, taker)`, which returns `false` if file order contradicts it. Returns the edges
+    /// whose giver is still to be resolved.
     pub(super) fn finish(
         self,
         line_of: impl Fn(EventId) -> Option<LineId>,
@@ -115,7 +115,7 @@ impl Items {
             }
         }
         for (received, sent) in self.freed_slots() {
-            // It may have been written when the room was taken already.
+            // The receive may have been recorded after the sender had already used the slot.
             if !add(received, sent) {
                 after_last.extend(line_of(received).map(|line| AfterLast { at: received, line, taker: sent }));
             }
@@ -123,12 +123,13 @@ impl Items {
         after_last
     }
 
-    /// The ends of receives that made room, and the ends of the sends for which they did.
+    /// Pairs the end of each receive that freed a slot with the end of the send that used it.
     fn freed_slots(&self) -> Vec<(EventId, EventId)> {
         if self.capacities.is_empty() {
             return Vec::new();
         }
-        // By place in the channel's order, which the receiver may know alone; `None` if several say that they have it.
+        // The receives by position in the channel's order, which only the receiver may know. `None` marks a position
+        // that several receives claim.
         let mut received: FxHashMap<(ChannelId, u64), Option<EventId>> = FxHashMap::default();
         let mut sent: Vec<(ChannelId, u64, EventId)> = Vec::new();
         for Received { channel, mark, seq, end } in &self.received {
@@ -144,7 +145,7 @@ impl Items {
             Some((received.get(&(channel, freed_slot)).copied().flatten()?, sent))
         });
         let mut freed_slots: Vec<_> = freed_slots.collect();
-        // They come out of a table whose order means nothing.
+        // The iteration order of a hash table is arbitrary.
         freed_slots.sort();
         freed_slots
     }

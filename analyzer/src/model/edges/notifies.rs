@@ -1,21 +1,21 @@
-//! Condition variables: who was woken follows the notify that woke it.
+//! Happens-before edges for condition variables: a wake-up is ordered after the notification that caused it.
 //!
-//! `seq` names it. An emitter that counts no notifies leaves that to the order of its file: there it is known if there
-//! was only one since the wait began.
+//! The two are matched by their `seq` field. If the recorder does not number notifications, file order is used instead.
+//! An edge is then created only if exactly one notification came after the wait began.
 
 use rustc_hash::FxHashMap;
 
 use crate::model::{ConditionId, Event, EventId, LineId};
 
-/// Notifies and those whom they woke, gathered while events pass by.
+/// The notifications and wake-ups collected so far.
 #[derive(Debug, Default)]
 pub(super) struct Notifies {
-    /// By condition and number; `None` if several have that number.
+    /// The notifications by condition variable and `seq`; `None` if several have that number.
     numbered: FxHashMap<(ConditionId, u64), Option<EventId>>,
     woken: Vec<(ConditionId, u64, EventId)>,
-    /// Those without a number in files of one writer: how many there were, and the last.
+    /// For notifications without `seq` in single-writer files: their count, and the latest one.
     unnumbered: FxHashMap<ConditionId, (u32, EventId)>,
-    /// By line that waits: for what, and how many unnumbered notifies there had been.
+    /// For each waiting line: the condition variable, and its count of unnumbered notifications when the wait began.
     waiting: FxHashMap<LineId, (ConditionId, u32)>,
     found: Vec<(EventId, EventId)>,
 }

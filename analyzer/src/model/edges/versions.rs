@@ -1,8 +1,10 @@
-//! Atomic variables: a read that acquires follows the write that released what it saw.
+//! Happens-before edges for atomic variables: an acquire load is ordered after the release store whose value it read.
 //!
-//! Its `version` names that write. An emitter that cannot count writes says values: then what was read is what was written last, as
-//! far as the order of the file tells. A write is told only when it was made, so that a read may have seen the next one; if its
-//! value says so, it follows what that writer had told by then.
+//! The load's `version` field identifies that store. A recorder that cannot number the stores records values instead. A
+//! load is then matched to the latest store in file order, if their values are equal.
+//!
+//! A store is recorded only after it has executed, so a load may have read a store that comes later in the file. If the
+//! values show this, the load is ordered after the last event that the storing task had recorded by then.
 
 use peerscope_format::value::{Value, ValueRef};
 use rustc_hash::FxHashMap;
@@ -10,19 +12,19 @@ use rustc_hash::FxHashMap;
 use super::after_last::AfterLast;
 use crate::model::{Event, EventId, VariableId};
 
-/// Writes that release and reads that acquire, gathered while events pass by.
+/// The release stores and acquire loads collected so far.
 #[derive(Debug, Default)]
 pub(super) struct Versions {
-    /// By variable and version; `None` if several are called so.
+    /// The stores by variable and version; `None` if several have that version.
     written: FxHashMap<(VariableId, u64), Option<EventId>>,
     read: Vec<(VariableId, u64, EventId)>,
-    /// By variable whose writes are not counted.
+    /// The latest store to each variable whose stores are not numbered.
     last: FxHashMap<VariableId, Last>,
     found: Vec<(EventId, EventId)>,
     ahead: Vec<AfterLast>,
 }
 
-/// What an event says of an access.
+/// The fields of a `var.read` or `var.write` event.
 pub(super) struct Access<'a> {
     pub(super) variable: Option<VariableId>,
     pub(super) version: Option<u64>,
@@ -30,18 +32,19 @@ pub(super) struct Access<'a> {
     pub(super) atomic: Option<&'a str>,
 }
 
-/// What was written last.
+/// The latest store to a variable.
 #[derive(Debug, Default)]
 struct Last {
     /// `None` before the first write.
     value: Option<Value>,
-    /// The write that released it, or what was there before a change that releases nothing itself.
+    /// The release store that a load of this value synchronizes with. A read-modify-write that only acquires keeps the
+    /// previous one.
     release: Option<EventId>,
-    /// Reads since that saw something else.
+    /// The loads since that store which read a different value.
     ahead: Vec<(Value, EventId)>,
 }
 
-/// So many reads can have seen a write that was not told yet.
+/// How many loads are remembered per variable that may have read a store which is not recorded yet.
 const MOST_AHEAD: usize = 16;
 
 impl Versions {
@@ -57,7 +60,7 @@ impl Versions {
                 let saw_this = last.ahead.drain(..).filter(|(seen, _)| releases && *seen == value);
                 let after_last = |(_, read)| Some(AfterLast { at: read, line: event.line()?, taker: read });
                 self.ahead.extend(saw_this.filter_map(after_last));
-                // What only acquires and writes all the same has changed what was there.
+                // A write with acquire ordering is a read-modify-write, which continues the release sequence.
                 let kept = last.release.filter(|_| atomic == "acquire");
                 (last.value, last.release) = (Some(value), if releases { Some(event.id()) } else { kept });
             }
@@ -84,7 +87,7 @@ impl Versions {
         }
     }
 
-    /// Hands each edge (giver, taker) to `add`; returns those whose giver is yet to be found.
+    /// Passes each edge to `add(giver, taker)`. Returns the edges whose giver is still to be resolved.
     pub(super) fn finish(self, add: &mut impl FnMut(EventId, EventId) -> bool) -> Vec<AfterLast> {
         let written = self.written;
         let numbered = self.read.into_iter().filter_map(|(variable, version, read)| {
