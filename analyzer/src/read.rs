@@ -61,12 +61,12 @@ pub struct Reading {
     pub notes: Vec<String>,
 }
 
-/// A file in memory whose events nobody has taken in yet.
+/// A file that is loaded into memory, but whose events have not been decoded yet.
 struct Unread {
     name: String,
-    /// What it holds, its times moved so that they count from when the first file began.
+    /// Its contents, with timestamps shifted to count from the start of the first file.
     image: Image,
-    /// What reading it said.
+    /// The problems found while loading it.
     problems: Vec<wire::Problem>,
     /// When its clock began, in ns after that of the first file.
     begin_ns: u64,
@@ -95,17 +95,17 @@ pub fn open(paths: &[PathBuf]) -> Result<Reading, Error> {
     open_watched(paths, &Progress::new())
 }
 
-/// As [`open`], while `progress` tells other threads how far it is, and lets them stop it.
+/// As [`open`], but other threads can watch and cancel the read through `progress`.
 ///
 /// # Errors
-/// As [`open`], and if somebody stopped it ([`Progress::is_stopped`]).
+/// As [`open`], and if the read was canceled ([`Progress::is_stopped`]).
 #[doc(hidden)]
 pub fn open_watched(paths: &[PathBuf], progress: &Progress) -> Result<Reading, Error> {
     open_with(paths, &[], progress, None)
 }
 
-/// As [`open_watched`]; of a long run `outlined` gets the outline as soon as all files are in memory, which is long before
-/// their events are in order.
+/// As [`open_watched`], but for a long run also passes a preview to `outlined`. That happens as soon as all files are
+/// in memory, long before their events are ordered.
 ///
 /// # Errors
 /// As [`open_watched`].
@@ -131,7 +131,7 @@ pub fn open_with(
 ) -> Result<Reading, Error> {
     let (inputs, mut notes) = inputs(paths, files::EXTENSIONS)?;
     let stopped = || Error { path: paths.first().cloned().unwrap_or_default(), detail: "reading was canceled".into() };
-    // Each byte is read, and then taken in.
+    // Each byte counts twice: once when it is loaded, and once when it is decoded.
     let sizes: Vec<u64> = inputs.iter().map(|input| input.path.metadata().map_or(0, |file| file.len())).collect();
     progress.begin(Stage::Reading, sizes.iter().sum::<u64>().saturating_mul(2));
     let mut before = 0_u64;
@@ -194,7 +194,7 @@ pub fn open_with(
     Ok(reading)
 }
 
-/// The files that `paths` stand for, each once, and notes on those that were named more than once.
+/// Expands `paths` to a list of distinct files. Also returns notes about files that were given more than once.
 ///
 /// # Errors
 /// If a folder cannot be listed, or has no trace file.
@@ -204,10 +204,10 @@ pub fn files(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<String>), Error> {
     Ok((inputs.into_iter().map(|input| input.path).collect(), notes))
 }
 
-/// Reads one file of any known form, without a look at its events.
+/// Loads one file of any supported format, without building a trace from its events.
 ///
 /// # Errors
-/// If the file cannot be read or is no trace at all.
+/// If the file cannot be read or is not a trace.
 #[doc(hidden)]
 pub fn image(path: &Path) -> Result<(Image, Vec<wire::Problem>), Error> {
     image_with(path, &[]).map(|(image, problems, _)| (image, problems))
@@ -222,7 +222,7 @@ pub fn image_with(path: &Path, rules: &[Rule]) -> Result<(Image, Vec<wire::Probl
     import::import(path, rules, &Progress::new()).map(|file| (file.image, file.problems, file.notes))
 }
 
-/// The trace of images that are in memory already, each with its name.
+/// Builds a trace from files that are already in memory. Each image comes with its file name.
 #[doc(hidden)]
 pub fn from_images(images: impl IntoIterator<Item = (String, Image)>) -> (Trace, Vec<Problem>) {
     let images: Vec<(String, Image)> = images.into_iter().collect();

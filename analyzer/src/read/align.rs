@@ -1,8 +1,10 @@
-//! One time for a run of several machines. The files of one boot of a machine have a clock in common (see [`super::clocks`]); what
-//! the clocks of others are to that, the messages between them say.
+//! Aligns the clocks of a run that was recorded on several machines.
 //!
-//! Nobody's events are touched: each file gets a [`Correction`], with what it can be off by. The merge sorts by corrected
-//! times, and holds back what clocks still put before its cause. A run of one clock costs nothing.
+//! Files from the same boot of a machine share a clock (see [`super::clocks`]). The offset and drift between different
+//! clocks are estimated from the messages between them, because no message arrives before it is sent.
+//!
+//! The events are not modified. Each file gets a [`Correction`] with an error bound. The merge then sorts by corrected
+//! time, and delays any event that would still precede its cause. A run with one clock skips all of this.
 
 mod fit;
 mod messages;
@@ -22,10 +24,10 @@ use super::runs::enumerate;
 use crate::model::{Accuracy, Correction, Dense, Draft, EventId, Source, SourceId, Trace};
 use crate::text::duration::ms;
 
-/// More clocks than this are left as they are: they would have too many pairs.
+/// With more clocks than this, none are aligned, because there would be too many pairs.
 const MOST_CLOCKS: usize = 128;
 
-/// Brings the clocks of `draft`, whose files' events are the ranges `runs`, into agreement. What is worth a word comes back.
+/// Aligns the clocks of `draft`, and returns notes for the user. `runs` has the range of events of each file.
 pub(super) fn align(draft: &mut Draft, runs: &[Range<u32>]) -> Vec<String> {
     let clocks = clocks(draft.trace());
     let count = clocks.iter().max().map_or(0, |last| last + 1);
@@ -34,7 +36,7 @@ pub(super) fn align(draft: &mut Draft, runs: &[Range<u32>]) -> Vec<String> {
     }
     let spans = spans(draft.trace(), runs, &clocks, count);
     let links = links(draft, runs, &clocks, &spans);
-    // Only those are fitted that any message tells of.
+    // Fit only the clocks that sent or received a message.
     let mut numbers: BTreeMap<usize, usize> = links.keys().flat_map(|(one, other)| [(*one, 0), (*other, 0)]).collect();
     numbers.values_mut().enumerate().for_each(|(number, place)| *place = number);
     let (mut fitted, mut notes) = (Vec::new(), Vec::new());
@@ -63,7 +65,7 @@ pub(super) fn align(draft: &mut Draft, runs: &[Range<u32>]) -> Vec<String> {
     notes
 }
 
-/// By file: the number of its clock. Files of one boot have one, if they say when they began by it.
+/// Returns the number of each file's clock. Files from the same boot share one, if they record their start time on it.
 fn clocks(trace: &Trace) -> Vec<usize> {
     let mut boots: BTreeMap<String, usize> = BTreeMap::new();
     let mut next = 0;
@@ -76,7 +78,7 @@ fn clocks(trace: &Trace) -> Vec<usize> {
     trace.sources().iter().map(clock).collect()
 }
 
-/// All that went between two clocks, the lower number first: from it, and to it.
+/// The messages between each pair of clocks, lower number first: those from the first clock, then those to it.
 type Links = BTreeMap<(usize, usize), [messages::Messages; 2]>;
 
 /// Gathers the messages between clocks.
@@ -95,7 +97,7 @@ fn links(draft: &Draft, runs: &[Range<u32>], clocks: &[usize], spans: &[Span]) -
     links
 }
 
-/// By clock: when its events were, by itself.
+/// Returns the time span of each clock's events, measured on that clock.
 fn spans(trace: &Trace, runs: &[Range<u32>], clocks: &[usize], count: usize) -> Vec<Span> {
     let mut ends = vec![(u64::MAX, 0); count];
     for (run, clock) in runs.iter().zip(clocks).filter(|(run, _)| run.start < run.end) {
@@ -110,13 +112,13 @@ fn correction(span: &Span, fitted: &Fitted) -> Correction {
     Correction::new(span.first_ns, whole, fitted.offset, fitted.drift, fitted.accuracy)
 }
 
-/// What a clock is called: the first of its files.
+/// The name of a clock in notes, which is the name of its first file.
 fn name<'t>(trace: &'t Trace, clocks: &[usize], clock: usize) -> &'t str {
     let file = clocks.iter().position(|of| *of == clock);
     file.map_or("", |file| &trace.source(SourceId::from_index(file)).name)
 }
 
-/// What whoever reads the times should know.
+/// Describes the result of the alignment for the user.
 fn alignment_notes(names: &[&str], fitted: &[Fitted], unsteady: &[Unsteady]) -> Vec<String> {
     let (mut fits, mut unknown, mut error, mut reference) = (Vec::new(), Vec::new(), 0, "");
     for (name, Fitted { accuracy, .. }) in names.iter().zip(fitted) {

@@ -1,6 +1,10 @@
-//! One time for all files of a machine. Recorders of one boot have a clock in common, by which each says when it began: so the
-//! events of a process that began later stand later. Files without it, and those of other machines, count from their own begin;
-//! what these clocks are to each other only messages can say (see [`super::align`]).
+//! Puts the trace files of one machine on a common time base.
+//!
+//! Processes from the same boot share the monotonic clock, and each file records its start time on that clock. The
+//! file's timestamps are shifted by how much later it started than the first file.
+//!
+//! Files without a start time, and files from other machines, count from their own start. Only messages can relate
+//! their clocks (see [`super::align`]).
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,7 +15,7 @@ use peerscope_format::wire::{Image, Tick};
 
 use super::content::{MARK, Opened};
 
-/// How long after the first file of its machine each began, in ns.
+/// Returns how long after the first file of its machine each file started, in ns.
 pub(super) fn begins<'p>(paths: impl ExactSizeIterator<Item = &'p Path>) -> Vec<u64> {
     if paths.len() < 2 {
         return vec![0; paths.len()];
@@ -19,7 +23,7 @@ pub(super) fn begins<'p>(paths: impl ExactSizeIterator<Item = &'p Path>) -> Vec<
     begins_of(&paths.map(|path| header(path).and_then(|header| moment(&header))).collect::<Vec<_>>())
 }
 
-/// The same of files that began at these moments.
+/// As [`begins`], from each file's boot id and start time.
 pub(super) fn begins_of(starts: &[Option<(String, u64)>]) -> Vec<u64> {
     let mut firsts: BTreeMap<&str, u64> = BTreeMap::new();
     for (boot, start) in starts.iter().flatten() {
@@ -28,7 +32,7 @@ pub(super) fn begins_of(starts: &[Option<(String, u64)>]) -> Vec<u64> {
     starts.iter().map(|start| start.as_ref().map_or(0, |(boot, start)| start - firsts[&**boot])).collect()
 }
 
-/// When a trace began by the clock of its machine's boot.
+/// Returns the id of the boot in which a trace was recorded, and its start time on that boot's clock.
 pub(super) fn moment(header: &TraceHeader) -> Option<(String, u64)> {
     if header.boot.is_none() && header.meta("imported").is_some() {
         // Logs have only wall-clock time. This interleaves them for display; they still count as separate clocks.
@@ -41,7 +45,7 @@ pub(super) fn moment(header: &TraceHeader) -> Option<(String, u64)> {
     Some((header.boot.clone()?, header.monotonic_start()?))
 }
 
-/// The header alone, of a file that can be read twice.
+/// Reads only the header. Returns `None` unless `path` is a regular file, which can be read again later.
 pub(super) fn header(path: &Path) -> Option<TraceHeader> {
     if !path.is_file() {
         return None;
@@ -51,13 +55,13 @@ pub(super) fn header(path: &Path) -> Option<TraceHeader> {
     read.ok().map(|(image, _)| image.header)
 }
 
-/// Moves the times of an image `by` ns.
+/// Adds `by` ns to all timestamps of `image`.
 pub(super) fn shift(image: &mut Image, by: u64) {
     if by == 0 {
         return;
     }
     if image.tick == Tick::Nanosecond {
-        // Any two moments make a clock.
+        // Two calibration points define the identity clock, which can then be shifted.
         image.tick = Tick::Counter;
         image.tables.clock = vec![(0, 0), (1 << 40, 1 << 40)];
     }

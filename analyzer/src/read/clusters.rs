@@ -1,4 +1,7 @@
-//! Separates the server logs of unrelated clusters, whose terms must not be compared.
+//! Separates imported server logs (etcd, HashiCorp Raft, TiKV) that come from different Raft clusters.
+//!
+//! The terms of unrelated clusters must not be compared. Logs are grouped by their library and by the cluster ids that
+//! they contain, and each group's events get their own `cluster` name.
 
 use std::collections::{BTreeMap, BTreeSet};
 

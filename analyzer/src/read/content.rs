@@ -9,7 +9,7 @@ use std::sync::OnceLock;
 
 use flate2::bufread::GzDecoder;
 
-/// What importers read from.
+/// A seekable source of input bytes.
 pub(super) trait Content: Read + Seek {}
 
 impl<T: Read + Seek> Content for T {}
@@ -156,21 +156,21 @@ fn utf16_byte_order(head: &[u8]) -> Option<fn([u8; 2]) -> u16> {
     }
 }
 
-/// Whether opening `path` would wait for somebody who writes into it. The pipes of a shell (`<(zcat ...)`) have a place among
-/// the open files, but no name that leads there, and a writer.
+/// Whether `path` is a named pipe, whose opening would block until it has a writer. The pipes of a shell's process
+/// substitution (`<(zcat ...)`) do not count: they have a writer, and their path resolves to no file name.
 #[cfg(unix)]
 fn is_named_pipe(path: &Path) -> bool {
     use std::os::unix::fs::FileTypeExt;
     std::fs::metadata(path).is_ok_and(|file| file.file_type().is_fifo()) && std::fs::canonicalize(path).is_ok()
 }
 
-/// Whether opening `path` would wait for somebody who writes into it: no file of this system does.
+/// Whether opening `path` would block until it has a writer, which never happens on this platform.
 #[cfg(not(unix))]
 fn is_named_pipe(_path: &Path) -> bool {
     false
 }
 
-/// `begin` and all that follows it, unless both together are more than `limit` bytes.
+/// Returns `begin` followed by all of `rest`, or `None` if that exceeds `limit` bytes.
 fn gather(begin: Vec<u8>, rest: impl Read, limit: u64) -> io::Result<Option<Vec<u8>>> {
     let mut bytes = begin;
     let available = limit.saturating_sub(bytes.len() as u64);

@@ -1,4 +1,6 @@
-//! Decodes chunks on a second thread, in batches that fit the CPU cache.
+//! Decodes the event records of a trace file, which are stored in blocks called chunks.
+//!
+//! Decoding runs on a second thread, and passes the events to the caller in batches that fit the CPU cache.
 
 use std::sync::mpsc;
 
@@ -13,17 +15,17 @@ const BATCH: usize = 4096;
 /// How many decoded batches may wait for the consumer.
 const BATCHES_AHEAD: usize = 4;
 
-/// What is the same for all chunks of an image.
+/// The state for decoding all chunks of one file.
 pub(super) struct Decoder<'i> {
-    /// What its ticks are.
+    /// Converts the file's ticks to ns.
     pub(super) clock: Clock,
-    /// What its records refer to.
+    /// The definitions that the file's records refer to.
     pub(super) tables: &'i Tables,
-    /// By id: the row of each shape in the draft, if it got one.
+    /// For each shape id, its row in the draft, if it has one.
     pub(super) shapes: Vec<Option<u32>>,
     /// Whether a chunk may become several batches. Chunks that overlap in time are merged whole.
     pub(super) splits: bool,
-    /// How many more events the trace can number.
+    /// How many more events fit in the trace.
     pub(super) remaining_capacity: usize,
     /// The offsets at which the file is known to be truncated.
     pub(super) cuts: Vec<u64>,
@@ -34,19 +36,19 @@ pub(super) struct Decoder<'i> {
 pub(super) struct Decoded {
     /// Its events.
     pub(super) part: Part,
-    /// Whose they are, in turn.
+    /// The contexts of its events, run-length encoded.
     pub(super) runs: Vec<Run>,
-    /// Where in the chunk it can be read no further, and why.
+    /// The position and cause of an error that ended the decoding of the chunk.
     pub(super) broken: Option<Problem>,
     /// How many bytes of the chunk it covers.
     pub(super) bytes: usize,
-    /// Whether it says that the process ended.
+    /// Whether it contains a `process.end` event.
     pub(super) ended: bool,
 }
 
-/// Events that follow one another and have the same head.
+/// Consecutive events with the same context, task and term.
 pub(super) struct Run {
-    /// Whose, an id in the image's tables.
+    /// The id of their context in the image's tables.
     pub(super) context: Option<u32>,
     /// The task, where the context does not name it.
     pub(super) task: Option<u64>,
@@ -56,7 +58,7 @@ pub(super) struct Run {
     pub(super) count: usize,
 }
 
-/// What is said of a chunk whose further events the trace has no numbers for.
+/// The error for a chunk whose remaining events do not fit in the trace.
 const TOO_MANY_EVENTS: &str = "the trace has too many events or event layouts";
 
 impl Decoder<'_> {
@@ -118,7 +120,7 @@ impl Decoded {
     }
 }
 
-/// That a chunk cannot be read from `at` on.
+/// Reports that `chunk` is unreadable from offset `at` on.
 pub(super) fn corrupt(chunk: &EventChunk, at: usize, why: &str) -> Problem {
     let left = chunk.payload.len() - at;
     let detail = format!("{why}; skipped the last {left} bytes of an event chunk");

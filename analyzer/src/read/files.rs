@@ -1,4 +1,7 @@
-//! From the paths that somebody names to the files that are read: folders opened, and each file once.
+//! Expands the paths that the user gave into the list of trace files to read.
+//!
+//! A folder is replaced by the trace files in it, and duplicates are removed. This module also detects whether a
+//! process is still writing to a file.
 
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
@@ -16,12 +19,12 @@ pub(super) const JOURNAL: &str = "journal.ndjson";
 pub(super) struct Input {
     /// Its path.
     pub(super) path: PathBuf,
-    /// Whether a folder brought it: what is no trace there is left out instead of being an error.
+    /// Whether it was found in a folder. Such a file is skipped, instead of being an error, if it is not a trace.
     pub(super) by_folder: bool,
 }
 
-/// The files that `paths` stand for, each once, and notes on those that were named more than once. Folders become the
-/// files right in them whose extension is one of `extensions`, by name.
+/// Expands `paths` to distinct files, and returns notes about the duplicates. A folder contributes the files directly
+/// in it that have one of `extensions`, sorted by name.
 pub(super) fn inputs(paths: &[PathBuf], extensions: &[&str]) -> Result<(Vec<Input>, Vec<String>), Error> {
     let mut all = Vec::new();
     for path in paths {
@@ -41,7 +44,7 @@ pub(super) fn inputs(paths: &[PathBuf], extensions: &[&str]) -> Result<(Vec<Inpu
             inputs.push((input, identity));
             continue;
         };
-        // What somebody named himself is no by-catch of a folder.
+        // A file that was also named explicitly counts as named.
         first.by_folder &= input.by_folder;
         let (again, first) = (input.path.display(), first.path.display());
         notes.push(match again.to_string() == first.to_string() {
@@ -64,7 +67,7 @@ pub(super) fn in_folder(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBu
             continue;
         }
         let extension = plain.extension().and_then(|extension| extension.to_str());
-        // A link that leads nowhere is kept: that it cannot be read is worth a word. A pipe might never end.
+        // Keep a dangling link, so that it is reported as unreadable. Skip pipes, which might never end.
         let wanted = path.is_file() || !path.exists();
         if wanted && extension.is_some_and(|extension| extensions.contains(&extension)) {
             files.push(path);
@@ -78,10 +81,10 @@ pub(super) fn in_folder(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBu
     Ok(files)
 }
 
-/// What tells whether two paths lead to one file.
+/// The identity of a file: its device and inode.
 #[cfg(unix)]
 type Identity = (u64, u64);
-/// What tells whether two paths lead to one file; hard links are not seen.
+/// The identity of a file: its canonical path. This does not detect hard links.
 #[cfg(not(unix))]
 type Identity = PathBuf;
 
@@ -103,13 +106,15 @@ pub fn is_same_file(one: &Path, other: &Path) -> bool {
     identity(one).is_some_and(|one| identity(other) == Some(one))
 }
 
-/// Whether a process records into the file at this moment: it has locked it until it ends, however it ends.
+/// Returns whether a process is recording into the file. A recorder holds a lock on its file until it exits, for any
+/// reason.
 #[doc(hidden)]
 pub fn is_being_written(path: &Path) -> bool {
     File::open(path).is_ok_and(|file| is_locked(&file))
 }
 
-/// Whether the recorder of `file` lives. It is asked for a shared lock, which goes with those of others who ask.
+/// Whether the recorder of `file` is alive. The test takes a shared lock, so concurrent tests do not disturb each
+/// other.
 pub(super) fn is_locked(file: &File) -> bool {
     match file.try_lock_shared() {
         Ok(()) => {

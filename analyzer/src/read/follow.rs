@@ -1,4 +1,7 @@
-//! A run that goes on: its files, also those that come later, and the events that came since somebody asked.
+//! Follows a run that is still being recorded, like `tail -f`.
+//!
+//! Each call to [`Follow::next`] returns the events committed since the previous call, as a small trace. Files that
+//! appear later in the run's folder are picked up too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -12,14 +15,14 @@ use super::tail::Tail;
 use super::{Error, Unread, files};
 use crate::model::{Dense, Trace};
 
-/// A run that is followed: one native file, or a folder of them. Neither need be there yet.
+/// Follows a `.pscope` file, or a folder of them. The path does not have to exist yet.
 #[doc(hidden)]
 pub struct Follow {
     path: PathBuf,
     files: BTreeMap<PathBuf, Followed>,
-    /// In the order in which they came: that of sources in the traces that are handed on.
+    /// The files in order of discovery, which is the order of the sources in the returned traces.
     order: Vec<PathBuf>,
-    /// What is no trace, and was said to be none.
+    /// The files that turned out not to be traces, and are ignored.
     refused: BTreeSet<PathBuf>,
     names: Names,
 }
@@ -30,23 +33,23 @@ struct Followed {
     has_ended: bool,
 }
 
-/// What there is to say about the writers of a run.
+/// The state of the processes that record a run.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Writers {
-    /// No file is there yet.
+    /// No file exists yet.
     NotYet,
-    /// At least one writes.
+    /// At least one process is still recording.
     Running,
-    /// All have ended, and what they wrote has been handed on.
+    /// All processes have ended, and all their events have been returned.
     Ended,
 }
 
-/// How long events are held back, in ns, for those that are committed later than later ones.
+/// How long events are held back, in ns, in case an event with an earlier timestamp is still to be committed.
 const HELD_BACK_NS: u64 = 50_000_000;
 
 impl Follow {
-    /// Will follow the run at `path`.
+    /// Creates a follower for the run at `path`.
     pub fn new(path: impl Into<PathBuf>) -> Follow {
         Follow {
             path: path.into(),
@@ -57,11 +60,13 @@ impl Follow {
         }
     }
 
-    /// The events that came since the last call, in one order; `now` is the machine's monotonic clock, in ns. Peers and
-    /// tasks have the names that earlier events gave them. Numbers of events count from 0 each time.
+    /// Returns the events committed since the previous call, merged into one trace. `now` is the machine's monotonic
+    /// clock, in ns.
+    ///
+    /// Peers and tasks keep the names that earlier events gave them. Event ids start at 0 in each returned trace.
     ///
     /// # Errors
-    /// If the file is no native trace, or cannot be read any more.
+    /// If the file is not a native trace, or can no longer be read.
     pub fn next(&mut self, now: Option<u64>) -> Result<Trace, Error> {
         for path in self.paths() {
             self.begin(path)?;
@@ -71,7 +76,7 @@ impl Follow {
         let origin = self.order.first().and_then(|first| self.files[first].tail.header().monotonic_start());
         for path in &self.order {
             let Some(followed) = self.files.get_mut(path) else { continue };
-            // Asked before the look: what it wrote last is then there.
+            // Check this before reading, so that the last events of a writer that exits are not missed.
             let runs = followed.tail.is_being_written();
             let failed = |error: ReadError| Error { path: path.clone(), detail: format!("cannot be read: {error}") };
             if !followed.has_ended {
@@ -93,7 +98,7 @@ impl Follow {
         Ok(trace)
     }
 
-    /// Whether there is somebody who writes.
+    /// Returns whether any process is still recording.
     pub fn writers(&self) -> Writers {
         match self.files.values().any(|file| !file.has_ended) {
             true => Writers::Running,
@@ -102,19 +107,19 @@ impl Follow {
         }
     }
 
-    /// Whether events were overwritten, in traces that keep their latest only, before they could be read.
+    /// Returns whether a trace that keeps only its latest events (a ring buffer) overwrote some before they were read.
     pub fn has_missed(&self) -> bool {
         self.files.values().any(|file| file.tail.has_missed())
     }
 
-    /// The files that have come so far, in the order in which they came.
+    /// Returns the files found so far, in order of discovery.
     pub fn files(&self) -> &[PathBuf] {
         &self.order
     }
 
     fn paths(&self) -> Vec<PathBuf> {
         match self.path.is_dir() {
-            // One without a trace has none yet.
+            // A folder without traces is not an error, because they may appear later.
             true => files::in_folder(&self.path, &["pscope"]).unwrap_or_default(),
             false => vec![self.path.clone()],
         }
@@ -142,7 +147,7 @@ impl Follow {
     }
 }
 
-/// Whether nothing stands in the file yet, or zeros where its mark will be.
+/// Whether the file is still empty, or has zeros in place of its magic number.
 fn begins_later(path: &Path) -> bool {
     use std::io::Read;
     let mut begin = [0; MARK.len()];
@@ -150,7 +155,7 @@ fn begins_later(path: &Path) -> bool {
     read.is_ok_and(|read| begin[..read].iter().all(|byte| *byte == 0))
 }
 
-/// Names of tasks and peers, which few events tell and all shall bear.
+/// Remembers the names of tasks and peers between calls, because only a few events carry them.
 #[derive(Default)]
 struct Names {
     /// By file and id.
@@ -159,7 +164,7 @@ struct Names {
 }
 
 impl Names {
-    /// Learns the names that `trace` tells, and gives it those that it does not. A task that has ended needs none any more.
+    /// Stores the names in `trace`, and fills in those that it lacks. The names of tasks that have ended are forgotten.
     fn exchange(&mut self, trace: &mut Trace) {
         for task in trace.tasks().ids() {
             let tasks = trace.tasks();

@@ -1,7 +1,7 @@
-//! Returns the memory of decoded chunks to the system.
+//! Returns memory to the operating system as the chunks of a trace file are decoded and freed.
 //!
-//! glibc keeps freed blocks of a chunk's size, and maps new memory for the large tables that replace them. The whole file would
-//! then count towards the peak.
+//! glibc keeps freed blocks of a chunk's size, and maps new memory for the large tables that replace them. Without
+//! `malloc_trim`, the whole file would therefore count towards the peak memory use.
 
 /// How many bytes of chunks are freed between two calls to the allocator.
 const STEP: usize = 4 << 20;

@@ -1,4 +1,7 @@
-//! What the events themselves say about the trace: that something is missing, or that this version does not know them.
+//! Reports two gaps in what can be checked: events that the recorder lost, and event kinds that this version does not
+//! know.
+//!
+//! A recorder marks a loss with a `lost` event, which becomes a problem here. An unknown kind only becomes a note.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +10,11 @@ use peerscope_format::vocabulary::{Body, Kind};
 use super::{Problem, ProblemKind};
 use crate::model::{SourceId, Trace};
 
-/// So many reasons or kinds are told one by one; the others are counted.
+/// How many reasons or kinds are listed individually. The rest are only counted.
 const MAX_SHOWN: usize = 20;
 
-/// What `lost` events say is missing. One that says that 0 events are marks what was kept and is in doubt.
+/// Summarizes the `lost` events by file and reason. A `lost` event with a count of 0 marks data that was kept but is
+/// unreliable.
 pub(super) fn lost(trace: &Trace) -> Vec<Problem> {
     let mut reasons: Vec<(Reason<'_>, Loss)> = Vec::new();
     let mut more = 0_u64;
@@ -48,7 +52,7 @@ pub(super) fn lost(trace: &Trace) -> Vec<Problem> {
     problems
 }
 
-/// Where, why, and whether only in doubt.
+/// The file, the reason, and whether the data is only unreliable rather than missing.
 type Reason<'t> = (SourceId, &'t str, bool);
 
 #[derive(Default)]
@@ -76,8 +80,8 @@ impl Loss {
     }
 }
 
-/// A note for each kind that the vocabulary does not know. That is no problem: other kinds may be there on purpose. But a
-/// misspelt one is judged by nobody.
+/// Returns a note for each kind that is not in the vocabulary. This is not a problem, because custom kinds are allowed.
+/// But no detector checks a misspelled kind, so the user should know.
 pub(super) fn unknown_kinds(trace: &Trace) -> Vec<String> {
     let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
     for event in trace.events().filter(|event| event.kind().is_none()) {

@@ -1,5 +1,7 @@
-//! Whether a run goes on: how much its writers have committed, told by the heads of chunks alone. That is cheap enough to be
-//! asked many times a second of a trace of any length.
+//! Detects whether a run is still being recorded, and whether it has new events.
+//!
+//! It reads only the headers of the files' chunks, which hold the number of committed bytes. That is cheap enough to
+//! poll many times per second, on a trace of any length.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -12,42 +14,44 @@ use peerscope_format::wire::{CHUNK_HEAD, ChunkHead, ChunkRole, FILE_HEAD, FileHe
 use super::content::MARK;
 use super::{files, is_being_written};
 
-/// A thread may be held up before it says that it has a chunk; so many unused ones on end mean that the rest is unused too.
+/// The scan stops after this many consecutive unused chunks. One is not enough, because a thread may be preempted
+/// between claiming a chunk and marking it as used.
 const UNUSED: u32 = 64;
 
-/// The files of a run that goes on, and how far each has been seen to be full.
+/// Polls the files of a run for growth, and remembers how much of each is already final.
 #[doc(hidden)]
 pub struct Growth {
     paths: Vec<PathBuf>,
-    /// By native file, with the run that is in it.
+    /// For each native file: its header, which identifies the run, and its final chunks.
     full: BTreeMap<PathBuf, (TraceHeader, Full)>,
 }
 
-/// How far a run is.
+/// The result of one poll.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Grown {
-    /// Bytes of events that count by now, in all files together: if it is another number than before, there are new events.
+    /// The committed bytes of events in all files. If this differs from the previous poll, there are new events.
     pub bytes: u64,
-    /// Whether more may come: a process writes, or a file is not there yet. Nobody knows who writes JSON Lines; they may grow.
+    /// Whether more events may come: a process is recording, or a file does not exist yet. JSON Lines files may always
+    /// grow, because their writers cannot be detected.
     pub goes_on: bool,
 }
 
-/// Chunks at a file's begin that will not change any more.
+/// The chunks at the start of a file that will no longer change.
 #[derive(Clone, Copy, Default)]
 struct Full {
     chunks: u64,
-    /// What they have together.
+    /// Their total number of event bytes.
     bytes: u64,
 }
 
 impl Growth {
-    /// Will look at the files and folders at `paths`; none of them need be there yet.
+    /// Creates a poller for the files and folders at `paths`. They do not have to exist yet.
     pub fn new(paths: &[PathBuf]) -> Growth {
         Growth { paths: paths.to_vec(), full: BTreeMap::new() }
     }
 
-    /// How far it is now. What cannot be read has no events; whoever opens it says why.
+    /// Polls the files. An unreadable file counts as empty; the error is reported when the file is opened for reading.
     pub fn look(&mut self) -> Grown {
         let mut grown = Grown::default();
         for path in self.paths.clone() {
@@ -57,7 +61,7 @@ impl Growth {
             };
             grown.goes_on |= found.is_empty();
             for file in found {
-                // Asked before the look: what its writer wrote last is then counted.
+                // Check this before reading, so that the last events of a writer that exits are counted.
                 let is_written = is_being_written(&file);
                 let (bytes, may_grow) = self.file(&file).unwrap_or((0, true));
                 grown.bytes = grown.bytes.wrapping_add(bytes);
@@ -67,7 +71,7 @@ impl Growth {
         grown
     }
 
-    /// How much of a file counts, and whether it may grow though nobody has locked it.
+    /// Returns the committed bytes of a file, and whether it may grow even though it is not locked.
     fn file(&mut self, path: &Path) -> io::Result<(u64, bool)> {
         let mut file = File::open(path)?;
         let mut head = Vec::new();
@@ -76,7 +80,7 @@ impl Growth {
             return Ok((file.metadata()?.len(), true));
         }
         let Ok(head) = FileHead::decode(&head) else { return Ok((0, true)) };
-        // A ring writes anew what was full, and so does a program that was started again.
+        // A ring buffer overwrites chunks that were final, and so does a restarted program.
         let is_ring = head.overwritten.events > 0;
         let known = self.full.get(path).filter(|(run, _)| !is_ring && *run == head.header);
         let mut full = known.map(|(_, full)| *full).unwrap_or_default();
@@ -86,7 +90,7 @@ impl Growth {
     }
 }
 
-/// The bytes of events in a native file; `full` grows by the chunks behind it that are sealed.
+/// Returns the committed bytes of events in a native file. Extends `full` by the sealed chunks that directly follow it.
 fn committed(file: &mut File, head: &FileHead, full: &mut Full) -> io::Result<u64> {
     let (mut unused, mut open, mut is_full) = (0, 0_u64, true);
     let mut bytes = [0; CHUNK_HEAD];
@@ -102,7 +106,7 @@ fn committed(file: &mut File, head: &FileHead, full: &mut Full) -> io::Result<u6
             break;
         }
         let own = match &chunk {
-            // One that a ring has given away counts anew.
+            // Include the generation, so that the count changes when a ring buffer reuses the chunk.
             Some(chunk) if chunk.role == ChunkRole::Events => {
                 u64::from(chunk.committed).wrapping_add(chunk.generation.wrapping_mul(u64::from(head.chunk_size)))
             }

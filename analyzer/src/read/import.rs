@@ -1,4 +1,7 @@
-//! Chooses the reader for a file by its content, not its name.
+//! Loads one input file, and chooses its reader by content rather than by name.
+//!
+//! The file may be a native `.pscope` trace, JSON Lines events, or a log or other tool output that `peerscope_import`
+//! converts.
 
 use std::collections::BTreeSet;
 use std::io::BufReader;

@@ -1,7 +1,8 @@
-//! Chunks that overlap in time, taken in as one sequence: the recorder gives each thread chunks of its own.
+//! Merges the chunks of one trace file into a single sequence of events, sorted by timestamp.
 //!
-//! So the events of a file stand in the order of their times from the beginning, and only those that clocks have put in front
-//! of what they follow have to be moved afterwards (see [`super::merge`]).
+//! The recorder gives each thread its own chunks (blocks of the file), so chunks overlap in time. After this k-way
+//! merge, only the few events whose timestamp is earlier than that of their cause still have to be moved (see
+//! [`super::merge`]).
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -9,27 +10,27 @@ use std::ops::Range;
 
 use crate::model::Part;
 
-/// Chunks of which not all events have been taken in.
+/// The chunks that still have events to emit.
 #[derive(Default)]
 pub(super) struct Interleave {
     open: Vec<Option<Open>>,
     /// Places in `open` that are free.
     free: Vec<u32>,
-    /// When the next event of each open chunk was, the chunk's number, and its place in `open`.
+    /// A min-heap with one entry per open chunk: the time of its next event, its number, and its index in `open`.
     heads: BinaryHeap<Reverse<(u64, u32, u32)>>,
 }
 
 struct Open {
     part: Part,
-    /// Up to which event the events have which scope, in turn.
+    /// The scopes of its events, as `(end of a range of events, scope)`.
     scopes: Vec<(usize, u32)>,
-    /// The first event that has not been taken in, and its place in `scopes`.
+    /// The next event to emit. `scope` is its index in `scopes`.
     next: usize,
     scope: usize,
 }
 
 impl Interleave {
-    /// Opens the chunk with this number; `scopes` says how many of its events have which scope, in turn.
+    /// Adds chunk `number` to the merge. `scopes` has the scopes of its events, as `(scope, number of events)`.
     pub(super) fn open(&mut self, number: u32, part: Part, scopes: &[(u32, usize)]) {
         let Some(first) = part.times().first().copied() else { return };
         let mut end = 0;
@@ -46,14 +47,14 @@ impl Interleave {
         self.heads.push(Reverse((first, number, place)));
     }
 
-    /// Hands on all events that were before `until` (`None`: all), in the order of their times; between equal times the chunk
-    /// with the lower number comes first. `take` gets some events of one chunk at a time, all of one scope.
+    /// Emits all events before `until` in time order, or all events if it is `None`. The chunk with the lower number
+    /// wins a tie. Each call to `take` gets a range of events with the same chunk and scope.
     pub(super) fn take_before(&mut self, until: Option<u64>, mut take: impl FnMut(&Part, Range<usize>, u32)) {
         let is_due = |ts: u64| until.is_none_or(|until| ts < until);
         while let Some(Reverse((_, number, place))) = self.heads.peek().copied().filter(|head| is_due(head.0.0)) {
             self.heads.pop();
             let Some(open) = &mut self.open[place as usize] else { continue };
-            // It goes on until another chunk's turn comes.
+            // Continue with this chunk until another has an earlier event.
             let other = self.heads.peek().map(|Reverse((ts, number, _))| (*ts, *number));
             let is_next = |ts: &&u64| is_due(**ts) && other.is_none_or(|other| (**ts, number) < other);
             let end = open.next + open.part.times()[open.next..].iter().take_while(is_next).count();
@@ -97,7 +98,7 @@ mod tests {
             let (mut interleave, mut taken) = (Interleave::default(), Vec::new());
             for (number, chunk) in chunks.iter().enumerate() {
                 let mut part = Part::default();
-                // The number of its chunk stands in each event.
+                // Store the chunk's number as each event's shape.
                 chunk.iter().for_each(|(ts, _)| part.push(*ts, None, number as u32, &[]));
                 let scopes: Vec<_> = chunk.chunk_by(|one, other| one.1 == other.1).map(|run| (run[0].1, run.len())).collect();
                 interleave.open(number as u32, part, &scopes);

@@ -1,4 +1,7 @@
-//! Finds the runs in a folder.
+//! Lists the recorded runs in a folder.
+//!
+//! Each process writes its own trace file, so this module decides which files belong to the same run. It uses the
+//! folder structure, the run id in the file headers, and the peers that the files contain.
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};

@@ -1,5 +1,8 @@
-//! Peers that start in several processes of one run. A recorder knows how often a peer has started in its own process; that
-//! another process ran it before, only who reads both can see: the later one is the peer's next incarnation.
+//! Numbers the incarnations of a peer (a node of the traced system) across the processes of one run.
+//!
+//! Each restart of a peer begins a new incarnation. A recorder can count only the restarts within its own process. The
+//! reader sees all files, so it treats a start of the same peer in a later process as the next incarnation. It also
+//! reports two processes that run the same peer at the same time.
 
 use std::collections::BTreeMap;
 
@@ -11,11 +14,12 @@ use super::clocks::moment;
 use super::{Problem, ProblemKind};
 use crate::model::{Dense, EventId, PeerId, SourceId, Trace};
 
-/// Which files are of one run.
+/// The evidence for which files belong to the same run.
 pub(super) struct Together {
-    /// A message went from one to the other, or both have spoken with a third: that is certain.
+    /// Files that are connected by messages, directly or not. They are certainly from one run.
     pub(super) by_messages: Groups,
-    /// Or they bear the same mark. A script may give that to many runs, so that it proves nothing of a process that has all peers.
+    /// As `by_messages`, and also files with the same run id. A script may give many runs the same id, so it proves
+    /// nothing for a process that contains all peers.
     pub(super) by_mark: Groups,
 }
 
@@ -36,12 +40,12 @@ impl Together {
     }
 }
 
-/// Files in groups: for each, another one of its group, or itself if it stands for all.
+/// A union-find structure over files. Each entry is the file's parent, or the file itself if it represents its group.
 #[derive(Clone)]
 pub(super) struct Groups(Vec<SourceId>);
 
 impl Groups {
-    /// The file that stands for the group of `file`.
+    /// The representative of the group of `file`.
     fn of(&self, mut file: SourceId) -> SourceId {
         while self.0[file.index()] != file {
             file = self.0[file.index()];
@@ -54,27 +58,27 @@ impl Groups {
         self.0[one.max(other).index()] = one.min(other);
     }
 
-    /// Whether `files` are one group.
+    /// Whether all `files` are in the same group.
     pub(super) fn have(&self, files: impl IntoIterator<Item = SourceId>) -> bool {
         let mut files = files.into_iter().map(|file| self.of(file));
         files.next().is_none_or(|first| files.all(|other| other == first))
     }
 }
 
-/// What one file tells of a peer.
+/// The events of one peer in one file.
 struct Life {
     file: SourceId,
     first: EventId,
     last: EventId,
-    /// Where it starts there.
+    /// Its first `peer.start` in this file.
     start: Option<EventId>,
-    /// Its incarnations, as the file counts them.
+    /// Its lowest and highest incarnation, as numbered in the file.
     least: u64,
     most: u64,
 }
 
-/// Counts the incarnations of each peer over all files. What is wrong with that comes back: a peer that two processes of one run
-/// had at the same time.
+/// Renumbers the incarnations of each peer across all files. Returns a problem for each peer that two processes of one
+/// run ran at the same time.
 pub(super) fn number(trace: &mut Trace, together: &Together) -> Vec<Problem> {
     let mut problems = Vec::new();
     let mut later: FxHashMap<(SourceId, PeerId), u64> = FxHashMap::default();
@@ -83,14 +87,15 @@ pub(super) fn number(trace: &mut Trace, together: &Together) -> Vec<Problem> {
         let (mut next, mut before): (u64, Option<&Life>) = (0, None);
         let starts = lives.partition_point(|life| life.start.is_some());
         for life in &lives[..starts] {
-            // Who counts over processes himself is right.
+            // Keep the numbers of a program that already counts incarnations across processes.
             let shift = next.saturating_sub(life.least);
             next = life.most.saturating_add(shift).saturating_add(1);
             later.insert((life.file, peer), shift);
             problems.extend(before.and_then(|before| at_once(trace, together, peer, before, life)));
             before = Some(life);
         }
-        // Who speaks for a peer that it has not started (a forked child, a helper) speaks for the one that there was.
+        // A process that records for a peer without starting it, such as a forked child, belongs to the incarnation
+        // that was current.
         for life in &lives[starts..] {
             let of = lives[..starts].iter().rfind(|other| other.start.is_some_and(|start| start < life.first));
             later.insert((life.file, peer), of.map_or(0, |of| later[&(of.file, peer)]));
@@ -103,7 +108,7 @@ pub(super) fn number(trace: &mut Trace, together: &Together) -> Vec<Problem> {
     problems
 }
 
-/// What each file tells of the peers that are named in several.
+/// For each peer that appears in several files, summarizes its events in each of them.
 fn lives(trace: &Trace) -> BTreeMap<PeerId, Vec<Life>> {
     let mut files: BTreeMap<PeerId, SourceId> = BTreeMap::new();
     let mut lives: BTreeMap<PeerId, Vec<Life>> = BTreeMap::new();
@@ -134,12 +139,13 @@ fn lives(trace: &Trace) -> BTreeMap<PeerId, Vec<Life>> {
     lives
 }
 
-/// That the `earlier` process still ran the peer when the `later` one started it, where their clocks can tell.
+/// Reports that the `earlier` process was still running the peer when the `later` one started it. This requires a
+/// shared clock.
 fn at_once(trace: &Trace, together: &Together, peer: PeerId, earlier: &Life, later: &Life) -> Option<Problem> {
     let [one, other] = [earlier, later].map(|life| trace.source(life.file));
     let boots = [one, other].map(|source| moment(&source.header).map(|(boot, _)| boot));
     let is_comparable = boots[0].is_some() && boots[0] == boots[1];
-    // If nothing says that they are one run, that is said.
+    // Files that are not known to be one run are reported elsewhere.
     if !is_comparable || later.start? > earlier.last || !together.by_mark.have([earlier.file, later.file]) {
         return None;
     }

@@ -1,12 +1,12 @@
-//! Merging: the events of all files and tasks in one order that happens-before does not contradict.
+//! Merges the events of all files and tasks into one total order that is consistent with happens-before.
 //!
-//! Events pass by in the order of their times. One that must follow an event which has not come yet (clocks of two tasks
-//! disagree) waits for it, and its line behind it. Time is therefore only what decides between events that nothing else
-//! orders. A wait ends with the placing of one event and is never begun for that event again, so the cost is linear but for a
-//! heap over the files.
+//! Events are processed in timestamp order. If clocks disagree, an event can come up before its cause. It then waits
+//! until the cause is placed, and the later events of its task wait behind it. Timestamps therefore only order events
+//! that nothing else orders. An event waits at most once for each cause, so the cost is linear, apart from a heap over
+//! the files.
 //!
-//! The events of one file are in the order of their times already (see [`super::interleave`]): of those, only the few are
-//! looked at that come while somebody waits ([`settle`]).
+//! The events of a single file are already sorted by time (see [`super::interleave`]). For that case, [`settle`]
+//! examines only the short ranges in which some event waits.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
@@ -16,11 +16,11 @@ use rustc_hash::FxHashMap;
 
 use crate::model::{Edge, EventId, Trace};
 
-/// Merges `runs`, which are ranges of `draft`'s events with times that never run backwards, and together all of them. `edges`
-/// say which events each must follow, by taker.
-/// Between equal times the earlier run comes first.
-/// The result names the events by their places in the draft.
-/// `goes_on` is told now and then how many are placed, and ends it (`None`) where it says no.
+/// Merges `runs`, and returns the positions of the events of `draft` in their new order.
+///
+/// The runs are ranges that are each sorted by time, and together cover the draft. The earlier run wins a tie. `edges`
+/// must be sorted by taker. `goes_on` is called periodically with the number of events processed. If it returns
+/// `false`, the result is `None`.
 pub(super) fn merge(
     draft: &Trace,
     edges: &[Edge],
@@ -52,10 +52,10 @@ pub(super) fn merge(
     Some(merge.order)
 }
 
-/// Merges a `draft` whose events are in the order of their times; `edges` and `goes_on` are as in [`merge`]. The result says by
-/// place, and in that order, which other event has to stand there.
+/// As [`merge`], for a `draft` that is already sorted by time. Returns only the events that move, as
+/// `(new position, old position)` pairs, sorted by new position.
 pub(super) fn settle(draft: &Trace, edges: &[Edge], goes_on: &mut dyn FnMut(usize) -> bool) -> Option<Vec<(u32, u32)>> {
-    // Where nobody waits, the next who does is one of these.
+    // While no event is waiting, the next one to wait is the taker of a backward edge.
     let mut early = edges.iter().filter(|edge| edge.taker < edge.giver).map(|edge| edge.taker.0).peekable();
     let mut moved = Vec::new();
     if early.peek().is_none() {
@@ -84,7 +84,7 @@ pub(super) fn settle(draft: &Trace, edges: &[Edge], goes_on: &mut dyn FnMut(usiz
     Some(moved)
 }
 
-/// How many events pass by between two words on the progress.
+/// The number of events between two progress reports.
 const BETWEEN_WORDS: usize = 1 << 16;
 
 struct Merge<'t> {
@@ -92,24 +92,24 @@ struct Merge<'t> {
     edges: &'t [Edge],
     /// Events that edges lead to.
     takers: Bits,
-    /// Which queue the events of each scope stand in.
+    /// For each scope, the queue of its events.
     queue_of: Vec<u32>,
     queues: Vec<Queue>,
-    /// By event that has not come: the queues that wait for it.
+    /// For each event that is not placed yet, the queues that wait for it.
     waiting: FxHashMap<u32, Vec<u32>>,
-    /// Queues whose first event may be able to go.
+    /// The queues whose first event may now be ready.
     woken: Vec<u32>,
-    /// Once all events have come: those that are first in their queue and wait, by time.
+    /// After all events have arrived: the blocked events at the front of the queues, by time.
     stuck: Option<BinaryHeap<Reverse<(u64, u32)>>>,
-    /// What has been placed, beside all events before `begin`.
+    /// The events that have been placed. All events before `begin` also count as placed.
     placed: Bits,
     begin: u32,
     order: Vec<u32>,
-    /// How many events stand in queues.
+    /// The number of events in all queues.
     waits: usize,
 }
 
-/// Events of one line that wait, or stand behind one that does.
+/// The events of one line that are blocked, or that follow a blocked event.
 #[derive(Clone, Default)]
 struct Queue {
     events: VecDeque<u32>,
@@ -118,7 +118,8 @@ struct Queue {
 
 impl<'t> Merge<'t> {
     fn new(draft: &'t Trace, edges: &'t [Edge]) -> Self {
-        // One queue a line, then one a file: for all events of one writer, else for those without a line.
+        // There is one queue per line, then one per file. A file's queue takes all events of a single-writer file, and
+        // otherwise the events without a line.
         let lines = draft.line_count() as u32;
         let queue_of = draft.scopes().map(|scope| match scope.line {
             Some(line) if !draft.source(scope.source).header.one_writer => line.0,
@@ -182,7 +183,7 @@ impl<'t> Merge<'t> {
         event < self.begin || self.placed.get(event)
     }
 
-    /// An event that `event` must follow, that has not been placed, and that can be before `event` is.
+    /// Returns an unplaced event that `event` must follow, and that can be placed before it.
     fn blocker(&self, event: u32, queue: u32) -> Option<u32> {
         if !self.takers.get(event) {
             return None;
@@ -190,7 +191,7 @@ impl<'t> Merge<'t> {
         let taker = EventId(event);
         let first = self.edges.partition_point(|edge| edge.taker < taker);
         let givers = self.edges[first..].iter().take_while(|edge| edge.taker == taker).map(|edge| edge.giver.0);
-        // What is not placed and stands in the same queue stands behind this event.
+        // An unplaced giver in the same queue comes after this event, so waiting for it would never end.
         givers.into_iter().find(|giver| !self.is_placed(*giver) && self.queue(*giver) != queue)
     }
 
@@ -209,12 +210,12 @@ impl<'t> Merge<'t> {
             && let Some(queues) = self.waiting.remove(&event)
         {
             let queues = queues.into_iter().filter(|queue| self.queues[*queue as usize].waits_for == Some(event));
-            // The last in is the first out: the queue that has waited longest goes first.
+            // `woken` is a stack, so reverse the queues to serve the longest waiter first.
             self.woken.extend(queues.rev());
         }
     }
 
-    /// Places all that can go by now.
+    /// Places all events that are no longer blocked.
     fn wake(&mut self) {
         while let Some(queue) = self.woken.pop() {
             self.queues[queue as usize].waits_for = None;
@@ -228,8 +229,8 @@ impl<'t> Merge<'t> {
         }
     }
 
-    /// All events have come. Those that still wait do so in circles: the earliest that is first in line goes
-    /// regardless, until all are placed.
+    /// Places the remaining events after all have arrived. They wait in cycles, so the earliest event at the front of a
+    /// queue is placed regardless of its edges, until none is left.
     fn finish(&mut self) {
         let firsts = self.queues.iter().filter_map(|queue| queue.events.front().copied());
         self.stuck = Some(firsts.map(|event| Reverse((self.draft.event(EventId(event)).ts(), event))).collect());
@@ -244,7 +245,7 @@ impl<'t> Merge<'t> {
     }
 }
 
-/// One bit an event.
+/// A bit set with one bit per event.
 struct Bits(Vec<u64>);
 
 impl Bits {

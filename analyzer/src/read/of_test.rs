@@ -1,7 +1,8 @@
-//! What one test did, out of a file into which all tests of its process write, and that still grows.
+//! Extracts the events of one test from a trace file that all tests of the process share, and that is still being
+//! written.
 //!
-//! What other tests did is left out. What belongs to no test stays in: a thread that nobody tracked may hand on a lock or a
-//! value between tasks of this one, and without it their order would be lost.
+//! The events of other tests are removed. Events that belong to no test are kept: an untracked thread may pass a lock
+//! or a value between this test's tasks, and their order would be lost without it.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -16,26 +17,27 @@ use super::Error;
 use super::outline::written;
 use super::tail::Tail;
 
-/// A test that may still run, from the moment on at which this was made. Of what was recorded before, only the latest is seen.
+/// Reads the events of a running test, starting when this value was created. Of earlier events, only those in chunks
+/// that were still open are seen.
 pub(crate) struct OfTest {
     path: PathBuf,
     tail: Tail,
-    /// What was handed on before.
+    /// The chunks that earlier calls took from `tail`.
     taken: Vec<EventChunk>,
 }
 
-/// What a test did.
+/// The part of a trace that belongs to one test.
 pub(crate) struct Own {
     /// Its events, and those of no test.
     pub(crate) image: Image,
-    /// The names of the test, and of those that it began itself.
+    /// The names of the test and of the tests that it started.
     pub(crate) tests: BTreeSet<String>,
-    /// Whether no other test has an event in this time: then what belongs to none belongs to this one.
+    /// Whether no other test recorded an event in this period. If so, the events without a test belong to this one.
     pub(crate) is_alone: bool,
 }
 
 impl OfTest {
-    /// Begins at this moment of the trace at `path`.
+    /// Starts reading at the current end of the trace at `path`.
     ///
     /// # Errors
     /// If the file cannot be read.
@@ -49,18 +51,19 @@ impl OfTest {
         Ok(OfTest { path: path.to_owned(), tail, taken: Vec::new() })
     }
 
-    /// What `test` did from then until `moment`, in the trace's ticks. Whatever had an effect by then is in it.
+    /// Returns the events of `test` from the start of reading until `moment`, in the trace's ticks. They include
+    /// everything that had taken effect by then.
     ///
     /// # Errors
-    /// If the file cannot be read any more.
+    /// If the file can no longer be read.
     pub(crate) fn until(&mut self, test: &str, moment: u64) -> Result<Own, Error> {
         Ok(own(self.all_until(moment)?, test))
     }
 
-    /// What the whole process did from then until `moment`.
+    /// Returns the events of the whole process from the start of reading until `moment`.
     ///
     /// # Errors
-    /// If the file cannot be read any more.
+    /// If the file can no longer be read.
     pub(crate) fn all_until(&mut self, moment: u64) -> Result<Image, Error> {
         self.tail.look().map_err(|error| failed(&self.path, &error))?;
         let mut image = self.tail.take_due(|ticks| ticks <= moment);
@@ -74,7 +77,7 @@ fn failed(path: &Path, error: &ReadError) -> Error {
     Error { path: path.to_owned(), detail: format!("cannot be read: {error}") }
 }
 
-/// What `test` did, of all that `image` has.
+/// Filters `image` down to the events of `test` and those of no test.
 fn own(mut image: Image, test: &str) -> Own {
     let tests = Tests::of(&image);
     let own = tests.begun_by(&image, test);
@@ -86,7 +89,7 @@ fn own(mut image: Image, test: &str) -> Own {
     };
     let mut chunks = Vec::new();
     for chunk in &image.chunks {
-        // Where one cannot be read, the events behind it are missing as in any other trace.
+        // An unreadable record loses the rest of its chunk, as in any other trace.
         let kept: Vec<RawRecord> = image.records(chunk).map_while(Result::ok).filter(&mut keeps).collect();
         if !kept.is_empty() {
             let payload = written(&kept, chunk);
@@ -115,7 +118,8 @@ impl Tests {
         self.0.get(record.context? as usize)?.as_deref()
     }
 
-    /// `test`, and all tests that tasks of its own have begun: the scenarios of a tester that runs in it.
+    /// Returns `test` and all tests that its tasks started, such as the scenarios of a test harness that runs inside
+    /// it.
     fn begun_by(&self, image: &Image, test: &str) -> BTreeSet<String> {
         let begins: Vec<bool> = {
             let shapes = &image.tables.shapes;
@@ -140,7 +144,7 @@ impl Tests {
     }
 }
 
-/// The name of a test as an event bears it.
+/// Converts the `test` value of an event's context to a name.
 fn name(value: &Value) -> Option<String> {
     match value {
         Value::Text(text) => Some(text.clone()),
@@ -156,7 +160,7 @@ mod tests {
 
     use super::*;
 
-    /// What is left of events, each of a test or none, for the test `raft`.
+    /// Filters `events` for the test `raft`. Each is a tuple of test, kind and message.
     fn left(events: &[(Option<&str>, &str, &str)]) -> (Vec<String>, Own) {
         let mut builder = ImageBuilder::new(TraceHeader::default());
         for (ts, (test, kind, msg)) in (0..).zip(events) {

@@ -1,8 +1,8 @@
-//! The outline of a run: the few events from which it follows what its tests and its peers were, in time for a first picture
-//! while all others are still being read.
+//! Builds a quick preview of a long run, which can be displayed while the full trace is still loading.
 //!
-//! All records are walked once, on all cores, which skips their values. What is kept goes the way of any other events: chunks
-//! become smaller chunks that refer to the same tables, and from there on nobody knows the difference.
+//! The preview, or *outline*, keeps only the few events that show the run's tests, and the lifetimes, roles and terms
+//! of its Raft peers. One parallel pass scans all records without decoding their fields. The kept records form smaller
+//! chunks that refer to the same tables, so the ordinary reader can process them.
 
 mod density;
 
@@ -22,35 +22,36 @@ use super::scan::Scan;
 use super::{ProblemKind, Reading, Unread};
 use crate::parallel;
 
-/// A run from afar.
+/// A preview of a long run.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct Outline {
-    /// The events of tests, of peers' lives, roles and terms, and of losses; and of each peer some that merely show when it
-    /// was there. What else happened is not in it, and must not be taken for absent.
+    /// The events about tests, losses, and the lifetimes, roles and terms of peers, plus a few per peer that show when
+    /// it was active. All other events are omitted, so their absence here means nothing.
     pub reading: Reading,
     /// How many events the run has.
     pub events: usize,
-    /// How many of them there are in each part of the time from the first to the last; all parts are equally long.
+    /// A histogram of all events over time, from the first to the last, in bins of equal length.
     pub density: Vec<u32>,
 }
 
-/// How many parts [`Outline::density`] has.
+/// The number of bins in [`Outline::density`].
 const PARTS: usize = 2048;
-/// Shorter runs, in bytes of all records, are read so soon that an outline would only flicker: about a million events.
+/// The minimum size of all records, in bytes: about a million events. A shorter run loads so fast that its outline
+/// would only flicker.
 const WORTH_IT: usize = 8 << 20;
-/// An outline has no more events than this, and no more than this part of all: else it takes too long itself.
+/// An outline has at most `MOST` events, and at most 1/`MOST_SHARE` of all. A larger one would itself be slow to build.
 const MOST: usize = 1_000_000;
 const MOST_SHARE: usize = 4;
 
-/// The outline of a long run whose files are `unread`; `None` if the run is short, or has too many events that matter, or if
-/// somebody stopped the read.
+/// Builds the outline of the files `unread`. Returns `None` if the run is short, the outline would be too large, or the
+/// read was canceled.
 pub(super) fn outline(unread: &[Unread], progress: &Progress) -> Option<Outline> {
     let bytes = |file: &Unread| file.image.chunks.iter().map(|chunk| chunk.payload.len()).sum::<usize>();
     (unread.iter().map(bytes).sum::<usize>() >= WORTH_IT).then(|| of_any(unread, progress)).flatten()
 }
 
-/// The same of a run of any length.
+/// As [`outline`], for a run of any length.
 fn of_any(unread: &[Unread], progress: &Progress) -> Option<Outline> {
     let walk = Walk { unread, first_ns: first_ns(unread), kept: AtomicUsize::new(0), progress };
     let (thinned, density) = walk.all();
@@ -60,7 +61,7 @@ fn of_any(unread: &[Unread], progress: &Progress) -> Option<Outline> {
         return None;
     }
     let mut thinned = thinned.into_iter().peekable();
-    // It is short, and whoever stops the whole read need not stop this.
+    // This scan is short, so it does not need to be cancelable.
     let (mut scan, own_progress) = (Scan::new(), Progress::new());
     for (place, file) in unread.iter().enumerate() {
         let mut problems = file.problems.clone();
@@ -72,12 +73,12 @@ fn of_any(unread: &[Unread], progress: &Progress) -> Option<Outline> {
         scan.chunks(file, problems, chunks, &own_progress);
     }
     let mut reading = scan.finish(&own_progress)?;
-    // Whether files are one run, messages tell, of which it has none.
+    // An outline has no messages, so it cannot show whether the files belong to one run.
     reading.problems.retain(|problem| problem.kind != ProblemKind::Unrelated);
     Some(Outline { reading, events, density: density.parts(PARTS) })
 }
 
-/// When the first event was.
+/// The time of the earliest event, in ns.
 fn first_ns(unread: &[Unread]) -> u64 {
     let firsts = unread.iter().flat_map(|file| {
         let clock = file.image.clock();
@@ -87,7 +88,7 @@ fn first_ns(unread: &[Unread]) -> u64 {
     firsts.min().unwrap_or(0)
 }
 
-/// Whether events of this kind say by themselves what a peer or a test was.
+/// Whether events of this kind are always kept, because they define the state of a peer or a test.
 fn decides(kind: Option<Kind>) -> bool {
     use Kind::{Fault, Lost, PeerStart, PeerStop, ProcessEnd, Role, TermChange, TestBegin, TestEnd, TestPhase};
     matches!(
@@ -96,15 +97,15 @@ fn decides(kind: Option<Kind>) -> bool {
     )
 }
 
-/// What is left of a chunk.
+/// A chunk that is reduced to the events of the outline.
 struct Thinned {
-    /// Its file, and its place there.
+    /// The index of its file. `place` is its index in that file.
     file: usize,
     place: usize,
     /// How many events it had.
     events: usize,
     chunk: EventChunk,
-    /// That it could not be read to its end.
+    /// The error that ended its decoding, if any.
     broken: Option<wire::Problem>,
 }
 
@@ -118,7 +119,7 @@ struct Walk<'i> {
 }
 
 impl Walk<'_> {
-    /// All chunks, in their order, and how many events there were when.
+    /// Returns all reduced chunks in order, and the histogram of events over time.
     fn all(&self) -> (Vec<Thinned>, Density) {
         let places = |(file, unread): (usize, &Unread)| (0..unread.image.chunks.len()).map(move |place| (file, place));
         let places: Vec<(usize, usize)> = self.unread.iter().enumerate().flat_map(places).collect();
@@ -149,21 +150,22 @@ impl Walk<'_> {
     }
 }
 
-/// What one thread knows of the file that it walks.
+/// One thread's state for the file that it is scanning.
 struct OfFile<'i> {
     image: &'i Image,
     clock: Clock,
-    /// By shape.
+    /// For each shape, whether its events are always kept.
     decides: Vec<bool>,
-    /// By context: the number of its peer's life, if it was met before. The last entry is that of no context.
+    /// For each context seen so far, the number of its *life* (one incarnation of a peer). The last entry is for events
+    /// without a context.
     lives: Vec<Option<u32>>,
-    /// By who writes, encoded.
+    /// The number of each life, by its encoded test, cluster, peer and incarnation.
     numbers: FxHashMap<Vec<u8>, u32>,
-    /// By life.
+    /// The latest state of each life.
     heads: Vec<Head>,
 }
 
-/// What the last event of a peer's life said, if it was in the chunk that is being walked.
+/// The latest term and record of a life within the current chunk.
 #[derive(Clone, Default)]
 struct Head {
     term: Option<Term>,
@@ -180,8 +182,10 @@ impl<'i> OfFile<'i> {
         OfFile { image, clock: image.clock(), decides, lives, numbers: FxHashMap::default(), heads: Vec::new() }
     }
 
-    /// The chunk at `place` with only the events that decide, those at which a peer's term is another, and the first and last
-    /// of each peer; how many there were, how many are left, and why there are no more.
+    /// Reduces the chunk at `place`. It keeps the kinds that [`decides`] selects, the events at which a peer's term
+    /// changes, and the first and last event of each peer.
+    ///
+    /// Returns the original number of events, the number kept, the new chunk, and any decoding error.
     fn thin(&mut self, place: usize, density: &mut Density) -> (usize, usize, EventChunk, Option<wire::Problem>) {
         let chunk = &self.image.chunks[place];
         self.heads.fill(Head::default());
@@ -236,13 +240,13 @@ impl<'i> OfFile<'i> {
     }
 }
 
-/// `kept`, which stand in `chunk`, as a payload of their own.
+/// Encodes `kept`, which are records of `chunk`, as a new payload.
 pub(super) fn written(kept: &[RawRecord], chunk: &EventChunk) -> Box<[u8]> {
     let mut payload = Vec::new();
     let (mut ticks, mut context, mut task, mut term, mut simulated) = (chunk.base_ticks, None, None, None, None);
     for record in kept {
         match record.context {
-            // A context ends what was said of a task.
+            // A context record resets the current task.
             Some(id) if context != record.context || (task.is_some() && record.task.is_none()) => {
                 put_context(&mut payload, id, record.term);
                 task = None;
@@ -291,7 +295,7 @@ mod tests {
         scan.finish(&progress).expect("nobody stops it")
     }
 
-    /// Who had which role in which term, from when to when.
+    /// A peer, its role and term, and the start and end time of that role.
     type RoleSpan = (String, String, Option<Term>, u64, Option<u64>);
 
     fn roles(trace: &Trace) -> Vec<RoleSpan> {
@@ -332,7 +336,7 @@ mod tests {
         assert_eq!(odd.count(), 0, "about {even} each: {:?}", &outline.density[..20]);
     }
 
-    /// Peers whose tasks write side by side, each task into a file of its own.
+    /// Generates peers with concurrent tasks. Each task has its own file.
     fn side_by_side(rounds: u64) -> Vec<Unread> {
         let file = |task: u64| {
             let mut builder = ImageBuilder::new(TraceHeader { one_writer: true, ..TraceHeader::default() });

@@ -1,12 +1,14 @@
-//! The parts of a simulated suite: processes that ran at the same time, each with a virtual clock that starts at zero.
-//! They are read as if one had run after the other.
+//! Computes time offsets for a simulated test suite that was split across several processes, called *parts*.
+//!
+//! The parts ran at the same time, each with a virtual clock that starts at zero. The offsets make them appear as if
+//! they had run one after another.
 
 use std::collections::BTreeMap;
 
 use peerscope_format::value::Value;
 use peerscope_format::wire::Image;
 
-/// For each image, the total length of the parts before its own, in ns; 0 if it is not of a part.
+/// For each image, the total duration of the earlier parts, in ns; 0 if it does not belong to a part.
 pub(super) fn offsets(images: &[&Image]) -> Vec<u64> {
     let part = |image: &Image| if let Some(Value::U64(part)) = image.header.meta("part") { Some(*part) } else { None };
     let mut times = BTreeMap::<u64, u64>::new();

@@ -1,4 +1,7 @@
-//! What keeps a trace from being whole, and why a path cannot be read at all.
+//! The two kinds of failure when reading a trace.
+//!
+//! A [`Problem`] is damaged or missing data in a trace that could still be read. An [`Error`] means that a path could
+//! not be read at all.
 
 use std::fmt;
 use std::path::PathBuf;

@@ -1,11 +1,13 @@
-//! How far a read is, for whoever waits for it on another thread, and a way to stop it.
+//! Progress reporting and cancellation for a trace that is being read on another thread.
 //!
-//! The reader says so once a chunk or once in some ten thousand events, so that it costs nothing where it counts.
+//! The reader updates the progress only once per chunk of the file, or once per tens of thousands of events, to keep
+//! the cost out of its inner loops.
 
 use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 
-/// How far a read is. One thread reads, others look on; they may see two of its numbers from a little apart.
+/// The progress of a read. One thread reads, and others observe or cancel it. The fields are updated separately, so an
+/// observer may see values from slightly different moments.
 #[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Progress {
@@ -15,15 +17,15 @@ pub struct Progress {
     stopped: AtomicBool,
 }
 
-/// What a read does.
+/// A stage of reading a trace.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Stage {
-    /// It reads the files, and takes in their events.
+    /// Loading the files and decoding their events.
     Reading,
-    /// It finds what the events name, and which of them order each other.
+    /// Finding the objects that events refer to, and the happens-before edges.
     Connecting,
-    /// It puts the events into one order.
+    /// Sorting the events into one order.
     Ordering,
 }
 
@@ -31,7 +33,7 @@ impl Stage {
     /// All stages, in the order in which they come.
     pub const ALL: [Stage; 3] = [Stage::Reading, Stage::Connecting, Stage::Ordering];
 
-    /// What is done in it, as the end of a sentence: "reads the files".
+    /// Returns a description for display, such as "reading files".
     pub fn name(self) -> &'static str {
         match self {
             Stage::Reading => "reading files",
@@ -42,12 +44,12 @@ impl Stage {
 }
 
 impl Progress {
-    /// That of a read that has not begun.
+    /// Creates the progress of a read that has not started.
     pub fn new() -> Progress {
         Progress::default()
     }
 
-    /// What the read does now.
+    /// Returns the current stage.
     pub fn stage(&self) -> Stage {
         Stage::ALL[usize::from(self.stage.load(Ordering::Relaxed)).min(Stage::ALL.len() - 1)]
     }
@@ -58,12 +60,13 @@ impl Progress {
         (done as f64 / total.max(1) as f64).min(1.0) as f32
     }
 
-    /// Stops the read, which then fails soon; that may be before it begins. A check that goes by it is stopped, too.
+    /// Cancels the read, which then soon returns an error. This may be called before the read starts. It also cancels a
+    /// check that uses this `Progress`.
     pub fn stop(&self) {
         self.stopped.store(true, Ordering::Relaxed);
     }
 
-    /// Whether somebody stopped the read.
+    /// Returns whether the read was canceled.
     pub fn is_stopped(&self) -> bool {
         self.stopped.load(Ordering::Relaxed)
     }
@@ -78,14 +81,14 @@ impl Progress {
         self.done.fetch_add(by, Ordering::Relaxed);
     }
 
-    /// So much of the stage is done; whether to go on.
+    /// Sets how much of the stage is done. Returns `false` if the read was canceled.
     pub(super) fn reach(&self, done: u64) -> bool {
         self.done.store(done, Ordering::Relaxed);
         !self.is_stopped()
     }
 }
 
-/// What is read of a file counts, and nothing more can be read once somebody stopped that.
+/// A reader that adds the bytes read to `progress`, and fails once the read is canceled.
 pub(super) struct Watched<'p, R> {
     pub(super) inner: R,
     pub(super) progress: &'p Progress,
@@ -118,7 +121,7 @@ mod tests {
     use crate::read::scan::Scan;
     use crate::read::{Unread, image, open, open_watched};
 
-    /// Two tasks' events, in a folder that goes with the first part of the result.
+    /// Writes a trace of two tasks. The file is deleted when the returned folder is dropped.
     fn file() -> (tempfile::TempDir, PathBuf) {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("run.jsonl");

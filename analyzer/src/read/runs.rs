@@ -1,5 +1,7 @@
-//! Whether several files can be one run. Nothing forbids to read two runs as one, but what is then found between them
-//! never happened, so that it must be said.
+//! Detects trace files that were given together but appear to come from different runs.
+//!
+//! Such files can be merged, but the analysis would then report interactions that never happened, so the user is
+//! warned. The signs are a peer that starts from scratch in several files, a long gap between files, or a reboot.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,12 +11,13 @@ use super::lives::Together;
 use super::{Problem, ProblemKind};
 use crate::model::{Dense, Event, PeerId, SourceId, Trace};
 
-/// Files of one run may be written one after the other, but not with more time between them than this.
+/// The longest plausible gap between consecutive files of one run, in seconds.
 const FAR_APART_S: i64 = 600;
-/// So many peers or files are named; the others are counted.
+/// How many peers or files a message names. The rest are only counted.
 const MAX_NAMED: usize = 4;
 
-/// What speaks against it that the files of `trace` are one run, but for those that are `together` for sure.
+/// Reports the evidence that the files of `trace` come from different runs. Files that are known to be `together` are
+/// exempt.
 pub(super) fn unrelated(trace: &Trace, together: &Together) -> Vec<Problem> {
     let starts = Starts::new(trace);
     let mut reported: BTreeSet<Vec<SourceId>> = BTreeSet::new();
@@ -28,7 +31,7 @@ pub(super) fn unrelated(trace: &Trace, together: &Together) -> Vec<Problem> {
         ids.sort();
         ids.dedup();
         if ids.len() == 1 && together.by_mark.have(files.iter().copied()) {
-            // A process of one peer that was started again.
+            // This is a restart of a process that runs a single peer.
             continue;
         }
         let (who, verb) = if ids.len() == 1 { ("peer", "starts") } else { ("peers", "start") };
@@ -62,11 +65,11 @@ fn problem(detail: String) -> Problem {
 /// How the peers of each file begin.
 #[derive(Default)]
 struct Starts {
-    /// By peer: the files in which its first incarnation starts as a new one.
+    /// For each peer, the files in which its first incarnation starts from scratch.
     fresh: BTreeMap<PeerId, BTreeSet<SourceId>>,
-    /// Files that go on with a peer's life: they can come long after the others.
+    /// The files that continue an existing peer. They may start long after the others.
     continued: BTreeSet<SourceId>,
-    /// By file: its last moment, in ns since it began.
+    /// For each file, the time of its last event, in ns since its start.
     last_ns: BTreeMap<SourceId, u64>,
 }
 
@@ -98,7 +101,7 @@ impl Starts {
     }
 }
 
-/// Pairs of files that name the same peers or tests and that much time, or a restart of the machine, lies between.
+/// Finds pairs of files that share a peer or a test, but are separated by a long gap or a reboot.
 fn far_apart(trace: &Trace, starts: &Starts) -> Vec<(SourceId, SourceId, String)> {
     let mut users: BTreeMap<(bool, usize), BTreeSet<(i64, SourceId)>> = BTreeMap::new();
     for scope in trace.base_scopes() {
@@ -134,7 +137,8 @@ fn differ(one: &Option<String>, other: &Option<String>) -> bool {
     one.is_some() && other.is_some() && one != other
 }
 
-/// RFC 3339 as seconds since 1970; `None` for what is none, or not in a year of four digits.
+/// Parses an RFC 3339 time as seconds since 1970. Returns `None` if it is malformed or its year does not have four
+/// digits.
 pub(super) fn seconds(text: &str) -> Option<i64> {
     let field = |from: usize, to: usize| text.get(from..to)?.parse::<u32>().ok().map(i64::from);
     let separators = [(4, b'-'), (7, b'-'), (13, b':'), (16, b':')];
@@ -161,7 +165,7 @@ fn offset(text: &str) -> Option<i64> {
     Some(if zone.starts_with('-') { -seconds } else { seconds })
 }
 
-/// The names as part of a sentence; of many only the first.
+/// Joins `names` for use in a sentence. A long list is cut off with "and N more".
 pub(super) fn enumerate(names: &[String]) -> String {
     if names.len() <= MAX_NAMED {
         return crate::text::enumerate(names);

@@ -1,4 +1,7 @@
-//! Taking in the events of images, chunk by chunk.
+//! The reader's pipeline from loaded trace files to a finished trace.
+//!
+//! [`Scan`] decodes the events of each file, chunk by chunk. [`Scan::finish`] then finds the happens-before edges,
+//! aligns the clocks, sorts the events, and collects the problems to report.
 
 use std::ops::Range;
 
@@ -15,20 +18,20 @@ use super::progress::{Progress, Stage};
 use super::{Problem, ProblemKind, Reading, Unread, gaps, lives, runs};
 use crate::model::{Correction, Draft, Order, Source, SourceId};
 
-/// Events taken in so far.
+/// The state of a read: the events decoded so far, and the problems found.
 pub(super) struct Scan {
     draft: Draft,
-    /// Ranges of the draft's events that are in order as far as their file can say: its files.
+    /// The range of the draft's events that came from each file. Each range is in its file's order.
     runs: Vec<Range<u32>>,
     problems: Vec<Problem>,
-    /// Whether some shape is of a kind that is worth a walk over all events: `lost`, or one that nobody knows.
+    /// Whether any shape is `lost` or of an unknown kind. Only then are the events searched for these.
     has_rare: bool,
-    /// Whether clocks of several machines are brought into agreement.
+    /// Whether to align the clocks of different machines.
     aligns: bool,
     freed: Freed,
 }
 
-/// What the writers of one image are in the draft.
+/// Maps the contexts of one file to scopes of the draft.
 struct Rows<'i> {
     source: SourceId,
     tables: &'i Tables,
@@ -50,18 +53,20 @@ impl Scan {
         }
     }
 
-    /// Leaves all clocks as they are: what is only a part of a run must not be in a time of its own.
+    /// Creates a scan that does not align clocks. It is for a part of a run, which must not get a different time base
+    /// than the other parts.
     pub(super) fn of_a_part() -> Self {
         Scan { aligns: false, ..Scan::new() }
     }
 
-    /// Takes in all events of `file`, unless somebody stops that.
+    /// Adds all events of `file`, unless the read is canceled.
     pub(super) fn image(&mut self, mut file: Unread, progress: &Progress) {
         let (problems, chunks) = (std::mem::take(&mut file.problems), std::mem::take(&mut file.image.chunks));
         self.chunks(&file, problems, chunks, progress);
     }
 
-    /// The same of `chunks` and `problems`, which stand for those of `file`: the chunks refer to its tables.
+    /// As [`Scan::image`], with `chunks` and `problems` in place of the file's own. The chunks must refer to its
+    /// tables.
     pub(super) fn chunks(
         &mut self,
         file: &Unread,
@@ -90,7 +95,8 @@ impl Scan {
         let (shapes, remaining_capacity) = (self.shapes(source, tables), self.draft.remaining_capacity());
         let decoder = Decoder { clock, tables, shapes, splits: one_writer, remaining_capacity, cuts };
         let (first, mut ended, mut broken) = (self.draft.len() as u32, false, Vec::new());
-        // One writer's chunks follow one another; those of several overlap, and are opened in the order of their begins.
+        // The chunks of a single writer are consecutive. Those of several writers overlap, and are opened in order of
+        // start time.
         let mut numbered: Vec<(u32, EventChunk)> = (0..).zip(chunks).collect();
         if !one_writer {
             numbered.sort_by_key(|(_, chunk)| chunk.base_ticks);
@@ -135,7 +141,8 @@ impl Scan {
         }
     }
 
-    /// By id: the row of each shape of `tables`; `None` if there are too many to tell apart.
+    /// Adds the shapes of `tables` to the draft. Returns the row for each shape id, or `None` beyond the limit on
+    /// shapes.
     fn shapes(&mut self, source: SourceId, tables: &Tables) -> Vec<Option<u32>> {
         let mut shapes = vec![None; tables.shapes.len()];
         for (id, shape) in tables.shapes.iter() {
@@ -144,7 +151,7 @@ impl Scan {
         shapes
     }
 
-    /// Puts all events into one order; `None` if somebody stopped that.
+    /// Links and orders the events, and returns the trace. Returns `None` if the read was canceled.
     pub(super) fn finish(mut self, progress: &Progress) -> Option<Reading> {
         let len = self.draft.len() as u64;
         progress.begin(Stage::Connecting, len);
@@ -156,7 +163,7 @@ impl Scan {
         progress.begin(Stage::Ordering, len);
         let trace = self.draft.trace();
         let order = match trace.sources() {
-            // The order of one file by one writer is what it is.
+            // A single file with a single writer keeps its order.
             [file] if file.header.one_writer => Order::Same,
             [_] => Order::Moved(settle(trace, self.draft.edges(), &mut goes_on)?),
             _ => Order::New(merge(trace, self.draft.edges(), &self.runs, &mut goes_on)?),
@@ -190,7 +197,7 @@ fn of_file(source: SourceId, problem: wire::Problem) -> Problem {
 }
 
 impl Rows<'_> {
-    /// The row of the events of `run`.
+    /// Returns the row of the scope of the events in `run`.
     fn row(&mut self, draft: &mut Draft, run: &Run) -> u32 {
         let context = run.context.and_then(|id| self.tables.contexts.get(id.into())).unwrap_or(&self.empty);
         let latest = &mut self.bases[run.context.map_or(0, |id| id as usize + 1)];

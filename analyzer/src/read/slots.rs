@@ -1,5 +1,7 @@
-//! What tasks hold and wait for at this moment, from what recorders keep of that beside the events: as quick for a trace of
-//! gigabytes as for a short one.
+//! Reads what each task of a running program currently holds and waits for.
+//!
+//! Besides the event log, the recorder keeps this state in a *slot* per task. Reading the slots instead of the log is
+//! as fast for a trace of gigabytes as for a short one.
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -11,9 +13,10 @@ use super::progress::Progress;
 use super::scan::Scan;
 use super::{Error, ProblemKind, Reading, Unread, clocks};
 
-/// The latest wait, the holds and the first event of each live task of the programs that write `files`, as a trace; `None`
-/// if one of these does not keep that, as older recorders do not, or is no native trace. That events were lost, or that
-/// there is no end, says nothing here, and is left out.
+/// Returns a trace with the latest wait, the holds and the first event of each live task in `files`.
+///
+/// Returns `None` if a file is not a native trace or has no slots, like those of older recorders. Lost events and a
+/// missing `process.end` are irrelevant here, and are not reported.
 ///
 /// # Errors
 /// If a file cannot be read.
@@ -29,7 +32,7 @@ pub fn slots(files: &[PathBuf]) -> Result<Option<Reading>, Error> {
         }
         let (mut image, mut problems) = Image::read_slots(&mut file).map_err(failed)?;
         let lost = std::mem::take(&mut image.lost_events);
-        // What tasks hold is not lost with the events that found no room.
+        // The slots stay valid when events are dropped for lack of space.
         problems.retain(|problem| lost == 0 || problem.offset != peerscope_format::wire::LOST_EVENTS_OFFSET as u64);
         scan.image(Unread::new(path.display().to_string(), image, problems, begin_ns), &progress);
     }

@@ -1,11 +1,13 @@
-//! A file that grows: what its writer has committed since it was last looked at.
+//! Incrementally reads a native trace file that is still being written.
 //!
-//! A chunk's `committed` says how much of it counts. So a look reads the heads of the chunks that are not sealed yet, and of
-//! them only the bytes that are new; sealed ones are never touched again. What is handed on is an [`Image`] of these bytes
-//! alone: each chunk begins with a control record that says whose events follow, so that it can be read by itself.
+//! The file consists of chunks, and each chunk's header has the number of `committed` bytes. A poll reads the headers
+//! of the chunks that are not yet sealed (finished), and only their new bytes. Sealed chunks are not read again, unless
+//! the file is a ring buffer that reuses them. The new bytes are returned as an [`Image`]. Each of its chunks starts
+//! with control records that restore the current context, so it can be decoded on its own.
 //!
-//! A thread stamps an event, and commits it a moment later. What others wrote meanwhile is later and may be seen earlier. So
-//! events are held back until they are a little old, and then come in one order; what is later still is handed on late.
+//! A thread timestamps an event shortly before it commits it, so a later event of another thread may become visible
+//! first. Events are therefore held back briefly, and then returned in order. An event that is committed after that
+//! delay is returned late.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -18,50 +20,51 @@ use peerscope_format::wire::{
     Tables, Tick, put_context, put_head, put_simulated, put_task,
 };
 
-/// So many unused chunks on end mean that the rest is unused too. Chunks are handed out one by one, but a thread may be
-/// held up before it says that it has one.
+/// A poll stops after this many consecutive unused chunks. Chunks are allocated in order, but a thread may be preempted
+/// between claiming one and marking it as used.
 const UNUSED: u32 = 64;
 
-/// A native file that is followed.
+/// An incremental reader of one native file.
 pub(super) struct Tail {
     file: File,
     head: FileHead,
     tables: Tables,
-    /// The chunks from 0 on that have been met.
+    /// The state of the chunks seen so far, by chunk number.
     chunks: Vec<Known>,
     /// All chunks before it are sealed and read.
     first_open: usize,
-    /// Records among the definitions that have not been handed on: their ticks, and themselves behind a control record.
+    /// Event records stored in definition chunks that have not been returned yet: their ticks, and their bytes after a
+    /// control record.
     kept: Vec<(u64, Box<[u8]>)>,
-    /// A ring has overwritten what had not been read.
+    /// Whether the ring buffer overwrote events before they were read.
     has_missed: bool,
 }
 
-/// A chunk that has been met.
+/// The read state of one chunk.
 #[derive(Default)]
 struct Known {
     generation: Option<u64>,
     /// Bytes of its payload that have been read.
     read: usize,
-    /// It is sealed and read, or cannot be read on. (A ring may still give it to somebody else.)
+    /// Whether it is sealed and fully read, or unreadable from here on. A ring buffer may still reuse it.
     is_done: bool,
-    /// Events that have been read and not been handed on.
+    /// Records that have been read but not returned yet.
     held: Vec<u8>,
-    /// When the event before these was, in ticks.
+    /// The time of the event before `held`, in ticks.
     ticks: u64,
-    /// Whose it was, and in which term.
+    /// The context, task and term of that event.
     context: Option<u32>,
     task: Option<u64>,
     term: Option<Term>,
-    /// Under a simulator, when that was, in ns of its time.
+    /// The simulated time of that event in ns, if any.
     simulated: Option<u64>,
 }
 
 impl Tail {
-    /// Begins with a file whose writer may have begun just now.
+    /// Starts reading a file, which may have just been created.
     ///
     /// # Errors
-    /// If it cannot be read, or has no whole head (yet).
+    /// If it cannot be read, or its header is not complete yet.
     pub(super) fn open(mut file: File) -> Result<Tail, ReadError> {
         let head = read_head(&mut file)?;
         Ok(Tail {
@@ -75,22 +78,22 @@ impl Tail {
         })
     }
 
-    /// Whether the writer lives.
+    /// Whether the recording process is alive.
     pub(super) fn is_being_written(&self) -> bool {
         super::files::is_locked(&self.file)
     }
 
-    /// Whether events were overwritten, in a trace that keeps its latest only, before they could be read.
+    /// Whether a trace that keeps only its latest events (a ring buffer) overwrote some before they were read.
     pub(super) fn has_missed(&self) -> bool {
         self.has_missed
     }
 
-    /// Where the trace comes from, as far as that has been read.
+    /// The file's header, with the metadata read so far.
     pub(super) fn header(&self) -> TraceHeader {
         TraceHeader { meta: [&self.tables.meta[..], &self.head.header.meta].concat(), ..self.head.header.clone() }
     }
 
-    /// How ticks become nanoseconds, as far as is known.
+    /// The conversion from ticks to ns, based on the calibration points read so far.
     pub(super) fn clock(&self) -> Clock {
         match self.head.tick {
             Tick::Nanosecond => Clock::NANOSECONDS,
@@ -98,13 +101,13 @@ impl Tail {
         }
     }
 
-    /// Reads what was committed since.
+    /// Reads the data committed since the previous call.
     ///
     /// # Errors
-    /// If the file cannot be read any more.
+    /// If the file can no longer be read.
     pub(super) fn look(&mut self) -> Result<(), ReadError> {
         self.head = read_head(&mut self.file)?;
-        // In a ring every chunk may be somebody else's by now.
+        // In a ring buffer, any chunk may have been reused.
         let is_ring = self.head.overwritten.events > 0;
         let (mut number, mut unused) = (if is_ring { 0 } else { self.first_open }, 0);
         let mut definitions = Vec::new();
@@ -137,10 +140,10 @@ impl Tail {
         Ok(())
     }
 
-    /// Passes over the events that stand in sealed chunks by now: they will never be handed on.
+    /// Skips the events of all chunks that are already sealed. They will never be returned.
     ///
     /// # Errors
-    /// If the file cannot be read any more.
+    /// If the file can no longer be read.
     #[cfg(feature = "testing")]
     pub(super) fn pass_over_sealed(&mut self) -> Result<(), ReadError> {
         let mut unused = 0;
@@ -162,8 +165,8 @@ impl Tail {
         FILE_HEAD as u64 + number as u64 * u64::from(self.head.chunk_size)
     }
 
-    /// Reads what is new in a chunk of events; of others, the head alone. The outer `None`: the file has no such chunk; the
-    /// inner: it is not in use.
+    /// Reads a chunk's header, and its new data if it holds events. Returns `None` if the chunk is beyond the end of
+    /// the file, and `Some(None)` if it is unused.
     fn chunk(&mut self, number: usize) -> Result<Option<Option<ChunkHead>>, ReadError> {
         let offset = self.offset(number);
         let Some(head) = self.chunk_head(offset)? else { return Ok(None) };
@@ -171,7 +174,7 @@ impl Tail {
         let known = &mut self.chunks[number];
         if known.generation != Some(head.generation) {
             if !known.held.is_empty() {
-                // A ring has given it to somebody else; what was there before is handed on first.
+                // The ring buffer has reused the chunk. Its old events must be returned first.
                 return Ok(Some(Some(head)));
             }
             self.has_missed |= known.generation.is_some() && !known.is_done;
@@ -182,7 +185,7 @@ impl Tail {
         }
         match head.role {
             ChunkRole::Definitions => {}
-            // What they hold has been said by events.
+            // The events already contain the information in these chunks.
             ChunkRole::Tasks => {}
             ChunkRole::Events => self.events(number, &head)?,
         }
@@ -192,7 +195,7 @@ impl Tail {
     fn events(&mut self, number: usize, head: &ChunkHead) -> Result<(), ReadError> {
         let offset = self.offset(number);
         let bytes = self.payload(offset, self.chunks[number].read, head.committed)?;
-        // A ring may have given it to somebody else meanwhile.
+        // The ring buffer may have reused the chunk during the read.
         if !bytes.is_empty() && self.chunk_head(offset)?.flatten().map(|now| now.generation) != Some(head.generation) {
             return Ok(());
         }
@@ -211,7 +214,7 @@ impl Tail {
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
             Err(error) => return Err(error.into()),
         }
-        // One that is damaged is none; whoever reads the trace as a whole says so.
+        // Treat a damaged chunk as unused. A full read of the trace reports it.
         Ok(Some(ChunkHead::decode(&bytes, self.head.chunk_size).unwrap_or(None)))
     }
 
@@ -232,7 +235,7 @@ impl Tail {
         while !cursor.is_at_end() {
             match Definition::decode(&mut cursor) {
                 Ok(Ok(Definition::Record(ticks, record))) => self.kept.push((ticks, record)),
-                // One that is damaged costs the records that refer to it, which are then said to be unreadable.
+                // If a definition is damaged, the records that refer to it are later reported as unreadable.
                 Ok(Ok(definition)) => drop(self.tables.define(definition, limit)),
                 Ok(Err(_)) => {}
                 Err(_) => break,
@@ -244,13 +247,13 @@ impl Tail {
         Ok(())
     }
 
-    /// The events that have been read, up to the time `until` in ns since the trace's start.
+    /// Takes the events read so far, up to the time `until` in ns since the start of the trace.
     pub(super) fn take(&mut self, until: u64) -> Image {
         let clock = self.clock();
         self.take_due(|ticks| clock.ns(ticks) <= until)
     }
 
-    /// The events that have been read, of each thread up to the first of which `is_due` denies it by its ticks.
+    /// Takes the events read so far. For each thread, it stops at the first event whose ticks `is_due` rejects.
     pub(super) fn take_due(&mut self, is_due: impl Fn(u64) -> bool) -> Image {
         let mut chunks: Vec<_> = self.take_kept(&is_due).into_iter().collect();
         for (number, known) in self.chunks.iter_mut().enumerate() {
@@ -274,7 +277,7 @@ impl Tail {
 }
 
 impl Tail {
-    /// The records among the definitions that are due, as a chunk: others refer to what they introduce.
+    /// Takes the due records of `kept`, as a chunk. Other events refer to the objects that they introduce.
     fn take_kept(&mut self, is_due: impl Fn(u64) -> bool) -> Option<EventChunk> {
         self.kept.sort_by_key(|(ticks, _)| *ticks);
         let due = self.kept.partition_point(|(ticks, _)| is_due(*ticks));
@@ -282,7 +285,7 @@ impl Tail {
         let (mut payload, mut before) = (Vec::new(), base_ticks);
         for (ticks, bytes) in self.kept.drain(..due) {
             let mut records = Records::new(&bytes, ticks, &self.tables);
-            // One that is damaged introduces nothing.
+            // Skip a damaged record.
             let Some(Ok(record)) = records.next() else { continue };
             if let Some(context) = record.context {
                 put_context(&mut payload, context, record.term);
@@ -298,7 +301,7 @@ impl Tail {
 }
 
 impl Known {
-    /// Takes the records of which `is_due` says so, from the first on, as the payload of a chunk.
+    /// Takes the leading records that `is_due` accepts, as the payload of a chunk.
     fn take(&mut self, tables: &Tables, is_due: impl Fn(u64) -> bool) -> Option<Vec<u8>> {
         if self.held.is_empty() {
             return None;
@@ -318,14 +321,14 @@ impl Known {
         loop {
             match records.next() {
                 Some(Ok(record)) if is_due(record.ticks) => {
-                    // Control records behind it stay, for those that follow.
+                    // Control records after this event stay in `held`, because they apply to the following events.
                     end = records.position();
                     (self.ticks, self.simulated) = (record.ticks, record.simulated);
                     (self.context, self.task, self.term) = (record.context, record.task, record.term);
                 }
                 Some(Ok(_)) | None => break,
                 Some(Err(_)) => {
-                    // Whoever reads it says why it is the last.
+                    // Pass the damaged bytes on, so that the decoder reports the error.
                     end = payload.len();
                     self.is_done = true;
                     break;

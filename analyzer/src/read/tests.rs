@@ -1,4 +1,4 @@
-//! Merging and damage, as whole files.
+//! Tests of the trace reader on whole files: the order of merged events, and the handling of damaged input.
 
 use std::fs;
 
@@ -93,7 +93,7 @@ fn a_message_is_received_after_it_was_sent_across_files() {
 
 #[test]
 fn one_writers_order_stays_as_it_is() {
-    // The two ends of a message stand in the wrong order; who wrote both saw them so.
+    // The receive precedes the send. A single writer recorded both, so its order is kept.
     let (trace, problems) = trace_and_problems(&[r#"
         {"ts":1,"task":1,"kind":"msg.recv","msg":7}
         {"ts":2,"task":2,"kind":"msg.send","msg":7}
@@ -164,7 +164,7 @@ fn damaged_events_never_end_the_reader() {
 fn files_are_known_by_their_content_and_folders_hold_files() {
     let folder = tempfile::tempdir().expect("a place for files");
     let path = |name: &str| folder.path().join(name);
-    // Each is called like the other form.
+    // Each file has the extension of the other format.
     fs::write(path("a.pscope"), "{\"peerscope\":1,\"unit\":\"ns\"}\n{\"ts\":5,\"kind\":\"log\"}\n").expect("written");
     let mut file = fs::File::create(path("b.jsonl")).expect("created");
     native(&[vec![(7, "log", vec![])]]).write_to(&mut file).expect("written");

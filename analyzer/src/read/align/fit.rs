@@ -1,67 +1,74 @@
-//! From messages to clocks: how far each is behind, how it drifts, and how sure that is.
+//! Estimates each clock's offset and drift, with an error bound, from the send and receive times of messages.
 //!
-//! Two steady clocks are a line to each other, above all messages of one direction and below those of the other. So their
-//! drift lies between those of the steepest and the flattest such line (Duda, Harrus, Haddad and Bernard, "Estimating global
-//! time in distributed systems", 1987; Poirier, Roy and Dagenais, "Accurate offline synchronization of distributed traces using
-//! kernel-level events", 2010). With more than two clocks all pairs have a say: what they allow is a system of
-//! differences, whose middle is taken, first of drifts, then of offsets.
+//! If two clocks run at constant rates, one is a linear function of the other. With the messages plotted as points,
+//! that line lies above all messages of one direction and below all of the other. The steepest and the flattest such
+//! line therefore bound the drift. See Duda, Harrus, Haddad and Bernard, "Estimating global time in distributed
+//! systems", 1987, and Poirier, Roy and Dagenais, "Accurate offline synchronization of distributed traces using
+//! kernel-level events", 2010.
+//!
+//! With more than two clocks, the bounds of all pairs form a system of difference constraints. The fit takes the
+//! midpoint of its solutions, first for the drifts and then for the offsets.
 
 use super::messages::{MOST_DRIFT, Messages};
 use super::region::Region;
 use super::rules::{Middle, Rule, between, middle, raise};
 use crate::model::Accuracy;
 
-/// The messages between two clocks: first those that went from the first to the second.
+/// The messages between two clocks. `messages[0]` went from `clocks[0]` to `clocks[1]`, and `messages[1]` the other
+/// way.
 #[derive(Default)]
 pub(super) struct Link {
     pub(super) clocks: [usize; 2],
     pub(super) messages: [Messages; 2],
 }
 
-/// What there is of a clock.
+/// The time span of a clock's events.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Span {
-    /// When its first event was, and how long after it its last, in ns of its own.
+    /// The time of its first event, in ns on this clock. `length_ns` is the time from there to its last event.
     pub(super) first_ns: u64,
     pub(super) length_ns: u64,
 }
 
-/// What a clock was found to be.
+/// The estimate for one clock.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Fitted {
-    /// Which clocks it was fitted to: those between which messages went both ways. What groups are to each other is still open.
+    /// The group of clocks that it was fitted with: those connected by messages in both directions. Different groups
+    /// are not yet aligned with each other.
     pub(super) group: usize,
-    /// At its first event the run is as far as `base_ns` and `offset` together say, in ns.
+    /// Its first event happened at `base_ns + offset` in the time of the run, in ns.
     pub(super) base_ns: u64,
     pub(super) offset: f64,
-    /// By what part it is slow.
+    /// The fraction by which it runs slow.
     pub(super) drift: f64,
     pub(super) accuracy: Accuracy,
 }
 
-/// Two clocks of which no line is right: their messages contradict each other by so many ns, which one of them must have jumped.
+/// Two clocks that no linear relation fits. Their messages contradict each other by `ns`, so one of them must have
+/// jumped by that much.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Unsteady {
     pub(super) clocks: [usize; 2],
     pub(super) ns: f64,
 }
 
-/// Times are whole ns, so that messages of no length can contradict steady clocks by a few.
+/// Timestamps are whole ns, so messages with no latency can contradict steady clocks by a few ns.
 const ROUNDING: f64 = 4.0;
-/// To within which rules of drifts and offsets must hold: far less than a ns in all.
+/// The tolerances for constraints on drifts and on offsets. Their total effect is far below 1 ns.
 const SLACK_DRIFT: f64 = 1e-17;
 const SLACK_NS: f64 = 1e-3;
-/// So long must messages last where clocks drift, for what floating point cannot say. Without drifts all is whole ns.
+/// The latency required of every message if clocks drift, to absorb floating-point error. Without drift, all values are
+/// whole ns.
 const MARGIN_NS: f64 = 0.5;
 
-/// Drifts are changed so often that the clocks times their links make no more than this: some thousand times for a hundred clocks in
-/// a ring.
+/// Bounds the search for drifts: iterations times clocks times links is at most this. A ring of 100 clocks gets a few
+/// thousand iterations.
 const MOST_WORK: usize = 1 << 25;
 
 /// Fits all clocks; each must have some link.
 pub(super) fn fit(spans: &[Span], links: &[Link]) -> (Vec<Fitted>, Vec<Unsteady>) {
     let groups = groups(spans.len(), links);
-    // That of the most clocks has the reference.
+    // The reference clock is in the largest group.
     let main = (0..groups.len()).rev().max_by_key(|group| groups[*group].len()).unwrap_or(0);
     let group_of = |clock: usize| groups.iter().position(|group| group.contains(&clock)).unwrap_or(0);
     let group_of: Vec<usize> = (0..spans.len()).map(group_of).collect();
@@ -89,7 +96,8 @@ pub(super) fn fit(spans: &[Span], links: &[Link]) -> (Vec<Fitted>, Vec<Unsteady>
     (fitted.collect(), all.unsteady)
 }
 
-/// Clocks between which messages went both ways, be it by way of others; each group begins with its reference.
+/// Groups the clocks that are connected by messages in both directions, directly or not (the strongly connected
+/// components). Each group starts with its reference clock.
 fn groups(count: usize, links: &[Link]) -> Vec<Vec<usize>> {
     let ways = links.iter().flat_map(|link| {
         let way = |from: usize| Rule { from: link.clocks[from], to: link.clocks[1 - from], by: 0.0 };
@@ -108,17 +116,17 @@ fn groups(count: usize, links: &[Link]) -> Vec<Vec<usize>> {
     groups
 }
 
-/// What clocks probably are, by number.
+/// The current estimates, indexed by clock.
 struct Estimate {
-    /// By which part each is slow.
+    /// The fraction by which each clock runs slow.
     drifts: Vec<f64>,
-    /// How many ns later than its group's reference each had its first event.
+    /// The time of each clock's first event, in ns after that of its group's reference.
     offsets: Vec<f64>,
     unsteady: Vec<Unsteady>,
 }
 
 impl Estimate {
-    /// What the messages of either direction ask of the offsets.
+    /// The constraints that the link's messages put on the offsets, one per direction.
     fn least(&self, link: &Link) -> [Rule; 2] {
         [0, 1].map(|direction| {
             let (from, to) = (link.clocks[direction], link.clocks[1 - direction]);
@@ -126,9 +134,11 @@ impl Estimate {
         })
     }
 
-    /// Changes drifts until offsets can be found for them; if there are none such, they stay. Drifts that suit each pair of
-    /// clocks need not suit all of them: where messages ask for more offset all the way round a circle, that leaves less
-    /// room for the drifts.
+    /// Adjusts the drifts until the offset constraints have a solution. If it finds no such drifts, they stay
+    /// unchanged.
+    ///
+    /// Drifts that fit each pair of clocks need not fit all clocks together, because the constraints around a cycle of
+    /// clocks restrict them further.
     fn reconcile(&mut self, reference: usize, members: usize, links: &[&Link]) {
         let (before, count) = (self.drifts.clone(), self.drifts.len());
         let radius = 4.0 * MOST_DRIFT * (count as f64).sqrt();
@@ -145,11 +155,13 @@ impl Estimate {
         self.drifts = before;
     }
 
-    /// By how much two clocks differ more in speed than any do, and how that rises with each drift. Messages do not keep them
-    /// from it, as their hull leaves out what only such clocks would contradict.
+    /// Finds two linked clocks whose rates differ by more than [`MOST_DRIFT`]. Returns the excess, and its gradient
+    /// with respect to the drifts.
+    ///
+    /// The messages do not enforce this limit, because their hull omits the points that only such drifts would violate.
     fn too_different(&self, links: &[&Link]) -> Option<(f64, Vec<f64>)> {
         let differ = |link: &Link| self.drifts[link.clocks[0]] - self.drifts[link.clocks[1]];
-        // Those that differ by just so much may be a little beyond it.
+        // Allow 1% extra for clocks that are right at the limit.
         let excess = |link: &Link| differ(link).abs() - 1.01 * MOST_DRIFT;
         let link = links.iter().find(|link| excess(link) > 0.0)?;
         let mut by_drift = vec![0.0; self.drifts.len()];
@@ -158,7 +170,8 @@ impl Estimate {
         Some((excess(link), by_drift))
     }
 
-    /// By how much messages ask for more offset all the way round some circle, and how that rises with each drift.
+    /// Finds a cycle of offset constraints that cannot be satisfied. Returns the excess, and its gradient with respect
+    /// to the drifts.
     fn too_early(&self, links: &[&Link]) -> Option<(f64, Vec<f64>)> {
         let margin = if self.drifts.iter().all(|drift| *drift == 0.0) { 0.0 } else { MARGIN_NS };
         let asked = |rule: Rule| Rule { by: rule.by + margin, ..rule };
@@ -177,19 +190,20 @@ impl Estimate {
         Some((too_much, by_drift))
     }
 
-    /// How long after the first event of the reference's clock it was when `clock` showed `ns` since its own.
+    /// Converts `ns` since the first event of `clock` to ns since the first event of the reference clock.
     fn time(&self, clock: usize, ns: f64) -> f64 {
         self.offsets[clock] + ns + ns * self.drifts[clock]
     }
 }
 
-/// Clocks of which each can be known by the others.
+/// Clocks that are connected by messages in both directions, so that they bound each other.
 struct Group<'l> {
     reference: usize,
     spans: &'l [Span],
-    /// Links that no line contradicts, and how much more the first clock can be slow than the second.
+    /// The links that a linear relation fits, each with the bounds on how slow its first clock is relative to its
+    /// second.
     links: Vec<(&'l Link, (f64, f64))>,
-    /// By clock: the logarithm of its speed, the least and the most.
+    /// For each clock, the lower and upper bound on the logarithm of its rate.
     speeds: Vec<(f64, f64)>,
     estimate: Estimate,
 }
@@ -198,7 +212,7 @@ impl<'l> Group<'l> {
     fn new(members: &[usize], spans: &'l [Span], links: Vec<&'l Link>) -> Group<'l> {
         let reference = members[0];
         let mut links: Vec<_> = links.into_iter().map(|link| (link, drift(link))).collect();
-        // The surest first.
+        // Put the links with the tightest bounds first.
         links.sort_by(|(_, one), (_, other)| (one.1 - one.0).total_cmp(&(other.1 - other.0)));
         let packs = links.iter().map(|(link, (least, most))| {
             let [one, other] = link.clocks;
@@ -206,7 +220,7 @@ impl<'l> Group<'l> {
         });
         let Middle { numbers, bounds } =
             middle(reference, members, spans.len(), &packs.collect::<Vec<_>>(), SLACK_DRIFT);
-        // A drift is only spoken of where messages show one.
+        // Assume no drift unless the messages show one.
         let is_likely_0 =
             |(least, most): &(f64, f64)| least + (most - least) / 4.0 <= 0.0 && most - (most - least) / 4.0 >= 0.0;
         let drifts = if links.iter().all(|(_, range)| is_likely_0(range)) {
@@ -215,7 +229,7 @@ impl<'l> Group<'l> {
             numbers.into_iter().map(f64::exp_m1).collect()
         };
         let mut estimate = Estimate { drifts, offsets: vec![0.0; spans.len()], unsteady: Vec::new() };
-        // Of two clocks that no line explains, no drift is right.
+        // Skip the links that no linear relation fits, because no drift is right for them.
         let steady = links.iter().filter(|(_, (least, most))| least < most).map(|(link, _)| *link);
         estimate.reconcile(reference, members.len(), &steady.collect::<Vec<_>>());
         let mut group = Group { reference, spans, links, speeds: bounds, estimate };
@@ -228,7 +242,7 @@ impl<'l> Group<'l> {
         let mut packs: Vec<(f64, f64, [Rule; 2])> = Vec::new();
         for (link, _) in &self.links {
             let mut rules = self.estimate.least(link);
-            // Messages that contradict each other meet in the middle; who does least comes first.
+            // Relax contradictory constraints by half the contradiction each. The least contradictory links sort first.
             let margin = -(rules[0].by + rules[1].by);
             if margin < 0.0 {
                 rules.iter_mut().for_each(|rule| rule.by += margin / 2.0);
@@ -247,7 +261,8 @@ impl<'l> Group<'l> {
         self.links = steady;
     }
 
-    /// How far the estimated times of `clock` can be off. By how much they are is a line over time, so that its ends say it.
+    /// Bounds the error of the corrected times of `clock`. The error is linear in time, so it is largest at one end of
+    /// the clock's span.
     fn accuracy(&self, clock: usize) -> Accuracy {
         let ends = [0.0, self.spans[clock].length_ns as f64].map(|ns| self.estimate.time(clock, ns));
         let error = ends.into_iter().map(|moment| {
@@ -259,8 +274,10 @@ impl<'l> Group<'l> {
         if error.is_finite() { Accuracy::Within(error.ceil() as u64) } else { Accuracy::Unsteady }
     }
 
-    /// How the errors of two clocks can differ at a `moment`, in ns since the reference's first event: each message says by
-    /// how much at most when it was received, and between that and the moment their drifts can be wrong.
+    /// Bounds the difference between the errors of two clocks at `moment`, in ns since the reference's first event.
+    ///
+    /// Each message bounds the difference at the time when it was received. The uncertainty of the drifts widens that
+    /// bound between then and `moment`.
     fn errors(&self, link: &Link, drift: (f64, f64), moment: f64) -> [Rule; 2] {
         [0, 1].map(|direction| {
             let (from, to) = (link.clocks[direction], link.clocks[1 - direction]);
@@ -273,7 +290,7 @@ impl<'l> Group<'l> {
                 let received = self.estimate.time(to, received);
                 let lasted = (received - self.estimate.time(from, sent)).max(0.0);
                 let since = moment - received;
-                // A hundredth more is more than all that is left out here, which is of the order of a drift.
+                // Adding 1% covers the neglected terms, which are of the order of the drift.
                 1.01 * (lasted + ROUNDING + if since > 0.0 { since * most } else { since * least })
             });
             Rule { from, to, by: -wrong.fold(f64::INFINITY, f64::min) }
@@ -281,13 +298,14 @@ impl<'l> Group<'l> {
     }
 }
 
-/// How much the first clock of a link can be slow beside the second: the logarithms of the flattest and the steepest line between
-/// the messages of both directions. Where no line fits, that which is least wrong.
+/// Bounds how slow the link's first clock is relative to its second. Returns the logarithms of the slopes of the
+/// flattest and the steepest line between the messages of the two directions. If no line fits, both are those of the
+/// line with the smallest violation.
 fn drift(link: &Link) -> (f64, f64) {
     if link.messages.iter().any(Messages::is_empty) {
         return (-MOST_DRIFT, MOST_DRIFT);
     }
-    // How much room there is between both directions: it has one highest place.
+    // The gap between the two directions. It has a single maximum, which a ternary search finds.
     let margin = |drift: f64| -(link.messages[0].least(drift, 0.0) + link.messages[1].least(0.0, drift));
     let (mut least, mut most) = (-MOST_DRIFT, MOST_DRIFT);
     for _ in 0..HALVINGS * 2 {
@@ -310,5 +328,5 @@ fn drift(link: &Link) -> (f64, f64) {
     (ends.0.ln_1p(), ends.1.ln_1p())
 }
 
-/// After so many a drift is known to less than a ns in a year.
+/// After this many bisections, a drift is known to less than 1 ns per year.
 const HALVINGS: usize = 50;

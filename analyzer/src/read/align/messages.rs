@@ -1,26 +1,29 @@
-//! The messages between two clocks, of which only the convex hull is kept: all others say nothing that it does not say.
+//! Stores the send and receive times of the messages from one clock to another, for clock alignment.
+//!
+//! Each message is a point that the line relating the two clocks must not pass below. Only the upper convex hull of
+//! these points is kept, because it implies the constraints of all the others.
 
-/// Two clocks never differ more in speed than this: quartz is off by less than 100 ppm, and who sets a clock by a better one
-/// (NTP) speeds it up or slows it down by 500 ppm at most.
+/// The largest relative drift of two clocks. Quartz is off by less than 100 ppm, and NTP slews a clock by at most 500
+/// ppm.
 pub(super) const MOST_DRIFT: f64 = 1e-3;
 
-/// Steeper parts of a hull are of no use: what is looked for are lines between clocks that drift less.
+/// Hull segments steeper than this are dropped, because no plausible drift makes a line touch them.
 const STEEPEST: f64 = 4.0 * MOST_DRIFT;
 
-/// So many messages are gathered beyond twice the hull before it is made anew.
+/// The hull is recomputed when the number of points exceeds twice its size by this much.
 const GATHERED: usize = 1 << 10;
 
 /// The messages from one clock to another.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Messages {
-    /// When each was received by the receiver's clock, and what the sender's clock had shown beyond that when it was sent;
-    /// both in ns since the first event of each clock. The hull, then what has come since.
+    /// One point per message: `[received, sent - received]`. Each time is in ns since the first event of its own clock.
+    /// The hull comes first, followed by the points added since it was computed.
     points: Vec<[f64; 2]>,
     hull: usize,
 }
 
 impl Messages {
-    /// Takes in one that was `sent` by one clock and `received` by the other, in ns since the first event of each.
+    /// Adds a message. `sent` and `received` are in ns since the first event of the sender's and the receiver's clock.
     pub(super) fn push(&mut self, sent: u64, received: u64) {
         // Exact up to 104 days.
         self.points.push([received as f64, (i128::from(sent) - i128::from(received)) as f64]);
@@ -29,10 +32,10 @@ impl Messages {
         }
     }
 
-    /// Leaves out all but the hull: the upper one, as the line of a steady clock lies above all points.
+    /// Keeps only the upper convex hull, because the line of a steady clock lies above all points.
     pub(super) fn thin(&mut self) {
         self.points.sort_by(|one, other| one[0].total_cmp(&other[0]).then(one[1].total_cmp(&other[1])));
-        // Exact, as a message left out by mistake could then arrive too early.
+        // Use exact arithmetic, because a wrongly dropped message could end up arriving before it was sent.
         let product = |one: f64, other: f64| (one as i128).saturating_mul(other as i128);
         let mut hull: Vec<[f64; 2]> = Vec::new();
         for &point in &self.points {
@@ -52,18 +55,19 @@ impl Messages {
         self.hull = self.points.len();
     }
 
-    /// Whether there is none.
+    /// Whether there are no messages.
     pub(super) fn is_empty(&self) -> bool {
         self.points.is_empty()
     }
 
-    /// By how many ns the receiver must be behind the sender at least, at the first event of each, if none of the messages was
-    /// received before it was sent and the clocks are slow by these parts.
+    /// Returns the minimum of the receiver's offset minus the sender's, in ns, for which no message arrives before it
+    /// was sent. The drifts are the fractions by which the clocks run slow.
     pub(super) fn least(&self, sender_drift: f64, receiver_drift: f64) -> f64 {
         self.decisive(sender_drift, receiver_drift).map_or(f64::NEG_INFINITY, |(least, ..)| least)
     }
 
-    /// The same, and when the message that asks for so much was sent and received, each by its own clock.
+    /// As [`Messages::least`]. Also returns the send and receive times of the message that sets the bound, each on its
+    /// own clock.
     pub(super) fn decisive(&self, sender_drift: f64, receiver_drift: f64) -> Option<(f64, f64, f64)> {
         let asks = |[received, more]: &[f64; 2]| {
             let sent = received + more;
@@ -72,7 +76,7 @@ impl Messages {
         self.points.iter().map(asks).max_by(|one, other| one.0.total_cmp(&other.0))
     }
 
-    /// When those of the hull were sent and received, each by its own clock.
+    /// The send and receive times of the messages on the hull, each on its own clock.
     pub(super) fn hull(&self) -> impl Iterator<Item = (f64, f64)> {
         self.points.iter().map(|[received, more]| (received + more, *received))
     }

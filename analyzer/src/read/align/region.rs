@@ -1,28 +1,31 @@
-//! Where a point can be of which one learns, question by question, on which side of some plane it lies: the ellipsoid method
-//! (Shor 1977). It finds a point that satisfies any number of conditions, however narrow the room between them, or that none does.
+//! The ellipsoid method (Shor 1977), which clock alignment uses to find drifts that satisfy all constraints at once.
+//!
+//! An ellipsoid encloses the remaining candidate points. The caller tests its center, and reports a violated constraint
+//! as a cutting plane, which shrinks the ellipsoid. This finds a feasible point however narrow the feasible region is,
+//! or shows that there is none.
 
-/// An ellipsoid around all points that are left.
+/// An ellipsoid that contains all remaining candidate points.
 pub(super) struct Region {
     pub(super) centre: Vec<f64>,
-    /// What makes it of a ball of radius 1, a matrix row by row. Its square, with which the method is mostly written, would lose what
-    /// is 10^8 times as narrow as it is wide.
+    /// The row-major matrix that maps the unit ball to the ellipsoid. The method is usually written with the square of
+    /// this matrix, which would lose precision at an aspect ratio of 10^8.
     shape: Vec<f64>,
-    /// In how many dimensions planes can lie; at least 2.
+    /// The dimension of the space that the cuts span; at least 2.
     dimensions: f64,
 }
 
 impl Region {
-    /// A ball; planes lie in no more than so many `dimensions`.
+    /// Creates a ball. The cuts may span at most `dimensions` dimensions.
     pub(super) fn new(centre: Vec<f64>, radius: f64, dimensions: usize) -> Region {
         let mut shape = vec![0.0; centre.len() * centre.len()];
         shape.iter_mut().step_by(centre.len() + 1).for_each(|entry| *entry = radius);
         Region { centre, shape, dimensions: dimensions.max(2) as f64 }
     }
 
-    /// Leaves out all points where a condition fails that exceeds 0 by `excess` at the centre, and rises with `slope` from
-    /// there; `false` if no point is left.
+    /// Cuts away the points that violate a constraint. `excess` is the violation at the center, and `slope` is its
+    /// gradient. Returns `false` if no point remains.
     pub(super) fn cut(&mut self, excess: f64, slope: &[f64]) -> bool {
-        // The slope as it is in the ball, and its direction there and here.
+        // Transform the gradient into the coordinates of the unit ball, where it is then normalized.
         let mut steepest = vec![0.0; slope.len()];
         for (row, slope) in self.shape.chunks(slope.len()).zip(slope) {
             steepest.iter_mut().zip(row).for_each(|(sum, entry)| *sum += entry * slope);
@@ -34,7 +37,7 @@ impl Region {
             return false;
         }
         steepest.iter_mut().for_each(|entry| *entry /= width);
-        // The smallest ellipsoid around what is left.
+        // Compute the smallest ellipsoid that contains the remaining part.
         let step = (1.0 + n * depth) / (n + 1.0);
         let narrower = 1.0 - (1.0 - 2.0 * step / (1.0 + depth)).max(0.0).sqrt();
         let wider = (n * n * (1.0 - depth * depth) / (n * n - 1.0)).sqrt();
@@ -51,7 +54,8 @@ impl Region {
 mod tests {
     use super::*;
 
-    /// Asks for a point that is in each of these places to within `margin`, and counts the questions.
+    /// Searches for a point within `margin` of `places` whose coordinates sum to at most `also`. Returns the number of
+    /// cuts.
     fn search(places: &[f64], margin: f64, also: f64) -> Option<usize> {
         let mut region = Region::new(vec![0.0; places.len()], 10.0, places.len());
         for questions in 0..5_000 {

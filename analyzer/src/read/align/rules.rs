@@ -1,8 +1,10 @@
-//! Numbers that differ from each other by at least so much: systems of difference constraints, solved by longest ways.
+//! Solves systems of difference constraints, `x[to] >= x[from] + by`, as longest paths with the Bellman-Ford algorithm.
+//!
+//! Clock alignment uses this to combine the bounds on pairs of clocks into one drift and one offset per clock.
 
 use std::ops::{Add, Sub};
 
-/// The number of `to` is at least `by` more than that of `from`.
+/// The constraint `x[to] >= x[from] + by`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rule<N = f64> {
     pub(super) from: usize,
@@ -10,16 +12,16 @@ pub(super) struct Rule<N = f64> {
     pub(super) by: N,
 }
 
-/// Raises `numbers` just so far that all rules hold, to within `slack`. If they cannot, they ask for more all the way round a
-/// circle: the places of its rules come back.
+/// Increases `numbers` as little as possible so that all rules hold, to within `slack`. If that is impossible, the
+/// rules contain a positive cycle, and the error has the indexes of its rules.
 pub(super) fn raise<N>(numbers: &mut [N], rules: &[Rule<N>], slack: N) -> Result<(), Vec<usize>>
 where
     N: Copy + PartialOrd + Add<Output = N> + Sub<Output = N>,
 {
-    // By number: the rule that raised it last.
+    // For each number, the rule that last increased it.
     let mut raised_by = vec![None; numbers.len()];
     let mut last = None;
-    // The longest way has a step less than there are numbers.
+    // A longest path has fewer edges than there are numbers.
     for _ in 0..=numbers.len() {
         last = None;
         for (place, rule) in rules.iter().enumerate() {
@@ -33,7 +35,7 @@ where
         }
     }
     let before = |number: usize| raised_by[number].map_or(number, |place: usize| rules[place].from);
-    // So many steps back lead into the circle from wherever they begin.
+    // Going back this many steps from any start ends inside the cycle.
     let within = (0..numbers.len()).fold(last.unwrap_or(0), |number, _| before(number));
     let mut cycle = Vec::new();
     let mut number = within;
@@ -44,13 +46,13 @@ where
     Err(cycle)
 }
 
-/// The least and the most that each number can be if that of `reference` is 0; infinite where no rule says it. The rules must
-/// be able to hold.
+/// Returns the lower and upper bound of each number, given that number `reference` is 0. A bound is infinite if no rule
+/// implies one. The rules must be satisfiable.
 pub(super) fn between(reference: usize, count: usize, rules: &[Rule], slack: f64) -> Vec<(f64, f64)> {
     let from_reference = |rules: &[Rule]| {
         let mut numbers = vec![f64::NEG_INFINITY; count];
         numbers[reference] = 0.0;
-        // If they cannot hold, what was reached is as good as anything.
+        // If the rules are unsatisfiable, the partial result is as good as any other.
         let _ = raise(&mut numbers, rules, slack);
         numbers
     };
@@ -59,7 +61,8 @@ pub(super) fn between(reference: usize, count: usize, rules: &[Rule], slack: f64
     least.into_iter().zip(from_reference(&turned)).map(|(least, most)| (least, -most)).collect()
 }
 
-/// Numbers for which the rules of all `packs` hold; if there are none, of as many as fit those before them. Also says which.
+/// Finds numbers that satisfy all `packs`, which are pairs of rules. If there are none, each pack that contradicts the
+/// earlier ones is dropped. Also returns which packs were kept.
 pub(super) fn reconcile(count: usize, packs: &[[Rule; 2]], slack: f64) -> (Vec<f64>, Vec<bool>) {
     let mut numbers = vec![0.0; count];
     if raise(&mut numbers, packs.as_flattened(), slack).is_ok() {
@@ -82,20 +85,20 @@ pub(super) fn reconcile(count: usize, packs: &[[Rule; 2]], slack: f64) -> (Vec<f
     (numbers, fits)
 }
 
-/// Numbers in the middle of what packs of rules allow.
+/// A solution at the midpoint of the bounds that the rules allow.
 pub(super) struct Middle {
-    /// By place; that of the reference is 0.
+    /// The solution. The reference's number is 0.
     pub(super) numbers: Vec<f64>,
-    /// The least and the most that each can be.
+    /// The lower and upper bound of each number.
     pub(super) bounds: Vec<(f64, f64)>,
 }
 
-/// Numbers for `members` that fit `packs`, or as many of them as fit those before them.
+/// Solves `packs` for `members`, dropping each pack that contradicts the earlier ones.
 pub(super) fn middle(reference: usize, members: &[usize], count: usize, packs: &[[Rule; 2]], slack: f64) -> Middle {
     let (numbers, fits) = reconcile(count, packs, slack);
     let rules: Vec<Rule> = packs.iter().zip(fits).filter(|(_, fits)| *fits).flat_map(|(pack, _)| *pack).collect();
     let bounds = between(reference, count, &rules, slack);
-    // Where both ends of all bounds fit the rules, so does the middle.
+    // If the lower bounds and the upper bounds each satisfy the rules, so does their midpoint.
     let is_bounded = members.iter().all(|member| (bounds[*member].0 + bounds[*member].1).is_finite());
     let number = |(number, (least, most)): (f64, &(f64, f64))| {
         if is_bounded { (least + most) / 2.0 } else { number - numbers[reference] }

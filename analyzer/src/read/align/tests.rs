@@ -1,4 +1,5 @@
-//! Runs of several machines whose clocks are known, and what the reader makes of them.
+//! Tests of clock alignment. They generate runs on machines with known clock offsets and drifts, and compare the
+//! reader's estimates with the true values.
 
 use proptest::prelude::*;
 
@@ -23,10 +24,10 @@ impl Machine {
     }
 }
 
-/// A message: from, to, when it was sent and for how long it went, both in ns of the true time.
+/// A message: sender, receiver, send time and latency. Both times are in ns of true time.
 type Message = (usize, usize, u64, u64);
 
-/// The run of these machines, read as one; each writes a file.
+/// Generates one file per machine, and reads them as one run.
 fn run(machines: &[Machine], messages: &[Message]) -> Trace {
     let mut files: Vec<Vec<(u64, String)>> = vec![Vec::new(); machines.len()];
     for (id, (from, to, sent, lasted)) in messages.iter().enumerate() {
@@ -47,7 +48,7 @@ fn run(machines: &[Machine], messages: &[Message]) -> Trace {
     trace
 }
 
-/// By how many ns the latest message arrives before it was sent, by the times that are shown.
+/// The most by which any message arrives before it was sent, in ns of corrected time.
 fn too_early(trace: &Trace) -> u64 {
     let early = |edge: crate::model::Edge| trace.event(edge.giver).ts().saturating_sub(trace.event(edge.taker).ts());
     trace.edges().iter().map(early).max().unwrap_or(0)
@@ -57,7 +58,7 @@ fn accuracies(trace: &Trace) -> Vec<Accuracy> {
     trace.sources().iter().map(|source| source.clock.accuracy()).collect()
 }
 
-/// When the event was by the reference's clock, which every event of [`run`] says, less what is shown.
+/// Yields each event's machine and the error of its corrected time. [`run`] stores the true time in every event.
 fn errors<'t>(trace: &'t Trace, reference: Machine) -> impl Iterator<Item = (usize, u64)> + 't {
     let shift = trace.sources()[0].clock.offset_ns();
     trace.events().map(move |event| {
@@ -74,7 +75,7 @@ const MS: u64 = 1_000_000;
 fn three_clocks_80_ms_apart_agree_and_one_may_drift() {
     let machine = |offset_ns, ppm| Machine { offset_ns, ppm, set: None };
     let machines = [machine(200_000_000, 0.0), machine(280_000_000, 50.0), machine(120_000_000, 0.0)];
-    // Everybody asks everybody for a minute; a message takes between 0.1 and 0.4 ms.
+    // All machines exchange messages for a minute, with latencies between 0.1 and 0.4 ms.
     let message = |n: u64| {
         let (from, to) = ([0, 1, 2][n as usize % 3], [1, 2, 0, 2, 0, 1][n as usize % 6]);
         (from, to, n * 10 * MS, 100_000 + n * 7_919 % 300_000)
@@ -85,7 +86,7 @@ fn three_clocks_80_ms_apart_agree_and_one_may_drift() {
         panic!("{:?}", accuracies(&trace));
     };
     assert!(one < 400_000 && other < 400_000, "{one} {other}");
-    // Who gains 50 ppm is slowed down by as much; of the others no drift is spoken.
+    // The clock that gains 50 ppm is corrected by that much. The others show no significant drift.
     let drifts: Vec<_> = trace.sources().iter().map(|source| source.clock.drift_ppb() / 1_000).collect();
     assert!(drifts[0] == 0 && (-52..=-48).contains(&drifts[1]) && drifts[2].abs() <= 2, "{drifts:?}");
     // The file's own times are still there.
@@ -124,8 +125,8 @@ fn one_direction_moves_a_clock_no_further_than_it_must() {
 #[test]
 fn a_part_of_a_ns_makes_no_message_early() {
     let machine = |offset_ns, ppm| Machine { offset_ns, ppm, set: None };
-    // One is ahead and only sends. The others know each other well, and one of them gains 100 ppm: what it receives 7 ns later is
-    // moved by 0.0007 ns less, so that these runs have all parts of a ns.
+    // One machine is ahead and only sends. The other two are tightly aligned, and one of them gains 100 ppm. Receiving
+    // 7 ns later changes its correction by 0.0007 ns, so these runs cover all fractions of a ns.
     let machines = [machine(1_000 * MS as i64, 0.0), machine(0, 0.0), machine(0, 100.0)];
     let known = (0..6).map(|n| (1 + n % 2, 2 - n % 2, n as u64 * 2_000 * MS, 1_000));
     for n in 0..1_500 {
@@ -140,7 +141,7 @@ fn a_part_of_a_ns_makes_no_message_early() {
 fn clocks_are_not_reported_to_differ_more_than_clocks_do() {
     let steady = Machine::default();
     let machines = [steady, steady, steady, Machine { ppm: 300.0, ..steady }];
-    // What is known of three of them comes round a circle, and the fourth hardly answers.
+    // Three clocks are bounded only through a cycle of messages, and the fourth hardly replies.
     let us = |from, to, sent: u64, lasted: u64| (from, to, sent * 1_000, lasted * 1_000);
     let messages = [
         us(0, 3, 0, 1),
@@ -204,7 +205,7 @@ fn a_clock_that_was_set_is_reported_and_the_others_are_as_sure_as_without_it() {
     };
     assert!(other <= 210_000, "{other}");
     assert!(too_early(&with) <= 3 * MS / 2);
-    // The order is right all the same.
+    // The causal order is still correct.
     let place = |id: &str, kind: &str| {
         let says = |event: &crate::model::Event<'_>| {
             event.record().fields().any(|(name, _, value)| name == "msg" && value.to_string() == id)
@@ -239,7 +240,7 @@ fn machines() -> impl Strategy<Value = Vec<Machine>> {
     prop::collection::vec(machine, 2..6)
 }
 
-/// Slow messages leave much room for clocks, fast ones hardly any.
+/// Generates latencies. Slow messages bound the clocks loosely, and fast ones tightly.
 fn lasting() -> impl Strategy<Value = u64> {
     prop_oneof![1_000_u64..50_000_000, 1_000_u64..1_100]
 }

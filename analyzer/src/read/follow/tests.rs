@@ -1,4 +1,5 @@
-//! Files that grow: what comes piece by piece is what is there in the end.
+//! Tests of following a trace file while it is being written. Reading it incrementally must give the same events as
+//! reading the finished file.
 
 use std::fs::{self, File};
 use std::io::{Seek, SeekFrom, Write};
@@ -9,11 +10,11 @@ use super::*;
 use crate::read;
 use crate::testing::synthetic::lab;
 
-/// A file of which so far only a part counts, and somebody who writes.
+/// Simulates a recorder: it locks a complete trace file, and commits its chunks step by step.
 struct Growing {
     folder: tempfile::TempDir,
     writer: File,
-    /// Where chunks of events stand, how many bytes they have, and where in them records end.
+    /// For each event chunk: its offset, its length, and the offsets at which its records end.
     chunks: Vec<(u64, usize, Vec<usize>)>,
 }
 
@@ -41,7 +42,7 @@ impl Growing {
         self.folder.path().join("run.pscope")
     }
 
-    /// So many bytes of a chunk count from now on; with all of them it is sealed.
+    /// Commits the first `bytes` bytes of a chunk. Committing all of them seals it.
     fn commit(&mut self, chunk: usize, bytes: usize) {
         let (offset, all, _) = self.chunks[chunk];
         for (place, value) in [(chunk_offset::COMMITTED, bytes as u32), (chunk_offset::SEALED, (bytes == all).into())] {
@@ -51,7 +52,7 @@ impl Growing {
     }
 }
 
-/// What events say, and when.
+/// The time and description of each event.
 fn messages(trace: &Trace) -> Vec<(u64, String)> {
     trace.events().map(|event| (event.ts(), crate::report::log::describe(event))).collect()
 }
@@ -86,7 +87,7 @@ fn what_comes_piece_by_piece_is_all_there_is() {
     assert_eq!(run.writers(), Writers::Ended);
 }
 
-/// A trace of one task's lines, after a moment by which events count as old.
+/// Builds a trace from JSON `lines`, with a known start time from which the age of events is computed.
 fn image_of(lines: &str) -> Image {
     let text = format!("{{\"peerscope\":1,\"unit\":\"ns\",\"meta\":{{\"monotonic_start\":1000}}}}\n{lines}");
     peerscope_format::json::read(&mut text.as_bytes()).expect("a trace").0
@@ -120,7 +121,7 @@ fn events_are_held_back_until_they_are_a_little_old() {
     assert_eq!(first.len(), 2);
     assert_eq!(first[1], ticker("old", Some(3))[0]);
     assert_eq!(at(160), []);
-    // Whose it is, and what that one is called, was said with events that are gone.
+    // The task and its name were recorded in events that an earlier call returned.
     assert_eq!(at(250), ticker("young", Some(4)));
     growing.writer.unlock().expect("it is locked");
     assert_eq!(at(251), ticker("last", None), "once nobody writes, all there is");
@@ -140,7 +141,7 @@ fn a_file_may_come_later_and_an_invalid_one_is_reported() {
     let error = run.next(None).expect_err("it is of another form");
     assert!(error.to_string().contains("only native traces"), "{error}");
 
-    // In a folder it is left alone.
+    // In a folder, the invalid file is ignored.
     let mut run = Follow::new(folder.path());
     assert!(run.next(None).expect("it waits").is_empty());
     let mut growing = Growing::new(&image_of("{\"ts\":5,\"task\":1,\"kind\":\"log\",\"msg\":\"here\"}\n"));
@@ -184,7 +185,7 @@ fn a_run_is_seen_to_grow_without_a_look_at_its_events() {
             before = now.bytes;
         }
     }
-    // Who looks for the first time sees as much as who has looked all the time.
+    // A new observer sees the same as one that has polled all along.
     assert_eq!(read::Growth::new(&paths).look(), growth.look());
     growing.writer.unlock().expect("it was locked");
     assert_eq!(growth.look(), read::Grown { bytes: before, goes_on: false });

@@ -1,13 +1,15 @@
-//! How many events there were when, counted in one pass, without knowing beforehand how long the run is.
+//! A histogram of events over time, built in one pass without knowing the length of the run.
+//!
+//! It has a fixed number of bins (cells), whose width doubles whenever an event falls beyond the last one.
 
-/// Cells are never fewer than half of these in use, unless the run is shorter than so many ns.
+/// The number of cells. At least half of them are in use, unless the run lasts fewer ns than that.
 const CELLS: usize = 1 << 16;
 
-/// Counts in cells of equal length, which double whenever they no longer reach.
+/// Event counts in cells of equal width. The width doubles whenever the cells no longer cover the run.
 pub(super) struct Density {
     /// Where the first cell begins, in ns.
     origin: u64,
-    /// A cell is 2 to the power of this long, in ns.
+    /// The width of a cell is 2^`shift` ns.
     shift: u32,
     cells: Vec<u32>,
     /// The latest event, in ns after the origin.
@@ -15,7 +17,7 @@ pub(super) struct Density {
 }
 
 impl Density {
-    /// Nothing counted yet; no event is before `origin`.
+    /// Creates an empty histogram. No event may be earlier than `origin`.
     pub(super) fn new(origin: u64) -> Density {
         Density { origin, shift: 0, cells: vec![0; CELLS], latest: 0 }
     }
@@ -40,7 +42,7 @@ impl Density {
         self.shift += 1;
     }
 
-    /// Takes in what `other`, of the same origin, has counted.
+    /// Adds the counts of `other`, which must have the same origin.
     pub(super) fn add_all(&mut self, mut other: Density) {
         while self.shift < other.shift {
             self.double();
@@ -57,7 +59,7 @@ impl Density {
         let mut parts = vec![0; count];
         let whole = u128::from(self.latest) + 1;
         for (cell, events) in self.cells.iter().enumerate().filter(|(_, events)| **events > 0) {
-            // A cell lies where its middle lies.
+            // Assign each cell to the part that contains its midpoint.
             let middle = (((2 * cell as u128 + 1) << self.shift) / 2).min(whole - 1);
             parts[(middle * count as u128 / whole) as usize] += events;
         }
