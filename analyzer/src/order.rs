@@ -1,7 +1,8 @@
-//! The happens-before relation.
+//! Answers happens-before queries: could one event of a trace have influenced another?
 //!
-//! `a` happens before `b` if a path leads from `a` to `b` along *lines* (the program order of a task) and cross edges
-//! (declared in `model/edges.rs`). Every path runs forward in trace order.
+//! `a` happens before `b` if a path leads from `a` to `b` along *lines* and *edges*. A line is the program order of one
+//! task. An edge links two tasks, such as a send and its receive, and leads from its *giver* event to its *taker* (see
+//! `model/edges.rs`). Every path runs forward in trace order.
 //!
 //! # Algorithm
 //!
@@ -24,7 +25,8 @@
 //! - *Epochs* (FastTrack, Flanagan and Freund 2009) replace a clock with one number, but support only queries about the
 //!   last access to a variable, not about arbitrary pairs of events.
 //! - *Tree clocks* (Mathur, Pavlogiannis, Tunç and Viswanathan 2022) update only the entries that change, which helps
-//!   with long clocks. Chains keep clocks short, and a flat array of a few dozen entries is faster to scan and to store.
+//!   with long clocks. Chains keep clocks short, and a flat array of a few dozen entries is faster to scan and to
+//!   store.
 //! - *Chain decomposition* (Jagadish 1990) is used here, computed incrementally instead of by matching.
 //!
 //! `benches/order.rs` compares this design with a vector clock per event.
@@ -50,10 +52,11 @@ use rustc_hash::FxHashMap;
 use self::sweep::{Bounds, Sweep};
 use crate::model::{Dense, Edge, Edges, EventId, Grouped, Trace};
 
-/// A clock: by chain, the number after the latest event of it that is known; 0 = none. Chains beyond its end: none.
+/// A vector clock with one entry per chain: the id of the chain's latest known event plus one, or 0 for none. Missing
+/// entries count as 0.
 type Clock = Vec<u32>;
 
-/// The order of a trace's events.
+/// The happens-before relation on the events of a trace.
 #[derive(Debug)]
 pub struct Order<'t> {
     trace: &'t Trace,
@@ -70,38 +73,38 @@ const SCAN_COST: usize = 16;
 #[derive(Debug)]
 struct Index<'t> {
     trace: &'t Trace,
-    /// Events without a line that edges touch: each is a line of its own, beyond the trace's.
+    /// The events that have edges but no line. Each gets a line of its own, numbered after the trace's lines.
     singles: FxHashMap<EventId, u32>,
-    /// By line: what others can know of it; `None` if nothing.
+    /// For each line, the range of its events that have outgoing edges; `None` if there are none.
     givers: Vec<Option<Givers>>,
-    /// By line, in the order of takers.
+    /// The non-redundant incoming edges of each line, sorted by taker.
     news: Grouped<News>,
     places: Places,
     clocks: Clocks,
 }
 
-/// The events of a line from which edges lead away.
+/// The first and last event of a line that have outgoing edges.
 #[derive(Clone, Copy, Debug)]
 struct Givers {
     first: EventId,
     last: EventId,
-    /// The line's chain; `None` if it began to give when clocks were no longer kept.
+    /// The line's chain; `None` if clocks were no longer being stored at its first outgoing edge.
     chain: Option<u32>,
 }
 
-/// An edge that told its taker something new.
+/// An edge that is not implied by the earlier edges into its line.
 #[derive(Clone, Copy, Debug)]
 struct News {
     taker: EventId,
     giver: EventId,
-    /// The clock right after the taker, a place in `clocks`; or [`NO_CLOCK`].
+    /// The index in `clocks` of the clock right after the taker, or [`NO_CLOCK`].
     clock: u32,
 }
 
 const NO_CLOCK: u32 = u32::MAX;
 
 impl<'t> Order<'t> {
-    /// Finds the order of `trace`.
+    /// Builds the happens-before index of `trace`.
     pub fn new(trace: &'t Trace) -> Self {
         let order = Self::lazy(trace);
         order.index();
@@ -113,7 +116,7 @@ impl<'t> Order<'t> {
         Self::by(trace, Cow::Borrowed(trace.edges()))
     }
 
-    /// The same with these cross edges instead of the trace's.
+    /// As [`Order::lazy`], with these edges instead of the trace's.
     pub(crate) fn by(trace: &'t Trace, edges: Cow<'t, Edges>) -> Self {
         Order { trace, edges, index: OnceLock::new(), scanned: AtomicUsize::new(0) }
     }
@@ -180,7 +183,7 @@ impl<'t> Order<'t> {
 
 impl Index<'_> {
     fn before(&self, a: EventId, b: EventId) -> bool {
-        // No way leads back in the trace's order; nor to or from an event of no line that no edge touches.
+        // Paths only run forward in trace order. An event with neither a line nor edges is on no path.
         let (true, Some(from), Some(to)) = (a < b, self.line(a), self.line(b)) else { return false };
         if from == to {
             return true;
@@ -191,9 +194,10 @@ impl Index<'_> {
         }
     }
 
-    /// Walks back from `b` in line `to` over the news since the last kept clocks.
+    /// Whether `a`, on line `from`, happens before `b`, on line `to`. Follows the stored edges backwards from `b`, as
+    /// far as the nearest stored clock on each line.
     fn is_known(&self, a: EventId, from: u32, givers: Givers, b: EventId, to: u32) -> bool {
-        // Before its line's first giver, an event is known as soon as that giver is.
+        // An event before the line's first giver reaches other lines exactly when that giver does.
         let wanted = a.max(givers.first);
         let mut walked: FxHashMap<u32, EventId> = FxHashMap::default();
         let mut to_walk: Vec<(u32, EventId)> = Vec::new();
@@ -203,8 +207,8 @@ impl Index<'_> {
             let news = self.news.of(line as usize);
             let mut unkept = self.places.heard(&self.news, line as usize, until);
             let end = unkept;
-            // The last clock answers most questions. It holds all that the line knew by then, so that only what came after it is
-            // looked at.
+            // The latest stored clock covers all earlier edges of the line, and answers most queries. Only the edges
+            // after it have to be followed.
             while let Some(news) = unkept.checked_sub(1).map(|last| news[last]).filter(|news| news.taker > since) {
                 if let Some(clock) = self.clocks.get(news.clock) {
                     let known = givers.chain.and_then(|chain| clock.get(chain as usize));

@@ -1,16 +1,17 @@
-//! Other runs of the same program that a trace proves to be possible.
+//! Finds other feasible schedules of a recorded run, to predict deadlocks and data races that did not occur in it.
 //!
-//! Leave some events out of a trace and keep the order of the rest. If everybody still meets what he met, he still does what he did: so
-//! the rest is a run of the same program as well. Its tasks stand where the trace left them, at one moment, though in the trace
-//! that moment never came.
+//! Take a trace, drop some events, and keep the others in their order. If every remaining event still observes what it
+//! observed before, each task behaves the same. The result is then also a valid run of the program. It can stop several
+//! tasks at chosen points at the same time, even though that never happened in the trace.
 //!
-//! These are the *sync-preserving* reorderings of Mathur, Pavlogiannis and Viswanathan (POPL 2021), by which Tunç and others
-//! (PLDI 2023) predict deadlocks; here messages, channels, condition variables and whatever else tasks wait for take part. What an
-//! event must find as it was, [`Needs`] says; [`Cut`] gathers all that stays for its sake.
+//! These are the *sync-preserving* reorderings of Mathur, Pavlogiannis and Viswanathan (POPL 2021), which Tunç and
+//! others (PLDI 2023) use to predict deadlocks. This module extends them to messages, channels, condition variables and
+//! the other primitives that tasks wait for. [`Needs`] lists the dependencies of each event, and [`Cut`] collects the
+//! events that must be kept because of them.
 //!
-//! What a task reads within a lock no trace shows. Where that may matter, it is taken to read all that was written there before
-//! it, so that it stays behind that. The exception are the locks about which the question is: what is written within those is taken
-//! to decide nothing.
+//! A trace does not show the data that a task reads inside a lock. Where such data may matter, a critical section is
+//! assumed to depend on all earlier ones of that lock. The locks that a query is about are the exception: their data is
+//! assumed not to affect what tasks do.
 
 mod cut;
 mod firm;
@@ -30,53 +31,56 @@ use crate::facts::Facts;
 use crate::model::{EventId, LockId};
 use crate::order::Order;
 
-/// The other runs of a trace.
+/// Answers queries about the feasible reorderings of a trace.
 pub(crate) struct Reorder<'f, 't> {
     facts: &'f Facts<'t>,
     sources: Sources<'f, 't>,
-    /// Built on first use: [`Firm`] often rules out every question.
+    /// Built on first use, because [`Firm`] often rules out every query.
     needs: OnceCell<Needs>,
 }
 
-/// What is taken to decide nothing of what tasks do.
+/// The locks whose protected data is assumed not to affect what tasks do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ignored<'l> {
-    /// What is written within these locks, which are sorted.
+    /// These locks. The slice must be sorted.
     In(&'l [LockId]),
-    /// What is written within any lock.
+    /// All locks.
     All,
 }
 
-/// What came of a question.
+/// The result of [`Reorder::meet`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Meeting {
-    /// A run in which each task stands right before one of its events: those, one a task; and the last event of each line that has
-    /// some in it. All events up to those, in the trace's order, are that run.
+    /// There is a run in which each task is about to execute its event in `next`. `last` has the last event of each
+    /// line that takes part. The run consists of those lines up to these events, in trace order.
     Possible { next: Vec<EventId>, last: Vec<EventId> },
-    /// There is none.
+    /// There is no such run.
     Impossible,
-    /// It would have taken too long to find out.
+    /// The work budget ran out.
     Unknown,
 }
 
 impl<'f, 't> Reorder<'f, 't> {
-    /// Finds what each event needs.
+    /// Prepares the queries for the trace of `facts`.
     pub(crate) fn new(facts: &'f Facts<'t>) -> Self {
         Reorder { facts, sources: Sources::new(facts), needs: OnceCell::new() }
     }
 
-    /// What comes before what in every such run, in whatever order tasks take locks; `data` = what is written within locks may matter.
+    /// Returns the order that holds in every reordering, however tasks acquire locks. If `data` is set, dependencies
+    /// through the data inside locks are included.
     pub(crate) fn firm(&self, data: bool) -> Firm<'t> {
         Firm::new(self.facts.trace(), Order::by(self.facts.trace(), Cow::Owned(self.sources.firm(data))))
     }
 
-    /// Whether there is a run in which tasks stand at once right before one event each of `candidates`: by task, in their order.
-    /// `work` is how many needs may still be looked at, which this makes less.
+    /// Searches for a run in which several tasks are each about to execute one of their `candidates`, at the same time.
+    ///
+    /// `candidates` has one list of events per task, in program order. `work` is the budget, in dependencies visited,
+    /// and is reduced by the amount used.
     pub(crate) fn meet(&self, candidates: &[&[EventId]], ignored: Ignored<'_>, work: &mut usize) -> Meeting {
         self.meet_since(EventId(0), candidates, ignored, work)
     }
 
-    /// As [`Reorder::meet`], but of the runs that begin as the trace does, up to `since`: so there is less to look at.
+    /// As [`Reorder::meet`], but only for runs that keep all events before `since`, which is cheaper.
     pub(crate) fn meet_since(
         &self,
         since: EventId,
@@ -84,7 +88,7 @@ impl<'f, 't> Reorder<'f, 't> {
         ignored: Ignored<'_>,
         work: &mut usize,
     ) -> Meeting {
-        // What it takes to begin, in looks at needs.
+        // The fixed cost of a query, in dependencies visited.
         const BEGIN: usize = 32;
         *work = work.saturating_sub(BEGIN);
         let trace = self.facts.trace();
@@ -100,7 +104,7 @@ impl<'f, 't> Reorder<'f, 't> {
                     return if *work == 0 { Meeting::Unknown } else { Meeting::Impossible };
                 }
             }
-            // Whoever must have gone past the event may stand before a later one.
+            // If a task had to run past its candidate, try its next one.
             let mut is_still = true;
             for (events, place) in candidates.iter().zip(&mut places) {
                 let past_end = *place + events[*place..].partition_point(|event| cut.keeps(*event));

@@ -1,16 +1,18 @@
-//! The clocks that are kept, all in one place: an allocation for each would cost more than a short clock itself.
+//! An append-only store for the vector clocks of the happens-before index.
+//!
+//! All clocks share one buffer, because a separate allocation would cost more than a short clock itself.
 
-/// Kept clocks, in the order in which they were kept.
+/// The stored clocks, in order of insertion.
 #[derive(Debug, Default)]
 pub(super) struct Clocks {
     /// The entries of all clocks, one clock after the other.
     entries: Vec<u32>,
-    /// Where each ends.
+    /// The end offset of each clock in `entries`.
     ends: Vec<u32>,
 }
 
 impl Clocks {
-    /// Keeps a copy of `clock`; `None` if there is no more room.
+    /// Stores a copy of `clock` and returns its number, or `None` if the store is full.
     pub(super) fn keep(&mut self, clock: &[u32]) -> Option<u32> {
         let end = u32::try_from(self.entries.len() + clock.len()).ok()?;
         self.entries.extend_from_slice(clock);
@@ -18,7 +20,7 @@ impl Clocks {
         Some(self.ends.len() as u32 - 1)
     }
 
-    /// The clock that [`Clocks::keep`] gave this number.
+    /// Returns the clock for which [`Clocks::keep`] returned `number`.
     #[inline]
     pub(super) fn get(&self, number: u32) -> Option<&[u32]> {
         let end = *self.ends.get(number as usize)?;

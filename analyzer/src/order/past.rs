@@ -1,28 +1,32 @@
-//! The past of one event. Of each line it is a beginning, so that one event a line tells all of it: the last that is in it.
+//! Computes the causal past of an event: all events that happen before it.
+//!
+//! Within each task, the past is a prefix of the task's events. It is therefore stored as one event per task, the last
+//! one included.
 
 use rustc_hash::FxHashSet;
 
 use crate::model::{Dense, EventId, LineId, Trace};
 
-/// All that happened before one event, and the event itself.
+/// The causal past of an event: the event itself, and all events that happen before it.
 #[derive(Clone, Debug)]
 pub struct Past {
     of: EventId,
-    /// By line: how many of the trace's events stand up to the last of the line that is in it; 0 if none is.
+    /// For each line, the id of its last event in the past plus one; 0 if it has none.
     until: Vec<u32>,
-    /// Events without a line that are in it.
+    /// The events in the past that have no line.
     singles: FxHashSet<EventId>,
 }
 
 impl Past {
-    /// The past of `event`. One look at each edge before it is all that it costs; no [`Order`](super::Order) is needed.
+    /// Computes the past of `event`. This visits each earlier edge once, and needs no [`Order`](super::Order).
     ///
     /// # Panics
     /// If the trace has no such event.
     pub fn new(trace: &Trace, event: EventId) -> Past {
         let mut past = Past { of: event, until: vec![0; trace.line_count()], singles: FxHashSet::default() };
         past.reach(trace, event);
-        // Whoever took stands behind whoever gave: all that leads to a taker has been seen when its turn comes.
+        // A taker comes after its giver. Going backwards, all paths from a taker to `event` are thus known before its
+        // own edges are visited.
         for edge in trace.edges().back_from(event) {
             if past.contains(trace, edge.taker) && !past.contains(trace, edge.giver) {
                 past.reach(trace, edge.giver);
@@ -38,12 +42,12 @@ impl Past {
         }
     }
 
-    /// Whose past it is.
+    /// Returns the event whose past this is.
     pub fn of(&self) -> EventId {
         self.of
     }
 
-    /// Whether `event` is in it.
+    /// Returns whether `event` is in the past.
     #[inline]
     pub fn contains(&self, trace: &Trace, event: EventId) -> bool {
         match trace.event(event).line() {
@@ -52,12 +56,12 @@ impl Past {
         }
     }
 
-    /// The last event of `line` that is in it.
+    /// Returns the last event of `line` that is in the past.
     pub fn last_of(&self, line: LineId) -> Option<EventId> {
         self.until.get(line.index())?.checked_sub(1).map(EventId)
     }
 
-    /// The last event of each line that is in it.
+    /// Returns the last event in the past of each line that has one.
     pub fn lasts(&self) -> impl Iterator<Item = EventId> {
         self.until.iter().filter_map(|until| until.checked_sub(1).map(EventId))
     }

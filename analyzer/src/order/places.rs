@@ -1,20 +1,21 @@
-//! Where in a line's news an event stands, without a search through all of them: a line of a million news would keep the
-//! processor waiting for memory at each of its twenty steps.
+//! A bucket index that finds an event's position among the incoming happens-before edges of its task.
 //!
-//! Each line's time is cut into stretches of equal length, about one for [`SHARE`] news, and it is noted where each begins.
+//! A plain binary search over a million edges would miss the CPU cache at each of its 20 steps. Instead, each task's
+//! range of event ids is divided into equal buckets, about one per [`SHARE`] edges. The index stores where each bucket
+//! starts, so only one bucket is searched.
 
 use super::News;
 use crate::model::{EventId, Grouped};
 
-/// How many news a stretch has on average.
+/// The average number of stored edges per bucket.
 const SHARE: usize = 8;
 
-/// The stretches of all lines.
+/// The buckets of all lines.
 #[derive(Debug, Default)]
 pub(super) struct Places {
-    /// By line: the first taker, and how many events a stretch has, as a power of two.
+    /// For each line: its first taker, and the base-2 logarithm of its bucket width in events.
     lines: Vec<(EventId, u32)>,
-    /// By stretch: how many of its line's news stand before it.
+    /// For each bucket, the number of its line's stored edges before it.
     starts: Vec<u32>,
 }
 
@@ -28,7 +29,7 @@ impl Places {
             let length = (last.0 - first.0) as usize / stretches + 1;
             let shift = length.next_power_of_two().trailing_zeros();
             places.lines.push((first, shift));
-            // The lines before it may have taken less than their room.
+            // The earlier lines may have used fewer entries than `begin` reserves for them.
             places.starts.resize(begin(news, line), 0);
             let starts = (0..=stretches).map(|stretch| {
                 let event = u64::from(first.0) + ((stretch as u64) << shift);
@@ -39,7 +40,7 @@ impl Places {
         places
     }
 
-    /// How many news of `line` its event `until` has heard.
+    /// Returns the number of stored edges into `line` whose taker is `until` or an earlier event.
     #[inline]
     pub(super) fn heard(&self, news: &Grouped<News>, line: usize, until: EventId) -> usize {
         let (first, shift) = self.lines[line];
@@ -57,7 +58,7 @@ impl Places {
     }
 }
 
-/// Where the stretches of `line` begin: the lines before it have no more than this.
+/// The index of the first bucket of `line`. This is an upper bound on the entries that the earlier lines need.
 fn begin(news: &Grouped<News>, line: usize) -> usize {
     news.range(line).start / SHARE + 2 * line
 }

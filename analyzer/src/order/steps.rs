@@ -1,13 +1,15 @@
-//! The order in steps: events of one step know nothing of each other, and each stands behind all that it knows of.
+//! Assigns each event a logical time, called its *step*, that respects happens-before.
+//!
+//! Events with the same step are concurrent, and an event has a higher step than all events that happen before it.
 
 use crate::model::{Dense, EventId, Trace};
 
-/// By event: its step. Steps grow along the trace's order, so that what was earlier never stands later.
+/// The logical time of each event. Steps never decrease in trace order.
 #[derive(Clone, Debug)]
 pub struct Steps(Vec<u32>);
 
 impl Steps {
-    /// Those of `trace`. One look at each event and edge is all that it costs.
+    /// Computes the steps of `trace`. This visits each event and each edge once.
     pub fn new(trace: &Trace) -> Steps {
         let mut edges = trace.edges().iter().peekable();
         let mut last_of_line = vec![None; trace.line_count()];
@@ -18,7 +20,7 @@ impl Steps {
             while let Some(edge) = edges.next_if(|edge| edge.taker <= id) {
                 known = known.max(Some(edge.giver));
             }
-            // Of all that it knows the last decides: a step is a part of the trace's order without gaps.
+            // A step is a contiguous range of events, so only the latest predecessor matters.
             if known >= Some(first) {
                 (step, first) = (step + 1, id);
             }
@@ -27,7 +29,7 @@ impl Steps {
         Steps(of.collect())
     }
 
-    /// That of `event`, from 0 on.
+    /// Returns the step of `event`. Steps start at 0.
     ///
     /// # Panics
     /// If the trace has no such event.

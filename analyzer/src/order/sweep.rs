@@ -1,4 +1,8 @@
-//! One sweep over the edges in the trace's order, which finds the news and keeps some of the clocks.
+//! Builds the index for happens-before queries, in one pass over the edges between tasks.
+//!
+//! The pass maintains a vector clock per task. It drops the edges that the clock already implies, and stores the others
+//! (the *news*) along with periodic snapshots of the clock. If the clocks exceed a memory or time limit, it stops
+//! maintaining them and stores all remaining edges.
 
 use std::rc::Rc;
 
@@ -9,36 +13,36 @@ use super::places::Places;
 use super::{Clock, Givers, Index, NO_CLOCK, News};
 use crate::model::{Dense, Edge, EventId, Grouped, Trace};
 
-/// How far clocks may grow; beyond it no more are kept.
+/// Limits on the cost of vector clocks. Once one is exceeded, no more clocks are stored.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Bounds {
-    /// Clock entries held at once.
+    /// The most clock entries in memory at once.
     pub(super) live: usize,
-    /// Clock entries joined in all: a part for each edge, and one whatever their number.
+    /// The total number of clock entries that may be joined is `work_per_edge` per edge, plus `work`.
     pub(super) work_per_edge: usize,
     pub(super) work: usize,
 }
 
 impl Bounds {
-    /// 64 MiB, and the time that joining 256 entries an edge takes.
+    /// 64 MiB of live clocks, and 256 joined entries per edge.
     pub(super) const USUAL: Bounds = Bounds { live: 16 << 20, work_per_edge: 256, work: 1 << 20 };
 }
 
 pub(super) struct Sweep<'t> {
     trace: &'t Trace,
-    /// By taker, then by giver.
+    /// Sorted by taker, then by giver.
     edges: Vec<Edge>,
     singles: FxHashMap<EventId, u32>,
     lines: Vec<Line>,
     /// By chain: the last giver of its last line.
     chains: Vec<EventId>,
-    /// What givers knew whose takers are still to come, and how many those are.
+    /// For each giver with unvisited takers: its clock, and the number of those takers.
     given: FxHashMap<EventId, Given>,
     /// How many lines and givers have a clock at the moment.
     live: usize,
     work: usize,
     bounds: Bounds,
-    /// Whether clocks are still kept.
+    /// Whether clocks are still being maintained.
     keeping: bool,
     news: Vec<(u32, News)>,
     clocks: Clocks,
@@ -50,7 +54,7 @@ struct Line {
     /// The last event of the line that any edge touches.
     last_touched: EventId,
     clock: Option<Rc<Clock>>,
-    /// News since the last kept clock.
+    /// The number of edges stored since the last stored clock.
     unkept: usize,
 }
 
@@ -92,7 +96,7 @@ impl<'t> Sweep<'t> {
         sweep
     }
 
-    /// The event's line; one of its own if it has none.
+    /// Returns the event's line. An event without one gets a new line of its own.
     fn line(&mut self, event: EventId) -> u32 {
         match self.trace.event(event).line() {
             Some(line) => line.index() as u32,
@@ -112,7 +116,8 @@ impl<'t> Sweep<'t> {
         let mut givers = givers.chunk_by(|one, other| one == other).peekable();
         for edges in edges.chunk_by(|one, other| one.taker == other.taker) {
             let taker = edges[0].taker;
-            // An event takes before it gives, so those before this one go first.
+            // An event's incoming edges are processed before its outgoing ones, so only handle the givers before this
+            // taker.
             while let Some(giver) = givers.next_if(|giver| giver[0] < taker) {
                 self.give(giver[0], giver.len() as u32);
             }
@@ -134,7 +139,7 @@ impl<'t> Sweep<'t> {
         }
     }
 
-    /// Remembers what the line of `giver` knows, for its takers.
+    /// Saves the clock of the line of `giver`, for its `takers` outgoing edges.
     fn give(&mut self, giver: EventId, takers: u32) {
         if !self.keeping {
             return;
@@ -144,7 +149,7 @@ impl<'t> Sweep<'t> {
         if let Some(givers) = &mut line.givers
             && givers.chain.is_none()
         {
-            // A chain whose end the line knows goes on with it.
+            // Reuse a chain whose last giver happens before this point.
             let known = line.clock.as_ref().map_or(&[][..], |clock| clock);
             let free = known.iter().zip(&self.chains).position(|(known, last)| *known > last.0);
             self.work += known.len();
@@ -162,7 +167,7 @@ impl<'t> Sweep<'t> {
         self.keeping = self.within_bounds();
     }
 
-    /// Joins what the givers of `edges` knew into the clock of the taker's line.
+    /// Joins the clocks of the givers of `edges` into the clock of the taker's line.
     fn take(&mut self, taker: EventId, edges: &[Edge]) {
         let number = self.line(taker);
         let first = self.news.len();
@@ -191,7 +196,7 @@ impl<'t> Sweep<'t> {
         }
     }
 
-    /// Whether `giver` told `line` anything new, which its clock then holds.
+    /// Joins the clock of `giver` into that of `line`. Returns `false` if the edge was redundant.
     fn learn(&mut self, line: u32, giver: EventId) -> bool {
         let giver_line = self.line(giver);
         let chain = self.lines[giver_line as usize].givers.and_then(|givers| givers.chain);
@@ -219,7 +224,7 @@ impl<'t> Sweep<'t> {
         is_news
     }
 
-    /// Lets go of the clock of a line that no later edge touches.
+    /// Frees the clock of `line` if `event` is its last event with an edge.
     fn drop_clock(&mut self, line: u32, event: EventId) {
         let line = &mut self.lines[line as usize];
         if line.last_touched == event && line.clock.take().is_some() {

@@ -1,4 +1,5 @@
-//! The order against its definition: the transitive closure of program order and cross edges.
+//! Tests the happens-before index against its definition: the transitive closure of program order and the edges between
+//! tasks.
 
 use std::collections::BTreeSet;
 
@@ -48,7 +49,8 @@ fn readers_are_ordered_with_writers_but_not_with_each_other() {
 
 #[test]
 fn a_send_comes_before_its_receive_however_the_two_are_paired() {
-    // By an item: what task 1 did before a send of which only the end was written, and written late, came before the receive.
+    // Paired by `item`. Only the end of the send is recorded, and late, but what task 1 did before it still precedes
+    // the receive.
     order_of(
         r#"
         {"ts":1,"task":1,"kind":"var.write","var":"x"}
@@ -59,7 +61,7 @@ fn a_send_comes_before_its_receive_however_the_two_are_paired() {
         "#,
         &[(0, 2, true), (0, 4, true), (1, 3, false), (3, 4, false)],
     );
-    // By its place in the channel's order, and with a begin.
+    // Paired by `seq`, and the start of the send is recorded.
     order_of(
         r#"
         {"ts":1,"task":1,"kind":"chan.send","chan":"c"}
@@ -68,7 +70,7 @@ fn a_send_comes_before_its_receive_however_the_two_are_paired() {
         "#,
         &[(0, 1, true), (1, 2, false)],
     );
-    // Other values, other channels, and two values of one name order nothing.
+    // Other values, other channels and duplicate items create no edges.
     order_of(
         r#"
         {"ts":1,"task":1,"kind":"chan.send","chan":"c","item":"a"}
@@ -85,7 +87,7 @@ fn a_send_comes_before_its_receive_however_the_two_are_paired() {
 
 #[test]
 fn a_release_that_was_written_late_still_orders_what_came_before_it() {
-    // The numbers of the grants say that task 1 had released the lock when task 2 took it.
+    // The `seq` numbers show that task 1 had released the lock when task 2 acquired it.
     order_of(
         r#"
         {"ts":1,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
@@ -169,9 +171,9 @@ fn who_was_woken_follows_the_notify_that_woke_it() {
         )
     };
     order_of(&jsonl(r#","seq":1"#, r#","seq":2"#, r#","seq":2"#), &[(0, 1, false), (0, 3, true), (2, 3, true)]);
-    // Nobody counts them: the only one since the wait began is the one.
+    // Without `seq`, the wake is matched to the only notify since the wait began.
     order_of(&jsonl("", "", ""), &[(2, 3, true)]);
-    // They are counted, and yet the wake names none: nobody knows which it was. And time wakes without one.
+    // A wake without `seq` cannot be matched to numbered notifies. A timeout needs no notify.
     order_of(&jsonl(r#","seq":1"#, r#","seq":2"#, ""), &[(0, 3, false), (2, 3, false)]);
     order_of(&jsonl("", "", r#","outcome":"timeout""#), &[(2, 3, false)]);
 }
@@ -230,7 +232,7 @@ fn a_full_channel_orders_its_sender_after_the_receive_that_freed_a_slot() {
             "#
         )
     };
-    // The end of the receive was written late; what its task did before, it did before.
+    // The end of the receive was recorded late, but its task's earlier events still precede the send.
     order_of(&jsonl(r#","capacity":1"#), &[(2, 3, true), (4, 3, false), (6, 7, true)]);
     for capacity in [r#","capacity":2"#, r#","capacity":1,"flavor":"broadcast""#, ""] {
         order_of(&jsonl(capacity), &[(2, 3, false), (6, 7, true)]);
@@ -285,14 +287,14 @@ fn where_writes_are_not_counted_an_atomic_read_follows_the_write_of_what_it_saw(
     order_of(&jsonl(&[release.clone(), acquire.clone()]), &[(0, 2, true), (1, 2, true)]);
     order_of(&jsonl(&[relaxed, acquire.clone()]), &[(0, 2, false)]);
     order_of(&jsonl(&[release.clone(), access(3, 2, "read", "true", "relaxed")]), &[(0, 2, false)]);
-    // It saw what was there before.
+    // The load read the earlier value.
     order_of(&jsonl(&[release.clone(), access(3, 2, "read", "false", "acquire")]), &[(0, 2, false)]);
-    // Somebody has written something else since, and released nothing.
+    // A relaxed store of another value came in between.
     order_of(&jsonl(&[release.clone(), access(3, 3, "write", "false", "relaxed"), acquire.clone()]), &[(0, 3, false)]);
-    // The write was told after somebody had read it.
+    // The store was recorded after the load that read it.
     let late = [access(2, 2, "read", "true", "acquire"), access(3, 1, "write", "true", "release")];
     order_of(&jsonl(&late), &[(0, 1, true), (1, 2, false)]);
-    // A change that only acquires hands on what was released before it.
+    // A read-modify-write that only acquires continues the release sequence.
     let swap = [access(3, 3, "read", "true", "acquire"), access(4, 3, "write", "false", "acquire")];
     let rest = [&[access(2, 1, "write", "true", "release")], &swap[..], &[access(5, 2, "read", "false", "acquire")]];
     order_of(&jsonl(&rest.concat()), &[(0, 4, true), (2, 4, false)]);
@@ -315,7 +317,7 @@ fn a_woken_task_goes_on_after_what_led_to_its_waking() {
 
 #[test]
 fn where_several_wrote_only_numbers_order() {
-    // The same story in the file of one writer and of several, with and without numbers.
+    // The same events in a file with one writer or several, with and without `seq`.
     let before = |one_writer: bool, seq: &str| {
         let jsonl = format!(
             "{{\"peerscope\":1,\"unit\":\"ns\"}}\n\
@@ -383,7 +385,7 @@ fn jsonl(ops: &[(u8, Op)]) -> String {
     lines.join("\n")
 }
 
-/// By event: all events that happened before it, by program order and these edges, giver first.
+/// For each event, all events that happen before it by program order and `edges`, which are `(giver, taker)` pairs.
 fn closure(trace: &Trace, edges: &[(EventId, EventId)]) -> Vec<BTreeSet<EventId>> {
     let mut closure: Vec<BTreeSet<EventId>> = Vec::new();
     for event in trace.events() {
@@ -435,7 +437,7 @@ prop_assert_eq!([lazy.scan(a.id(), b.id()), lazy.before(a.id(), b.id())], [past.
                 prop_assert_eq!(order.before(a, b), past.contains(&a), "{} before {} in {}", a.0, b.0, run.jsonl);
             }
         }
-        // An emitter that counts nothing shows less of it, never more.
+        // Without `seq` numbers, the order may lose pairs but never gains any.
         let uncounted = trace_from_jsonl(&without_numbers(&run.jsonl));
         let order = Order::new(&uncounted);
         for (b, past) in uncounted.events().zip(&past) {
@@ -447,7 +449,7 @@ prop_assert_eq!([lazy.scan(a.id(), b.id()), lazy.before(a.id(), b.id())], [past.
     }
 }
 
-/// The story without any `seq`.
+/// Removes every `seq` field from a trace.
 fn without_numbers(jsonl: &str) -> String {
     let mut parts = jsonl.split(",\"seq\":");
     let mut text = parts.next().unwrap_or_default().to_owned();

@@ -1,4 +1,7 @@
-//! The part of a trace that stays: with each event all that it needs.
+//! Computes which events a reordered run must keep, for the prediction of deadlocks and races.
+//!
+//! A *cut* is a prefix of each task's events that is closed under dependencies. Keeping an event also keeps everything
+//! that it depends on, including the lock releases that mutual exclusion requires.
 
 use rustc_hash::FxHashMap;
 
@@ -11,26 +14,26 @@ pub(super) struct Cut<'r, 't> {
     facts: &'r Facts<'t>,
     needs: &'r Needs,
     ignored: Ignored<'r>,
-    /// All events before this one stay.
+    /// All events before this one are kept.
     since: EventId,
-    /// By line: the last event behind those that stays.
+    /// For each line, its last kept event from `since` on.
     until: FxHashMap<usize, EventId>,
     locks: FxHashMap<LockId, Taken>,
-    /// Events that are to stay, and whose needs have not been looked at.
+    /// Events to keep whose dependencies have not been visited yet.
     to_do: Vec<EventId>,
 }
 
-/// The holds of a lock that have begun in what stays.
+/// The holds of one lock whose acquisitions are kept.
 struct Taken {
-    /// Those that need not have ended.
+    /// The holds whose release does not have to be kept.
     open: Vec<Hold>,
-    /// The acquire of the last since then that excludes all others, and of the last one.
+    /// The latest kept acquisition from `since` on that is not shared. `last` is the latest of any mode.
     last_alone: Option<EventId>,
     last: Option<EventId>,
 }
 
 impl<'r, 't> Cut<'r, 't> {
-    /// What stands before `since` stays, and nothing else.
+    /// Creates the cut that keeps exactly the events before `since`.
     pub(super) fn new(facts: &'r Facts<'t>, needs: &'r Needs, ignored: Ignored<'r>, since: EventId) -> Self {
         let (until, locks) = (FxHashMap::default(), FxHashMap::default());
         Cut { facts, needs, ignored, since, until, locks, to_do: Vec::new() }
@@ -41,18 +44,18 @@ impl<'r, 't> Cut<'r, 't> {
         self.since.index().checked_sub(1).map(EventId::from_index)
     }
 
-    /// Whether the event stays.
+    /// Whether `event` is kept.
     pub(super) fn keeps(&self, event: EventId) -> bool {
         let line = self.facts.trace().event(event).line();
         line.and_then(|line| self.until_in(line.index())).is_some_and(|until| event <= until)
     }
 
-    /// All events of the line up to this one stay.
+    /// The event up to which all events of `line` are kept.
     fn until_in(&self, line: usize) -> Option<EventId> {
         self.until.get(&line).copied().or(self.base())
     }
 
-    /// The last event that stays of each line, in the trace's order.
+    /// The last kept event of each line, in trace order.
     pub(super) fn last(&self) -> Vec<EventId> {
         let mut last: Vec<EventId> = self.until.values().copied().collect();
         if self.since > EventId(0) {
@@ -65,12 +68,12 @@ impl<'r, 't> Cut<'r, 't> {
         last
     }
 
-    /// Has `event` stay, with all that it needs. `false` if that cannot be, or if there was more to do than `work` allows, of which
-    /// nothing is left then.
+    /// Keeps `event` and everything that it depends on. Returns `false` if that is impossible, or if the budget ran
+    /// out, in which case `work` is 0.
     pub(super) fn keep(&mut self, event: EventId, work: &mut usize) -> bool {
         self.to_do.push(event);
         while let Some(event) = self.to_do.pop() {
-            // What an event without a line needs, nobody knows.
+            // The dependencies of an event without a line are unknown.
             let Some(line) = self.facts.trace().event(event).line() else { return false };
             let before = self.until_in(line.index());
             if before.is_some_and(|before| before >= event) {
@@ -100,7 +103,7 @@ impl<'r, 't> Cut<'r, 't> {
         true
     }
 
-    /// Whether what was written within the lock that is taken there may matter.
+    /// Whether the data inside the lock that `acquire` takes counts as a dependency.
     fn heeds(&self, acquire: EventId) -> bool {
         match self.ignored {
             Ignored::All => false,
@@ -110,8 +113,8 @@ impl<'r, 't> Cut<'r, 't> {
         }
     }
 
-    /// Whoever took the lock before in a way that excludes this hold must have let it go; and so must this one, if somebody takes it
-    /// later whom it excludes.
+    /// Keeps the releases that mutual exclusion requires: those of earlier holds that conflict with this one, and this
+    /// hold's own if a later kept hold conflicts with it. Returns `false` if one of them was not recorded.
     fn take(&mut self, acquire: EventId) -> bool {
         let Some(hold) = self.facts.holds().began_at(acquire) else { return false };
         let (holds, base) = (self.facts.holds(), self.base());
@@ -138,7 +141,7 @@ impl<'r, 't> Cut<'r, 't> {
         if alone {
             taken.last_alone = taken.last_alone.max(Some(acquire));
         }
-        // One that nobody is seen to end goes on for ever.
+        // A hold without a recorded release is assumed never to end.
         let ends: Option<Vec<EventId>> = ended.iter().map(|hold| hold.release).collect();
         ends.map(|ends| self.to_do.extend(ends)).is_some()
     }

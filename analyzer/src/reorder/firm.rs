@@ -1,9 +1,12 @@
-//! What comes before what in every run, whoever takes which lock: it rules out most questions before they are asked.
+//! The part of happens-before that holds in every reordering of a trace, whichever task acquires a lock first.
+//!
+//! If it orders two events, their tasks can never be about to execute them at the same time. This cheap test rules out
+//! most candidates for a predicted race or deadlock before the search for a reordered run.
 
 use crate::model::{EventId, Trace};
 use crate::order::Order;
 
-/// That order.
+/// The order of events that does not depend on the order of lock acquisitions.
 pub(crate) struct Firm<'t> {
     trace: &'t Trace,
     order: Order<'t>,
@@ -14,14 +17,16 @@ impl<'t> Firm<'t> {
         Firm { trace, order }
     }
 
-    /// Whether `one` must have happened when the task of `other` is about to do that.
+    /// Whether `one` must already have happened when a task is about to execute `other`.
     pub(crate) fn is_before(&self, one: EventId, other: EventId) -> bool {
         let previous = self.trace.previous_in_line(other);
         previous.is_some_and(|previous| one == previous || self.order.before(one, previous))
     }
 
-    /// Whether there are two events that nothing orders but locks, one of each row. Both rows stand in program order, so that what comes
-    /// before one event comes before all later ones as well.
+    /// Whether an event of `ones` and an event of `others` are ordered by nothing but locks.
+    ///
+    /// Both lists must be in program order. Whatever precedes one event then precedes all later ones, so one pass
+    /// suffices.
     pub(crate) fn may_meet(&self, ones: &[EventId], others: &[EventId]) -> bool {
         let (mut earlier, mut not_later) = (0, 0);
         ones.iter().any(|one| {

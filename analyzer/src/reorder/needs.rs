@@ -1,4 +1,7 @@
-//! What must have happened for an event to be as it was.
+//! The dependencies, or *needs*, of each event: what a reordered run must keep for the event to have the same result.
+//!
+//! An event can need an earlier event, such as the send of the message that it receives. It can need an earlier
+//! critical section, because of the data inside the lock. And a lock acquisition needs the lock to be available.
 
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
@@ -8,7 +11,7 @@ use crate::facts::Facts;
 use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, Edge, Edges, Event, EventId, LockId, Trace, for_each_group, granted};
 
-/// By line, in the order of their events: the needs of all events that have some beside the one before them.
+/// The dependencies of all events, apart from program order. They are grouped by line and sorted by event.
 pub(super) struct Needs {
     /// Where each line's rows start, and where the last end.
     starts: Vec<u32>,
@@ -16,7 +19,7 @@ pub(super) struct Needs {
     rows: Packed<2>,
 }
 
-/// What the needs are derived from.
+/// The data from which the dependencies are derived.
 pub(super) struct Sources<'f, 't> {
     facts: &'f Facts<'t>,
     hidden: Hidden,
@@ -24,7 +27,7 @@ pub(super) struct Sources<'f, 't> {
     others: Vec<Edge>,
 }
 
-/// One thing that an event needs.
+/// One dependency of an event.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Need {
     pub(super) event: EventId,
@@ -33,11 +36,11 @@ pub(super) struct Need {
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) enum What {
-    /// This event.
+    /// The event needs this earlier event.
     Event(EventId),
-    /// This one, for what was written within the lock that the event takes.
+    /// The event needs this earlier event, but only because of the data inside the lock that it acquires.
     Data(EventId),
-    /// That nobody has the lock that the event takes in a way that excludes it.
+    /// The event acquires a lock, so no task may hold that lock in a conflicting mode.
     #[default]
     Lock,
 }
@@ -63,7 +66,7 @@ impl Need {
     }
 }
 
-/// Kinds whose events are as they are because of what was done to their object before.
+/// The kinds of events whose result depends on earlier operations on the same object.
 const OF_OBJECTS: &[Kind] = &[
     Kind::ChanSent,
     Kind::ChanReceived,
@@ -135,7 +138,7 @@ impl Needs {
         Needs { starts, rows: rows.finish() }
     }
 
-    /// The needs of the events of a line that stand behind `since` and not behind `until`.
+    /// The dependencies of the events of `line` after `since`, up to and including `until`.
     pub(super) fn between(&self, line: usize, since: Option<EventId>, until: EventId) -> impl Iterator<Item = Need> {
         let (start, end) = (self.starts[line] as usize, self.starts[line + 1] as usize);
         let start = since.map_or(start, |since| self.rows.lower_bound(start..end, 0, u64::from(since.0) + 1));
@@ -143,11 +146,12 @@ impl Needs {
     }
 }
 
-/// Which locks have a value inside of which no event tells who reads or writes it.
+/// Identifies the locks that protect data whose reads and writes are not recorded.
 struct Hidden {
-    /// Those that say so.
+    /// The locks whose `lock.new` event declares such data.
     declared: FxHashSet<LockId>,
-    /// Whether the trace tells of shared variables. Then it tells of all, but for what locks say to have inside.
+    /// Whether the trace records accesses to non-atomic variables. If so, all accesses are assumed to be recorded,
+    /// except inside the `declared` locks.
     tracks_variables: bool,
 }
 
@@ -164,13 +168,13 @@ impl Hidden {
         Hidden { declared: declared.filter_map(lock_of).collect(), tracks_variables }
     }
 
-    /// Whether the lock that `event` is about may have such a value.
+    /// Whether the lock of `event` may protect unrecorded data.
     fn is_in(&self, event: Event<'_>) -> bool {
         !self.tracks_variables || lock_of(event).is_none_or(|lock| self.declared.contains(&lock))
     }
 }
 
-/// Which lock the event is about.
+/// The lock that `event` operates on.
 fn lock_of(event: Event<'_>) -> Option<LockId> {
     let id = match event.body() {
         Body::LockNew(body) => body.lock,
@@ -183,10 +187,10 @@ fn lock_of(event: Event<'_>) -> Option<LockId> {
     event.trace().lock_of(event, id?)
 }
 
-/// Channels, condition variables, groups, semaphores and variables: an event needs the one before it at the same object. That is more
-/// than most of them need, and never too little. Who writes a plain variable needs nothing.
+/// Makes each operation on a channel, condition variable, group, semaphore or variable depend on the previous one on
+/// that object. This is conservative: most operations need less. A write to a non-atomic variable has no dependency.
 fn of_objects(trace: &Trace, all: &mut Vec<Edge>) {
-    // By object: its last event, and the last that others need.
+    // For each object, the latest event that later ones depend on.
     let mut last: FxHashMap<(u8, usize), EventId> = FxHashMap::default();
     for event in trace.events_of(OF_OBJECTS) {
         let Some((object, changes)) = object(event) else { continue };
@@ -201,8 +205,8 @@ fn of_objects(trace: &Trace, all: &mut Vec<Edge>) {
     }
 }
 
-/// Which object the event is about, and whether later ones of it need this one. What reads a plain variable needs the last write, and no
-/// write needs anything. A value that is sent where there always is room needs nothing: whoever receives it names it.
+/// Returns the object that `event` operates on, and whether later operations on it depend on this one. Only reads of
+/// non-atomic variables have no dependents, so such a read depends on the last write.
 fn object(event: Event<'_>) -> Option<((u8, usize), bool)> {
     let (tables, file) = (event.trace().tables(), event.source());
     let object = |sort: u8, index: Option<usize>| index.map(|index| ((sort, index), true));
@@ -233,7 +237,8 @@ fn object(event: Event<'_>) -> Option<((u8, usize), bool)> {
     }
 }
 
-/// Locks: a refused attempt needs the event before it at that lock, as does every event at a lock whose holds change their mode.
+/// Makes a failed acquisition depend on the previous event of its lock. The same applies to every event of a lock that
+/// is ever upgraded or downgraded.
 fn of_locks(trace: &Trace, all: &mut Vec<Edge>) {
     let changes = trace.events_of(&[Kind::LockUpgrade, Kind::LockDowngrade]);
     let changing: FxHashSet<LockId> = changes.filter_map(lock_of).collect();

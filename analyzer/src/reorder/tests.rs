@@ -1,4 +1,7 @@
-//! Each prediction about a random program is brought about: the machine runs the program by the finding's schedule.
+//! Tests that predicted deadlocks are real.
+//!
+//! An interpreter runs random programs, and the detectors predict deadlocks from the traces. Each program is then run
+//! again with the finding's schedule, and must hang.
 
 mod cycles;
 mod races;
@@ -19,24 +22,25 @@ use crate::test_support::program::{
 };
 use crate::testing::trace_from_jsonl;
 
-/// The machine's number of the task of an event.
+/// The interpreter's number for the task of `event`.
 fn task(event: Event<'_>) -> usize {
     let id = event.task().map(|task| event.trace().tasks().id(task).to_string());
     id.and_then(|id| id.parse().ok()).expect("the machine numbers its tasks")
 }
 
-/// Whoever takes a step in the schedule, one after the other. The machine counts its events from 0 in their times.
+/// Converts a finding's schedule to the sequence of tasks that take a step. The interpreter uses each event's index as
+/// its timestamp.
 fn steps(trace: &Trace, run: &Run, schedule: &[EventId], cycle: &BTreeSet<usize>) -> VecDeque<usize> {
     let last = |wanted: usize| {
         let last = schedule.iter().map(|event| trace.event(*event)).find(|event| task(*event) == wanted);
         last.map_or(0, |event| event.ts() as usize + 1)
     };
-    // The story begins with the header's line.
+    // The first line of the trace is its header.
     let ends: Vec<usize> = run.steps.iter().map(|lines| lines - 1).collect();
     let begin = |step: usize| step.checked_sub(1).map_or(0, |before| ends[before]);
     let lines: Vec<&str> = run.jsonl.lines().collect();
-    // Of a deed of several lines the last ones may stand behind the schedule, unless a lock is taken there. Those of the circle ask there
-    // for the next lock.
+    // A step that records several events may extend past the schedule, unless the excess acquires a lock. For the tasks
+    // of the cycle, the excess is the request for their next lock.
     let is_kept = |step: usize| {
         let (by, writes) = (run.by[step], begin(step) < ends[step]);
         let takes = || (last(by)..ends[step]).any(|event| lines[event + 1].contains(r#""lock.acquire""#));
@@ -44,8 +48,8 @@ fn steps(trace: &Trace, run: &Run, schedule: &[EventId], cycle: &BTreeSet<usize>
     };
     // A step that writes nothing belongs to the next of its task that does.
     let goes_on = |step: usize| (step..run.by.len()).any(|later| run.by[later] == run.by[step] && is_kept(later));
-    // Whoever waited for a lock may find it free now, which must not be before his turn: he asks for it when he had it. Who did not get
-    // it has to wait as he did.
+    // A task that waited for a lock could now find it free and take it too early, so it requests the lock only when it
+    // originally acquired it. A task that never got the lock waits as before.
     let waits = |step: usize| {
         let own = format!(r#""task":{},"#, run.by[step]);
         let mut later = lines[ends[step] + 1..].iter().filter(|line| line.contains(&own));
@@ -55,7 +59,8 @@ fn steps(trace: &Trace, run: &Run, schedule: &[EventId], cycle: &BTreeSet<usize>
     (0..run.by.len()).filter(|step| goes_on(*step) && !waits(*step)).map(|step| run.by[step]).collect()
 }
 
-/// Runs the program by the schedule; then those of the circle go on, and only when they cannot, all others. Gives who hangs in the end.
+/// Runs `program` by the schedule `steps`. After that, the tasks of `cycle` run first, and others only if those are
+/// blocked. Returns the tasks that hang at the end, and the trace.
 fn replay(program: &Program, mut steps: VecDeque<usize>, cycle: &BTreeSet<usize>) -> (BTreeSet<usize>, String) {
     let run = run_by(program, |ready| {
         let planned = steps.pop_front().filter(|task| ready.contains(task));
@@ -72,7 +77,7 @@ fn predicted(detector: &str, trace: &Trace) -> Vec<Finding> {
     outcome.findings.into_iter().filter(|finding| finding.class == Class::Predicted).collect()
 }
 
-/// What the detector predicts of such programs happens when they are run by its schedules.
+/// Asserts that every deadlock that `detector` predicts for `programs` occurs under the predicted schedule.
 fn is_brought_about(detector: &str, programs: &impl Strategy<Value = Program>) {
     let mut runner = TestRunner::deterministic();
     let mut brought_about = 0;

@@ -1,12 +1,16 @@
-//! Events that are near each other: what can be found among them is found without a look at the whole trace.
+//! Splits lists of events into overlapping windows of the trace.
+//!
+//! The prediction of deadlocks and races can then search among nearby events without processing the whole trace.
 
 use crate::model::{Dense, EventId};
 
-/// How many events a window has. Any two that are no farther apart than half of that stand in one.
+/// The number of events in a window. Any two events that are at most half as far apart share a window.
 pub(crate) const NEAR: usize = 1 << 14;
 
-/// Cuts rows of events, each in the trace's order, into windows that share half of their events with the next. By window: where it begins,
-/// and what it has of each row. Where a row has nothing is no window.
+/// Splits `rows`, which are lists of events in trace order, into windows that overlap by half.
+///
+/// Yields the start of each window, and the part of each row inside it. Windows in which a row has no event are
+/// skipped.
 pub(crate) fn windows<'e>(rows: &[&'e [EventId]]) -> impl Iterator<Item = (EventId, Vec<&'e [EventId]>)> {
     const STEP: usize = NEAR / 2;
     let mut since = 0;

@@ -1,4 +1,5 @@
-//! Circles of locks that did not close: all that there are, and no others.
+//! Tests that the prediction of lock-order deadlocks finds exactly the cycles that an exhaustive search finds, on
+//! random programs.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +26,7 @@ fn locks(trace: &Trace, finding: &Finding) -> BTreeSet<String> {
 
 #[test]
 fn it_finds_each_cycle_that_this_order_has() {
-    /// Choices that one program may take to try.
+    /// The most reorderings to try for one program.
     const MOST: usize = 20_000;
     let mut runner = TestRunner::deterministic();
     let (mut programs, mut cycles) = (0, 0);
@@ -35,7 +36,7 @@ fn it_finds_each_cycle_that_this_order_has() {
         let run = run_scheduled(&program, &schedule);
         let trace = trace_from_jsonl(&run.jsonl);
         let small = Small::new(&trace);
-        // What has happened is told by others.
+        // Other detectors report deadlocks that did occur.
         if !run.blocked.is_empty() || small.choices() > MOST {
             continue;
         }
@@ -43,7 +44,7 @@ fn it_finds_each_cycle_that_this_order_has() {
         let found: BTreeSet<BTreeSet<String>> =
             predicted("lock-order-inversion", &trace).iter().map(|finding| locks(&trace, finding)).collect();
         let all = small.in_this_order(Small::cycles);
-        // Of circles that run through the same locks the short ones are told.
+        // A cycle is not reported if a shorter one uses a subset of its locks.
         let is_least =
             |cycle: &&BTreeSet<String>| !all.iter().any(|other| other.len() < cycle.len() && other.is_subset(cycle));
         assert_eq!(found, all.iter().filter(is_least).cloned().collect(), "in\n{}", run.jsonl);

@@ -1,4 +1,7 @@
-//! Races that did not happen: the machine brings both tasks before their accesses, and either can go first.
+//! Tests that predicted data races are real.
+//!
+//! An interpreter runs a random program with the predicted schedule. Both tasks must then be about to make their
+//! access, so that either can go first.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -11,7 +14,7 @@ use crate::facts::Facts;
 use crate::test_support::program::{Program, programs, run_by, run_scheduled, schedules, sharing_programs};
 use crate::testing::trace_from_jsonl;
 
-/// More than small programs need.
+/// A work budget that is ample for small programs.
 const WORK: usize = 10_000_000;
 
 /// All races that the trace predicts, whether or not they happened.
@@ -21,7 +24,7 @@ pub(super) fn all_races(facts: &Facts<'_>) -> Vec<PredictedRace> {
     races
 }
 
-/// What `task` writes first if it goes on after these steps, without its time.
+/// Returns the first event that `task` records when it continues after `steps`, without its timestamp.
 fn next_line(program: &Program, mut steps: VecDeque<usize>, task: usize) -> String {
     let planned = steps.len();
     let run = run_by(program, |ready| match steps.pop_front() {
@@ -32,7 +35,7 @@ fn next_line(program: &Program, mut steps: VecDeque<usize>, task: usize) -> Stri
         None if ready.contains(&task) => task,
         None => ready[0],
     });
-    // The header stands before the first; and with its first deed a task says that it begins.
+    // Skip the header line, and the events with which a task's first step announces its start.
     let written = planned.checked_sub(1).map_or(1, |last| run.steps[last]);
     let begins = |line: &&str| line.contains(r#""task.begin""#) || line.contains(r#""rpc.recv""#);
     let line = run.jsonl.lines().skip(written).find(|line| !begins(line)).unwrap_or_default();

@@ -1,4 +1,6 @@
-//! What the searches for races and for circles of locks find, beside what trying everything finds.
+//! A brute-force reference for the prediction of data races and lock-order deadlocks.
+//!
+//! It tries every reordering of a small trace. The tests compare its results with those of the real search.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +19,7 @@ use crate::testing::trace_from_jsonl;
 /// A variable and the two lines of the source that access it.
 type Place = (String, String, String);
 
-/// A trace of few events of locks, variables and tasks, and what each event did.
+/// A small trace with only lock, variable and task events, prepared for exhaustive search.
 pub(super) struct Small<'t> {
     trace: &'t Trace,
     lines: Vec<Vec<EventId>>,
@@ -25,14 +27,14 @@ pub(super) struct Small<'t> {
     seen: FxHashMap<EventId, Option<EventId>>,
 }
 
-/// How far a run has come: what is the case now.
+/// The state of a partial run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Now {
     /// By line: how many of its events have happened.
     done: Vec<usize>,
     /// By variable, in a fixed order: its last write.
     writes: Vec<(String, EventId)>,
-    /// Who holds locks, and whether beside others.
+    /// The current holds: the lock, the holder's line, and whether the hold is shared.
     held: Vec<(String, usize, bool)>,
     /// Tasks that were started, and tasks that are over.
     started: Vec<String>,
@@ -49,7 +51,7 @@ fn text(id: Option<peerscope_format::value::Id<'_>>) -> String {
     id.map_or_else(String::new, |id| id.to_string())
 }
 
-/// The task of an event, as the trace calls it.
+/// The recorded id of the task of `event`.
 fn name(event: Event<'_>) -> String {
     event.task().map_or_else(String::new, |task| event.trace().tasks().id(task).to_string())
 }
@@ -73,7 +75,7 @@ impl<'t> Small<'t> {
         Now { done: vec![0; self.lines.len()], started: vec!["0".into()], ..Now::default() }
     }
 
-    /// What is the case after `event` as well; `None` if it cannot happen now as it did.
+    /// Returns the state after `event`, or `None` if it cannot happen now with the same result.
     fn after(&self, now: &Now, event: EventId) -> Option<Now> {
         let event = self.trace.event(event);
         let line = event.line()?.index();
@@ -139,7 +141,7 @@ impl<'t> Small<'t> {
         }
     }
 
-    /// Locks of which each is held by somebody who is about to ask for the next.
+    /// Adds the deadlock cycles of this state: sets of locks where each holder is about to request the next lock.
     pub(super) fn cycles(&self, now: &Now, found: &mut BTreeSet<BTreeSet<String>>) {
         let wants = |line: usize| {
             let event = self.trace.event(*self.lines[line].get(now.done[line])?);
@@ -153,7 +155,7 @@ impl<'t> Small<'t> {
             let excludes = |(other, _, beside): &&(String, usize, bool)| other == lock && !(*shared && *beside);
             now.held.iter().filter(excludes).map(|(_, line, _)| *line).collect::<Vec<usize>>()
         };
-        // Each way from request to holder that has not come back yet.
+        // The paths in the wait-for graph that have not closed yet.
         let mut ways: Vec<Vec<usize>> = (0..self.lines.len()).map(|line| vec![line]).collect();
         while let Some(way) = ways.pop() {
             let Some(wanted) = way.last().and_then(|last| wants(*last)) else { continue };
@@ -167,12 +169,12 @@ impl<'t> Small<'t> {
         }
     }
 
-    /// How many parts of the trace there are to try.
+    /// The number of combinations of line prefixes to try.
     pub(super) fn choices(&self) -> usize {
         self.lines.iter().map(|events| events.len() + 1).product()
     }
 
-    /// What `look` finds in all parts of the trace that keep its order.
+    /// Collects what `look` finds at the end of each feasible combination of line prefixes, run in trace order.
     pub(super) fn in_this_order<T: Ord>(&self, look: impl Fn(&Self, &Now, &mut BTreeSet<T>)) -> BTreeSet<T> {
         let mut found = BTreeSet::new();
         let mut kept = vec![0; self.lines.len()];
@@ -186,14 +188,14 @@ impl<'t> Small<'t> {
             if let Some(now) = end {
                 look(self, &now, &mut found);
             }
-            // The next choice, as a number is counted up.
+            // Advance to the next combination, like an odometer.
             let Some(line) = (0..kept.len()).find(|line| kept[*line] < self.lines[*line].len()) else { return found };
             kept[line] += 1;
             kept[..line].fill(0);
         }
     }
 
-    /// In any order in which each read sees what it saw.
+    /// The races in any reordering in which each read sees the same write.
     fn in_any_order(&self) -> BTreeSet<Place> {
         let mut found = BTreeSet::new();
         let mut known: FxHashSet<Now> = FxHashSet::default();
@@ -213,7 +215,7 @@ impl<'t> Small<'t> {
 
 #[test]
 fn it_finds_all_races_of_this_order_and_none_that_no_order_has() {
-    /// Choices that one program may take to try.
+    /// The most reorderings to try for one program.
     const MOST: usize = 20_000;
     let mut runner = TestRunner::deterministic();
     let (mut programs, mut races, mut in_other_orders) = (0, 0, 0);
@@ -244,7 +246,7 @@ fn it_finds_all_races_of_this_order_and_none_that_no_order_has() {
     assert!(races > 300, "only {races} races: that proves little");
 }
 
-/// What the reference does not know, these programs must not do.
+/// The generated programs must use only event kinds that the reference models.
 #[test]
 fn the_reference_knows_whatever_these_programs_do() {
     let known = [
