@@ -193,7 +193,8 @@ pub fn explain<M: Model>(
     Ok(explain::violation(model, history, &plan, furthest, used, &mut whole))
 }
 
-/// The verdict, and how many operations of the first clock fit at least, in the order of their returns.
+/// Returns the verdict, and a lower bound on how many of the first clock's operations, in order of return, can be
+/// linearized.
 fn search<M: Model>(model: &M, plan: &Plan<'_, M::Operation>, budget: &mut Budget) -> (Verdict, usize) {
     let mut search = Search::new(model, plan, *budget);
     let outcome = search.run(&[model.initial()]);

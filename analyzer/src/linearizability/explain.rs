@@ -1,16 +1,19 @@
-//! Why a history is not linearizable: where it stops to be so, and the few operations that contradict each other.
+//! Explains why a history is not linearizable.
 //!
-//! An operation is needed for the contradiction if there is an order as soon as it *may* happen instead of having happened: at any time
-//! after its call, or never. So what is left is a contradiction whatever all others did.
+//! It finds the first operation that cannot be linearized, and shrinks the history to a small core of operations that
+//! contradict each other. Shrinking does not delete an operation, but makes it optional: it may take effect at any time
+//! after its call, or never. The operation belongs to the core if the history then becomes linearizable. The core is
+//! therefore a contradiction regardless of what the other operations did.
 
 use super::plan::{Part, Plan};
 use super::search::{Outcome, Search};
 use super::{Budget, Call, Model, Violation};
 
-/// One look costs at most this part of the budget, or twice what the first search did.
+/// One trial search may use 1/`LOOKS` of the budget, or twice the cost of the original search if that is more.
 const LOOKS: u64 = 32;
 
-/// Explains a history that has no order; of the operations of its first clock the first `furthest` to return have one. To find out took `used` steps.
+/// Explains a history that is not linearizable. The original search took `used` steps, and linearized the first
+/// `furthest` operations of the first clock, in order of return.
 pub(super) fn violation<M: Model>(
     model: &M,
     history: &[Call<M::Operation>],
@@ -45,7 +48,8 @@ pub(super) fn violation<M: Model>(
     let (states, all_states) = study.states(&returned);
     let core = study.core(&returned, &all_states);
     Violation {
-        // Where looks took too long, those before it need not fit; but these contradict each other.
+        // If trial searches ran out of budget, the earlier operations may not be linearizable either. The core is a
+        // contradiction in any case.
         operation: core.last().copied().unwrap_or(returned[fails - 1]),
         states: if prefix.is_empty() && fails > 1 { Vec::new() } else { states },
         prefix,
@@ -53,19 +57,21 @@ pub(super) fn violation<M: Model>(
     }
 }
 
-/// Searches with ever fewer operations that must have happened.
+/// Runs trial searches in which fewer and fewer operations are mandatory.
 struct Study<'s, M: Model> {
     model: &'s M,
     history: &'s [Call<M::Operation>],
-    /// For all looks together.
+    /// The budget for all trials together.
     budget: &'s mut Budget,
-    /// The steps for one.
+    /// The step limit for one trial.
     each: u64,
 }
 
 impl<'s, M: Model> Study<'s, M> {
-    /// Whether there is an order if no more than the operations `kept` must have happened, in the order of their returns; from any of
-    /// `starts`, to which all has led that returned before they were called.
+    /// Runs a trial search in which only the operations `kept`, given in order of return, are mandatory.
+    ///
+    /// With `starts`, it begins in any of those states, and omits the operations that returned before the first call in
+    /// `kept`.
     fn look(&mut self, kept: &[usize], starts: Option<&[M::State]>) -> Outcome {
         let plan = self.plan(kept, starts.is_some());
         let Some(steps) = self.budget.steps.checked_sub(self.history.len() as u64) else { return Outcome::GaveUp };
@@ -82,7 +88,7 @@ impl<'s, M: Model> Study<'s, M> {
         let mut must = vec![false; self.history.len()];
         kept.iter().for_each(|place| must[*place] = true);
         let begin = kept.iter().map(|place| self.history[*place].called).min().unwrap_or(0);
-        // With one clock, what is called after the last return is not looked at; with several, nobody knows.
+        // With one clock, operations called after the last return are irrelevant. With several, their order is unknown.
         let is_one_clock = self.history.iter().all(|call| call.clock == 0);
         let end = kept.last().and_then(|last| self.history[*last].returned).filter(|_| is_one_clock);
         Plan::new(self.model, self.history, |place| {
@@ -96,7 +102,8 @@ impl<'s, M: Model> Study<'s, M> {
         })
     }
 
-    /// What the object can have held when the last of `returned` did, which fits nowhere; and all that it can have held before.
+    /// Returns the states that were possible when the last of `returned` could not be linearized, and all states that
+    /// the search reached.
     fn states(&mut self, returned: &[usize]) -> (Vec<M::State>, Vec<M::State>) {
         let plan = self.plan(returned, false);
         let mut search =
@@ -108,9 +115,9 @@ impl<'s, M: Model> Study<'s, M> {
         }
     }
 
-    /// As few of `returned`, the last among them, as contradict each other.
+    /// Finds a minimal subset of `returned` that is contradictory and includes its last operation.
     fn core(&mut self, returned: &[usize], states: &[M::State]) -> Vec<usize> {
-        // Where it does not matter what the object held at some moment, neither does all that led to it.
+        // If a suffix is contradictory from every reachable state, the operations before it are irrelevant.
         let (mut enough, mut too_few) = (0, returned.len());
         if !states.is_empty() && matches!(self.look(returned, Some(states)), Outcome::Impossible) {
             while too_few - enough > 1 {
@@ -121,7 +128,7 @@ impl<'s, M: Model> Study<'s, M> {
                 }
             }
             let core = self.smallest(returned[enough..].to_vec(), Some(states));
-            // One alone contradicts all that came before: that says more.
+            // A core of one operation explains little, so search again from the initial state.
             if core.len() > 1 {
                 return core;
             }
@@ -129,7 +136,8 @@ impl<'s, M: Model> Study<'s, M> {
         self.smallest(returned.to_vec(), None)
     }
 
-    /// Leaves out of `kept` what is not needed for the contradiction, in ever smaller parts.
+    /// Removes the operations of `kept` that the contradiction does not need, in blocks of decreasing size (delta
+    /// debugging).
     fn smallest(&mut self, mut kept: Vec<usize>, starts: Option<&[M::State]>) -> Vec<usize> {
         let mut part = kept.len().div_ceil(2);
         while part > 0 {

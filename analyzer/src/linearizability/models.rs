@@ -1,4 +1,7 @@
-//! Built-in models: register, key-value store, lock and queue.
+//! The built-in models for the linearizability checker: a register, a key-value store, a lock and a queue.
+//!
+//! A model is the sequential specification of an object. It defines which results are valid when operations run one at
+//! a time.
 
 mod key_value;
 mod lock;

@@ -1,7 +1,8 @@
-//! A history made ready for the search: who can come before whom, in a form that costs nothing to ask.
+//! Preprocesses a history of client operations for the linearizability search, so that its order constraints can be
+//! checked in constant time.
 //!
-//! By one clock, an operation has to wait for all that returned before its call. Sorted by their returns those are the first so many, so
-//! that a number says whom it waits for. With several clocks it is a number for each.
+//! An operation must follow all operations that returned before its call. If operations are sorted by return time,
+//! those form a prefix, so one number describes them. A history with several clocks has one such number per clock.
 
 use std::hash::Hash;
 
@@ -9,7 +10,7 @@ use rustc_hash::FxHashMap;
 
 use super::{Call, Model, Role};
 
-/// How an operation counts.
+/// Whether an operation is mandatory or optional in a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part {
     /// It took effect between its call and its return.
@@ -18,62 +19,64 @@ pub(super) enum Part {
     May,
 }
 
-/// The rank of whoever need not happen.
+/// The rank of an optional operation.
 pub(super) const NEVER: u32 = u32::MAX;
 
-/// One operation of a plan. Operations are called by their places in it; they stand in the order of their calls, clock by clock.
+/// One operation of a plan. Operations are identified by their index in the plan, which is sorted by clock and then by
+/// call time.
 pub(super) struct Planned<'h, O> {
     pub(super) operation: &'h O,
-    /// Its place in the history.
+    /// Its index in the history.
     pub(super) place: usize,
     pub(super) clock: u32,
-    /// How many returned before it, by its clock; or [`NEVER`].
+    /// Its position among the mandatory operations of its clock, in order of return; [`NEVER`] if it is optional.
     pub(super) rank: u32,
-    /// Its bit among those of its part. One that has returned leaves its bit to a later one.
+    /// Its bit in the set of mandatory or of optional operations. After a mandatory operation has returned, a later one
+    /// reuses its bit.
     pub(super) bit: u32,
-    /// Operations of one clock that do the same have the same number.
+    /// Equal operations on the same clock have the same class.
     pub(super) class: u32,
     pub(super) role: Role,
 }
 
-/// Which reads say what must become of the object. Empty where that cannot be known.
+/// Lookahead tables that let upcoming reads rule out states. They are empty if lookahead is not possible.
 #[derive(Default)]
 struct Guides {
-    /// By how many have returned: the rank of the next read, or [`NEVER`].
+    /// For each number of returned operations, the rank of the next read, or [`NEVER`].
     next: Vec<u32>,
-    /// The same for the first of the others to be called after which anything may be there.
+    /// Indexed likewise: the earliest-called remaining operation whose resulting state is unpredictable.
     changes: Vec<u32>,
-    /// By the rank of a read: who could have left what it shows, those that return last first.
+    /// For the rank of each read: the operations that could have written the value that it saw, latest return first.
     origins: Vec<Vec<u32>>,
 }
 
-/// So many reads at most are compared with what others leave, times how many of those there are.
+/// The limit on the number of reads times the number of writes that they are compared with.
 const MOST_COMPARED: usize = 1 << 22;
 
-/// So many of the next reads are looked at.
+/// How many upcoming reads the lookahead considers.
 const NEXT_READS: usize = 4;
 
 /// All operations of a search.
 pub(super) struct Plan<'h, O> {
     pub(super) operations: Vec<Planned<'h, O>>,
-    /// By clock: its operations that must happen, in the order of their returns.
+    /// For each clock, its mandatory operations in order of return.
     pub(super) returns: Vec<Vec<u32>>,
-    /// By operation and clock: how many of those have to come first.
+    /// For each operation and clock, how many of those must be linearized first.
     needs: Vec<u32>,
     pub(super) classes: usize,
-    /// How many bits those under way need, and how many those that may happen.
+    /// The number of bits needed for mandatory operations in progress, and for optional operations.
     pub(super) bits: [u32; 2],
     guides: Guides,
 }
 
 impl<'h, O: Eq + Hash> Plan<'h, O> {
-    /// Plans a search among all, of which those that returned must have happened.
+    /// Plans a search over the whole history. The operations that returned are mandatory.
     pub(super) fn of_all<M: Model<Operation = O>>(model: &M, history: &'h [Call<O>]) -> Self {
         let part = |call: &Call<O>| if call.returned.is_some() { Part::Must } else { Part::May };
         Plan::new(model, history, |place| Some(part(&history[place])))
     }
 
-    /// Plans a search among those that `part` gives a part.
+    /// Plans a search over the operations for which `part` returns `Some`.
     pub(super) fn new<M: Model<Operation = O>>(
         model: &M,
         history: &'h [Call<O>],
@@ -89,7 +92,7 @@ impl<'h, O: Eq + Hash> Plan<'h, O> {
                 returns[history[*place].clock].push(number as u32);
             }
         }
-        // Nobody returns before he calls.
+        // A return cannot be earlier than its call.
         let returned = |number: u32| {
             let call = &history[chosen[number as usize].0];
             call.returned.unwrap_or(u64::MAX).max(call.called)
@@ -140,7 +143,7 @@ impl<'h, O: Eq + Hash> Plan<'h, O> {
         plan
     }
 
-    /// Gives each a bit that no other has at the same time.
+    /// Assigns each operation a bit that no concurrent operation has.
     fn give_bits(&mut self) {
         let mut free: Vec<u32> = Vec::new();
         let mut of_clock = (0, 0);
@@ -150,7 +153,7 @@ impl<'h, O: Eq + Hash> Plan<'h, O> {
                 of_clock = (clock, 0);
                 free.clear();
             }
-            // Whoever returned before this call was called before it, and has one.
+            // An operation that returned before this call was also called before it, so it already has a bit.
             while of_clock.1 < self.need(number as u32, clock) {
                 let gone = self.returns[clock][of_clock.1 as usize];
                 free.push(self.operations[gone as usize].bit);
@@ -175,7 +178,7 @@ impl<'h, O: Eq + Hash> Plan<'h, O> {
         if (left.is_empty() && !extends) || left.len() * reads > MOST_COMPARED {
             return;
         }
-        // Behind all ranks stand those that need not happen.
+        // The extra last entry is for optional operations.
         let mut changes = vec![NEVER; count + 1];
         for (number, other) in changing().filter(|(_, other)| other.role != Role::Extends) {
             if model.leaves(other.operation).is_none() {
@@ -200,25 +203,25 @@ impl<'h, O: Eq + Hash> Plan<'h, O> {
         self.guides = guides;
     }
 
-    /// How many that returned by `clock` have to come before the operation.
+    /// How many operations of `clock`, in order of return, must be linearized before operation `number`.
     #[inline]
     pub(super) fn need(&self, number: u32, clock: usize) -> u32 {
         self.needs[number as usize * self.returns.len() + clock]
     }
 
-    /// Whether any read says what must become of the object.
+    /// Whether lookahead is available.
     pub(super) fn is_guided(&self) -> bool {
         !self.guides.next.is_empty()
     }
 
-    /// Of the next reads after so many have returned, those that have to show what is there now, or what extends it: whoever could
-    /// leave anything else that they show has taken effect.
+    /// Yields the upcoming reads, after the first `returned` operations, that must see the current state or an
+    /// extension of it. These are the reads for which every write that could supply their value is already linearized.
     pub(super) fn guides(&self, returned: u32, is_done: impl Fn(u32) -> bool) -> impl Iterator<Item = u32> {
         let Guides { next, changes, origins } = &self.guides;
         let ranks = std::iter::successors(next.get(returned as usize), |rank| next.get(**rank as usize + 1));
         let ranks = ranks.copied().take_while(move |rank| {
             let first = changes[returned as usize];
-            // Operations stand in the order of their calls.
+            // Operations are sorted by call time.
             *rank != NEVER && (first == NEVER || self.need(first, 0) > *rank)
         });
         ranks.take(NEXT_READS).filter_map(move |rank| {

@@ -1,4 +1,8 @@
-//! The search for an order.
+//! The backtracking search at the core of the linearizability checker.
+//!
+//! It looks for a sequential order of client operations that respects their real-time order and the object's
+//! specification. At each node, it tries every operation that may come next, and backtracks if none works. Visited
+//! nodes are remembered, and a budget limits the steps and the memory. The parent module lists the pruning rules.
 
 use std::hash::Hash;
 use std::rc::Rc;
@@ -9,9 +13,9 @@ use super::plan::{NEVER, Plan, Planned};
 use super::seen::Seen;
 use super::{Budget, Model, Role};
 
-/// What a search came to.
+/// The result of a search.
 pub(super) enum Outcome {
-    /// The operations that took effect, by their places in the history.
+    /// A valid order of the operations that took effect, as indexes into the history.
     Found(Vec<usize>),
     Impossible,
     GaveUp,
@@ -20,63 +24,66 @@ pub(super) enum Outcome {
 /// The end of a list.
 const END: u32 = u32::MAX;
 
-/// The state of which nobody will see anything any more, whatever it is.
+/// The number that stands for every state that no remaining operation can observe.
 const UNSEEN: u32 = u32::MAX;
 
-/// By clock: what has to happen and changes something; what may happen; what has to and only shows what is there.
+/// Each clock has three lists of pending operations: mandatory updates, optional updates, and mandatory reads (at index
+/// `SHOWS`).
 const LISTS: usize = 3;
 const SHOWS: usize = 2;
 
-/// A search: what has taken effect so far, and what is known of where that leads.
+/// The state of a search: the operations linearized so far, and the nodes already visited.
 pub(super) struct Search<'s, 'h, M: Model> {
     model: &'s M,
     plan: &'s Plan<'h, M::Operation>,
     budget: Budget,
     states: States<M::State>,
     seen: Seen,
-    /// By clock: how many have taken effect of which also all before them have, in the order of returns. Then the bits of those that have
-    /// beyond that, then of those that need not.
+    /// The current node, in this order: the state; for each clock, the length of the fully linearized prefix in order
+    /// of return; the bits of the other linearized mandatory operations; the bits of the linearized optional
+    /// operations.
     point: Vec<u32>,
-    /// What has not taken effect, in the order of calls: [`LISTS`] for each clock. The heads stand behind the operations.
+    /// Doubly linked lists of the pending operations in call order, [`LISTS`] per clock. The list heads are stored
+    /// after the operations.
     next: Vec<u32>,
     previous: Vec<u32>,
-    /// What has, in that order; and whether it has, by operation.
+    /// The linearized operations, in order. `is_done` has the same set as one flag per operation.
     order: Vec<u32>,
     is_done: Vec<bool>,
-    /// How many have not that may look at the state to change it.
+    /// The number of pending operations with [`Role::Changes`], whose effect may depend on the state.
     looking: usize,
     choices: Vec<Choice>,
-    /// What can come next, for one choice after the other.
+    /// The candidate operations of all entries of `choices`, concatenated.
     candidates: Vec<u32>,
-    /// By class: the choice that has it already.
+    /// For each class of equal operations, the stamp of the last choice that included one.
     stamps: Vec<u64>,
     stamp: u64,
-    /// How many operations of the first clock, in the order of their returns, have all taken effect at most.
+    /// The longest prefix of the first clock's operations, in order of return, that has been linearized.
     furthest: u32,
-    /// Whether states are left out that lead to nothing that anybody saw.
+    /// Whether to prune states by lookahead, and to merge those that cannot be observed.
     is_guided: bool,
 }
 
-/// A point at which there are several ways to go on.
+/// A backtracking point.
 struct Choice {
     state: u32,
-    /// Whether what came last may as well never happen, and nobody has seen it.
+    /// Whether the last update was optional, and no read has observed it.
     is_unseen: bool,
-    /// How many operations had taken effect.
+    /// The number of operations linearized at this point.
     done: usize,
-    /// Its candidates: the next to try, and the end.
+    /// The range of its untried candidates, in `candidates`.
     next: usize,
     end: usize,
 }
 
-/// All states that came up, each once.
+/// Interns the states that the search has reached.
 struct States<S> {
     all: Vec<Rc<S>>,
     numbers: FxHashMap<Rc<S>, u32>,
     bytes: usize,
 }
 
-/// What the tables take for each state, in bytes.
+/// The overhead of the tables per state, in bytes.
 const ENTRY: usize = 64;
 
 impl<S: Eq + Hash> States<S> {
@@ -102,7 +109,7 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         let mut lasts: Vec<u32> = (0..LISTS * clocks).map(|list| (count + list) as u32).collect();
         for (operation, number) in plan.operations.iter().zip(0..) {
             let list = match (operation.role, operation.rank) {
-                // Whether it happened makes no difference.
+                // An optional read constrains nothing.
                 (Role::Shows, NEVER) => continue,
                 (Role::Shows, _) => SHOWS,
                 (_, rank) => usize::from(rank == NEVER),
@@ -133,12 +140,12 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         }
     }
 
-    /// The same, which leaves no state out.
+    /// Disables lookahead and the merging of states, so that every reachable state is visited.
     pub(super) fn unguided(self) -> Self {
         Search { is_guided: false, ..self }
     }
 
-    /// Looks for an order from any of these states.
+    /// Searches for a linearization that starts in any of `starts`.
     pub(super) fn run(&mut self, starts: &[M::State]) -> Outcome {
         for start in starts {
             let start = self.states.number(start.clone(), |state| self.model.size(state));
@@ -159,13 +166,13 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         self.budget.steps
     }
 
-    /// So many operations of the first clock that were the first to return fit into an order; and if it was not
-    /// [guided](Plan::is_guided), no more.
+    /// How many of the first clock's operations, in order of return, could be linearized. This is the maximum if the
+    /// search was not [guided](Plan::is_guided), and otherwise a lower bound.
     pub(super) fn furthest(&self) -> usize {
         self.furthest as usize
     }
 
-    /// The states in which the search was stuck there.
+    /// The states in which the search got stuck at [`Search::furthest`].
     pub(super) fn states_there(&self) -> Vec<M::State> {
         let there = self.seen.rows().filter(|row| row[1] == self.furthest);
         let mut numbers: Vec<u32> = there.map(|row| row[0]).collect();
@@ -174,12 +181,12 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         numbers.into_iter().map(|number| M::State::clone(&self.states.all[number as usize])).collect()
     }
 
-    /// All states that came up.
+    /// All states that the search reached.
     pub(super) fn all_states(&self) -> Vec<M::State> {
         self.states.all.iter().map(|state| M::State::clone(state)).collect()
     }
 
-    /// Whether there is an order from this state on; `None` if the budget did not suffice.
+    /// Whether there is a linearization from the state `start`; `None` if the budget ran out.
     fn run_from(&mut self, start: u32) -> Option<bool> {
         self.put_back(0);
         let (mut state, mut is_unseen) = (start, false);
@@ -224,7 +231,7 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         &self.plan.operations[number as usize]
     }
 
-    /// Counts some work; `None` if the budget is used up.
+    /// Deducts `steps` from the budget. Returns `None` if it is used up.
     #[inline]
     fn spend(&mut self, steps: u64) -> Option<()> {
         let left = self.budget.steps.checked_sub(steps);
@@ -232,13 +239,14 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         left.map(drop)
     }
 
-    /// Where the operation leads; `Some(None)` if it cannot take effect, or need not.
+    /// Returns the state after operation `number`: `Some(None)` if the operation is invalid or useless here, and `None`
+    /// if the budget ran out.
     fn step(&mut self, state: u32, number: u32) -> Option<Option<u32>> {
         self.spend(1)?;
         let (operation, is_unseen) = (self.operation(number), state == UNSEEN);
         let state = match operation.role {
             Role::Extends if is_unseen => return Some((operation.rank != NEVER).then_some(UNSEEN)),
-            // From wherever it comes, it leads to the same.
+            // This operation overwrites the state, so any state gives the same result.
             _ if is_unseen => 0,
             _ => state,
         };
@@ -246,12 +254,12 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
             return Some(None);
         };
         let after = self.states.number(after, |state| self.model.size(state));
-        // What changes nothing and may as well never happen is of no use.
+        // An optional operation that changes nothing is useless.
         let is_idle = !is_unseen && after == state && operation.rank == NEVER;
         Some((!is_idle).then_some(after))
     }
 
-    /// Lets everything take effect that only shows what is there, and says whether anything did.
+    /// Linearizes all eligible reads that are valid in `state`, and returns whether there were any.
     fn settle(&mut self, state: u32) -> Option<bool> {
         let (clocks, heads, before) = (self.plan.returns.len(), self.plan.operations.len(), self.order.len());
         let mut again = state != UNSEEN;
@@ -265,7 +273,7 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
                     let shown = self.operation(number).operation;
                     if self.may_come(number) && self.model.shows(&self.states.all[state as usize], shown) {
                         self.take(number);
-                        // Whoever has waited for it by another clock may stand further ahead.
+                        // This read may have unblocked one on a clock that was already scanned.
                         again = clocks > 1;
                     }
                     number = next;
@@ -275,7 +283,7 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         Some(self.order.len() > before)
     }
 
-    /// Whether all have taken effect that have to come before it.
+    /// Whether all operations that must precede `number` are linearized.
     #[inline]
     fn may_come(&self, number: u32) -> bool {
         let clocks = self.plan.returns.len();
@@ -286,7 +294,7 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         self.plan.returns.iter().zip(&self.point[1..]).all(|(returns, done)| returns.len() == *done as usize)
     }
 
-    /// Whether anybody can see what is there, or what becomes of it before it is replaced.
+    /// Whether a pending operation can observe `state`, or an extension of it, before it is overwritten.
     fn can_be_seen(&self, state: u32) -> bool {
         if self.looking > 0 {
             return true;
@@ -316,7 +324,7 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         false
     }
 
-    /// Whether one of the next reads can no longer come about.
+    /// Whether one of the upcoming reads can no longer get its result.
     fn is_hopeless(&self, state: u32) -> bool {
         let mut reads = self.plan.guides(self.point[1], |number| self.is_done[number as usize]);
         if state == UNSEEN {
@@ -326,11 +334,11 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         reads.any(|read| !self.model.may_become(state, self.operation(read).operation))
     }
 
-    /// Finds what can come next, and remembers the point.
+    /// Collects the operations that may come next, and pushes a backtracking point.
     fn gather(&mut self, state: u32, is_unseen: bool) -> Option<()> {
         let begin = self.candidates.len();
         let heads = self.plan.operations.len();
-        // What only shows has taken effect if it could.
+        // `settle` has already linearized the reads that are valid here.
         for list in (0..LISTS * self.plan.returns.len()).filter(|list| list % LISTS != SHOWS) {
             let clock = list / LISTS;
             let mut number = self.next[heads + list];
@@ -342,7 +350,7 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
             }
         }
         let plan = self.plan;
-        // Who returns first is most in need of its turn.
+        // Try the operation that returns first, because it is the most urgent.
         self.candidates[begin..].sort_unstable_by_key(|number| (plan.operations[*number as usize].rank, *number));
         self.stamp += 1;
         let mut end = begin;
@@ -361,14 +369,14 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         (self.seen.bytes() + self.states.bytes <= self.budget.bytes).then_some(())
     }
 
-    /// The word and the bit of `point` for one of those under way, or of those that need not happen.
+    /// The word index and mask in `point` for `bit` of a mandatory (`part` 0) or optional (`part` 1) operation.
     #[inline]
     fn bit(&self, bit: u32, part: usize) -> (usize, u32) {
         let live = if part == 0 { 0 } else { self.plan.bits[0].div_ceil(u32::BITS) as usize };
         (1 + self.plan.returns.len() + live + (bit / u32::BITS) as usize, 1 << (bit % u32::BITS))
     }
 
-    /// Lets an operation take effect.
+    /// Linearizes operation `number`.
     fn take(&mut self, number: u32) {
         let (next, previous) = (self.next[number as usize], self.previous[number as usize]);
         self.next[previous as usize] = next;
@@ -385,7 +393,7 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
             self.point[word] |= bit;
             return;
         }
-        // Those behind it that were waiting for it alone need no bits any more.
+        // Extend the prefix over the following operations that are already linearized, and clear their bits.
         let mut done = rank + 1;
         while let Some(&other) = self.plan.returns[clock].get(done as usize) {
             let (word, bit) = self.bit(self.operation(other).bit, 0);
@@ -398,7 +406,7 @@ impl<'s, 'h, M: Model> Search<'s, 'h, M> {
         self.point[1 + clock] = done;
     }
 
-    /// Takes back what took effect after the first `done`.
+    /// Undoes all linearized operations after the first `done`.
     fn put_back(&mut self, done: usize) {
         while self.order.len() > done {
             let Some(number) = self.order.pop() else { return };

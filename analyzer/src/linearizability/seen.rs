@@ -1,19 +1,25 @@
-//! The points that a search has come to.
+//! The set of nodes that the linearizability search has visited, so that it explores none twice.
+//!
+//! A node consists of a key (the object's state and the mandatory operations linearized so far) and the set of optional
+//! operations used. An optional operation is one with an unknown outcome. A node counts as visited if the same key was
+//! reached with a subset of its optional operations.
 
 use std::hash::Hasher;
 
 use rustc_hash::FxHasher;
 
-/// Nobody.
+/// No row.
 const NONE: u32 = u32::MAX;
 
-/// Points, each a row of numbers: its key, and the bits of the operations that it has spent although they may never happen.
+/// A hash set of nodes. Each is a row of `key` words, followed by `spent` words with one bit per optional operation
+/// used.
 pub(super) struct Seen {
     key: usize,
     spent: usize,
-    /// Rows one after the other; if anything can be spent, each ends in the number of the next row with the same key.
+    /// All rows, concatenated. If `spent` is not 0, each row ends with the number of the next row that has the same
+    /// key.
     rows: Vec<u32>,
-    /// By hash: the latest row with that key.
+    /// An open-addressing table with the latest row for each key.
     places: Vec<u32>,
     keys: usize,
 }
@@ -37,12 +43,12 @@ impl Seen {
         self.rows.chunks_exact(self.stride())
     }
 
-    /// The memory that they take.
+    /// The memory in use, in bytes.
     pub(super) fn bytes(&self) -> usize {
         (self.rows.capacity() + self.places.len()) * size_of::<u32>()
     }
 
-    /// Enters a point; `false` if one with the same key has been there that had spent nothing else.
+    /// Adds a node. Returns `false` if its key was already reached with a subset of its optional operations.
     pub(super) fn insert(&mut self, point: &[u32]) -> bool {
         let (key, spent) = point.split_at(self.key);
         let place = self.place(key);
@@ -69,7 +75,7 @@ impl Seen {
         true
     }
 
-    /// Where the latest row with this key stands, or would.
+    /// The slot of `key` in `places`, or the empty slot where it belongs.
     fn place(&self, key: &[u32]) -> usize {
         let mut hasher = FxHasher::default();
         key.iter().for_each(|word| hasher.write_u32(*word));

@@ -1,4 +1,5 @@
-//! The search beside one that tries every order; and histories that other searches do not survive.
+//! Tests of the linearizability checker. They compare it with a brute-force search over all orders, and run it on
+//! histories that take a naive search exponential time.
 
 use std::rc::Rc;
 
@@ -10,7 +11,7 @@ use super::models::{
 use super::{Budget, Call, Model, Verdict, check, explain};
 use crate::test_support::program::cases;
 
-/// Whether `one` has to come before `other`, by the words of [`Call`].
+/// Whether `one` must precede `other`, as [`Call`] defines it.
 fn is_before<O>(one: &Call<O>, other: &Call<O>) -> bool {
     let Some(returned) = one.returned else { return false };
     let by_clock = one.clock == other.clock && returned < other.called;
@@ -18,7 +19,7 @@ fn is_before<O>(one: &Call<O>, other: &Call<O>) -> bool {
         || other.after.iter().any(|(clock, time)| *clock == one.clock && one.clock != other.clock && returned <= *time)
 }
 
-/// Whether there is an order of all that `must` have happened, with any of the others; found by trying them all.
+/// Brute force: whether the operations marked in `must`, with any subset of the others, can be linearized.
 fn has_order<M: Model>(
     model: &M,
     history: &[Call<M::Operation>],
@@ -47,7 +48,7 @@ fn try_all<M: Model>(model: &M, history: &[Call<M::Operation>], must: impl Fn(us
     has_order(model, history, &must, &mut vec![false; history.len()], &model.initial())
 }
 
-/// Whether `order` is one, of all that returned among the first so many by the time of their returns.
+/// Whether `order` respects real-time order and is valid for `model`.
 fn is_order<M: Model>(model: &M, history: &[Call<M::Operation>], order: &[usize]) -> bool {
     let mut state = Some(model.initial());
     for (place, next) in order.iter().enumerate() {
@@ -59,7 +60,7 @@ fn is_order<M: Model>(model: &M, history: &[Call<M::Operation>], order: &[usize]
     state.is_some()
 }
 
-/// The verdict is that of a search that tries everything, and what it says can be checked.
+/// Asserts that the verdict matches brute force, and that its order or explanation is valid.
 fn agrees<M: Model>(model: &M, history: &[Call<M::Operation>]) -> Result<(), TestCaseError>
 where
     M::State: std::fmt::Debug,
@@ -80,7 +81,7 @@ where
             let begin = violation.core.iter().map(|place| history[*place].called).min().unwrap_or(0);
             let is_past = |place: usize| history[place].returned.is_some_and(|returned| returned < begin);
             let has_one_clock = history.iter().all(|call| call.clock == 0);
-            // What came later contradicts nothing either.
+            // The core must be contradictory without the later operations.
             let must = |place: usize| violation.core.contains(&place) || (has_one_clock && is_past(place));
             prop_assert!(!try_all(model, history, must), "no contradiction: {violation:?}");
             if has_one_clock {
@@ -95,7 +96,7 @@ where
     Ok(())
 }
 
-/// Up to so many of these operations, by one clock or two.
+/// Generates short histories of these operations, on `clocks` clocks.
 fn histories<O: Clone + std::fmt::Debug>(
     operation: impl Strategy<Value = O>,
     clocks: usize,
@@ -176,8 +177,10 @@ proptest! {
     }
 }
 
-/// What five clients were told by a real object. Each of `turns` lets one of them ask, be served, or have its answer; of some it is never
-/// known whether they were served, and some never are. `wish` says what is asked of a state, with the right answer.
+/// Simulates five clients of a correct object, and returns their history.
+///
+/// Each of `turns` advances one client: it calls, its operation takes effect, or it gets the response. Some requests
+/// and responses are lost. `wish` generates an operation with the correct response for a state.
 fn lived<M: Model>(
     model: &M,
     turns: &[(usize, u8, u8)],
@@ -219,7 +222,8 @@ fn lived<M: Model>(
     history
 }
 
-/// What really happened has an order, however long it was; what nobody can have been told has none.
+/// Asserts that a real `history` is linearizable, and that adding the impossible operation `lie` is reported as the
+/// violation.
 fn is_distinguished_from_a_lie<M: Model>(
     model: &M,
     mut history: Vec<Call<M::Operation>>,
@@ -263,7 +267,7 @@ proptest! {
         });
         is_distinguished_from_a_lie(&KeyValue { keys: 1 }, text, read("a lie".to_owned()))?;
 
-        // Only what comes out says in which order it went in: with more at once there soon are too many.
+        // Only dequeues reveal the order of enqueues, so more concurrency would create too many states.
         let turns: Vec<_> = turns.iter().take(150).map(|(client, luck, value)| (client % 2, *luck, *value)).collect();
         let queue = lived(&Queue::new(), &turns, |state, wish| match wish % 2 {
             0 => QueueOperation::Enqueue { value: u16::from(wish) },
@@ -275,7 +279,7 @@ proptest! {
 
 #[test]
 fn locks_need_no_search() {
-    // A hundred clients ask for the lock at once, time and again, and nobody can say in which order they get it.
+    // In each round, 100 clients request the lock at once, and the order of their acquisitions is unknown.
     let calls = |round: u64| {
         let at = move |operation, begin: u64, end: u64| {
             Call::new(operation, round * 1_000 + begin, Some(round * 1_000 + end))
@@ -292,7 +296,7 @@ fn locks_need_no_search() {
 #[test]
 fn one_read_at_the_end_fixes_the_order_of_a_thousand_appends() {
     let (clients, rounds) = (8, 125);
-    // Of those who append at once, the last to ask is the first whose text arrives.
+    // Concurrent appends take effect in reverse order of their calls.
     let text = |round: u64, client: u64| format!("{round}.{client} ");
     let mut history = Vec::new();
     let mut whole = String::new();
@@ -322,7 +326,7 @@ fn one_read_at_the_end_fixes_the_order_of_a_thousand_appends() {
 
 #[test]
 fn unknown_outcomes_cost_little_and_a_budget_ends_what_costs_much() {
-    // Twenty writes of which nobody knows whether they ever happen; then somebody reads what nobody has written.
+    // Twenty writes with unknown outcomes, and finally a read of a value that was never written.
     let write = |value: u64| Call::new(RegisterOperation::Write { value }, value, None);
     let read = |value: u64, called| Call::new(RegisterOperation::Read { value: Some(value) }, called, Some(called + 1));
     let mut history: Vec<_> = (1..=20).map(write).collect();
@@ -332,7 +336,7 @@ fn unknown_outcomes_cost_little_and_a_budget_ends_what_costs_much() {
     let violation = explain(&Register { initial: 0 }, &history, &mut budget).expect("nobody wrote 99");
     assert_eq!((violation.operation, violation.core), (30, vec![30]));
 
-    // The same of an object whose every state tells all that has happened.
+    // The same for a queue, where every order of operations gives a different state.
     let enqueue = |value: u64| Call::new(QueueOperation::Enqueue { value }, value, None);
     let mut history: Vec<_> = (1..=30).map(enqueue).collect();
     history.push(Call::new(QueueOperation::Dequeue { value: Some(99) }, 60, Some(70)));

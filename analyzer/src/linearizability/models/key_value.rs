@@ -1,4 +1,6 @@
-//! Texts by key, with transactions over several keys.
+//! The model (sequential specification) of a key-value store, for the linearizability checker.
+//!
+//! Values are strings. The operations are get, put, append, and transactions over several keys.
 
 use std::rc::Rc;
 
@@ -44,7 +46,7 @@ pub enum KeyValueOperation {
 use KeyValueOperation::{Append, Get, Put, Transaction};
 
 impl KeyValue {
-    /// Does the operation; `false` if a read shows something else.
+    /// Applies `operation` to `texts`. Returns `false` if a read saw a different value.
     fn apply(texts: &mut [Text], operation: &KeyValueOperation) -> bool {
         match operation {
             Get { key, value } => {
@@ -108,7 +110,7 @@ impl Model for KeyValue {
     }
 
     fn size(&self, state: &Vec<Text>) -> usize {
-        // A piece of its own, at most, and a place for each key.
+        // At most one new piece, plus one pointer per key.
         96 + size_of_val(&state[..])
     }
 }

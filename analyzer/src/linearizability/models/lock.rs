@@ -1,4 +1,6 @@
-//! A lock: one holds it, or nobody.
+//! The model (sequential specification) of a mutual-exclusion lock, for the linearizability checker.
+//!
+//! Locking is valid only while the lock is free, and unlocking only while it is held.
 
 use crate::linearizability::Model;
 
@@ -16,7 +18,7 @@ pub enum LockOperation {
 }
 
 impl Model for Lock {
-    /// Whether somebody holds it.
+    /// Whether the lock is held.
     type State = bool;
     type Operation = LockOperation;
 

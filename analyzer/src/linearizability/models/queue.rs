@@ -1,4 +1,4 @@
-//! A queue: what came in first goes out first.
+//! The model (sequential specification) of a FIFO queue, for the linearizability checker.
 
 use std::hash::Hash;
 

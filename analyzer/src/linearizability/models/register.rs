@@ -1,4 +1,6 @@
-//! A register: it holds what was written last.
+//! The model (sequential specification) of a register, for the linearizability checker.
+//!
+//! A register holds the last value written to it, and supports read, write and compare-and-set.
 
 use std::hash::Hash;
 

@@ -1,4 +1,7 @@
-//! A text to which one appends: each state costs what was appended last, not the whole.
+//! A persistent append-only string, used as the state of the key-value model in the linearizability checker.
+//!
+//! The search keeps many states that differ by one append. Each shares its prefix with the previous state, so it costs
+//! only the memory of the last piece.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -17,7 +20,8 @@ struct Piece {
     /// How long the text is up to here, in bytes.
     len: usize,
     hash: u64,
-    /// A longer text that begins with this one, if one was found: whoever appends needs to compare but his own piece.
+    /// A string that this text is known to be a prefix of. After an append, only the new piece has to be compared with
+    /// it.
     begins: RefCell<Option<Rc<str>>>,
 }
 
@@ -100,7 +104,7 @@ impl Hash for Text {
 }
 
 impl Drop for Text {
-    /// One piece after the other: as many calls within each other as there are pieces could be too many.
+    /// Drops the pieces in a loop, because recursion could overflow the stack.
     fn drop(&mut self) {
         let mut next = self.0.take();
         while let Some(mut piece) = next.and_then(Rc::into_inner) {
