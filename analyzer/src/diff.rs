@@ -47,7 +47,7 @@ pub struct Comparison {
     pub missing: Vec<Difference>,
     /// The number of weak differences that are not listed.
     pub noise: usize,
-    /// What limits the comparison.
+    /// Caveats about the comparison.
     pub notes: Vec<String>,
 }
 

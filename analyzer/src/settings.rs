@@ -41,7 +41,7 @@ use crate::value::Value;
 /// The file's name.
 pub const FILE: &str = "peerscope.toml";
 
-/// Nobody writes more; what is larger is another file.
+/// The size limit for the settings file. Anything larger is not a settings file.
 const MAX_BYTES: u64 = 1 << 20;
 
 /// A project's settings. The default is empty.
@@ -51,7 +51,7 @@ pub struct Settings {
     pub path: Option<PathBuf>,
     /// What to check, and how.
     pub options: Options,
-    /// What makes a leader unique, as [`LEADER_ID`] has it.
+    /// What identifies a Raft leader: a value for the metadata key [`LEADER_ID`].
     leader_id: Option<&'static str>,
     go_mapping: Vec<(String, String)>,
     rules: Vec<Rule>,
@@ -168,7 +168,7 @@ fn text(path: &Path) -> io::Result<String> {
     Ok(text)
 }
 
-/// What is wrong, and where.
+/// A parse error, with its byte range in the file.
 struct Wrong {
     place: Range<usize>,
     message: String,
@@ -204,7 +204,7 @@ fn parse(text: &str) -> Result<Settings, Wrong> {
     Ok(settings)
 }
 
-/// Names of detectors, or of what `others` names.
+/// Parses a list of detector names. The names in `others` are accepted too.
 fn names(value: &Spanned<DeValue<'_>>, others: &[&str]) -> Result<Vec<String>, Wrong> {
     let Some(all) = value.get_ref().as_array() else {
         return wrong(value.span(), "expected a list of names: [\"...\"]");
@@ -217,7 +217,8 @@ fn names(value: &Spanned<DeValue<'_>>, others: &[&str]) -> Result<Vec<String>, W
     all.iter().map(name).collect()
 }
 
-/// A threshold's name has a dot in it, so that `a.b = 1` is a table `a` with a `b` in it. In quotes it is a key as any other.
+/// Parses `[thresholds]`. A threshold's name contains a dot, so TOML reads `a.b = 1` as key `b` of table `a`, and
+/// `"a.b" = 1` as a plain key. Both forms are accepted.
 fn thresholds(value: &Spanned<DeValue<'_>>, options: &mut Options) -> Result<(), Wrong> {
     let Some(all) = value.get_ref().as_table() else {
         return wrong(value.span(), "invalid `thresholds`: expected a table");
@@ -320,7 +321,7 @@ mod tests {
     use crate::facts::Facts;
     use crate::testing::trace_from_jsonl;
 
-    /// The error without the folder, which has another name each time.
+    /// Returns the error for `text`, without the path of the temporary folder.
     fn error(text: &str) -> String {
         let folder = tempfile::tempdir().expect("a folder");
         std::fs::write(folder.path().join(FILE), text).expect("a file");
@@ -406,7 +407,7 @@ mod tests {
         ] {
             assert_eq!(error(text), format!("{FILE}:{expected}"));
         }
-        // The words are those of the parser.
+        // The rest of the message comes from the TOML parser.
         assert!(error("skip = [\n\n").starts_with("peerscope.toml:"));
         assert_eq!(error(&"#".repeat(2 << 20)), "peerscope.toml: the settings file exceeds 1 MiB");
     }

@@ -1,7 +1,8 @@
-//! Durations of RPCs, lock waits and lock holds: histograms ([`Statistics`]) and percentiles ([`Summary`]).
+//! Statistics on the durations of RPCs, lock waits and lock holds in a trace: histograms ([`Statistics`]) and
+//! percentiles ([`Summary`]).
 //!
-//! What does not end in the trace has no duration and is counted separately. Only [`Contended`] includes such waits, up to the end
-//! of the trace.
+//! An operation that does not end in the trace has no duration, and is counted separately. Only [`Contended`] includes
+//! unfinished waits, measured up to the end of the trace.
 
 mod summary;
 
@@ -25,61 +26,61 @@ pub enum Clock {
     Simulated,
 }
 
-/// So many members of a bar are kept, the longest; one who clicks through them comes no further.
+/// How many members of a histogram bar are kept, longest first. A user who clicks through them can reach only these.
 const MOST_MEMBERS: usize = 1_000;
-/// So many locks are listed.
+/// The most locks that are listed.
 const MOST_LOCKS: usize = 50;
 
-/// What of a run is counted.
+/// The user's filter for the statistics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counted {
-    /// Only what began in the marked time, or if there is none in the visible one.
+    /// Count only operations that began in the selected time range, or in the visible range if none is selected.
     pub is_visible: bool,
-    /// Only what this peer began.
+    /// Count only operations that this peer began.
     pub peer: Option<PeerId>,
-    /// Only what began in this term.
+    /// Count only operations that began in this term.
     pub term: Option<u64>,
 }
 
-/// The same, with all that follows from what is visible.
+/// A filter like [`Counted`], with the time range resolved to a range of events.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wish {
-    /// Only what these events began, by their numbers; `None`: any.
+    /// Count only operations whose first event has an id in this range; `None` means all.
     pub events: Option<Range<u32>>,
-    /// Only what this peer began.
+    /// Count only operations that this peer began.
     pub peer: Option<PeerId>,
-    /// Only what began in this term.
+    /// Count only operations that began in this term.
     pub term: Option<u64>,
-    /// The clock on which lengths are taken.
+    /// The clock on which durations are measured.
     pub clock: Clock,
 }
 
-/// Those of about the same length.
+/// One bar of a histogram: the operations in one range of durations.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bar {
-    /// The least length, in ns.
+    /// The lower bound of the range in ns, inclusive.
     pub from: u64,
-    /// The first length that is too long, in ns.
+    /// The upper bound of the range in ns, exclusive.
     pub to: u64,
-    /// How many there are.
+    /// The number of operations.
     pub count: usize,
-    /// The events that began them, the longest first; of very many only the longest.
+    /// The first event of each operation, longest first. At most 1,000 are kept.
     pub members: Vec<EventId>,
 }
 
-/// How many are how long.
+/// A histogram of durations, with logarithmic bars.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Histogram {
-    /// From the shortest to the longest; those in between may be empty.
+    /// The bars, from the shortest durations to the longest. Bars in between may be empty.
     pub bars: Vec<Bar>,
-    /// How many have a length.
+    /// The number of operations with a duration.
     pub count: usize,
-    /// How many have none: the trace does not show their end.
+    /// The number of operations without a duration, because the trace does not show their end.
     pub endless: usize,
 }
 
 impl Histogram {
-    /// At least half of them are shorter than this, in ns.
+    /// Returns an upper bound on the median, in ns: the end of the bar that contains it.
     pub fn half_within(&self) -> Option<u64> {
         let mut seen = 0;
         let middle = self.bars.iter().find(|bar| {
@@ -93,43 +94,43 @@ impl Histogram {
 /// A lock for which tasks have waited.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contended {
-    /// Which.
+    /// The lock.
     pub lock: LockId,
-    /// What it is called.
+    /// Its display name.
     pub name: String,
-    /// How long all waits are together, in ns.
+    /// The total duration of all waits, in ns.
     pub waited: u64,
     /// How many waits there are.
     pub waits: usize,
     /// How many of them do not end in the trace.
     pub endless: usize,
-    /// How long the longest is, in ns; of one that does not end, up to the end of the trace.
+    /// The duration of the longest wait, in ns. An unfinished wait is measured up to the end of the trace.
     pub longest: u64,
-    /// The event that began the longest.
+    /// The event that began the longest wait.
     pub event: EventId,
-    /// Who had the lock when the longest began.
+    /// The task that held the lock when the longest wait began.
     pub holder: Option<String>,
 }
 
-/// What was counted.
+/// Duration histograms and the most contended locks of a trace.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Statistics {
-    /// Calls, from the request to its outcome.
+    /// RPC latencies, from the request to its outcome.
     pub calls: Histogram,
     /// Waits for locks.
     pub waits: Histogram,
     /// Holds of locks.
     pub holds: Histogram,
-    /// The locks for which tasks waited longest in all.
+    /// The locks with the highest total wait time.
     pub locks: Vec<Contended>,
-    /// How many more locks were waited for.
+    /// The number of contended locks that are not in `locks`.
     pub other_locks: usize,
-    /// The terms of the whole trace, in their order.
+    /// All Raft terms of the trace, in ascending order.
     pub terms: Vec<u64>,
 }
 
 impl Statistics {
-    /// Counts what `wish` asks for.
+    /// Computes the statistics for the operations that `wish` selects.
     pub fn new(facts: &Facts<'_>, wish: &Wish) -> Statistics {
         let counter = Counter { facts, wish, query: &Query::default() };
         let (waits, locks) = counter.waits();
@@ -153,10 +154,10 @@ fn histogram<T>(samples: impl Iterator<Item = (T, EventId, Option<u64>)>) -> His
     tally.finish()
 }
 
-/// A histogram that is being made.
+/// A histogram under construction.
 #[derive(Default)]
 struct Tally {
-    /// By [`place`].
+    /// The bars, indexed by [`place`].
     bars: Vec<Members>,
     count: usize,
     endless: usize,
@@ -176,7 +177,7 @@ impl Members {
 }
 
 impl Tally {
-    /// Counts what `event` began; without a length, it has no end.
+    /// Counts the operation that `event` began. A `length` of `None` means that it did not end.
     fn add(&mut self, event: EventId, length: Option<u64>) {
         let Some(ns) = length else {
             self.endless += 1;
@@ -190,7 +191,7 @@ impl Tally {
         let bar = &mut self.bars[place];
         bar.count += 1;
         bar.longest.push((Reverse(ns), event));
-        // Not each time: then a member costs a step of a sort, however many there are.
+        // Trim in batches, so that the amortized cost per member stays constant.
         if bar.longest.len() == 2 * MOST_MEMBERS {
             bar.cut();
         }
@@ -208,7 +209,8 @@ impl Tally {
     }
 }
 
-/// Three bars for each power of ten: from 1, 2 and 5 on. What takes no time is in the first.
+/// The bar for a duration. Each power of ten has three bars, starting at 1, 2 and 5. A duration of 0 is in the first
+/// bar.
 fn place(ns: u64) -> usize {
     let power = ns.max(1).ilog10();
     let part = match ns / 10_u64.pow(power) {
@@ -231,7 +233,7 @@ struct Counter<'f, 't> {
     query: &'f Query,
 }
 
-/// What is known of a lock so far.
+/// The running totals of the waits for one lock.
 struct Waited {
     lock: LockId,
     all: u64,
@@ -250,13 +252,13 @@ impl Counter<'_, '_> {
             && self.query.matches(self.facts, event)
     }
 
-    /// The place before the first event that is wanted, and the first behind them.
+    /// The last event before the selected range, and the first one after it.
     fn edges(&self) -> (Option<EventId>, EventId) {
         let events = self.wish.events.clone().unwrap_or(0..u32::MAX);
         (events.start.checked_sub(1).map(EventId), EventId(events.end))
     }
 
-    /// When `event` was, in ns.
+    /// The time of `event` on the selected clock, in ns.
     fn at(&self, event: EventId) -> Option<u64> {
         let event = self.facts.trace().event(event);
         match self.wish.clock {
@@ -299,7 +301,7 @@ impl Counter<'_, '_> {
         })
     }
 
-    /// The waits for locks, and the locks, the most waited for first.
+    /// Returns the histogram of lock waits, and the locks in descending order of total wait time.
     fn waits(&self) -> (Histogram, Vec<Waited>) {
         let mut tally = Tally::default();
         let mut locks: HashMap<LockId, Waited> = HashMap::new();
@@ -320,7 +322,7 @@ impl Counter<'_, '_> {
         (tally.finish(), locks)
     }
 
-    /// How long a wait is known to go on that does not end.
+    /// How long an unfinished wait is known to have lasted.
     fn known_length(&self, wait: &Wait) -> u64 {
         let last = self.facts.trace().len().saturating_sub(1);
         self.length(wait.begin, Some(wait.lost.unwrap_or(EventId(last as u32)))).unwrap_or(0)
@@ -341,7 +343,8 @@ mod tests {
 
     use super::*;
 
-    /// Task 2 waits 3 µs for what task 1 of peer 0 holds, task 3 for ever; a call takes 40 µs, another never returns.
+    /// Task 2 waits 3 µs for a lock that task 1 holds, and task 3 waits forever. One RPC takes 40 µs, and another never
+    /// returns.
     const TRACE: &str = r#"
         {"ts":1000,"peer":0,"task":1,"term":1,"kind":"lock.acquire","lock":"a","seq":1}
         {"ts":2000,"peer":0,"task":2,"term":1,"kind":"lock.wait","lock":"a"}
@@ -392,7 +395,7 @@ mod tests {
         assert_eq!(of(Wish { peer: Some(PeerId::from_index(1)), ..Wish::default() }), ((1, 1), (0, 1), (0, 0), 1));
         assert_eq!(of(Wish { events: Some(1..4), ..Wish::default() }), ((0, 0), (1, 0), (0, 1), 1));
         assert_eq!(of(Wish { events: Some(0..1), ..Wish::default() }), ((0, 0), (0, 0), (1, 0), 0));
-        // Nothing of it was simulated.
+        // This trace has no simulated times.
         assert_eq!(of(Wish { clock: Clock::Simulated, ..Wish::default() }), ((0, 2), (0, 2), (0, 2), 1));
     }
 

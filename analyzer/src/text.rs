@@ -1,4 +1,5 @@
-//! Plain text helpers: lists, plurals, wrapping and durations. Imports nothing else of this crate.
+//! Helpers for formatting plain text: lists, plurals, word wrapping and durations. This module imports nothing else
+//! from the crate.
 
 pub mod duration;
 
@@ -19,7 +20,7 @@ pub(crate) fn either(names: &[String]) -> String {
     }
 }
 
-/// `text` in lines of at most `width` characters, broken at blanks; a longer word has a line of its own.
+/// Wraps `text` at spaces into lines of at most `width` characters. A longer word gets a line of its own.
 pub(crate) fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ').filter(|word| !word.is_empty()) {

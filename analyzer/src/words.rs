@@ -1,4 +1,5 @@
-//! Short names and sentences for events: what the viewer shows, and what [queries](crate::query) search.
+//! Human-readable names and one-line descriptions of trace events, such as "votes for peer 1 in term 2". The viewer
+//! displays them, and [queries](crate::query) search them.
 
 mod event;
 pub mod names;

@@ -1,4 +1,7 @@
-//! Reduces runs to counts of behaviors, per test.
+//! The first step in comparing passing and failing runs: reduces each trace to counts of *behaviors*, per test.
+//!
+//! A behavior describes something that a run did, without timestamps or ids. Examples are an event at a source line, a
+//! Raft role change, or two source lines that one task reached in succession.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;

@@ -1,4 +1,9 @@
-//! Separates differences from timing noise, and ranks them.
+//! The second step in comparing passing ("good") and failing ("bad") runs: decides which differences are more than
+//! timing noise, and ranks them.
+//!
+//! The input is how often each run showed each behavior, such as reaching a source line. A difference is significant
+//! mainly if Fisher's exact test says so, or if its count is extreme. The behaviors that best separate the two sides
+//! rank first, and among those the earliest.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

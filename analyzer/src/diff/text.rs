@@ -1,4 +1,4 @@
-//! A comparison as text.
+//! Formats the comparison of passing and failing runs as the text that `peerscope diff` prints.
 
 use std::io::{self, Write};
 use std::path::Path;

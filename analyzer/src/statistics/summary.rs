@@ -1,4 +1,7 @@
-//! The output of `peerscope stats`: exact percentiles per method and lock, as text or JSON.
+//! The output of `peerscope stats`, as text or JSON.
+//!
+//! It has event counts, and exact percentiles of RPC and message latency per method, and of wait and hold times per
+//! lock.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! One event as a short sentence.
+//! Describes one trace event as a short English phrase, such as "votes for peer 1 in term 2".
 
 use super::names::{self, MAX_TEXT, enumerate, lock_of, name, named_peer, named_task, safe};
 use super::objects::object_text;
@@ -21,7 +21,7 @@ pub fn event_text(facts: &Facts<'_>, event: EventId) -> String {
         .or_else(|| operation_text(event))
         .or_else(|| test_text(event));
     let restored = if event.restored() { " (restored from disk)" } else { "" };
-    // What has no words of its own here is shown as it is in the log.
+    // Other kinds are described as in `peerscope log`.
     let text = text.unwrap_or_else(|| describe(event));
     format!("{}{restored}", safe(&text, MAX_TEXT))
 }
@@ -82,7 +82,7 @@ fn message_text(facts: &Facts<'_>, event: Event<'_>) -> Option<String> {
         Some(own) => name(own),
         None => names::rpc_of(event).map_or_else(|| "a message".into(), |rpc| names::method(facts, rpc)),
     };
-    // An event need not repeat what others of its RPC say.
+    // An event may omit fields that other events of its RPC have.
     let rpc = names::rpc_of(event).map(|rpc| facts.rpcs().get(rpc));
     let peer = |known: Option<PeerId>, own: Option<Id<'_>>| match (own, known) {
         (None, Some(known)) => names::peer(event.trace(), known),
@@ -206,7 +206,7 @@ fn test_text(event: Event<'_>) -> Option<String> {
     })
 }
 
-/// `partition: peers 0 and 1: DETAIL`.
+/// Describes an injected fault, such as `partition of peers 0 and 1: DETAIL`.
 pub fn fault(what: Option<&str>, peers: Option<Ids<'_>>, detail: Option<ValueRef<'_>>) -> String {
     let peers: Vec<String> =
         peers.iter().flat_map(|peers| peers.iter()).take(64).map(|id| name(&id.to_string())).collect();

@@ -1,4 +1,7 @@
-//! How things are called. What comes from the trace leaves here escaped and cut to a sane length.
+//! Display names for the peers, tasks, locks and other objects of a trace, and helpers that find the object an event
+//! refers to.
+//!
+//! Names come from the traced program, so they are escaped and truncated before they are displayed.
 
 use std::hash::Hash;
 
@@ -12,14 +15,14 @@ use crate::vocabulary::{
     Body, ChanClose, ChanNew, ChanReceived, ChanRecv, ChanSend, ChanSent, Kind, VarRead, VarWrite,
 };
 
-/// Names longer than so many characters are cut.
+/// Longer names are truncated to this many characters.
 const MAX_NAME: usize = 60;
-/// So are sentences and lines that the program wrote.
+/// The length limit for descriptions and for log lines of the program, in characters.
 pub const MAX_TEXT: usize = 400;
 
-/// A text of the trace as it may stand on the screen: harmless, in one line, of at most `limit` characters.
+/// Makes text from a trace safe to display: escaped, on one line, and at most `limit` characters long.
 pub fn safe(text: &str, limit: usize) -> String {
-    // Cut first, so that no more is escaped than is shown; and again, since an escape is longer than what it stands for.
+    // Truncate first to avoid escaping text that is not shown, and again afterwards because escaping adds characters.
     clip(&escape(&clip(text, limit)), limit).into_owned()
 }
 
@@ -45,8 +48,8 @@ pub fn named_peer(event: Event<'_>, id: Option<Id<'_>>) -> String {
     }
 }
 
-/// The one name of a task: `ticker (3)`; if it was given none `task 3 (main.rs:12)`, after the line that spawned it, or
-/// `task 3` where that is not known.
+/// The full name of a task, such as `ticker (3)`. An unnamed task is `task 3 (main.rs:12)`, after the line that spawned
+/// it, or `task 3` if that is unknown.
 pub fn task(trace: &Trace, task: TaskId) -> String {
     let id = name(&trace.tasks().id(task).to_string());
     match own_name(trace, task) {
@@ -59,7 +62,7 @@ pub fn task(trace: &Trace, task: TaskId) -> String {
     }
 }
 
-/// `ticker`, or `task 3`: where there is no room for more.
+/// The short name of a task, for tight spaces: `ticker`, or `task 3`.
 pub fn short_task(trace: &Trace, task: TaskId) -> String {
     own_name(trace, task).unwrap_or_else(|| format!("task {}", name(&trace.tasks().id(task).to_string())))
 }
@@ -78,7 +81,7 @@ pub fn spawned_at(trace: &Trace, task: TaskId) -> Option<&str> {
     trace.event(trace.lifetime(task).spawn?).src()
 }
 
-/// What of "path/file:line" stands behind the path.
+/// Strips the directories from `path/file:line`.
 pub fn file_name(src: &str) -> &str {
     src.rsplit(['/', '\\']).next().unwrap_or(src)
 }
@@ -105,7 +108,7 @@ pub fn full_lock(trace: &Trace, lock: LockId) -> String {
     if own == id || own == format!("lock {id}") { own } else { format!("{own} ({id})") }
 }
 
-/// A thing by its name; `channel 3` if it has none but a number, which says nothing alone.
+/// The name of an object. If it has only a number, `sort` is put in front: `channel 3`.
 pub fn thing<I: Dense, S: Copy + Eq + Hash>(sort: &str, table: &Table<I, S>, id: I) -> String {
     let text = table.name(id);
     match table.id(id) {
@@ -131,7 +134,8 @@ pub fn lock_of(event: Event<'_>) -> Option<LockId> {
     event.trace().lock_of(event, id?)
 }
 
-/// The channel that an event is about. Millions are asked, and typed forms are read several times as fast as bodies.
+/// The channel that an event is about. This is called millions of times, so it uses [`Event::typed`], which is several
+/// times faster than [`Event::body`].
 pub fn channel_of(event: Event<'_>) -> Option<ChannelId> {
     let id = match event.kind()? {
         Kind::ChanNew => event.typed::<ChanNew<'_>>()?.chan,
@@ -145,7 +149,7 @@ pub fn channel_of(event: Event<'_>) -> Option<ChannelId> {
     event.trace().tables().channels.get(event.source(), id?)
 }
 
-/// The shared variable that an event accesses; as fast.
+/// The shared variable that an event accesses. It is as fast as [`channel_of`].
 pub fn variable_of(event: Event<'_>) -> Option<VariableId> {
     let id = match event.kind()? {
         Kind::VarRead => event.typed::<VarRead<'_>>()?.var,
@@ -178,7 +182,7 @@ pub fn rpc_of(event: Event<'_>) -> Option<RpcId> {
     event.trace().tables().rpcs.get((), id?)
 }
 
-/// `ticker (3) of peer 0`: who wrote the event.
+/// The task and peer that recorded `event`: `ticker (3) of peer 0`.
 pub fn author(trace: &Trace, event: EventId) -> String {
     let event = trace.event(event);
     match (event.task(), event.peer()) {
@@ -189,12 +193,12 @@ pub fn author(trace: &Trace, event: EventId) -> String {
     }
 }
 
-/// `RequestVote`, or `a call` if the trace does not say of what.
+/// The method of an RPC, such as `RequestVote`, or `a call` if it was not recorded.
 pub fn method(facts: &Facts<'_>, rpc: RpcId) -> String {
     facts.rpcs().get(rpc).method.map_or_else(|| "a call".into(), name)
 }
 
-/// `a`, `a and b`, `a, b and c`; of more than `most` only the first, and how many more there are.
+/// Joins names as `a`, `a and b` or `a, b and c`. After the first `most` names, the rest are only counted.
 pub fn enumerate(names: &[String], most: usize) -> String {
     let mut names = names.to_vec();
     let all = names.len();

@@ -1,5 +1,7 @@
-//! What tasks do with what they share, in plain words: condition variables, channels, wait groups, semaphores, variables and
-//! one-time initialisations; and how async tasks are run.
+//! Describes synchronization events as short English phrases, such as "closes channel 3".
+//!
+//! It covers condition variables, channels, wait groups, semaphores, shared variables and one-time initialization, as
+//! well as spans and the polling of async tasks.
 
 use std::hash::Hash;
 
@@ -9,7 +11,7 @@ use crate::vocabulary::Body;
 
 use super::names::{self, count, name, named_task};
 
-/// "notifies all 2 who wait for ended"; `None` for events of other sorts.
+/// Returns a phrase such as "notifies all 2 waiters on ended", or `None` for other kinds of events.
 pub(super) fn object_text(event: Event<'_>) -> Option<String> {
     condition(event)
         .or_else(|| channel(event))
@@ -19,7 +21,7 @@ pub(super) fn object_text(event: Event<'_>) -> Option<String> {
         .or_else(|| scheduling(event))
 }
 
-/// A thing by its name, `channel 3` if it has none.
+/// The name of an object, or for example `channel 3` if it has none.
 fn thing<I: Dense + Eq + Hash>(event: Event<'_>, sort: &str, table: &Table<I, SourceId>, id: Option<Id<'_>>) -> String {
     let Some(id) = id else { return format!("a {sort}") };
     match table.get(event.source(), id) {
@@ -28,7 +30,7 @@ fn thing<I: Dense + Eq + Hash>(event: Event<'_>, sort: &str, table: &Table<I, So
     }
 }
 
-/// The outcome of what did not go well.
+/// The outcome, unless it is `ok`.
 fn trouble(outcome: Option<&str>) -> Option<String> {
     outcome.filter(|outcome| *outcome != "ok").map(name)
 }

@@ -1,4 +1,5 @@
-//! Descriptions of client operations.
+//! Describes the requests and responses of clients of the traced service as short phrases, such as "client 1 invokes
+//! get x".
 
 use super::names::{self, client_of, name};
 use crate::model::Event;
@@ -26,7 +27,7 @@ pub fn client(event: Event<'_>) -> String {
     client_of(event).map_or_else(|| "a client".into(), |client| names::thing("client", clients, client))
 }
 
-/// "client 1 asks: get x"; `None` for events of other sorts.
+/// Returns a phrase such as "client 1 invokes get x", or `None` for other kinds of events.
 pub(super) fn operation_text(event: Event<'_>) -> Option<String> {
     Some(match event.body() {
         Body::OpCall(call) => format!("{} invokes {}", client(event), asked(&call)),

@@ -1,4 +1,6 @@
-//! Event queries, such as `kind:lock.wait peer:2 >5ms ticker`. An event must match every word.
+//! Parses and evaluates search queries over trace events, such as `kind:lock.wait peer:2 >5ms ticker`.
+//!
+//! Each word is a filter on a field, a duration, or the event's description. An event must match every word.
 
 use crate::facts::Facts;
 use crate::model::{Event, EventId};
@@ -10,7 +12,7 @@ use crate::words::{self, names};
 /// One condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Part {
-    /// The kind, or what it begins with: `lock` is any of locks.
+    /// The event's kind, or a dotted prefix of it: `lock` matches all lock events.
     Kind(String),
     /// The peer's name or id.
     Peer(String),
@@ -21,13 +23,13 @@ enum Part {
     Term(u64),
     /// A part of `file:line`.
     Source(String),
-    /// What the event begins (a wait, a hold, a call) lasts longer than so many ns.
+    /// The wait, hold or RPC that the event begins lasts longer than this many ns.
     Longer(u64),
-    /// The same, shorter.
+    /// It lasts less than this many ns.
     Shorter(u64),
-    /// A part of what is said of the event.
+    /// A substring of the event's description.
     Text(String),
-    /// The same, or a part of its line in the log.
+    /// A substring of the event's description, or of its line in `peerscope log`.
     LogText(String),
 }
 
@@ -42,7 +44,7 @@ impl Query {
     /// If a term or a duration is invalid.
     pub fn parse(text: &str) -> Result<Query, String> {
         let mut parts = text.split_whitespace().map(part).collect::<Result<Vec<_>, _>>()?;
-        // What is cheap to ask rules out most events before their words are made.
+        // Evaluate cheap conditions first. They rule out most events before any description is formatted.
         parts.sort_by_key(|part| match part {
             Part::Kind(_) | Part::Term(_) => 0,
             Part::Peer(_) | Part::Task(_) | Part::Test(_) | Part::Source(_) => 1,
@@ -73,7 +75,7 @@ impl Query {
         self.0.is_empty()
     }
 
-    /// Whether all of it is true of `event`.
+    /// Whether `event` matches every word.
     pub fn matches(&self, facts: &Facts<'_>, event: EventId) -> bool {
         self.0.iter().all(|part| part.is_true(facts, facts.trace().event(event)))
     }
@@ -134,7 +136,8 @@ impl Part {
     }
 }
 
-/// How long what `event` begins lasts, in ns; as far as the trace goes, if it never ends.
+/// The duration of the wait, RPC or hold that `event` begins, in ns. If it never ends, it is measured up to the end of
+/// the trace.
 fn lasts(facts: &Facts<'_>, event: Event<'_>) -> Option<u64> {
     let trace = event.trace();
     let wait = facts.waits().began_at(event.id()).map(|wait| wait.end);
