@@ -1,4 +1,7 @@
-//! The interface that each format implements.
+//! The interface that each importable file format implements.
+//!
+//! A [`Format`] recognizes a file from its first bytes. Its [`Parser`] then converts the file to trace events, one line
+//! at a time.
 
 use crate::output::Output;
 

@@ -1,4 +1,6 @@
-//! The output of Go's tools: goroutine dumps and profiles, race reports and `go test -json`.
+//! Imports the output of Go's tools as trace events: goroutine dumps and profiles, race reports and `go test -json`.
+//!
+//! Dumps and race reports can appear anywhere in a log, so this module also wraps other log parsers to extract them.
 
 pub(crate) mod assertions;
 mod dump;

@@ -1,4 +1,6 @@
-//! Jepsen and Maelstrom histories: `history.edn`, and the columns of `history.txt` and `jepsen.log`.
+//! Imports the histories of client operations that Jepsen and Maelstrom record, for the linearizability check.
+//!
+//! It reads the EDN maps of `history.edn`, and the columns of `history.txt` and `jepsen.log`.
 
 mod edn;
 mod history;

@@ -1,4 +1,7 @@
-//! Collects the events and notes that a parser produces.
+//! The sink to which an importer writes while it converts a log file.
+//!
+//! It serializes events as JSON Lines, and adds the trace header, timestamps and line numbers. It also collects notes
+//! for the user, and *gaps*: reasons why the file cannot be checked completely.
 
 use std::collections::BTreeSet;
 
@@ -136,7 +139,8 @@ impl Output {
         }
     }
 
-    /// Like [`Self::skip`], for a line that may have been an event: no detector is then clean.
+    /// Like [`Self::skip`], for a line that may have been an event. It also writes a `lost` event, so that no detector
+    /// reports a clean result.
     pub(crate) fn lose(&mut self, reason: &str) {
         self.skip(reason);
         self.event(json!({"kind": "lost", "events": 1, "why": "invalid record"}));

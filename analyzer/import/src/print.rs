@@ -1,7 +1,8 @@
-//! Print logs: one message per line, after a prefix that the logging library adds.
+//! Imports print logs: text with one message per line, after a prefix that the logging library adds.
 //!
-//! All print formats share this parser, because one file often mixes them with test output. A line becomes a `log`
-//! event unless a rule or its structured fields give it another kind. Guesses appear only on `log` events.
+//! All such formats share this parser, because one file often mixes them with test output. A line becomes a plain `log`
+//! event, unless a user-defined rule or its structured fields give it another kind. A peer or term that is only guessed
+//! from the text is put on `log` events alone.
 
 pub(crate) mod dslogs;
 pub(crate) mod env_logger;
@@ -135,7 +136,7 @@ pub(crate) struct PrintLog {
     has_started: bool,
     /// How many lines each rule matched.
     matches: Vec<u64>,
-    /// The latest timestamp, and what is added to it because the clock restarted.
+    /// The latest timestamp, and the offset that compensates for restarts of the clock.
     clock: Option<(u64, u64)>,
     text_lines: u64,
     structured_lines: u64,

@@ -1,4 +1,7 @@
-//! Streams a file through a parser, one line at a time.
+//! Converts a log file to a JSON Lines trace as a stream.
+//!
+//! [`Reader`] feeds the input to the format's parser one line at a time, and exposes the resulting events through
+//! `Read` and `BufRead`.
 
 use std::borrow::Cow;
 use std::io::{self, BufRead, Read};

@@ -1,4 +1,6 @@
-//! User-defined rules that map log lines to events.
+//! User-defined rules that map log lines to trace events: the `[[rule]]` tables of `peerscope.toml`.
+//!
+//! A rule has a regular expression and an event kind. The expression's named groups become the fields of the event.
 
 use std::fmt;
 

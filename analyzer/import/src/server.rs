@@ -1,4 +1,5 @@
-//! Logs and traces of production Raft libraries.
+//! Importers that turn the logs of production Raft libraries (etcd/raft, HashiCorp Raft and TiKV's raft-rs) into trace
+//! events, such as role changes and votes.
 
 pub(crate) mod etcd;
 pub(crate) mod etcd_trace;

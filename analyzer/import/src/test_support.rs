@@ -1,4 +1,4 @@
-//! Helpers for the importers' tests.
+//! Helpers for the importers' tests: converting a text to its events, and the seeded configuration for property tests.
 
 use std::io::BufRead;
 

@@ -1,4 +1,7 @@
-//! Fuzzes the reader that `FUZZ_TARGET` names: an importer, or `jsonl`. Without the variable, lists the targets.
+//! A libFuzzer target for the text readers.
+//!
+//! The environment variable `FUZZ_TARGET` selects the reader: the name of a log importer, or `jsonl` for JSON Lines
+//! traces. Without the variable, the program lists the targets.
 
 #![no_main]
 

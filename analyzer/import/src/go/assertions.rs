@@ -1,6 +1,6 @@
-//! Folds the multi-line failure messages of testify into one line each, at the user's source line.
+//! Folds each multi-line failure message of Go's testify library into one line, located at the user's source line.
 //!
-//! Their details would otherwise be read as log lines, and the stack of a recovered panic as a goroutine dump.
+//! The details would otherwise be imported as log lines, and the stack of a recovered panic as a goroutine dump.
 
 use super::stack::{self, Code, Frame};
 use crate::prefix;

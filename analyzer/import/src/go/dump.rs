@@ -1,7 +1,8 @@
-//! Goroutine dumps, as printed after SIGQUIT, a test timeout, a fatal error or a panic, or by `runtime.Stack`; and
-//! goroutine profiles with `debug=1`.
+//! Imports Go's goroutine dumps, as printed after SIGQUIT, a test timeout, a fatal error or a panic, or by
+//! `runtime.Stack`. It also imports goroutine profiles with `debug=1`.
 //!
-//! Each goroutine, or each group of a profile, becomes one `log` event. Wait events would make detectors reason from a history that is missing.
+//! Each goroutine, or each group of identical stacks in a profile, becomes one `log` event. Blocked goroutines do not
+//! become wait events, because a dump lacks the history that the detectors would need to judge them.
 
 use std::collections::HashSet;
 

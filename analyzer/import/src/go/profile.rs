@@ -1,4 +1,5 @@
-//! The lines of a goroutine profile with `debug=1`, which lists each distinct stack once.
+//! Parses the lines of a Go goroutine profile (pprof with `debug=1`), which lists each distinct stack once, with the
+//! number of goroutines that have it.
 
 use super::stack::{self, Frame};
 

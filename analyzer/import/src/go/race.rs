@@ -1,4 +1,7 @@
-//! Reports of Go's race detector. Each becomes two unordered accesses to a variable of its own.
+//! Imports the reports of Go's race detector.
+//!
+//! Each report becomes two accesses to a fresh variable, by two tasks with no ordering between them. The analyzer then
+//! finds the data race as it would in a recorded trace.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,7 @@
-//! Stack frames, which dumps and race reports print as a call followed by its location.
+//! Parses the stack frames in Go's goroutine dumps and race reports, where a frame is a call followed by its location.
+//!
+//! Each frame is classified as user, library or standard-library code, so that events can point at the user's source
+//! line.
 
 /// The top-level packages of the standard library.
 const STANDARD: &str = "archive bufio bytes cmp compress container context crypto database debug embed encoding errors \

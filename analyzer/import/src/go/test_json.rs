@@ -1,4 +1,7 @@
-//! The event stream of `go test -json`, whose output can contain print logs, dumps and race reports.
+//! Imports the event stream of `go test -json`.
+//!
+//! Its records give the start and the verdict of each test. The test output inside them is passed on to the parsers for
+//! logs, goroutine dumps and race reports.
 
 use std::collections::{BTreeMap, HashMap};
 

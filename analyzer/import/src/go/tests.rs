@@ -1,4 +1,4 @@
-//! Property tests of the Go importers.
+//! Tests of the importers for Go's goroutine dumps, profiles, race reports and test output.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};

@@ -1,4 +1,5 @@
-//! Splits EDN text into its outermost maps and converts them to JSON values.
+//! Splits EDN text, the Clojure data format of Jepsen histories, into its outermost maps, and converts them to JSON
+//! values.
 
 use clojure_reader::edn::{self, Edn};
 use serde_json::Value;

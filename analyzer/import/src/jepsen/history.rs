@@ -1,4 +1,7 @@
-//! Collects a history and writes it as client operations.
+//! Converts the entries of a Jepsen history to trace events for the calls and returns of client operations.
+//!
+//! The whole history is collected and validated first. If it is damaged or its workload is unsupported, it is still
+//! converted, but not checked for linearizability.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Tests of the history importers.
+//! Tests of the importers for Jepsen histories, in EDN and log format.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};

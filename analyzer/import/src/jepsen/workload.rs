@@ -1,4 +1,7 @@
-//! Infers a history's model from its operations, because the file does not name it.
+//! Infers which kind of object a Jepsen history tests: a register, a key-value store or a lock.
+//!
+//! The linearizability check needs this model, but the file does not name it, so it is inferred from the names and
+//! values of the operations.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! The dslogs convention of the MIT labs: `008259 VOTE S1 message`.
+//! Parses log lines in the "dslogs" convention of MIT's distributed systems labs: `008259 VOTE S1 message`. The columns
+//! are the time, a topic and the server.
 
 use super::{Record, parser, word};
 use crate::format::Format;

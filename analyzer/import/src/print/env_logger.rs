@@ -1,4 +1,5 @@
-//! `env_logger`: `[time LEVEL module file:line target] message key=value`. Only the level is required.
+//! Parses the log lines of Rust's `env_logger` crate: `[time LEVEL module file:line target] message key=value`. Of the
+//! parts in brackets, only the level is required.
 
 use super::{Record, fields, level, location, parser, word};
 use crate::format::Format;

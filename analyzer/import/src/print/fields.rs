@@ -1,4 +1,6 @@
-//! Structured fields: parses `key=value` pairs and derives events from them.
+//! Parses the structured `key=value` fields of a log line, and derives trace events from them.
+//!
+//! For example, `node=1 term=2 role=Leader` becomes a Raft role change of peer 1.
 
 use peerscope_format::vocabulary::Kind;
 use serde_json::Value;

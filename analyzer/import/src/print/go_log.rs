@@ -1,4 +1,4 @@
-//! The Go package `log`: `[prefix][date ]time [file:line: ]message`.
+//! Parses the log lines of Go's standard `log` package: `[prefix][date ]time [file:line: ]message`.
 
 use super::{Record, location, parser, word};
 use crate::format::Format;

@@ -1,4 +1,5 @@
-//! Guesses the peer and the term of a free-form message, for display.
+//! Guesses which peer (server) and Raft term a free-form log message is about, as in `[Server 1] term=2`. The guesses
+//! are only for display.
 
 const PEER_LABELS: &[&str] = &[
     "s",

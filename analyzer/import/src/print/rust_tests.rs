@@ -1,6 +1,7 @@
 //! Finds the boundaries and verdicts of tests in the output of `cargo test` and `cargo nextest run`.
 //!
-//! Both print a test's verdict before its captured output, so failures are written when the suite ends.
+//! Both print a test's verdict before its captured output, which has the reason for a failure. The events for failed
+//! tests are therefore written only when the suite ends.
 
 mod marker;
 #[cfg(test)]

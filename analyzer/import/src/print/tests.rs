@@ -1,4 +1,4 @@
-//! Tests of the print logs and rules.
+//! Tests of the importers for plain-text logs, and of the user-defined rules that map log lines to events.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};

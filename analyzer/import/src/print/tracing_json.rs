@@ -1,4 +1,4 @@
-//! The JSON of `tracing-subscriber`, with nested or flattened event fields.
+//! Parses the JSON log records of Rust's `tracing-subscriber` crate, with nested or flattened event fields.
 
 use serde_json::Value;
 

@@ -1,4 +1,5 @@
-//! The text of `tracing-subscriber`: `time LEVEL thread span{key=value}: target: file:line: message key=value`.
+//! Parses the text log lines of Rust's `tracing-subscriber` crate:
+//! `time LEVEL thread span{key=value}: target: file:line: message key=value`.
 
 use super::{Record, fields, level, location, parser, word};
 use crate::format::Format;

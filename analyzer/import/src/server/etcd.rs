@@ -1,6 +1,7 @@
-//! The log of etcd/raft, as text or zap JSON.
+//! Imports role changes, votes and restarts from the log of etcd's Raft library, in text or zap JSON format.
 //!
-//! Membership is not imported: logs are sampled and rotated, so a missing vote does not prove a missing majority.
+//! Cluster membership is not imported. Logs are sampled and rotated, so a missing vote does not prove that a leader
+//! lacked a majority.
 
 use super::line::{Line, pattern};
 use super::peers::Peers;

@@ -1,6 +1,7 @@
-//! The state trace that etcd/raft writes when built with the tag `with_tla`.
+//! Imports the state trace that etcd's Raft library writes when it is built with the tag `with_tla`.
 //!
-//! Each record holds the peer's state; the differences between records become events.
+//! Each record holds the state of one node. The differences between its consecutive records become events, such as role
+//! changes, votes and commits.
 
 use std::collections::BTreeMap;
 

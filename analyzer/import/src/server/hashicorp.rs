@@ -1,7 +1,8 @@
-//! The log of HashiCorp Raft (Consul, Nomad, Vault), as text or JSON.
+//! Imports elections and restarts from the log of HashiCorp Raft (Consul, Nomad, Vault), in text or JSON format.
 //!
-//! Only role changes name their node, and followers log neither terms nor votes. A candidate logs the term that it
-//! asks for before its pre-vote, so only a winner has certainly voted for itself.
+//! The log is incomplete: only role changes name their node, and followers log neither terms nor votes. A candidate
+//! logs the term that it wants before its pre-vote, which may fail. A vote for itself is therefore recorded only for
+//! the winner.
 
 use std::collections::{BTreeMap, VecDeque};
 

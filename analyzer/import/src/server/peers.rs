@@ -1,6 +1,7 @@
-//! Tracks each peer's incarnation and term, and writes its events.
+//! The state that the importers of Raft server logs share: each peer's current term and incarnation (number of
+//! restarts). Events are written through it, so that they carry these values.
 //!
-//! Events name no task, so the order of lines counts only within one peer.
+//! The events name no task, so the order of log lines implies happens-before only within one peer.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Tests of the server log importers.
+//! Tests of the importers for the logs of etcd, TiKV and HashiCorp Raft.
 
 use proptest::prelude::*;
 

@@ -1,4 +1,5 @@
-//! The log of raft-rs, as TiKV or `slog` writes it. Each TiKV region is a cluster.
+//! Imports role changes, votes and restarts from the log of the raft-rs library, as TiKV or `slog` writes it. Each TiKV
+//! region is a separate Raft group, and is imported as its own cluster.
 
 use super::line::{Line, pattern};
 use super::peers::Peers;

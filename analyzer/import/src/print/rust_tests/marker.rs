@@ -1,4 +1,5 @@
-//! The lines that libtest, Cargo and nextest print around a test's own output.
+//! Recognizes the status lines that Rust's test harness (libtest), Cargo and nextest print around a test's own output,
+//! such as `running 3 tests` or `test NAME ... FAILED`.
 
 use crate::print::harness::MAX_NAME;
 use crate::print::word;

@@ -1,4 +1,5 @@
-//! Tests of the readers for `cargo test` and nextest.
+//! Tests that the importer extracts the right test names, verdicts and failure messages from the output of `cargo test`
+//! and nextest.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
