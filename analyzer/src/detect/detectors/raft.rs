@@ -1,4 +1,4 @@
-//! The Raft detectors, and what their families share.
+//! Detectors that check a recorded run against the rules of the Raft consensus protocol, and the code that they share.
 
 pub(crate) mod election;
 pub(crate) mod elections;

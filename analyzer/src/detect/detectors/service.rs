@@ -1,4 +1,5 @@
-//! Services above Raft: how requests are executed, and the state of the replicas.
+//! Detectors for services built on Raft, such as a key-value store. They check how client requests are executed, and
+//! whether the replicas keep the same state.
 
 pub(crate) mod replica_divergence;
 pub(crate) mod reply_contradicts_execution;

@@ -1,4 +1,4 @@
-//! Raft elections: terms, votes and leaders.
+//! Detectors for safety violations in Raft's leader election, which concern terms, votes and leaders.
 
 pub mod double_vote;
 pub(crate) mod inferred_uses;

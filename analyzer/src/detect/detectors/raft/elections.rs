@@ -1,5 +1,7 @@
-//! Elections: what a claim to lead stands on, as far as the trace shows it: the candidacy, the votes, the answers that were
-//! counted.
+//! Reconstructs the election that made a Raft peer claim leadership: its candidacy, the votes cast for it and the
+//! replies that it counted.
+//!
+//! The election detectors use this to choose the events that a finding shows, and to link the finding to its causes.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
@@ -13,22 +15,22 @@ use crate::facts::raft::steps::following;
 use crate::facts::{Claim, Facts, Role};
 use crate::model::{EventId, PeerId, RpcId};
 
-/// A claim with the election that it stands on.
+/// A claim to lead a term, with the election that led to it.
 pub(crate) struct Election {
     pub(crate) claim: Claim,
-    /// The `role: candidate` event, and the term in which it stood.
+    /// The `role: candidate` event and its term.
     pub(crate) candidacy: Option<(EventId, Option<Term>)>,
-    /// The `role: leader` event of an earlier term, and that term, if the claim is a deed as leader.
+    /// The `role: leader` event of an earlier term, and that term, if the peer merely kept acting as leader.
     pub(crate) led: Option<(EventId, Option<Term>)>,
     /// The votes that it got: voter and event.
     pub(crate) votes: Vec<(PeerId, EventId)>,
-    /// The answers that it acted on: where, and of which request.
+    /// The replies that it acted on: the event of each use, and its RPC.
     pub(crate) counted: Vec<(EventId, RpcId)>,
 }
 
 impl Election {
-    /// What could have led to the claim: the critical section in which it was made, the answers that it counted, that
-    /// the claimant or one of its voters was in that term again, or that a voter had forgotten another vote.
+    /// The possible causes of the claim, for linking findings. They are its critical section, the counted replies, a
+    /// return of the claimant or a voter to this term, and a voter's forgotten vote.
     pub(crate) fn stands_on(&self, facts: &Facts<'_>) -> Vec<(Object, EventId)> {
         let Claim { peer, term, event } = self.claim;
         let scope = facts.trace().peers().scope(peer);
@@ -43,16 +45,16 @@ impl Election {
     }
 }
 
-/// Who voted, and where.
+/// A voter and the event of its vote.
 type Given = (PeerId, EventId);
 
-/// What led to the claims, by peer: collected once, for any number of terms.
+/// An index of roles, votes and used replies by peer. It is built once and serves all terms.
 pub(crate) struct Past<'f, 't> {
     pub(crate) facts: &'f Facts<'t>,
     pub(crate) changes: &'f Changes,
     /// By peer: its roles, in the order of their begins.
     roles: FxHashMap<PeerId, Vec<&'f Role>>,
-    /// The same by name, so that nobody need search all of a peer's life for a role that it never had.
+    /// The same roles by name, which avoids scanning a peer's whole history for a role that it never had.
     named: FxHashMap<(PeerId, &'f str), Vec<&'f Role>>,
     /// By candidate and term: who voted, and where.
     votes: FxHashMap<(PeerId, Option<Term>), Vec<Given>>,
@@ -97,8 +99,8 @@ impl<'f, 't> Past<'f, 't> {
         Some((stated.begin, stated.term))
     }
 
-    /// The answers on which the claim may stand: those that the claimant acted on in the claim's term, after it stood for
-    /// election and not after the claim, of requests that it sent as a candidate.
+    /// The replies that may have been counted as votes. Their requests were sent as a candidate, and they were used in
+    /// the claim's term, between the candidacy and the claim.
     fn counted(&self, claim: &Claim, candidacy: Option<EventId>) -> Vec<(EventId, RpcId)> {
         let (facts, order) = (self.facts, self.facts.order());
         let used = self.used.get(&(claim.peer, claim.term)).map_or(&[][..], |used| used);
@@ -120,7 +122,7 @@ impl<'f, 't> Past<'f, 't> {
 }
 
 impl Past<'_, '_> {
-    /// The election on which the claim stands.
+    /// Reconstructs the election that led to the claim.
     pub(crate) fn election(&self, claim: &Claim) -> Election {
         let past = self;
         let trace = past.facts.trace();
@@ -136,7 +138,7 @@ impl Past<'_, '_> {
     }
 }
 
-/// Whether an answer says no: then it was no vote, whatever was made of it.
+/// Whether the reply refuses the vote. It is then not a vote, even if the candidate counted it.
 pub(crate) fn is_refusal(facts: &Facts<'_>, rpc: RpcId) -> bool {
     let rpc = facts.rpcs().get(rpc);
     let mut answers = rpc.return_.iter().chain(rpc.replies);

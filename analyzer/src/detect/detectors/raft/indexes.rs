@@ -1,4 +1,5 @@
-//! Shared reporting for the detectors that check a peer's commit, apply and snapshot indexes against a bound.
+//! Shared code for the detectors that check a Raft peer's commit, apply or snapshot index against a bound, such as its
+//! previous value. It reports each peer's first violation and counts the rest.
 
 use std::collections::BTreeMap;
 

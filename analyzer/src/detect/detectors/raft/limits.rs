@@ -1,4 +1,6 @@
-//! What the detectors share that work back from a test's limit on time or traffic.
+//! Helpers for the Raft detectors that explain why a test exceeded its limit on time or network traffic.
+//!
+//! They find the failed assertion by its message, and collect the test's earlier events.
 
 use peerscope_format::vocabulary::Kind;
 

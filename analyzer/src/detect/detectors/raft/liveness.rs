@@ -1,4 +1,5 @@
-//! Raft clusters that stop making progress.
+//! Detectors for liveness bugs in Raft, which keep a cluster from electing a leader, replicating or applying entries,
+//! or make it too slow.
 
 pub mod apply_stalled;
 pub mod commit_stalled;

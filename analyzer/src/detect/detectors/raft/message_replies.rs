@@ -1,7 +1,8 @@
-//! Answers that come as one-way messages, and are used when they are void.
+//! The part of the `stale-reply-acted-on` detector for Raft implementations whose replies are one-way messages, not RPC
+//! returns. It reports a peer that acts on a reply from an earlier term or role.
 //!
-//! Nothing ties such an answer to its request. But it bears the term in which it was given, and nobody answers a request of a later term
-//! than its own: what is used in a later term than that was asked for in an earlier one.
+//! Nothing links such a reply to its request. But the reply carries its sender's term, which is never lower than the
+//! term of the request. If the reply is used in a later term than that, its request must be from an earlier term.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, MsgRecv, ReplyUsed};
@@ -16,20 +17,20 @@ use crate::facts::raft::changes::Changes;
 use crate::facts::raft::exchanges::{is_command, is_named};
 use crate::model::{Event, EventId, MessageId, PeerId};
 
-/// Whether an answer to such a request is as good in a later term: an index to read at, a snapshot that was taken, a leadership that was
-/// handed over, a client's command. Votes and confirmed entries are for one term alone.
+/// Whether a reply to this method stays valid in a later term. That holds for read indexes, snapshots, leadership
+/// transfers and client commands. Votes and acknowledged entries are valid in one term only.
 pub(crate) fn outlives_its_term(method: Option<&str>) -> bool {
     is_named(method, &["readindex", "snap", "timeoutnow", "transfer"]) || is_command(method)
 }
 
-/// What is wrong with the use of answers by message, and whose answers do not say their term.
+/// The findings for stale replies, and the peers whose replies have no recorded term.
 #[derive(Default)]
 pub(crate) struct ReplyUses {
     pub(crate) findings: Vec<Finding>,
     pub(crate) unknown: Vec<PeerId>,
 }
 
-/// Judges all uses of answers that came as messages.
+/// Checks every use of a reply that arrived as a message.
 pub(crate) fn evaluate(facts: &Facts<'_>) -> ReplyUses {
     let trace = facts.trace();
     let mut checked = ReplyUses::default();
@@ -56,7 +57,7 @@ pub(crate) fn evaluate(facts: &Facts<'_>) -> ReplyUses {
     checked
 }
 
-/// By message and receiver: where it came first.
+/// The first arrival of each message at each receiver.
 fn received(facts: &Facts<'_>) -> FxHashMap<(MessageId, PeerId), EventId> {
     let trace = facts.trace();
     let mut received = FxHashMap::default();

@@ -1,4 +1,7 @@
-//! Where whoever judges a consensus protocol is blind.
+//! Computes the coverage gaps that the Raft detectors share.
+//!
+//! A coverage gap tells the user what a detector could not check and why, for example because a peer never records its
+//! log, or its events are not causally ordered.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
@@ -8,8 +11,8 @@ use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::model::{Dense, Event, PeerId, SourceId};
 
-/// The gaps of who judges by events of these kinds: what is missing of the trace, peers that say nothing of themselves,
-/// programs that never write such events while others do, and events of nobody.
+/// The gaps of a detector that depends on these event kinds. They cover missing parts of the trace, peers that record
+/// no Raft state, programs that never record a kind which others do, and events that name no peer.
 pub(crate) fn gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::silent_but_for(facts, &[kinds, &[Kind::LogAppend]].concat()));
@@ -26,7 +29,7 @@ pub(crate) fn gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
     gaps
 }
 
-/// The same of who judges by logs. A peer that never says what is in its log may have anything there.
+/// The same gaps, plus those of a detector that reads logs. A peer that never records its log may have anything in it.
 pub(crate) fn log_gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
     let mut gaps = gaps(facts, kinds);
     if gaps::written(facts, &[Kind::LogAppend]) {
@@ -48,17 +51,18 @@ pub(crate) fn log_gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
     gaps
 }
 
-/// Peers that a judge of logs came to, and could not judge.
+/// The peers that a detector of logs could not check.
 #[derive(Default)]
 pub(crate) struct Unsure {
-    /// They would have broken a rule if the order of their steps were that of the trace, which nothing proves.
+    /// Peers that appear to break a rule in trace order, but whose steps are not causally ordered.
     pub(crate) unordered: Vec<PeerId>,
-    /// What stands in their logs is not known where it matters.
+    /// Peers whose logs are unknown at the relevant index.
     pub(crate) unknown: Vec<PeerId>,
 }
 
 impl Unsure {
-    /// The gaps that follow. Who never says what is in its log has one already.
+    /// Converts these lists to gaps. A peer that never records its log already has a gap, and gets no second one for
+    /// that.
     pub(crate) fn gaps(self, facts: &Facts<'_>) -> impl Iterator<Item = Gap> {
         let records_log = |peer: &PeerId| facts.coverage().peer(*peer).writes(Kind::LogAppend);
         let unknown = gaps::of_peers(facts, self.unknown.into_iter().filter(records_log).collect(), |one| {
@@ -68,24 +72,24 @@ impl Unsure {
     }
 }
 
-/// What peers do in tasks without an order: said of one, and of several.
+/// Describes what peers do in unordered tasks, in the singular and the plural.
 pub(crate) type Activity = [&'static str; 2];
-/// They commit and apply.
+/// Updating the commit and apply indexes.
 pub(crate) const INDEXES: Activity = ["updates its indexes", "update their indexes"];
-/// They change their logs.
+/// Changing the log.
 pub(crate) const LOGS: Activity = ["changes its log", "change their logs"];
-/// It is not known whether the disk or the answer was first.
+/// Replying and persisting, where it is unknown which came first.
 pub(crate) const DISK: Activity = ["replies and persists", "reply and persist"];
 
-/// Peers that would have broken a rule if the order of their steps were that of the trace, which nothing proves.
+/// A gap for peers that appear to break a rule in trace order, but whose steps are not causally ordered.
 pub(crate) fn unordered(facts: &Facts<'_>, peers: Vec<PeerId>, [one, many]: Activity) -> Option<Gap> {
     gaps::of_peers(facts, peers, |is_one| {
         format!("{} in tasks that are not causally ordered", if is_one { one } else { many })
     })
 }
 
-/// Peers that take part, in programs that never write `kind`, although another does. That a peer of a program that does
-/// has none need not mean anything: it may have had no reason. But some are seen to have had one.
+/// A gap for the peers of a program that never records `kind`, although another program does. Within one program, a
+/// peer may simply have had no occasion to record it, so it gets a gap only if its replies show that it had.
 fn unwritten(facts: &Facts<'_>, kind: Kind) -> Option<Gap> {
     let (trace, coverage) = (facts.trace(), facts.coverage());
     if !coverage.writes(kind) {
@@ -103,8 +107,8 @@ fn unwritten(facts: &Facts<'_>, kind: Kind) -> Option<Gap> {
     gaps::of_peers(facts, peers, |one| gaps::never(facts, one, &format!("`{}`", kind.name())))
 }
 
-/// Peers that never write `kind`, and answer as only those do who did what it tells of: who grants a vote has given it, and must have
-/// persisted it, as whoever confirms entries.
+/// The peers that never record `kind` although their replies imply the action. A granted vote implies `vote` and
+/// `persist`, and acknowledged entries imply `persist`.
 fn had_reason(facts: &Facts<'_>, kind: Kind) -> Vec<PeerId> {
     let (trace, coverage) = (facts.trace(), facts.coverage());
     let mut silent: Vec<_> = trace.peers().ids().filter(|peer| !coverage.peer(*peer).writes(kind)).collect();

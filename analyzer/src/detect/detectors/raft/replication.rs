@@ -1,4 +1,4 @@
-//! Raft log replication and the commit rule.
+//! Detectors for safety violations in how Raft replicates and commits log entries.
 
 pub mod commit_beyond_log;
 pub mod commit_of_older_term_by_counting;

@@ -1,4 +1,8 @@
-//! What the Raft liveness detectors share: counting rounds, the severity of a stall, witness text and coverage gaps.
+//! Shared code for the detectors that report a Raft cluster which stops making progress.
+//!
+//! A stall is measured in *rounds*, which are completed round trips of a request and its reply. This module counts
+//! rounds without progress, decides how severe a stall is, and builds the witness text and coverage gaps of these
+//! detectors.
 
 use std::collections::BTreeMap;
 
@@ -131,8 +135,8 @@ pub(crate) fn entry_term(facts: &Facts<'_>, peer: PeerId, at: EventId, index: u6
     facts.logs().at(peer, at)?.slot(index).entry()?.term
 }
 
-/// Whether `peer` has `index` as a log entry, rather than from a snapshot that it may have installed without recording it.
-/// Without recorded logs, this is assumed only in a failed test.
+/// Whether `peer` has `index` as a log entry, rather than from a snapshot that it may have installed without recording
+/// it. Without recorded logs, this is assumed only in a failed test.
 pub(crate) fn came_by_log(facts: &Facts<'_>, peer: PeerId, at: EventId, index: u64) -> bool {
     facts.logs().at(peer, at).is_some_and(|log| log.slot(index).entry().is_some())
         || facts.logs().is_empty() && test_failed(facts, at)

@@ -1,4 +1,4 @@
-//! Raft persistence, snapshots, the state machine and client reads.
+//! Detectors for bugs in how Raft peers persist their state, use snapshots, apply entries and serve client reads.
 
 pub mod answer_before_persist;
 pub mod apply_divergence;

@@ -1,4 +1,5 @@
-//! Single Raft steps, checked against Figures 2 and 13.
+//! The `invalid-step` detector and its rules. It checks each step of a Raft peer, such as the handling of one request,
+//! against Figures 2 and 13 of the Raft paper.
 
 mod appends;
 mod context;

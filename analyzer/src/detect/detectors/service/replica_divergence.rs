@@ -1,4 +1,7 @@
-//! Two replicas of a service write different state for the same entry.
+//! The `replica-divergence` detector: reports two replicas of a Raft-based service that write different state when they
+//! apply the same log entry.
+//!
+//! A typical cause is iterating over a Go map, whose order is random. Only failed tests are checked.
 
 use peerscope_format::vocabulary::Kind;
 

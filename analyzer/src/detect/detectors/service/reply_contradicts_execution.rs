@@ -1,4 +1,8 @@
-//! A client's result disagrees with what the service did with its request.
+//! The `reply-contradicts-execution` detector: reports a client result that disagrees with what a Raft-based service
+//! did with the request.
+//!
+//! The client may see success for a write that no replica executed, the result of another log entry, or a failure for a
+//! write that took effect.
 
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;

@@ -1,4 +1,8 @@
-//! A service executes one client request at two log indexes.
+//! The `request-executed-twice` detector: reports a Raft-based service that executes one client request at two log
+//! indexes.
+//!
+//! A retried request may rightly appear in the log twice. The evidence is that both entries changed the service's
+//! state, or that a later read contains an appended value twice.
 
 use peerscope_format::vocabulary::Kind;
 

@@ -1,4 +1,7 @@
-//! The witnesses, links and gaps that the service's detectors share.
+//! Shared code for the detectors of services built on Raft, such as a key-value store.
+//!
+//! It describes requests, writes and snapshots in findings, links a finding to the client responses that it may have
+//! corrupted, and reports what could not be checked.
 
 use peerscope_format::value::{MapRef, ValueRef};
 use rustc_hash::FxHashMap;

@@ -1,4 +1,7 @@
-//! A test rejects the size of a snapshot in which one field keeps growing.
+//! The `snapshot-too-large` detector: explains why a Raft-based service failed a test's check on the size of its
+//! snapshot or log.
+//!
+//! It reports the field of the snapshot that keeps growing, or a replica that never takes a snapshot.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;

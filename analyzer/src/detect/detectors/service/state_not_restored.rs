@@ -1,4 +1,8 @@
-//! A replica continues after a snapshot without some of its replicated state.
+//! The `state-not-restored` detector: reports a replica of a Raft-based service that continues from a snapshot without
+//! part of its replicated state.
+//!
+//! The evidence is a field that was written while applying the entries which the snapshot replaces, but was not
+//! restored.
 
 use peerscope_format::vocabulary::Kind;
 

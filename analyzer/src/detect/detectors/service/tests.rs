@@ -1,4 +1,4 @@
-//! Builds variants of the detectors' examples.
+//! A test helper for the detectors of Raft-based services. It builds variants of a detector's example trace.
 
 use crate::detect::registry;
 use crate::testing::verdict::check;

@@ -1,4 +1,5 @@
-//! A service submits or executes a request as another operation.
+//! The `wrong-operation-executed` detector: reports a Raft-based service that submits or executes a client request as a
+//! different operation, such as a Put as an Append.
 
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;

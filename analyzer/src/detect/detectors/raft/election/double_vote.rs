@@ -1,8 +1,7 @@
-//! A peer votes for two candidates in one term.
+//! The `double-vote` detector: reports a Raft peer that votes for two candidates in one term.
 //!
-//! Order does not matter here: one term has room for one vote, whichever came first and however often the peer was
-//! restarted between. A vote that was read back from disk was given before. One that a crash took away before anybody was told of it
-//! was never given.
+//! A peer has one vote per term, so neither the order of the votes nor restarts between them matter. A vote restored
+//! from disk counts as cast earlier. A vote does not count if a crash erased it before it was persisted or sent.
 
 use std::cell::OnceCell;
 
@@ -65,10 +64,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// What makes a vote more than a thought: it is on the disk, or somebody was told of it.
+/// Determines whether a vote took effect, by being persisted or sent to another peer.
 struct Given<'f, 't> {
     facts: &'f Facts<'t>,
-    /// By peer: what it persisted and granted, and whom it asked to vote for it as it does itself. Only asked for where there are two votes.
+    /// For each peer: the events that persist state, grant a vote or request votes. Built only if a peer has two votes.
     by_peer: OnceCell<FxHashMap<PeerId, Vec<EventId>>>,
 }
 
@@ -94,7 +93,7 @@ impl Given<'_, '_> {
         })
     }
 
-    /// Whether a crash took the vote away before anybody knew of it. Of whom nothing is known to be durable, all may be.
+    /// Whether a crash erased the vote before it took effect. If a peer records no `persist`, any vote may be durable.
     fn is_forgotten(&self, vote: &Ballot) -> bool {
         let trace = self.facts.trace();
         if self.facts.stops().before(trace.event(vote.event)).is_some() {

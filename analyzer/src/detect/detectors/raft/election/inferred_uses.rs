@@ -1,6 +1,8 @@
-//! Uses of a reply whose RPC id the recorder inferred: it took the reply that returned last on the thread.
+//! Guards the check for stale RPC replies against false positives.
 //!
-//! On a thread pool that can be another future's reply.
+//! If a program calls `reply_used!` without an RPC id, the recorder assumes the reply that returned last on that
+//! thread. On a thread pool, that can be another future's reply. This module recognizes such doubtful uses, and reports
+//! a coverage gap for them in place of a finding.
 
 use std::cell::OnceCell;
 

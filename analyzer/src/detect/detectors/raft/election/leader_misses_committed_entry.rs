@@ -1,7 +1,8 @@
-//! A peer leads a term without an entry that was committed in an earlier one.
+//! The `leader-misses-committed-entry` detector: reports a Raft leader whose log lacks an entry that was committed in
+//! an earlier term. This violates Leader Completeness.
 //!
-//! It is enough to look at the farthest index that was committed before: by Log Matching, who has that entry has all
-//! before it. Whether the leader could have known of the commit does not matter.
+//! Only the highest index committed in earlier terms is checked. By Raft's Log Matching property, a log with that entry
+//! also has all earlier ones. It does not matter whether the leader could have known of the commit.
 
 use peerscope_format::vocabulary::Kind;
 

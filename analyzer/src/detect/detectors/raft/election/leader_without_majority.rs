@@ -1,7 +1,8 @@
-//! A peer leads a term without the votes of a majority.
+//! The `leader-without-majority` detector: reports a Raft peer that becomes leader without the votes of a majority.
 //!
-//! That is proved by votes that were *not* given. So each voter counts as one who may have voted unless the trace shows
-//! all that it did in this term; and a vote counts unless it was certainly given after the claim.
+//! The proof rests on votes that were *not* cast, so missing data counts in the leader's favor. A peer counts as a
+//! possible voter unless the trace shows all that it did in the term. A recorded vote counts unless it was certainly
+//! cast after the peer became leader.
 
 use peerscope_format::vocabulary::Kind;
 
@@ -92,8 +93,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// Who may have voted for the claimant before it claimed to lead. It has its own vote unless it gave that away: not
-/// everybody writes that down.
+/// The peers whose votes may have preceded the claim to lead. The candidate's own vote counts unless it voted for
+/// another peer, because some programs do not record it.
 fn voters(facts: &Facts<'_>, claim: &Claim) -> Vec<PeerId> {
     let in_time = facts
         .ballots()
@@ -168,7 +169,7 @@ fn report(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
     finding
 }
 
-/// How many of its votes are told.
+/// The maximum number of votes shown as witnesses.
 const MOST_VOTES: usize = 6;
 
 #[cfg(test)]

@@ -1,9 +1,11 @@
-//! A peer acts on the answer to a question that it no longer asks.
+//! The `stale-reply-acted-on` detector: reports a Raft peer that acts on an RPC reply although its term or role has
+//! changed since it sent the request.
 //!
-//! Why this is an error even if nothing broke: the protocol forbids the deed itself, not only its consequence. A vote
-//! is a vote *of a term*; counted in another it is evidence of nothing, and whether two leaders came of it in this run
-//! is luck. The finding needs no threshold and no guess: the send and the use both carry the peer's current term. (A role is
-//! stated by events of its own; where one is not ordered with the use, the finding is a suspicion.)
+//! This is an error even if nothing broke, because the protocol forbids the action itself. A vote is valid only in its
+//! own term, and it is luck whether counting it in another leads to two leaders.
+//!
+//! No threshold is needed: the events that send the request and use the reply both carry the peer's current term. Roles
+//! are recorded by separate events. If those are not ordered with the use, the finding is unconfirmed.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind, ReplyUsed, RpcReply, RpcReturn};
@@ -124,19 +126,19 @@ fn only_clients_lack_a_peer(facts: &Facts<'_>) -> bool {
         && peerless.all(|event| matches!(event.body(), Body::RpcSend(body) if body.msg_term.or(event.term()).is_none()))
 }
 
-/// Why a reply is void when it is used.
+/// Why a reply is stale when it is used.
 enum Stale {
-    /// The peer has started anew since.
+    /// The peer has restarted since the request.
     Life,
-    /// The term is another.
+    /// The term has changed.
     Term { asked: Term, now: Term },
-    /// The term is the same, the role that asked is lost; whether before the use is known.
+    /// The peer has stepped down within the term. `sure` is whether that certainly happened before the use.
     Role { asked: String, now: String, sure: bool },
     /// The trace does not say which term it was.
     Unknown(PeerId),
 }
 
-/// What peers were when they asked and when they used the answer.
+/// Compares a peer's state when it sent a request with its state when it used the reply.
 struct Past<'f, 't> {
     facts: &'f Facts<'t>,
 }
@@ -179,9 +181,9 @@ impl Past<'_, '_> {
         }
     }
 
-    /// Whether the reply is used for what it says of the term itself: a refusal that carries a new term is what makes a
-    /// peer take over that term, and is no vote. It is new if the peer had not come to it by other ways before the answer
-    /// was there; a peer that had, and has stepped down, does itself no harm with it either.
+    /// Whether the reply is used only to learn of a higher term, which a rejection is meant for. That holds if the peer
+    /// had not reached the term before the reply arrived. If it had, the use is still harmless once it has stepped
+    /// down.
     fn is_news(&self, rpc: &Rpc<'_>, send: EventId, used: EventId) -> bool {
         let trace = self.facts.trace();
         let (asked, view) = (trace.event(send).term(), trace.event(used));
@@ -216,8 +218,8 @@ fn is_passive(role: &str) -> bool {
     matches!(role, "follower" | "learner")
 }
 
-/// What the answer says: its term, and whether it grants what was asked for. Each may stand where the answer was given or
-/// where it came; of several handlers' answers it is unknown which one came.
+/// The term of the reply, and whether it grants the request. Either side may have recorded these. If several handlers
+/// replied, all replies are returned, because it is unknown which one arrived.
 fn answers(facts: &Facts<'_>, rpc: &Rpc<'_>) -> impl Iterator<Item = (Option<Term>, Option<bool>)> {
     let trace = facts.trace();
     let back = rpc.return_.and_then(|back| trace.event(back).typed::<RpcReturn<'_>>()).unwrap_or_default();
@@ -280,15 +282,14 @@ fn report(past: &Past<'_, '_>, rpc: &Rpc<'_>, send: EventId, used: EventId, stal
     finding
 }
 
-/// How many changes between the send and the use are told.
+/// The maximum number of changes shown between the request and the use of its reply.
 const MOST_CHANGES: usize = 3;
 
-/// Peers that get answers in a program that never says when it acts on one. An answer that was given counts as one that was
-/// got where the peer never says what it gets.
+/// A coverage gap for peers that receive replies in a program that never records `reply.used`. If a peer records no
+/// `rpc.return`, a reply that was sent counts as received.
 ///
-/// That is a question of the program, thus of the file, and not of the single peer: "an answer without it was ignored, if
-/// this kind is written at all". A peer that lost every election it stood for, or that rightly ignored its late votes,
-/// got answers and used none.
+/// This is decided per trace file, not per peer. Once a program records `reply.used` at all, a reply without it was
+/// ignored. A peer may rightly use none, for example if it lost every election or all its votes came late.
 fn uses_unseen(facts: &Facts<'_>) -> Option<Gap> {
     let trace = facts.trace();
     let uses = trace.events_of(&[Kind::ReplyUsed]);
@@ -336,8 +337,8 @@ fn uses_unnamed(facts: &Facts<'_>) -> Option<Gap> {
     })
 }
 
-/// Answers that came as one-way messages, of which some do not say in which term they were given; and peers that get messages, have
-/// a role or a term, and never say what they act on.
+/// Coverage gaps for replies that are one-way messages: some have no recorded term, or a peer with a role or term
+/// receives messages but never records `reply.used`.
 fn answers_by_message(facts: &Facts<'_>, termless: Vec<PeerId>) -> Vec<Gap> {
     // That is a question of the program as well.
     let uses = facts.trace().events_with_field(&[Kind::ReplyUsed], "msg");

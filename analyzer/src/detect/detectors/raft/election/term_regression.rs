@@ -1,8 +1,8 @@
-//! A peer's current term falls.
+//! The `term-regression` detector: reports a Raft peer whose current term decreases.
 //!
-//! The vocabulary: `term` is the peer's current term in *every* event, so a fall shows in events of any kind; it is one
-//! only if the larger term was stated before in happens-before. What only two statements of term, role or vote in unordered
-//! tasks contradict is a gap.
+//! In the trace format, `term` is the peer's current term in *every* event, so events of any kind can show a decrease.
+//! It is reported only if the event with the higher term happens-before the one with the lower term. If two changes of
+//! term, role or vote disagree but are not ordered, the result is a coverage gap.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, RangeInclusive};
@@ -51,19 +51,20 @@ Servers). Reject requests and ignore replies with a lower term.",
     run,
 };
 
-/// In how many lines with a larger term an earlier statement is looked for. More would make many unordered tasks quadratic.
+/// The maximum number of tasks searched for an earlier, higher term. With many unordered tasks, searching all would be
+/// quadratic.
 const MOST_LINES: usize = 64;
 
-/// Whether an event may be recorded after the task that it unblocks has already run. Its term may be newer than its place
-/// in the causal order.
+/// Whether an event may be recorded after the task that it unblocks has already run. Its term may be newer than its
+/// place in the causal order.
 fn is_recorded_late(event: Event<'_>) -> bool {
     matches!(event.kind(), Some(Kind::ChanNew | Kind::ChanSent | Kind::TaskWake))
 }
 
-/// A line's statements of terms larger than all before, each with the first event that made it: terms and events ascend.
+/// The successive highest terms that one task recorded, each with its first event. Both terms and events ascend.
 type Stated = Vec<(Term, EventId)>;
 
-/// What one incarnation of a peer has stated.
+/// The terms that one incarnation of a peer has recorded.
 #[derive(Default)]
 struct Life {
     lines: FxHashMap<Option<LineId>, Stated>,
@@ -78,18 +79,18 @@ struct Life {
     largest: Option<Term>,
 }
 
-/// What speaks against a term.
+/// The evidence that a term is lower than one already recorded.
 enum Against {
     /// An earlier event was in a larger term.
     Before(Term, EventId),
-    /// An event without order to this one was.
+    /// An event that is not ordered with this one was in a larger term.
     Beside,
     Nothing,
 }
 
 impl Life {
-    /// Looks for larger terms than `term` before `event`, and forgets those that it finds: each fall is told once, from
-    /// there on the smaller term is what counts.
+    /// Searches for terms above `term` that happen before `event`, and removes them. Each decrease is thus reported
+    /// once, and later events are compared with the lower term.
     fn against(&mut self, facts: &Facts<'_>, term: Term, event: Event<'_>) -> Against {
         let own = event.line();
         let higher =
@@ -172,7 +173,7 @@ impl Life {
     }
 }
 
-/// Heads of events that were heard when no term was larger than theirs: as long as none has become so, they say nothing new.
+/// The event scopes already seen while their term was the highest. They can be skipped until a higher term appears.
 struct Known {
     /// By base scope: the number of its life.
     lives: Vec<u32>,
@@ -196,8 +197,8 @@ impl Known {
     }
 }
 
-/// By base scope: the part of the trace in which its peer's incarnation has had all its lower terms and none of its higher
-/// terms. Only events outside it can take part in a regression.
+/// By base scope: the part of the trace in which its peer's incarnation has had all its lower terms and none of its
+/// higher terms. Only events outside it can take part in a regression.
 fn in_order(trace: &Trace) -> Vec<RangeInclusive<EventId>> {
     let key = |scope: &Scope| Some(((scope.peer?, scope.incarnation), scope.term?));
     let mut spans = FxHashMap::default();
@@ -286,9 +287,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// Terms outlive an incarnation, but peers begin in term 0 before they have read theirs, and a program that reads it back
-/// without saying `restored` looks like one that has forgotten it. So a life that begins below where the last one ended is
-/// no finding; and it is not clean.
+/// A coverage gap for peers that restart in a lower term than they had before. This is not a finding: a peer starts in
+/// term 0 until it has read its state, and a program that omits `restored` looks as if it had lost its term.
 fn forgotten(facts: &Facts<'_>, lives: &BTreeMap<(PeerId, u64), Life>) -> Option<Gap> {
     let mut peers = Vec::new();
     let mut earlier: Option<(PeerId, Term)> = None;
@@ -306,7 +306,7 @@ fn forgotten(facts: &Facts<'_>, lives: &BTreeMap<(PeerId, u64), Life>) -> Option
     Some(gap.advise("mark state read from disk as `restored`"))
 }
 
-/// In how many terms at most the peer is said to be once more.
+/// The maximum number of terms that a finding marks as entered a second time.
 const MOST_TERMS: usize = 16;
 
 fn report(facts: &Facts<'_>, (from, earlier): (Term, EventId), (to, later): (Term, EventId)) -> Finding {

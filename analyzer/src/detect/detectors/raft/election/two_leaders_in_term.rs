@@ -1,10 +1,10 @@
-//! Two peers claim the leadership of one term.
+//! The `two-leaders-in-term` detector: reports two Raft peers that claim to lead the same term.
 //!
-//! A claim is a `role` event that says leader, or a deed as leader after the leader's term has risen without a new role
-//! (the vocabulary: such a leader leads no longer). One peer that claims a term in two incarnations claims it once.
+//! A *claim* is a `role` event that says leader. It is also a claim if a leader keeps acting as one after its term has
+//! risen, without recording a new role. A peer that claims a term again after a restart counts once.
 //!
-//! Some systems tell leaders apart by term *and* peer, so that a term may have several. Their traces say so in the
-//! header: `"meta":{"leader-id":"term,peer"}`; then there is nothing to find here.
+//! Some systems identify a leader by term *and* peer, so a term may have several. Their traces declare
+//! `"meta":{"leader-id":"term,peer"}` in the header, and this detector does not apply to them.
 
 use std::collections::BTreeMap;
 
@@ -82,21 +82,21 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// How many witnesses a story has at most.
+/// The maximum number of witnesses in a finding.
 const MAX_WITNESSES: usize = 10;
 
 /// How many changes between an election and the claim are looked at: a peer may claim many terms after one election.
 const MOST_CHANGES: usize = 256;
 
-/// What a witness is to the story, the most telling first: what does not fit is left out from the end.
+/// The role of a witness in the finding, most important first. If there are too many, the last are dropped.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
     Claim,
     Election,
-    /// A vote by one who also voted for another claimant, or by a claimant for another.
+    /// A vote for one claimant by a peer that also voted for another claimant, or is one itself.
     VoteGivenAway,
     SteppingDown,
-    /// A claimant counts an answer that it asked for in another term.
+    /// A claimant counts a vote that it requested in another term.
     OldVote,
     Vote,
 }
@@ -138,7 +138,7 @@ fn report(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
     finding
 }
 
-/// `peer 0 counts the reply of RequestVote to peer 2, which it asked for in term 1, in term 2`.
+/// Describes the counting of a stale vote, as in `peer 0 counts a vote of term 1 in term 2`.
 fn old_vote(facts: &Facts<'_>, used: EventId) -> String {
     let trace = facts.trace();
     let words = Words(trace);
@@ -153,7 +153,7 @@ fn old_vote(facts: &Facts<'_>, used: EventId) -> String {
     format!("{} counts {vote}{term}", words.actor(used))
 }
 
-/// All that belongs to the story, each with its part in it.
+/// All candidate witnesses, each with its role in the finding.
 fn evidence(facts: &Facts<'_>, changes: &Changes, elections: &[Election]) -> Vec<(Part, EventId)> {
     let trace = facts.trace();
     let mut evidence = Vec::new();
@@ -225,7 +225,7 @@ fn fix(facts: &Facts<'_>, elections: &[Election]) -> String {
     "become leader only with votes from a majority in currentTerm (Figure 2, Candidates)".into()
 }
 
-/// Where a claim could stand that is not seen.
+/// The coverage gaps that could hide a claim.
 fn gaps(facts: &Facts<'_>) -> Vec<Gap> {
     let mut gaps: Vec<Gap> = gaps::silent(facts).into_iter().collect();
     gaps.extend(roles_unseen(facts));
@@ -239,8 +239,8 @@ fn gaps(facts: &Facts<'_>) -> Vec<Gap> {
     gaps
 }
 
-/// Peers that state terms or votes and never a role. Such a peer may have led all the while. It has not if it writes its votes
-/// and never voted for itself: who stands for election does that first; unless it does what only leaders do.
+/// A coverage gap for peers that record terms or votes but no role, and so may have been leader. A peer is exempt if it
+/// records its votes, never voted for itself, and does nothing that only leaders do.
 fn roles_unseen(facts: &Facts<'_>) -> Option<Gap> {
     let (trace, coverage) = (facts.trace(), facts.coverage());
     let roleless = |peer: &PeerId| {
@@ -289,7 +289,7 @@ fn members_unseen(facts: &Facts<'_>) -> Option<Gap> {
     Some(gap.advise("if it runs in another process, pass that trace too"))
 }
 
-/// Words for roles that the vocabulary does not know: whether they mean a leader is unknown.
+/// A coverage gap for role names that the trace format does not define, since they might mean leader.
 fn strange_roles(facts: &Facts<'_>) -> Option<Gap> {
     const MOST: usize = 4;
     let strange = facts.roles().unknown_words();

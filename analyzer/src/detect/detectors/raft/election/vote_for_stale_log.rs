@@ -1,7 +1,9 @@
-//! A peer votes for a candidate whose log is behind its own.
+//! The `vote-for-stale-log` detector: reports a Raft peer that votes for a candidate whose log is less up-to-date than
+//! its own.
 //!
-//! The voter's log is taken as short as it may have been, the candidate's as long as it was or ever said in this term. Its request
-//! alone can understate it, because a solution may count its indexes from 0.
+//! Any doubt counts in the voter's favor. The voter's log is taken to be as short as the trace allows. The candidate's
+//! is taken to be the longest that it recorded or advertised in this term. Its request alone can understate it, because
+//! an implementation may count indexes from 0.
 
 use peerscope_format::value::{Id, LogIndex, Term};
 use peerscope_format::vocabulary::{Body, Kind};
@@ -50,7 +52,8 @@ voter's (Figure 2, RequestVote, step 2; section 5.4.1).",
     run,
 };
 
-/// The last entry of a candidate's log, and where it said so: term first, as logs are compared.
+/// The term and index of a candidate's last entry, and the event that shows them. The term comes first, as it does when
+/// logs are compared.
 type Last = (Term, u64, EventId);
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
@@ -68,8 +71,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// Of the votes of one peer in one term, the first for each other candidate. To say it again later, with a log that has
-/// grown since, is no new vote; nor is what was read back.
+/// The first vote for each other candidate, among one peer's votes in one term. Repeating a vote after the log has
+/// grown is not a new vote, and neither is restoring it from disk.
 fn first_for_each(ballots: &[Ballot]) -> impl Iterator<Item = &Ballot> {
     let is_first = |place: &usize| {
         let ballot = &ballots[*place];
@@ -81,11 +84,11 @@ fn first_for_each(ballots: &[Ballot]) -> impl Iterator<Item = &Ballot> {
     (0..ballots.len()).filter(is_first).map(|place| &ballots[place])
 }
 
-/// How many earlier votes of a term are looked at. Whoever gives more of them has other troubles.
+/// The maximum number of earlier votes examined in a term. A peer that casts more has other bugs.
 const MAX_EARLIER_VOTES: usize = 64;
 
-/// By candidate and term: the most that it said of its log in a request of that term. Leaders say such things too, of
-/// their snapshots, which are not meant.
+/// For each candidate and term: the most up-to-date last entry that it advertised in a request. Leaders send the same
+/// fields with snapshots, and those are left out.
 fn claimed(facts: &Facts<'_>) -> FxHashMap<(PeerId, Term), Last> {
     let trace = facts.trace();
     let mut claimed: FxHashMap<(PeerId, Term), Last> = FxHashMap::default();

@@ -1,4 +1,5 @@
-//! A peer keeps taking part in replication and never applies entries that it has committed.
+//! The `apply-stalled` detector: reports a Raft peer that keeps taking part in replication but never applies entries
+//! that it has committed.
 //!
 //! A state machine may be slow, so entries that are applied late are not reported.
 
@@ -110,8 +111,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// Whether applying the backlog would have left an event: many programs record none for no-op and configuration entries.
-/// `applied` has the indexes that any peer of the cluster applied.
+/// Whether applying the backlog would have left an event: many programs record none for no-op and configuration
+/// entries. `applied` has the indexes that any peer of the cluster applied.
 fn would_be_recorded(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>, applied: &BTreeSet<u64>) -> bool {
     let failed = stalls::test_failed(facts, backlog.since);
     let is_instrumented =

@@ -1,4 +1,8 @@
-//! The commit index of a leader or a follower stays put although Figure 2 requires it to advance.
+//! The `commit-stalled` detector: reports a Raft leader or follower whose commit index does not advance although Figure
+//! 2 of the Raft paper requires it to.
+//!
+//! The delay is measured in completed round trips, so that a slow machine does not look like a bug. A cluster's only
+//! voter has no round trips, and is checked by elapsed time.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;

@@ -1,11 +1,12 @@
-//! Term after term has its election, and none a leader.
+//! The `election-livelock` detector: reports consecutive Raft terms that all end in a split vote and elect no leader.
 //!
-//! Where the network is at fault, or a peer is away, votes are split by no mistake of the peers: only terms count in
-//! which no fault was in force and no request was lost. A peer that is cut off raises its term for ever, and rightly
-//! so: only terms count in which a majority voted, so that somebody could have been elected. And where one had the
-//! majority, and the network lost the answers, nobody was at fault. Peers that are all cut off vote for themselves, too: that the
-//! requests of a term arrived must be in the trace. If a test fails without a leader, terms in which a majority could communicate
-//! count despite faults.
+//! Failed elections are often not the peers' fault, so a term counts only under these conditions:
+//!
+//! - No injected fault was active and no request was lost. If a test fails without a leader, terms in which a majority
+//!   could communicate count despite faults.
+//! - A majority voted, so a leader could have been elected. A partitioned peer rightly raises its term forever.
+//! - No candidate won a majority. If one did, the network may have lost the replies.
+//! - The trace shows that vote requests arrived. Peers that are all partitioned vote for themselves too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -120,7 +121,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// Whether nobody led between two terms, as far as the trace can know: whoever did may be among what is missing.
+/// Whether the trace shows that no peer led between the two terms. Lost events could hide a leader.
 fn follows(facts: &Facts<'_>, led: &BTreeSet<Term>, last: (Term, &Votes), next: (Term, &Votes)) -> bool {
     let until = next.1.iter().map(|(.., vote)| *vote).max().unwrap_or(EventId(0));
     let is_whole = |(.., vote): &(PeerId, PeerId, EventId)| !facts.losses().may_hide(facts.trace().event(*vote), until);
@@ -137,16 +138,16 @@ fn led(facts: &Facts<'_>) -> BTreeMap<Group, BTreeSet<Term>> {
     led
 }
 
-/// What keeps peers from electing somebody, and is no mistake of theirs.
+/// The causes of a failed election that are not the peers' fault.
 struct Excuses {
-    /// By test; those of none concern all.
+    /// The injected faults, by test. Faults outside any test apply to all.
     faults: BTreeMap<Option<TestId>, Faults>,
     /// The terms of which a request never arrived.
     lost: BTreeMap<Group, BTreeSet<Term>>,
     /// The terms of which some request arrived.
     heard: BTreeMap<Group, BTreeSet<Term>>,
-    /// The final leaderless terms of failed tests in which every candidate that got a reply heard from a majority in time.
-    /// No fault excuses these.
+    /// The final leaderless terms of failed tests in which every candidate that got a reply heard from a majority in
+    /// time. No fault excuses these.
     connected: BTreeSet<(Group, Term)>,
 }
 
@@ -200,7 +201,7 @@ impl Excuses {
         Excuses { faults, lost, heard, connected }
     }
 
-    /// Whether somebody was asked for its vote: it may have said so by voting for another.
+    /// Whether a vote request of the term arrived. A vote for another peer also shows that.
     fn is_heard(&self, group: Group, term: Term, votes: &Votes) -> bool {
         votes.iter().any(|(voter, candidate, _)| voter != candidate)
             || self.heard.get(&group).is_some_and(|heard| heard.contains(&term))
@@ -283,8 +284,8 @@ fn evaluate(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool
     Some(finding)
 }
 
-/// The locks for which peers had to wait that were asked for their votes in these terms: what kept those kept the votes. `vote` is one of
-/// them all, and says whose terms are meant.
+/// The lock holds that blocked request handlers in these terms, and so delayed the votes. `vote` is any vote of these
+/// terms, and identifies the test and the cluster.
 fn held_up(facts: &Facts<'_>, vote: EventId, terms: RangeInclusive<Term>) -> Vec<(Object, EventId)> {
     let trace = facts.trace();
     let group = |event: EventId| (trace.event(event).test(), trace.event(event).cluster());

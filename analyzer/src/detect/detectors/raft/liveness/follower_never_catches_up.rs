@@ -1,4 +1,5 @@
-//! A follower replies to its leader round after round, and its log gets no closer to the leader's.
+//! The `follower-never-catches-up` detector: reports a lagging Raft follower that replies to its leader in many
+//! consecutive round trips, while its log gets no closer to the leader's.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
@@ -186,7 +187,8 @@ impl Handling {
     }
 }
 
-/// The snapshot that the follower acknowledged last before the stall, if it still lacks the entries when it rejects a request.
+/// The snapshot that the follower acknowledged last before the stall, if it still lacks the entries when it rejects a
+/// request.
 fn dropped_snapshot<'r>(facts: &Facts<'_>, link: &'r Link, first: &Round, rejected: &Round) -> Option<&'r Round> {
     let mut earlier = link.rounds[..link.rounds.partition_point(|round| round.returned < first.returned)].iter();
     let snapshot = earlier.rfind(|round| round.reply == Reply::Accepted && round.request != Request::Heartbeat)?;

@@ -1,4 +1,5 @@
-//! A leader keeps sending in its term although the replies carry a higher one.
+//! The `higher-term-ignored` detector: reports a Raft leader that keeps sending requests in its old term, although many
+//! replies carry a higher term and should have made it step down.
 
 use rustc_hash::FxHashMap;
 

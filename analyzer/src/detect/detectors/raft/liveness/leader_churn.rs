@@ -1,7 +1,8 @@
-//! One leader after another is deposed, with no fault or lost request to explain it.
+//! The `leader-churn` detector: reports several Raft leaders in a row that are deposed by a new election, with no
+//! injected fault or lost request to explain it.
 //!
-//! An overloaded machine also delays heartbeats. Unless the challengers had just received one, the churn is therefore
-//! reported only if it lasts until a test fails.
+//! An overloaded machine also delays heartbeats. Unless the peers that started the elections had just received a
+//! heartbeat, the churn is therefore reported only if it lasts until a test fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 

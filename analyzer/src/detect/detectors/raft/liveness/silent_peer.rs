@@ -1,4 +1,7 @@
-//! A test finds no leader or no agreement while a connected peer sends no heartbeats, or starts no election.
+//! The `silent-peer` detector: explains a Raft test that fails for lack of a leader or of agreement.
+//!
+//! It reports a leader that sends no heartbeats to a connected follower, or a connected majority that has no leader and
+//! starts no election. The finding shows what the task that should have sent the request did last.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;

@@ -1,6 +1,7 @@
-//! A leader searches for the end of a follower's matching log one entry per round trip.
+//! The `slow-log-backtracking` detector: reports a Raft leader that searches for the end of a follower's matching log
+//! by going back only one entry per round trip.
 //!
-//! Figure 2 allows this, so it is an error only if a test fails before the search ends.
+//! Figure 2 of the Raft paper allows this, so it is an error only if a test fails before the search ends.
 
 use rustc_hash::FxHashMap;
 

@@ -1,4 +1,7 @@
-//! A test's speed limit fails because most of each operation's time passes between two of its steps.
+//! The `slow-operations` detector: explains why a test found the client operations of a Raft service too slow.
+//!
+//! It follows each operation through its steps: call, append, send, reply, commit, apply and return. It reports the
+//! wait between two steps that takes more than half of the total time.
 
 use peerscope_format::vocabulary::Kind;
 

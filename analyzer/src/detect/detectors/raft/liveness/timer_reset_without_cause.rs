@@ -1,8 +1,9 @@
-//! A peer resets its election timer for a request that gives no reason to.
+//! The `timer-reset-without-cause` detector: reports a Raft peer that resets its election timer while it refuses a vote
+//! or rejects a stale leader.
 //!
-//! Judged are handlers in which nothing else happens that could be one: the peer neither grants the vote nor changes
-//! its term or role. Some begin anew with each new term, and that does no harm as long as somebody wins soon. But where a peer
-//! refuses one candidate after the other, and puts off its own election for each, it has no turn itself.
+//! A handler is checked only if nothing else in it could justify the reset, such as a granted vote or a change of term
+//! or role. Some implementations reset the timer in every new term, which is harmless if a leader is soon elected. That
+//! is reported only if the peer refuses several candidates in a row and postpones its own election each time.
 
 use std::collections::BTreeMap;
 
@@ -54,14 +55,14 @@ In RPC handlers, reset the election timer only when granting a vote, or in Appen
     run,
 };
 
-/// A request that gives no reason, unless something else in its handler does.
+/// A request that does not justify a reset, unless something else in its handler does.
 #[derive(Clone, Copy)]
 enum Void {
     Vote,
     Entries(Term),
 }
 
-/// What a peer handles in a line.
+/// The request that a task is currently handling.
 #[derive(Clone, Copy)]
 struct Handled {
     request: EventId,
@@ -71,13 +72,13 @@ struct Handled {
     is_new_term: bool,
 }
 
-/// What a peer has done of late.
+/// The recent history of a peer and its election timer.
 #[derive(Default)]
 struct Past {
     /// When its timer fires, as it was set last.
     deadline: Option<u64>,
     is_follower: bool,
-    /// Candidates of new terms that it refused, each with the reset for it, since it had any reason to wait.
+    /// The refused vote requests of new terms, each with its reset, since the peer last had a valid reason to wait.
     refusals: Vec<(EventId, EventId)>,
 }
 
@@ -88,9 +89,9 @@ struct Walk<'f, 't> {
     peers: FxHashMap<PeerId, Past>,
     /// Peers that never say whether they grant what they are asked for.
     unrecorded: Vec<PeerId>,
-    /// By peer and sort of request: the first, and how many there are.
+    /// For each peer and kind of request: the first unjustified reset, and their number.
     found: BTreeMap<(PeerId, bool), (Handled, EventId, usize)>,
-    /// By peer: the first row of refusals, and how long it is.
+    /// For each peer: the first streak of refusals, and its length.
     rows: BTreeMap<PeerId, (Vec<(EventId, EventId)>, usize)>,
 }
 
@@ -175,7 +176,7 @@ impl Walk<'_, '_> {
         }
     }
 
-    /// A new term is a reason now and then.
+    /// Notes that the request brought a new term, which justifies a reset unless it keeps recurring.
     fn new_term(&mut self, line: (LineId, PeerId)) {
         if let Some(handled) = self.lines.get_mut(&line) {
             handled.is_new_term = true;
@@ -212,12 +213,12 @@ impl Walk<'_, '_> {
     }
 }
 
-/// How many refusals of a row are told.
+/// The maximum number of refusals shown for one streak.
 const MAX_SHOWN: usize = 3;
 
 impl Past {
-    /// Whether the timer fires when it would have done so anyway. Some set it anew with what is left of its time; some ns pass
-    /// between their look at the clock and the event.
+    /// Whether the timer's deadline is unchanged. Some implementations set it again to its remaining time. The
+    /// comparison allows for the delay between reading the clock and recording the event.
     fn is_same(&mut self, event: Event<'_>, after: Option<u64>) -> bool {
         let deadline = after.map(|after| event.ts().saturating_add(after));
         let before = deadline.and_then(|deadline| self.deadline.replace(deadline));
@@ -241,7 +242,7 @@ fn resets(facts: &Facts<'_>, event: Event<'_>) -> Option<Option<u64>> {
     (is_known || name.is_some_and(is_election_name)).then_some(after)
 }
 
-/// Whether the request gives no reason by itself. The answers of one's own requests are no requests.
+/// Classifies a request that does not itself justify a reset. Returns `None` for other requests and for replies.
 fn void(event: Event<'_>) -> Option<Void> {
     let (method, msg_term, asks, leads) = match event.body() {
         Body::RpcRecv(body) => {
@@ -263,7 +264,7 @@ fn void(event: Event<'_>) -> Option<Void> {
     (asks && is_vote).then_some(Void::Vote)
 }
 
-/// Whether an answer says yes, as far as it says anything.
+/// Whether a reply grants or accepts its request, if that is recorded.
 fn grants(event: Event<'_>) -> Option<bool> {
     match event.body() {
         Body::RpcReply(body) => body.granted.or(body.success),
@@ -380,8 +381,8 @@ mod tests {
         handler(append, "", r#""success":false"#, "clean timer-reset-without-cause");
     }
 
-    /// Peer 1, a follower, is asked for its vote by the candidates of terms 6, 7, ... and refuses each. Between the second and the
-    /// third this happens.
+    /// Peer 1, a follower, is asked for its vote by the candidates of terms 6, 7, ... and refuses each. Between the
+    /// second and the third this happens.
     fn refuses(candidates: u64, between: &str, verdict: &str) {
         let refusal = |number: u64| {
             let (ts, term) = (number * 10, 5 + number);

@@ -1,4 +1,7 @@
-//! A test's limit on RPCs or their size fails because one line sends too often, or repeats acknowledged entries.
+//! The `too-many-requests` detector: explains why a Raft test exceeded its limit on the number or size of RPCs.
+//!
+//! It reports a source line that sends requests too often, or a leader that resends entries which the follower has
+//! already acknowledged.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,8 @@
-//! No leader is elected because peers refuse votes that Figure 2 requires them to grant.
+//! The `vote-refused-without-cause` detector: reports Raft elections that keep failing because a peer refuses votes
+//! which Figure 2 of the Raft paper requires it to grant.
+//!
+//! A refusal counts if the peer has not voted in that term and the candidate's log is at least as up-to-date as its
+//! own.
 
 use std::collections::BTreeMap;
 

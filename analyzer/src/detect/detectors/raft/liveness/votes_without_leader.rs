@@ -1,4 +1,5 @@
-//! Candidates receive the votes of a majority and do not become leader.
+//! The `votes-without-leader` detector: reports Raft candidates that receive the votes of a majority and still do not
+//! become leader.
 
 use peerscope_format::vocabulary::Kind;
 
@@ -76,7 +77,8 @@ fn won<'r>(facts: &Facts<'_>, candidate: &'r Sender) -> Option<Won<'r>> {
     is_candidate(candidate.first).then_some(Won { candidate, votes, decided, in_time })
 }
 
-/// Follows a reply through the peer's channels for up to `limit` ns: an event loop cannot count a vote that is still queued.
+/// Follows a reply through the peer's channels for up to `limit` ns: an event loop cannot count a vote that is still
+/// queued.
 fn dequeued(facts: &Facts<'_>, returned: EventId, limit: u64) -> EventId {
     const MAX_EDGES: usize = 4096;
     let trace = facts.trace();

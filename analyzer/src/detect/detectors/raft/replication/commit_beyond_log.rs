@@ -1,7 +1,8 @@
-//! A follower commits up to an index that its log does not reach, or that its leader has not compared.
+//! The `commit-beyond-log` detector: reports a Raft follower that commits an index beyond the end of its log, or beyond
+//! the entries that the leader's request has verified.
 //!
-//! Some tell a commit before the entries that came with it, so the log counts as it is at the end of the step. A leader is not
-//! judged: it may hold in memory what it has yet to write.
+//! Some programs record the commit before the entries that arrived with it, so the log is examined at the end of the
+//! step. Leaders are not checked, because a leader may hold entries in memory that it has not yet written.
 
 use std::collections::BTreeMap;
 
@@ -182,8 +183,8 @@ mod tests {
         );
     }
 
-    /// Peer 2 has entry 1, and entry 2 of a leader that is gone. The leader of term 2 asks, `compares` being what it speaks of, and
-    /// peer 2 commits both.
+    /// Peer 2 has entry 1, and entry 2 of a leader that is gone. The leader of term 2 asks, `compares` being what it
+    /// speaks of, and peer 2 commits both.
     fn commits_both(before: &str, compares: &str, verdict: &str) {
         check_ended(&format!(
             r#"

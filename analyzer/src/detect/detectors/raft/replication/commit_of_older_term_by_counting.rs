@@ -1,7 +1,8 @@
-//! A leader commits an entry of an older term since a majority has it: the mistake of the paper's Figure 8.
+//! The `commit-of-older-term-by-counting` detector: reports a Raft leader that commits an entry of an earlier term just
+//! because a majority stores it. This is the bug in Figure 8 of the Raft paper.
 //!
-//! Some move the commit index one entry at a time. So what counts is the last commit of a step: if that is of the
-//! leader's own term, the older ones were committed with it.
+//! Some implementations advance the commit index one entry at a time, so only the last commit of a step is checked. If
+//! that entry is of the leader's own term, the older ones were rightly committed with it.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
@@ -95,7 +96,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// Whether anybody writes `commit` where its commit index stays as it was.
+/// Whether any peer records a `commit` that leaves its commit index unchanged.
 fn restates(facts: &Facts<'_>) -> bool {
     let mut commits = facts.steps().of(Advanced::Commit);
     commits.any(|advance| advance.from.is_some_and(|from| from.index == advance.to.index))
@@ -224,7 +225,8 @@ mod tests {
         );
     }
 
-    /// Peer 0, of which the trace does not show how far it had come, leads term 4, and its first commit is of an entry of term 2.
+    /// Peer 0, of which the trace does not show how far it had come, leads term 4, and its first commit is of an entry
+    /// of term 2.
     fn first_commit(then: &str, verdict: &str) {
         check_ended(&format!(
             r#"

@@ -1,4 +1,4 @@
-//! A peer's commit index falls.
+//! The `commit-regression` detector: reports a Raft peer whose commit index decreases without a restart in between.
 
 use peerscope_format::vocabulary::Kind;
 

@@ -1,8 +1,10 @@
-//! An entry is committed that no majority can have.
+//! The `commit-without-quorum` detector: reports a Raft entry that is committed before a majority stores it.
 //!
-//! That is proved by logs into which the entry had certainly *not* come. A voter whose log is not known all the way
-//! counts as one that has it. Judged is each step of a leader; of followers, whose leader may not be in the trace, only who
-//! commits an index first: what they learn of it later says nothing new.
+//! The proof rests on logs that certainly did *not* contain the entry. A voter whose log is not fully recorded counts
+//! as having it.
+//!
+//! Every commit of a leader is checked. A follower's leader may not be in the trace, so a follower is checked too, but
+//! only if it is the first to commit an index. Later commits of that index add no information.
 
 use std::cell::LazyCell;
 
@@ -147,8 +149,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// Whether the peers of the first few `copies` are a quorum. That takes more than a `minority`, and two peers: a sole copy
-/// needs the check for acknowledgments.
+/// Whether the peers of the first few `copies` are a quorum. That takes more than a `minority`, and two peers: a sole
+/// copy needs the check for acknowledgments.
 fn reaches_quorum(
     copies: impl Iterator<Item = Entry>,
     minority: usize,
@@ -161,7 +163,7 @@ fn reaches_quorum(
     })
 }
 
-/// The entry in all logs into which it may have come before it was committed.
+/// The copies of the entry that may have been appended before the commit.
 fn copies(facts: &Facts<'_>, advance: &Advance, entry: &Entry) -> Vec<Entry> {
     let all: Vec<_> = facts.logs().copies(entry).collect();
     let is_restored = |copy: &Entry| facts.trace().event(copy.event).restored();
@@ -194,7 +196,7 @@ fn saves_at_once(facts: &Facts<'_>, commit: EventId) -> bool {
     }
 }
 
-/// How many of the entry's copies are told.
+/// The maximum number of copies shown as witnesses.
 const MOST_COPIES: usize = 6;
 
 fn report(

@@ -1,7 +1,9 @@
-//! An entry that was committed is gone, or another one is committed in its place.
+//! The `committed-entry-lost` detector: reports a Raft peer that removes or overwrites a committed entry, and two peers
+//! that commit different entries at one index.
 //!
-//! A log may be cut short and written again within one step; what counts is what stands there when the peer does
-//! something else. That a restart brings back less than was committed proves nothing: the others may have kept it.
+//! A log may be truncated and rewritten within one step, so it is examined only when the peer moves on to something
+//! else. A restart that restores fewer entries than were committed is not reported, because other peers may still have
+//! them.
 
 use std::collections::BTreeMap;
 
@@ -70,7 +72,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// What a peer removed of what it knew to be committed.
+/// Reports an entry that the peer removed or overwrote although it knew the entry was committed.
 fn removed(facts: &Facts<'_>, run: &Run, committed: Mark, unsure: &mut Unsure) -> Option<Finding> {
     let (before, after) = (facts.logs().before(run.peer, run.first)?, facts.logs().at(run.peer, run.last)?);
     let (had, has) = first_lost(&before, &after, run.from, committed.index)?;
@@ -117,8 +119,8 @@ fn finish(facts: &Facts<'_>, finding: &mut Finding, peers: Vec<PeerId>) {
     finding.suffers = vec![(Object::History(scope), finding.key_event())];
 }
 
-/// Pairs of peers that committed different entries. Each is compared with who had come farthest in its cluster, at the
-/// smaller of both indexes: by Log Matching, what is the same there is the same before.
+/// Finds pairs of peers that committed different entries. Each commit is compared with the highest one so far in its
+/// cluster, at the lower of the two indexes. By Log Matching, logs that agree there also agree before it.
 fn contradictions(facts: &Facts<'_>, commitments: &Commitments, unsure: &mut Unsure) -> Vec<Finding> {
     // By cluster, with the peer's log at that moment.
     let mut farthest: FxHashMap<u32, (Commitment, Option<Log<'_>>)> = FxHashMap::default();

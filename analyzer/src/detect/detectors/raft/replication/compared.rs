@@ -1,7 +1,8 @@
-//! Up to where a leader has compared a follower's log with its own, and who commits farther than that.
+//! Finds Raft followers that commit entries which their leader has not verified, for the `commit-beyond-log` detector.
 //!
-//! A request speaks of entries up to `prev_index` + `count`. Who takes it has the leader's entries up to there; behind, its log may
-//! end with what another leader gave it. Only a log that ends with an entry of the current term is the leader's as a whole.
+//! An AppendEntries request covers the entries up to `prev_index` + `count`. A follower that accepts it matches the
+//! leader up to that index. After it, the follower's log may still hold entries from another leader. The whole log is
+//! known to match only if it ends with an entry of the current term.
 
 use peerscope_format::value::{LogIndex, Term};
 use peerscope_format::vocabulary::{Body, Kind, RpcSend};
@@ -10,28 +11,28 @@ use rustc_hash::FxHashMap;
 use crate::facts::{Advance, Advanced, Entry, Facts, Mark};
 use crate::model::{Event, EventId, LineId, PeerId};
 
-/// A follower commits an entry that its leader has not compared.
+/// A follower's commit of an entry that its leader has not verified.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Uncompared {
     pub(crate) commit: Advance,
-    /// What stands there.
+    /// The entry at the committed index.
     pub(crate) entry: Entry,
-    /// The request that it goes by, and up to where that compares.
+    /// The request being handled, and the last index that it verifies.
     pub(crate) request: Mark,
-    /// Whether the log was certainly so when the peer committed.
+    /// Whether the log was certainly in this state when the peer committed.
     pub(crate) is_ordered: bool,
 }
 
-/// What a follower handles and has handled.
+/// The requests that a follower is handling or has accepted.
 #[derive(Default)]
 struct Follower {
-    /// The farthest that requests have compared which it took, in the last term in which it took any.
+    /// The latest term in which it accepted a request, and the highest index verified in that term.
     done: (Term, u64),
-    /// Requests that it handles, by their lines: up to where they compare, if they say so.
+    /// The requests in progress, one per task, each with the last index that it verifies, if recorded.
     open: Vec<(LineId, EventId, Option<u64>)>,
 }
 
-/// All commits of entries that were not compared.
+/// Finds all commits of unverified entries.
 pub(crate) fn uncompared(facts: &Facts<'_>) -> Vec<Uncompared> {
     let trace = facts.trace();
     // To say a commit index again is no commit.
@@ -100,7 +101,7 @@ impl Follower {
     }
 }
 
-/// Whether the request can be from a leader. One for a vote compares nothing, and an answer is none.
+/// Whether the event may be a leader's request, as opposed to a vote request or a reply.
 fn is_of_leader(event: Event<'_>) -> bool {
     let is_vote = |method: Option<&str>| method.is_some_and(|method| method.to_ascii_lowercase().contains("vote"));
     match event.body() {
@@ -110,7 +111,7 @@ fn is_of_leader(event: Event<'_>) -> bool {
     }
 }
 
-/// The last index of which a leader's request speaks.
+/// The last index that a leader's request covers.
 fn end(facts: &Facts<'_>, request: Event<'_>) -> Option<u64> {
     let trace = facts.trace();
     let (rpc, here) = match request.body() {

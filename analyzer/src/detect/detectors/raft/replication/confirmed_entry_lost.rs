@@ -1,7 +1,8 @@
-//! A peer removes or replaces an entry of the term in which it still is.
+//! The `confirmed-entry-lost` detector: reports a Raft follower that removes or overwrites an entry of its current
+//! term.
 //!
-//! Only the leader of that term can have given it the entry, and a leader takes nothing back. So whoever cut the log went by a
-//! request that came late, or by one of an older leader. What leaders do to their own logs is told elsewhere.
+//! Only that term's leader can have sent the entry, and a leader never retracts one. The follower must therefore have
+//! obeyed a delayed request, or one from an earlier leader. `leader-rewrote-own-log` covers the logs of leaders.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
@@ -61,7 +62,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// Whether the last entry that the peer had is of its own term: terms rise along a log.
+/// Whether the peer is not the leader, and its last entry was of its current term. Terms never decrease along a log, so
+/// the last entry is enough.
 fn has_of_own_term(facts: &Facts<'_>, rewrite: &Rewrite) -> bool {
     let event = facts.trace().event(rewrite.event);
     let last = || facts.logs().before(rewrite.peer, rewrite.event)?.reaches()?.term;
@@ -82,7 +84,7 @@ fn evaluate(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding
     Some(report(facts, run, term, &had, has.as_ref()))
 }
 
-/// The first entry of `term` that the log had before, and has no longer; and what stands in its place.
+/// The first entry of `term` that the log has lost, and the entry that replaced it, if any.
 fn lost(facts: &Facts<'_>, run: &Run, term: Term) -> Option<(Entry, Option<Entry>)> {
     let (before, after) = (facts.logs().before(run.peer, run.first)?, facts.logs().at(run.peer, run.last)?);
     let had = (run.from..).map_while(|index| before.slot(index).entry());

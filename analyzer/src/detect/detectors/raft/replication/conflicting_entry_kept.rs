@@ -1,4 +1,5 @@
-//! A follower accepts AppendEntries, although its log differs from the leader's at an index that the request covers.
+//! The `conflicting-entry-kept` detector: reports a Raft follower that accepts an AppendEntries request, although its
+//! log still differs from the leader's at an index that the request covers.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
@@ -206,7 +207,8 @@ fn report(facts: &Facts<'_>, round: &Round, received: Option<Event<'_>>, ours: &
     finding
 }
 
-/// Whether the follower may have committed or stored something for the request, or the leader may have counted the reply.
+/// Whether the follower may have committed or stored something for the request, or the leader may have counted the
+/// reply.
 fn has_effect(facts: &Facts<'_>, round: &Round) -> bool {
     let trace = facts.trace();
     let is_empty = round.last.get() <= round.prev.get() && round.leader_commit.get() == Some(0);

@@ -1,4 +1,6 @@
-//! Whether a copy of an entry was on its peer's disk when the entry was committed.
+//! Determines whether a Raft peer had persisted a log entry by the time that the entry was committed.
+//!
+//! The `commit-without-quorum` detector uses this to count only durable copies toward a majority.
 
 use peerscope_format::vocabulary::{Kind, Persist};
 use rustc_hash::FxHashMap;
@@ -47,8 +49,8 @@ impl Disks {
         Disks(disks)
     }
 
-    /// Whether the trace has the copy before `commit`, and also the write that saved it if the peer records writes. This
-    /// implies [`Disks::may_have`].
+    /// Whether the trace has the copy before `commit`, and also the write that saved it if the peer records writes.
+    /// This implies [`Disks::may_have`].
     pub(crate) fn has_earlier(&self, commit: EventId, copy: &Entry) -> bool {
         let is_saved = |disk: &Disk| disk.around(copy).2.is_some_and(|saved| saved.event < commit);
         copy.event < commit && self.0.get(&copy.peer).is_none_or(is_saved)

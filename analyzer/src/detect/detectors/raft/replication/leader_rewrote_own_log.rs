@@ -1,4 +1,5 @@
-//! A leader overwrites or removes entries of its own log.
+//! The `leader-rewrote-own-log` detector: reports a Raft leader that overwrites or removes entries of its own log. This
+//! violates Raft's Leader Append-Only property.
 
 use peerscope_format::vocabulary::Kind;
 

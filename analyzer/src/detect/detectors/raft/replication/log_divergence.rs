@@ -1,8 +1,8 @@
-//! Two logs differ where Log Matching says that they cannot.
+//! The `log-divergence` detector: reports two Raft logs that violate the Log Matching property.
 //!
-//! An index and a term name one entry for ever, and one way to it. So it is enough to compare, for each index and term,
-//! the contents and the terms of the entries right before; all else follows. Tails that differ in their terms are
-//! nothing unusual.
+//! An index and a term identify one entry and all the entries before it. For each index and term, it is therefore
+//! enough to compare the commands and the terms of the preceding entries; the rest follows by induction. Logs that end
+//! with entries of different terms are normal, and are not reported.
 
 use std::collections::BTreeMap;
 
@@ -56,7 +56,7 @@ that follow it (Figure 2, AppendEntries, steps 2 and 3). If the term had two lea
 struct Conflict {
     first: Entry,
     second: Entry,
-    /// What stands before each, if that is what differs.
+    /// The entries that precede the two, if those are what differs.
     before: Option<[Entry; 2]>,
 }
 
@@ -82,7 +82,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// The first contradiction among entries that should be one.
+/// The first contradiction among entries with the same index and term.
 fn conflict(facts: &Facts<'_>, same: impl Iterator<Item = Entry>) -> Option<Conflict> {
     let (mut known, mut led): (Option<Entry>, Option<(Entry, Entry)>) = (None, None);
     for entry in same {
@@ -103,8 +103,8 @@ fn conflict(facts: &Facts<'_>, same: impl Iterator<Item = Entry>) -> Option<Conf
     None
 }
 
-/// Entries that a peer left behind a new one which contradicts the old one there: they had come behind another. `unrecorded`
-/// are peers that may have removed them without a word.
+/// Finds old entries that a peer kept after it overwrote an earlier one with a conflicting entry. `unrecorded` collects
+/// the peers that may have removed them without recording it.
 fn left_behind(facts: &Facts<'_>, unrecorded: &mut Vec<PeerId>) -> impl Iterator<Item = Conflict> {
     let left = facts.logs().rewrites().iter().filter(|rewrite| rewrite.left.is_some()).copied();
     runs(facts, left).into_iter().filter(|run| run.is_over).filter_map(move |run| {

@@ -1,4 +1,7 @@
-//! A leader changes the membership while an earlier change may still be uncommitted.
+//! The `premature-config-change` detector: reports a Raft leader that changes the cluster's membership while an earlier
+//! change may still be uncommitted.
+//!
+//! That is the case until the leader has committed both the previous change and an entry of its own term.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,9 @@
-//! A leader takes from an answer an index that the answer does not confirm.
+//! The `stale-index-from-reply` detector: reports a Raft leader that sets a follower's `matchIndex` higher than the
+//! follower has acknowledged, or decreases it.
 //!
-//! An answer confirms what its request spoke of: all up to `prev_index` + `count`, or up to the end of a snapshot.
-//! Whoever puts in its place what the log holds by now, or lets an older answer overwrite a newer one, goes by an index
-//! that is not the follower's.
+//! A reply acknowledges only what its request covered: the entries up to `prev_index` + `count`, or up to the end of a
+//! snapshot. The usual bugs are to use the current length of the leader's log, or to let a late reply overwrite a newer
+//! one.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind, MsgRecv, Progress, RpcReply, RpcReturn, RpcSend};
@@ -50,9 +51,9 @@ struct Account {
     since: EventId,
     term: Option<Term>,
     matched: Option<Mark>,
-    /// The farthest that an answer has confirmed.
+    /// The highest index that a reply has acknowledged.
     confirmed: Option<Mark>,
-    /// Whether an answer came that does not say what it confirms.
+    /// Whether a reply arrived whose acknowledged index is not recorded.
     is_open: bool,
 }
 
@@ -79,8 +80,8 @@ impl Accounts {
         }
     }
 
-    /// The account of a leader with a follower at `event`: an empty one in each new term. A follower that restarted, or
-    /// joined anew, is counted from the beginning, and has what it had confirmed.
+    /// What a leader knows of a follower at `event`. It starts empty in each term. After a restart or a change of
+    /// configuration, `matchIndex` starts over, but earlier acknowledgments still count.
     fn of(&mut self, event: Event<'_>, term: Option<Term>, leader: PeerId, follower: PeerId) -> &mut Account {
         let renewed = [leader, follower].iter().filter_map(|peer| self.renewed.get(peer)).max();
         let account = self.by_pair.entry((leader, event.incarnation(), follower)).or_default();
@@ -190,7 +191,8 @@ fn is_followed(facts: &Facts<'_>, peer: PeerId, term: Option<Term>) -> bool {
     has_answers && facts.accounts().since(peer).is_some_and(|since| Some(since) <= term)
 }
 
-/// What the answer to a request confirms, if it does: of whom, and up to where, as far as it says so.
+/// The follower that a successful reply comes from and the index that it acknowledges, as far as they are recorded.
+/// Returns `None` if the reply acknowledges nothing.
 fn by_rpc(facts: &Facts<'_>, event: Event<'_>, body: RpcReturn<'_>) -> Option<(Option<PeerId>, Option<u64>)> {
     let trace = facts.trace();
     let Some(rpc) = body.rpc.and_then(|id| trace.tables().rpcs.get((), id)) else { return Some((None, None)) };
@@ -210,7 +212,7 @@ fn by_rpc(facts: &Facts<'_>, event: Event<'_>, body: RpcReturn<'_>) -> Option<(O
     (is_answered && !is_old).then(|| (rpc.callee, body.index.map(|index| index.0).or_else(|| sent(facts, &rpc))))
 }
 
-/// Up to which index a request speaks.
+/// The last index that a request covers.
 fn sent(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Option<u64> {
     let body: RpcSend<'_> = facts.trace().event(rpc.send.filter(|_| !rpc.ambiguous)?).typed()?;
     match (body.prev_index, body.count) {

@@ -1,7 +1,8 @@
-//! A peer answers before what it answers is durable.
+//! The `answer-before-persist` detector: reports a Raft peer that grants a vote or acknowledges entries before it has
+//! persisted them. Other peers rely on these two replies.
 //!
-//! Judged are the two answers on which others build: a granted vote, and the confirmation of entries. Who never writes
-//! `persist` cannot be judged. Whether the disk or the answer was first, only an order between the two proves.
+//! The evidence is a reply that happens-before the `persist` event, or state that is never persisted. If the two events
+//! are not causally ordered, or a peer never records `persist`, the peer cannot be checked.
 
 use peerscope_format::vocabulary::{Kind, LogAppend, LogTruncate, MsgSend, Persist, RpcReply, Snapshot};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -124,7 +125,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(walk.findings, gaps)
 }
 
-/// Peers that say what is durable, but not of what they write with events of this kind.
+/// A gap for peers whose `persist` events do not cover the state that events of `kind` change.
 fn unrecorded(facts: &Facts<'_>, kind: Kind, recording: &FxHashSet<PeerId>, what: &str) -> Option<Gap> {
     let is_blind = |peer: &PeerId| {
         let covered = facts.coverage().peer(*peer);
@@ -138,7 +139,7 @@ fn unrecorded(facts: &Facts<'_>, kind: Kind, recording: &FxHashSet<PeerId>, what
 
 struct Walk<'f, 't> {
     facts: &'f Facts<'t>,
-    /// Who says of its votes when they are durable, and who of its entries.
+    /// The peers that record when their votes are persisted, and those that do so for entries.
     of_votes: FxHashSet<PeerId>,
     of_entries: FxHashSet<PeerId>,
     /// By peer.
@@ -236,7 +237,7 @@ impl Walk<'_, '_> {
         }
     }
 
-    /// What was promised is durable now: too late if the answer went out before.
+    /// Checks a promise that `event` has just persisted. That is too late if the reply was sent first.
     fn persisted(&mut self, event: Event<'_>, peer: PeerId, promise: Promise) {
         let Some(answer) = promise.answer else { return };
         if matches!(promise.what, What::Vote { term, .. } if event.term() > Some(term)) && promise.dropped.is_some() {
@@ -249,7 +250,7 @@ impl Walk<'_, '_> {
         }
     }
 
-    /// The peer starts again: what it had promised and not persisted, it has forgotten.
+    /// Handles a restart, which loses whatever the peer had promised but not persisted.
     fn forgotten(&mut self, peer: PeerId, memory: Memory, start: EventId) {
         let trace = self.facts.trace();
         for promise in memory.unsaved() {
@@ -265,7 +266,8 @@ impl Walk<'_, '_> {
         }
     }
 
-    /// No `persist` covers the promise; `may_follow` if another task could still record one that it finished before the reply.
+    /// No `persist` covers the promise; `may_follow` if another task could still record one that it finished before the
+    /// reply.
     fn never_persisted(&mut self, peer: PeerId, promise: &Promise, may_follow: bool) {
         let Some(answer) = promise.answer else { return };
         if may_follow || !self.facts.coverage().is_whole() && !self.facts.precedes(promise.made, answer) {

@@ -1,4 +1,6 @@
-//! Two peers apply different entries at one index.
+//! The `apply-divergence` detector: reports two Raft peers that apply different entries at the same log index.
+//!
+//! It compares the term, the command digest and the client request that their `apply` events record.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
-//! A peer leaves out an entry when it applies its log.
+//! The `apply-gap` detector: reports a Raft peer that skips an entry when it applies its log.
 //!
-//! Many systems hand only commands to the state machine, and neither the empty entry of a new leader nor a change of
-//! membership. So an entry counts as left out only if another peer, or an earlier incarnation, has applied it. If others have
-//! passed over it as well, it is taken for none; if nobody else came as far, that is unknown.
+//! Many systems pass only commands to the state machine, and skip no-op entries and membership changes. An entry
+//! therefore counts as skipped only if another peer, or an earlier incarnation, applied it. If other peers skipped it
+//! too, it is assumed not to be a command. If no other peer got that far, the result is a coverage gap.
 
 use std::collections::BTreeMap;
 
@@ -44,7 +44,7 @@ Apply entries in one place: while commitIndex > lastApplied, increment lastAppli
     run,
 };
 
-/// An apply that does not follow the one before.
+/// An apply whose index does not directly follow the previous one.
 struct Jump {
     peer: PeerId,
     from: Mark,
@@ -127,7 +127,7 @@ fn first_applied(facts: &Facts<'_>, clusters: &[u32]) -> FxHashMap<u32, Applied>
     applied
 }
 
-/// By cluster and the entry behind which somebody went on: the peer, if it is the only one.
+/// For each cluster and index after which entries were skipped: the peer that skipped them, or `None` if several did.
 fn passed_over(clusters: &[u32], jumps: &[Jump]) -> FxHashMap<(u32, u64), Option<PeerId>> {
     let mut passed = FxHashMap::default();
     for jump in jumps {
@@ -148,7 +148,8 @@ fn has_another(facts: &Facts<'_>, jump: &Jump, applied: Mark) -> bool {
     })
 }
 
-/// Whether it is known that no snapshot brought the entry: this peer writes them down, or the peer had the entry itself.
+/// Whether the entry certainly did not come with a snapshot: the peer records its snapshots, or had the entry in its
+/// log.
 fn has_no_snapshot(facts: &Facts<'_>, jump: &Jump, missing: u64) -> bool {
     let log = facts.logs().at(jump.peer, jump.to.event);
     facts.coverage().peer(jump.peer).writes(Kind::Snapshot)

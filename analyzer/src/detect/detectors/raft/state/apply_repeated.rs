@@ -1,4 +1,5 @@
-//! A peer applies an entry that it has applied already.
+//! The `apply-repeated` detector: reports a Raft peer that applies a log entry twice, or after a later entry, without a
+//! restart in between.
 
 use std::cell::LazyCell;
 

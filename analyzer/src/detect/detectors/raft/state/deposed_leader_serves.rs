@@ -1,7 +1,8 @@
-//! A leader answers a client although another leads a later term by then.
+//! The `deposed-leader-serves` detector: reports a Raft leader that responds to a client although another peer already
+//! led a later term when the client's call began.
 //!
-//! That it does not know yet that it is deposed is no mistake; to answer all the same is one. Real time between the new
-//! leader and the client's call is, as for all client operations, that of one clock, or an order by messages.
+//! A leader may not yet know that it is deposed; the bug is to respond without checking. The new leader's election must
+//! provably precede the call, either by timestamps on one clock or by a chain of messages.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind, OpCall};
@@ -44,7 +45,7 @@ that expires before another leader can be elected. Respond to a write only after
     run,
 };
 
-/// Who leads when, and who claimed later terms.
+/// An index of when each peer was leader, and of when higher terms were first claimed.
 struct Terms<'f> {
     clusters: Vec<u32>,
     /// By peer: its times as leader, in their order.
@@ -119,14 +120,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// Whether a client asks for the same once more.
+/// Whether two calls request the same operation, as a retry does.
 fn is_same_call(trace: &Trace, one: EventId, other: EventId) -> bool {
     let said =
         |event| trace.event(event).typed::<OpCall<'_>>().map(|body| format!("{:?}", (body.op, body.key, body.args)));
     said(one) == said(other)
 }
 
-/// What there is to say of an answer.
+/// The result of checking one response.
 enum Served {
     Well,
     /// Another led a later term, and whether that was before the call is unknown.
@@ -151,8 +152,8 @@ impl<'f> Terms<'f> {
         Terms { clusters, leads, rises }
     }
 
-    /// In whose term a peer answers that takes itself for the leader from before the call until after the answer, and the first claim to
-    /// a later one.
+    /// If the server considered itself leader from before the call until after the response, returns that role, its
+    /// term and the first claim to a later term.
     fn rival(&self, server: PeerId, call: EventId, answer: EventId) -> Option<(&Role, Term, &Claim)> {
         let leads = self.leads.get(&server)?;
         let role = leads[..leads.partition_point(|role| role.begin < call)].last()?;

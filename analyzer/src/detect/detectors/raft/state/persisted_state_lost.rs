@@ -1,4 +1,7 @@
-//! A peer restarts without what was on its disk.
+//! The `persisted-state-lost` detector: reports a Raft peer that restarts without the term, vote or log entries that it
+//! had persisted.
+//!
+//! It compares the peer's `persist` events with the state that it records as restored after the restart.
 
 use peerscope_format::value::{Id, Term};
 use peerscope_format::vocabulary::{Body, Kind, PeerStart};
@@ -48,7 +51,7 @@ State). Test that the restored state equals the last persisted state.",
     run,
 };
 
-/// Something durable, and the `persist` that says so.
+/// A persisted value, with the `persist` event that saved it.
 type Durable<T> = Option<(T, EventId)>;
 
 /// What is on a peer's disk.
@@ -78,8 +81,8 @@ struct Read {
 
 struct Walk<'f, 't> {
     facts: &'f Facts<'t>,
-    /// Whether anybody says which vote was read back before it goes on: then who does not has none. Others read it when they are asked
-    /// for the next.
+    /// Whether any peer records its restored vote before it resumes. If so, a peer that records none has none. Other
+    /// programs read the vote only when the next one is requested.
     records_votes: bool,
     /// Each disk as it is, then as it was before each of the last writes.
     disks: FxHashMap<PeerId, [Disk; 5]>,
@@ -144,7 +147,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(walk.findings, gaps)
 }
 
-/// Kinds of events that tell what a peer is and does.
+/// The event kinds that record a peer's own state.
 const OWN: [Kind; 9] = [
     Kind::PeerStart,
     Kind::Persist,
@@ -260,7 +263,8 @@ impl Walk<'_, '_> {
         lost
     }
 
-    /// The first step of an incarnation: all that it read back, it has read.
+    /// Compares the restored state with the disk. It is called at an incarnation's first step, when restoring is
+    /// complete.
     fn evaluate(&mut self, peer: PeerId, read: &Read, first_step: EventId) {
         // What is missing may have been read.
         if self.facts.losses().may_hide_own(self.facts.trace().event(read.begin), first_step) {
@@ -299,7 +303,8 @@ impl Walk<'_, '_> {
     }
 }
 
-/// Whether the tester may have copied the disk before `persist`: another task kills the peer before any message from it arrives.
+/// Whether the tester may have copied the disk before `persist`: another task kills the peer before any message from it
+/// arrives.
 fn races_with_kill(facts: &Facts<'_>, persist: EventId) -> bool {
     let (trace, write) = (facts.trace(), facts.trace().event(persist));
     let Some(kill) =
@@ -318,7 +323,7 @@ fn races_with_kill(facts: &Facts<'_>, persist: EventId) -> bool {
         && !between.filter(|event| event.peer() == write.peer()).any(arrives)
 }
 
-/// In how many terms at most the peer is said to be once more.
+/// The maximum number of terms that a finding marks as entered a second time.
 const MOST_TERMS: usize = 16;
 
 impl Disk {

@@ -1,4 +1,7 @@
-//! What peers have promised and what is on their disks.
+//! Tracks the Raft state that a peer has changed but not yet persisted, for the `answer-before-persist` detector.
+//!
+//! Each such change is a *promise*: a new term, a vote or appended entries. A promise remembers the reply, if any, that
+//! revealed it to another peer before it was durable.
 
 use std::cell::LazyCell;
 
@@ -8,15 +11,16 @@ use peerscope_format::vocabulary::{LogAppend, Persist};
 use crate::facts::{Facts, Log, Slot, Voted, vote_term};
 use crate::model::{Event, EventId, PeerId};
 
-/// What a peer has promised, or may yet promise.
+/// A change of state that is not yet persisted, and that a reply may reveal.
 #[derive(Clone, Copy)]
 pub(crate) struct Promise {
-    /// The event that made it so: the vote, or the entries.
+    /// The event that made the change.
     pub(crate) made: EventId,
     pub(crate) what: What,
-    /// The answer that told of it.
+    /// The reply that revealed it.
     pub(crate) answer: Option<EventId>,
-    /// Whether it is certainly not durable. It may be if it predates the trace, or after a `persist` that omits the field.
+    /// Whether it is certainly not durable. It may be if it predates the trace, or after a `persist` that omits the
+    /// field.
     pub(crate) is_new: bool,
     /// A `persist` that saved the term with no vote or another one.
     pub(crate) dropped: Option<EventId>,
@@ -29,14 +33,15 @@ pub(crate) enum What {
         term: Term,
         candidate: PeerId,
     },
-    /// Entries, from the first that is not durable up to the last that is confirmed, or written as long as none is.
+    /// Log entries, from the first that is not durable to the last that was acknowledged. Until one is acknowledged,
+    /// the range ends at the last one written.
     Entries {
         first: u64,
         last: u64,
     },
 }
 
-/// What is not durable of one peer, and what is.
+/// The unpersisted changes of one peer, and what is known about its disk.
 #[derive(Default)]
 pub(crate) struct Memory {
     pub(crate) term: Option<Promise>,
@@ -59,7 +64,7 @@ pub(crate) struct Memory {
     pub(crate) stopped: bool,
 }
 
-/// What an event writes that was not there yet.
+/// The entries of an append that were not in the log before.
 pub(crate) struct Written {
     first: u64,
     last: u64,
@@ -69,7 +74,8 @@ pub(crate) struct Written {
     is_new: bool,
 }
 
-/// `None` if the log had it all: then it was durable before, or is promised already.
+/// The new entries of an append. Returns `None` if the log already had them all, in which case they are durable or
+/// already tracked.
 pub(crate) fn written(facts: &Facts<'_>, event: Event<'_>, peer: PeerId, body: LogAppend<'_>) -> Option<Written> {
     let count = body.entries.map_or(0, |entries| entries.len()) as u64;
     let LogIndex(first) = body.first?;
@@ -86,7 +92,7 @@ pub(crate) fn written(facts: &Facts<'_>, event: Event<'_>, peer: PeerId, body: L
 }
 
 impl Memory {
-    /// Begins the next incarnation, with what is on the disk; what the last one was is handed back.
+    /// Begins the next incarnation with the state on the disk, and returns the state of the previous one.
     pub(crate) fn restart(&mut self, incarnation: u64) -> Memory {
         let Memory { durable_vote, durable_last, assumed_vote, .. } = *self;
         std::mem::replace(self, Memory { durable_vote, durable_last, assumed_vote, incarnation, ..Memory::default() })
@@ -97,7 +103,7 @@ impl Memory {
         [self.term, self.vote, self.entries].into_iter().flatten()
     }
 
-    /// Whether there is something that nobody was told yet.
+    /// Whether there is an unpersisted vote or entry that no reply has revealed yet.
     pub(crate) fn has_news(&self) -> bool {
         [self.vote, self.entries].iter().flatten().any(|promise| promise.answer.is_none())
     }
@@ -133,7 +139,7 @@ impl Memory {
         None
     }
 
-    /// The log is cut short.
+    /// Notes that the log is truncated after index `end`.
     pub(crate) fn ends_at(&mut self, end: u64) {
         self.durable_last = self.durable_last.map(|durable| durable.min(end));
         if let Some(Promise { what: What::Entries { first, last }, answer: None, .. }) = &mut self.entries {
@@ -170,7 +176,7 @@ impl Memory {
         }
     }
 
-    /// Takes out what is durable now.
+    /// Applies a `persist` event, and removes and returns the promises that it made durable.
     pub(crate) fn persists(&mut self, event: Event<'_>, body: Persist<'_>) -> [Option<Promise>; 3] {
         self.persisted = Some(event.id());
         let vote = Voted::of(event);
@@ -209,7 +215,8 @@ impl Memory {
         kept
     }
 
-    /// `granted` is of a vote, if anything: `to` whom, and in which term if the answer says so.
+    /// Notes the promises that `reply` reveals. If it grants a vote, `to` gives the candidate, and the term if
+    /// recorded.
     pub(crate) fn answers(
         &mut self,
         reply: Event<'_>,

@@ -1,4 +1,7 @@
-//! A new leader serves a read before it knows which of its entries are committed.
+//! The `read-before-own-commit` detector: reports a new Raft leader that serves a read before it has committed an entry
+//! of its own term.
+//!
+//! Until then it does not know which inherited entries are committed, so the read can miss a completed write.
 
 use peerscope_format::vocabulary::{Kind, OpCall, OpReturn};
 use rustc_hash::FxHashMap;

@@ -1,6 +1,8 @@
-//! Replies that an event loop passes to the RPC handler through a channel, just before it persists.
+//! Finds Raft replies that an event loop passes to the RPC handler through a channel just before it persists its state.
+//! The `answer-before-persist` detector needs them to prove that a reply came too early.
 //!
-//! The handler's `rpc.reply` races with that `persist`, but the loop's own send does not.
+//! The handler's `rpc.reply` event races with the loop's `persist`, so it proves nothing. The loop's own channel send
+//! is ordered before the `persist`, and stands in for the reply.
 
 use peerscope_format::vocabulary::{Kind, RpcReply};
 

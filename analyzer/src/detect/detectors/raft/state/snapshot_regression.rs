@@ -1,4 +1,7 @@
-//! A snapshot takes a peer back behind what it had.
+//! The `snapshot-regression` detector: reports a snapshot that moves a Raft peer backwards.
+//!
+//! The peer either installs a snapshot older than what it has committed or applied, or compacts its log to an index
+//! below its previous snapshot.
 
 use peerscope_format::vocabulary::Kind;
 

@@ -1,7 +1,9 @@
-//! A peer applies an entry, or puts it into a snapshot, before it knows that it is committed.
+//! The `uncommitted-entry-applied` detector: reports a Raft peer that applies an entry, or includes it in a snapshot,
+//! before it knows that the entry is committed.
 //!
-//! What counts is the farthest commit index that the same incarnation has told. Some move it as they apply, and tell both in one
-//! step; and some tell it only while they lead, or only while they follow.
+//! The bound is the highest commit index that the peer has recorded since it last started. Two habits of correct
+//! programs are allowed for. Some advance the commit index as they apply, and record both in one step. Some record it
+//! only as leader, or only as follower.
 
 use std::cell::RefCell;
 
@@ -59,10 +61,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     })
 }
 
-/// What peers tell of their commit indexes.
+/// The commit indexes that peers record.
 #[derive(Default)]
 struct Commits {
-    /// Who tells them while it leads (`true`), or while it does not.
+    /// The peers that record commits as leader (`true`), or in another role (`false`).
     recorded: FxHashSet<(PeerId, bool)>,
     /// By peer, in the trace's order.
     marks: FxHashMap<PeerId, Vec<Mark>>,
@@ -92,7 +94,7 @@ impl Commits {
         later.iter().take(NEAR).find(|mark| mark.index >= advance.to.index).copied()
     }
 
-    /// Whether the peer says in the same step that the entry is committed; or may, behind the end of the trace.
+    /// Whether the peer records the entry's commit later in the same step, or might have if the trace had not ended.
     fn come_in_step(&self, facts: &Facts<'_>, advance: &Advance) -> bool {
         let (line, mut unfinished) = (facts.trace().event(advance.to.event).line(), self.unfinished.borrow_mut());
         if unfinished.get(&line) > Some(&advance.to.event) {

@@ -1,4 +1,7 @@
-//! The rules for the receiver of AppendEntries and InstallSnapshot.
+//! The rules of the `invalid-step` detector for a Raft peer that receives AppendEntries or InstallSnapshot.
+//!
+//! Each rule compares one handled request with the peer's log and commit index before and after it, and returns the
+//! deviation from the Raft paper, if any.
 
 use peerscope_format::vocabulary::LogAppend;
 

@@ -1,4 +1,7 @@
-//! What the rules look up beyond a step: logs, leaders, and how the run continues.
+//! Gives the rules of the `invalid-step` detector access to the rest of a Raft run.
+//!
+//! A rule checks one step of one peer. To tell whether a deviation did harm, it also looks up the peers' logs, the
+//! leaders of each term, whether the cluster recovered, and how the test ended.
 
 use std::cell::OnceCell;
 
@@ -116,7 +119,8 @@ impl<'f, 't> Context<'f, 't> {
         self.facts.logs().at(step.peer, step.writes.last.unwrap_or(step.begin))
     }
 
-    /// The sender's log as leader of the request's term. It only grows, so it includes the log that the request was built from.
+    /// The sender's log as leader of the request's term. It only grows, so it includes the log that the request was
+    /// built from.
     pub(super) fn leader_log(&self, input: &Handled<'_>) -> Option<Log<'f>> {
         let Sent { event, peer, state, .. } = input.sent.as_ref()?;
         if self.term_at(state.elected?)? != input.arguments.term? {

@@ -1,4 +1,7 @@
-//! The rules for indexes that make a peer read outside its log. They start from the panic, because the read is not recorded.
+//! The rules of the `invalid-step` detector for a wrong `lastApplied` or `nextIndex` that makes a Raft peer read
+//! outside its log.
+//!
+//! The read itself is not recorded, so these rules work back from the panic that it causes.
 
 use peerscope_format::vocabulary::{Kind, Progress};
 use rustc_hash::FxHashMap;
@@ -39,7 +42,8 @@ fn distance_below(message: &str) -> Option<u64> {
     rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// After a restart, the peer tries to apply an entry that only its snapshot has. `bounds` is set for an index out of range.
+/// After a restart, the peer tries to apply an entry that only its snapshot has. `bounds` is set for an index out of
+/// range.
 fn last_applied(
     cx: &Context<'_, '_>,
     peer: PeerId,

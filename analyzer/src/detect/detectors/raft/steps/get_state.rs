@@ -1,4 +1,7 @@
-//! The rule for a lab's `GetState`: it returns the peer's term, and whether the peer leads that term.
+//! The rule of the `invalid-step` detector for `GetState`, the method by which a Raft lab's tester queries a peer.
+//!
+//! It must return the peer's current term and whether the peer leads that term. A result that contradicts the peer's
+//! recorded state is reported.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +18,8 @@ const FIX: &str = "make GetState return currentTerm and whether the role is lead
 
 /// One finding for each peer whose `GetState` contradicts its state.
 ///
-/// A claim to lead a term that the peer never led is an error. Any other result may come from a copy that lags for a moment, so it
-/// is reported only if it recurs `repeats` times in a test that fails for its leaders.
+/// A claim to lead a term that the peer never led is an error. Any other result may come from a copy that lags for a
+/// moment, so it is reported only if it recurs `repeats` times in a test that fails for its leaders.
 pub(super) fn check(cx: &Context<'_, '_>, repeats: u64) -> Vec<Finding> {
     let (trace, roles) = (cx.facts.trace(), cx.facts.roles());
     let failures = cx.facts.failures().iter();

@@ -1,4 +1,8 @@
-//! A step of a peer breaks a rule of Figure 2 or Figure 13.
+//! The `invalid-step` detector: reports a step of a Raft peer that breaks a rule in Figure 2 or 13 of the Raft paper.
+//!
+//! A step is, for example, the handling of one request, with its changes of state and its reply. The detector replays
+//! the steps from the trace and runs each through a table of rules. Whether a deviation is an error, a warning or
+//! ignored depends on the harm that it did and on whether the test failed.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,8 @@
-//! The rules for the sender of a request.
+//! The rules of the `invalid-step` detector for a Raft peer that sends a request: its fields must agree with the
+//! sender's own state.
 //!
-//! They are checked at the receiver, which shows whether the request had an effect. A request is often built long before it is
-//! sent, so it may agree with any state that its sender had in the request's term.
+//! The rules are checked when the request is received, because that shows whether it had an effect. A request is often
+//! built long before it is sent, so it may agree with any state that its sender had in the request's term.
 
 use peerscope_format::vocabulary::{Kind, Progress};
 

@@ -1,4 +1,5 @@
-//! The rules for terms and roles: those for all servers, candidates and leaders.
+//! The rules of the `invalid-step` detector for how a Raft peer changes its term, vote and role. They follow the rules
+//! for all servers, candidates and leaders in Figure 2 of the Raft paper.
 
 use peerscope_format::vocabulary::{Kind, LogAppend, Persist};
 

@@ -1,6 +1,8 @@
-//! The table of rules, in the order of Figure 2. A step is reported for the most harmful rule that it breaks; of several, the first.
+//! The table of rules that the `invalid-step` detector applies to each step of a Raft peer, in the order of Figure 2 of
+//! the Raft paper.
 //!
-//! Rules that need more than one step, or that have a detector of their own, are not repeated here.
+//! A step that breaks several rules is reported for the most harmful one, or for the first on a tie. Rules that need
+//! more than one step, or that have a detector of their own, are not in this table.
 
 use super::context::Context;
 use super::{appends, requests, roles, votes};

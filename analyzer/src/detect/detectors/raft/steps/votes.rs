@@ -1,4 +1,5 @@
-//! The rule for a vote that no candidate asked for.
+//! The rule of the `invalid-step` detector for a Raft peer that sets `votedFor` to a peer which never requested its
+//! vote, and so refuses a real candidate.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Kind, MsgRecv};
@@ -14,7 +15,8 @@ use crate::facts::raft::rounds::message::Results;
 use crate::facts::raft::steps::Step;
 use crate::model::{EventId, PeerId};
 
-/// By receiver, sender and term: the first request or reply that arrived. `None` stands for a part that is not recorded.
+/// By receiver, sender and term: the first request or reply that arrived. `None` stands for a part that is not
+/// recorded.
 pub(super) struct Contacts(FxHashMap<(PeerId, Option<PeerId>, Option<Term>), EventId>);
 
 impl Contacts {
@@ -49,7 +51,8 @@ impl Contacts {
 
 /// A peer spends its vote on a third peer while it handles a request, and then refuses a candidate that deserves it.
 ///
-/// Some programs set `votedFor` to the peer from which they learn of a term. That costs at most one election, and is not reported.
+/// Some programs set `votedFor` to the peer from which they learn of a term. That costs at most one election, and is
+/// not reported.
 pub(super) fn vote_without_candidate(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
     let input = step.handles(Request::Vote).filter(|_| step.accepted() == Some(false))?;
     let (facts, term, candidate) = (cx.facts, input.arguments.term?, input.sent?.peer);

@@ -1,4 +1,5 @@
-//! Shows a step: its input, the state that it saw, its changes and its output.
+//! Describes one step of a Raft peer for a finding of the `invalid-step` detector. It lists the request, the peer's
+//! state at the time, each change of state and the reply as the finding's witness events.
 
 use peerscope_format::vocabulary::{Kind, LogAppend};
 

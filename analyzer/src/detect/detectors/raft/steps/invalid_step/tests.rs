@@ -1,4 +1,5 @@
-//! Each rule on a step that breaks it, and on a near miss.
+//! Tests the `invalid-step` detector. Each Raft rule is checked on a step that breaks it, and on a similar step that
+//! must not be reported.
 
 use serde_json::{Value, json};
 
