@@ -1,4 +1,5 @@
-//! The detectors: one file each, one folder per family. [`super::registry::DETECTORS`] lists them.
+//! The detectors, each of which checks a trace for one kind of bug. There is one file per detector and one folder per
+//! family. [`super::registry::DETECTORS`] lists them.
 
 pub(crate) mod distributed;
 pub(crate) mod locks;

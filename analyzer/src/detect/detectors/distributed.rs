@@ -1,4 +1,4 @@
-//! RPCs and client histories of any protocol.
+//! Detectors for bugs in RPCs and in the results that clients observe. They apply to any distributed protocol.
 
 pub mod distributed_deadlock;
 pub mod not_linearizable;

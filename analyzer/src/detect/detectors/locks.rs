@@ -1,4 +1,4 @@
-//! Deadlocks and misuse of locks.
+//! Detectors for deadlocks and other misuse of locks, such as holding a lock while blocked.
 
 pub mod deadlock_cycle;
 pub(crate) mod encounters;

@@ -1,4 +1,5 @@
-//! Data races, atomicity and invariants.
+//! Detectors for bugs in the use of shared variables: data races, atomicity violations, lost updates and broken
+//! invariants.
 
 pub mod atomicity_violation;
 pub mod data_race;

@@ -1,4 +1,4 @@
-//! Channels, condition variables, wait groups and polling.
+//! Detectors for bugs in how tasks signal each other: channels, condition variables, wait groups and polling loops.
 
 pub mod busy_wait;
 pub mod channel_misuse;

@@ -1,4 +1,4 @@
-//! Threads, async tasks and tests that hang, leak or fail.
+//! Detectors for threads, async tasks and tests that hang, leak, panic or fail.
 
 pub mod blocking_poll;
 pub mod future_not_polled;

@@ -1,4 +1,6 @@
-//! Tasks of several peers wait for each other in a circle, through locks and remote calls.
+//! The `distributed-deadlock` detector: reports tasks on several peers that wait for each other through locks and RPCs.
+//!
+//! The evidence is a cycle in the wait-for graph at the end of the trace, with at least one RPC to another peer.
 
 use std::collections::BTreeSet;
 
@@ -61,11 +63,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// One remote call of the circle: whose, of what, and under which lock that the circle needs.
+/// One RPC in the cycle, with the lock that its caller holds and that the previous task of the cycle waits for.
 struct Hop {
     caller: Option<PeerId>,
     callee: Option<PeerId>,
-    /// The request and its receipt, whose tasks stand for an end without a peer.
+    /// The events that send and receive the request. If an end has no peer, it is named by its task.
     ends: [EventId; 2],
     method: String,
     lock: Option<LockId>,
@@ -150,7 +152,7 @@ fn title(facts: &Facts<'_>, hops: &[Hop]) -> String {
     format!("{all} wait for each other in a cycle: {}", enumerate(&parts))
 }
 
-/// The story: each hold, the call under it, its arrival and the handler's wait.
+/// Adds the witnesses: each lock acquisition, the RPC sent under it, the RPC's arrival and the handler's wait.
 fn add_witnesses(facts: &Facts<'_>, cycle: &Cycle, finding: &mut Finding) {
     let words = Words(facts.trace());
     for step in &cycle.steps {

@@ -1,7 +1,8 @@
-//! Clients were told what no order of their operations explains.
+//! The `not-linearizable` detector: reports a client history whose results no valid order of the operations produces.
 //!
-//! [`crate::linearizability`] looks for an order; here its verdict becomes a finding. Where any operation may be missing in the trace,
-//! what clients read may come from it, so that nothing is judged.
+//! The history consists of the recorded calls and returns of clients. [`crate::linearizability`] searches for a valid
+//! order, and this module turns its verdict into a finding. If the trace may lack an operation, nothing is checked,
+//! because a value that a client read could have come from that operation.
 
 use peerscope_format::vocabulary::{Body, Kind};
 
@@ -57,7 +58,7 @@ leadership with a majority before responding. Give a retried request the same se
     run,
 };
 
-/// Of the operations that contradict each other, so many are told: those that returned last.
+/// The maximum number of conflicting operations shown. Those that returned last are chosen.
 const MAX_SHOWN: usize = 6;
 
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
@@ -109,7 +110,7 @@ fn may_miss_any(facts: &Facts<'_>) -> bool {
         || !filtered::gaps(facts, &[Kind::OpCall, Kind::OpReturn]).is_empty()
 }
 
-/// Whether servers go on with what was written before the trace begins.
+/// Whether a server resumes from state that was written before the trace began.
 fn may_hold_more(facts: &Facts<'_>) -> bool {
     let trace = facts.trace();
     let mut seen = vec![false; trace.peers().len()];
@@ -174,7 +175,7 @@ fn report(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Findin
     finding
 }
 
-/// How much is right.
+/// Says how many earlier operations are linearizable, as a suffix for a witness.
 fn fitted(count: usize) -> String {
     match count {
         0 => String::new(),

@@ -1,4 +1,7 @@
-//! What clients asked of the system under test, by the object that they asked it of.
+//! Extracts the history of client operations from a trace, for the linearizability check.
+//!
+//! It pairs each `op.call` event with its `op.return`, and groups the operations by the object that they access: a
+//! register, key, lock or queue. Each object is checked separately. Keys that share a transaction form one object.
 
 mod real_time;
 pub(crate) mod search;
@@ -14,7 +17,7 @@ use rustc_hash::FxHashMap;
 
 use crate::model::{ClientId, ClusterId, EventId, TestId, Trace};
 
-/// The objects that the vocabulary knows.
+/// The kinds of object that the trace format defines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Sort {
     Register,
@@ -35,13 +38,13 @@ impl Sort {
     }
 }
 
-/// One operation that happened or may have.
+/// A client operation that took effect, or may have.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Operation<'t> {
     pub(crate) client: ClientId,
     pub(crate) call: EventId,
     pub(crate) asked: OpCall<'t>,
-    /// The `op.return` that says that it happened; `None`: nobody knows.
+    /// The `op.return` that confirms the operation, or `None` if its outcome is unknown.
     pub(crate) returned: Option<EventId>,
     pub(crate) result: Option<ValueRef<'t>>,
 }
@@ -49,7 +52,7 @@ pub(crate) struct Operation<'t> {
 /// Objects are told apart by test, cluster, sort and key.
 type Scope = (Option<TestId>, Option<ClusterId>);
 
-/// An object with all that clients did to it.
+/// An object and all client operations on it.
 #[derive(Debug)]
 pub(crate) struct Object<'t> {
     pub(crate) sort: Sort,
@@ -63,7 +66,7 @@ pub(crate) struct Object<'t> {
 #[derive(Debug, Default)]
 pub(crate) struct Operations<'t> {
     pub(crate) objects: Vec<Object<'t>>,
-    /// Why some cannot be judged: clauses.
+    /// The reasons why some operations cannot be checked, each as a clause.
     pub(crate) unreadable: Vec<String>,
 }
 
@@ -121,7 +124,8 @@ impl<'t> Operations<'t> {
     }
 }
 
-/// Calls with their returns, in the order of the calls, without those that certainly did not happen; and how many events say nothing.
+/// Pairs calls with their returns, in call order, and drops the operations that certainly failed. Also returns the
+/// number of events that could not be paired.
 fn pair(trace: &Trace) -> (Vec<Operation<'_>>, usize) {
     let mut operations: Vec<Option<Operation<'_>>> = Vec::new();
     let mut open: FxHashMap<ClientId, usize> = FxHashMap::default();
@@ -157,7 +161,7 @@ fn pair(trace: &Trace) -> (Vec<Operation<'_>>, usize) {
     (operations.into_iter().flatten().collect(), unpaired)
 }
 
-/// Splits what was done to objects of one sort. What a transaction touches belongs together.
+/// Groups the operations on one kind of object by key. The keys of a transaction go into one group.
 fn by_key(sort: Sort, operations: Vec<Operation<'_>>) -> Vec<Object<'_>> {
     let keys: Vec<Vec<String>> = operations.iter().map(search::keys).collect();
     let mut names: Vec<&str> = keys.iter().flatten().map(String::as_str).collect();
@@ -186,7 +190,7 @@ fn by_key(sort: Sort, operations: Vec<Operation<'_>>) -> Vec<Object<'_>> {
     objects.into_values().collect()
 }
 
-/// The first of those that `place` is joined with.
+/// The union-find representative of `place`, which is the lowest index in its set.
 fn first_of(joined: &mut [usize], mut place: usize) -> usize {
     while joined[place] != place {
         joined[place] = joined[joined[place]];

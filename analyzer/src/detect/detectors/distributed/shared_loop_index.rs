@@ -1,11 +1,14 @@
-//! Tasks that were started in a loop to ask one peer each all ask the same one.
+//! The `shared-loop-index` detector: reports a loop that spawns one task per peer, whose tasks all send their request
+//! to the same peer because they share the loop variable.
 //!
-//! What proves it is the variable: the loop changes it between two starts, and the tasks read it when the loop is over, and ask the peer of
-//! that number. So does a peer that does not exist, which nobody asks on purpose. Without either, tasks may have been started to ask one peer on purpose
-//! (many clients, one leader); then it is reported as `info`, and only if there is one task per peer and the sender never calls another
-//! peer from that line.
+//! Two kinds of evidence confirm the bug. One is the variable itself: the loop changes it between spawns, and the tasks
+//! read it after the loop and call the peer with that number. The other is a request to a peer that does not exist.
 //!
-//! A fan-out is what a loop starts in one go. Whoever sleeps, waits or is answered between two starts does something else: he tries again.
+//! Without either, the tasks may call one peer on purpose, as many clients call one leader. The finding is then only
+//! `info`. It also requires one task per peer, and that the sender never calls another peer from that source line.
+//!
+//! A *fan-out* is a group of tasks that a loop spawns without pausing. A task that sleeps, waits or receives a reply
+//! between two spawns is retrying, not fanning out.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,7 +63,7 @@ integer into the closure instead of sharing it through an `Arc`.",
     run,
 };
 
-/// Tasks that one line starts in one go.
+/// The tasks that one source line spawns without pausing.
 struct FanOut<'t> {
     src: &'t str,
     spawns: Vec<EventId>,
@@ -71,7 +74,7 @@ struct FanOut<'t> {
 struct Request {
     event: EventId,
     to: PeerId,
-    /// The variable of the loop from which its task had read whom to ask, and where.
+    /// The loop variable from which the task read the destination, and the event of that read.
     index: Option<(VariableId, EventId)>,
 }
 
@@ -124,9 +127,9 @@ fn fan_outs<'t>(trace: &'t Trace, mut take: impl FnMut(&FanOut<'t>)) {
     open.values().for_each(take);
 }
 
-/// Whether the task did nothing between the two starts that a loop over peers has no need to do.
+/// Whether the two spawns belong to one fan-out: the parent recorded few events between them, and did not wait.
 fn in_one_go(trace: &Trace, parent: TaskId, last: EventId, next: EventId) -> bool {
-    /// What a turn writes is little.
+    /// One iteration of a spawning loop records only a few events.
     const MOST: usize = 16;
     if last.0 + 1 == next.0 {
         return true;
@@ -196,9 +199,9 @@ fn changed(trace: &Trace, fan_out: &FanOut<'_>) -> FxHashMap<VariableId, EventId
     writes.collect()
 }
 
-/// The first request of a task, and where it had read whom to ask.
+/// The first request of a task, with the read of the loop variable that chose its destination.
 fn first_request(trace: &Trace, task: TaskId, changed: &FxHashMap<VariableId, EventId>) -> Option<Request> {
-    /// Whoever was started to ask somebody does so soon.
+    /// A task that was spawned to send a request does so within this many events.
     const SOON: usize = 64;
     let mut reads = Vec::new();
     let events = trace.task_events(task).iter().take(SOON).map(|event| trace.event(event));
@@ -226,7 +229,7 @@ fn first_request(trace: &Trace, task: TaskId, changed: &FxHashMap<VariableId, Ev
 struct Same<'r> {
     to: PeerId,
     requests: &'r [&'r Request],
-    /// Whom no task of the fan-out asks.
+    /// The peers to which no task of the fan-out sends.
     left_out: Vec<PeerId>,
     /// The peer does not exist.
     is_unknown_peer: bool,
@@ -234,7 +237,7 @@ struct Same<'r> {
 }
 
 fn report(facts: &Facts<'_>, fan_out: &FanOut<'_>, same: &Same<'_>) -> Finding {
-    /// How many of the tasks tell their part.
+    /// The maximum number of tasks shown as witnesses.
     const MOST: usize = 3;
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let parent = words.author(fan_out.spawns[0]);
@@ -280,8 +283,8 @@ mod tests {
     const END: &str = r#"{"ts":99,"task":1,"kind":"process.end","how":"exit 0"}"#;
     const CLEAN: &str = "clean shared-loop-index";
 
-    /// Task 1 of peer 0, one of four, starts a task for each of `asked`, does `between` after each start, and changes `i` for the next;
-    /// when the loop is over, each does `before` and asks its peer.
+    /// Task 1 of peer 0, one of four, starts a task for each of `asked`, does `between` after each start, and changes
+    /// `i` for the next; when the loop is over, each does `before` and asks its peer.
     fn fan_out(asked: &[u32], between: &str, before: &str, end: &str, verdict: &str) {
         let mut jsonl = r#"{"ts":1,"peer":0,"task":1,"kind":"peer.start","members":[0,1,2,3]}"#.to_owned();
         let mut emit = |line: String| _ = write!(jsonl, "\n{line}");

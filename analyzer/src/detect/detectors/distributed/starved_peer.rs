@@ -1,7 +1,8 @@
-//! A peer gets requests and handles none of them, since one of its tasks keeps the lock that all handlers need.
+//! The `starved-peer` detector: reports a peer that receives requests but handles none, because one of its tasks holds
+//! the lock that all handlers need.
 //!
-//! To wait for a lock is what locks are for. A peer starves only where the holder does not work but waits in turn: for
-//! the answer to a call, or for ever.
+//! Waiting for a lock is normal. The detector therefore also requires that the holder is itself blocked, either on an
+//! RPC reply or forever.
 
 use std::collections::BTreeMap;
 
@@ -61,8 +62,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// Holds in the course of which the holder waits for something else than a lock, or for ever; each with that wait. By
-/// acquire.
+/// The lock holds during which the holder waits for an RPC reply or is stuck, each with that wait. The key is the
+/// `lock.acquire` event.
 fn idle_holders(facts: &Facts<'_>) -> BTreeMap<EventId, (Hold, Wait)> {
     let (trace, holds) = (facts.trace(), facts.holds());
     let mut found = BTreeMap::new();

@@ -1,8 +1,8 @@
-//! A peer took a request and can never answer it any more.
+//! The `unanswered-rpc` detector: reports an RPC handler that exits without replying.
 //!
-//! A request or an answer that the network lost is no mistake of the peer: only one counts that reached a handler. Who
-//! else might still answer, the others of the same method show: if the tasks that took them answered them, this one had
-//! to as well.
+//! A request or reply that the network lost is not the peer's bug, so only requests that reached a handler count. A
+//! handler may also leave the reply to another task. To rule that out, the detector looks at the other requests of the
+//! same method: it reports only if the receiving task is the one that replies to those.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
@@ -51,7 +51,7 @@ this, and send it from one place.",
     run,
 };
 
-/// How the requests of a method are answered.
+/// Which tasks reply to the requests of a method: the task that received the request, or others.
 #[derive(Clone, Copy, Default)]
 struct Habit {
     by_who_took_it: bool,
@@ -80,8 +80,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// The handler that had the request last and ended without an answer, its `rpc.recv` and its end; if nobody else has
-/// it, and the caller was not told otherwise.
+/// The last handler of a request that got no reply, with its `rpc.recv` and its end. Returns `None` unless all handlers
+/// have ended and the caller is still waiting or has timed out.
 fn dropped_by(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Option<(TaskId, EventId, EventId)> {
     let is_open = rpc.replies.is_empty() && !rpc.ambiguous && matches!(rpc.outcome, None | Some("timeout"));
     let trace = facts.trace();
@@ -94,13 +94,13 @@ fn dropped_by(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Option<(TaskId, EventId, Even
     last.filter(|(_, recv, end)| !facts.losses().may_hide_own(trace.event(*recv), *end))
 }
 
-/// Whether a task ended by itself. A server drops the handler of a call whose caller has given up: no way out of it forgot
-/// the answer.
+/// Whether a task ended by itself, and was not cancelled or killed. A server cancels a handler whose caller has given
+/// up, which is not a forgotten reply.
 fn is_own_end(facts: &Facts<'_>, end: EventId) -> bool {
     !matches!(facts.trace().event(end).body(), Body::TaskEnd(body) if matches!(body.how, Some("cancelled" | "killed")))
 }
 
-/// By method: who answers its requests.
+/// Determines, for each method, which tasks reply to its requests.
 fn habits<'f>(facts: &'f Facts<'_>) -> FxHashMap<Option<&'f str>, Habit> {
     let trace = facts.trace();
     let mut habits: FxHashMap<Option<&str>, Habit> = FxHashMap::default();

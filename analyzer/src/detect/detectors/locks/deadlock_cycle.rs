@@ -1,4 +1,7 @@
-//! Tasks of one process wait for each other in a circle.
+//! The `deadlock-cycle` detector: reports tasks in one process that wait for each other.
+//!
+//! The evidence is a cycle in the wait-for graph at the end of the trace. Its edges can be locks, joins, channels or
+//! condition variables.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
@@ -61,7 +64,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// Circles within one process, of more than one task or without a lock, in which none blocks the polls of another.
+/// Whether this detector reports the cycle. Self-deadlocks, cycles across peers and cycles through a blocked executor
+/// thread have their own detectors.
 fn is_ours(facts: &Facts<'_>, cycle: &Cycle) -> bool {
     let alone = cycle.steps.len() == 1 && chains::own_hold(facts, &cycle.steps[0].wait).is_some();
     !alone && !chains::crosses_peers(facts, cycle) && !chains::blocks_polls(cycle)

@@ -1,4 +1,7 @@
-//! Whether a task could have come for a lock while another one had it, though in the trace it did not.
+//! Predicts lock contention that did not occur in the recorded run.
+//!
+//! It searches other feasible interleavings of the recorded events for one in which a task requests a lock while
+//! another task holds it. The detectors for locks held across a sleep or a channel operation use it.
 
 use std::collections::BTreeMap;
 
@@ -7,33 +10,34 @@ use crate::facts::{Facts, Hold};
 use crate::model::{EventId, TaskId};
 use crate::reorder::{Ignored, Meeting, Reorder};
 
-/// Other runs of the trace, looked for as long as their detector may take.
+/// The search for such interleavings, with a step budget that all queries of one detector share.
 pub(crate) struct Encounters<'f, 't> {
     facts: &'f Facts<'t>,
-    /// Made for the first question: few traces have one.
+    /// Built on the first query, because few traces need one.
     reorder: Option<Reorder<'f, 't>>,
     work: usize,
     gave_up: bool,
 }
 
-/// A run in which tasks ask for a lock that another one keeps.
+/// An interleaving in which tasks request a lock that another task holds.
 #[derive(Debug)]
 pub(crate) struct Encounter {
-    /// By which events they ask for it, in the order of the question.
+    /// The events that request the lock, in the order of the query.
     pub(crate) requests: Vec<EventId>,
-    /// The last event of each line up to there; see [`Meeting::Possible`].
+    /// The last event of each task in that interleaving; see [`Meeting::Possible`].
     pub(crate) last: Vec<EventId>,
 }
 
 impl<'f, 't> Encounters<'f, 't> {
-    /// Nothing has been asked yet.
+    /// Creates a search with its full budget.
     pub(crate) fn new(facts: &'f Facts<'t>) -> Self {
         // As many steps as the trace has events; what little trace there is must not be the reason to give up.
         const LEAST: usize = 100_000;
         Encounters { facts, reorder: None, work: facts.trace().len().max(LEAST), gave_up: false }
     }
 
-    /// Whether there is a run in which each of `others` asks for the lock of `hold` when its holder is about to do `step`.
+    /// Searches for an interleaving in which each of `others` requests the lock of `hold` just before its holder
+    /// executes `step`.
     pub(crate) fn meet(&mut self, hold: &Hold, step: EventId, others: &[&[EventId]]) -> Option<Encounter> {
         let steps = [step];
         let candidates = [&[&steps[..]], others].concat();
@@ -49,8 +53,8 @@ impl<'f, 't> Encounters<'f, 't> {
         }
     }
 
-    /// By task: by which events others asked for the lock of `hold` in a way that must wait for it, and would have waited as long as it
-    /// takes. Which async tasks can run side by side is unknown, so they are left out.
+    /// The requests of other tasks that would block on `hold` without a timeout, by task. Async tasks are left out,
+    /// because it is unknown which of them can run in parallel.
     pub(crate) fn requests(&self, hold: &Hold) -> BTreeMap<TaskId, Vec<EventId>> {
         let (facts, mut requests) = (self.facts, BTreeMap::<_, Vec<_>>::new());
         for other in facts.holds().of_lock(hold.lock) {
@@ -62,7 +66,7 @@ impl<'f, 't> Encounters<'f, 't> {
         requests
     }
 
-    /// That there was more to be asked than there was time for.
+    /// The coverage gap to report if the budget ran out.
     pub(crate) fn gap(&self) -> Option<Gap> {
         self.gave_up.then(|| Gap::everywhere("the search limit was reached before all interleavings were checked"))
     }

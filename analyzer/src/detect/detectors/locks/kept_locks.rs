@@ -1,4 +1,8 @@
-//! What tasks do with a lock in their hands that lasts, and who waits for the lock meanwhile.
+//! Shared code for the detectors that report a lock held across a slow operation, such as a sleep, an RPC or an
+//! `.await`.
+//!
+//! It finds the exclusive locks held during the operation, and groups the cases by source location. It also measures
+//! how long other tasks waited for the lock meanwhile.
 
 use std::collections::BTreeMap;
 
@@ -10,32 +14,32 @@ use crate::facts::{Facts, Hold, Mode, Wait, WaitOn};
 use crate::model::{EventId, LockId, TaskId};
 use crate::text::duration;
 
-/// Something that a task did with a lock in its hands, from its begin to its end.
+/// An operation throughout which a task held a lock.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Kept<T> {
     /// The hold.
     pub(crate) hold: Hold,
     pub(crate) begin: EventId,
-    /// None = the trace ends before.
+    /// The end of the operation, or `None` if the trace ends first.
     pub(crate) end: Option<EventId>,
-    /// What else is to be known of it.
+    /// Details that are specific to the detector.
     pub(crate) what: T,
-    /// Who waited for the lock between begin and end: known once the cases are [`by_place`].
+    /// The tasks that waited for the lock during the operation. [`by_place`] fills this in.
     pub(crate) queue: Queue,
 }
 
-/// Who waited for a lock during a part of a hold.
+/// Summarizes the tasks that waited for a lock during part of a hold.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Queue {
     /// How many tasks.
     pub(crate) tasks: usize,
     /// Whether one of them never got it.
     pub(crate) blocks: bool,
-    /// The longest of their waits, and for how long that was a part of it, in ns.
+    /// The longest wait, and the length of its overlap with that part, in nanoseconds.
     pub(crate) longest: Option<(Wait, u64)>,
 }
 
-/// The cases of `what` for each lock that the task held alone from `begin` to `end`, or to the end of the trace.
+/// Returns one case for each lock that the task held exclusively from `begin` to `end`, or to the end of the trace.
 pub(crate) fn kept<T: Copy>(
     facts: &Facts<'_>,
     task: TaskId,
@@ -50,8 +54,8 @@ pub(crate) fn kept<T: Copy>(
     holds.map(move |hold| Kept { hold, begin, end, what, queue: Queue::default() })
 }
 
-/// Puts together what was done at one place in the program under a lock of one place: that is one story. Tests and clusters are worlds
-/// of their own.
+/// Groups the cases by the source locations of the lock acquisition and of the operation. Each group becomes one
+/// finding. Different tests and clusters are kept apart.
 pub(crate) fn by_place<T>(facts: &Facts<'_>, cases: impl Iterator<Item = Kept<T>>) -> Vec<Vec<Kept<T>>> {
     let words = Words(facts.trace());
     let mut groups: BTreeMap<_, Vec<Kept<T>>> = BTreeMap::new();
@@ -140,7 +144,7 @@ impl Waiters {
 }
 
 impl Queue {
-    /// What the hold costs others, at the end of a title.
+    /// Describes how the hold delays other tasks, as a suffix for a title.
     pub(crate) fn cost(&self, words: Words<'_>) -> String {
         match (self.tasks, self.longest) {
             (1, Some((wait, ns))) => {
@@ -155,12 +159,12 @@ impl Queue {
     }
 }
 
-/// The case that shows best what it costs; the first of equals.
+/// The case that delayed another task the longest. On a tie, the first one wins.
 pub(crate) fn worst<T>(cases: &[Kept<T>]) -> Option<&Kept<T>> {
     cases.iter().rev().max_by_key(|case| case.queue.longest.map(|(_, ns)| ns))
 }
 
-/// Adds who waits for the lock, puts the story of `worst` into order, and says how often and by whom it was done.
+/// Completes a finding: adds the longest waiter of `worst`, sorts the witnesses, and sets the count and the peers.
 pub(crate) fn finish<T>(facts: &Facts<'_>, finding: &mut Finding, cases: &[Kept<T>], worst: &Kept<T>) {
     let trace = facts.trace();
     if let Some((wait, _)) = worst.queue.longest {

@@ -1,7 +1,9 @@
-//! An async task pends with a lock in its hands that blocks the thread of whoever wants it.
+//! The `lock-held-across-await` detector: reports an async task that holds a blocking mutex across an `.await`, when
+//! another task needs that mutex too.
 //!
-//! Which locks do, their `lock.new` says (`awaited` is not said of them), or a wait for one that blocked a thread in the midst of a poll. A
-//! lock that is awaited may be held across an `await`: whoever waits for it gives the thread back.
+//! A lock counts as blocking if its `lock.new` event does not mark it as `awaited`, or if a wait for it blocked a
+//! thread during a poll. An async mutex may be held across an `.await`, because a task that waits for it yields its
+//! thread.
 
 use std::collections::BTreeMap;
 
@@ -70,7 +72,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// By the acquire: the holds in which a task pended, and when it first did.
+/// The lock holds during which a task yielded, each with its first yield. The key is the `lock.acquire` event.
 fn pends(facts: &Facts<'_>) -> BTreeMap<EventId, (Hold, EventId)> {
     let mut pends = BTreeMap::new();
     for event in facts.trace().events_of(&[Kind::TaskPend]) {
@@ -99,7 +101,8 @@ fn blocking(trace: &Trace) -> FxHashMap<LockId, bool> {
     blocking
 }
 
-/// When the task was last polled in the course of the hold, in which it had pended; `None` if the trace ends before it lets go.
+/// The last poll of the task during the hold, after it yielded at `pend`. Returns `None` if the lock is still held when
+/// the trace ends.
 fn polled_last(trace: &Trace, task: TaskId, (hold, pend): (&Hold, EventId)) -> Option<EventId> {
     let before = trace.task_events(task).before(hold.release?);
     let mut since = before.iter().rev().take_while(|event| *event > pend);
@@ -115,7 +118,7 @@ fn evaluate(facts: &Facts<'_>, mut cases: Vec<Kept<()>>) -> Option<Finding> {
     Some(report(facts, &cases, case, Some(other)))
 }
 
-/// The acquire of another async task that takes the lock at another time, and was there to be polled.
+/// Finds an acquisition of the same lock by another async task that was alive during this case.
 fn who_could_come(facts: &Facts<'_>, case: &Kept<()>) -> Option<EventId> {
     let trace = facts.trace();
     let lives = |task: TaskId| {

@@ -1,9 +1,12 @@
-//! A task waits on a channel with a lock in its hands that its partner takes as well.
+//! The `lock-held-across-channel` detector: predicts a deadlock when a task blocks on a channel while holding a lock
+//! that the task at the other end also acquires.
 //!
-//! All went well in this run, as the partner had the lock before, or will have it later. There is harm if another run of the same deeds
-//! brings the partner to the lock right then: it waits for the lock, the other one for it, and nobody else has anything to do with
-//! that end of the channel. Where the partner never takes the lock, others may have to wait for a while, but nobody for ever; that is
-//! not told here. Nor is a channel on which the run did hang.
+//! The recorded run did not deadlock, because the other task acquired the lock earlier or later. The detector searches
+//! for another interleaving of the same events in which all tasks at the other end request the lock at that moment.
+//! They would then wait for the lock while its holder waits for them.
+//!
+//! If the other end never acquires the lock, some tasks may be delayed but none blocks forever, so nothing is reported.
+//! Channels on which the run did hang are left to other detectors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,7 +58,7 @@ Release the lock before sending or receiving. More channel capacity only makes t
     run,
 };
 
-/// A wait on a channel with a lock in hand.
+/// A wait on a channel while holding a lock.
 #[derive(Clone, Copy)]
 struct Case {
     hold: Hold,
@@ -64,7 +67,7 @@ struct Case {
     sends: bool,
 }
 
-/// A case in which the partners could have wanted the lock, and how.
+/// A case, with an interleaving in which the tasks at the other end request the lock.
 struct Met<'c> {
     case: &'c Case,
     encounter: Encounter,
@@ -128,7 +131,7 @@ fn places<'t>(facts: &Facts<'t>) -> (Places<'t>, bool) {
     (places, are_async)
 }
 
-/// Whether the wait has a limit, or is one of several cases.
+/// Whether the wait has a timeout or is one branch of a `select`.
 fn may_end_otherwise(event: Event<'_>) -> bool {
     match event.body() {
         Body::ChanSend(body) => body.limit.is_some() || body.select.is_some(),
@@ -137,15 +140,15 @@ fn may_end_otherwise(event: Event<'_>) -> bool {
     }
 }
 
-/// What was done at the ends of channels.
+/// The recorded operations on the channels of interest.
 struct Ends<'f, 't> {
     facts: &'f Facts<'t>,
     of: FxHashMap<ChannelId, Vec<ChannelOp>>,
-    /// Of those that have room for some values, and no more.
+    /// The capacities of the bounded channels.
     capacities: FxHashMap<ChannelId, u64>,
 }
 
-/// One of them.
+/// One operation on a channel.
 #[derive(Clone, Copy)]
 struct ChannelOp {
     event: EventId,
@@ -188,7 +191,7 @@ impl<'f, 't> Ends<'f, 't> {
         ends
     }
 
-    /// A run in which all who could end the wait want the lock.
+    /// Searches for an interleaving in which every task that could end the wait requests the lock.
     fn meet(&self, encounters: &mut Encounters<'_, '_>, case: &Case) -> Option<Encounter> {
         let ops = self.of.get(&case.channel)?;
         let partners = ops.iter().filter(|op| op.task != case.wait.task && op.sends != Some(case.sends));
@@ -201,7 +204,8 @@ impl<'f, 't> Ends<'f, 't> {
         self.must_wait(case, &encounter.last).then_some(encounter)
     }
 
-    /// Whether there is no room, or nothing to receive, after all events up to `last`.
+    /// Whether the operation would block after all events up to `last`: the channel is full for a send, or empty for a
+    /// receive.
     fn must_wait(&self, case: &Case, last: &[EventId]) -> bool {
         let trace = self.facts.trace();
         let until: FxHashMap<Option<LineId>, EventId> =

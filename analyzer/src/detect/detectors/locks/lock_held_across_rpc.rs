@@ -1,17 +1,17 @@
-//! A task keeps a lock while it waits for another peer's answer.
+//! The `lock-held-across-rpc` detector: reports a task that holds a lock while it waits for another peer's reply.
 //!
-//! What proves it: the `rpc.return` in the same task, with the lock still held. Where the trace ends first, the last that
-//! is known of the task is that it sent a request under the lock, and a message that nobody waits for looks the same.
-//! Then it is still proved in two cases:
+//! The usual evidence is an `rpc.return` event in the same task while the lock is still held. If the trace ends first,
+//! it shows only a request sent under the lock, and a message that expects no reply looks the same. The finding is
+//! still confirmed in two cases:
 //!
-//! - Calls from the same place were waited for elsewhere in the trace, so this one is waited for as well. That holds
-//!   wherever the trace was cut: the lock was held when the call began, and only its end can be followed by a release.
-//! - The program ended by itself, and another task had asked for the lock and never got it: the task did nothing more and
-//!   the lock was not released, in as much time as the program wanted to give them. Behind a cut that
-//!   shows nothing: between a send and the release that follows it there is always room for a waiter and a `kill -9`.
+//! - Other calls from the same source line waited for their replies, so this one waits too. This holds wherever the
+//!   trace was truncated: the lock was held when the call began, and cannot be released before it returns.
+//! - The program exited by itself, and another task requested the lock and never got it. The sender then had until the
+//!   exit to continue and release the lock. In a truncated trace this proves nothing, because a `kill -9` can always
+//!   fall between a send and the release that follows it.
 //!
-//! Otherwise it is suspected, and no more. (A send that the trace itself shows not to be waited for is not even that; see
-//! `facts/waits.rs`.)
+//! Otherwise the finding is unconfirmed. If the trace shows that the sender does not wait, there is no finding; see
+//! `facts/waits.rs`.
 
 use std::cell::LazyCell;
 
@@ -68,11 +68,11 @@ are unchanged before acting on the reply.",
     run,
 };
 
-/// What is known of a call under a lock.
+/// An RPC that was sent while holding a lock.
 #[derive(Clone, Copy)]
 struct Call {
     rpc: RpcId,
-    /// Whether the task waits.
+    /// How certain it is that the task waits for the reply.
     certainty: Certainty,
 }
 
@@ -93,8 +93,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// The locks that only one task acquires or waits for, although other tasks of its peer use locks. Without that evidence
-/// the peer's handlers may just not have run.
+/// The locks that only one task acquires or waits for, although other tasks of its peer use locks. Without that
+/// evidence the peer's handlers may just not have run.
 fn private_locks(facts: &Facts<'_>) -> FxHashSet<LockId> {
     let holds = facts.holds().all().map(|hold| (hold.lock, hold.acquire));
     let waits = facts.waits().on_locks().filter_map(|wait| match wait.on {
@@ -124,7 +124,7 @@ fn locks_of_handlers(facts: &Facts<'_>) -> FxHashSet<LockId> {
     held.chain(wanted).collect()
 }
 
-/// The exclusive holds under which the call was sent and which lasted until its answer was there.
+/// The exclusive locks that were held from the sending of the request until the reply arrived.
 fn cases(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Vec<Kept<Call>> {
     let trace = facts.trace();
     let Some((send, task)) = rpc.send.and_then(|send| Some((send, trace.event(send).task()?))) else {
@@ -181,8 +181,8 @@ fn report(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
     Some(finding)
 }
 
-/// Peers that call others and never show a lock: whether they hold one meanwhile is unknown. Locks that a calling task took
-/// in nobody's name are shown as well.
+/// A coverage gap for peers that send RPCs but record no lock events. A peer is covered if a calling task records
+/// locks, even without naming the peer.
 fn locks_unseen(facts: &Facts<'_>) -> Option<Gap> {
     let (trace, coverage) = (facts.trace(), facts.coverage());
     let blind = |peer: &PeerId| {

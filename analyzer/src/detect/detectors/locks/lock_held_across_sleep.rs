@@ -1,7 +1,8 @@
-//! A task sleeps with a lock in its hands that others want.
+//! The `lock-held-across-sleep` detector: reports a task that sleeps while holding a lock that other tasks need.
 //!
-//! Who waited for the lock meanwhile proves it. Where nobody did, it is by luck, if there is a run of the same deeds in which somebody
-//! asks for the lock right when the other is about to sleep; what that costs is time, so it is no more than a suspicion.
+//! The finding is confirmed if another task waited for the lock during the sleep. Otherwise the detector searches for
+//! another interleaving of the same events in which a task requests the lock just before the sleep. That would cost
+//! only time, so such a finding is unconfirmed.
 
 use peerscope_format::vocabulary::{Body, Kind};
 
@@ -64,7 +65,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// The locks that the task keeps while it sleeps. To sleep for no time is to let others go first.
+/// The locks that the task holds during the sleep. A sleep of zero length is only a yield, and is ignored.
 fn cases(facts: &Facts<'_>, sleep: Event<'_>) -> Vec<Sleep> {
     if sleep.task().is_none_or(|task| facts.holds().held_by_task_at(task, sleep.id()).next().is_none()) {
         return Vec::new();
@@ -92,7 +93,7 @@ fn evaluate(facts: &Facts<'_>, encounters: &mut Encounters<'_, '_>, mut cases: V
     met.map(|(case, request)| report(facts, &cases, case, Some(request)))
 }
 
-/// By which event somebody else could have asked for the lock when its holder is about to sleep.
+/// Finds another task's request for the lock that could have come just before the holder sleeps.
 fn who_could_wait(encounters: &mut Encounters<'_, '_>, case: &Sleep) -> Option<EventId> {
     let others = encounters.requests(&case.hold);
     let met = others.values().find_map(|requests| encounters.meet(&case.hold, case.begin, &[requests]));
@@ -123,7 +124,7 @@ fn report(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<Eve
     finding
 }
 
-/// Who sleeps without a name may do so with any lock in his hands.
+/// A coverage gap for `sleep` events that name no task, since the locks held during them are unknown.
 fn taskless_sleeps(facts: &Facts<'_>) -> Option<Gap> {
     let is_blind = facts.coverage().writes_without_task(Kind::Sleep);
     is_blind.then(|| Gap::everywhere("`sleep` without a task: the locks held during the sleep are unknown"))

@@ -1,7 +1,8 @@
-//! A task waits for somebody else's deed, with a lock in its hands that others need to come there.
+//! The `lock-held-across-wait` detector: reports a task that waits for a message or signal while holding a lock that
+//! other tasks need in order to send it.
 //!
-//! That nobody will do it follows from a standstill alone: whoever could is among those who wait, and some of them wait for
-//! this very lock. While somebody is awake, he may do it, and there is nothing to say.
+//! The evidence is a global deadlock: every task that could end the wait is blocked, some of them on this lock. While
+//! any task can still run, it might end the wait, so nothing is reported.
 
 use std::collections::BTreeMap;
 

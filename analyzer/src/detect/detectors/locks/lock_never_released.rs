@@ -1,8 +1,8 @@
-//! A task ended while it held a lock.
+//! The `lock-never-released` detector: reports a task that ended while holding a lock.
 //!
-//! The lock of a task that has ended may be meant to stay locked for ever (a program's instance lock), so it counts
-//! only where somebody wanted it afterwards, or had used it before. And a guard of an async lock can move to another
-//! task and be dropped there: of such a lock it is a suspicion.
+//! Some locks are meant to stay locked, such as a program's single-instance lock. A lock is therefore reported only if
+//! another task requested it afterwards or had used it before. The guard of an async lock can move to another task and
+//! be dropped there, so the finding is unconfirmed for such a lock.
 
 use peerscope_format::vocabulary::{Kind, LockAcquire};
 use rustc_hash::FxHashMap;
@@ -63,7 +63,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// The holds whose tasks have ended in the course of them. One lock can have several that share it: the first counts.
+/// The holds whose task ended without releasing the lock. If several tasks share a lock, only the first hold counts.
 fn kept(facts: &Facts<'_>) -> Vec<Hold> {
     let (trace, holds) = (facts.trace(), facts.holds());
     let ended = |hold: &Hold| hold.task.and_then(|task| trace.lifetime(task).end).is_some_and(|end| end > hold.acquire);
@@ -73,15 +73,15 @@ fn kept(facts: &Facts<'_>) -> Vec<Hold> {
     kept
 }
 
-/// Who wanted a lock after its holder had ended.
+/// An attempt to acquire a lock whose holder has ended.
 enum Wanted {
-    /// He waits for it where the trace ends.
+    /// The task is still waiting when the trace ends.
     Waits(Wait),
-    /// He tried, and had to give up.
+    /// The task gave up.
     InVain(EventId),
 }
 
-/// By lock: the first who wanted it in vain.
+/// The first unsuccessful attempt on each lock.
 fn wanted(facts: &Facts<'_>, kept: &[Hold]) -> FxHashMap<LockId, Wanted> {
     let trace = facts.trace();
     let ends: FxHashMap<LockId, (EventId, Hold)> =
@@ -107,7 +107,7 @@ fn wanted(facts: &Facts<'_>, kept: &[Hold]) -> FxHashMap<LockId, Wanted> {
     wanted
 }
 
-/// Whether the one who waits cannot have the lock because of `hold`: readers keep nobody from reading, unless a writer waits in between.
+/// Whether `hold` blocks the waiter. A reader blocks another reader only if a writer is queued between them.
 fn keeps_out(facts: &Facts<'_>, hold: &Hold, wait: &Wait) -> bool {
     let reads_beside =
         wanted_mode(facts, wait).is_some_and(|mode| facts.holds().mode_at(hold, wait.begin).goes_with(mode));

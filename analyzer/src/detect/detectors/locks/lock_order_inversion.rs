@@ -1,8 +1,10 @@
-//! Tasks take the same locks in opposite orders, and could have met.
+//! The `lock-order-inversion` detector: predicts a deadlock between tasks that acquire the same locks in opposite
+//! orders.
 //!
-//! Nothing hung in this run. `Reorder` looks for another one, of the same deeds, in which each task has its first lock and asks for that
-//! of the next. Where there is one if nothing matters that is written within the locks themselves, it is a prediction; if it takes
-//! that what is written within others does not matter either, no more than a suspicion.
+//! The recorded run did not deadlock. `Reorder` searches for another interleaving of the same events, in which each
+//! task holds its first lock and requests that of the next task. The search assumes that the data guarded by the locks
+//! of the cycle does not change what the tasks do. If it must assume the same of other locks, the finding is only a
+//! suspicion.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
@@ -110,14 +112,14 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome { told_elsewhere, ..Outcome::new(search.findings(), gaps) }
 }
 
-/// In which runs it looks for a circle.
+/// Which interleavings are searched for a deadlock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Look {
-    /// In those whose requests stand near each other in the trace: that is quick, and finds most.
+    /// Those whose requests are close together in the trace. This is fast and finds most deadlocks.
     Near,
-    /// In all.
+    /// All feasible interleavings.
     Anywhere,
-    /// In those also in which what is read within other locks would be something else.
+    /// Also those in which a task would read different values under other locks.
     Doubtful,
 }
 
@@ -126,7 +128,7 @@ struct Search<'f, 't> {
     orders: &'f LockOrders<'t>,
     firm: Firm<'t>,
     reorder: Reorder<'f, 't>,
-    /// What has been found, by the locks of its circle.
+    /// The findings so far, each with the locks of its cycle.
     found: Vec<(Vec<LockId>, Finding)>,
     /// The source lines of the requests in those findings.
     reported: FxHashSet<&'t str>,
@@ -141,7 +143,7 @@ impl<'t> Search<'_, 't> {
         self.src(pattern).is_some_and(|src| self.reported.contains(src))
     }
 
-    /// Looks for a run in which the circle closes. `false` if it gave up.
+    /// Searches for an interleaving in which the cycle deadlocks. Returns `false` if the budget ran out.
     fn evaluate(&mut self, candidate: &[usize], look: Look, work: &mut usize) -> bool {
         let patterns: Vec<&Pattern> = candidate.iter().map(|place| &self.orders.patterns[*place]).collect();
         // The same lines with other locks are the same bug.
@@ -178,7 +180,7 @@ impl<'t> Search<'_, 't> {
         }
     }
 
-    /// Tries all tasks that could make the requests, each another one.
+    /// Tries every way to assign the patterns to distinct tasks.
     fn meet<'p>(
         &self,
         patterns: &[&'p Pattern],
@@ -208,7 +210,7 @@ impl<'t> Search<'_, 't> {
         Meeting::Impossible
     }
 
-    /// Whether one request of each row can meet the others.
+    /// Whether one request from each row can be pending at the same time.
     fn meet_at(&self, rows: &[&[EventId]], (look, ignored): (Look, Ignored<'_>), work: &mut usize) -> Meeting {
         if look != Look::Near {
             return self.reorder.meet(rows, ignored, work);
@@ -217,7 +219,7 @@ impl<'t> Search<'_, 't> {
         met.find(|met| *met != Meeting::Impossible).unwrap_or(Meeting::Impossible)
     }
 
-    /// What was found, but for long circles that run through the locks of a short one.
+    /// The findings, without the long cycles that contain all locks of a shorter one.
     fn findings(self) -> Vec<Finding> {
         let all: Vec<Vec<LockId>> = self.found.iter().map(|(locks, _)| locks.clone()).collect();
         let is_least = |locks: &[LockId]| !all.iter().any(|other| other.len() < locks.len() && is_part(other, locks));
@@ -260,7 +262,7 @@ impl<'t> Search<'_, 't> {
     }
 }
 
-/// Whether all `locks` stand among `others`, which are sorted.
+/// Whether all `locks` are in `others`, which must be sorted.
 fn is_part(locks: &[LockId], others: &[LockId]) -> bool {
     locks.iter().all(|lock| others.binary_search(lock).is_ok())
 }

@@ -1,8 +1,9 @@
-//! In which order tasks take locks that they have at the same time, and the circles which that makes.
+//! Builds the lock-order graph of a trace and finds its cycles, which are the candidates for a predicted deadlock.
 //!
-//! Requests for the same lock with the same locks in hand are one [`Pattern`], whoever makes them and how often. A circle is a row of
-//! patterns of which each wants a lock that the next has, and the last one that the first has. It is none if two of them have
-//! a lock in common that they cannot have at once (a *gate*): they never come there together.
+//! All requests for the same lock, made while holding the same other locks, form one [`Pattern`], whichever task makes
+//! them. A cycle is a sequence of patterns in which each requests a lock that the next holds, and the last requests one
+//! that the first holds. A cycle is discarded if two of its patterns hold a common lock in conflicting modes (a *gate
+//! lock*), because they can then never be active together.
 
 use std::collections::BTreeMap;
 
@@ -11,17 +12,17 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::facts::{Facts, Hold, Mode};
 use crate::model::{Dense, EventId, Grouped, LineId, LockId};
 
-/// A lock, and how a task has it or wants it.
+/// A lock, with the mode in which it is held or requested.
 type InMode = (LockId, Mode);
 
-/// Requests for a lock by tasks that have others already.
+/// The requests for one lock that were made while holding the same other locks.
 #[derive(Debug)]
 pub(crate) struct Pattern {
-    /// What is wanted.
+    /// The requested lock.
     pub(crate) wants: InMode,
-    /// What the task has, by lock.
+    /// The locks already held, sorted.
     pub(crate) has: Vec<InMode>,
-    /// By line: the events by which it was asked for, in their order.
+    /// The requests of each task, in order.
     pub(crate) requests: BTreeMap<LineId, Vec<EventId>>,
 }
 
@@ -32,14 +33,14 @@ impl Pattern {
     }
 }
 
-/// What tasks ask for while they have something.
+/// The nested lock acquisitions of a trace.
 #[derive(Debug, Default)]
 pub(crate) struct LockOrders<'t> {
     /// By source line: the locks, sorted, that are requested there while another is held, or held meanwhile.
     pub(crate) locks_at: FxHashMap<&'t str, Vec<LockId>>,
-    /// Those that may be part of a circle.
+    /// The patterns that may be part of a cycle.
     pub(crate) patterns: Vec<Pattern>,
-    /// Some of the requests are those of async tasks: which of them can run at once, is unknown.
+    /// Whether some requests come from async tasks. It is unknown which of those can run in parallel.
     pub(crate) are_async: bool,
     /// Whether requests were left out because of [`DEEP_BUDGET`].
     pub(crate) is_too_deep: bool,
@@ -55,7 +56,7 @@ struct CycleSearch {
     may_be_longer: bool,
 }
 
-/// Patterns that a circle has at most.
+/// The maximum number of patterns in a cycle.
 const LONGEST: usize = 64;
 
 /// A request is deep if its task holds more locks than this.
@@ -191,8 +192,8 @@ impl<'t> LockOrders<'t> {
         (search.cycles, tasks.len() <= LONGEST)
     }
 
-    /// Finds the cycles of exactly `length` patterns that begin with `path`. `having` lists the patterns that hold each lock, sorted
-    /// by the lock that they want.
+    /// Finds the cycles of exactly `length` patterns that begin with `path`. `having` lists the patterns that hold each
+    /// lock, sorted by the lock that they want.
     fn extend(
         &self,
         having: &FxHashMap<LockId, Vec<usize>>,
@@ -235,7 +236,7 @@ impl<'t> LockOrders<'t> {
         self.patterns[holder].has.iter().any(|(other, held)| *other == lock && !held.goes_with(mode))
     }
 
-    /// Whether a lock that both have keeps them from being there at once.
+    /// Whether a gate lock keeps the two patterns from being active at the same time.
     fn are_apart(&self, one: usize, other: usize) -> bool {
         let [one, other] = [one, other].map(|place| &self.patterns[place].has);
         one.iter().any(|(lock, mode)| other.iter().any(|(gate, held)| gate == lock && !held.goes_with(*mode)))

@@ -1,11 +1,12 @@
-//! Several tasks spend most of their time waiting for one lock, which others work under.
+//! The `long-lock-hold` detector: reports lock contention, where several tasks spend most of their time waiting for a
+//! lock under which others work.
 //!
-//! How long a hold takes, a trace shows; whether that is too long, nobody knows but those who wait. So they are asked, and by what is usual:
-//! of all waits of a task the one in the middle stands for each. A machine that pauses now and then makes some waits long, and not most;
-//! one that is slow throughout makes all else slow as well.
+//! A trace shows how long a lock is held, but not whether that is too long. The detector therefore compares each task's
+//! waiting time with its lifetime. It estimates the waiting time from the median wait, because an occasional pause of
+//! the machine lengthens only a few waits. A machine that is always slow lengthens both times alike.
 //!
-//! Holds in which the holder waits for something himself are left out: then the lock is kept across that, or tasks take turns at a
-//! channel behind it, and whoever waits has nothing to do.
+//! Holds during which the holder itself waits are left out. Either the lock is held across a blocking operation, or the
+//! tasks take turns on a channel that it guards, and the waiters have nothing else to do.
 
 use std::collections::BTreeMap;
 
@@ -93,7 +94,7 @@ fn ns(facts: &Facts<'_>, wait: &Wait) -> Option<u64> {
     Some(ts(wait.end?).saturating_sub(ts(wait.begin)))
 }
 
-/// By lock: who waits for it most of the time.
+/// For each lock, the tasks that spend most of their time waiting for it.
 fn queues(facts: &Facts<'_>, thresholds: &Thresholds) -> BTreeMap<LockId, Vec<Waiter>> {
     let [least, share] = [&WAITS, &SHARE].map(|threshold| thresholds.value(threshold));
     let waits = || {
@@ -133,7 +134,7 @@ fn queues(facts: &Facts<'_>, thresholds: &Thresholds) -> BTreeMap<LockId, Vec<Wa
 }
 
 impl Waiter {
-    /// The wait in the middle.
+    /// The median wait.
     fn usual(&self) -> (u64, Wait) {
         self.waits[self.waits.len() / 2]
     }
@@ -143,9 +144,9 @@ impl Waiter {
     }
 }
 
-/// Finds the line that keeps them waiting most often.
+/// Finds the source line whose holds block the waiters most often, and reports it.
 fn evaluate(facts: &Facts<'_>, lock: LockId, waiters: Vec<Waiter>) -> Option<Finding> {
-    /// So many of the longest waits of each are looked at.
+    /// How many of each task's longest waits are examined.
     const MOST: usize = 64;
     let trace = facts.trace();
     let mut lines: BTreeMap<Option<&str>, Vec<Hold>> = BTreeMap::new();
@@ -162,9 +163,9 @@ fn evaluate(facts: &Facts<'_>, lock: LockId, waiters: Vec<Waiter>) -> Option<Fin
     (at_work * 2 > all).then(|| report(facts, &waiters, &holds))
 }
 
-/// Whether the holder waits for something himself.
+/// Whether the holder itself waits during the hold.
 fn waits_within(facts: &Facts<'_>, hold: &Hold) -> bool {
-    /// Whoever does more than that with the lock in his hands is at work.
+    /// A holder that records this many events without waiting counts as working.
     const SOON: usize = 64;
     let Some(task) = hold.task else { return false };
     let within = facts.trace().task_events(task).after(hold.acquire);
@@ -193,7 +194,7 @@ fn report(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
     let mut finding = Finding::new(Class::Suspected, Nature::Habit, usual.acquire, title, fix);
     let lasts = length(&usual).map_or_else(String::new, |ns| format!(" for {}", duration::format(ns)));
     finding.witness(usual.acquire, format!("{}{lasts}", words.taking(facts, usual.acquire)));
-    /// Who else waits is named in the title.
+    /// The maximum number of waiters shown as witnesses. The title names the others.
     const MOST: usize = 4;
     for waiter in waiters.iter().take(MOST) {
         let (ns, wait) = waiter.usual();
@@ -218,8 +219,8 @@ mod tests {
     const END: &str = r#"{"ts":9999999,"task":9,"kind":"process.end","how":"exit 0"}"#;
     const CLEAN: &str = "clean long-lock-hold";
 
-    /// In each turn task 1 works under the lock for so long, in ns, and does `within`; tasks 2 and 3 want the lock meanwhile, and have
-    /// something else to do for 100 ns.
+    /// In each turn task 1 works under the lock for so long, in ns, and does `within`; tasks 2 and 3 want the lock
+    /// meanwhile, and have something else to do for 100 ns.
     fn queue(turns: &[u64], within: &str, end: &str, verdict: &str) {
         let (mut jsonl, mut now, mut seq) = (String::new(), 0, 0);
         let mut emit = |ts: u64, task: u32, kind: &str, seq: u64| {

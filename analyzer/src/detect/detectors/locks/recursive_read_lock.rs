@@ -1,8 +1,9 @@
-//! A task reads a lock again that it is reading, while others write it at other times.
+//! The `recursive-read-lock` detector: reports a task that acquires a read lock which it already holds, when other
+//! tasks also acquire that lock for writing.
 //!
-//! That a writer came in between and all hang is a self-deadlock, and found as such. Here nobody came; but nested reads
-//! and writes alternate, so one day somebody will. Where all writes came before the first nested read or after the
-//! last, they may be those of a program that sets the lock up, and then only reads.
+//! A writer that arrives between the two acquisitions causes a deadlock, which `self-deadlock` reports. This detector
+//! covers runs where that did not happen, but where nested reads and writes alternate, so it eventually will. Writes
+//! before the first nested read or after the last do not count, because a program may only write during setup.
 
 use std::collections::BTreeMap;
 
@@ -53,7 +54,7 @@ name)`.",
 /// The nested reads of one lock.
 struct Nested {
     count: usize,
-    /// The first: the read around it, and its own acquire.
+    /// The first nested read: the enclosing hold, and the inner acquisition.
     first: (Hold, EventId),
     last: EventId,
 }

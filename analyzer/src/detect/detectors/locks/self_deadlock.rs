@@ -1,4 +1,6 @@
-//! A task waits for a lock that it holds itself.
+//! The `self-deadlock` detector: reports a task that waits for a lock which it already holds.
+//!
+//! The evidence is a wait for that lock which is still unfinished when the trace ends.
 
 use peerscope_format::vocabulary::Kind;
 
@@ -50,7 +52,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// Only a wait without end counts: one that another task or a time-out ended was no deadlock.
+/// Checks an unfinished wait. A wait that another task or a timeout ended was not a deadlock.
 fn evaluate(facts: &Facts<'_>, wait: &Wait) -> Option<Finding> {
     let WaitOn::Lock(lock) = wait.on else { return None };
     let trace = facts.trace();

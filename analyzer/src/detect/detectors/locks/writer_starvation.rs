@@ -1,4 +1,6 @@
-//! A task waits to write, while reader after reader is let in before it.
+//! The `writer-starvation` detector: reports a task that waits for a write lock while many later readers overtake it.
+//!
+//! Locks that the trace declares as fair or writer-preferring are not checked.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
@@ -48,10 +50,10 @@ the lock and read after releasing it.",
     run,
 };
 
-/// Who was let in to read a lock, in the trace's order.
+/// The read acquisitions of one lock, in trace order.
 struct Readers {
     acquires: Vec<EventId>,
-    /// When each of them had asked for it, in the order of that.
+    /// The events by which those readers requested the lock, sorted.
     asked: Vec<EventId>,
 }
 
@@ -64,7 +66,7 @@ impl Readers {
         Readers { acquires, asked }
     }
 
-    /// How many were let in during `wait` though they had asked later, and the last of them.
+    /// The number of later readers that acquired the lock during `wait`, and the last of them.
     fn passed(&self, wait: &Wait) -> (usize, Option<EventId>) {
         let let_in = self.acquires.partition_point(|acquire| wait.end.is_none_or(|end| *acquire < end));
         let came_before = self.asked.partition_point(|asked| *asked <= wait.begin);

@@ -1,7 +1,9 @@
-//! A task decides by what it read under a lock, and writes when it has the lock again; meanwhile another has changed it.
+//! The `atomicity-violation` detector: reports a task that reads a variable in one critical section and writes it in a
+//! later one, overwriting another task's change in between.
 //!
-//! Versions prove what was read, changed and overwritten. That the write was made of the read, no trace shows; unless the same line
-//! of the program does so again and again, and always adds the same to what it had read.
+//! Each recorded access has a version number, which shows what was read and what was overwritten. A trace does not show
+//! whether the write was computed from the read. The finding is therefore confirmed only if the same source line
+//! repeatedly writes the value that it read plus a constant.
 
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Kind;
@@ -68,7 +70,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(late.iter().filter_map(evaluate).collect(), gaps)
 }
 
-/// By whom and of what: the last read, if the task has not written since.
+/// For each task and variable: the last read, unless the task has written the variable since.
 type Reads = FxHashMap<(LineId, VariableId), (u64, EventId)>;
 
 /// All pairs of a read and the task's next write of the same variable.
@@ -98,7 +100,7 @@ fn late_writes(facts: &Facts<'_>) -> Vec<Late> {
     found
 }
 
-/// The lock under which both were done, but not under one hold.
+/// The lock that was held at both accesses, but released between them.
 fn released_between(facts: &Facts<'_>, read: EventId, write: EventId) -> Option<LockId> {
     let line = facts.trace().event(write).line()?;
     let before: Vec<_> = facts.holds().held_by_line_at(line, read).collect();
@@ -107,11 +109,11 @@ fn released_between(facts: &Facts<'_>, read: EventId, write: EventId) -> Option<
     before.iter().all(|before| before.acquire != again.acquire).then_some(again.lock)
 }
 
-/// What lines of the program add to what their task had read.
+/// For each source line and variable: the difference between the value written and the value read before.
 #[derive(Default)]
 struct Sums<'t>(FxHashMap<(&'t str, VariableId), Sum>);
 
-/// One line's sum: the first number that it was made of, what was added, and whether another number came to the same sum.
+/// The first value that a line read, and what it added. `is_proved` is set once it has added to a different value too.
 struct Sum {
     read: i128,
     added: i128,
@@ -134,7 +136,7 @@ impl<'t> Sums<'t> {
         Sums(sums)
     }
 
-    /// Whether the write was made of the read.
+    /// Whether the values show that the write was computed from the read.
     fn are_made(&self, facts: &Facts<'_>, late: &Late) -> bool {
         let sum = facts.trace().event(late.write).src().and_then(|src| self.0.get(&(src, late.variable)));
         sum.is_some_and(|sum| sum.is_proved && sum.added != 0)
@@ -149,7 +151,7 @@ fn number(access: Event<'_>) -> Option<i128> {
     }
 }
 
-/// The finding, if the `other` write is gone by it.
+/// Builds the finding, unless the `other` write was not in fact lost.
 fn report(facts: &Facts<'_>, late: &Late, other: EventId, is_made: bool) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let is_ordered = facts.order().before(late.read, other) && facts.order().before(other, late.write);
@@ -189,8 +191,8 @@ mod tests {
     use crate::test_support::fixture::{END_IN_TASK, check_ended_in_task};
     use crate::testing::verdict::check;
 
-    /// Task 1 reads a balance of 100 under the lock; task 2 changes it to 50; task 1 takes the lock again, does what `then` says,
-    /// and writes this.
+    /// Task 1 reads a balance of 100 under the lock; task 2 changes it to 50; task 1 takes the lock again, does what
+    /// `then` says, and writes this.
     fn withdrawal(then: &str, written: &str, verdict: &str) {
         check_ended_in_task(&format!(
             r#"

@@ -1,11 +1,13 @@
-//! Two tasks access a plain variable, one of them writes, and nothing orders the two.
+//! The `data-race` detector: reports two accesses to a non-atomic variable, at least one of them a write, that are not
+//! ordered by happens-before.
 //!
-//! Found as FastTrack does it (Flanagan and Freund 2009): of each variable only the last write is kept, and the last read of each
-//! task since. Who writes next is compared with these, who reads with the write alone; so the first race of each variable is found,
-//! and the cost of an access does not grow with their number. What FastTrack asks of vector clocks, the trace's order answers here.
-//! Where a variable has a race, a second look tells all places that do, so that it does not matter which the run put last.
+//! It follows FastTrack (Flanagan and Freund 2009). For each variable it keeps only the last write, and each task's
+//! last read since then. A write is compared with all of these, and a read only with the write. This finds the first
+//! race on each variable, and the cost of an access does not grow with the number of accesses. The trace's
+//! happens-before order takes the place of FastTrack's vector clocks.
 //!
-//! Races that did not happen, as the tasks took their locks in a lucky order, `predicted_races` finds if it is asked to.
+//! For variables with a race, a second pass finds all racing source lines, so that the result does not depend on which
+//! access came last. On request, `predicted_races` also finds races that a lucky lock order hid in this run.
 
 use std::collections::BTreeMap;
 
@@ -66,7 +68,7 @@ Protect all reads and writes with the same lock. For a single flag or counter, u
     run,
 };
 
-/// What is accessed, and what may order it: who lacks some of these would take the rest for races.
+/// The accesses and all events that can order them. If any of these is filtered out, ordered accesses look like races.
 const ORDERING: &[Kind] = &[
     Kind::VarRead,
     Kind::VarWrite,
@@ -134,7 +136,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(races.one_for_each_place().map(|race| race.report(facts)).chain(predicted).collect(), gaps)
 }
 
-/// An access of a plain variable. Whose access names nobody, nothing orders, and it is no race.
+/// An access to a non-atomic variable. Accesses that name no task cannot be ordered, and are left out.
 struct Access<'t> {
     variable: VariableId,
     line: LineId,
@@ -155,10 +157,10 @@ fn accesses<'t>(facts: &Facts<'t>) -> impl Iterator<Item = Access<'t>> {
     })
 }
 
-/// All places that race, of variables of which some do. That some do, the latest accesses tell; which ones, they tell only as the run
-/// happened to put them. `None` if that would take too long.
+/// The second pass, which finds all racing source lines of the variables in `racing`. The first pass compares only the
+/// latest accesses, so its lines depend on the schedule. Returns `None` if this would take too long.
 fn all_places<'t>(facts: &Facts<'t>, threads: &Threads, racing: &FxHashSet<VariableId>) -> Option<Races<'t>> {
-    /// So many comparisons are made for each event, and a million in any case.
+    /// The budget of comparisons per event. The total is at least a million.
     const STEPS: usize = 16;
     let mut steps = facts.trace().len().saturating_mul(STEPS).max(1_000_000);
     let mut races = Races::default();
@@ -187,7 +189,8 @@ fn all_places<'t>(facts: &Facts<'t>, threads: &Threads, racing: &FxHashSet<Varia
     Some(races)
 }
 
-/// By async task: the only thread that polls it, if there is only one. Two tasks of one thread take turns, whatever orders them.
+/// Maps an async task to the thread that polls it, if there is only one. Tasks on one thread never run in parallel, so
+/// they cannot race.
 struct Threads(FxHashMap<TaskId, TaskId>);
 
 impl Threads {
@@ -221,7 +224,7 @@ struct Accesses {
 }
 
 impl Accesses {
-    /// One more access; `races` is told of each of these that it races with.
+    /// Records an access, and calls `races` with each stored access that it races with.
     fn take_in(&mut self, facts: &Facts<'_>, access: &Access<'_>, mut races: impl FnMut(EventId)) {
         let (line, event) = (access.line, access.event.id());
         let races_with = |other: &EventId| !facts.order().before(*other, event);
@@ -245,7 +248,8 @@ impl Accesses {
 #[derive(Default)]
 struct Races<'t>(BTreeMap<Place<'t>, Race>);
 
-/// Two accesses that race, and how many accesses of those lines raced with an earlier one; `latest` is the last of these.
+/// Two accesses that race, and how many accesses of those lines raced with an earlier one; `latest` is the last of
+/// these.
 struct Race {
     variable: VariableId,
     first: EventId,
@@ -266,7 +270,7 @@ impl<'t> Races<'t> {
         race.times += usize::from(std::mem::replace(&mut race.latest, second) != second);
     }
 
-    /// So many that each place stands in one of them: where many race with each other, their pairs would fill the report.
+    /// Selects enough races to mention each source line. If many lines race, listing all pairs would flood the report.
     fn one_for_each_place(self) -> impl Iterator<Item = Race> {
         let mut reported = FxHashSet::default();
         self.0.into_iter().filter_map(move |((variable, one, other), race)| {

@@ -1,7 +1,8 @@
-//! A lock is released while the invariant that it protects does not hold.
+//! The `invariant-broken-at-unlock` detector: reports a lock that is released while an invariant that it protects is
+//! false.
 //!
-//! Nobody sees that at the release itself, unless the program looks there. But whoever takes the lock next and looks before he
-//! changes anything sees what was left.
+//! The evidence is a failed `invariant!` check in the traced program. The check need not be at the release itself: if
+//! the next holder checks before it changes anything, it sees the state that the release left behind.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
@@ -97,9 +98,9 @@ fn report(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, 
     finding
 }
 
-/// The release of the last who had the lock before, and could change something.
+/// The release by the previous holder that could have changed the data, skipping readers.
 fn last_change(facts: &Facts<'_>, hold: &Hold) -> Option<EventId> {
-    /// So many readers in between are passed over.
+    /// The maximum number of earlier holds examined.
     const FARTHEST: usize = 1024;
     let mut before = facts.holds().of_lock_until(hold.lock, hold.acquire).skip(1).take(FARTHEST);
     before.find(|before| before.mode != Mode::Shared)?.release

@@ -1,4 +1,7 @@
-//! The program evaluates one of its own invariants, and it does not hold.
+//! The `invariant-violated` detector: reports a failed `invariant!` check in the traced program.
+//!
+//! The finding is unconfirmed if another task may have been in the middle of an update. A failure that can be traced to
+//! the release of a lock is left to `invariant-broken-at-unlock`.
 
 use peerscope_format::vocabulary::Kind;
 

@@ -1,7 +1,7 @@
-//! A task writes what it has made of a value that is no longer there.
+//! The `lost-update` detector: reports a read-modify-write that overwrites another task's update of the same variable.
 //!
-//! Versions tell it: a read says which write it saw, and a write its own number. Who reads and then writes has made the one of the
-//! other if it did nothing else in between.
+//! The evidence is version numbers: each write records its own, and each read records that of the write which it saw. A
+//! write is assumed to be computed from a read if the task recorded nothing between the two.
 
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Kind;
@@ -43,12 +43,12 @@ Hold one lock from the read to the write in every task that updates the variable
     run,
 };
 
-/// A write that was made of an older value than the last.
+/// A write that was computed from an outdated value.
 struct Stale {
     variable: VariableId,
     read: EventId,
     write: EventId,
-    /// The number of the first write that it did not know.
+    /// The version of the first write that the task had not seen.
     unknown: u64,
 }
 
@@ -96,8 +96,8 @@ fn stale_writes(facts: &Facts<'_>) -> Vec<Stale> {
     found
 }
 
-/// Whether the write that was overwritten is gone by that: who sets a flag that is set already changes nothing. But two that have both
-/// counted on from one number have counted once.
+/// Whether the overwritten update is really lost. Setting a flag that is already set loses nothing. Two increments from
+/// the same number write the same value too, but one of them is lost.
 fn is_lost(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> bool {
     let [lost, write] = [lost, stale.write].map(|event| facts.trace().event(event));
     let is_number = |value: &Value| matches!(value, Value::U64(_) | Value::I64(_) | Value::F64(_));
@@ -110,7 +110,7 @@ fn is_lost(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> bool {
     }
 }
 
-/// The read of which the write was made, if it was.
+/// The read from which the write was computed, if there is one.
 fn read_before(write: Event<'_>) -> Option<EventId> {
     let before = write.trace().previous_in_line(write.id())?;
     let read = write.trace().event(before);

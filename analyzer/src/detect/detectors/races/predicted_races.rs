@@ -1,10 +1,10 @@
-//! Accesses of a variable that nothing but the order of locks kept apart.
+//! Predicts data races that the order of lock acquisitions hid in the recorded run.
 //!
-//! In this run one task happened to let a lock go before the other one took it, so that their accesses came one after the other. If
-//! there is another run of the same deeds in which both stand before their accesses at once ([`Reorder`]), they race.
+//! Two accesses can be ordered only because one task happened to release a lock before the other acquired it. They race
+//! if [`Reorder`] finds another interleaving of the same events in which both are about to execute at once.
 //!
-//! What is cheap to rule out goes first: accesses with a lock in common; variables and tasks whose accesses something else orders,
-//! whoever has which lock. What is left is looked for among events that are near each other, and only then in the whole trace.
+//! Cheap tests come first. They rule out accesses under a common lock, and accesses that something other than a lock
+//! orders. The remaining pairs are searched among nearby events first, and only then in the whole trace.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::facts::{Facts, Hold, Mode};
 use crate::model::{EventId, LineId, LockId, VariableId};
 use crate::reorder::{Firm, Ignored, Meeting, NEAR, Reorder, windows};
 
-/// Two accesses of a variable, in the trace's order, that another run has at once.
+/// Two accesses to a variable, in trace order, that are concurrent in another interleaving.
 pub(crate) struct PredictedRace {
     pub(crate) variable: VariableId,
     pub(crate) accesses: [EventId; 2],
@@ -24,10 +24,10 @@ pub(crate) struct PredictedRace {
 }
 
 impl PredictedRace {
-    /// How the tasks came one after the other: the holds of a lock that the first one had behind its access, and the second one after that and
-    /// before its own.
+    /// The two holds of a lock that ordered the accesses in this run. The first task held it after its access. The
+    /// second task held it later, before its own access.
     pub(crate) fn turns(&self, facts: &Facts<'_>) -> Option<[Hold; 2]> {
-        /// Nearer locks explain it better; where none of these does, others are part of it.
+        /// Only nearby holds are examined, as they explain the order best. If none does, other tasks are involved.
         const SOON: usize = 64;
         let [first, second] = self.accesses.map(|event| facts.trace().event(event));
         let holds_after = facts.holds().after(first.id()).iter();
@@ -45,7 +45,7 @@ impl PredictedRace {
 /// A variable and two lines of the source, the lesser one first.
 pub(crate) type Place<'t> = (VariableId, Option<&'t str>, Option<&'t str>);
 
-/// Accesses of one variable by one task, from one line of the source, with the same locks in hand.
+/// The accesses to one variable by one task, from one source line, under the same locks.
 struct Accesses<'t> {
     line: LineId,
     src: Option<&'t str>,
@@ -55,7 +55,7 @@ struct Accesses<'t> {
 }
 
 impl Accesses<'_> {
-    /// Whether two such accesses may be a race, as far as these say.
+    /// Whether the two groups can race, judging by their tasks, locks and kinds of access.
     fn may_race(&self, other: &Accesses<'_>) -> bool {
         let excludes = |(lock, mode): &(LockId, Mode)| {
             other.locks.iter().any(|(same, held)| same == lock && !mode.goes_with(*held))
@@ -64,8 +64,8 @@ impl Accesses<'_> {
     }
 }
 
-/// Looks for races that did not happen, but for those at the `known` places and between tasks of which `are_one` says that they take turns.
-/// `work` is how many steps it may take; `false` if there was more to be looked at.
+/// Searches for hidden races, in at most `work` steps. It skips the `known` source locations, and the tasks that share
+/// a thread according to `are_one`. The flag is `false` if the budget ran out.
 pub(crate) fn predict<'t>(
     facts: &Facts<'t>,
     known: impl Iterator<Item = Place<'t>>,
@@ -105,7 +105,7 @@ pub(crate) fn predict<'t>(
     (found, work > 0)
 }
 
-/// The accesses of plain variables, but for those that have their lock, or only one task.
+/// The accesses to non-atomic variables, without the variables that one lock always guards or only one task uses.
 fn accesses<'t>(facts: &Facts<'t>) -> BTreeMap<VariableId, Vec<Accesses<'t>>> {
     let trace = facts.trace();
     let mut variables: BTreeMap<VariableId, Vec<Accesses<'t>>> = BTreeMap::new();
@@ -149,7 +149,7 @@ impl<'f, 't> Search<'f, 't> {
         Search { firm: reorder.firm(true), reorder }
     }
 
-    /// Whether something else than locks orders all accesses of a variable. One look at each is enough, as for races that happened.
+    /// Whether something other than locks orders all accesses to a variable. One pass is enough, as for observed races.
     fn has_order(&self, groups: &[Accesses<'_>]) -> bool {
         let of = |group: &Accesses<'_>| (group.line, group.writes);
         let all = groups.iter().flat_map(|group| group.events.iter().map(move |event| (*event, of(group))));
@@ -172,7 +172,8 @@ impl<'f, 't> Search<'f, 't> {
         })
     }
 
-    /// A run in which two of these accesses meet; of near ones only, or of any.
+    /// Searches for an interleaving in which an access from each group is about to execute. `is_near` limits the search
+    /// to nearby events.
     fn meet(
         &self,
         one: &Accesses<'_>,

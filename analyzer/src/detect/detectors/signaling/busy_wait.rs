@@ -1,4 +1,7 @@
-//! A task takes a lock again and again, only to look whether something has changed.
+//! The `busy-wait` detector: reports a task that spins, repeatedly acquiring a lock only to check whether a variable
+//! has changed.
+//!
+//! The evidence is many consecutive reads of an unchanged tracked variable, with no sleep or other work between them.
 
 use peerscope_format::vocabulary::{Kind, TaskEnd};
 
@@ -18,8 +21,8 @@ const LOOKS: Threshold = Threshold {
     reason: "a few polls may be a brief spin; a hundred indicate a wait loop",
 };
 
-/// Who waits goes on when something has changed, and may look again a few times then. Who goes on though nothing has changed has
-/// merely read often.
+/// How many polls may follow the last change. A waiting task leaves its loop soon after a change. A task that leaves it
+/// without one was only reading often.
 const AFTER: usize = 3;
 
 /// The declaration.

@@ -1,9 +1,11 @@
-//! A channel is closed while others still count on it.
+//! The `channel-misuse` detector: reports a channel that is closed while other tasks still depend on it.
 //!
-//! What a closed channel means differs. In Go a send on it ends the task, as does a second close, and closing is a deed of its own.
-//! In Rust a channel closes when one side is gone, and whoever uses the other is told; most programs take that for the end of the
-//! work, and are right. So a refusal alone says nothing; only who panics by it had counted on the channel. And a race between a
-//! send and a close is one only where somebody closes by a deed: the last sender that is dropped has sent before.
+//! In Go, closing is an explicit operation, and a later send or a second close panics. In Rust, a channel closes when
+//! one side is dropped, and the other side gets an error, which most programs rightly treat as the end of the work. A
+//! failed operation is therefore reported only if the task then panics.
+//!
+//! A race between a send and a close is reported only for an explicit close. If dropping the last sender closes the
+//! channel, all sends came before.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -106,7 +108,7 @@ impl Closes {
         Closes { by_channel, explicit_closes }
     }
 
-    /// Channels that were closed by two deeds.
+    /// Reports the channels that were explicitly closed twice.
     fn twice(&self, facts: &Facts<'_>) -> Vec<Finding> {
         let words = Words(facts.trace());
         let name = |channel: ChannelId| facts.trace().tables().channels.name(channel);
@@ -131,7 +133,7 @@ impl Closes {
     }
 }
 
-/// By what a task learnt that a channel was closed, right before it panicked.
+/// The operation that found a channel closed, just before its task panicked.
 struct Refusal {
     event: EventId,
     channel: ChannelId,
@@ -186,7 +188,7 @@ fn refused(
     finding
 }
 
-/// Sends that went well, and that nothing orders before the close.
+/// Reports successful sends that are not ordered before the close.
 fn races(facts: &Facts<'_>, closes: &Closes) -> Vec<Finding> {
     let trace = facts.trace();
     if closes.explicit_closes.is_empty() {

@@ -1,4 +1,7 @@
-//! A task waits on a channel of which nobody else uses the other end.
+//! The `channel-without-partner` detector: reports a task that is blocked on a channel whose other end no task uses.
+//!
+//! Either no other task ever used that end, or all that did have ended. The finding is unconfirmed if a task that can
+//! still run might own the other end.
 
 use std::collections::BTreeSet;
 
@@ -106,7 +109,7 @@ fn report_cancelled(facts: &Facts<'_>, request: &Cancelled) -> Finding {
     finding
 }
 
-/// Who used which of the channels on which tasks wait.
+/// The tasks that used each channel on which a task is blocked.
 #[derive(Default)]
 struct Users {
     /// By channel and whether it is the end that sends.
@@ -114,7 +117,8 @@ struct Users {
     /// The same: how many of them have not ended, and the last end of the others.
     lives: FxHashMap<(ChannelId, bool), (usize, Option<EventId>)>,
     made: FxHashMap<ChannelId, EventId>,
-    /// Waits because of which somebody cannot be polled: he may have the other end, and is told with what keeps him.
+    /// The waits that keep another task from being polled. That task may own the other end, and is reported together
+    /// with what blocks it.
     keeping: FxHashSet<EventId>,
 }
 
@@ -157,7 +161,7 @@ impl Users {
         users
     }
 
-    /// Who else than `task` used this end.
+    /// The tasks other than `task` that used this end.
     fn others(&self, channel: ChannelId, sends: bool, task: TaskId) -> Partners {
         let Some(users) = self.ends.get(&(channel, sends)) else { return Partners::default() };
         let (living, last_end) = self.lives[&(channel, sends)];
@@ -167,7 +171,7 @@ impl Users {
     }
 }
 
-/// More than a sentence names.
+/// How many tasks are kept by name, which is more than a title lists.
 const NAMED: usize = 9;
 
 /// Those who used one end of a channel.

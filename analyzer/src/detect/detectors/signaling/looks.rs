@@ -1,45 +1,46 @@
-//! Tasks that look at variables again and again, to see whether somebody has changed them.
+//! Finds polling loops in a trace, for the `busy-wait` and `polling-sleep` detectors.
 //!
-//! Such a task goes round in a loop. In each *turn* it reads the same variable first, and perhaps others; it may take a
-//! lock for that, and may sleep. Whatever else it does is work, and ends the watch: so whoever does something in each
-//! turn (a ticker, a worker that asks whether it shall stop) watches nothing. What stands in a lock itself is not seen,
-//! only variables that say their versions or values.
+//! In each iteration of a polling loop, a task reads the same variable first, and perhaps others. It may also acquire a
+//! lock and sleep. Any other event counts as work and ends the loop, so a ticker, or a worker that checks a stop flag,
+//! is not polling.
+//!
+//! Only tracked variables that record a version or value are visible. The data inside a mutex is not.
 
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::{Kind, LockAcquire, VarRead};
 
 use crate::model::{Dense, Event, EventId, LineId, LockId, TaskId, Trace, VariableId, granted};
 
-/// One watch: turns without any work between them.
+/// A polling loop: consecutive iterations with no work between them.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Watch {
     pub(crate) task: TaskId,
-    /// The variable that each turn reads first.
+    /// The variable that each iteration reads first.
     pub(crate) variable: VariableId,
     /// The lock that it is read under.
     pub(crate) lock: Option<LockId>,
     /// The first read of all.
     pub(crate) first: EventId,
-    /// The first read of the last turn that found all as it was before.
+    /// The first read of the last iteration that saw no change.
     pub(crate) last_in_vain: EventId,
-    /// How many turns found all as it was before.
+    /// The number of iterations that saw no change.
     pub(crate) in_vain: usize,
     /// How many of them came after a sleep.
     pub(crate) woken_in_vain: usize,
-    /// Turns that spent no more time beside the lock than it takes to go round.
+    /// The number of iterations that reacquired the lock almost at once.
     pub(crate) quick: usize,
-    /// Turns in vain since it saw something new last.
+    /// The number of iterations since the last one that saw a change.
     pub(crate) since_news: usize,
     /// Whether it slept.
     pub(crate) slept: bool,
-    /// A read that found something new, after the last sleep, and of which variable.
+    /// A read after the last sleep that saw a change, and its variable.
     pub(crate) saw: Option<(EventId, VariableId)>,
-    /// The task's next deed; none if the trace ends first.
+    /// The task's first event after the loop, or `None` if the trace ends first.
     pub(crate) next: Option<EventId>,
 }
 
-/// The watches of all tasks that read variables; `is_wanted` is told of each what kinds of events it writes (bit n:
-/// some of the nth kind), and how many events.
+/// The polling loops of all tasks that read variables. `is_wanted` selects tasks by the kinds of events that they
+/// record (bit n for the nth kind) and by their number of events.
 pub(crate) fn watches(trace: &Trace, is_wanted: impl Fn(u128, usize) -> bool) -> Vec<Watch> {
     let mut reads = vec![false; trace.line_count()];
     let readers = trace.events_of(&[Kind::VarRead]).filter(|read| read.task().is_some());
@@ -74,7 +75,7 @@ struct Walk {
     beside: Option<u64>,
 }
 
-/// A watch that goes on.
+/// A polling loop that has not ended yet.
 struct Open {
     watch: Watch,
     known: Vec<(VariableId, Value)>,
@@ -86,11 +87,11 @@ struct Open {
     woke: bool,
 }
 
-/// More variables than this no loop's condition has.
+/// The maximum number of variables in a loop's condition.
 const MOST_VARIABLES: usize = 16;
 
-/// How much longer the way round may be than the look itself, in times. Both are little more than what it takes to
-/// record them; whoever does something useful in between needs far longer.
+/// In a spin loop, the time outside the lock is at most this many times the time under it. Both are little more than
+/// the cost of recording, while useful work in between takes far longer.
 const WAY_ROUND: u64 = 10;
 
 impl Walk {

@@ -1,4 +1,9 @@
-//! A task waits for a notify that was made before it waited.
+//! The `lost-wakeup` detector: reports a task that is blocked waiting for a notification which was sent before the wait
+//! began.
+//!
+//! The finding is confirmed if a tracked variable changed, and the notification was sent, between the task's check of
+//! that variable and its wait. Without tracked variables, it is reported only if the task hangs and no notification
+//! ever found a waiter.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -70,7 +75,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings.chain(signals).collect(), missing_parts(facts))
 }
 
-/// A hung wait for a signal that is not stored, such as `Notify::notify_waiters` or a send in a `select` with a default case.
+/// A hung wait for a signal that is not stored, such as `Notify::notify_waiters` or a send in a `select` with a default
+/// case.
 fn unheard(facts: &Facts<'_>, wait: &Wait, notify: EventId) -> Finding {
     let words = Words(facts.trace());
     let (what, act, fix) = match wait.on {
@@ -95,7 +101,7 @@ fn unheard(facts: &Facts<'_>, wait: &Wait, notify: EventId) -> Finding {
     finding
 }
 
-/// A change that the task did not see, and was told too early.
+/// A change that the waiter did not see, with the notification that came too early.
 struct Missed {
     look: Look,
     write: EventId,
@@ -103,7 +109,7 @@ struct Missed {
 }
 
 fn missed(facts: &Facts<'_>, writes: &Writes, notified: &Notified, looks: &Looks, look: &Look) -> Option<Missed> {
-    /// Who changes something tells it soon.
+    /// The notification of a change is expected among this many that follow it.
     const SOON: usize = 16;
     let write = writes.missed(facts, look)?;
     let mut after = notified.after(write).iter().take(SOON);
@@ -135,8 +141,8 @@ fn proved(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, missed: Missed
     finding
 }
 
-/// Nothing shows what the task waits for. But nobody is left who could tell it, and nobody ever waited when it was
-/// told.
+/// Reports a lost wakeup whose condition is not tracked. No task is left that could notify, and no notification ever
+/// found a waiter.
 fn suspected(
     facts: &Facts<'_>,
     wait: &Wait,

@@ -1,4 +1,8 @@
-//! Several tasks wait for one change, and only one of them is told.
+//! The `notify-one-strands-waiters` detector: reports tasks that stay blocked because `notify_one` woke only one of
+//! several waiters.
+//!
+//! Either all of them wait for the same change of a tracked variable, or they wait for different conditions and the
+//! wrong one was woken.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
@@ -40,7 +44,7 @@ consumes the change.",
     run,
 };
 
-/// A task that waits although what it waits for has come.
+/// A task that still waits although the variable that it checked has changed.
 struct Stranded {
     wait: Wait,
     condition: ConditionId,
@@ -104,12 +108,13 @@ fn same_change(facts: &Facts<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Whom notifies woke, as the wakes say that.
+/// Which waiter each notification woke, according to the `cond.wake` events.
 #[derive(Default)]
 struct Woken {
     /// By condition and number of the notify.
     by: FxHashMap<(ConditionId, u64), EventId>,
-    /// By condition: the last notify that may have been for anybody, as it told all or nothing says whom it woke.
+    /// For each condition variable: the last notification that may have woken any waiter, because it was a broadcast or
+    /// its receiver is not recorded.
     may_wake_any_waiter: FxHashMap<ConditionId, EventId>,
 }
 
@@ -190,7 +195,7 @@ fn evaluate(
     Some(finding)
 }
 
-/// Whether who woke has ended without waiting for the condition again: until then it might tell the next one.
+/// Whether the woken task ended without waiting again. Until it ends, it might still notify the next waiter.
 fn has_gone_on(facts: &Facts<'_>, wake: EventId) -> bool {
     let trace = facts.trace();
     let Some(task) = trace.event(wake).task() else { return false };

@@ -1,7 +1,9 @@
-//! What tasks wait for is changed without the lock under which they look at it.
+//! The `notify-without-lock` detector: reports a wait condition that is changed without the lock under which waiters
+//! check it, so that a wakeup can be lost.
 //!
-//! Whoever notifies need not hold the lock. But the change must be made under it, or the lock be taken between the change and the
-//! notify: else both can come after a task has looked, and before it waits.
+//! A task need not hold the lock to notify. But it must either make the change under the lock, or acquire the lock
+//! between the change and the notification. Otherwise both can happen after a waiter has checked the condition and
+//! before it waits.
 
 use std::collections::BTreeMap;
 
@@ -44,10 +46,11 @@ between the check and the wait.",
     run,
 };
 
-/// Waits for one condition variable, and what was looked at before each under the lock that it gave up.
+/// For each condition variable: its waits, each with the lock that it released and a read made under that lock
+/// beforehand.
 type Watched = FxHashMap<ConditionId, Vec<(Wait, LockId, Look)>>;
 
-/// So many looks at a variable are compared with each of its changes.
+/// The maximum number of such reads that are compared with each change.
 const MOST_LOOKS: usize = 64;
 
 /// A change that can be missed.
@@ -97,7 +100,7 @@ fn watched(facts: &Facts<'_>) -> Watched {
     watched
 }
 
-/// What `notify` tells of, if its task has changed that without the lock of those who wait.
+/// Finds the change that `notify` announces, if it was made without the waiters' lock.
 fn can_be_missed(facts: &Facts<'_>, watched: &Watched, notify: Event<'_>) -> Option<Missable> {
     /// How far back the change is sought.
     const FARTHEST: usize = 32;

@@ -1,4 +1,5 @@
-//! A task sleeps and looks, sleeps and looks, until something has changed.
+//! The `polling-sleep` detector: reports a task that waits for a change by reading a tracked variable in a loop with a
+//! sleep, where a condition variable would wake it at once.
 
 use peerscope_format::vocabulary::{Body, Kind, VarWrite};
 use rustc_hash::FxHashMap;
@@ -64,12 +65,12 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(findings, missing_parts(facts))
 }
 
-/// Whether the task had waited to do something: one that ends by the change was merely told to stop.
+/// Whether the task does work after the loop. If it just ends, it was only checking a stop flag.
 fn goes_on(trace: &Trace, watch: &Watch) -> bool {
     watch.next.is_some_and(|next| !matches!(trace.event(next).kind(), Some(Kind::TaskEnd | Kind::Lost)))
 }
 
-/// By task and source line: the last read there, of all tasks that watch.
+/// For each polling task and source line: the last read there.
 fn last_looks<'t>(trace: &'t Trace, polls: &[Watch]) -> FxHashMap<(TaskId, &'t str), EventId> {
     let mut tasks: Vec<TaskId> = polls.iter().map(|watch| watch.task).collect();
     tasks.sort();
@@ -79,7 +80,7 @@ fn last_looks<'t>(trace: &'t Trace, polls: &[Watch]) -> FxHashMap<(TaskId, &'t s
     reads.filter_map(|(task, event)| Some(((task, trace.event(event).src()?), event))).collect()
 }
 
-/// The writes of the variables that made watchers go on.
+/// The writes to the variables whose change ended a polling loop.
 fn writes(trace: &Trace, polls: &[Watch]) -> FxHashMap<VariableId, Vec<EventId>> {
     let watched = polls.iter().filter_map(|watch| Some((watch.saw?.1, Vec::new())));
     let mut writes: FxHashMap<VariableId, Vec<EventId>> = watched.collect();
@@ -140,8 +141,8 @@ mod tests {
 
     const END: &str = r#"{"ts":99999999,"kind":"process.end","how":"exit 0"}"#;
 
-    /// Task 1 looks and sleeps, so many times, doing `work` in each turn; while it sleeps for the last time, task 2 changes
-    /// what it looks at.
+    /// Task 1 looks and sleeps, so many times, doing `work` in each turn; while it sleeps for the last time, task 2
+    /// changes what it looks at.
     fn polls(times: u32, work: &str) -> String {
         let turn = |turn: u32| {
             let (ts, is_last) = (turn * 1_000_000, turn + 1 == times);

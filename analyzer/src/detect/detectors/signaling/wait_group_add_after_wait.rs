@@ -1,4 +1,7 @@
-//! A task adds itself to a wait group, while another may have waited for it already.
+//! The `wait-group-add-after-wait` detector: reports an `add` to an empty wait group that races with the group's
+//! `wait`, so the wait can return too early.
+//!
+//! The evidence is that no happens-before relation orders the two. Usually the spawned task calls `add` itself.
 
 use peerscope_format::vocabulary::{Kind, Waiting};
 use rustc_hash::FxHashMap;
@@ -47,11 +50,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings.collect(), missing_parts(facts))
 }
 
-/// An `add` to an empty group, and a pass that does not follow it.
+/// An `add` to an empty group, and a completed wait that is not ordered after it.
 struct Unordered {
     add: Change,
     pass: EventId,
-    /// Whether the task passed before.
+    /// Whether the wait did return before the `add` in this run.
     too_late: bool,
 }
 
@@ -90,12 +93,12 @@ fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     Some(finding)
 }
 
-/// Only neighbours in the trace's order need be compared: what stands further away is ordered with them, or of another
-/// round.
+/// Only waits near the `add` in the trace are compared with it. More distant ones are ordered with those, or belong to
+/// another use of the group.
 const NEIGHBOURS: usize = 4;
 
-/// `earliest` has the earliest add that is known to precede each wait. A wait at shutdown is far from most adds, so it is cheaper to
-/// compare an add with the next one.
+/// `earliest` has the earliest add that is known to precede each wait. A wait at shutdown is far from most adds, so it
+/// is cheaper to compare an add with the next one.
 fn unordered(
     facts: &Facts<'_>,
     group: &Group,
@@ -129,10 +132,10 @@ fn unordered(
     })
 }
 
-/// Where the wait began that ended with `pass`: the deed before it, which is its `group.wait`, or the last thing that
-/// the task did before it found nobody to wait for. An async task is scheduled in between.
+/// The start of the wait that ended with `pass`. That is its `group.wait`, or the task's previous event if it did not
+/// block. The scheduling events of an async task are skipped.
 fn call(facts: &Facts<'_>, pass: EventId) -> EventId {
-    /// So often it may be woken for something else.
+    /// The maximum number of scheduling events skipped.
     const FARTHEST: usize = 64;
     let trace = facts.trace();
     let Some(line) = trace.event(pass).line() else { return pass };

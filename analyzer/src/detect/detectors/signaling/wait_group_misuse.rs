@@ -1,4 +1,5 @@
-//! A wait group's count falls below zero.
+//! The `wait-group-misuse` detector: reports a wait group whose counter becomes negative, because `done` was called
+//! more often than `add`.
 
 use peerscope_format::vocabulary::Kind;
 

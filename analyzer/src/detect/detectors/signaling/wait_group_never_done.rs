@@ -1,4 +1,7 @@
-//! A task waits for a group of which somebody will never be done.
+//! The `wait-group-never-done` detector: reports a task that is blocked on a wait group whose counter can never reach
+//! zero.
+//!
+//! The evidence is a global deadlock, in which every recorded task that could call `done` is blocked or has ended.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -65,7 +68,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings.collect(), missing_parts(facts))
 }
 
-/// Who is missing in a group; the same for all who wait for it.
+/// The members that a group still waits for. This is the same for all its waiters.
 struct Missing {
     /// How many, where that is known.
     count: Option<i64>,
@@ -121,7 +124,7 @@ fn report(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
     finding
 }
 
-/// Tasks that were spawned by one who had just added to the group, and ended without a word to it; the first few.
+/// The first few tasks that were spawned right after an `add` and ended without calling `done`.
 fn ended_without_done(facts: &Facts<'_>, group: &Group) -> Vec<(TaskId, EventId)> {
     const MOST: usize = 3;
     let trace = facts.trace();

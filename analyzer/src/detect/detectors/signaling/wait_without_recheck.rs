@@ -1,4 +1,8 @@
-//! A task wakes, and goes on though nothing has changed.
+//! The `wait-without-recheck` detector: reports a task that wakes from a condition variable and continues although its
+//! condition is unchanged. The usual cause is `if` in place of `while` around the wait.
+//!
+//! The evidence is that no variable which the task checked before waiting has changed since. This is checked only if
+//! the state under the lock is tracked.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -38,7 +42,7 @@ Recheck the condition in a loop: `while votes < majority { ... }`, or use `wait_
     run,
 };
 
-/// A wait after which the task went on.
+/// A wait after which the task continued.
 struct Woken {
     wait: Wait,
     wake: EventId,
@@ -85,10 +89,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// What becomes of the task that woke there, if it let go of the lock without waiting again. Whom time woke had enough
-/// of waiting.
+/// Follows the task that woke at `wake`, if it released the lock without waiting again. A wait that timed out is
+/// ignored.
 fn went_on(facts: &Facts<'_>, wake: EventId) -> Option<Woken> {
-    /// A task that does more with the lock in its hands has other things to go on with.
+    /// A task that records more events than this under the lock is assumed to have other work to do.
     const SOON: usize = 64;
     let trace = facts.trace();
     let event = trace.event(wake);
@@ -116,7 +120,8 @@ fn went_on(facts: &Facts<'_>, wake: EventId) -> Option<Woken> {
     (went_on.kind() == Some(Kind::LockRelease)).then_some(Woken { wait, wake, went_on: went_on.id(), looks, others })
 }
 
-/// Whether whoever holds the lock reads or writes tracked variables, each time: then what it protects is seen.
+/// Whether every hold of the lock accesses a tracked variable. If so, the state that it protects is taken to be
+/// visible.
 fn shows_what_it_protects(facts: &Facts<'_>, lock: LockId) -> bool {
     const ENOUGH: usize = 1000;
     /// How much of each hold is looked at.

@@ -1,6 +1,8 @@
-//! A poll blocks the only thread that polls other tasks.
+//! The `blocking-poll` detector: reports an async task that blocks its executor thread during a poll, so that other
+//! tasks cannot be polled.
 //!
-//! Delays count only on threads that alone poll some tasks; hangs count on any runtime. A lock that is released soon is not reported.
+//! A hang is reported on any runtime. A mere delay is reported only if the delayed tasks are pinned to the blocked
+//! thread. Waiting for a lock that is soon released is not reported.
 
 use std::collections::BTreeMap;
 
@@ -88,13 +90,13 @@ fn blocked_polls<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Vec<&'f Stuck>> 
     kept
 }
 
-/// What is said of a blocked thread in all cases.
+/// The usual fix for a blocked executor thread.
 const FIX: &str = "use the async equivalent, or move the blocking call to `spawn_blocking`";
 
 const FIX_UNTRACKED: &str = "look for a blocking call in this task, such as `block_on` or an untracked lock, and for a guard of that \
 lock held across an `.await`; drop the guard first, or move the call to `spawn_blocking`";
 
-/// The wait that began at `wait` lasts to the end of the trace.
+/// Reports a blocking wait that begins at `wait` and lasts to the end of the trace.
 fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     let graph = facts.wait_graph();
     let words = Words(facts.trace());
@@ -166,12 +168,12 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     Some(finding)
 }
 
-/// Whether the task did not merely pend when its thread was blocked, but was to be polled.
+/// Whether the task was runnable, and not just pending, when its thread was blocked.
 fn is_ready(facts: &Facts<'_>, stuck: &Stuck) -> bool {
     matches!(facts.trace().event(stuck.wait.begin).kind(), Some(Kind::TaskSpawn | Kind::TaskWake))
 }
 
-/// Waits of one line of the program that ended, and whom they kept.
+/// The finished blocking waits at one source line, and the tasks that they delayed.
 struct Delay {
     first: EventId,
     /// A task that was ready then, and what made it so.
@@ -180,7 +182,7 @@ struct Delay {
     most: usize,
 }
 
-/// Tasks that were ready when a wait began that blocked their thread, or in the course of it, and had to wait until it was over.
+/// Reports the blocking waits that delayed a runnable task on the same thread.
 fn delays(facts: &Facts<'_>) -> Vec<Finding> {
     let mut ready = Ready::default();
     let mut delays: BTreeMap<(Option<&str>, &str), Delay> = BTreeMap::new();
@@ -238,7 +240,7 @@ fn report_delay(facts: &Facts<'_>, delay: &Delay) -> Option<Finding> {
     Some(finding)
 }
 
-/// Who waits for a poll that may come at once, by the only thread that polls it.
+/// The runnable tasks, grouped by the thread to which they are pinned.
 #[derive(Default)]
 struct Ready {
     homes: FxHashMap<TaskId, TaskId>,
@@ -247,7 +249,7 @@ struct Ready {
 }
 
 impl Ready {
-    /// Who has become ready by `event`, and the thread that is to poll him.
+    /// Applies a scheduling event. Returns the task that it made runnable, if any, and that task's thread.
     fn take_in(&mut self, event: Event<'_>) -> Option<(TaskId, TaskId)> {
         let trace = event.trace();
         let (task, is_ready) = match event.body() {
@@ -276,7 +278,8 @@ impl Ready {
         is_ready.then_some((task, thread))
     }
 
-    /// The first of those that `thread` is to poll, but for `task`, what made it ready, and how many there are.
+    /// The first runnable task on `thread` other than `task`, the event that made it runnable, and the number of such
+    /// tasks.
     fn on(&self, thread: TaskId, task: TaskId) -> Option<((TaskId, EventId), usize)> {
         let waiting = self.waiting.get(&thread)?;
         let first = waiting.iter().find(|(other, _)| **other != task)?;

@@ -1,4 +1,5 @@
-//! A lock, permit or channel slot belongs to a future that its task no longer polls.
+//! The `future-not-polled` detector: reports an async hang in which a lock, permit or channel slot belongs to a future
+//! that its task has stopped polling but not dropped. This is also known as futurelock.
 
 use peerscope_format::vocabulary::Kind;
 

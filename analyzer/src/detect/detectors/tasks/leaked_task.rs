@@ -1,8 +1,10 @@
-//! A task waits for something for which nobody is left to care, while the rest has ended well.
+//! The `leaked-task` detector: reports a task that is left blocked forever after a test passed or the program ended
+//! normally.
 //!
-//! At the end of a program many tasks wait, and need not be told of: workers for work, tickers for time. A test that has passed is
-//! another matter, since the process goes on: what it has left behind adds up. Of a program that has ended, only who waits for
-//! something that nobody else uses any more is mentioned.
+//! Many tasks rightly still wait when a program ends, such as idle workers and tickers. There, a task is reported only
+//! if all other users of the object that it waits for have ended. Leaks of a passed test matter more, because the
+//! process continues and they accumulate. There, a blocked send is reported, as is any wait that the Go runtime has
+//! proved to be endless.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -122,7 +124,8 @@ fn proven(facts: &Facts<'_>) -> Vec<Finding> {
     leaks.into_iter().filter_map(report).collect()
 }
 
-/// The Go tests that have left a goroutine that can continue, or a pending callback. Either may yet receive from any channel.
+/// The Go tests that have left a goroutine that can continue, or a pending callback. Either may yet receive from any
+/// channel.
 fn busy_tests(facts: &Facts<'_>, used: &Used) -> FxHashSet<TestId> {
     let trace = facts.trace();
     if !trace.sources().iter().any(|source| source.is_go()) {
@@ -162,7 +165,8 @@ fn has_undelivered_value(facts: &Facts<'_>, stuck: &Stuck) -> bool {
         && !facts.is_of_node(facts.trace().event(stuck.wait.begin))
 }
 
-/// What a wait is for, whichever end of it; nothing if somebody is known who can end it.
+/// The object of a wait, with both ends of a channel treated alike. Returns `None` for waits on a known task, such as a
+/// lock's holder.
 fn object_of(on: WaitOn) -> Option<WaitOn> {
     match on {
         WaitOn::Channel { channel, .. } => Some(WaitOn::Channel { channel, sends: false }),
@@ -171,18 +175,18 @@ fn object_of(on: WaitOn) -> Option<WaitOn> {
     }
 }
 
-/// What tasks did with the things for which others wait.
+/// How tasks used the objects on which others are blocked.
 struct Used {
     by: FxHashMap<WaitOn, Use>,
 }
 
-/// What tasks did with one thing.
+/// How tasks used one object.
 #[derive(Default)]
 struct Use {
     users: FxHashSet<TaskId>,
-    /// The last deed by which somebody may have been helped: who waits to send on a channel; and whoever else waits.
+    /// The last events that may have unblocked a waiter: one for blocked senders, and one for all other waiters.
     served: [Option<EventId>; 2],
-    /// The test in whose name it was used first, and whether it was used in that of another as well.
+    /// The first test that used the object, and whether another test used it too.
     test: Option<TestId>,
     is_shared: bool,
     /// Untracked code uses it too.
@@ -231,7 +235,7 @@ impl Used {
         self.by.get(&object_of(stuck.wait.on)?)
     }
 
-    /// Whether somebody has done since what may have ended the wait: then the task only had no time to say so.
+    /// Whether a later event may have ended the wait. If so, the task may just not have had time to record that.
     fn is_served(&self, stuck: &Stuck) -> bool {
         let other = usize::from(!matches!(stuck.wait.on, WaitOn::Channel { sends: true, .. }));
         self.of_wait(stuck).and_then(|of| of.served[other]).is_some_and(|served| served > stuck.wait.begin)
@@ -249,7 +253,7 @@ impl Used {
     }
 }
 
-/// Whether such a deed can end the wait of another who sends on a channel, and of whoever else waits.
+/// Whether the event can unblock a sender on a channel, and whether it can unblock any other waiter.
 fn serves(event: Event<'_>) -> [bool; 2] {
     let is_done = |outcome: Option<&str>| outcome.is_none_or(|outcome| outcome == "ok");
     match event.body() {
@@ -266,7 +270,7 @@ fn serves(event: Event<'_>) -> [bool; 2] {
 
 const FIX: &str = "unblock the task on every exit path (close the channel, notify or join it), or mark it as a daemon";
 
-/// A test has passed, and left the task behind.
+/// Reports a task that a passed test left blocked.
 fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId, may_be_received: bool) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let test = trace.event(end).test().map_or_else(String::new, |test| format!(" `{}`", trace.tests().name(test)));
@@ -277,7 +281,7 @@ fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId, may_be_received:
     report(facts, stuck, (end, format!("test{test} passes")), title, class(doubt))
 }
 
-/// The program has ended, and before it all who could have ended the wait, as far as the trace shows.
+/// Reports a task that was blocked at exit, after all recorded tasks that could have unblocked it had ended.
 fn bereft(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let others = used.gone(trace, stuck)?;

@@ -1,4 +1,8 @@
-//! An async task pends, and nobody has a way to wake it.
+//! The `lost-waker` detector: reports an async task that returned `Pending` without storing its waker, so nothing can
+//! wake it again.
+//!
+//! The evidence is a waker count of zero after the task's last poll. Some tasks stay pending by design, so the finding
+//! is confirmed only if another task waits for this one.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;

@@ -1,4 +1,5 @@
-//! The permits of a semaphore, or the threads of a blocking pool, are held by tasks that can never return them.
+//! The `pool-exhausted` detector: reports tasks that wait forever for a semaphore permit or a thread of the blocking
+//! pool, because every current holder is hung or has ended.
 
 use peerscope_format::vocabulary::Kind;
 

@@ -1,4 +1,8 @@
-//! A task that can never go on, or that still waited when the program ended.
+//! The `stuck-task` detector: reports a task that is blocked forever, or was still blocked when the program failed.
+//!
+//! It follows each blocked task through the wait-for graph to the root of its wait chain. The root can be a deadlock
+//! cycle, a lock whose holder has ended, a future with no waker, or a global deadlock. The cycles themselves are left
+//! to the deadlock detectors.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
@@ -96,7 +100,7 @@ fn is_obstructed(facts: &Facts<'_>, stuck: &Stuck) -> bool {
     }
 }
 
-/// A task outside a circle that waits for one within.
+/// Reports a task that is outside a deadlock cycle but blocked by it.
 fn blocked_by_cycle(
     facts: &Facts<'_>,
     stuck: &Stuck,
@@ -111,7 +115,7 @@ fn blocked_by_cycle(
     finding
 }
 
-/// Tasks of one process of which each waits for somebody else to send, notify or the like, and there is nobody else.
+/// Reports a global deadlock in one process: each task waits for a message or signal, and no task is left to send one.
 fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
     let words = Words(facts.trace());
     let mut parts: Vec<_> = asleep.iter().map(|stuck| words.waiting(facts, &stuck.wait)).collect();
@@ -149,7 +153,7 @@ fn socket_fix(facts: &Facts<'_>, asleep: &[&Stuck]) -> Option<&'static str> {
     }
 }
 
-/// A task that waits, perhaps over others, for an async one that nobody can wake.
+/// Reports a task whose wait chain ends at an async task that has no waker.
 fn blocked_by_forsaken(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Finding {
     let fix = "fix the future at the end of the wait chain, which returns `Pending` without storing a waker";
     let mut finding = chained(facts, stuck, Class::Happened, stuck.wait.begin, fix);
@@ -157,7 +161,7 @@ fn blocked_by_forsaken(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Fi
     finding
 }
 
-/// A task that waits, perhaps over others, for one of a standstill.
+/// Reports a task whose wait chain ends in a global deadlock.
 fn blocked_by_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
     let fix = "fix the hang at the end of the wait chain";
     let mut finding = chained(facts, stuck, chains::class_if_hung(facts, stuck), stuck.wait.begin, fix);
@@ -166,7 +170,7 @@ fn blocked_by_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
     finding
 }
 
-/// A task whose chain ends in a lock that nobody will ever release.
+/// Reports a task whose wait chain ends at a lock whose holder has ended.
 fn bereft(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acquire: EventId) -> Finding {
     let words = Words(facts.trace());
     let end = facts.trace().lifetime(holder).end;
@@ -185,7 +189,7 @@ fn bereft(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acquire: EventId) ->
     finding
 }
 
-/// A task that merely still waited when the program ended.
+/// Reports a task that was still blocked when the program ended, with no proof that it hangs.
 fn waiting(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
     let fix = "if the task should finish before the program exits, find what should have woken it; otherwise mark it as a daemon";
     let mut finding = chained(facts, stuck, Class::Suspected, stuck.wait.begin, fix);
@@ -224,7 +228,7 @@ fn chained(facts: &Facts<'_>, stuck: &Stuck, class: Class, root: EventId, fix: &
     finding
 }
 
-/// Waits that end with a trace that was cut off: whether they would have ended is unknown.
+/// A coverage gap for tasks that are waiting where the trace is truncated, and might have continued.
 fn cut_waits(facts: &Facts<'_>, stuck: &[&Stuck]) -> Option<Gap> {
     let first = stuck.first()?;
     let trace = facts.trace();

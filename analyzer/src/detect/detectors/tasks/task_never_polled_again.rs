@@ -1,7 +1,8 @@
-//! An async task is ready, and nobody polls it any more.
+//! The `task-never-polled-again` detector: reports an async task that is runnable but never polled, because its thread
+//! keeps polling other tasks or has left the runtime.
 //!
-//! Every queue is long now and then. So it counts how often the thread that is to poll the task has polled one and the same other
-//! task since: who stands in a queue comes before whoever joins it later.
+//! A long run queue is normal, so the detector does not measure time. It counts how often the thread has since polled
+//! one and the same other task. In a fair queue, the waiting task would have come before those repeated polls.
 
 use std::collections::BTreeMap;
 
@@ -48,15 +49,15 @@ Join the tasks inside `block_on`, or use a multi-threaded runtime. Keep driving 
     run,
 };
 
-/// A task that is to be polled.
+/// A task that is runnable when the trace ends.
 #[derive(Clone, Copy)]
 struct Ready {
     task: TaskId,
     /// `task.wake`, or `task.spawn`.
     since: EventId,
-    /// Who is to poll it, as far as is known: who did so last, or alone can.
+    /// The thread expected to poll it: the one that last did, or the one to which it is pinned.
     thread: TaskId,
-    /// Somebody waits for its end, or for what it holds.
+    /// Another task's wait for this task, or for something that it holds.
     waiter: Option<Wait>,
 }
 
@@ -82,7 +83,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(passed_by.chain(deserted(facts)).collect(), gaps)
 }
 
-/// Tasks that nobody can poll any more since the only thread of the process has left their runtime, and waits for ever.
+/// Reports the tasks that can never be polled, because the process's only thread has left their runtime and is blocked
+/// forever.
 fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
     let (graph, words) = (facts.wait_graph(), Words(facts.trace()));
     let mut left: BTreeMap<EventId, Vec<TaskId>> = BTreeMap::new();
@@ -158,7 +160,7 @@ fn ready_at_end(trace: &Trace) -> Vec<Ready> {
 
 /// For each, which other task its thread has polled most since, and how often.
 fn polled_meanwhile(trace: &Trace, ready: &[Ready]) -> Vec<Option<(TaskId, u64)>> {
-    /// Of more, the others are likely to have the same story.
+    /// Only this many tasks are examined. Any others probably have the same cause.
     const MOST: usize = 16;
     let mut polls: Vec<FxHashMap<TaskId, u64>> = vec![FxHashMap::default(); ready.len().min(MOST)];
     let polled = if ready.is_empty() { None } else { Some(trace.events_of(&[Kind::TaskPoll])) };
@@ -183,7 +185,7 @@ fn poller(event: Event<'_>) -> Option<TaskId> {
     }
 }
 
-/// Its thread polls others again and again.
+/// Reports a task whose thread keeps polling another task.
 fn passed_over(facts: &Facts<'_>, ready: &Ready, other: TaskId, rounds: u64) -> Finding {
     let words = Words(facts.trace());
     let since = format!("although its thread has since polled {} {rounds} times", words.task(other));
@@ -191,10 +193,10 @@ fn passed_over(facts: &Facts<'_>, ready: &Ready, other: TaskId, rounds: u64) -> 
     finding_for(facts, ready, &since, fix)
 }
 
-/// What is said where a thread has left its runtime.
+/// The fix for a thread that has left its runtime.
 const STAY: &str = "join the task inside `block_on`, or use a multi-threaded runtime";
 
-/// For what a thread waits that has left its runtime.
+/// The wait in which a thread is blocked after leaving its runtime, if any.
 fn outside(facts: &Facts<'_>, thread: TaskId) -> Option<Wait> {
     let trace = facts.trace();
     let wait = facts.wait_graph().of(thread)?.wait;
@@ -218,7 +220,7 @@ fn may_be_awaiting(facts: &Facts<'_>, wait: Wait) -> bool {
     facts.coverage().cut_off && end.is_none_or(|end| end.saturating_sub(begin.ts()) < POLL_NS)
 }
 
-/// Its thread has left the runtime, and waits for something else.
+/// Reports a task whose thread has left the runtime and waits for something else.
 fn abandoned(facts: &Facts<'_>, ready: &Ready, wait: Wait) -> Option<Finding> {
     let words = Words(facts.trace());
     if ready.since > wait.begin || may_be_awaiting(facts, wait) {

@@ -1,7 +1,8 @@
-//! A peer was killed, and one of its tasks goes on.
+//! The `task-outlives-kill` detector: reports a task that keeps looping after the peer (the node) that it belongs to
+//! was killed.
 //!
-//! A task need not notice at once: the kill may come while it sleeps, and then it does one turn more. Only who has
-//! slept and woken since, and sleeps again, was due to look and did not.
+//! A task need not notice the kill at once: it may be asleep, and then run one more iteration. It is reported only if
+//! it sleeps several more times at the same source line, which shows that its loop does not check for shutdown.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -84,10 +85,10 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(findings, missing_parts(facts))
 }
 
-/// The kinds of events that begin a sleep, or end a wait by which a task may do the same.
+/// The event kinds that begin a sleep, or that can end a wait by a timeout.
 const KINDS: [Kind; 4] = [Kind::Sleep, Kind::TimerFire, Kind::CondWake, Kind::ChanReceived];
 
-/// Whether a task lets time pass there: it sleeps, or nothing but time has ended its wait.
+/// Whether the event is a sleep, or the end of a wait by a timer or timeout.
 fn is_by_time(event: Event<'_>) -> bool {
     !matches!(event.kind(), Some(Kind::CondWake | Kind::ChanReceived)) || event.field("outcome") == Some("timeout")
 }

@@ -1,7 +1,8 @@
-//! A task ended by a panic, and what it left behind.
+//! The `task-panicked` detector: reports a task that panicked, along with the locks that it poisoned and the requests
+//! that it left without a reply.
 //!
-//! A panic that somebody saw (he joined the task, and went on) and that harmed nobody else may have been meant, so it
-//! is no more than mentioned. One of a peer that was killed before it is none of the program's.
+//! A panic may be intended if another task joined the task and continued, and nothing else was harmed. It is then only
+//! `info`. A panic in a peer that had already been killed is not counted as the program's bug.
 
 use peerscope_format::vocabulary::{Body, Kind, LockAcquire};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -46,13 +47,13 @@ and check their results.",
 /// What a panic left behind.
 #[derive(Default)]
 struct Left {
-    /// Holds of locks that stayed poisoned, each with the acquire of who found it so.
+    /// The holds that left a lock poisoned, each with the later acquisition that found it so.
     poisoned: Vec<(Hold, EventId)>,
-    /// The `rpc.recv` of a request that it was to answer, and the sentence's part that says so.
+    /// The `rpc.recv` of a request that got no reply, and its description.
     unanswered: Option<(EventId, String)>,
-    /// Whether somebody can never go on because of it, or panicked in turn.
+    /// Whether another task is blocked forever or panicked because of it.
     harms: bool,
-    /// Who saw that the task had ended, and went on.
+    /// The join by a task that then continued.
     survivor: Option<EventId>,
 }
 
@@ -211,7 +212,7 @@ fn report(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Obje
     finding
 }
 
-/// The first line of a message, and no more than a title bears, behind a colon.
+/// A colon and the first line of the message, shortened to fit in a title.
 fn brief(message: &str) -> String {
     const LONGEST: usize = 100;
     let line = message.lines().next().unwrap_or_default().trim();

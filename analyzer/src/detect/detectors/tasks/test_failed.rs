@@ -1,4 +1,7 @@
-//! A test failed. The witnesses show the state of its peers at that moment; diagnosis adds the cause or the path.
+//! The `test-failed` detector: reports each test failure that the trace records.
+//!
+//! The finding shows the state of each peer at that moment, and the cluster's last progress. Root cause analysis later
+//! adds the finding that caused the failure or, if there is none, the events that led to it.
 
 use std::cmp::Reverse;
 

@@ -1,4 +1,7 @@
-//! What came before what between the operations of clients: by the time of one clock; between clocks only as far as messages say.
+//! The real-time order of client operations, for the linearizability check.
+//!
+//! Operations on one clock are ordered by their timestamps. Trace files from the same boot of a machine share a clock.
+//! Across clocks, only causal edges such as messages order operations, because clocks can drift.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -8,15 +11,16 @@ use rustc_hash::FxHashMap;
 
 use crate::model::{Dense, Event, EventId, Trace};
 
-/// When the calls and returns of clients were.
+/// The real-time order of the calls and returns of clients.
 pub(crate) struct RealTime<'t> {
     trace: &'t Trace,
     /// By file: its clock.
     clocks: Vec<usize>,
-    /// By clock: the time of each call and return, in their order, and its number in it.
+    /// For each clock: the timestamp and sequence number of each call and return, in order.
     moments: Vec<Vec<(u64, u64)>>,
     numbers: FxHashMap<EventId, u64>,
-    /// By clock: since when so many calls and returns of each clock are known there to have been.
+    /// For each clock: its vector clock over time. An entry says how many calls and returns of each clock are known to
+    /// have happened by that timestamp.
     known: Vec<BTreeMap<u64, Vec<u64>>>,
 }
 
@@ -74,12 +78,12 @@ impl<'t> RealTime<'t> {
         self.clocks[event.source().index()]
     }
 
-    /// The number of a call or return by its clock: what has a smaller one came before it.
+    /// The sequence number of a call or return on its clock. Events with a lower number came before it.
     pub(crate) fn number(&self, event: EventId) -> u64 {
         self.numbers.get(&event).copied().unwrap_or(u64::MAX)
     }
 
-    /// What came before `event` by other clocks: all with no larger a number.
+    /// For each other clock, the highest sequence number that is known to precede `event`.
     pub(crate) fn before(&self, event: EventId) -> Vec<(usize, u64)> {
         let event = self.trace.event(event);
         let clock = self.clock(event);
@@ -87,17 +91,18 @@ impl<'t> RealTime<'t> {
         known.filter(|(other, number)| *other != clock && *number > 0).collect()
     }
 
-    /// What its clock showed.
+    /// The timestamp of the event on its own clock, before alignment.
     fn shown(&self, event: Event<'_>) -> u64 {
         event.own_ts().saturating_add(self.trace.source(event.source()).begin_ns)
     }
 
-    /// What had been heard when the clock showed less. Of what it heard at this very moment nobody knows whether it came first.
+    /// The vector clock of `clock` strictly before the time `shown`. A message that arrived at exactly that time may
+    /// have come later, so it does not count.
     fn known_before(&self, clock: usize, shown: u64) -> Option<&Vec<u64>> {
         self.known[clock].range(..shown).next_back().map(|(_, known)| known)
     }
 
-    /// Follows what order there is between clocks.
+    /// Propagates the vector clocks along the causal edges between different clocks.
     fn hear(&mut self) {
         for edge in self.trace.edges().iter() {
             let (giver, taker) = (self.trace.event(edge.giver), self.trace.event(edge.taker));
@@ -113,7 +118,7 @@ impl<'t> RealTime<'t> {
         }
     }
 
-    /// From `since` on, `news` are known by this clock.
+    /// Merges `news` into the vector clock of `clock`, from the time `since` on.
     fn learn(&mut self, clock: usize, since: u64, news: &[u64]) {
         let join = |known: &mut Vec<u64>| {
             let before = known.clone();
@@ -135,7 +140,7 @@ impl<'t> RealTime<'t> {
     }
 }
 
-/// The clock of each file: those of one boot have one in common.
+/// Assigns a clock to each file. Files from the same boot share one.
 fn clocks(trace: &Trace) -> Vec<usize> {
     let mut of_boots: BTreeMap<&str, usize> = BTreeMap::new();
     let mut clocks = Vec::new();

@@ -1,4 +1,7 @@
-//! From what clients asked and were told to the models of [`crate::linearizability`].
+//! Runs the linearizability check on one object, such as a register or a key.
+//!
+//! It translates the recorded calls and results of clients into operations of a model in [`crate::linearizability`],
+//! runs the search for a valid order, and maps the result back to the recorded operations.
 
 use std::rc::Rc;
 
@@ -13,26 +16,26 @@ use crate::linearizability::{Budget, Call, Model, Verdict, explain};
 /// A value as text, since emitters write 4 and "4" for the same; `None` is null.
 type Content = Option<Rc<str>>;
 
-/// What came out of the search for an order.
+/// The result of the search for a valid order.
 pub(crate) enum SearchResult {
     Fits,
     Violated(Violated),
     Unknown,
 }
 
-/// Why there is none. Operations are called by their places in [`Object::operations`].
+/// Explains why no valid order exists. Operations are given as indexes into [`Object::operations`].
 pub(crate) struct Violated {
-    /// The one that fits nowhere.
+    /// The operation that cannot be linearized.
     pub(crate) operation: usize,
-    /// How many of those fit that had returned before it.
+    /// How many of the operations that returned before it can be linearized.
     pub(crate) fitted: usize,
-    /// Those that contradict each other.
+    /// The operations that contradict each other.
     pub(crate) core: Vec<usize>,
-    /// What the object can have been when it returned: `held 4`.
+    /// The states that the object could have had when the operation returned, such as `held 4`.
     pub(crate) states: Vec<String>,
 }
 
-/// Looks for an order of all that clients did to the object.
+/// Searches for a valid order of all operations on the object.
 pub(crate) fn evaluate(object: &Object<'_>, time: &RealTime<'_>, budget: &mut Budget) -> SearchResult {
     match object.sort {
         Sort::Register => search(&Register { initial: None }, object, time, budget, register, |state: &Content| {
@@ -105,7 +108,7 @@ fn search<M: Model>(
     })
 }
 
-/// Counts anew the clocks by which anybody asked: a search that knows one clock is faster and says more.
+/// Renumbers the clocks, leaving out those without a call. With a single clock, the search is faster and explains more.
 fn leave_out_silent_clocks<O>(history: &mut [Call<O>]) {
     let mut clocks: Vec<usize> = history.iter().map(|call| call.clock).collect();
     clocks.sort();
@@ -234,7 +237,7 @@ fn change(name: &str, key: usize, value: ValueRef<'_>) -> Option<KeyValueOperati
     }
 }
 
-/// Its result has a value for each step, or for each that reads.
+/// Parses a transaction. Its result has one value per step, or one per step that reads.
 fn transaction(
     steps: ValueRef<'_>,
     result: Option<ValueRef<'_>>,

@@ -1,4 +1,4 @@
-//! What clients do, in words.
+//! Describes client operations, such as reads and writes, in the text of a linearizability finding.
 
 use peerscope_format::value::ValueRef;
 
@@ -45,7 +45,7 @@ fn pair(args: Option<ValueRef<'_>>) -> (String, String) {
     (value(values.next()), value(values.next()))
 }
 
-/// What the client asks for: `asks to write 4`.
+/// Describes the call, as in `starts writing 4`.
 pub(crate) fn call(operation: &Operation<'_>) -> String {
     let args = operation.asked.args;
     match operation.asked.op.unwrap_or_default() {
@@ -64,7 +64,7 @@ pub(crate) fn call(operation: &Operation<'_>) -> String {
     }
 }
 
-/// What the client is told: `is told that 4 is there`.
+/// Describes the response, as in `reads 4`.
 pub(crate) fn answer(operation: &Operation<'_>) -> String {
     let result = operation.result;
     match (operation.asked.op.unwrap_or_default(), result) {
@@ -82,7 +82,7 @@ pub(crate) fn answer(operation: &Operation<'_>) -> String {
     }
 }
 
-/// What the client did to `object`, as the begin of a title: ``reads 4 from register `x` ``.
+/// Describes the completed operation, for a finding's title: ``reads 4 from register `x` ``.
 pub(crate) fn action(operation: &Operation<'_>, object: &str) -> String {
     let args = operation.asked.args;
     match (operation.asked.op.unwrap_or_default(), operation.result) {
