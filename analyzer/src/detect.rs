@@ -1,7 +1,8 @@
-//! Detectors, their findings and root cause analysis.
+//! Runs the detectors on a trace and collects their results. Each detector checks for one kind of concurrency bug.
 //!
-//! A detector is a pure function of the facts and its thresholds. It returns findings and coverage gaps, and is *clean*
-//! if it has neither. Diagnosis then determines which findings cause which.
+//! A detector is a pure function of its thresholds and of the facts derived from the trace, such as the wait-for graph.
+//! It returns findings and coverage gaps, which say what it could not check. It is *clean* if it returns neither. Root
+//! cause analysis then determines which findings cause which.
 
 pub(crate) mod chains;
 pub(crate) mod detector;
@@ -26,32 +27,35 @@ use self::suppress::Allowed;
 use crate::facts::Facts;
 use crate::parallel;
 
-/// What all detectors together say of a trace.
+/// The combined result of all detectors on one trace.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Verdict {
-    /// The findings; causes stand before what they cause.
+    /// The findings. A cause comes before its consequences.
     pub findings: Vec<Linked>,
-    /// Where detectors were blind, by their names.
+    /// The coverage gaps, each with the name of the detector that lacked the data.
     pub gaps: Vec<(&'static str, Gap)>,
-    /// The detectors that found nothing and were blind nowhere.
+    /// The detectors with no finding and no coverage gap.
     pub clean: Vec<&'static str>,
-    /// The detectors that had nothing to look at, and what was missing: neither clean nor blind.
+    /// The detectors that are not applicable to this trace, each with what the trace lacks. They count neither as clean
+    /// nor as having a gap.
     pub idle: Vec<(&'static str, &'static str)>,
-    /// The detectors that have nothing to add to what others found: not clean.
+    /// The detectors that saw a problem which another detector reports. They do not count as clean.
     pub told_elsewhere: Vec<&'static str>,
-    /// How many findings the program asked not to be told.
+    /// The number of findings that the traced program suppressed.
     pub suppressed: usize,
 }
 
-/// Runs the detectors that `selected` chooses, after all facts that they need, and links what they find.
+/// Runs the detectors that `selected` accepts, and links their findings by cause. The facts that they need are computed
+/// first.
 #[doc(hidden)]
 pub fn run(facts: &Facts<'_>, thresholds: &Thresholds, selected: impl Fn(&Detector) -> bool) -> Verdict {
     // Nobody stops it, so that there is a verdict.
     run_unless(facts, thresholds, selected, &|| false).unwrap_or_default()
 }
 
-/// As [`run`], unless `is_stopped` becomes true before it is done: it is asked before each fact and each detector.
+/// Like [`run`], but returns `None` if `is_stopped` becomes true first. It is polled before each fact and each
+/// detector.
 #[doc(hidden)]
 pub fn run_unless(
     facts: &Facts<'_>,
@@ -88,8 +92,8 @@ pub fn run_unless(
     Some(verdict)
 }
 
-/// Computes what the detectors need side by side; facts that stand on others wait for them by themselves. `None` if it was
-/// stopped.
+/// Computes the facts that the detectors need, in parallel. A fact that depends on another blocks until that is ready.
+/// Returns `None` if it was stopped.
 fn prepare(facts: &Facts<'_>, detectors: &[&Detector], is_stopped: &(dyn Fn() -> bool + Sync)) -> Option<()> {
     let mut needs: Vec<Need> = detectors.iter().flat_map(|detector| detector.needs).copied().collect();
     needs.sort();
@@ -114,8 +118,8 @@ fn prepare(facts: &Facts<'_>, detectors: &[&Detector], is_stopped: &(dyn Fn() ->
     side_by_side(&jobs, is_stopped, |job| job.map_or_else(|| _ = facts.service(), compute)).map(drop)
 }
 
-/// Does `work` on all `items` with as many threads as there are cores; the results stand in the order of the items. No item
-/// is begun after `is_stopped`, and then there is no result.
+/// Applies `work` to all `items` with one thread per core, and returns the results in the order of the items. Once
+/// `is_stopped` is true, no further item is started, and the result is `None` if any was skipped.
 fn side_by_side<T: Sync, R: Send>(
     items: &[T],
     is_stopped: &(dyn Fn() -> bool + Sync),

@@ -1,4 +1,7 @@
-//! Chains and circles of waits: what several detectors and the stuck report say about them, in words.
+//! Helpers that describe wait chains and deadlock cycles, for several detectors and for the report on stuck tasks.
+//!
+//! A wait chain is a path in the wait-for graph: a task waits for a lock whose holder waits for a reply, and so on.
+//! These helpers put a chain into words, say whether the hang is certain, and add the events that show it to a finding.
 
 use std::collections::BTreeMap;
 
@@ -31,17 +34,17 @@ pub(crate) fn is_idle(facts: &Facts<'_>, task: TaskId) -> bool {
     facts.outlook(facts.wait_graph(), task) == Outlook::Idle
 }
 
-/// The class of a finding that stands unless the doubt is right.
+/// The class of a finding: suspected if there is a doubt, and otherwise confirmed.
 pub(crate) fn class(doubt: Option<&str>) -> Class {
     if doubt.is_some() { Class::Suspected } else { Class::Happened }
 }
 
-/// The doubt at the end of a title.
+/// Formats the doubt as a suffix for a finding's title.
 pub(crate) fn but(doubt: Option<&str>) -> String {
     doubt.map_or_else(String::new, |doubt| format!(" (unconfirmed: {doubt})"))
 }
 
-/// Whether a step of the circle is a remote call to another peer.
+/// Whether any step of the cycle is an RPC to another peer.
 pub(crate) fn crosses_peers(facts: &Facts<'_>, cycle: &Cycle) -> bool {
     cycle.steps.iter().any(|step| is_remote(facts, step))
 }
@@ -55,26 +58,27 @@ pub(crate) fn is_remote(facts: &Facts<'_>, step: &Step) -> bool {
     }
 }
 
-/// Whether one of the circle waits to be polled, while another blocks the thread that would.
+/// Whether a task of the cycle waits to be polled by a thread that another task blocks.
 pub(crate) fn blocks_polls(cycle: &Cycle) -> bool {
     cycle.steps.iter().any(|step| matches!(step.blocker, Blocker::Poller { .. }))
 }
 
-/// The event that closed the circle: the last of its waits to begin.
+/// The event that closed the cycle, which is the start of its latest wait.
 pub(crate) fn closed_at(cycle: &Cycle) -> EventId {
     cycle.steps.iter().map(|step| step.wait.begin).max().unwrap_or(EventId(0))
 }
 
-/// The tasks of the circle.
+/// The tasks of the cycle.
 pub(crate) fn tasks(cycle: &Cycle) -> Vec<TaskId> {
     cycle.steps.iter().map(|step| step.wait.task).collect()
 }
 
-/// How many waits of a chain are told one by one; of a longer one, the rest is counted.
+/// The maximum number of waits that are described for one chain. The rest are only counted.
 const MAX_HOPS: usize = 4;
 
-/// What the task waits for, and so on to the root: ``waits for lock `raft`, held by task 3 of peer 1, which waits
-/// ...``. Where the chain enters a circle it ends: the circle is told elsewhere, once.
+/// Describes the wait chain from `task` to its root:
+/// ``waits for lock `raft`, held by task 3 of peer 1, which waits ...``. The text ends where the chain enters a cycle,
+/// because each cycle is reported once, separately.
 pub(crate) fn chain(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId) -> String {
     let words = Words(facts.trace());
     let Some((last, waits)) = graph.end(task) else { return String::new() };
@@ -112,12 +116,12 @@ fn next(stuck: &Stuck) -> Option<TaskId> {
     stuck.via.as_ref().and_then(Blocker::task)
 }
 
-/// Whether the task is one of a circle, as is the one for whom it waits.
+/// Whether the task is part of a cycle, together with the task that it waits for.
 pub(crate) fn in_same_cycle(graph: &WaitGraph, stuck: &Stuck) -> bool {
     graph.is_task_in_cycle(stuck.wait.task)
 }
 
-/// Of the circle that the chain from `first` enters behind `last`.
+/// Describes the cycle that the chain from `first` enters after the wait `last`.
 fn cycle_text(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle, last: &Stuck, first: TaskId) -> String {
     match &cycle.steps[..] {
         [one] if one.wait.task == last.wait.task => String::new(),
@@ -130,7 +134,8 @@ fn cycle_text(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle, last: &Stuck,
     }
 }
 
-/// Who could end the wait: `, held by task 3 of peer 1`, whom `name` names by an event of that task.
+/// Describes the task that could end the wait, as in `, held by task 3 of peer 1`. `name` returns the name of a task,
+/// given one of its events.
 pub(crate) fn by_whom(stuck: &Stuck, name: impl Fn(EventId) -> String) -> String {
     match stuck.via {
         Some(Blocker::Holder { task, .. }) if task == Some(stuck.wait.task) => ", which it already holds".into(),
@@ -148,12 +153,12 @@ pub(crate) fn shows_all(facts: &Facts<'_>, stuck: &Stuck) -> bool {
         || graph.end(stuck.wait.task).is_some_and(|(last, _)| graph.is_proven(last.wait.task))
 }
 
-/// Whether the file says that it shows all tasks, and nothing of it is missing: what is lost may have started one.
+/// Whether the file declares that it records all tasks, and has lost no events. A lost event could have spawned a task.
 pub(crate) fn shows_all_of(facts: &Facts<'_>, file: SourceId) -> bool {
     facts.trace().source(file).header.shows_all_tasks() && !facts.losses().are_in(file)
 }
 
-/// The class of a finding that stands if the task hangs.
+/// The class of a finding that is valid only if the task hangs.
 pub(crate) fn class_if_hung(facts: &Facts<'_>, stuck: &Stuck) -> Class {
     if is_for_ever(facts, stuck) { Class::Happened } else { Class::Suspected }
 }
@@ -214,7 +219,7 @@ pub(crate) fn hidden_causes(facts: &Facts<'_>, graph: &WaitGraph) -> BTreeMap<Ta
     unpolled.chain(cancelled).chain(stranded).collect()
 }
 
-/// What becomes of a chain that ends in no circle.
+/// Describes how a wait chain ends, given its last wait.
 fn root(facts: &Facts<'_>, last: &Stuck) -> &'static str {
     match last.root {
         Root::Cycle(_) => ", which is blocked by a cycle",
@@ -234,10 +239,10 @@ fn root(facts: &Facts<'_>, last: &Stuck) -> &'static str {
     }
 }
 
-/// How many waits of a circle or a standstill are told.
+/// The maximum number of waits shown for a cycle or a global deadlock.
 pub(crate) const MAX_WAITS_SHOWN: usize = 5;
 
-/// The wait, and what brought the one who could end it into that place.
+/// Adds the wait as a witness, along with the event that made `blocker` block it, such as a lock acquisition.
 pub(crate) fn add_wait_witnesses(facts: &Facts<'_>, wait: &Wait, blocker: Option<Blocker>, finding: &mut Finding) {
     let words = Words(facts.trace());
     match blocker {
@@ -253,7 +258,7 @@ pub(crate) fn add_wait_witnesses(facts: &Facts<'_>, wait: &Wait, blocker: Option
     finding.witness(wait.begin, words.waiting(facts, wait));
 }
 
-/// Puts the story into order, and says of whom and of which term it is.
+/// Sorts the witnesses of a finding, and fills in its peers and term.
 pub(crate) fn finish(facts: &Facts<'_>, finding: &mut Finding) {
     finding.order_witnesses();
     finding.term = facts.trace().event(finding.key_event()).term();
@@ -262,7 +267,8 @@ pub(crate) fn finish(facts: &Facts<'_>, finding: &mut Finding) {
     finding.peers.dedup();
 }
 
-/// In standstills: what tasks hold while they wait for anybody, and who waits for that. By the `lock.acquire`.
+/// In a global deadlock, finds the locks whose holders wait for no task in particular, as on a channel. Maps each such
+/// `lock.acquire` to the tasks that it blocks.
 pub(crate) fn kept_from_others<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Vec<&'f Stuck>> {
     let graph = facts.wait_graph();
     let mut kept: BTreeMap<EventId, Vec<&Stuck>> = BTreeMap::new();
@@ -283,15 +289,15 @@ pub(crate) fn kept_from_others<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Ve
     kept
 }
 
-/// What a task suffers from that waits for somebody whom it has never met: one of those who wait for such a hold may be he.
-/// The first hold stands for all.
+/// A possible cause of a wait for an unknown partner: the partner may be blocked on one of the locks in `kept`. The
+/// first such hold in the process represents them all.
 pub(crate) fn missed(facts: &Facts<'_>, kept: &BTreeMap<EventId, Vec<&Stuck>>, wait: &Wait) -> Vec<(Object, EventId)> {
     let process = facts.trace().event(wait.begin).source();
     let first = kept.keys().find(|acquire| facts.trace().event(**acquire).source() == process);
     first.map(|acquire| (Object::Hold(*acquire), wait.begin)).or_else(|| culprit(facts, wait)).into_iter().collect()
 }
 
-/// The hold that keeps the one who waits.
+/// The lock hold that blocks the waiter, if the blocker is a lock holder.
 pub(crate) fn hold(blocker: &Blocker) -> Option<Object> {
     match blocker {
         Blocker::Holder { acquire, .. } => Some(Object::Hold(*acquire)),
@@ -299,8 +305,8 @@ pub(crate) fn hold(blocker: &Blocker) -> Option<Object> {
     }
 }
 
-/// The critical section that the event belongs to, for the linker: all that its task did from one moment without a lock
-/// to the next. Where no lock was held, nothing says what belongs together.
+/// The critical section that contains the event, used to link findings. It spans all that the task did between two
+/// moments at which it held no lock. Returns `None` if the task held no lock at the event.
 pub(crate) fn section(facts: &Facts<'_>, event: EventId) -> Option<Object> {
     let task = facts.trace().event(event).task()?;
     let mut at = event;

@@ -1,4 +1,5 @@
-//! What a detector declares: its name, explanation, needs and thresholds.
+//! Defines `Detector`, the static description of a check for one kind of bug in a trace. It holds the check's name, its
+//! explanation for users, the data that it needs, its configurable thresholds and the function that runs it.
 
 use peerscope_format::vocabulary::Kind;
 
@@ -21,7 +22,7 @@ pub struct Detector {
     pub judges_by: &'static [Kind],
     /// The detector's thresholds.
     pub thresholds: &'static [Threshold],
-    /// What is missing, if there is nothing to look at in the trace: a clause like `no request is sent`.
+    /// If the detector is not applicable to a trace, returns the reason as a clause such as `no request is sent`.
     #[doc(hidden)]
     pub idle: fn(&Facts<'_>) -> Option<&'static str>,
     /// Scans the facts.
@@ -43,30 +44,30 @@ pub struct Explain {
     pub trace: &'static str,
 }
 
-/// A fact that detectors share; each is computed once, in this order: who takes longest comes first, and who stands on others
-/// last, so that no core waits for another.
+/// A fact that detectors share. Each is computed once, in the order of these variants. The slowest come first and those
+/// that depend on others come last, so that no core waits for another.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Need {
-    /// Who held which lock from when to when.
+    /// Which task held which lock, and for how long.
     Holds,
-    /// Requests with their fate.
+    /// The RPCs and their outcomes.
     Rpcs,
-    /// Who waited for what.
+    /// The waits of all tasks.
     Waits,
     /// Happens-before.
     Order,
-    /// Which entry stood where in whose log.
+    /// The contents of each peer's log over time.
     Logs,
     /// The steps of commit and apply indexes.
     Advances,
-    /// Who voted for whom.
+    /// The votes that each peer cast.
     Ballots,
-    /// Who votes, in whose view.
+    /// The voting members of the cluster, as each peer sees them.
     Configs,
     /// Roles and terms of the peers.
     Roles,
-    /// Who waits for whom at the end.
+    /// The wait-for graph at the end of the trace.
     WaitGraph,
 }
 
@@ -95,7 +96,7 @@ impl Thresholds {
         Thresholds { is_predicting: true, ..Thresholds::default() }
     }
 
-    /// These, with or without `--predict`.
+    /// Returns these thresholds with `--predict` switched on or off.
     pub(crate) fn with_predictions(mut self, is_predicting: bool) -> Self {
         self.is_predicting = is_predicting;
         self
@@ -107,7 +108,7 @@ impl Thresholds {
         self.overrides.push((threshold.name, value));
     }
 
-    /// These, but for what `others` set.
+    /// Returns these thresholds, overridden by the values that are set in `others`.
     pub(crate) fn under(mut self, others: &Thresholds) -> Self {
         self.overrides.retain(|(name, _)| others.overrides.iter().all(|(other, _)| other != name));
         self.overrides.extend_from_slice(&others.overrides);
@@ -120,7 +121,7 @@ impl Thresholds {
         set.map_or(threshold.default, |(_, value)| *value)
     }
 
-    /// What a search may take: `usual` steps, and no fewer than `predicting` if predictions were asked for.
+    /// The step budget of a search: `usual`, or at least `predicting` under `--predict`.
     pub(super) fn work(&self, usual: &Threshold, predicting: &Threshold) -> usize {
         let least = if self.is_predicting { self.value(predicting) } else { 0 };
         usize::try_from(self.value(usual).max(least)).unwrap_or(usize::MAX)

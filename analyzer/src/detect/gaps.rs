@@ -1,5 +1,8 @@
-//! Where detectors are blind: gaps that several of them have for the same reason, and the counts from which each makes its
-//! own. A reason stands in the same words wherever it is given, so that a report can say it once.
+//! Builds the coverage gaps that several detectors share.
+//!
+//! A coverage gap says what a detector could not check and why, for example because the trace is truncated or a peer
+//! never records its role. Each reason always has the same wording, so that a report can list it once for all
+//! detectors.
 
 pub(crate) mod ambiguous;
 pub(crate) mod filtered;
@@ -15,7 +18,7 @@ use crate::describe::Words;
 use crate::facts::Facts;
 use crate::model::{EventId, PeerId, RpcId, Source};
 
-/// What of the words for a cut-off trace all detectors share.
+/// The wording of the gap for a truncated trace.
 pub(crate) const CUT_OFF: &str = "the trace is truncated; later events are unknown";
 
 /// Replaces [`CUT_OFF`] if a supervisor has recorded that it ended the run.
@@ -27,7 +30,7 @@ pub(crate) const LOG_ENDS: &str = "anything after the log's last line, which sho
 /// The end of the gap for peers with `lost` events.
 pub(crate) const LOST: &str = "were lost while recording";
 
-/// The gaps that the trace itself has, for whoever judges what could stand in the missing parts.
+/// The gaps for missing parts of the trace itself: damaged, lost or truncated data, and a late start of recording.
 pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
     let coverage = facts.coverage();
     let words = Words(facts.trace());
@@ -68,8 +71,8 @@ pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
     gaps
 }
 
-/// A gap for `peers` (in any order, with doubles), if there are some: `peers 0 and 1` and what `describe` makes of whether it is
-/// one peer.
+/// A gap for `peers`, or `None` if there are none. They may be unsorted and repeated. The text is their names, such as
+/// `peers 0 and 1`, followed by the result of `describe`, whose argument says whether there is just one peer.
 pub(crate) fn of_peers(facts: &Facts<'_>, peers: Vec<PeerId>, describe: impl Fn(bool) -> String) -> Option<Gap> {
     of_any_peers(facts, peers, &describe)
 }
@@ -93,7 +96,7 @@ fn peer_list(facts: &Facts<'_>, peers: &[PeerId]) -> String {
     }
 }
 
-/// That the trace has no such event of one or several peers: what a clause says of them.
+/// The clause that says that one or several peers never record `what`.
 pub(crate) fn never(facts: &Facts<'_>, one: bool, what: &str) -> String {
     if has_holes(facts) {
         format!("{} no {what} in the available part of the trace", verb(one))
@@ -102,7 +105,7 @@ pub(crate) fn never(facts: &Facts<'_>, one: bool, what: &str) -> String {
     }
 }
 
-/// The gap with `advice` to write what is not there; but what is missing may have been written, and lost.
+/// Adds `advice` to record the missing events, unless they may have been recorded and then lost.
 pub(crate) fn advise_to_write(facts: &Facts<'_>, gap: Gap, advice: &'static str) -> Gap {
     if has_holes(facts) { gap } else { gap.advise(advice) }
 }
@@ -111,15 +114,15 @@ fn has_holes(facts: &Facts<'_>) -> bool {
     facts.coverage().damaged || facts.coverage().lost
 }
 
-/// Peers that take part in something, and never state a term, a role or a vote.
+/// A gap for the peers that record events, but never a term, role or vote.
 pub(crate) fn silent(facts: &Facts<'_>) -> Option<Gap> {
     silent_but_for(facts, &[])
 }
 
-/// The same; but whoever writes events of these kinds has said enough.
+/// Like [`silent`], but peers that record any of `kinds` are exempt.
 ///
-/// Where nobody does, and no event is of any term, the peers are those of a program that agrees on nothing: servers and clients are
-/// peers as well. Then there is nothing to look at, and nobody is silent.
+/// If the trace has no terms and none of these events, the program does not use consensus: plain servers and clients
+/// are peers too. The detector is then not applicable, and there is no gap.
 pub(crate) fn silent_but_for(facts: &Facts<'_>, kinds: &[Kind]) -> Option<Gap> {
     if !facts.trace().has_terms()
         && !written(facts, kinds)
@@ -154,7 +157,7 @@ pub(crate) fn is_silent(facts: &Facts<'_>, peer: PeerId) -> bool {
     covered.events > 0 && ![Kind::Role, Kind::TermChange, Kind::Vote].iter().any(|kind| covered.writes(*kind))
 }
 
-/// Events of these kinds that name no peer: nobody can be judged by them.
+/// A gap for the events of these kinds that name no peer, and so cannot be checked.
 pub(crate) fn peerless(facts: &Facts<'_>, kinds: &[Kind]) -> Option<Gap> {
     let trace = facts.trace();
     // Most traces have none, and need no walk over all events to say so.
@@ -175,7 +178,7 @@ pub(crate) fn written(facts: &Facts<'_>, kinds: &[Kind]) -> bool {
     kinds.iter().any(|kind| facts.coverage().writes(*kind))
 }
 
-/// Events that state a term, a role or a vote, for which no term can be read; those that `counts` lets count.
+/// A gap for the `term`, `role` and `vote` events that have no readable term. `counts` selects the events to consider.
 pub(crate) fn termless(facts: &Facts<'_>, counts: impl Fn(Body<'_>) -> bool) -> Option<Gap> {
     let mut peers = Vec::new();
     if written(facts, &[Kind::Role, Kind::TermChange, Kind::Vote]) {
@@ -188,7 +191,7 @@ pub(crate) fn termless(facts: &Facts<'_>, counts: impl Fn(Body<'_>) -> bool) -> 
     })
 }
 
-/// Requests and answers that cannot be told apart: sent twice under one id, or without any.
+/// The gaps for RPCs whose requests cannot be matched to replies, because their id is duplicated or missing.
 pub(crate) fn unpaired_rpcs(facts: &Facts<'_>) -> Vec<Gap> {
     let kinds = [Kind::RpcSend, Kind::RpcRecv, Kind::RpcReply, Kind::RpcReturn];
     if !written(facts, &kinds) {
@@ -253,7 +256,7 @@ fn doubled(facts: &Facts<'_>) -> Option<Gap> {
     Some(Gap::of(all, named.join(", ")).advise("ids must be unique in the whole run"))
 }
 
-/// Peers that take locks or call others without saying in which task: who waits for whom among its threads is unknown.
+/// The gaps for lock and RPC events that name no task. Without one, the wait-for graph of a peer's threads is unknown.
 pub(crate) fn taskless(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
     let coverage = facts.coverage();
     let topics = [("lock.*", "lock."), ("rpc.*", "rpc.")];
@@ -273,7 +276,7 @@ pub(crate) fn taskless(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
     gaps
 }
 
-/// What is missing for those who judge by what tasks looked at before they waited.
+/// Why a detector that checks wait conditions is not applicable, if it is not.
 pub(crate) fn no_conditions(facts: &Facts<'_>) -> Option<&'static str> {
     match [Kind::CondWait, Kind::VarRead].map(|kind| written(facts, &[kind])) {
         [false, _] => Some("no task waits for a condition variable"),
@@ -282,17 +285,17 @@ pub(crate) fn no_conditions(facts: &Facts<'_>) -> Option<&'static str> {
     }
 }
 
-/// What is missing if the trace has no group.
+/// Why a detector of wait groups is not applicable, if it is not.
 pub(crate) fn no_wait_groups(facts: &Facts<'_>) -> Option<&'static str> {
     (!written(facts, crate::facts::sync::groups::KINDS)).then_some("no wait group is used")
 }
 
-/// What is missing, for a detector's `idle`.
+/// Why a detector of invariants is not applicable, if it is not.
 pub(crate) fn no_invariants(facts: &Facts<'_>) -> Option<&'static str> {
     (!written(facts, &[Kind::Invariant])).then_some("no `invariant!` is evaluated")
 }
 
-/// That a task writes what it has read before, and neither the trace's order nor a count says that nobody wrote in between.
+/// A gap for read-modify-writes where neither the trace's order nor version numbers rule out another write in between.
 pub(crate) fn unknown_versions(facts: &Facts<'_>) -> Option<Gap> {
     let gap = || Gap::everywhere("the trace does not record which write each read observed");
     facts.has_uncounted_updates().then(|| gap().advise("record `version` in `var.read` and `var.write`"))

@@ -1,4 +1,7 @@
-//! Rewords advice for Go programs, which are instrumented automatically and have no macros, guards or adapters.
+//! Rewords the advice in findings and coverage gaps when the trace comes from a Go program.
+//!
+//! The default advice mentions Rust macros, guards and adapters. Go programs are instrumented automatically and have
+//! none of these.
 
 use super::finding::Outcome;
 use crate::model::{Source, Trace};

@@ -1,4 +1,5 @@
-//! The list of all detectors, with lookup by name.
+//! The registry of all bug detectors. It lists them with their families, and looks up detectors and thresholds by the
+//! names that users give.
 
 pub use super::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use super::detectors;

@@ -1,4 +1,7 @@
-//! What the program itself asks not to be told, place by place.
+//! Suppresses the findings that the traced program has marked as intended with `allow!`.
+//!
+//! An `allow!` names one detector, and applies to the source line of its task's next event. A finding of that detector
+//! is dropped if one of its witness events is at that line.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
@@ -6,7 +9,7 @@ use rustc_hash::FxHashSet;
 use super::finding::Finding;
 use crate::model::{Event, Trace};
 
-/// Detectors, each with a line of the source at which their findings are meant to be so.
+/// The pairs of detector name and source line whose findings are suppressed.
 pub(crate) struct Allowed<'t>(FxHashSet<(&'t str, &'t str)>);
 
 impl<'t> Allowed<'t> {
@@ -18,14 +21,14 @@ impl<'t> Allowed<'t> {
         Allowed(trace.events_of(&[Kind::Allow]).filter_map(place).collect())
     }
 
-    /// Whether the finding is about such a place: one of the events that prove it stands there.
+    /// Whether the finding is suppressed, because one of its witnesses is at an allowed line.
     pub(crate) fn silences(&self, trace: &Trace, detector: &str, finding: &Finding) -> bool {
         let mut places = finding.witnesses.iter().filter_map(|witness| trace.event(witness.event).src());
         !self.0.is_empty() && places.any(|src| self.0.contains(&(detector, src)))
     }
 }
 
-/// Where the task goes on, but for what else it asks.
+/// The source line of the task's next event, skipping further `allow` events.
 fn next_place<'t>(asks: Event<'t>) -> Option<&'t str> {
     let trace = asks.trace();
     let next = |event: Event<'t>| trace.next_in_line(event.id()).map(|next| trace.event(next));

@@ -1,5 +1,7 @@
-//! Stories that a hostile reader of the vocabulary wrote, with the verdicts that they deserve: a false alarm is a bug as bad
-//! as a miss, and what cannot be judged is a gap and never clean.
+//! Adversarial tests of the bug detectors, on traces written to mislead them.
+//!
+//! A false positive counts as much as a missed bug. If a detector lacks the data for its check, it must report a
+//! coverage gap, and never a clean result.
 
 mod allowed;
 mod causes;

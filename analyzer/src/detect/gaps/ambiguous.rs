@@ -1,4 +1,7 @@
-//! Gaps from ambiguous input: a detector is not clean if events that it depends on could not be understood.
+//! Adds coverage gaps for trace events that the reader could not understand, such as a misspelled event kind.
+//!
+//! A detector that depends on such events must not report a clean result. Findings that a misspelled kind may have
+//! caused are withheld.
 
 use rustc_hash::FxHashSet;
 
@@ -29,7 +32,8 @@ const REPLACES: &[(&str, &str)] = &[
     ("invalid `op`", "invalid operation"),
 ];
 
-/// Adds the gaps for the kinds that `detector` depends on, and removes the findings that a misspelled kind may have caused.
+/// Adds the gaps for the kinds that `detector` depends on, and removes the findings that a misspelled kind may have
+/// caused.
 pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcome) {
     let sources = facts.trace().sources();
     let (mut gaps, mut misspelled) = (Vec::new(), Vec::new());
@@ -52,7 +56,8 @@ pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcom
     }
 }
 
-/// Removes the findings with a witness in the same test as an event of unknown kind; if `per_task`, also in the same task.
+/// Removes the findings with a witness in the same test as an event of unknown kind; if `per_task`, also in the same
+/// task.
 fn withhold(trace: &Trace, per_task: bool, outcome: &mut Outcome) {
     let scope = |event: Event<'_>| (event.test(), event.task().filter(|_| per_task));
     let affected: FxHashSet<_> = trace.events().filter(|event| event.kind().is_none()).map(scope).collect();

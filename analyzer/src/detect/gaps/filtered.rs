@@ -1,4 +1,6 @@
-//! Gaps that the recorder's own filter left: what was switched off, nobody can be cleared of.
+//! Adds coverage gaps for events that the user switched off with the recorder's `PEERSCOPE` filter.
+//!
+//! A detector that depends on those events cannot rule out its bug, so it must not report a clean result.
 
 use peerscope_format::filter::{FILTER_KEY, Filter, Level, Wanted};
 use peerscope_format::value::Value;
@@ -10,7 +12,7 @@ use crate::facts::Facts;
 use crate::model::{Dense, PeerId, SourceId, Trace};
 use crate::text::enumerate;
 
-/// The gaps of whoever judges by events of these kinds.
+/// The gaps of a detector that depends on these event kinds.
 pub(crate) fn gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
     let trace = facts.trace();
     let mut gaps: Vec<Gap> = Vec::new();
@@ -40,7 +42,7 @@ pub(crate) fn gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
     gaps
 }
 
-/// Whose events of which a filter left out.
+/// The gap that says which kinds of events the filter left out, and for which peers.
 fn gap(trace: &Trace, kinds: &[Kind], peers: &[PeerId], filter: &str) -> Option<Gap> {
     let mut topics: Vec<String> = kinds.iter().map(|kind| kind.topic().to_owned()).collect();
     topics.dedup();

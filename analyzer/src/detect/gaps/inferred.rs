@@ -1,7 +1,9 @@
-//! Limits what is concluded from the locks and waits that the Rust simulator records without the program's help.
+//! Limits what detectors conclude from the lock and wait events that the Rust simulator records for an uninstrumented
+//! program.
 //!
-//! They show who waits for whom at each moment. They do not show all that orders threads, and a lock is known only by its
-//! address, which a later lock can reuse. So they can prove a hang, but cannot support a prediction or a suspicion.
+//! These events give the wait-for graph at each moment. They do not show all synchronization between threads, and a
+//! lock is known only by its address, which a later lock can reuse. So they can prove a hang, but not support a
+//! prediction or a suspicion. Such findings are replaced with a note on what could not be checked.
 
 use crate::detect::finding::{Finding, Gap, Outcome, Severity};
 use crate::model::Trace;

@@ -1,4 +1,7 @@
-//! Gaps from peers whose test is unknown: comparing them could mix different tests, or miss part of a cluster.
+//! Adds a coverage gap for peers that the trace does not assign to a test, because they started on untracked threads.
+//!
+//! A detector that compares the peers of a cluster could otherwise mix peers of different tests, or miss part of a
+//! cluster. Findings that may mix tests are removed.
 
 use peerscope_format::header::{UNSCOPED_ONE_TEST, UNSCOPED_PEERS};
 use peerscope_format::value::Value;

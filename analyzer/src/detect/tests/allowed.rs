@@ -1,4 +1,5 @@
-//! What the program asks not to be told is counted, and nothing else is lost with it.
+//! Tests that `allow!` suppresses only one detector's findings at one source line, and that suppressed findings are
+//! counted.
 
 use crate::report::{Options, Report, check};
 use crate::testing::trace_from_jsonl;

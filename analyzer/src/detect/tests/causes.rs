@@ -1,4 +1,5 @@
-//! What causes what: only what is shared tightly and came before.
+//! Tests root cause analysis. One finding may cause another only if it came first and both concern the same specific
+//! object, such as one peer's vote in one term.
 
 use crate::test_support::fixture::{END, check_ended};
 use crate::testing::verdict::check;

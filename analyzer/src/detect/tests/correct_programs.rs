@@ -1,4 +1,5 @@
-//! Programs in which nothing can go wrong are told so, however they are run.
+//! A property test against false positives: randomly generated correct programs must give no observed or predicted bug,
+//! under any schedule.
 
 use proptest::prelude::*;
 

@@ -1,5 +1,7 @@
-//! A trace that is cut off shows what happened until then, and nothing of what did not happen: whatever a detector misses in
-//! it may have come right after. So none of them calls it clean, or says that there was nothing to look at.
+//! Property tests of the detectors on truncated traces.
+//!
+//! Such a trace shows what happened up to the cut, but a bug may have followed right after. No detector may therefore
+//! report it as clean, or declare itself not applicable.
 
 use proptest::prelude::*;
 

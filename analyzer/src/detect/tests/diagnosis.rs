@@ -1,4 +1,5 @@
-//! A finding explains a failed test only if it lies on the path to the failure.
+//! Tests how failed tests are explained. A finding counts as the cause of a failure only if it lies on the path of
+//! events that led to it.
 
 use crate::report::{self, Options, Report, Style};
 use crate::testing::trace_from_jsonl;

@@ -1,12 +1,16 @@
-//! What etcd's Raft says of itself: five peers elect a leader and replicate their first entries.
+//! Runs the detectors on a real trace of etcd's Raft, in which five peers elect a leader and replicate their first
+//! entries.
 //!
-//! `etcd/trace.jsonl` is made of the first 420 events of the trace that etcd-io/raft publishes for its TLA+ specification
-//! (`tla/example.ndjson` at commit cdfbeed3149e; Apache-2.0, Copyright The etcd Authors). Each of them carries term, vote, commit index, last index
-//! and configuration of its peer. What differs from the one before became an event of its own; messages became `msg.send` and `msg.recv`, paired
-//! by what they say. A leader's new entries are of its term, and a follower's are those of the leader whose message it
-//! answers. The five entries with which all peers are set up, which nobody ever voted on, became a snapshot that they begin with.
+//! `etcd/trace.jsonl` is converted from the first 420 events of the trace that etcd-io/raft publishes for its TLA+
+//! specification (`tla/example.ndjson` at commit cdfbeed3149e; Apache-2.0, Copyright The etcd Authors). Each original
+//! event carries its peer's term, vote, commit index, last index and configuration. The conversion works as follows:
 //!
-//! The whole trace, of ten peers and with changes of membership, gives no finding either; it is too long to be kept here.
+//! - Each change in those values becomes an event of its own.
+//! - Messages become `msg.send` and `msg.recv`, paired by their contents.
+//! - A leader's new entries have its term. A follower's are those of the leader whose message it replies to.
+//! - The five initial entries of all peers, on which no peer ever voted, become an initial snapshot.
+//!
+//! The whole trace, with ten peers and membership changes, gives no finding either. It is too long to keep here.
 
 use crate::test_support::fixture::detect_all;
 use crate::testing::trace_from_jsonl;

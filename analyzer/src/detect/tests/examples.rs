@@ -1,4 +1,5 @@
-//! What `explain` shows of each detector happens in its example, and is told as it says.
+//! Tests that each detector finds its bug in the example trace that `peerscope explain` shows, and reports the findings
+//! listed there.
 
 use crate::detect::registry::DETECTORS;
 use crate::testing::verdict::check;

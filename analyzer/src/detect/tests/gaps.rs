@@ -1,4 +1,5 @@
-//! Peers of whom the trace shows too little, and detectors that have nothing to look at.
+//! Tests what detectors report when data is missing. A peer that is only partly recorded must give a coverage gap, and
+//! a detector with no relevant events must be marked as not applicable.
 
 use crate::test_support::fixture::check_ended;
 

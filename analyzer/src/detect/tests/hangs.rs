@@ -1,4 +1,5 @@
-//! The hang rule: each hang with its root cause, next to the evidence that makes the same waits harmless.
+//! Tests the rule that decides whether a blocked task is hung. Each hang must be reported with its root cause, and the
+//! same waits must be harmless once the trace shows something that could end them.
 
 use crate::detect::finding::Severity;
 use crate::read::{Problem, ProblemKind};

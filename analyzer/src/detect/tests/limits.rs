@@ -1,4 +1,5 @@
-//! Waits with a time limit, in programs that were killed: who will give up by himself is not stuck.
+//! Tests waits with a timeout in programs that were killed. A task whose wait would have timed out must not be reported
+//! as stuck.
 
 use crate::testing::verdict::check;
 

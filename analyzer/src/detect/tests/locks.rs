@@ -1,4 +1,5 @@
-//! Tasks that wait for themselves and for each other, and those of whom it only looks so.
+//! Tests the deadlock detectors on tasks that wait for themselves or each other, and on similar traces that are not
+//! deadlocks.
 
 use crate::testing::verdict::check;
 

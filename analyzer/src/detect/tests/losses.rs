@@ -1,4 +1,7 @@
-//! What did not happen is known only where nothing is missing: an answer, a poll, a leader, an order may be among the lost events.
+//! Tests the detectors on traces with lost events.
+//!
+//! A detector must not conclude that something never happened if it could be among those events, such as a reply, a
+//! poll, an election or a synchronization.
 
 use crate::testing::verdict::check;
 

@@ -1,5 +1,7 @@
-//! Traces that no program writes, and that a reader cannot refuse: numbers at the end of their range, deeds after the end.
-//! `peerscope-fuzz` found them. Nothing is asked of the verdict but that there is one.
+//! Robustness tests with traces that no real program writes but that the reader must accept, such as extreme numbers or
+//! events after a task's end.
+//!
+//! `peerscope-fuzz` found them. The tests require only that the detectors finish and give some verdict.
 
 use crate::detect::detector::Thresholds;
 use crate::detect::run as run_detectors;

@@ -1,7 +1,8 @@
-//! What a correct Raft does and a rash judge takes for a mistake. Each run is judged by all detectors of Raft at once.
+//! Tests against false positives: behavior of a correct Raft that a naive checker would take for a bug. All Raft
+//! detectors check each run.
 //!
-//! A line is `PEER/TERM KIND FIELDS`. All lines are of one task, as in a simulator with one thread: so nothing is excused
-//! for want of an order.
+//! A trace line is `PEER/TERM KIND FIELDS`. All lines belong to one task, as in a single-threaded simulator, so no
+//! finding can be withheld for lack of a causal order.
 
 use crate::detect;
 use crate::detect::detector::Thresholds;

@@ -1,4 +1,5 @@
-//! Legal variants of Raft next to the bugs that resemble them. A line is `PEER/TERM KIND FIELDS`.
+//! Tests that the detectors tell legal variants of Raft from the bugs that resemble them. Each line of a test's trace
+//! is `PEER/TERM KIND FIELDS`.
 
 use super::raft::{BEGIN, END, RAFT, events};
 use crate::detect::detector::Thresholds;

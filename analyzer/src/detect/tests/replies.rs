@@ -1,4 +1,5 @@
-//! Answers: when acting on one is a deed of a peer that no longer asks, and when it is how a peer learns of a new term.
+//! Tests the detection of stale RPC replies in Raft. Acting on a reply after a change of term or role is a bug, but
+//! using it to learn of a newer term is not.
 
 use crate::test_support::fixture::check_ended;
 

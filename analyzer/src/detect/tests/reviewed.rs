@@ -1,4 +1,5 @@
-//! Traces against which a hostile reader of the Raft paper tried the detectors: correct deeds that look guilty, and mistakes that hide.
+//! Adversarial tests of the Raft detectors, based on the Raft paper. The traces show correct behavior that looks like a
+//! bug, and bugs that are easy to miss.
 
 use crate::detect::Verdict;
 use crate::detect::finding::Severity;

@@ -1,5 +1,7 @@
-//! What happened in which order, the edges say. How a file puts events of different tasks that nothing orders, it puts by
-//! chance: so no finding may hang on that.
+//! Property tests that findings do not depend on the file order of concurrent events.
+//!
+//! Only causal edges order the events of different tasks, and a trace file lists unordered ones arbitrarily. The tests
+//! shuffle those events and compare the findings.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! Waits for sockets, and calls between listeners.
+//! Tests hang detection for tasks that wait on sockets, and for RPCs between servers. An idle server must not be
+//! reported, but two ends that wait for each other must be.
 
 use super::hangs::{LATER, assert_roots};
 use crate::detect::finding::Severity;

@@ -1,4 +1,5 @@
-//! A check can be stopped between any two steps.
+//! Tests that a check of a trace can be cancelled between any two steps. It must then start no more work and return no
+//! verdict.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 

@@ -1,4 +1,4 @@
-//! Terms that fall, in events of any kind and over tasks.
+//! Tests the detection of a Raft term that decreases, in events of any kind and across the tasks of a peer.
 
 use crate::test_support::fixture::check_ended;
 use crate::testing::verdict::check;
