@@ -1,7 +1,8 @@
-//! The report as one self-contained HTML page, without scripts or external resources.
+//! Renders the report of a check as one self-contained HTML page, without scripts or external resources.
 //!
-//! Unlike the other formats, the page draws on the trace. [`Page::add_run`] renders the figures of a run while its trace is in
-//! memory, and [`Page::write`] places them in the report of all runs. Every section has a size limit and states what it omits.
+//! Unlike the other formats, the page needs the trace itself. [`Page::add_run`] renders the figures of a run while its
+//! trace is in memory, and [`Page::write`] places them in the report of all runs. Every section has a size limit and
+//! states what it omits.
 
 mod bands;
 mod finding;
@@ -77,7 +78,8 @@ impl Page {
         self.story = story;
     }
 
-    /// Writes the page. `report` is that of the only run, or those of all runs [appended](Report::append) in the order added.
+    /// Writes the page. `report` is that of the only run, or those of all runs [appended](Report::append) in the order
+    /// added.
     ///
     /// # Errors
     /// If writing to `out` fails.
@@ -125,7 +127,8 @@ impl Run<'_, '_> {
     }
 }
 
-/// Keeps the figures of lowest rank that fit in `BYTES`, so that a failure in the last run displaces a warning in the first.
+/// Keeps the figures of lowest rank that fit in `BYTES`, so that a failure in the last run displaces a warning in the
+/// first.
 struct Figures<R, const BYTES: usize> {
     kept: BTreeMap<(R, usize), Markup>,
     bytes: usize,

@@ -111,19 +111,19 @@ pub fn check_facts(facts: &Facts<'_>, options: &Options) -> Report {
     check_facts_watched(facts, options, &Progress::new()).unwrap_or_default()
 }
 
-/// As [`check_facts`]; `None` if somebody stopped the read, or what follows it, by `progress` before this was done.
+/// As [`check_facts`], but returns `None` if `progress` is stopped before the check is done.
 #[doc(hidden)]
 pub fn check_facts_watched(facts: &Facts<'_>, options: &Options, progress: &Progress) -> Option<Report> {
     instrumentation::complete(facts.trace(), options, |options| build::report(facts, options, progress))
 }
 
-/// The line of a program that `src` ("file:line") names, without its indentation, if it stands below `root`.
+/// The text of the source line `src` ("file:line") without its indentation, if the file is under `root`.
 #[doc(hidden)]
 pub fn source_line(root: &Path, src: &str) -> Option<String> {
     excerpt::Excerpts::new(Some(root)).line(src)
 }
 
-/// The file that `src` ("file:line") names, and the line, by the rule of [`source_line`]: only what stands below `root`.
+/// The path and line number of `src` ("file:line"). As in [`source_line`], the file must be under `root`.
 #[doc(hidden)]
 pub fn source_place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
     excerpt::place(root, src)
@@ -272,7 +272,7 @@ pub struct WitnessNote {
     pub(crate) via: Vec<(String, Option<String>)>,
     /// A number for the peer's colour.
     pub(crate) colour: usize,
-    /// Whether the finding came true at this event.
+    /// Whether this event is at the source line that is responsible for the finding.
     pub(crate) is_responsible: bool,
     /// The first file of its run, in a report of several runs.
     pub(crate) run: usize,
@@ -370,7 +370,8 @@ impl Report {
         text::without_coverage(self, out, style)
     }
 
-    /// Writes one finding, given by its index in [`Report::findings`], with its witnesses and fix but without its consequences.
+    /// Writes one finding, given by its index in [`Report::findings`], with its witnesses and fix but without its
+    /// consequences.
     ///
     /// # Errors
     /// If writing fails.
@@ -447,7 +448,8 @@ impl Report {
         self.suppressed += other.suppressed;
     }
 
-    /// What is clean in one run and idle in the other is clean in both together.
+    /// Merges the lists of another run. A detector that is clean in one run and not applicable in the other is clean
+    /// overall.
     fn join_lists(&mut self, clean: &[&'static str], idle: &[(&'static str, &'static str)]) {
         let is_idle = |idle: &[(&'static str, &'static str)], name: &str| idle.iter().any(|(other, _)| *other == name);
         let mut both: Vec<_> = self.clean.iter().chain(clean).copied().collect();

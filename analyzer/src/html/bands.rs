@@ -1,4 +1,7 @@
-//! The role, term and network state of each peer over time, and how the figures draw them.
+//! Computes the role, term and network state of each Raft peer over time, for the HTML report.
+//!
+//! The report's diagrams draw each period as a colored *band*. This module also defines the bands' colors, shapes and
+//! legend.
 
 use peerscope_format::vocabulary::{Body, Kind};
 

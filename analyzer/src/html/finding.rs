@@ -1,4 +1,5 @@
-//! The list of findings, and the section of each.
+//! Renders the findings in the HTML report: an index of links, and one section per finding with its title, fix and
+//! evidence.
 
 use super::lanes::Lanes;
 use super::markup::Markup;

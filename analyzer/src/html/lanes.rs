@@ -1,4 +1,5 @@
-//! Chooses the columns of a finding's diagram and log: peers for a protocol bug, tasks for a concurrency bug.
+//! Chooses the columns (*lanes*) of a finding's diagram and event log in the HTML report. They are peers for a protocol
+//! bug, and tasks for a concurrency bug.
 
 use peerscope_format::vocabulary::Kind;
 

@@ -1,4 +1,5 @@
-//! The events around a proof, in one column per lane.
+//! Renders the event log of a finding in the HTML report. It lists the events around those that prove the finding, in
+//! one column per peer or task.
 
 use std::collections::BTreeSet;
 

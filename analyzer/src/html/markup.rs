@@ -1,4 +1,7 @@
-//! Builds HTML and SVG. Element and attribute names are literals, and every other string is escaped and clipped.
+//! A small builder for the HTML and SVG of the report.
+//!
+//! Text from a trace is untrusted. Element and attribute names must therefore be literals, and every other string is
+//! escaped and clipped.
 
 use std::fmt::Display;
 

@@ -1,4 +1,5 @@
-//! The space-time diagram of a proof. Time runs down, and each step is described beside its mark.
+//! Draws the space-time diagram of a finding in the HTML report. Each peer or task has a vertical line, time runs down,
+//! and each event that proves the finding is described beside its mark.
 //!
 //! Each row draws its own slice of the diagram in percentages, so the diagram stays aligned however the text wraps.
 

@@ -1,4 +1,5 @@
-//! The cluster state at a finding: one row per peer, with the logs side by side.
+//! Renders the state of a Raft cluster at a finding, for the HTML report. The table has one row per peer, with the logs
+//! aligned by index.
 
 use super::Run;
 use super::bands::color;

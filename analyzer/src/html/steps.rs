@@ -1,4 +1,7 @@
-//! The steps of a proof: its witnesses, and the other ends of the messages and operations that they belong to.
+//! Selects the events that a finding's diagram shows in the HTML report.
+//!
+//! These are the witnesses, which prove the finding. For context, it adds the other ends of the messages and client
+//! operations that they belong to.
 
 use std::collections::BTreeSet;
 

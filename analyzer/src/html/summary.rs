@@ -1,4 +1,5 @@
-//! The verdict of the check, the verdict of each test, and the coverage.
+//! Renders the summary sections of the HTML report: the overall result, the result of each test, and what the detectors
+//! could and could not check.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,5 @@
-//! A whole test to scale: the roles and faults of its peers, or else the waits and lock holds of its tasks.
+//! Draws the timeline of a whole test, to scale, in the HTML report. It has one lane per peer with its roles and faults
+//! or, if there are no roles, one per task with its waits and held locks.
 //!
 //! Each lane is rasterized first, so its size depends on the width of the figure and not on the length of the run.
 

@@ -1,4 +1,5 @@
-//! The story of a failure's values.
+//! Renders the "Values" section of the HTML report. It explains a failure by the source lines and variable values that
+//! led to it in a detailed replay, as a nested list.
 
 use super::markup::Markup;
 use crate::report::duration;

@@ -1,4 +1,6 @@
-//! From a verdict to a report: looks up names, phases and source lines.
+//! Runs the detectors and turns their results into a report that no longer needs the trace.
+//!
+//! It resolves ids to names, finds the test phase of each finding, and quotes the source lines of its events.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
@@ -128,7 +130,8 @@ fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness, responsible
     }
 }
 
-/// Omits the missing end of each Go process that its tester killed on purpose. Go's recorder has no buffer, so nothing is lost.
+/// Omits the missing end of each Go process that its tester killed on purpose. Go's recorder has no buffer, so nothing
+/// is lost.
 #[doc(hidden)]
 pub fn unexpected_problems<'p>(trace: &Trace, problems: &'p [Problem]) -> Vec<&'p Problem> {
     let killed = killed_processes(trace);
@@ -136,7 +139,7 @@ pub fn unexpected_problems<'p>(trace: &Trace, problems: &'p [Problem]) -> Vec<&'
     problems.iter().filter(|it| it.kind != ProblemKind::CutOff || !it.source.is_some_and(is_whole)).collect()
 }
 
-/// What there is to say of each file.
+/// Summarizes each trace file: its size, clock correction and problems.
 pub(super) fn traces(trace: &Trace, problems: &[Problem]) -> Vec<TraceNote> {
     let note = |source: &Source| TraceNote {
         path: source.name.clone(),

@@ -1,7 +1,8 @@
-//! Custom invariants: turns violations that your own code found into ordinary findings.
+//! Custom invariants: turns violations that your own code found in a trace into ordinary findings.
 //!
-//! Collect [`Violation`]s in an [`Invariant`] and pass it to [`Report::add_invariants`]. [`save`] writes them to a file that
-//! `peerscope check` and the viewer open together with the trace. `examples/two_phase_commit` is a complete program.
+//! Collect [`Violation`]s in an [`Invariant`] and pass it to [`Report::add_invariants`]. [`save`] writes them to a file
+//! that `peerscope check` and the viewer open together with the trace. `examples/two_phase_commit` is a complete
+//! program.
 
 mod file;
 
@@ -90,8 +91,8 @@ impl Report {
     /// [`Report::append`].
     ///
     /// # Errors
-    /// If a name is invalid or already in use, or a violation has no witness or one that is not in `trace`. The report is
-    /// then unchanged.
+    /// If a name is invalid or already in use, or a violation has no witness or one that is not in `trace`. The report
+    /// is then unchanged.
     pub fn add_invariants(&mut self, trace: &Trace, invariants: &[Invariant], options: &Options) -> Result<(), Error> {
         let taken = self.findings.iter().map(|finding| finding.detector).chain(self.clean.iter().copied());
         validate(trace, invariants, taken.collect())?;

@@ -1,7 +1,8 @@
-//! Strings from a trace are a stranger's: the one function through which they reach a terminal.
+//! Makes strings from a trace safe to print on a terminal.
 //!
-//! A trace may carry escape sequences that repaint the screen, retitle the window or answer for the user, and
-//! direction marks that make one text look like another. What a terminal would act on is shown as its code instead.
+//! A trace is untrusted input. It may contain escape sequences that repaint the screen, retitle the window or inject
+//! input, and Unicode direction marks that disguise text. All such strings therefore pass through one function, which
+//! shows these characters as their codes.
 
 use std::borrow::Cow;
 use std::fmt::{self, Write};

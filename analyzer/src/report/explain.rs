@@ -1,4 +1,5 @@
-//! What the detectors look for, from their own declarations.
+//! The output of `peerscope explain`: the list of bug detectors, and each one's description, thresholds and example.
+//! All of it is generated from the detectors' own declarations.
 
 use std::io::{self, Write};
 
@@ -31,7 +32,7 @@ pub fn family(out: &mut dyn Write, style: Style, name: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// One detector in full.
+/// Writes the full description of one detector, with its thresholds and an example report.
 pub fn one(out: &mut dyn Write, style: Style, detector: &Detector) -> io::Result<()> {
     let mut pen = Pen::new(out, style);
     pen.put(Ink::Strong, detector.name)?;
@@ -63,7 +64,7 @@ pub fn one(out: &mut dyn Write, style: Style, detector: &Detector) -> io::Result
     example_report(&mut pen, detector)
 }
 
-/// What `check` says of the example.
+/// Writes the report that `check` gives for the detector's example trace.
 fn example_report(pen: &mut Pen<'_>, detector: &Detector) -> io::Result<()> {
     // Without an example there is none to tell, which a test keeps from happening.
     let Ok((image, _)) = json::read(&mut example(detector).as_bytes()) else { return Ok(()) };
@@ -80,7 +81,7 @@ fn example_report(pen: &mut Pen<'_>, detector: &Detector) -> io::Result<()> {
     text::only_findings(pen, &super::check(&trace, &problems, &options))
 }
 
-/// A trace in JSON Lines in which the detector finds what it looks for.
+/// An example trace, in JSON Lines, in which the detector finds its bug.
 pub fn example(detector: &Detector) -> String {
     let mut events = detector.explain.trace.lines().filter(|line| line.starts_with('{')).peekable();
     let has_header = events.peek().is_some_and(|line| line.starts_with("{\"peerscope\""));
@@ -88,7 +89,7 @@ pub fn example(detector: &Detector) -> String {
     std::iter::once(header).chain(events.flat_map(|line| [line, "\n"])).collect()
 }
 
-/// All numbers that detectors compare with.
+/// Lists the thresholds of all detectors, with their defaults and reasons.
 pub fn thresholds(out: &mut dyn Write, style: Style) -> io::Result<()> {
     let mut pen = Pen::new(out, style);
     DETECTORS

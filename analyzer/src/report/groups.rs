@@ -1,4 +1,5 @@
-//! One bug is one finding: groups the occurrences in a [`Report`] by detector and responsible source line.
+//! Groups the findings in a [`Report`] by detector and responsible source line, so that a bug which occurs many times
+//! is shown once.
 //!
 //! Grouping is a view. [`Report::findings`] keeps every occurrence under its own id.
 
@@ -12,7 +13,8 @@ use crate::detect::registry;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Group {
-    /// The occurrence that represents the group: one that led to a failed test, else the most severe one, and if possible one that had consequences.
+    /// The occurrence that represents the group: one that led to a failed test, else the most severe one, and if
+    /// possible one that had consequences.
     pub shown: usize,
     /// All occurrences, in the order of the report.
     pub occurrences: Vec<usize>,
@@ -24,7 +26,8 @@ pub struct Group {
     pub causes: Vec<usize>,
     /// The number of causes above it; 0 for a root cause.
     pub depth: usize,
-    /// Whether its test failed, and no link was found from it or its root cause to that failure. It may still be the cause.
+    /// Whether its test failed, and no link was found from it or its root cause to that failure. It may still be the
+    /// cause.
     pub is_unrelated: bool,
 }
 
@@ -141,7 +144,8 @@ fn merge(findings: &[FindingNote], group_of: &[usize]) -> Vec<Group> {
     groups
 }
 
-/// Puts each group below its first cause. Failed tests and their causes lead; other roots are ordered by their worst consequence.
+/// Puts each group below its first cause. Failed tests and their causes lead; other roots are ordered by their worst
+/// consequence.
 fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[usize]) -> Vec<Group> {
     let on_path = on_path(findings);
     // Without peers the path is too coarse to rule a finding out.

@@ -1,4 +1,5 @@
-//! What a trace is: where it comes from, who wrote it, how much of it there is, and what is missing.
+//! The output of `peerscope info`: a summary of a trace. It shows where the trace was recorded, its peers, tests, locks
+//! and event counts, and which data is missing.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -28,12 +29,12 @@ pub struct Info {
     locks: Vec<LockInfo>,
     kinds: Vec<(String, usize)>,
     lost_events: u64,
-    /// RPC ids under which more than one request was sent: what belongs together is a guess there.
+    /// The number of RPC ids that more than one request used. Their requests and replies cannot be matched reliably.
     rpcs_sent_twice: usize,
     panics: Vec<PanicNote>,
     /// Tasks that have neither ended nor begun a wait that the trace shows: they run, or hang in something untracked.
     open_without_wait: usize,
-    /// What costs nothing and is worth a word, such as kinds that nobody knows.
+    /// Remarks that do not affect the analysis, such as unknown event kinds.
     notes: Vec<String>,
 }
 
@@ -53,7 +54,7 @@ struct PeerInfo {
 struct LockInfo {
     id: String,
     name: String,
-    /// The peer to which it belongs: in whose name most of its acquisitions were made.
+    /// The peer that owns the lock, which is the one that acquired it most often.
     peer: Option<String>,
     holds: usize,
     waits: usize,
@@ -61,7 +62,7 @@ struct LockInfo {
 }
 
 impl Info {
-    /// Looks at all of `trace`; `problems` and `notes` are what reading it said.
+    /// Summarizes `trace`. `problems` and `notes` are those returned when it was read.
     pub fn new(trace: &Trace, problems: &[Problem], notes: Vec<String>) -> Info {
         let facts = Facts::new(trace, problems);
         let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
@@ -90,10 +91,10 @@ impl Info {
         }
     }
 
-    /// Writes it for people.
+    /// Writes the summary as text.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing to `out` fails.
     pub fn write_text(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
         let mut pen = Pen::new(out, style);
         for (note, header) in self.traces.iter().zip(&self.headers) {
@@ -172,10 +173,10 @@ impl Info {
         pen.end()
     }
 
-    /// Writes it for programs, in one line.
+    /// Writes the summary as one line of JSON.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing to `out` fails.
     pub fn write_json(&self, out: &mut dyn Write) -> io::Result<()> {
         #[derive(Serialize)]
         struct InfoDto<'r> {
@@ -218,7 +219,7 @@ impl Info {
     }
 }
 
-/// What was done to the times of a file, and how sure that is.
+/// Describes the clock correction of a file, and its accuracy.
 fn corrected(clock: &ClockNote) -> String {
     let sign = if clock.offset_ns < 0 { '-' } else { '+' };
     let drift = match clock.drift_ppb {
@@ -233,7 +234,7 @@ fn corrected(clock: &ClockNote) -> String {
     format!("{sign}{}{drift} to align with the run: {error}", ms(clock.offset_ns.unsigned_abs()))
 }
 
-/// What the file says about its run.
+/// The metadata in a file's header, as pairs of key and value.
 fn header(header: &peerscope_format::header::TraceHeader) -> Vec<(String, String)> {
     let pid = header.pid.map(|pid| pid.to_string());
     let own = [

@@ -1,4 +1,7 @@
-//! Completes a report with what automatic instrumentation recorded about its own limits.
+//! Adapts a check to the known limits of automatic instrumentation.
+//!
+//! A trace can record, for example, that the Raft state mapping was wrong or that delays were injected. This module
+//! skips the detectors that would then give false results, and adds coverage gaps that tell the user so.
 
 use std::collections::BTreeSet;
 

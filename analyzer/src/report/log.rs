@@ -1,4 +1,5 @@
-//! The events of a trace as lines, or side by side in a column for each peer.
+//! The output of `peerscope log`: the events of a trace as text, either one per line or in one column per peer. Events
+//! can be filtered, and a growing trace can be printed in parts.
 
 pub(crate) mod fields;
 mod json;
@@ -24,7 +25,7 @@ use crate::model::{Accuracy, Dense, Event, EventId, PeerId, Table, TaskId, Trace
 use crate::text::duration::timestamp;
 use crate::text::wrap;
 
-/// Which events, and in what form.
+/// Selects the events to print, and their layout.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     /// A column for each peer.
@@ -39,9 +40,9 @@ pub struct Options {
     pub term: Option<u64>,
     /// Only these topics (`vote`, `lock`, ...); empty = all.
     pub topics: Vec<String>,
-    /// The simulated time in the place of the real one.
+    /// Whether to show simulated time in place of real time.
     pub simulated: bool,
-    /// How wide columns may be in all.
+    /// The total width available for columns, in characters.
     pub width: usize,
 }
 
@@ -92,7 +93,8 @@ impl Options {
         (first..end).map(|id| trace.event(EventId(id))).filter(move |event| self.selects(trace, *event))
     }
 
-    /// The time that was asked for; nothing where an event has none. One that was corrected, and can be off, is marked.
+    /// Formats the event's real or simulated time, or nothing if it has none. A corrected time that may be inexact is
+    /// marked with `~`.
     pub(crate) fn stamp(&self, event: Event<'_>) -> String {
         if self.simulated {
             return event.sim().map_or_else(String::new, timestamp);
@@ -122,10 +124,10 @@ fn names<I: Dense, S: Copy + Eq + Hash>(table: &Table<I, S>, row: I, wanted: &[S
     wanted.iter().any(|wanted| *wanted == id || *wanted == name)
 }
 
-/// So many names are listed as what there is.
+/// The maximum number of available names listed in a message.
 const MAX_LISTED: usize = 20;
 
-/// Says which of what was asked for the trace does not have, and what it has instead.
+/// Returns a message for each filter that matches nothing in the trace, with the values that are available.
 pub fn misses(trace: &Trace, options: &Options) -> Vec<String> {
     let mut misses = Vec::new();
     let mut miss = |what: &str, wanted: &[String], there: &BTreeSet<String>, all: Vec<String>| {
@@ -179,14 +181,15 @@ fn all_names<I: Dense, S: Copy + Eq + Hash>(table: &Table<I, S>) -> (BTreeSet<St
     (there, all)
 }
 
-/// The peers in the order of their columns: those of one test or cluster beside each other, by their ids.
+/// Sorts peers into column order: by test and cluster, then by id.
 pub fn by_column(trace: &Trace, peers: impl IntoIterator<Item = PeerId>) -> Vec<PeerId> {
     let mut peers: Vec<PeerId> = peers.into_iter().collect();
     peers.sort_by_key(|peer| (trace.peers().scope(*peer), trace.peers().id(*peer)));
     peers
 }
 
-/// What the event says, in one line: a DPrintf line with its values, else the kind and its fields.
+/// Describes the event in one line. A log message is rendered with its values, and any other event as its kind and
+/// fields.
 pub fn describe(event: Event<'_>) -> String {
     if let Body::Log(body) = event.body()
         && let Some(msg) = body.msg
@@ -214,16 +217,16 @@ pub fn describe(event: Event<'_>) -> String {
     text
 }
 
-/// Writes the selected events for people.
+/// Writes the selected events as text.
 ///
 /// # Errors
-/// If `out` refuses.
+/// If writing to `out` fails.
 pub fn write(trace: &Trace, options: &Options, out: &mut dyn Write, style: Style) -> io::Result<()> {
     Filtered::new(trace, options, &|_| true).write(out, style)
 }
 
-/// A log that goes on: what was written so far decides how wide the columns are, and whether an event comes late. Events have
-/// no numbers there, as those of the whole trace are not known yet.
+/// Prints the log of a running program in parts. It remembers the column widths and the latest time, so that it can
+/// mark events that arrive late. Events are not numbered, because their positions in the whole trace are not yet known.
 #[derive(Debug, Default)]
 pub struct Page {
     marks: Marks,
@@ -237,7 +240,7 @@ pub struct Page {
     columns: Vec<String>,
 }
 
-/// What stands before the time.
+/// The contents of the first column, before the time.
 #[derive(Debug)]
 enum Marks {
     /// The number by which reports mention an event, in a column as wide as the trace needs.
@@ -246,7 +249,7 @@ enum Marks {
         /// The event that was asked for.
         marked: Option<u32>,
     },
-    /// Whether the event is older than one that was written before; that came with an earlier trace.
+    /// A mark for an event that is older than one already printed in an earlier part.
     Late {
         /// The latest time that was written, in ns.
         latest: u64,
@@ -285,10 +288,10 @@ impl Marks {
 }
 
 impl Page {
-    /// Writes the selected events of `trace`, which are those that came since the last call, for people.
+    /// Writes the selected events of `trace` as text. `trace` holds the events that arrived since the last call.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing to `out` fails.
     pub fn write(&mut self, trace: &Trace, options: &Options, out: &mut dyn Write, style: Style) -> io::Result<()> {
         self.write_filtered(Filtered::new(trace, options, &|_| true), out, style)
     }
@@ -346,7 +349,8 @@ impl Page {
         Ok(())
     }
 
-    /// The number by which a peer's events are coloured: always the same, though each trace counts anew.
+    /// The color number of a peer. It stays the same across the parts of a live log, although each part numbers its
+    /// peers separately.
     fn colour(&mut self, trace: &Trace, peer: PeerId) -> usize {
         if matches!(self.marks, Marks::Numbers { .. }) {
             return peer.index();
@@ -418,7 +422,7 @@ const MAX_TEXT: usize = 2000;
 const MAX_PEER: usize = 12;
 const MAX_TASK: usize = 28;
 
-/// Whose an event is.
+/// Formats the peer and task of an event.
 struct Heads<'t>(&'t Trace);
 
 impl Heads<'_> {
@@ -459,12 +463,13 @@ impl Heads<'_> {
     }
 }
 
-/// How wide the time stands before the columns, behind the event's number.
+/// The width of the time column, which follows the event's number.
 const STAMP: usize = 16;
 /// Narrower columns are unreadable.
 const MIN_COLUMN: usize = 16;
 
-/// Lines of at most `width` characters, from the second on two blanks further in; longer words are broken as well.
+/// Wraps text into lines of at most `width` characters, breaking long words. Continuation lines are indented by two
+/// spaces.
 fn cells(text: &str, width: usize) -> Vec<String> {
     let mut cells: Vec<String> = Vec::new();
     for line in wrap(text, width.saturating_sub(2)) {

@@ -1,4 +1,5 @@
-//! Moments of a trace, as people name them: `event:12`, `time:3.5ms`.
+//! Parses the positions in a trace that users give with `--at`, and finds the event or finding that they name. A
+//! position is an event number (`event:12`), a time (`time:3.5ms`) or a finding (`finding:ID`).
 
 use std::str::FromStr;
 
@@ -10,19 +11,19 @@ use crate::text::duration;
 /// A moment of a trace, as `--at` names it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Moment {
-    /// Right after the event with this number, which is that of reports.
+    /// Right after the event with this number, as shown in reports.
     Event(u32),
-    /// So many ns after the trace's start.
+    /// This many nanoseconds after the start of the trace.
     Time(u64),
 }
 
 impl FromStr for Moment {
     type Err = String;
 
-    /// Reads `event:N`, or `time:T` with T a number and perhaps a unit: `12500`, `12500ns`, `12.5us`, `3ms`, `1.5s`.
+    /// Parses `event:N` or `time:T`. T is a number with an optional unit: `12500`, `12500ns`, `12.5us`, `3ms`, `1.5s`.
     ///
     /// # Errors
-    /// If it is neither: one line that says what would be one.
+    /// If the text has neither form. The one-line message shows the expected forms.
     fn from_str(text: &str) -> Result<Self, String> {
         let unknown = || format!("invalid position `{text}`: expected event:N or time:T (such as time:12.5ms)");
         match text.split_once(':') {

@@ -1,4 +1,5 @@
-//! Panics that a trace tells of: whose, where, and with what in his hands.
+//! Lists the panics in a trace for the `info` and `stuck` reports: which task panicked, at which source line, and which
+//! locks it held.
 
 use std::io;
 
@@ -14,7 +15,7 @@ use crate::model::EventId;
 use crate::text::duration::timestamp;
 use crate::text::enumerate;
 
-/// How many are told in text; the rest is counted.
+/// The maximum number of panics shown in text. The rest are only counted.
 const MAX_SHOWN: usize = 10;
 
 #[derive(Clone, Debug, Serialize)]
@@ -31,7 +32,7 @@ pub(super) struct PanicNote {
     who: String,
 }
 
-/// The panics up to and with the event `until`.
+/// The panics up to and including the event `until`.
 pub(super) fn panics(facts: &Facts<'_>, until: EventId) -> Vec<PanicNote> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let until = trace.events().take_while(|event| event.id() <= until);
@@ -54,7 +55,7 @@ pub(super) fn panics(facts: &Facts<'_>, until: EventId) -> Vec<PanicNote> {
     panics.filter_map(note).collect()
 }
 
-/// Tells of them, each in a paragraph of its own.
+/// Writes one paragraph per panic.
 pub(super) fn write(pen: &mut Pen<'_>, panics: &[PanicNote], width: usize) -> io::Result<()> {
     for PanicNote { ts, src, message, holds, who, .. } in panics.iter().take(MAX_SHOWN) {
         let place = src.as_ref().map_or_else(String::new, |src| format!(" ({src})"));

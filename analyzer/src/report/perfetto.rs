@@ -108,7 +108,8 @@ impl Export<'_, '_> {
         Ok(())
     }
 
-    /// Messages share one track per peer, because a lab has a task for each RPC and arrows between those are unreadable.
+    /// Messages share one track per peer, because a lab has a task for each RPC and arrows between those are
+    /// unreadable.
     fn events(&mut self, facts: &Facts<'_>) -> io::Result<()> {
         let mut flows = deliveries(facts);
         flows.sort();
@@ -177,8 +178,8 @@ impl Export<'_, '_> {
         Ok(())
     }
 
-    /// Writes a slice on a free lane, because the slices of one track must not overlap. Without `end`, it lasts until the end
-    /// of its test or of the run.
+    /// Writes a slice on a free lane, because the slices of one track must not overlap. Without `end`, it lasts until
+    /// the end of its test or of the run.
     fn span(
         &mut self,
         parent: Option<Track>,

@@ -1,4 +1,6 @@
-//! The output of `peerscope state`, and the cluster state that belongs to a finding.
+//! The output of `peerscope state`: each Raft peer's role, term, indexes and log at one moment, as text or JSON.
+//!
+//! It also chooses the moment and the log indexes to show for a finding.
 
 use std::io::{self, Write};
 

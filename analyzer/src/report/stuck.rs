@@ -1,7 +1,9 @@
-//! Every unfinished task: where it is, since when, what it waits for, who holds that, and what it holds itself.
+//! The report of `peerscope stuck`: the tasks that are unfinished at one moment of a trace. For each, it shows the
+//! source line, what it waits for and since when, which task holds that, and which locks it holds itself.
 //!
-//! The text has each circle once, as a block of its own, then those who wait behind it; then the other roots with all who
-//! wait behind them; then who waits for nothing. Each task has one line: its next hop. The JSON form has whole chains.
+//! The text lists each deadlock cycle once, followed by the tasks that it blocks. The other waiting tasks follow,
+//! grouped by the root of their wait chain, and then the tasks that are not waiting. The text shows only the next step
+//! of each chain, while the JSON has whole chains.
 
 mod blocks;
 mod goroutines;
@@ -33,11 +35,11 @@ use crate::read::{Problem, ProblemKind};
 use crate::text::duration::{self, timestamp};
 use crate::text::{count, enumerate};
 
-/// Where lines of text are broken, unless somebody knows better.
+/// The default width of the text, in characters.
 pub const WIDTH: usize = 120;
-/// How many tasks of one block of text are told; the rest is counted.
+/// The maximum number of tasks shown in one block. The rest are only counted.
 const MAX_WAITING: usize = 30;
-/// The same of those that wait for nothing.
+/// The maximum number of tasks shown that are not waiting.
 const MAX_RUNNING: usize = 10;
 /// The number of blocks shown.
 const MAX_BLOCKS: usize = 12;
@@ -51,23 +53,23 @@ pub struct StuckReport {
     ts: u64,
     waiting: Vec<TaskNote>,
     running: Vec<TaskNote>,
-    /// Circles of waits, each as the words for its tasks.
+    /// The deadlock cycles, each as the names of its tasks.
     circles: Vec<Vec<String>>,
-    /// What the text tells, in this order.
+    /// The sections of the text, in order.
     blocks: Vec<Block>,
     dumps: Vec<Dump>,
     panics: Vec<PanicNote>,
     problems: Vec<(&'static str, String)>,
-    /// The programs still run: times are told as what has passed until now.
+    /// Set if the programs are still running. Times are then shown as durations up to now.
     live: Option<Evidence>,
 }
 
-/// What a report on programs that still run is made from.
+/// The source of a report on programs that are still running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Evidence {
     /// All their events.
     Events,
-    /// What recorders keep of live tasks beside the events: what each holds and waits for, but nothing that is over.
+    /// The recorder's slots, which show what each live task holds and waits for now, but no history.
     Slots,
 }
 
@@ -81,7 +83,7 @@ struct TaskNote {
     since_ts: u64,
     for_ns: u64,
     src: Option<String>,
-    /// What it waits for, and so on to the root; absent = it waits for nothing.
+    /// Its wait chain up to the root, or `None` if it is not waiting.
     waits: Option<String>,
     root: Option<&'static str>,
     /// For a wait that any task can end: the task that last performed the operation that ends such a wait.
@@ -142,7 +144,7 @@ struct HoldNote {
     title: String,
 }
 
-/// Until when things last that have not ended.
+/// The moment up to which unfinished waits and holds are measured.
 struct Until<'n> {
     /// The last event that counts.
     last: EventId,
@@ -165,8 +167,9 @@ impl StuckReport {
         Self::until(trace, problems, at, if at.is_none() { &stopped } else { &[] }, None)
     }
 
-    /// The tasks of programs that still run. `now` has the time for each file, in ns of the trace's time, where it is known.
-    /// Threads are read one after the other, so a hang is reliable once a later report [confirms](Self::confirms) it.
+    /// The tasks of programs that still run. `now` has the time for each file, in ns of the trace's time, where it is
+    /// known. Threads are read one after the other, so a hang is reliable once a later report
+    /// [confirms](Self::confirms) it.
     pub fn live(trace: &Trace, problems: &[Problem], now: &[Option<u64>], evidence: Evidence) -> StuckReport {
         Self::until(trace, problems, None, now, Some(evidence))
     }
@@ -255,16 +258,17 @@ impl StuckReport {
         &self.circles
     }
 
-    /// Who has waited for at least `ns` by now, and since when: the same in two reports between which nothing has moved.
+    /// The tasks that have waited for at least `ns`, each with the start of its wait. Two reports give the same list if
+    /// no task has moved in between.
     pub fn waits_of(&self, ns: u64) -> Vec<(String, u64)> {
         let lasting = self.waiting.iter().filter(|note| note.for_ns >= ns);
         lasting.map(|note| (note.title.clone(), note.since_ts)).collect()
     }
 
-    /// Writes it for people, in lines of at most `width` characters where words allow it.
+    /// Writes the report as text, wrapped at `width` characters where possible.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing to `out` fails.
     pub fn write_text(&self, out: &mut dyn Write, style: Style, width: usize) -> io::Result<()> {
         let mut pen = Pen::new(out, style);
         let waiting =
@@ -369,7 +373,7 @@ impl StuckReport {
         more(pen, places.iter().skip(MAX_WAITING).map(|(_, others)| 1 + others).sum(), 0)
     }
 
-    /// Since when: the moment in a trace that is over, the time that has passed where people wait with the program.
+    /// Formats the start of a wait: as a timestamp for a finished trace, and as a duration for a running program.
     fn since(&self, since_ts: u64, for_ns: u64) -> String {
         if self.live.is_some() {
             format!("for {}", duration::format(for_ns))
@@ -378,10 +382,10 @@ impl StuckReport {
         }
     }
 
-    /// Writes it for programs, in one line.
+    /// Writes the report as one line of JSON.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing to `out` fails.
     pub fn write_json(&self, out: &mut dyn Write) -> io::Result<()> {
         #[derive(Serialize)]
         struct ProblemDto<'r> {
@@ -419,7 +423,7 @@ fn at_line(src: &Option<String>) -> String {
     src.as_ref().map_or_else(String::new, |src| format!(" at {src}"))
 }
 
-/// Whether something is kept of the task itself, beside the objects that it has made.
+/// Whether the slots show the task itself, and not just the objects that it created.
 fn is_kept(trace: &Trace, task: TaskId) -> bool {
     let mut kinds = trace.task_events(task).iter().map(|event| trace.event(event).kind());
     kinds.any(|kind| !kind.is_some_and(Kind::introduces))

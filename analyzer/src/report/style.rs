@@ -1,4 +1,5 @@
-//! The only writer of text reports: whatever passes through it is escaped, and coloured only if asked for.
+//! The writer through which all text reports are printed. It escapes everything, because text from a trace is
+//! untrusted, and adds color only on request.
 
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
@@ -25,18 +26,18 @@ impl Style {
     }
 }
 
-/// What a piece of text is to the reader.
+/// The role of a piece of text, which determines its color.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ink {
-    /// As it is.
+    /// Ordinary text.
     Plain,
     /// A heading, or what a line is about.
     Strong,
-    /// What can be skipped.
+    /// Secondary details.
     Faint,
-    /// Something wrong, by its severity.
+    /// A problem of this severity.
     Of(Severity),
-    /// Something right.
+    /// A good result.
     Good,
     /// A peer's colour, by its number.
     Peer(usize),
@@ -63,8 +64,8 @@ impl Ink {
     }
 }
 
-/// Writes pieces of text. Line ends are its own: one inside a piece is escaped, so that no string from a trace can
-/// pretend to be a line of the report.
+/// Writes pieces of text. It writes line ends itself and escapes those inside a piece, so that a string from a trace
+/// cannot forge a line of the report.
 pub(crate) struct Pen<'o> {
     out: &'o mut dyn Write,
     style: Style,
@@ -96,8 +97,7 @@ impl<'o> Pen<'o> {
         self.end()
     }
 
-    /// Writes `text` as one line that is broken where it is longer than `width`: what follows stands four blanks
-    /// further in.
+    /// Writes `text` wrapped at `width` characters. Continuation lines are indented by four more spaces.
     pub(crate) fn hanging(&mut self, ink: Ink, indent: usize, width: usize, text: &str) -> io::Result<()> {
         let lines = wrap(text, width.saturating_sub(indent));
         let Some((first, rest)) = lines.split_first() else { return Ok(()) };

@@ -1,8 +1,9 @@
-//! Renders a DPrintf line: the program recorded the template and the named values, and formatted neither.
+//! Formats a recorded log message, such as a `DPrintf` line. The traced program stores only the template and its named
+//! values, and leaves the formatting to this module.
 //!
 //! The syntax is that of Rust's `format!` with named arguments: `{name}`, `{name:?}`, `{name:>5}`, `{name:#06x}`, `{{`.
-//! A name without a value stays visible as it stands in the template, and so does what is no placeholder at all:
-//! a log line is evidence, and half of one is better than an error.
+//! A placeholder that is malformed or has no value is printed as written. A log message is evidence, so a partial one
+//! is better than an error.
 
 use std::fmt::Write;
 
@@ -47,7 +48,7 @@ enum Align {
     Right,
 }
 
-/// What stands behind the colon: `[[fill]align][+][#][0][width][.precision][type]`.
+/// The format specification after the colon: `[[fill]align][+][#][0][width][.precision][type]`.
 struct Spec {
     fill: char,
     align: Option<Align>,
@@ -118,10 +119,11 @@ impl Spec {
         text.extend(std::iter::repeat_n(self.fill, missing - before));
     }
 
-    /// The value without padding: sign and base prefix apart from the rest, as zeros go between.
+    /// Formats the value without padding. The sign and base prefix are returned separately, because zero padding goes
+    /// between them and the digits.
     ///
-    /// Under `{:?}` a text is quoted and a float keeps its point, as Rust has it: what was only `Debug` arrives as the text
-    /// that its `Debug` made, under a placeholder without `?`.
+    /// As in Rust, `{:?}` quotes text and keeps the decimal point of a float. A value that implements only `Debug` is
+    /// recorded as its formatted text, with a placeholder that has no `?`.
     fn body(&self, value: ValueRef<'_>) -> (String, String) {
         let sign = |negative: bool| {
             if negative {

@@ -1,4 +1,5 @@
-//! The text report: the verdict, each root cause with its consequences, then what was not checked.
+//! Writes the report of a check as text. The overall result comes first, then each root cause with its consequences,
+//! then what could not be checked.
 
 pub(crate) mod coverage;
 pub(crate) mod finding;
@@ -164,7 +165,8 @@ fn files(pen: &mut Pen<'_>, report: &Report, groups: &[Group], verbose: bool) ->
     Ok(())
 }
 
-/// Each root cause with its consequences. Unless `in_full`, a bug of severity info is only counted if there are worse ones.
+/// Each root cause with its consequences. Unless `in_full`, a bug of severity info is only counted if there are worse
+/// ones.
 fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool) -> io::Result<()> {
     let has_worse = report.worst() != Some(Severity::Info);
     let (mut hidden, mut is_listing_unrelated, mut leads) = (0, false, true);

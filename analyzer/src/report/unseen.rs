@@ -1,4 +1,5 @@
-//! What a run has none of, in a reader's words: why most detectors had nothing to look at.
+//! Summarizes what a trace does not contain, such as "elections" or "channels". The report uses this to explain in one
+//! line why many detectors were not applicable.
 
 use peerscope_format::vocabulary::{Body, Kind};
 
@@ -6,7 +7,7 @@ use crate::detect::registry;
 use crate::facts::Coverage;
 use crate::model::Trace;
 
-/// What detectors judge, and the events that show it.
+/// The subjects that detectors check, each with the event kinds that show it.
 const THINGS: &[(&str, &[Kind])] = &[
     ("elections", &[Kind::Role, Kind::Vote]),
     ("Raft logs", &[Kind::LogAppend, Kind::Commit, Kind::Apply, Kind::Snapshot]),
@@ -23,8 +24,8 @@ const THINGS: &[(&str, &[Kind])] = &[
     ("sleeps", &[Kind::Sleep]),
 ];
 
-/// The things that the trace shows nothing of, as far as any of the detectors in `idle` would have looked at them. What a
-/// filter switched off is not among them, as those detectors are blind and not idle.
+/// The subjects that are absent from the trace and that a detector in `idle` would have checked. Subjects that a filter
+/// switched off are not listed, because their detectors report a coverage gap instead.
 pub(super) fn unseen(coverage: &Coverage, idle: &[(&'static str, &'static str)]) -> Vec<&'static str> {
     let checked: Vec<Kind> = idle
         .iter()

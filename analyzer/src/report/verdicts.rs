@@ -1,4 +1,4 @@
-//! The recorded result of each test, and the findings that belong to it.
+//! Extracts the recorded result of each test in a trace, and assigns each finding to its test.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! GitHub Actions workflow commands: one annotation for each finding and coverage gap, up to GitHub's limit.
+//! Writes a check's report as GitHub Actions workflow commands. Each finding and coverage gap becomes an annotation, up
+//! to GitHub's limit.
 
 use std::io::{self, Write};
 

@@ -1,4 +1,5 @@
-//! JUnit XML: one test case for each detector and each test. It has a failure or an error exactly if the check fails.
+//! Writes a check's report as JUnit XML, with one test case for each detector and each test. The file contains a
+//! failure or an error exactly if the check fails.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};

@@ -1,6 +1,6 @@
-//! Maps recorded source locations to paths relative to the repository.
+//! Maps the source locations in a trace to paths relative to the repository, for the reports that CI systems read.
 //!
-//! Rust records paths relative to the workspace and Go relative to the package, and neither need be the repository's root.
+//! Rust records paths relative to the workspace, and Go relative to the package. Neither need be the repository's root.
 
 use std::cell::OnceCell;
 use std::collections::HashMap;

@@ -1,4 +1,5 @@
-//! SARIF 2.1.0: findings are results with their witnesses as a code flow, and coverage gaps are notifications.
+//! Writes a check's report as SARIF 2.1.0. Each finding is a result, with the events that prove it as a code flow. What
+//! could not be checked becomes a notification.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};

@@ -1,4 +1,7 @@
-//! The findings file: custom invariants as JSON, with enough of the run to detect that they belong to another one.
+//! Reads and writes findings files, which store the violations of user-defined invariants as JSON.
+//!
+//! A file also stores the run's number of events, and the time and kind of each cited event. That lets loading detect a
+//! file that was made from another run.
 
 use std::collections::HashSet;
 use std::fs::{self, File};

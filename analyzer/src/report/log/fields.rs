@@ -1,4 +1,4 @@
-//! An event's fields as a JSON object. Ids are strings, as in all other output.
+//! Serializes the fields of a trace event as a JSON object. Ids are written as strings, as in all other JSON output.
 
 use peerscope_format::value::FromValue;
 use peerscope_format::vocabulary::{Common, Kind};

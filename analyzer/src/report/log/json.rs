@@ -1,4 +1,4 @@
-//! The log as JSON Lines.
+//! Writes the events of a trace as JSON Lines, one object per event, for the JSON output of `peerscope log`.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -12,11 +12,11 @@ use crate::model::Trace;
 
 #[derive(Serialize)]
 struct LineDto<'r> {
-    /// Known only where the whole trace is.
+    /// The event's number, which is known only for a whole trace.
     #[serde(skip_serializing_if = "Option::is_none")]
     event: Option<u32>,
     ts: u64,
-    /// What the file says itself, where that is another time.
+    /// The timestamp in the file, if clock alignment changed it.
     #[serde(skip_serializing_if = "Option::is_none")]
     own_ts: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -36,24 +36,26 @@ struct LineDto<'r> {
     fields: Fields<'r>,
 }
 
-/// Writes the selected events for programs, one JSON object a line.
+/// Writes the selected events, one JSON object per line.
 ///
 /// # Errors
-/// If `out` refuses.
+/// If writing to `out` fails.
 pub fn write_json(trace: &Trace, options: &Options, out: &mut dyn Write) -> io::Result<()> {
     Filtered::new(trace, options, &|_| true).write_json(out, true)
 }
 
-/// As [`write_json`], for the events that came since: without their numbers, which are not known yet.
+/// As [`write_json`], for the newest part of a growing trace. Event numbers are omitted, because they are not yet
+/// known.
 ///
 /// # Errors
-/// If `out` refuses.
+/// If writing to `out` fails.
 pub fn follow_json(trace: &Trace, options: &Options, out: &mut dyn Write) -> io::Result<()> {
     Filtered::new(trace, options, &|_| true).write_json(out, false)
 }
 
 impl Filtered<'_> {
-    /// Writes one JSON object per event. Events are numbered only if the trace `is_whole`, not the latest part of a running program's.
+    /// Writes one JSON object per event. Events are numbered only if the trace `is_whole`, not the latest part of a
+    /// running program's.
     ///
     /// # Errors
     /// If writing to `out` fails.

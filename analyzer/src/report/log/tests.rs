@@ -1,4 +1,4 @@
-//! What the lines and columns of small traces look like.
+//! Tests the text output of `peerscope log` on small traces: its lines, its columns per peer and its filters.
 
 use super::*;
 use crate::testing::trace_from_jsonl;

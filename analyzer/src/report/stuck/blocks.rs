@@ -1,4 +1,5 @@
-//! Groups waiting tasks by the root of their waits, and folds repetitions so that the text stays short.
+//! Arranges the blocked tasks in the report of `peerscope stuck`. It groups them by the root of their wait chain, such
+//! as one deadlock cycle, and folds similar entries so that the text stays short.
 
 use std::collections::BTreeMap;
 use std::hash::Hash;
@@ -12,18 +13,19 @@ use crate::facts::{Facts, Outlook, Root, WaitGraph};
 use crate::model::{Dense, PeerId, TaskId, Trace};
 use crate::report::style::Ink;
 
-/// Tasks that wait for the same thing in the end.
+/// Tasks whose wait chains have the same root.
 #[derive(Clone, Debug)]
 pub(super) struct Block {
     pub(super) title: String,
     pub(super) ink: Ink,
-    /// Places in the list of those that wait: the circle, in its order.
+    /// The tasks of the cycle, in its order, as indexes into the list of waiting tasks.
     pub(super) cycle_tasks: Vec<usize>,
-    /// Those behind it, or all, by the beginning of their waits.
+    /// The other tasks of the block, ordered by the start of their waits.
     pub(super) blocked: Vec<usize>,
 }
 
-/// Keeps `items` in order, but only the first of four or more with the same key. Each comes with the number that it stands in for.
+/// Keeps `items` in order, but only the first of four or more with the same key. Each comes with the number that it
+/// stands in for.
 pub(super) fn fold<T, K: Hash + Eq>(items: &[T], key: impl Fn(&T) -> K) -> Vec<(&T, usize)> {
     const MAX_ALIKE: usize = 3;
     let mut counts: FxHashMap<K, usize> = FxHashMap::default();
@@ -64,7 +66,7 @@ fn rank(outlook: Outlook) -> u8 {
     }
 }
 
-/// Puts those that wait, given in their order, into blocks by what their chains end in.
+/// Groups the waiting tasks, which must be sorted, into blocks by the root of their wait chains.
 pub(super) fn blocks(
     facts: &Facts<'_>,
     graph: &WaitGraph,
@@ -101,8 +103,8 @@ pub(super) fn blocks(
     blocks.into_values().collect()
 }
 
-/// The block of tasks with this root: what can never go on comes first, what goes on by itself last. Where each task's
-/// root is its own (a request, its own sleep), one block has them all.
+/// The sort key of the block for this root. Permanent hangs come first, and waits that end by themselves last. Tasks
+/// that each have their own root, such as a request or a sleep, share one block.
 fn block_of(root: Root) -> (u32, usize) {
     match root {
         Root::Cycle(number) => (0, number),

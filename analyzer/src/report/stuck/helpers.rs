@@ -1,5 +1,8 @@
-//! Of those who wait for anybody who comes: who did last what ends such waits. Often that is all one needs to know: nobody ever did,
-//! or somebody did too early, or has ended.
+//! For a task that is blocked on a channel, condition variable, wait group or semaphore, finds the last operation that
+//! could have woken it.
+//!
+//! Any task can end such a wait, so the report of `peerscope stuck` has no holder to name. The last waker often
+//! explains the hang: there never was one, it came too early, or it has ended.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
@@ -17,7 +20,7 @@ pub(super) struct LastWakers {
 }
 
 impl LastWakers {
-    /// Those up to `at`, for all who wait in `graph`.
+    /// Finds the last wakers up to the event `at`, for all waits in `graph`.
     pub(super) fn of(facts: &Facts<'_>, graph: &WaitGraph, at: EventId) -> LastWakers {
         let trace = facts.trace();
         let any_task_can_end = |on: &WaitOn| {
@@ -36,7 +39,7 @@ impl LastWakers {
         LastWakers { last, sockets: sockets.map(|stuck| (stuck.wait.on, stuck.wait)).collect() }
     }
 
-    /// What is known of those who could end the wait for `on` that began with `begin`.
+    /// Describes the last waker for the wait on `on` that began at `begin`.
     pub(super) fn in_words(&self, facts: &Facts<'_>, on: WaitOn, begin: EventId) -> Option<String> {
         let trace = facts.trace();
         if self.sockets.contains_key(&on) {
@@ -62,7 +65,7 @@ impl LastWakers {
     }
 }
 
-/// Whose wait such an operation can end.
+/// The kind of wait that this event can end.
 fn ends(event: Event<'_>) -> Option<WaitOn> {
     let (file, tables) = (event.source(), event.trace().tables());
     let is_ok = |outcome: Option<&str>| outcome.is_none_or(|outcome| outcome == "ok");

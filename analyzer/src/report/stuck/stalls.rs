@@ -1,4 +1,5 @@
-//! Tracks which hangs of a running program have been reported. [`Facts::outlook`](crate::facts::Facts::outlook) decides what is one.
+//! Tracks which hangs of a running program have been reported, so that each is reported once, and again only if it
+//! clears and recurs. [`Facts::outlook`](crate::facts::Facts::outlook) decides whether a task is hung.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! Traces by hand, and what is said of the tasks that are stuck in them.
+//! Tests the report of `peerscope stuck`, which lists blocked tasks and what they wait for, on small traces that are
+//! written out in the tests.
 
 use super::*;
 use crate::testing::trace_from_jsonl;

@@ -1,4 +1,5 @@
-//! What a check could not see: the part of a report that says how far its silence can be trusted.
+//! Writes the last section of the text report, which lists what the check could not cover: skipped detectors, damaged
+//! data and coverage gaps. It tells the reader how far the absence of findings can be trusted.
 
 use std::io;
 

@@ -1,4 +1,5 @@
-//! The parts of one finding in the text report: title, witnesses and fix.
+//! Writes one finding in the text report: its title, the events that prove it (its witnesses) with their source lines,
+//! and the suggested fix.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -11,9 +12,9 @@ use crate::report::{FindingNote, Group, Report, WitnessNote};
 use crate::text::duration::timestamp;
 use crate::text::wrap;
 
-/// Where witnesses end, with their source lines.
+/// The maximum width of a witness, including its source location.
 const WITNESS_WIDTH: usize = 120;
-/// Narrower, the texts of witnesses are unreadable; then their lines may be longer.
+/// The minimum width of a witness's text. A line may exceed the maximum width to keep this.
 const MIN_TEXT: usize = 40;
 /// By default, the middle of a longer proof is left out.
 const MAX_WITNESSES: usize = 14;
@@ -73,7 +74,7 @@ pub(super) fn fix(pen: &mut Pen<'_>, note: &FindingNote, indent: usize) -> io::R
     pen.paragraph(Ink::Plain, indent, WIDTH, &format!("fix: {}", note.fix))
 }
 
-/// The time that was asked for; simulated time says so where it is missing.
+/// Formats the real or simulated time, or `no sim` if a simulated time is wanted but missing.
 pub(super) fn stamp(report: &Report, ts: u64, sim: Option<u64>) -> String {
     if report.simulated { sim.map_or_else(|| "no sim".into(), timestamp) } else { timestamp(ts) }
 }
@@ -151,7 +152,7 @@ fn excerpts<'w>(
     Ok(())
 }
 
-/// Where a witness stands, in the program and in the trace.
+/// The source location and event number of a witness.
 fn source(witness: &WitnessNote) -> String {
     let src = witness.src.as_deref().map_or_else(String::new, |src| format!("{}  ", clip(src, 120)));
     format!("{src}#{}", witness.event)

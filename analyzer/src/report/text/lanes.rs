@@ -1,4 +1,6 @@
-//! A narrow column for each peer beside the witnesses: who did what, and how it went to and fro, is seen before it is read.
+//! Draws one narrow column per peer beside the events of a finding in the text report.
+//!
+//! Each event shows its peer's name in that peer's column, so the exchange between peers can be seen at a glance.
 
 use std::io;
 
@@ -11,7 +13,7 @@ const MOST: usize = 7;
 /// Longer names are cut.
 const MAX_NAME: usize = 5;
 
-/// The columns of one proof; none if a single peer bears witness, or too many.
+/// The columns for one finding. There are none if its witnesses involve only one peer, or too many.
 pub(super) struct Lanes<'r> {
     peers: Vec<(&'r str, usize)>,
     name: usize,
