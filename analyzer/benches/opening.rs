@@ -1,9 +1,12 @@
-//! What opening a large trace costs, from the file to all facts and a report: time, and memory at its peak and afterwards.
+//! Benchmarks opening a large trace, from reading the file to computing all derived facts and a report. It measures the
+//! time, the peak memory and the memory still in use afterwards.
 //!
-//! `cargo bench -p peerscope-analyzer --bench opening`, with numbers of events if others than 1 M and 10 M are wanted
-//! (`-- 100000000`: the file takes 1 GB, making it 2 GB of memory, and a minute). The trace is synthetic. It is written once as
-//! an importer does, all events in their order, and once as the recorder does, in chunks of each task that must be merged; with
-//! `recorded` among the arguments, only so.
+//! Run it with `cargo bench -p peerscope-analyzer --bench opening`. The default sizes are 1 M and 10 M events; pass
+//! others as arguments. With `-- 100000000` the file takes 1 GB, and generating it takes 2 GB of memory and a minute.
+//!
+//! The trace is synthetic, and is written in two layouts. One has all events in order, as an importer writes them. The
+//! other has chunks per task that must be merged, as the recorder writes them. The argument `recorded` selects only the
+//! second layout.
 
 mod common;
 

@@ -1,10 +1,13 @@
-//! What the order of a trace costs, and what a question to it does: events a second of [`Order::new`], of the wait-for graph and of
-//! the search for races, memory at its peak, the growth with ten times the events, and "before?" questions a second; and how long it
-//! takes to predict what did not happen.
+//! Benchmarks building and querying the happens-before order of a trace.
 //!
-//! `cargo bench -p peerscope-analyzer --bench order`, with numbers of events if others than 5 M and 50 M are wanted. The traces
-//! are synthetic: 8 and 64 tasks that share locks at random, so that nearly each edge brings news. Beside it stands a plain vector
-//! clock at each event, on the smallest trace: it takes 4 bytes for each task at each event.
+//! It measures events per second for [`Order::new`], the wait-for graph and race detection. It also measures the peak
+//! memory, the growth with ten times as many events, happens-before queries per second, and the time to predict bugs in
+//! other interleavings.
+//!
+//! Run it with `cargo bench -p peerscope-analyzer --bench order`. The default sizes are 5 M and 50 M events; pass
+//! others as arguments. The traces are synthetic: 8 or 64 tasks share locks at random, so nearly every edge adds new
+//! ordering. The baseline stores a plain vector clock at each event. It runs only on the smallest trace, as it takes 4
+//! bytes per task and event.
 
 mod common;
 

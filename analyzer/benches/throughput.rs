@@ -1,17 +1,18 @@
-//! How fast a trace is read and judged, each figure beside another in the same run:
+//! Benchmarks how fast a trace is read and checked. Each figure is compared with another from the same run:
 //!
-//! - decoding the native file, beside a plain copy of the same bytes;
-//! - reading JSON Lines, beside `serde_json` parsing the same lines into values;
-//! - what a viewer waits for before its first picture: the trace, then the facts, side by side and one by one;
-//! - the whole check, at three sizes, for the growth, with pooled tasks and with a task per request;
-//! - all that is judged of Raft, from the trace in memory to the verdict, at two sizes;
-//! - `peerscope check` of a lab run of 12,000 events, from start to exit, beside starting `peerscope --version`.
+//! - decoding the native file, against a plain copy of the same bytes;
+//! - reading JSON Lines, against `serde_json` parsing the same lines into values;
+//! - the viewer's time to its first frame: reading the trace, then computing the facts, in parallel and in sequence;
+//! - the whole check at three sizes, to show how it scales, with pooled tasks and with one task per request;
+//! - all Raft checks at two sizes, from the trace in memory to the verdict;
+//! - `peerscope check` on a lab run of 12,000 events, from start to exit, against `peerscope --version`.
 //!
-//! - only if it is named: `memory`, what a check of 100 million events takes; `growth`, the cost of
-//!   many shapes of trace at two sizes; `examples`, the same for each detector's example.
+//! Three more benchmarks run only when named. `memory` measures a check of 100 million events. `growth` measures many
+//! shapes of trace at two sizes, and `examples` does the same for each detector's example.
 //!
-//! `cargo bench -p peerscope-analyzer`; `--bench throughput -- raft check` measures these two alone, of `decode json picture
-//! check raft start`. The traces are synthetic: peers that elect, replicate and lock as the Raft lab does.
+//! Run it with `cargo bench -p peerscope-analyzer`. To select some of `decode json picture check raft start`, name
+//! them, as in `--bench throughput -- raft check`. The traces are synthetic: their peers elect, replicate and lock as
+//! in the Raft lab.
 
 #[cfg(unix)]
 #[path = "throughput/examples.rs"]

@@ -1,5 +1,6 @@
-//! The recorder, `checked()` and process supervision, end to end, using only what every system has. `.ci/platforms` runs these
-//! tests under Wine. Each test runs its own program in another process of this binary.
+//! End-to-end tests of the recorder, the `checked()` test guard and process supervision, using only features that every
+//! operating system has. `.ci/platforms` runs them under Wine. Each test runs its own program in another process of
+//! this binary.
 
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;

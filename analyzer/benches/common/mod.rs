@@ -1,4 +1,4 @@
-//! What benches measure with.
+//! Measurement helpers that the analyzer's benchmarks share.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,5 @@
-//! The CPU time of `peerscope check` when a bug recurs: each detector's example, repeated ten times as often.
+//! Benchmarks how the CPU time of `peerscope check` scales when a bug recurs. It repeats each detector's example trace,
+//! and compares that with ten times as many repetitions.
 
 use peerscope_analyzer::detect::registry::DETECTORS;
 use serde_json::{Map, Value};

@@ -1,4 +1,5 @@
-//! The CPU time of `peerscope check` on traces that grow tenfold in one dimension.
+//! Benchmarks how the CPU time of `peerscope check` scales, on synthetic traces that each grow tenfold in one
+//! dimension.
 
 use std::fmt::Write;
 use std::path::Path;

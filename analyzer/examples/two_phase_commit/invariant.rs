@@ -1,4 +1,4 @@
-//! A custom invariant for two-phase commit.
+//! An example of a user-defined invariant, which is checked on the trace of a two-phase commit.
 
 use std::collections::HashMap;
 

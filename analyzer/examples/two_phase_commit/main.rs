@@ -1,4 +1,5 @@
-//! Checks a trace against the built-in detectors and a custom invariant, and optionally saves the findings for the viewer.
+//! An example program that checks a trace with the built-in detectors and a user-defined invariant for two-phase
+//! commit. It can also save the findings for the viewer.
 
 mod invariant;
 

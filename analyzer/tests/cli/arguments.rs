@@ -1,4 +1,4 @@
-//! Arguments, help and explanations.
+//! End-to-end tests of the `peerscope` command line: argument errors, help, completions, man pages and `explain`.
 
 use super::common::{CLEAN, Folder, TWO_LEADERS, commands, peerscope, peerscope_in};
 

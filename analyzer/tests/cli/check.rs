@@ -1,4 +1,4 @@
-//! `peerscope check`: verdicts, forms, exit statuses.
+//! End-to-end tests of `peerscope check`: its text and JSON reports, and its exit statuses.
 
 use std::fs;
 

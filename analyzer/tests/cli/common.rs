@@ -1,4 +1,5 @@
-//! What the tests share: running the program, a folder for its files, and two traces.
+//! Helpers for the command-line tests. They run the `peerscope` binary, and provide a folder for its files and two
+//! sample traces.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! `peerscope convert`: there and back, damage included.
+//! Tests that `peerscope convert` round-trips a trace between the file formats without loss, and preserves the record
+//! of damaged or lost events.
 
 use std::fs;
 

@@ -1,4 +1,5 @@
-//! `peerscope diff`: causes rank first, and timing noise is no difference.
+//! Tests `peerscope diff`, which compares passing and failing runs. The cause of a failure must rank first, and timing
+//! noise must not count as a difference.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! The documentation matches the repository: its links and paths exist, and the references cover the source.
+//! Tests that the documentation matches the repository: its links and paths exist, and the references cover the source.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! Standard input and output, directories, imported files, and backups.
+//! Tests how the `peerscope` commands handle files: standard input and output, directories, imported files, and backups
+//! of earlier output.
 
 use std::fs::{self, File};
 use std::process::Command;

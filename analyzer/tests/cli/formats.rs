@@ -1,4 +1,4 @@
-//! `check --format sarif|junit|github`.
+//! Tests the output of `peerscope check` for CI systems: the formats `sarif`, `junit` and `github`.
 
 use std::fs;
 

@@ -1,4 +1,5 @@
-//! `check --format html`. The page is also well-formed XML, which lets most tests run without a browser.
+//! Tests the report of `peerscope check --format html`. The page is also well-formed XML, so most tests parse it
+//! without a browser.
 
 mod browser;
 

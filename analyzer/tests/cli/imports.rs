@@ -1,4 +1,5 @@
-//! Verdicts on imported logs and imperfect input.
+//! Tests the verdicts of `peerscope` on logs imported from other tools, and on imperfect input such as a misspelled
+//! event kind or a damaged record.
 
 use serde_json::json;
 

@@ -1,4 +1,5 @@
-//! Custom invariants: the two-phase commit example, and findings files.
+//! Tests user-defined invariants: the two-phase commit example, and the findings files that pass their violations to
+//! `peerscope check`.
 
 #[path = "../../examples/two_phase_commit/invariant.rs"]
 mod example;

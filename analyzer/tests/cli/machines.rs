@@ -1,4 +1,5 @@
-//! The files of several machines, whose clocks have nothing in common.
+//! Tests that `peerscope` aligns the trace files of several machines with unrelated clocks, and reports the remaining
+//! uncertainty.
 
 use serde_json::Value;
 

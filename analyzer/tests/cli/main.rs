@@ -1,4 +1,4 @@
-//! The program from the outside: what it prints, where, and with which exit status.
+//! End-to-end tests of the `peerscope` binary. They check what it prints, on which stream, and its exit status.
 
 mod arguments;
 mod check;

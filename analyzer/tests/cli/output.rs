@@ -1,4 +1,5 @@
-//! What `log`, `stuck` and `info` print, and what no command does.
+//! Tests the output of `peerscope log`, `stuck` and `info`. It also tests rules for all commands: trace text is
+//! escaped, output is deterministic, and a closed pipe ends the command quietly.
 
 use std::process::{Command, Stdio};
 

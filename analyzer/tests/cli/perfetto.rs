@@ -1,4 +1,5 @@
-//! `convert` to a Perfetto trace, decoded by the field numbers of `trace.proto`.
+//! Tests the export of a run to a Perfetto trace by `peerscope convert`. The output is decoded by the field numbers of
+//! Perfetto's `trace.proto`.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,5 @@
-//! What is read as what, and what cannot be.
+//! Tests how `peerscope` reads its input, such as folders, pipes and duplicate files, and how it reports files that are
+//! damaged or unreadable.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! What a project's `peerscope.toml` changes, and how one learns of it.
+//! Tests that a project's `peerscope.toml` configures the check, that unknown settings are reported, and that each
+//! threshold can be listed and changed.
 
 use super::common::{Folder, TWO_LEADERS, peerscope_in};
 

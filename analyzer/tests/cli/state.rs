@@ -1,4 +1,5 @@
-//! `peerscope state`, and the queries behind it.
+//! Tests `peerscope state`, which shows the roles, terms and logs of a Raft cluster at one moment, and the library
+//! queries that it uses.
 
 use peerscope_analyzer::cluster::{Cell, ClusterState};
 use peerscope_analyzer::facts::Facts;

@@ -1,8 +1,9 @@
-//! Files written by earlier versions still open in full. Never regenerate them: add one for each new format version.
+//! Tests that files written by earlier versions still open in full. Never regenerate the stored files: add one for each
+//! new format version.
 //!
-//! Each `.pscope` file is the unmodified output of its version's emitter (1: b213cc1, 2: ae6286f, 3: 1d363fe) for the same
-//! program: two peers each acquire a lock and become leader of term 7, then a thread is spawned and joined. `v1.jsonl` is
-//! `v3.pscope` as converted by 1d363fe, and `peerscope.toml` sets every key and threshold of that commit.
+//! Each `.pscope` file is the unmodified output of its version's emitter (1: b213cc1, 2: ae6286f, 3: 1d363fe) for the
+//! same program: two peers each acquire a lock and become leader of term 7, then a thread is spawned and joined.
+//! `v1.jsonl` is `v3.pscope` as converted by 1d363fe, and `peerscope.toml` sets every key and threshold of that commit.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! `export`, `stats` and `log --where`.
+//! Tests the commands that query a trace's events as data: `peerscope export`, `stats` and `log --where`.
 
 use serde_json::json;
 

@@ -1,4 +1,5 @@
-//! `peerscope view` hands over to the viewer, wherever that is. Here the viewer is a script that says how it was called.
+//! Tests that `peerscope view` finds the separate viewer program and passes its arguments on. A script that prints how
+//! it was called stands in for the viewer.
 
 use std::fs;
 use std::process::Command;

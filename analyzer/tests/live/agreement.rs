@@ -1,4 +1,5 @@
-//! `check`, `stuck`, `run`, `soak` and the watchdog agree on which scenarios hang.
+//! Tests that `peerscope check`, `stuck`, `run`, `soak` and the in-process watchdog agree on which of a set of sample
+//! programs hang.
 
 use peerscope_analyzer::read;
 use peerscope_format::header::StopReason;

@@ -1,4 +1,5 @@
-//! What the tests share: starting `peerscope` beside a program, asking until there is an answer, hearing what is said.
+//! Helpers for the tests that use running programs. They start `peerscope` alongside a program, poll until a condition
+//! holds, and collect output.
 
 use std::borrow::BorrowMut;
 use std::fs;

@@ -1,4 +1,4 @@
-//! `log --follow` and `stuck --follow` beside a program that records.
+//! Tests `peerscope log --follow` and `peerscope stuck --follow` on the trace of a program that is still running.
 
 use crate::common::{Running, Stage, marked};
 

@@ -1,4 +1,4 @@
-//! Ctrl-C while a file is written.
+//! Tests that interrupting `peerscope convert` with Ctrl-C leaves no partial output file.
 
 use std::fs;
 

@@ -1,5 +1,6 @@
-//! `peerscope` beside programs that run: `run`, and what follows a trace that grows. The programs are parts of this test
-//! binary, each played in a process of its own.
+//! End-to-end tests of `peerscope` with running programs: `run`, and the commands that follow a growing trace.
+//!
+//! The programs are part of this test binary, which starts itself again in a new process for each.
 #![cfg(unix)]
 
 mod agreement;

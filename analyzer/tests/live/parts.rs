@@ -1,4 +1,5 @@
-//! A simulated suite whose tests run in processes of their own. Shell scripts stand in for Go and for the test binary.
+//! Tests how `peerscope` runs a simulated Go test suite with its tests in separate processes: the order of results,
+//! crashes, timeouts and replay. Shell scripts stand in for Go and for the test binary.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -1,4 +1,4 @@
-//! What the tests start: small programs that record, hang and end in all ways.
+//! Small traced programs that the tests of `peerscope` start as child processes. They hang or end in various ways.
 
 use std::io::Read;
 use std::process::exit;

@@ -1,4 +1,5 @@
-//! `--provoke`, `--schedule` and `--for`. A shell script stands in for Go.
+//! Tests the options that search for rare failures and replay them: `--provoke`, `--schedule` and `--for`. A shell
+//! script stands in for Go.
 
 use std::fs;
 

@@ -1,4 +1,5 @@
-//! `peerscope run`: the report of a program that hangs, the program's exit status, and no process left behind.
+//! Tests `peerscope run`, which starts and supervises a traced program. It must report a hang, pass on the program's
+//! exit status and leave no process behind.
 
 use std::fs::{self, Permissions};
 use std::io::Read;

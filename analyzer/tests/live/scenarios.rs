@@ -1,5 +1,5 @@
-//! Programs that hang and programs that only look as if they did. Every consumer of the hang rule must agree on them:
-//! `agreement.rs` covers the commands and the watchdog, `samples/tests/checked` the test guard.
+//! Sample programs that hang, and others that only appear to. Every tool that detects hangs must agree on them.
+//! `agreement.rs` checks the commands and the watchdog, and `samples/tests/checked` checks the `checked()` test guard.
 
 use std::time::Duration;
 

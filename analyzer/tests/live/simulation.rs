@@ -1,4 +1,5 @@
-//! `--simulate`: seeds, replay, refusals and hangs. A shell script stands in for Go.
+//! Tests `--simulate`, which runs tests deterministically from a seed: the choice of seeds, replay, hangs, and tests
+//! that cannot be simulated. A shell script stands in for Go.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -1,4 +1,5 @@
-//! `peerscope soak`: many runs of one program, those that fail by their causes, and nothing left of the others.
+//! Tests `peerscope soak`, which runs one program many times. It must group the failed runs by cause and keep their
+//! traces, and clean up after the others.
 
 use std::fs;
 

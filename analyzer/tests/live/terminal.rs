@@ -1,4 +1,5 @@
-//! At a terminal: Ctrl-\ reports, Ctrl-C ends the program, and the program can read what is typed.
+//! Tests `peerscope` at a terminal: Ctrl-\ prints the blocked tasks, Ctrl-C ends the traced program, and that program
+//! can read what is typed.
 
 use std::fs::File;
 use std::io::{Read, Write};

@@ -1,4 +1,4 @@
-//! `peerscope test`, and the Go support that it shares with `run` and `soak`. A shell script stands in for Go.
+//! Tests `peerscope test`, and the Go support that it shares with `run` and `soak`. A shell script stands in for Go.
 
 use std::fs;
 use std::os::unix::fs::{FileExt, PermissionsExt};

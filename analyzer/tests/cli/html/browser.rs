@@ -1,4 +1,4 @@
-//! The HTML report in headless Chromium: its policy, layout and contrast.
+//! Loads the HTML report in headless Chromium, and tests its content security policy, layout and color contrast.
 
 use std::process::Command;
 
