@@ -1,5 +1,8 @@
-//! What the analyzer knows of the testers of MIT 6.824 / 6.5840, in the editions of 2020-24, 2025 and 2026: their files,
-//! their messages, and which of their assertions assume timing.
+//! Knowledge about the test harnesses ("testers") of the Go labs in MIT's distributed systems course, 6.824 / 6.5840.
+//!
+//! It covers the editions of 2020-24, 2025 and 2026: which source files belong to the tester and not to the student,
+//! what its failure messages mean, and which of its assertions assume timing. Keeping this in one module lets all parts
+//! of the analyzer agree on it.
 
 mod messages;
 mod timing;
@@ -39,7 +42,7 @@ pub(crate) fn is_tester_file(src: &str) -> bool {
 
 /// Whether `trace` is of a Go program that uses the course's tester or its `labrpc`.
 ///
-/// Cheap, except on a Go trace with peers whose recorder did not mark it: that takes up to one scan.
+/// This is cheap, except for a Go trace that has peers but no `lab` mark, which takes up to one full scan.
 pub(crate) fn is_lab(trace: &Trace) -> bool {
     if !trace.sources().iter().any(Source::is_go) {
         return false;
@@ -47,7 +50,7 @@ pub(crate) fn is_lab(trace: &Trace) -> bool {
     let is_marked = |source: &Source| source.header.meta("lab") == Some(&true.into());
     // The MapReduce lab has neither `labrpc` nor peers.
     let is_map_reduce = |src| parts(src).next() == Some("mr_test.go");
-    // Older recorders wrote no mark.
+    // Recognize a trace without the mark by its source files.
     let is_provided =
         |src| is_tester_file(src) && parts(src).all(|it| it == "test_test.go" || !it.ends_with("_test.go"));
     trace.sources().iter().any(is_marked)
@@ -55,7 +58,8 @@ pub(crate) fn is_lab(trace: &Trace) -> bool {
         || !trace.peers().is_empty() && trace.events().filter_map(|event| event.src()).any(is_provided)
 }
 
-/// The term and the claim to lead that a solution's `GetState` returned, if `event` records that they contradict the peer's state.
+/// The term and the claim to lead that a solution's `GetState` returned, if `event` records that they contradict the
+/// peer's state.
 pub(crate) fn wrong_state(event: Event<'_>) -> Option<(i64, bool)> {
     event.field(RETURNED_TERM).zip(event.field("returned_leader"))
 }

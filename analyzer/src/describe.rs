@@ -1,4 +1,6 @@
-//! Names for peers, tasks, locks and waits in the sentences of findings and reports.
+//! Formats peers, tasks, locks and waits as English phrases, such as "task 3 of peer 0 waits for lock `state`".
+//!
+//! All detectors and reports use these helpers, so that an object has the same name in every message.
 
 pub(crate) mod raft;
 
@@ -8,7 +10,7 @@ use crate::facts::{Facts, Socket, Wait, WaitOn};
 use crate::model::{EventId, LockId, PeerId, RpcId, TaskId, Trace};
 use crate::text::enumerate;
 
-/// How things are called in sentences.
+/// Formats the objects of a trace as phrases. The documentation of each method shows an example.
 #[derive(Clone, Copy)]
 pub(crate) struct Words<'t>(pub(crate) &'t Trace);
 
@@ -18,7 +20,7 @@ impl Words<'_> {
         format!("peer {}", self.0.peers().name(peer))
     }
 
-    /// `peers 0 and 1`; with their clusters or tests if their names alone do not tell them apart; of many only the first.
+    /// `peers 0 and 1`. Adds their clusters or tests if the names alone are ambiguous. A long list is truncated.
     pub(crate) fn peers(self, peers: &[PeerId]) -> String {
         const MOST: usize = 12;
         let mut peers = peers.to_vec();
@@ -50,7 +52,7 @@ impl Words<'_> {
         if name == id { format!("task {id}") } else { format!("task `{name}` ({id})") }
     }
 
-    /// `task 3 of peer 0`: who wrote the event.
+    /// `task 3 of peer 0`: the task that recorded the event.
     pub(crate) fn author(self, event: EventId) -> String {
         let event = self.0.event(event);
         match (event.task(), event.peer()) {
@@ -61,7 +63,7 @@ impl Words<'_> {
         }
     }
 
-    /// `task 3 of peer 0`: who waits. Of a task that has not said its first word yet, the begin is its parent's.
+    /// `task 3 of peer 0`: the waiting task. If it has recorded no event yet, the wait begins at its parent's event.
     pub(crate) fn waiter(self, wait: &Wait) -> String {
         let of = self.0.event(wait.begin).peer().map_or_else(String::new, |peer| format!(" of {}", self.peer(peer)));
         format!("{}{of}", self.task(wait.task))
@@ -107,12 +109,12 @@ impl Words<'_> {
         format!("`{}`{value}", variables.name(variable))
     }
 
-    /// `tasks 4, 6 and 8`, by their ids alone; of many only the first.
+    /// `tasks 4, 6 and 8`, by their ids alone. A long list is truncated.
     pub(crate) fn tasks(self, tasks: &[TaskId]) -> String {
         self.many_tasks(tasks.iter().copied(), tasks.len())
     }
 
-    /// The same for so many, of whom only the first few need be known.
+    /// Like [`Words::tasks`], for `count` tasks of which `first` need yield only the first few.
     pub(crate) fn many_tasks(self, first: impl Iterator<Item = TaskId>, count: usize) -> String {
         const MOST: usize = 8;
         let mut names: Vec<_> = first.take(MOST).map(|task| self.0.tasks().id(task).to_string()).collect();
@@ -127,7 +129,7 @@ impl Words<'_> {
         self.0.event(event).peer().map_or_else(|| self.author(event), |peer| self.peer(peer))
     }
 
-    /// Where the event stands in the program; where that is unknown, what it is about.
+    /// The source line of the event. If that is unknown, the name of its RPC method or lock.
     pub(crate) fn place(self, event: EventId) -> String {
         let event = self.0.event(event);
         match (event.src(), event.body()) {
@@ -141,8 +143,8 @@ impl Words<'_> {
         }
     }
 
-    /// ``lock `raft` of peer 1``. Whose it is need not be said again beside `named`, the peer of whom the clause speaks;
-    /// the id is said where name and owner are those of several locks: ``lock `Mutex<State>` (7)``.
+    /// ``lock `raft` of peer 1``. The owner is omitted if it is `named`, the peer that the sentence already mentions.
+    /// The id is added if several locks share the name and owner: ``lock `Mutex<State>` (7)``.
     pub(crate) fn lock(self, facts: &Facts<'_>, lock: LockId, named: Option<PeerId>) -> String {
         let locks = self.0.locks();
         let id = if facts.holds().has_namesake(lock) { format!(" ({})", locks.id(lock)) } else { String::new() };

@@ -1,4 +1,7 @@
-//! Fixtures and simulators for unit tests: random concurrent programs, and a small Raft with planted bugs.
+//! Helpers for the analyzer's unit tests and property tests.
+//!
+//! They include an interpreter of random concurrent programs and a simulated Raft cluster with optional bugs. Both
+//! produce a trace together with the true answer, against which the bug detectors are checked.
 
 pub(crate) mod fixture;
 pub(crate) mod program;

@@ -1,5 +1,5 @@
-//! JSON Lines fixtures for testing detectors and, with the `testing` feature, a guard that runs the detectors on a test.
-//! Put `let _checked = checked();` on the test's first line.
+//! JSON Lines fixtures for testing detectors and, with the `testing` feature, a guard that runs the detectors on a
+//! test. Put `let _checked = checked();` on the test's first line.
 //!
 //! - **Parallel tests** are checked separately, each on its own threads, tasks and peers. Events from threads that were
 //!   not spawned through `peerscope` count only in findings that also involve the test's own events.
@@ -38,7 +38,7 @@ const HEADER: &str = "{\"peerscope\":1,\"unit\":\"ns\"}\n";
 pub fn trace_from_jsonl(jsonl: &str) -> Trace {
     let (trace, problems) = trace_and_problems(&[jsonl]);
     use read::ProblemKind::{CutOff, Lost, Unexpected};
-    // What `lost` events say has no place in the file.
+    // A problem that a `lost` event reports has no file offset.
     let is_expected = |problem: &&Problem| match problem.kind {
         CutOff | Lost => true,
         Unexpected => problem.offset.is_none(),

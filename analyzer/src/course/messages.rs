@@ -1,4 +1,7 @@
-//! Classifies a failure by its message. The phrases are those of the 6.824 / 6.5840 testers, and common ones of other tests.
+//! Classifies a test failure by its message, for example as "no leader", "wrong value" or "hang". The class tells root
+//! cause analysis where to look.
+//!
+//! The phrases come from the test harnesses of MIT's 6.824 / 6.5840 labs, plus some that are common in other tests.
 
 /// What a test observed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,5 +1,7 @@
-//! The assertions of the testers that assume timing: a correct solution can fail them if its tasks or messages are
-//! delayed. Every other assertion is about safety, including those about the sizes of logs and snapshots.
+//! Lists the assertions of MIT's 6.824 / 6.5840 lab tests that assume timing, identified by their failure messages.
+//!
+//! A correct solution can fail these if its tasks or messages are delayed, so such a failure under injected delays does
+//! not prove a bug. Every other assertion is about safety, including those about the sizes of logs and snapshots.
 
 /// Parts of the messages, in lower case. They hold for every edition that has the test.
 const ASSERTIONS: &[&str] = &[
@@ -51,8 +53,8 @@ pub(crate) fn assumes_timing(message: &str) -> bool {
     !message.contains("out of order") && ASSERTIONS.iter().any(|part| message.contains(part))
 }
 
-/// Whether `message` is that of the assertion that a killed peer breaks if it still delivers an entry. The tester cannot
-/// stop a peer's goroutines, as a crash would.
+/// Whether `message` is from the assertion that fails if a killed peer still delivers an entry. Unlike a real crash,
+/// the tester cannot stop a peer's goroutines.
 pub(crate) fn assumes_instant_kill(message: &str) -> bool {
     message.contains("apply out of order")
 }

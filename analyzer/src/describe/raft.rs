@@ -1,4 +1,4 @@
-//! Raft state changes and log entries in words.
+//! Formats Raft events and log entries as English phrases for bug reports, such as "peer 0 becomes follower in term 2".
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};

@@ -142,8 +142,8 @@ impl Witness {
 
 /// One bug, with the events that prove it. Its test, phase and time are those of its [key event](Finding::key_event).
 ///
-/// Diagnosis links findings through shared [`Object`]s: a finding that affects an object is a possible cause of a finding
-/// that is affected by the same object.
+/// Diagnosis links findings through shared [`Object`]s: a finding that affects an object is a possible cause of a
+/// finding that is affected by the same object.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Finding {
@@ -161,8 +161,8 @@ pub struct Finding {
     pub witnesses: Vec<Witness>,
     /// What to change.
     pub fix: String,
-    /// The objects that this bug affects from its key event on, such as a lock hold that it never releases. Read it with
-    /// [`Finding::affects`].
+    /// The objects that this bug affects from its key event on, such as a lock hold that it never releases. Read it
+    /// with [`Finding::affects`].
     pub acts: Vec<Object>,
     /// The objects through which another bug may have caused this one, each with the event that depends on the object,
     /// such as a lock hold and the wait for it. Read it with [`Finding::affected_by`].
@@ -211,8 +211,8 @@ impl Finding {
         &self.acts
     }
 
-    /// The objects through which another bug may have caused this one, each with the event that depends on it. An alias of
-    /// the field `suffers`.
+    /// The objects through which another bug may have caused this one, each with the event that depends on it. An alias
+    /// of the field `suffers`.
     pub fn affected_by(&self) -> &[(Object, EventId)] {
         &self.suffers
     }

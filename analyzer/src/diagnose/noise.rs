@@ -12,7 +12,7 @@ use crate::diagnose::finding::{Object, Severity, TEST_FAILED};
 use crate::facts::Facts;
 use crate::model::{EventId, Source};
 
-/// Drops findings about the course's code, about a killed peer's clean-up, and about what a crashed process left behind.
+/// Drops findings about the course's code, a killed peer's cleanup, and what a crashed process left behind.
 pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family) {
     let trace = facts.trace();
     if raised.is_empty() || !trace.sources().iter().any(Source::is_go) {

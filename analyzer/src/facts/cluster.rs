@@ -1,7 +1,8 @@
-//! The state of a Raft cluster at any event: each peer's role, indexes and log, as in Figures 7 and 8 of the Raft paper.
+//! Builds a table of a Raft cluster's state at any event of a trace: each peer's role, indexes and log, side by side as
+//! in Figures 7 and 8 of the Raft paper.
 //!
-//! The first query indexes the trace. Later ones cost in proportion to peers and columns, and to the logarithm of events and
-//! entries.
+//! The first query indexes the trace. Later queries take time proportional to the number of peers and columns, and
+//! logarithmic in the number of events and log entries.
 
 mod columns;
 mod state;
@@ -14,11 +15,11 @@ use crate::model::{Event, EventId, PeerId};
 use crate::vocabulary::{Body, Kind};
 
 impl ClusterState {
-    /// The state just after `event`, of its peer's Raft group or else the one in its test that changed last. `None` if there
-    /// is no such group.
+    /// The state of one Raft group just after `event`. The group is that of the event's peer, or else the one in its
+    /// test that changed last. Returns `None` if there is no such group.
     ///
-    /// The logs are folded to `width` characters. The indexes in `focus` stay unfolded; if it is empty, so does the index that
-    /// the event is about.
+    /// The logs are folded to `width` characters. The indexes in `focus` stay unfolded. If `focus` is empty, the index
+    /// that the event is about stays unfolded.
     pub fn at(facts: &Facts<'_>, event: EventId, focus: &[u64], width: usize) -> Option<ClusterState> {
         Some(Self::of(facts, facts.timeline().group_at(event)?, event, focus, width))
     }

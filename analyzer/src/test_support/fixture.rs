@@ -1,4 +1,5 @@
-//! Shared endings of fixtures, and running all detectors on a trace.
+//! Helpers for the unit tests of bug detectors. They append a normal process exit to a test trace, so that it does not
+//! count as truncated, and run all detectors on a trace.
 
 use crate::detect::detector::Thresholds;
 use crate::detect::{self, Verdict};

@@ -1,7 +1,8 @@
-//! Programs of tasks that share locks, condition variables, channels, semaphores, wait groups and variables, and that call each other
-//! across peers; and a machine that runs them under any schedule and writes the trace that such a program records.
+//! A tiny language of concurrent programs, with an interpreter, for property tests of the analyzer.
 //!
-//! The machine knows what a trace can only suggest: who can go on. Tests hold the analyzer to it.
+//! A program's tasks share locks, condition variables, channels, semaphores, wait groups and variables, and call each
+//! other by RPC. The interpreter runs a program under any schedule and writes the trace that it would record. It also
+//! knows which tasks are really blocked, so tests can compare the analyzer's verdict with the truth.
 
 mod machine;
 mod random;
@@ -12,37 +13,37 @@ pub(crate) use self::random::{
     talking_programs,
 };
 
-/// One operation of a task. What makes no sense (to release a lock that is not held, to end a group twice) is passed over.
+/// One operation of a task. An invalid operation, such as releasing a lock that is not held, is skipped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Op {
-    /// Takes a lock, beside other readers or alone.
+    /// Acquires a lock, in shared or exclusive mode.
     Lock { lock: usize, shared: bool },
     /// Releases it.
     Unlock { lock: usize },
-    /// Asks for a lock, alone, and gives up if it does not come in time.
+    /// Tries to acquire a lock exclusively, with a timeout.
     TryLock { lock: usize },
-    /// Waits for a notify, no longer than for some time if there is a `limit`; the lock, which it must hold alone, is free
-    /// meanwhile.
+    /// Waits on a condition variable, with a timeout if `limit` is set. The task must hold `lock` exclusively, and
+    /// releases it while it waits.
     Wait { condition: usize, lock: usize, limit: bool },
-    /// Wakes one who waits, or all.
+    /// Wakes one waiting task, or all of them.
     Notify { condition: usize, all: bool },
     /// Sends a value.
     Send { channel: usize },
     /// Receives one.
     Receive { channel: usize },
-    /// Receives from whichever channel has something first, or goes on without when its `timer` fires.
+    /// Receives from the first channel that is ready. With `timer`, the wait can also time out.
     Select { timer: bool },
-    /// Lets nobody send any more.
+    /// Closes a channel.
     Close { channel: usize },
-    /// There is one more to wait for.
+    /// Increments a wait group.
     Add { group: usize },
-    /// One of those is done.
+    /// Decrements a wait group.
     Done { group: usize },
-    /// Waits until all are done.
+    /// Waits until a wait group reaches zero.
     Await { group: usize },
     /// Takes a permit of a semaphore, which has one to begin with.
     Take { semaphore: usize },
-    /// Gives it one more.
+    /// Adds a permit to a semaphore.
     Give { semaphore: usize },
     /// Starts a task that has not been started.
     Spawn { task: usize },
@@ -56,19 +57,19 @@ pub(crate) enum Op {
     Write { variable: usize },
 }
 
-/// What one task does, and for which peer. It releases at its end what it still holds.
+/// The operations of one task, and its peer. The task releases any locks that it still holds when it ends.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Code {
     pub(crate) peer: Option<usize>,
     pub(crate) ops: Vec<Op>,
 }
 
-/// A program; its first task is there from the start.
+/// A program. Only its first task runs at the start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Program {
     pub(crate) tasks: Vec<Code>,
-    /// By channel: how many values it keeps; `None` = any number.
+    /// By channel: its capacity; `None` if it is unbounded.
     pub(crate) capacities: Vec<Option<usize>>,
-    /// By lock: whether readers wait behind a writer that waits.
+    /// By lock: whether new readers queue after a waiting writer.
     pub(crate) queues: Vec<bool>,
 }

@@ -1,9 +1,11 @@
-//! A small Raft that runs in simulated time, as a seed decides: elections, replication, snapshots, joint membership, clients with
-//! sessions, over a network that loses, doubles and delays, on machines that crash. It writes the trace that an instrumented program
-//! would.
+//! A small, deterministic Raft simulator for testing the Raft bug detectors.
 //!
-//! Beside it stands [`Truth`], who sees all peers at once, and notes which rules of the protocol were really broken. A [`Fault`] breaks one
-//! on purpose. Detectors, which know the trace alone, are held to that.
+//! It runs in simulated time, and a seed decides all random choices. It covers elections, replication, snapshots, joint
+//! consensus and client sessions. The network loses, duplicates and delays messages, and machines crash. The simulator
+//! writes the trace that an instrumented program would.
+//!
+//! A [`Fault`] injects one bug on purpose. [`Truth`] sees the state of all peers and notes which rules of the protocol
+//! were really broken. Tests compare that with the results of the detectors, which see only the trace.
 
 mod log;
 mod peer;
@@ -19,24 +21,24 @@ use std::collections::BTreeSet;
 
 pub(crate) use self::truth::Truth;
 
-/// A mistake in the program, named after the rule that it breaks.
+/// A bug that can be injected, named after the rule that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
     /// A message with a smaller term sets the term back.
     TermRegression,
-    /// Whoever has voted votes again for the next one who asks.
+    /// A peer that has voted also votes for the next candidate.
     DoubleVote,
-    /// Nobody looks at the candidate's log.
+    /// Voters do not check the candidate's log.
     VoteForStaleLog,
-    /// One vote fewer is enough.
+    /// A candidate wins with one vote less than a majority.
     LeaderWithoutMajority,
     /// A new leader throws away what it has not committed.
     LeaderRewroteOwnLog,
-    /// Entries are taken wherever they come, whatever stands before them.
+    /// A follower accepts entries even if the previous entry does not match.
     LogDivergence,
-    /// What stands behind the entries of a request is cut off, even if the request is old.
+    /// A follower truncates its log after the entries of a request, even if the request is stale.
     CommittedEntryLost,
-    /// A follower commits all that it has, not just what the leader has compared.
+    /// A follower commits entries beyond those that the leader's request has verified.
     ApplyDivergence,
     /// Only the last of several committed entries is applied.
     ApplyGap,
@@ -44,17 +46,17 @@ pub(crate) enum Fault {
     ApplyRepeated,
     /// An old request sets the commit index back.
     CommitRegression,
-    /// A leader commits what one peer too few has.
+    /// A leader commits an entry that is on one peer less than a majority.
     CommitWithoutQuorum,
     /// A leader commits entries of older terms as soon as a majority has them.
     CommitOfOlderTermByCounting,
     /// Votes are counted in whatever term they arrive.
     StaleReplyActedOn,
-    /// A successful answer counts for all that the leader has by now.
+    /// A successful reply advances `matchIndex` to the current end of the leader's log.
     StaleIndexFromReply,
-    /// Any request puts the next election off.
+    /// Any request resets the election timer.
     TimerResetWithoutCause,
-    /// The answer goes out first, the disk is written afterwards.
+    /// A peer replies before it persists its state.
     AnswerBeforePersist,
     /// The last write to the disk is lost in a crash.
     PersistedStateLost,
@@ -92,13 +94,13 @@ impl Fault {
     ];
 }
 
-/// What came of a run.
+/// The result of a run.
 pub(crate) struct Run {
     /// Its trace, one JSON object a line.
     pub(crate) jsonl: String,
     /// The rules that were broken, by the names of their detectors.
     pub(crate) broken: BTreeSet<&'static str>,
-    /// How many operations of clients were done, for tests of the simulator itself.
+    /// The number of completed client operations, for tests of the simulator itself.
     pub(crate) served: usize,
 }
 

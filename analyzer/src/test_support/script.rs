@@ -1,4 +1,6 @@
-//! Scripted Raft runs for the tests of the liveness detectors, each checked with RPCs and with one-way messages.
+//! A small builder of scripted three-peer Raft traces, for testing the detectors that report a lack of progress.
+//!
+//! Each script runs twice, with RPCs and with one-way messages, because the detectors must handle both.
 
 use std::ops::RangeInclusive;
 
@@ -110,8 +112,8 @@ fn findings(detector: &str, events: &[Value]) -> Vec<String> {
     found.map(|it| format!("{}: {}; {} at {}", it.severity().name(), it.title, it.fix, src(it.key_event()))).collect()
 }
 
-/// Asserts that `detector` reports nothing if `expected` is empty, and otherwise one finding that contains all of it. If
-/// that is not an error, removing an optional field must not make it one. By default the test in the script fails.
+/// Asserts that `detector` reports nothing if `expected` is empty, and otherwise one finding that contains all of it.
+/// If that is not an error, removing an optional field must not make it one. By default the test in the script fails.
 #[track_caller]
 pub(crate) fn expect(detector: &str, expected: &[&str], play: impl Fn(&mut Script)) {
     for one_way in [false, true] {

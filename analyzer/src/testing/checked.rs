@@ -1,6 +1,7 @@
-//! The guard that records a test and checks its trace when dropped. A watchdog reports hangs and aborts the process.
+//! The `checked()` guard, which records a Rust test and runs the bug detectors on its trace when the guard is dropped.
 //!
-//! All tests in a process share one recorder; each guard reads only its own test's events (`read/of_test.rs`).
+//! A hung test never drops its guard, so a watchdog thread reports the hang and aborts the process. All tests in a
+//! process share one recorder, and each guard reads only its own test's events (see `read/of_test.rs`).
 
 mod ending;
 mod message;
@@ -24,9 +25,9 @@ use crate::report::{Options, WARNING};
 
 /// Records the calling test, including its threads, tasks and peers, and checks the trace when the guard is dropped.
 ///
-/// Bind the guard with `let _checked = checked();`, since `let _ = ...` drops it immediately. A finding of severity error
-/// fails the test with a report. A deadlock prints a report and aborts the process. See [`Checks`] for options and the
-/// [module documentation](super) for details.
+/// Bind the guard with `let _checked = checked();`, since `let _ = ...` drops it immediately. A finding of severity
+/// error fails the test with a report. A deadlock prints a report and aborts the process. See [`Checks`] for options
+/// and the [module documentation](super) for details.
 ///
 /// ```
 /// use peerscope::sync::Mutex;
@@ -83,9 +84,9 @@ impl Default for Checks {
 impl Checks {
     /// The defaults used by [`checked`]: all detectors run, and errors fail the test.
     pub fn new() -> Checks {
-        // As long as `go test` lets the tests of a package run.
+        // The default timeout of `go test` for the tests of a package.
         const TIME_LIMIT: Duration = Duration::from_secs(10 * 60);
-        // When the harness says that a test has been running for long.
+        // The time after which Rust's test harness warns that a test is slow.
         const PATIENCE: Duration = Duration::from_secs(60);
         Checks { options: Options::default(), time_limit: TIME_LIMIT, patience: PATIENCE }
     }
@@ -161,7 +162,7 @@ impl Checks {
     pub fn begin(self) -> Checked {
         let caller = Location::caller();
         let name = match thread::current().name() {
-            // The harness calls the thread of a test after it; a test of the documentation runs in the main thread.
+            // The harness names a test's thread after the test. A doc test runs in the main thread.
             Some(name) if name != "main" => name.to_owned(),
             _ => format!("{}:{}", caller.file(), caller.line()),
         };
@@ -188,7 +189,7 @@ fn known(detector: &str) -> String {
 #[must_use = "the test is checked when this guard is dropped; bind it with `let _checked = ...`"]
 pub struct Checked {
     run: Arc<Run>,
-    /// Until it is over.
+    /// `None` once the test has ended.
     test: Option<Test>,
 }
 
@@ -216,11 +217,11 @@ impl Checked {
         result
     }
 
-    /// Judges the test, which has failed by itself if there is a `failure`.
+    /// Ends the test and checks its trace. `failure` is the test's own failure message, if it failed.
     fn end(&mut self, failure: Option<String>) {
         let Some(test) = self.test.take() else { return };
         watch::end(&self.run);
-        // What still runs goes on, and is not judged by what it does later.
+        // Tasks that are still running continue, but their later events are not checked.
         let ending = Ending { at: beside::now().unwrap_or(u64::MAX), failure: failure.as_deref(), stop: None };
         let (verdict, message) = match self.run.evaluate(ending) {
             Ok(checked_run) => {
@@ -236,10 +237,10 @@ impl Checked {
         };
         beside::end_test(test, verdict.as_deref().map_or(Ok(()), Err));
         let Some(message) = message else { return };
-        // By the macro, so that the harness shows it with the test.
+        // Use the macro, so that the harness captures the output and shows it with the test.
         eprint!("{message}");
         if failure.is_none() {
-            // The story has been told: no hook need tell it again, with a line of this file.
+            // The report is already printed. Bypass the panic hook, which would repeat it with a line of this file.
             resume_unwind(Box::new(message));
         }
     }
@@ -256,7 +257,7 @@ impl Checked {
 impl Drop for Checked {
     fn drop(&mut self) {
         if thread::panicking() {
-            // A second panic that left this would abort the process.
+            // A second panic that escaped from here would abort the process.
             let ended = catch_unwind(AssertUnwindSafe(|| self.end(Some(beside::panic_message()))));
             drop(ended);
         } else {

@@ -1,4 +1,7 @@
-//! Traces of any size, for benches: peers that elect, replicate and lock as the Raft lab does.
+//! Generates synthetic traces of any size for benchmarks, without running a program.
+//!
+//! The traces in this file imitate a Raft lab, with five peers that hold elections, send RPCs and take locks. The
+//! submodules generate other workloads.
 
 mod cluster;
 mod raft;
@@ -21,7 +24,8 @@ pub use self::tasks::{owners, tasks};
 
 const PEERS: u64 = 5;
 
-/// A trace of about `events` events: rounds in which a leader asks every follower, each with its lock and its tasks.
+/// A trace of about `events` events, in which a leader calls its followers in turn. Each peer has one lock and a pool
+/// of tasks.
 pub fn lab(events: u64) -> Image {
     rounds(events, Lab::pooled_round)
 }
@@ -57,8 +61,8 @@ pub fn write(path: &Path, events: u64) -> io::Result<()> {
     lab(events).write_to(&mut File::create(path)?)
 }
 
-/// The same events as the recorder writes them: each task into chunks of its own, which overlap in time and are merged by
-/// whoever reads them.
+/// The events of [`lab`], laid out as the recorder writes them. Each task has its own chunks, which overlap in time, so
+/// the reader must merge them.
 pub fn recorded(events: u64) -> Image {
     let mut image = lab(events);
     let mut tasks: BTreeMap<u32, Task> = BTreeMap::new();
@@ -75,13 +79,13 @@ pub fn recorded(events: u64) -> Image {
         }
     }
     chunks.extend(tasks.into_values().filter_map(|mut task| task.close()));
-    // Chunks are numbered when they are taken.
+    // The recorder numbers chunks in the order in which tasks take them.
     chunks.sort_by_key(|chunk| chunk.base_ticks);
     image.header.one_writer = false;
     Image { chunks, ..image }
 }
 
-/// What a chunk of the recorder has room for, but for a record.
+/// The size of one of the recorder's chunks, less space for one more record.
 const RECORDED_CHUNK: usize = (32 << 10) - 200;
 
 /// A task's open chunk.

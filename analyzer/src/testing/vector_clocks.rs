@@ -1,8 +1,12 @@
-//! Happens-before by the book: a vector clock at every event (Fidge 1988, Mattern 1989). What an order is measured against.
+//! The textbook implementation of happens-before, with a full vector clock at every event (Fidge 1988, Mattern 1989).
+//!
+//! It is simple but takes much memory. It serves as the reference against which the analyzer's own happens-before index
+//! is tested and measured.
 
 use crate::model::{Dense, EventId, Trace};
 
-/// A number for each line at each event: how many events of that line are known there.
+/// A vector clock for each event. For each line of execution, it stores the latest event of that line that is known
+/// there.
 pub struct VectorClocks<'t> {
     trace: &'t Trace,
     lines: usize,

@@ -1,4 +1,5 @@
-//! What a fixture says must be found in it: events first, then the verdict, in one text that reads like a story.
+//! Golden tests for the bug detectors. A fixture is one text with the events of a trace, followed by the expected
+//! results (the verdict). [`check`] runs the detectors on the events and compares.
 //!
 //! ```text
 //! {"ts":10,"peer":0,"term":1,"kind":"role","role":"leader"}       events, one JSON object a line
@@ -7,12 +8,12 @@
 //!   raft.rs:20 TEXT                                               a witness: its source line (else its kind), text
 //!   because of stale-reply-acted-on                               the detectors of its causes, if any
 //! gap two-leaders-in-term: WHY (PEERS)                            a gap, and its peers if it names some
-//! clean self-deadlock                                             found nothing, was blind nowhere
-//! idle self-deadlock: WHY                                         had nothing to look at
-//! told elsewhere stuck-task                                       nothing to add to what others found
+//! clean self-deadlock                                             no findings and no gaps
+//! idle self-deadlock: WHY                                         the detector does not apply
+//! told elsewhere stuck-task                                       another detector reports the bug
 //! ```
 //!
-//! All that the detectors named in the verdict say must stand there, exactly; others may say what they like.
+//! The verdict must list exactly what each detector that it names reports. Other detectors are ignored.
 
 use std::fmt::Write;
 
@@ -23,15 +24,15 @@ use crate::facts::Facts;
 use crate::model::Trace;
 use crate::read::{Problem, ProblemKind};
 
-/// Checks that a fixture is judged as it says itself.
+/// Checks that the detectors' results on a fixture match the verdict in it.
 ///
 /// # Panics
-/// If it is not; the message shows both verdicts.
+/// If they differ; the message shows both verdicts.
 pub fn check(fixture: &str) {
     check_with(fixture, &Thresholds::default());
 }
 
-/// As [`check`], with thresholds of one's own.
+/// Like [`check`], with custom thresholds.
 ///
 /// # Panics
 /// If the verdict differs; the message shows both.
@@ -64,7 +65,7 @@ fn named(line: &str) -> Option<&str> {
         .filter(|name| registry::find(name).is_some())
 }
 
-/// What a reader would have said: a trace without `process.end` was cut off.
+/// The problems that the trace reader would report: a trace without `process.end` is truncated.
 fn problems(trace: &Trace) -> Vec<Problem> {
     if trace.events().any(|event| event.kind_name() == "process.end") {
         return Vec::new();

@@ -163,7 +163,8 @@ impl Row {
     /// The headings of [`Row::fields`].
     pub const HEADINGS: [&str; 9] = ["peer", "role", "term", "vote", "commit", "applied", "next", "match", "persisted"];
 
-    /// The values beside the log, with `-` for none. The last is `TERM/VOTE/LAST INDEX`, followed by `*` if it is stale.
+    /// The values beside the log, with `-` for none. The last is `TERM/VOTE/LAST INDEX`, followed by `*` if it is
+    /// stale.
     pub fn fields(&self) -> [String; 9] {
         fn text(value: &Option<impl ToString>) -> String {
             value.as_ref().map_or("-".into(), ToString::to_string)

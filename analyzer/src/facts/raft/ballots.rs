@@ -90,8 +90,8 @@ fn grantee(event: Event<'_>) -> Option<PeerId> {
     event.trace().peer_of(event, reply.to?)
 }
 
-/// The term that a `vote` event belongs to. `voted_for = me; term += 1` stamps the vote with the old term, so a term that the
-/// task adopts before it unlocks, saves or sends the vote takes precedence.
+/// The term that a `vote` event belongs to. `voted_for = me; term += 1` stamps the vote with the old term, so a term
+/// that the task adopts before it unlocks, saves or sends the vote takes precedence.
 pub(crate) fn vote_term(vote: Event<'_>) -> Option<Term> {
     if let Some(term) = granted_term(vote) {
         return Some(term);

@@ -148,7 +148,8 @@ pub(crate) fn ends_in_later_term(facts: &Facts<'_>, run: &Run, term: Term) -> bo
     next.filter(|event| event.peer() == Some(run.peer)).any(|event| event.term() > Some(term))
 }
 
-/// The log that a commit refers to. A follower may set its commit index before it stores the entries of the same request.
+/// The log that a commit refers to. A follower may set its commit index before it stores the entries of the same
+/// request.
 pub(crate) fn committed_log<'f>(facts: &'f Facts<'_>, peer: PeerId, at: Mark) -> Option<Log<'f>> {
     let (trace, log) = (facts.trace(), facts.logs().at(peer, at.event));
     let term = trace.event(at.event).term();

@@ -18,7 +18,8 @@ pub(crate) struct Refusals<'f, 't> {
     facts: &'f Facts<'t>,
     /// By voter, term and candidate: the last reply, or `None` if any reply granted the vote.
     replies: FxHashMap<(PeerId, Term, PeerId), Option<EventId>>,
-    /// By voter and candidate, if known: where each vote request arrived, and the last reply to it or to an earlier one.
+    /// By voter and candidate, if known: where each vote request arrived, and the last reply to it or to an earlier
+    /// one.
     requests: FxHashMap<(PeerId, Option<PeerId>), Vec<EventPair>>,
 }
 
@@ -61,8 +62,8 @@ impl<'f, 't> Refusals<'f, 't> {
         Refusals { facts, replies: refusals, requests }
     }
 
-    /// Whether the voter never granted the candidate its vote in that term, and either rejected it after `ballot` or had no request
-    /// from it to decide.
+    /// Whether the voter never granted the candidate its vote in that term, and either rejected it after `ballot` or
+    /// had no request from it to decide.
     pub(crate) fn cancel(&self, ballot: &Ballot) -> bool {
         match self.replies.get(&(ballot.voter, ballot.term, ballot.candidate)) {
             Some(None) => false,

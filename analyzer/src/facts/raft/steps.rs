@@ -92,10 +92,11 @@ pub(crate) fn last_of_section(facts: &Facts<'_>, event: EventId, kinds: &[Kind])
     if facts.coverage().cut_off && begin.line().is_some_and(holds_lock) { Section::Open } else { Section::Unmarked }
 }
 
-/// Finds the peer's last event of these kinds in the step that contains `event`, and whether the trace shows the step's end.
+/// Finds the peer's last event of these kinds in the step that contains `event`, and whether the trace shows the step's
+/// end.
 ///
-/// A step is a critical section or handler. Where none is recorded, it lasts while the events are of these kinds, of those `beside`
-/// them, or invisible to others.
+/// A step is a critical section or handler. Where none is recorded, it lasts while the events are of these kinds, of
+/// those `beside` them, or invisible to others.
 pub(crate) fn last_of_step(facts: &Facts<'_>, event: EventId, kinds: &[Kind], beside: &[Kind]) -> (EventId, bool) {
     match last_of_section(facts, event, kinds) {
         Section::Closed(last) => return (last, true),

@@ -79,7 +79,8 @@ impl Sockets {
     }
 }
 
-/// Whether `event` is a step of a call over a general-purpose protocol, such as HTTP. Closing its connection ends such a call.
+/// Whether `event` is a step of a call over a general-purpose protocol, such as HTTP. Closing its connection ends such
+/// a call.
 pub(crate) fn is_over_connection(event: Event<'_>) -> bool {
     event.field::<&str>("protocol").is_some()
 }

@@ -22,8 +22,8 @@ pub(crate) struct Failure<'t> {
 
 /// All failed tests, in the trace's order.
 ///
-/// A plain `#[test]` records no verdict. It counts as failed if its own thread panicked and the test program then exited with
-/// libtest's failure status.
+/// A plain `#[test]` records no verdict. It counts as failed if its own thread panicked and the test program then
+/// exited with libtest's failure status.
 pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
     let mut failures = Vec::new();
     let (mut with_verdict, mut failed_programs) = (FxHashSet::default(), FxHashSet::default());

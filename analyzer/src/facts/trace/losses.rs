@@ -112,7 +112,8 @@ impl Losses {
     }
 }
 
-/// Whether a damaged file can lack events before its last one. A truncated file with a single writer lacks only its end.
+/// Whether a damaged file can lack events before its last one. A truncated file with a single writer lacks only its
+/// end.
 pub(crate) fn leaves_holes(trace: &Trace, problem: &Problem) -> bool {
     match problem.kind {
         ProblemKind::Truncated => !problem.source.is_some_and(|source| trace.source(source).header.one_writer),

@@ -89,7 +89,8 @@ pub(crate) fn test_ends(trace: &Trace) -> FxHashMap<TestId, (EventId, bool)> {
     trace.events_of(&[Kind::TestEnd]).filter_map(|end| Some((end.test()?, (end.id(), passed(end))))).collect()
 }
 
-/// The processes that a tester in another process killed on purpose: each of their peers was stopped, or its test passed.
+/// The processes that a tester in another process killed on purpose: each of their peers was stopped, or its test
+/// passed.
 pub(crate) fn killed_processes(trace: &Trace) -> FxHashSet<SourceId> {
     if trace.sources().len() < 2 {
         return FxHashSet::default();

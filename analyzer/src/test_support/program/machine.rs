@@ -1,4 +1,7 @@
-//! The machine: one operation at a time, of whomever the schedule chooses.
+//! Interprets a generated concurrent test program, one operation at a time, in the order that a schedule chooses.
+//!
+//! It writes the trace that the program would record. It also returns the true blocked tasks and happens-before edges,
+//! against which property tests check the analyzer.
 
 mod channels;
 mod objects;
@@ -9,24 +12,24 @@ use std::fmt::{Arguments, Write as _};
 use self::objects::{Channel, Condition, Group, Lock, Semaphore};
 use super::{Op, Program};
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Debug)]
 pub(crate) struct Run {
     /// Its trace, one JSON object a line, without an end of the process.
     pub(crate) jsonl: String,
-    /// Whoever waits for something that nobody can bring about any more. The run is over when nobody else is left.
+    /// The tasks that are blocked forever. The run ends when no other task is left.
     pub(crate) blocked: Vec<usize>,
-    /// Who of them waits for whom: for holders of a lock, for the end of a task, for the handler of a call.
+    /// Pairs of a blocked task and a task that it waits for: a lock's holder, a joined task or a call's handler.
     pub(crate) needs: Vec<(usize, usize)>,
     /// How many lines the trace had after each step. An operation of several lines is written at once.
     pub(crate) steps: Vec<usize>,
-    /// Whose step each was.
+    /// The task that took each step.
     pub(crate) by: Vec<usize>,
-    /// Which event of another task each is known to follow, giver first, as places in the story.
+    /// The happens-before edges between tasks, as pairs of event positions in the trace, the earlier first.
     pub(crate) follows: Vec<(usize, usize)>,
 }
 
-/// Runs `program` until nobody can go on. `choose` is given how many can, and says which of them does.
+/// Runs `program` until no task can continue. `choose` gets the number of runnable tasks and picks one.
 pub(crate) fn run(program: &Program, mut choose: impl FnMut(usize) -> usize) -> Run {
     run_by(program, |ready| ready[choose(ready.len()) % ready.len()])
 }
@@ -37,7 +40,7 @@ pub(crate) fn run_scheduled(program: &Program, schedule: &[u8]) -> Run {
     run(program, |_| choices.next().copied().unwrap_or(0).into())
 }
 
-/// As [`run`], but `choose` is given who can go on.
+/// As [`run`], but `choose` gets the list of runnable tasks.
 pub(crate) fn run_by(program: &Program, mut choose: impl FnMut(&[usize]) -> usize) -> Run {
     let mut machine = Machine::new(program);
     let (mut steps, mut by) = (Vec::new(), Vec::new());
@@ -65,9 +68,9 @@ enum State {
     Ready,
     /// It has begun its next operation, and must wait.
     Waiting,
-    /// It was notified (by which notify), and wants its lock back.
+    /// It was woken by the notification with this number, and must reacquire its lock.
     Woken(u64),
-    /// As [`State::Woken`], and said that it must wait for the lock.
+    /// As [`State::Woken`], and it has recorded that it waits for the lock.
     Relocking,
     Ended,
 }
@@ -78,13 +81,13 @@ struct Task {
     /// Whether it has written its first event.
     began: bool,
     next: usize,
-    /// What it holds: the lock, the number of the grant, whether beside others.
+    /// Its holds: the lock, the sequence number of the acquire, and whether it is shared.
     holds: Vec<(usize, u64, bool)>,
     /// The call that it handles.
     handles: Option<u64>,
     /// Its last call, once sent; and whether that has been answered.
     call: Option<(u64, bool)>,
-    /// The number of the value that it wants to send, until somebody has taken it in.
+    /// The number of the value that it is sending, until a task has received it.
     offers: Option<u64>,
     /// The number of the select in which it waits.
     select: Option<u64>,
@@ -92,11 +95,11 @@ struct Task {
     zeros: u64,
     /// Its last event.
     last: Option<usize>,
-    /// What its next event follows.
+    /// The events of other tasks that happen before its next event.
     hears: Vec<usize>,
 }
 
-/// For how long tasks wait that have a limit, in ns.
+/// The timeout of the waits that have one, in ns.
 const LIMIT: u64 = 5000;
 
 struct Machine<'p> {
@@ -158,7 +161,7 @@ impl<'p> Machine<'p> {
         machine
     }
 
-    /// Writes an event of `task`; its line in the source is the place of its operation.
+    /// Records an event of `task`. Its source line is the position of the task's current operation.
     fn emit(&mut self, task: usize, rest: Arguments<'_>) {
         let peer = self.program.tasks[task].peer.map_or_else(String::new, |peer| format!("\"peer\":{peer},"));
         let line = self.tasks[task].next;
@@ -173,7 +176,7 @@ impl<'p> Machine<'p> {
         self.now += 1;
     }
 
-    /// The next event of `task` follows these.
+    /// Notes that `givers` happen before the next event of `task`.
     fn hears(&mut self, task: usize, givers: impl IntoIterator<Item = usize>) {
         self.tasks[task].hears.extend(givers);
     }
@@ -189,14 +192,14 @@ impl<'p> Machine<'p> {
             (State::Ready | State::Woken(_), _) => true,
             (State::Relocking, Some(Op::Wait { lock, .. })) => self.is_free(lock, false),
             (State::Relocking, _) => false,
-            // Its time may be over.
+            // The wait can always time out.
             (State::Waiting, Some(Op::TryLock { .. } | Op::Wait { limit: true, .. })) => true,
             (State::Waiting, Some(op)) => self.can_end(task, op),
             (State::Waiting, None) => false,
         }
     }
 
-    /// The tasks without which `task`, which waits, cannot go on; nobody where anybody could help.
+    /// The tasks that the waiting `task` needs in order to continue; empty if any task could unblock it.
     fn needed_by(&self, task: usize) -> Vec<usize> {
         let holders = |wanted: usize| {
             let holds = |other: &usize| self.tasks[*other].holds.iter().any(|(lock, ..)| *lock == wanted);
@@ -216,7 +219,7 @@ impl<'p> Machine<'p> {
         !behind_writer && self.locks.get(&lock).is_none_or(|lock| !lock.writer && (shared || lock.readers == 0))
     }
 
-    /// Whether somebody waits to have the lock for himself.
+    /// Whether a task is waiting to acquire the lock exclusively.
     fn is_wanted_alone(&self, wanted: usize) -> bool {
         (0..self.tasks.len()).any(|task| match (self.tasks[task].state, self.op(task)) {
             (State::Waiting, Some(Op::Lock { lock, shared: false } | Op::TryLock { lock }))
@@ -237,14 +240,14 @@ impl<'p> Machine<'p> {
                 let (of, offer) = (channel(number), self.tasks[task].offers);
                 match (self.program.capacities[number], offer) {
                     (None, _) => true,
-                    // Whoever meets somebody hands the value over.
+                    // On an unbuffered channel, the send completes once a receiver has taken the value.
                     (Some(0), Some(offer)) => of.closed || of.received >= offer,
                     (Some(0), None) => of.closed,
                     (Some(capacity), _) => of.closed || of.sent - of.received < capacity as u64,
                 }
             }
             Op::Receive { channel } => self.has_something(channel),
-            // The time is up when the task has waited a while.
+            // The timer can fire once the task has begun to wait.
             Op::Select { timer } => {
                 let waits = self.tasks[task].state == State::Waiting;
                 timer && waits || (0..self.program.capacities.len()).any(|channel| self.has_something(channel))
@@ -305,7 +308,7 @@ impl<'p> Machine<'p> {
         matches!(op, Op::Wait { .. } | Op::Call { .. }) || !self.can_end(task, op)
     }
 
-    /// Writes that `task` waits, and does what others must see of that.
+    /// Records that `task` begins to wait, and applies the effects that other tasks can see.
     fn begin(&mut self, task: usize, op: Op) {
         match op {
             Op::Lock { lock, shared } => self.emit(task, format_args!(r#""lock.wait","lock":{lock},{}"#, mode(shared))),
@@ -413,7 +416,7 @@ impl<'p> Machine<'p> {
         of.grants += 1;
         (of.readers, of.writer) = if shared { (of.readers + 1, false) } else { (0, true) };
         let grant = of.grants;
-        // Who excludes others follows all who had it; a reader the last who excluded others.
+        // A writer comes after all earlier holders, and a reader after the last writer.
         let mut before: Vec<usize> = of.written.into_iter().collect();
         if !shared {
             before.append(&mut of.read);
@@ -457,7 +460,7 @@ impl<'p> Machine<'p> {
         }
     }
 
-    /// The task was notified, or its time is over.
+    /// Wakes the task, which was notified or has timed out.
     fn wake(&mut self, task: usize, op: Op, notify: Option<u64>) {
         let Op::Wait { condition, lock, .. } = op else { return };
         self.conditions.entry(condition).or_default().waiters.retain(|waiter| *waiter != task);

@@ -1,4 +1,7 @@
-//! Random programs and schedules, which shrink to short ones.
+//! `proptest` strategies that generate random concurrent programs and schedules, for property tests of the analyzer.
+//!
+//! Each strategy favors one kind of behavior, such as nested locks or shared variables. A failing case shrinks to a
+//! short program.
 
 use proptest::prelude::*;
 
@@ -8,8 +11,7 @@ const TASKS: usize = 5;
 const LOCKS: usize = 3;
 const CHANNELS: usize = 2;
 
-/// Programs of up to five tasks for up to two peers. All tasks but the handlers of calls are started sooner or later,
-/// unless whoever starts them hangs.
+/// Programs of up to five tasks on up to two peers. The first task spawns all others, except the handlers of calls.
 pub(crate) fn programs() -> impl Strategy<Value = Program> {
     programs_of(phrase())
 }
@@ -19,8 +21,8 @@ pub(crate) fn nesting_programs() -> impl Strategy<Value = Program> {
     programs_of(prop_oneof![2 => nested(), 1 => phrase()])
 }
 
-/// Programs of two tasks of which one sends what the other receives, each with or without a lock in hand, and a third that takes the lock
-/// as well.
+/// Programs in which one task sends and another receives, each with or without holding a lock, while a third task takes
+/// the same lock.
 pub(crate) fn talking_programs() -> impl Strategy<Value = Program> {
     let locked = |ops: &[Op]| [&[Op::Lock { lock: 0, shared: false }], ops, &[Op::Unlock { lock: 0 }]].concat();
     let of = move |op: Op, how: u8| match how {
@@ -39,7 +41,8 @@ pub(crate) fn talking_programs() -> impl Strategy<Value = Program> {
     })
 }
 
-/// Programs of two to four tasks that do nothing but take locks and access variables, sometimes under a lock and sometimes not.
+/// Programs of two to four tasks that do nothing but take locks and access variables, sometimes under a lock and
+/// sometimes not.
 pub(crate) fn sharing_programs() -> impl Strategy<Value = Program> {
     let access = (0..2_usize, any::<bool>())
         .prop_map(|(variable, reads)| if reads { Op::Read { variable } } else { Op::Write { variable } });
@@ -61,8 +64,10 @@ pub(crate) fn sharing_programs() -> impl Strategy<Value = Program> {
     })
 }
 
-/// Programs in which nothing can go wrong, whoever goes first. Each variable has a lock of its own, and whoever writes it has read it under the
-/// same hold; locks are taken in one order; what is sent is received; and the first task waits for the end of all others.
+/// Programs that are correct under every schedule.
+///
+/// Each variable has its own lock, and a task reads it during the same hold before writing it. Locks are taken in one
+/// order, every value that is sent is received, and the first task waits for all others to end.
 pub(crate) fn correct_programs() -> impl Strategy<Value = Program> {
     let section = proptest::collection::vec(proptest::option::of(any::<bool>()), LOCKS).prop_map(|wanted| {
         let taken: Vec<(usize, bool)> =
@@ -88,7 +93,7 @@ pub(crate) fn correct_programs() -> impl Strategy<Value = Program> {
         for (task, (is_called, phrases)) in (1..).zip(tasks) {
             let mut ops = phrases.concat();
             if is_called {
-                // Whoever waits for the answer receives nothing meanwhile.
+                // The caller receives nothing while it waits for the reply, so the handler must not send.
                 ops.retain(|op| !matches!(op, Op::Send { .. }));
                 first.push(Op::Call { handler: task });
             } else {
@@ -120,7 +125,7 @@ pub(crate) fn crossing_programs() -> impl Strategy<Value = Program> {
     });
     let task = proptest::collection::vec(phrase, 1..3).prop_map(|phrases| phrases.concat());
     proptest::collection::vec(task, 2..4).prop_map(|mut tasks| {
-        // Who shows variables at all shows all of them.
+        // A trace that has any variable is assumed to show all shared data, so always include one write.
         let begin = std::iter::once(Op::Write { variable: 0 }).chain((1..tasks.len()).map(|task| Op::Spawn { task }));
         let begin: Vec<Op> = begin.collect();
         tasks[0].splice(0..0, begin);
@@ -138,7 +143,7 @@ fn programs_of(phrase: impl Strategy<Value = Vec<Op>>) -> impl Strategy<Value = 
     (proptest::collection::vec(code, 1..=TASKS), capacities, queues).prop_map(|(mut tasks, capacities, queues)| {
         let count = tasks.len();
         for code in &mut tasks {
-            // Nobody starts what is not there.
+            // Remove the operations that refer to tasks which do not exist.
             code.ops
                 .retain(|op| !matches!(op, Op::Call { handler: other } | Op::Join { task: other } if *other >= count));
         }
@@ -154,12 +159,13 @@ pub(crate) fn cases(full: u32) -> ProptestConfig {
     ProptestConfig { cases: crate::test_support::campaign_size(full), ..crate::test_support::seeded() }
 }
 
-/// Whom a run lets go on, one number a step; when they are used up, the first who can.
+/// Schedules: one number per step, which picks among the runnable tasks. After the last number, the first runnable task
+/// is picked.
 pub(crate) fn schedules() -> impl Strategy<Value = Vec<u8>> {
     proptest::collection::vec(any::<u8>(), 0..120)
 }
 
-/// A few operations that often stand together, so that not every program hangs.
+/// A short sequence of operations that often occur together, so that not every program hangs.
 fn phrase() -> impl Strategy<Value = Vec<Op>> {
     let lock = 0..LOCKS;
     let inner = prop_oneof![
@@ -180,7 +186,7 @@ fn phrase() -> impl Strategy<Value = Vec<Op>> {
     ]
 }
 
-/// Some locks, one within the other, and what is done with them in hand.
+/// Several nested locks, with one operation while they are all held.
 fn nested() -> impl Strategy<Value = Vec<Op>> {
     let locks = (Just((0..LOCKS).collect::<Vec<_>>()).prop_shuffle(), 2..=LOCKS);
     (locks, proptest::collection::vec(any::<bool>(), LOCKS), single()).prop_map(|((locks, count), shared, inner)| {

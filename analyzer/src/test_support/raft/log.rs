@@ -1,17 +1,18 @@
-//! A peer's log, what is in it, and what it makes when it is applied.
+//! The data of a peer in the simulated Raft cluster that tests use: its log entries, snapshot and membership, and the
+//! key/value store to which entries are applied.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Who votes.
+/// The voters of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Config {
     pub(super) voters: BTreeSet<usize>,
-    /// While the membership changes: those who will.
+    /// During a membership change, the new voters.
     pub(super) joint: Option<BTreeSet<usize>>,
 }
 
 impl Config {
-    /// Whether those who agree are enough, if `spared` fewer than a majority are.
+    /// Whether the voters for which `agrees` is true form a quorum. A majority may be short by `spared` voters.
     pub(super) fn agree(&self, spared: usize, agrees: impl Fn(usize) -> bool) -> bool {
         let majority = |voters: &BTreeSet<usize>| {
             (voters.iter().filter(|voter| agrees(**voter)).count() + spared) * 2 > voters.len()
@@ -19,17 +20,17 @@ impl Config {
         majority(&self.voters) && self.joint.as_ref().is_none_or(majority)
     }
 
-    /// All who vote now or will.
+    /// All old and new voters.
     pub(super) fn members(&self) -> BTreeSet<usize> {
         self.voters.iter().chain(self.joint.iter().flatten()).copied().collect()
     }
 }
 
-/// What a client wants.
+/// A client's request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Request {
     pub(super) client: usize,
-    /// The client's request number, the same when it asks again.
+    /// The client's request number, which a retry keeps.
     pub(super) number: u64,
     pub(super) key: usize,
     pub(super) what: What,
@@ -44,7 +45,7 @@ pub(super) enum What {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Content {
-    /// What a new leader begins with.
+    /// The no-op entry with which a new leader begins its term.
     Nothing,
     Request(Request),
     Config(Config),
@@ -57,7 +58,7 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    /// What the trace calls its content.
+    /// The digest of its content in the trace.
     pub(super) fn digest(&self) -> String {
         match &self.content {
             Content::Nothing => format!("begin {}", self.term),
@@ -67,7 +68,7 @@ impl Entry {
     }
 }
 
-/// The store that the entries make, with the last answer to each client: a request that comes again is not done again.
+/// The key/value state machine. It keeps the last response to each client, so that a retry is not executed again.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Store {
     texts: BTreeMap<usize, String>,
@@ -75,7 +76,7 @@ pub(super) struct Store {
 }
 
 impl Store {
-    /// Does what the entry says; `false` if it was done before, or is no request.
+    /// Applies the entry. Returns `false` if it is a duplicate or not a client request.
     pub(super) fn apply(&mut self, entry: &Entry) -> bool {
         let Content::Request(request) = &entry.content else { return false };
         if self.sessions.get(&request.client).is_some_and(|(last, _)| *last >= request.number) {
@@ -97,7 +98,7 @@ impl Store {
         true
     }
 
-    /// The answer to a request that was done.
+    /// The response to a request that has been executed.
     pub(super) fn answer(&self, request: &Request) -> Option<&str> {
         let (number, answer) = self.sessions.get(&request.client)?;
         (*number == request.number).then_some(answer)
@@ -108,7 +109,7 @@ impl Store {
     }
 }
 
-/// All up to an index, as one.
+/// The state after all entries up to an index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Snapshot {
     pub(super) index: u64,
@@ -117,7 +118,7 @@ pub(super) struct Snapshot {
     pub(super) store: Store,
 }
 
-/// Entries behind a snapshot; the first of all has index 1.
+/// A snapshot and the entries after it. Log indexes start at 1.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Log {
     pub(super) snapshot: Snapshot,
@@ -137,7 +138,7 @@ impl Log {
         if index == self.snapshot.index { Some(self.snapshot.term) } else { Some(self.entry(index)?.term) }
     }
 
-    /// The term and index of the last entry: whose are larger has the better log.
+    /// The term and index of the last entry. The log with the greater pair is more up to date.
     pub(super) fn end(&self) -> (u64, u64) {
         (self.term(self.last()).unwrap_or(0), self.last())
     }
@@ -151,12 +152,12 @@ impl Log {
         configs.into_iter().next().unwrap_or(&self.snapshot.config)
     }
 
-    /// Removes `from` and all behind it.
+    /// Removes the entry at `from` and all later ones.
     pub(super) fn truncate(&mut self, from: u64) {
         self.entries.truncate((from - self.snapshot.index - 1) as usize);
     }
 
-    /// Puts a snapshot in the place of all up to its index.
+    /// Replaces the entries up to the snapshot's index with the snapshot.
     pub(super) fn compact(&mut self, snapshot: Snapshot) {
         let gone = (snapshot.index - self.snapshot.index).min(self.entries.len() as u64);
         self.entries.drain(..gone as usize);

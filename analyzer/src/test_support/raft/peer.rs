@@ -1,4 +1,8 @@
-//! One peer: it reacts to requests, answers and timers, one after the other.
+//! One peer of the simulated Raft cluster that is used to test the Raft bug detectors.
+//!
+//! The peer handles one request, reply or timer at a time, and records each state change in the trace. This file has
+//! its state, crashes and restarts, timers and log updates. The submodules have its RPC handlers and its behavior as
+//! leader.
 
 mod answer;
 mod lead;
@@ -18,7 +22,7 @@ pub(super) enum Role {
     Leader,
 }
 
-/// What outlives a crash.
+/// The state that survives a crash.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Durable {
     pub(super) term: u64,
@@ -26,7 +30,7 @@ pub(super) struct Durable {
     pub(super) log: Log,
 }
 
-/// How long a peer waits for an answer, in microseconds: longer than for the next election.
+/// The RPC timeout in microseconds. It is longer than the election timeout.
 const PATIENCE: u64 = 500_000;
 
 #[derive(Debug)]
@@ -35,7 +39,7 @@ pub(super) struct Peer {
     pub(super) life: u64,
     pub(super) is_up: bool,
     pub(super) role: Role,
-    /// What it knows, what its disk holds, and what that held before the last write.
+    /// Its state in memory, the state on its disk, and the state on its disk before the last write.
     pub(super) state: Durable,
     disk: Durable,
     older: Durable,
@@ -44,9 +48,9 @@ pub(super) struct Peer {
     /// Whether it has applied anything since it started.
     has_applied: bool,
     store: Store,
-    /// As a candidate: who votes for it.
+    /// As a candidate: the peers that have voted for it.
     votes: BTreeSet<usize>,
-    /// As a leader, by follower: what to send next, and up to where its log is the same.
+    /// As a leader: `nextIndex` and `matchIndex` for each follower.
     next: BTreeMap<usize, u64>,
     matched: BTreeMap<usize, u64>,
     /// Requests that it has put into its log, and will answer.
@@ -68,7 +72,7 @@ fn entries(entries: &[Entry]) -> String {
 }
 
 impl Peer {
-    /// A peer that has never run; with `config`, if it is told who the first members are.
+    /// Creates a peer that has never run. `config` has the initial members, or is empty for a peer that joins later.
     pub(super) fn new(id: usize, config: Config) -> Self {
         let state = Durable {
             log: Log { snapshot: Snapshot { config, ..Snapshot::default() }, entries: Vec::new() },
@@ -109,7 +113,7 @@ impl Peer {
         let whose = format!(r#""peer":{},"inc":{},"#, self.id, self.life);
         scene.emit(format_args!("{whose}"), format_args!(r#""peer.start","how":"{how}"{known}"#));
         let read = if scene.has(Fault::PersistedStateLost) { &self.older } else { &self.disk };
-        // As far as a disk says what is on it.
+        // Compare only what a `persist` event shows: the term, the vote and the last index.
         let has_vote = read.term > self.disk.term || self.disk.vote.is_none_or(|vote| read.vote == Some(vote));
         let has_all = read.term >= self.disk.term && has_vote && read.log.last() >= self.disk.log.last();
         scene.truth.reads_back(has_all);
@@ -167,8 +171,7 @@ impl Peer {
         self.emit(scene, format_args!(r#""config","voters":{}{joint}{rest}"#, list(&config.voters)));
     }
 
-    /// Sets the timer after which it asks for votes, or as a leader tells everybody that it is there. Who does not vote asks
-    /// for none.
+    /// Sets the election timer or, for a leader, the heartbeat timer. A peer that is not a voter starts no elections.
     fn reset_timer(&mut self, scene: &mut Scene, why: &str, cause: Cause) {
         self.setting += 1;
         let timer = Happening::Timer { peer: self.id, life: self.life, setting: self.setting };
@@ -209,7 +212,7 @@ impl Peer {
         self.emit(scene, format_args!(r#""role","role":"{name}""#));
     }
 
-    /// Takes over another term.
+    /// Adopts another term.
     fn move_to(&mut self, scene: &mut Scene, term: u64) {
         scene.truth.moves(self.state.term, term);
         (self.state.term, self.state.vote) = (term, None);
@@ -223,13 +226,13 @@ impl Peer {
             self.become_role(scene, Role::Follower);
             self.waiting.clear();
         }
-        // A leader has had no such timer.
+        // A leader had no election timer running.
         if led {
             self.reset_timer(scene, "leads no longer", Cause::Reason);
         }
     }
 
-    /// Puts entries at `first`, in the place of whatever stood there and behind.
+    /// Writes entries at `first`, replacing the existing entries from there on.
     fn write(&mut self, scene: &mut Scene, first: u64, new: &[Entry]) {
         let before = self.state.log.config().clone();
         let gone: Vec<_> = (first..=self.state.log.last()).filter_map(|at| self.state.log.entry(at).cloned()).collect();
@@ -296,7 +299,7 @@ impl Peer {
         scene.later.push((1_000, Happening::Served { request, by: self.id, answer }));
     }
 
-    /// Puts a snapshot in the place of all that is applied.
+    /// Replaces all applied entries with a snapshot.
     fn compact(&mut self, scene: &mut Scene) {
         let log = &mut self.state.log;
         let term = log.term(self.applied).unwrap_or(0);
@@ -320,7 +323,7 @@ impl Peer {
     }
 }
 
-/// What a request says.
+/// The fields of a request, as JSON.
 pub(super) fn content(call: &Call) -> String {
     let rest = match &call.ask {
         Ask::Vote { end: (term, index) } => format!(r#""last_index":{index},"last_term":{term}"#),

@@ -1,11 +1,12 @@
-//! What all peers share: time, chance, the trace, and what is on its way.
+//! The environment that all peers of the simulated Raft test cluster share: the clock, the seeded random numbers, the
+//! unreliable network and the trace being written. It also defines the messages and the other scheduled events.
 
 use std::fmt::{Arguments, Write as _};
 
 use super::log::{Entry, Request, Snapshot};
 use super::{Fault, Style, Truth};
 
-/// Numbers that follow from a seed alone.
+/// A deterministic random number generator.
 pub(super) struct Random(u64);
 
 impl Random {
@@ -21,13 +22,13 @@ impl Random {
         (mixed ^ (mixed >> 31)) % end
     }
 
-    /// True in so many of a hundred cases.
+    /// Returns true with a probability of `percent` in 100.
     pub(super) fn chance(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }
 }
 
-/// What one peer asks of another.
+/// The body of a request between peers.
 #[derive(Clone, Debug)]
 pub(super) enum Ask {
     Vote { end: (u64, u64) },
@@ -45,28 +46,28 @@ impl Ask {
     }
 }
 
-/// A request on its way.
+/// A request in flight.
 #[derive(Clone, Debug)]
 pub(super) struct Call {
     pub(super) id: u64,
     pub(super) from: usize,
-    /// The incarnation that asks.
+    /// The caller's incarnation.
     pub(super) life: u64,
     pub(super) to: usize,
     pub(super) term: u64,
     pub(super) ask: Ask,
 }
 
-/// An answer on its way.
+/// A reply in flight.
 #[derive(Clone, Debug)]
 pub(super) struct Reply {
     pub(super) term: u64,
     pub(super) is_yes: bool,
-    /// How far the log is known to be the same; after a refusal, where to try again.
+    /// The last matching log index or, after a rejection, the index at which to retry.
     pub(super) index: u64,
 }
 
-/// What is to happen later.
+/// A scheduled event of the simulation.
 #[derive(Clone, Debug)]
 pub(super) enum Happening {
     Asked(Call),
@@ -88,13 +89,13 @@ pub(super) enum Happening {
         request: Request,
         to: usize,
     },
-    /// A client has its answer, or is told to ask somebody else.
+    /// A client gets its response, or is told to try another peer.
     Served {
         request: Request,
         by: usize,
         answer: Option<String>,
     },
-    /// A client asks again, unless it has moved on.
+    /// A client retries, unless its request has completed.
     Impatient {
         client: usize,
         number: u64,
@@ -108,7 +109,7 @@ pub(super) enum Happening {
     },
     /// The membership changes.
     Change,
-    /// One peer hears nobody, or all hear each other again.
+    /// One peer is partitioned from the others or, with `None`, the network heals.
     Isolate {
         peer: Option<usize>,
     },
@@ -123,19 +124,19 @@ pub(super) struct Scene {
     pub(super) style: Style,
     pub(super) truth: Truth,
     pub(super) jsonl: String,
-    /// What has been decided since somebody last looked, each with the time until then.
+    /// Newly scheduled events with their delays. The main loop moves them to its queue.
     pub(super) later: Vec<(u64, Happening)>,
     pub(super) calls: u64,
-    /// How many entries go into one request at most, and behind how many a snapshot is taken.
+    /// The most entries in one request, and the number of applied entries after which a peer takes a snapshot.
     pub(super) batch: usize,
     pub(super) compact_after: u64,
-    /// Of a hundred messages so many are lost, doubled, or very late.
+    /// The percentages of messages that are lost, duplicated or long delayed.
     lost: u64,
     doubled: u64,
     late: u64,
     pub(super) isolated: Option<usize>,
     last_ts: u64,
-    /// Whether the trace says that all happens in one task, so that it knows the order of everything; else only messages tell.
+    /// Whether all events name the same task, which orders them totally. Otherwise only messages order the peers.
     has_task: bool,
 }
 
@@ -151,7 +152,7 @@ impl Scene {
             later: Vec::new(),
             calls: 0,
             batch: 1 + random.below(4) as usize,
-            // A snapshot hides what its peer had of its own.
+            // A snapshot would hide which entries its peer had stored, and the detector of this fault needs them.
             compact_after: if fault == Some(Fault::CommitWithoutQuorum) { u64::MAX } else { 6 + random.below(20) },
             lost: random.below(15),
             doubled: random.below(15),
@@ -167,14 +168,14 @@ impl Scene {
         self.fault == Some(fault)
     }
 
-    /// Writes an event; `rest` is what stands behind `"kind":`.
+    /// Records an event. `rest` is the JSON text after `"kind":`.
     pub(super) fn emit(&mut self, whose: Arguments<'_>, rest: Arguments<'_>) {
         self.last_ts = (self.last_ts + 1).max(self.now * 1_000);
         let task = if self.has_task { r#""task":1,"# } else { "" };
         let _ = writeln!(self.jsonl, r#"{{"ts":{},{task}{whose}"kind":{rest}}}"#, self.last_ts);
     }
 
-    /// Sends a message between two peers, with the network's usual luck.
+    /// Sends a message between two peers. The network may lose, duplicate or delay it.
     pub(super) fn send(&mut self, from: usize, to: usize, what: Happening) {
         let is_cut = self.isolated.is_some_and(|peer| peer == from || peer == to);
         let copies = if self.random.chance(self.doubled) { 2 } else { 1 };

@@ -1,4 +1,5 @@
-//! Detectors before the judge: a correct Raft raises no alarm, and a mistake that took effect is found.
+//! Tests the Raft bug detectors against a simulated cluster over many seeds. A correct run must produce no finding, and
+//! an injected bug that really broke a rule must be found.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +20,7 @@ fn evaluate(run: &Run) -> Verdict {
     check_jsonl(&run.jsonl, &[])
 }
 
-/// Judges a trace of which reading it says that it has these problems.
+/// Runs the detectors on a trace, after asserting that reading it gives the `expected` problems.
 fn check_jsonl(jsonl: &str, expected: &[ProblemKind]) -> Verdict {
     let (trace, problems) = trace_and_problems(&[jsonl]);
     let kinds: Vec<_> = problems.iter().map(|problem| problem.kind).collect();
@@ -28,7 +29,7 @@ fn check_jsonl(jsonl: &str, expected: &[ProblemKind]) -> Verdict {
     detect::run(&facts, &Thresholds::default(), |_| true)
 }
 
-/// What was found, a line each.
+/// The detector and title of each finding.
 fn alarms(verdict: &Verdict) -> Vec<(&'static str, &str)> {
     verdict.findings.iter().map(|found| (found.detector, found.finding.title.as_str())).collect()
 }
@@ -45,7 +46,7 @@ fn a_correct_raft_raises_no_alarm() {
     assert!(served as u64 > 10 * seeds(1_000).end, "clients are served: {served}");
 }
 
-/// The run's trace with one or two of its events lost, as its recorder would say.
+/// The run's trace with one or two of its events replaced by `lost` events.
 fn with_losses(run: &Run, seed: u64) -> String {
     let mut lines: Vec<String> = run.jsonl.lines().map(str::to_owned).collect();
     for place in [1, 2].map(|factor| (seed + 1) * factor * 7_919 % lines.len() as u64) {
@@ -55,7 +56,7 @@ fn with_losses(run: &Run, seed: u64) -> String {
     lines.join("\n")
 }
 
-/// What judges by logs, and by commit and apply indexes.
+/// The detectors that check logs, and commit and apply indexes.
 const OF_LOGS: [&str; 14] = [
     "apply-divergence",
     "apply-gap",
@@ -82,11 +83,11 @@ fn a_correct_raft_of_which_events_were_lost_raises_no_alarm() {
     }
 }
 
-/// What follows from other mistakes in ways that the judge does not follow up.
+/// The detectors that report consequences of other bugs, which the simulator's oracle does not fully track.
 const CONSEQUENCES: [&str; 3] = ["follower-never-catches-up", "deposed-leader-serves", "not-linearizable"];
 
-/// Where the evidence is what a peer did *not* do. One that never writes a vote or an entry may be one that says nothing of them, so
-/// that it is right to give a gap instead.
+/// The detectors whose evidence is what a peer did *not* do. A peer that never records a vote or an entry may simply
+/// not be instrumented, so these may report a coverage gap instead.
 const BY_ABSENCE: [&str; 3] = ["apply-gap", "commit-without-quorum", "leader-without-majority"];
 
 #[test]

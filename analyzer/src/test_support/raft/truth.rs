@@ -1,6 +1,7 @@
-//! Who sees all peers at once: which rules of the protocol were broken, whatever the trace shows of it.
+//! The oracle of the simulated Raft test cluster. It sees the state of all peers, and notes which rules of the protocol
+//! were really broken, whatever the trace shows.
 //!
-//! Rules are called by the names of their detectors.
+//! Each rule has the name of the bug detector that checks it, so tests can compare the two directly.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,17 +14,17 @@ fn written(entry: &Entry) -> Written {
     (entry.term, entry.digest())
 }
 
-/// Whether the log has something else there, or ends before.
+/// Whether the log has a different entry at `index`, or ends before it.
 fn lacks(log: &Log, index: u64, committed: &Written) -> bool {
     index > log.snapshot.index && log.entry(index).map(written).as_ref() != Some(committed)
 }
 
-/// Why a peer begins to wait anew for an election.
+/// The reason why a peer resets its election timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// As it should.
+    /// A reason that the protocol allows.
     Reason,
-    /// A candidate that it refuses has told it of a new term.
+    /// It learned of a new term from a candidate that it rejected.
     News,
     Nothing,
 }
@@ -32,20 +33,21 @@ pub(super) enum Cause {
 #[derive(Debug, Default)]
 pub(crate) struct Truth {
     pub(crate) broken: BTreeSet<&'static str>,
-    /// By term and voter: for whom.
+    /// By term and voter: the candidates that it voted for.
     votes: BTreeMap<(u64, usize), BTreeSet<usize>>,
-    /// By term: who led, and with which log it began.
+    /// By term: the leader, and its log when it was elected.
     leaders: BTreeMap<u64, (usize, Log)>,
     /// What leaders have committed, by index; and in which term.
     committed: BTreeMap<u64, (Written, u64)>,
     applied: BTreeMap<u64, Written>,
     /// The logs of all peers, running or not.
     logs: BTreeMap<usize, Log>,
-    /// By peer: the last term in which it took a leader's request, and the farthest that one of that term compared.
+    /// By peer: the last term in which it accepted a leader's request, and the highest index that a request of that
+    /// term verified.
     compared: BTreeMap<usize, (u64, u64)>,
-    /// By peer: for how many refused candidates of new terms in a row it has put off its election.
+    /// By peer: how many times in a row it has reset its election timer for a rejected candidate of a new term.
     refusals: BTreeMap<usize, u32>,
-    /// All entries that there ever were, by index and term: what is in them, and the term of the one before.
+    /// Every entry ever written, by index and term: its content, and the term of the previous entry.
     written: BTreeMap<(u64, u64), (String, Option<u64>)>,
 }
 
@@ -79,13 +81,13 @@ impl Truth {
         self.note("leader-misses-committed-entry", self.committed.iter().any(lacks));
     }
 
-    /// A peer, which had committed all up to `commit`, removes entries from its log, `from` on.
+    /// A peer whose commit index is `commit` removes the entries of its log starting at `from`.
     pub(super) fn removes(&mut self, log: &Log, from: u64, commit: u64, is_leader: bool) {
         self.note("committed-entry-lost", from <= commit.min(log.last()));
         self.note("leader-rewrote-own-log", is_leader && from <= log.last());
     }
 
-    /// A follower in `term` has put something else, or nothing, in the place of what it had, `from` on.
+    /// A follower in `term` has replaced or removed the entries `gone`, which started at `from`.
     pub(super) fn replaces(&mut self, gone: &[Entry], from: u64, log: &Log, term: u64) {
         let is_lost = |(index, entry): (u64, &Entry)| entry.term == term && log.entry(index) != Some(entry);
         self.note("confirmed-entry-lost", (from..).zip(gone).any(is_lost));
@@ -96,7 +98,7 @@ impl Truth {
         self.note("conflicting-entry-kept", !fits);
     }
 
-    /// A peer's log has changed, `from` on.
+    /// A peer's log has changed, starting at `from`.
     pub(super) fn writes(&mut self, peer: usize, log: &Log, from: u64) {
         for index in from.max(log.snapshot.index + 1)..=log.last() {
             let Some(entry) = log.entry(index) else { continue };
@@ -109,8 +111,8 @@ impl Truth {
         self.logs.insert(peer, log.clone());
     }
 
-    /// A follower in `term`, which had committed all up to `from`, has taken a request that compares its log up to `end`, and commits
-    /// all up to `to`.
+    /// A follower in `term` accepts a request that verifies its log up to `end`, and moves its commit index from `from`
+    /// to `to`.
     pub(super) fn compares(&mut self, peer: usize, term: u64, end: u64, (from, to): (u64, u64), log: &Log) {
         let known = self.compared.get(&peer).copied().unwrap_or_default().max((term, end));
         self.compared.insert(peer, known);
@@ -157,7 +159,8 @@ impl Truth {
         }
     }
 
-    /// A peer applies an entry, after all up to `before`; `None`: it has just started again, and what it applied first may be on its disk.
+    /// A peer applies an entry. `before` is the last index that it applied. It is `None` right after a restart, when
+    /// the earlier applies may be on its disk.
     pub(super) fn applies(&mut self, before: Option<u64>, index: u64, entry: &Entry) {
         self.note("apply-gap", before.is_some_and(|before| index > before + 1));
         self.note("apply-repeated", before.is_some_and(|before| index <= before));
@@ -170,16 +173,16 @@ impl Truth {
         self.note("stale-reply-acted-on", is_stale);
     }
 
-    /// A leader takes a follower's log for the same as its own `up_to` an index, of which the request had shown `shown`.
+    /// A leader sets a follower's `matchIndex` to `up_to`, while its requests have verified the log up to `shown`.
     pub(super) fn believes(&mut self, up_to: u64, shown: u64) {
         self.note("stale-index-from-reply", up_to > shown);
     }
 
-    /// A peer puts off its own election.
+    /// A peer resets its election timer.
     pub(super) fn resets_timer(&mut self, peer: usize, cause: Cause) {
         let refusals = self.refusals.entry(peer).or_default();
         *refusals = if cause == Cause::News { *refusals + 1 } else { 0 };
-        // One new term may be a reason; one after the other, without a leader, are none.
+        // One new term may justify a reset. Several in a row, without a leader, do not.
         let is_broken = cause == Cause::Nothing || *refusals >= 3;
         self.note("timer-reset-without-cause", is_broken);
     }
@@ -196,7 +199,7 @@ impl Truth {
         self.note("snapshot-regression", index < commit);
     }
 
-    /// A leader of `term` answers from its memory, in which all entries up to `applied` are.
+    /// A leader of `term` serves a read from its local state, in which the entries up to `applied` are applied.
     pub(super) fn serves(&mut self, term: u64, applied: u64) {
         let is_behind = self.committed.last_key_value().is_some_and(|(index, _)| *index > applied);
         self.note("not-linearizable", is_behind);

@@ -1,4 +1,7 @@
-//! Properties of legal Raft: no style, omitted field or order of independent changes creates an error.
+//! Property tests that the Raft bug detectors report no false errors on correct but unusual implementations.
+//!
+//! They take a correct simulated run and vary it: by using another legal implementation style, by omitting optional
+//! fields from the trace, or by reordering independent changes within a critical section.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! Time, the clients, and what befalls the machines.
+//! The main loop of the simulated Raft cluster that tests use. It delivers scheduled events in order of simulated time,
+//! runs the clients, and injects crashes, partitions and membership changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,18 +8,18 @@ use super::peer::{Peer, Role, list};
 use super::scene::{Happening, Scene};
 use super::{Fault, Run, Style};
 
-/// So many peers there can be, members or not.
+/// The number of peers, including those that are not members.
 const PEERS: usize = 6;
 const KEYS: u64 = 2;
-/// When it ends, in microseconds.
+/// The simulated time at which a run ends, in microseconds.
 const END: u64 = 3_000_000;
 
-/// A client: it asks for one thing after the other, and again until it has an answer.
+/// A client. It sends one request at a time, and retries until it gets a response.
 struct Client {
     request: Request,
-    /// Whom it asks.
+    /// The peer that it sends to.
     server: usize,
-    /// How often it has asked.
+    /// The number of attempts so far.
     attempt: u64,
 }
 
@@ -28,7 +29,7 @@ pub(super) struct World {
     /// The first members.
     members: BTreeSet<usize>,
     clients: Vec<Client>,
-    /// By time and number.
+    /// The scheduled events, by time and sequence number.
     coming: BTreeMap<(u64, u64), Happening>,
     count: u64,
     served: usize,
@@ -112,7 +113,7 @@ impl World {
                 self.peers[peer].start(scene, &members);
             }
             Happening::Isolate { peer } => {
-                // It is leaders who go on alone that make it hard.
+                // Prefer the leader, because an isolated leader is the hard case.
                 let leader = self.peers.iter().position(|peer| peer.is_up && peer.role == Role::Leader);
                 let peer = peer.map(|peer| leader.filter(|_| scene.random.chance(70)).unwrap_or(peer));
                 let (what, peers) = if peer.is_some() { ("partition", list(peer)) } else { ("heal", list(0..PEERS)) };
@@ -124,12 +125,12 @@ impl World {
                 }
             }
             Happening::Change => self.change(),
-            // Nobody is there to hear it.
+            // The peer is down, or the timer is from an earlier incarnation.
             _ => {}
         }
     }
 
-    /// Has a leader change the membership; later if there is none.
+    /// Asks a leader to change the membership. Does nothing if there is no leader.
     fn change(&mut self) {
         let count = 1 + self.scene.random.below(4) as usize;
         let first = self.scene.random.below(PEERS as u64) as usize;
@@ -145,7 +146,7 @@ impl World {
         }
     }
 
-    /// What a client wants next.
+    /// Generates a client's next request.
     fn wish(&mut self, client: usize, number: u64) -> Request {
         let random = &mut self.scene.random;
         let text = format!("{client}.{number} ");
@@ -187,7 +188,7 @@ impl World {
             return;
         }
         let Some(answer) = answer else {
-            // It asks the next one, but not at once: perhaps there is no leader yet.
+            // Retry after a short delay, since there may be no leader yet.
             if of.server == by {
                 let (number, attempt) = (request.number, of.attempt);
                 self.scene.later.push((10_000, Happening::Impatient { client, number, attempt }));

@@ -1,5 +1,7 @@
-//! Adds the end of a test to a copy of its trace. The real `test.end` cannot be recorded yet, because its verdict depends on the
-//! check, and a hung test never records one.
+//! Appends a synthetic `test.end` event to a copy of a test's trace, so that the `checked()` guard can analyze the
+//! trace as that of a finished test.
+//!
+//! The real event cannot be recorded yet, because its verdict depends on that analysis. A hung test never records one.
 
 use peerscope_format::header::{StopReason, Stopped};
 use peerscope_format::shape::{Encoding, Field, Shape};

@@ -1,4 +1,5 @@
-//! What a test that fails says: what went wrong, first cause first, and how to look at it.
+//! Formats the report that the `checked()` guard prints when a test fails or hangs. The report lists the detected bugs,
+//! root cause first, and the command with which to inspect the saved trace.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -11,8 +12,8 @@ use crate::report::escape::quoted;
 use crate::report::stuck::{Evidence, StuckReport, WIDTH};
 use crate::report::{FindingNote, Style};
 
-/// Of a test that has come to its end; `has_failed` says that it did so by itself, and has told that already. `unkept` is why there is
-/// no trace of it.
+/// The report for a test that has ended. `has_failed` means that the test failed by itself and has printed its own
+/// message. `unkept` is the error, if its trace could not be saved.
 pub(super) fn of_end(run: &Run, checked_run: &CheckedRun, has_failed: bool, unkept: Option<io::Error>) -> String {
     let name = &run.name;
     let explains = |finding: &FindingNote| match finding.detector {
@@ -37,7 +38,7 @@ pub(super) fn of_end(run: &Run, checked_run: &CheckedRun, has_failed: bool, unke
     })
 }
 
-/// Of a test that has none, for the reason `why`; `beside` is what became of others in its process.
+/// The report for a test that is aborted for the reason `why`. `beside` lists the other tests of the process.
 pub(super) fn of_hang(
     run: &Run,
     why: &str,
@@ -53,7 +54,7 @@ pub(super) fn of_hang(
         writeln!(out)?;
         stuck.write_text(out, style(), WIDTH)?;
         write_unkept(out, run.kept_at(), unkept)?;
-        // The harness would have told of them in the end.
+        // The harness would have listed these failures at the end, but the abort prevents that.
         if !beside.failed.is_empty() {
             writeln!(out, "\nearlier failures:")?;
         }
@@ -69,7 +70,7 @@ pub(super) fn of_hang(
 
 /// Other tests of the process that is aborted.
 pub(super) struct Beside {
-    /// The names of those that run.
+    /// The names of the tests that are still running.
     pub(super) cut_short: Vec<String>,
     /// The traces of those that have failed.
     pub(super) failed: Vec<PathBuf>,
@@ -88,7 +89,7 @@ fn style() -> Style {
 
 fn text(write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> String {
     let mut text = Vec::new();
-    // A vector takes all.
+    // Writing to a vector cannot fail.
     let _ = write(&mut text);
     String::from_utf8_lossy(&text).into_owned()
 }

@@ -1,20 +1,23 @@
-//! Where things are: the folder for traces, the names in it, the sources.
+//! Chooses the paths of the trace files that the `checked()` guard writes for a test, and locates the test's sources.
+//!
+//! Traces go into Cargo's build directory, under a name made of the package, the test binary and the test.
 
 use std::env;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// In the build folder, so that nothing of it gets into a repository, and `cargo clean` removes it.
+/// The folder for traces. It is inside the build folder, so that they are never committed and `cargo clean` removes
+/// them.
 const FOLDER: &str = "peerscope";
 
-/// Where traces go, and what the names of their files begin with.
+/// The folder for traces, and the prefix of their file names.
 pub(super) struct Place {
     pub(super) folder: PathBuf,
     prefix: &'static str,
 }
 
 impl Place {
-    /// The build folder of the tests that run; the system's folder for temporary files if there is none.
+    /// Uses the build folder of the running tests, or else the system's temporary folder.
     pub(super) fn find() -> Place {
         match build_folder() {
             Some(folder) => Place { folder: folder.join(FOLDER), prefix: "" },
@@ -27,17 +30,17 @@ impl Place {
         self.folder.join(format!("{}{}.pscope", self.prefix, name(test)))
     }
 
-    /// The file for what the process records while it runs; `test` is its first.
+    /// The file that the whole process records to while it runs. `test` is its first checked test.
     pub(super) fn running(&self, test: &str) -> PathBuf {
         self.folder.join(format!("{}{}.running.pscope", self.prefix, name(test)))
     }
 }
 
-/// What belongs to `test` of this program: no other test of the workspace has this name.
+/// A file name for `test` of this binary that is unique in the workspace.
 fn name(test: &str) -> String {
     let program = env::current_exe().unwrap_or_default();
     let program = program.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-    // As cargo names it: `name-0123456789abcdef`.
+    // Cargo names the binary `name-0123456789abcdef`.
     let program = program.rsplit_once('-').map_or(&*program, |(name, _)| name);
     // Many packages have a test program called `integration`.
     let package = env::var("CARGO_PKG_NAME").unwrap_or_default().replace('-', "_");
@@ -46,18 +49,19 @@ fn name(test: &str) -> String {
     plain(&parts.map(|(_, part)| *part).collect::<Vec<_>>().join("."))
 }
 
-/// `text` with what no shell or file system minds.
+/// Makes `text` safe to use as a file name and in a shell command.
 fn plain(text: &str) -> String {
-    /// File systems allow 255 bytes, and there are more to come.
+    /// File systems allow 255 bytes, and a prefix and extensions are added later.
     const LONGEST: usize = 180;
     let text = text.replace("::", ".");
     let harmless = |c: char| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' };
     let text: String = text.chars().map(harmless).collect();
-    // The end tells tests apart.
+    // Keep the end, which distinguishes the tests.
     text[text.len().saturating_sub(LONGEST)..].trim_start_matches(['.', '-']).to_owned()
 }
 
-/// Where cargo builds: it marks that folder. A test program lies in it; one of the documentation does not, but runs in its package.
+/// Finds Cargo's build folder by its `CACHEDIR.TAG` file. A test binary lies inside that folder. A doc test's binary
+/// does not, so the folders around the package are searched too.
 fn build_folder() -> Option<PathBuf> {
     let is_marked = |folder: &Path| folder.join("CACHEDIR.TAG").is_file();
     let program = env::current_exe().ok()?;
@@ -67,17 +71,17 @@ fn build_folder() -> Option<PathBuf> {
     around_program.chain(below_package).find(|folder| is_marked(folder))
 }
 
-/// The package whose tests run: cargo names it, and has them begin in it.
+/// The folder of the package under test. Cargo puts it in the environment, and also starts the tests there.
 pub(super) fn package() -> io::Result<PathBuf> {
     env::var_os("CARGO_MANIFEST_DIR").map_or_else(env::current_dir, |package| Ok(package.into()))
 }
 
-/// The folder from which the compiler has named `file`, a source of `package`.
+/// The folder to which the compiler's path `file`, a source of `package`, is relative.
 pub(super) fn source_root(package: &Path, file: &str) -> PathBuf {
     package.ancestors().find(|folder| folder.join(file).is_file()).unwrap_or(package).to_owned()
 }
 
-/// `path` as whoever started the tests can use it: cargo starts them in another folder than that of the shell.
+/// Makes `path` relative to the user's shell where possible. Cargo may run the tests in a different folder.
 pub(super) fn shown(path: &Path) -> PathBuf {
     let shell =
         env::var_os("PWD").map(PathBuf::from).filter(|folder| folder.is_absolute() && folder.parent().is_some());

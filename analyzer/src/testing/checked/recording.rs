@@ -1,4 +1,7 @@
-//! The recorder of the process: begun by the first guard, unless somebody did before.
+//! Starts the process-wide trace recorder for tests that use the `checked()` guard, and deletes unneeded trace files
+//! when the process exits.
+//!
+//! The first guard starts the recorder, unless the program or the environment has already done so.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,14 +11,14 @@ use peerscope::{__beside as beside, Builder};
 
 use super::places::Place;
 
-/// What goes when the process ends.
+/// The files that may have to be removed when the process exits.
 #[derive(Default)]
 struct Leftovers {
-    /// The process that began to record: one that it forks has a file of its own.
+    /// The id of the process that started recording. A forked child has its own file, and must not remove these.
     process: u32,
-    /// What it records, if nobody asked for that file but the guards.
+    /// The process's trace file, if only the guards asked for it.
     running: Option<PathBuf>,
-    /// Traces of tests that failed, each with whether it did so by itself.
+    /// The traces of failed tests, each with whether the test failed by itself and not through a finding.
     failed: Vec<(PathBuf, bool)>,
 }
 
@@ -24,13 +27,13 @@ fn leftovers() -> MutexGuard<'static, Leftovers> {
     LEFTOVERS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Where the process records: where the environment or the program itself says, else into a file that goes when the process
-/// ends. `test` is the one that asks.
+/// Starts recording if necessary, and returns the path of the trace. The environment or the program may have chosen it.
+/// Otherwise it is a temporary file named after `test`, which is removed at exit.
 ///
 /// # Errors
-/// If there can be no such file: a line that says why.
+/// A one-line message if the file cannot be created.
 pub(super) fn start(test: &str) -> Result<PathBuf, String> {
-    // Others that begin meanwhile wait here, and find it begun.
+    // Tests that start at the same time wait here, and then find the recorder running.
     let mut leftovers = leftovers();
     if leftovers.process == 0 {
         leftovers.process = std::process::id();
@@ -42,7 +45,7 @@ pub(super) fn start(test: &str) -> Result<PathBuf, String> {
     let place = Place::find();
     fs::create_dir_all(&place.folder).map_err(|error| format!("{}: {error}", place.folder.display()))?;
     let begun = Builder::new(place.running(test)).start();
-    // Somebody else may have begun since.
+    // Other code may have started the recorder in the meantime.
     let path = peerscope::trace_path();
     match (begun, path) {
         (Ok(()), Some(path)) => {
@@ -55,8 +58,8 @@ pub(super) fn start(test: &str) -> Result<PathBuf, String> {
     }
 }
 
-/// The trace at `path` is that of a test that has failed. If it did so `by_itself`, by a panic, that may be what was asked for: then
-/// the test passes, which only the end of the process shows.
+/// Notes that `path` is the trace of a failed test. If the test failed `by_itself`, the panic may have been expected,
+/// as with `#[should_panic]`. Only the exit status of the process shows that.
 pub(super) fn has_failed(path: &Path, by_itself: bool) {
     leftovers().failed.push((path.to_owned(), by_itself));
 }
@@ -66,10 +69,10 @@ pub(super) fn failed() -> Vec<PathBuf> {
     leftovers().failed.iter().map(|(path, _)| path.clone()).collect()
 }
 
-/// Removes what only guards have read; whoever aborts the process does it himself.
+/// Removes the temporary trace file. Code that aborts the process must call this itself.
 pub(super) fn clean_up() {
     if let Some(running) = leftovers().running.take() {
-        // It is of use to nobody, also where it stays.
+        // If this fails, the file is merely left behind.
         let _ = fs::remove_file(running);
     }
 }
@@ -81,7 +84,7 @@ fn has_ended(status: Option<i32>) {
     clean_up();
     if status == Some(0) {
         let expected = std::mem::take(&mut leftovers().failed).into_iter().filter(|(_, by_itself)| *by_itself);
-        // Whoever removed one was quicker.
+        // Ignore errors: the file may already have been removed.
         expected.for_each(|(path, _)| drop(fs::remove_file(path)));
     }
 }

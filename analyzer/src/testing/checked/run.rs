@@ -1,4 +1,7 @@
-//! A test that runs, and the verdict on what it did.
+//! The state of one running test under the `checked()` guard.
+//!
+//! It extracts the test's events from the trace that the whole process shares, runs the bug detectors on them, and
+//! saves them to a file if the test fails.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -22,19 +25,19 @@ use crate::read::{self, OfTest, Own, Problem};
 use crate::report::{self, FindingNote, Options, Report};
 use crate::settings::Settings;
 
-/// A test that runs.
+/// A running test.
 pub(super) struct Run {
-    /// As the harness calls it.
+    /// Its name in the test harness.
     pub(super) name: String,
-    /// As events call it.
+    /// Its id in trace events.
     pub(super) id: String,
     /// The source line of its guard.
     pub(super) src: String,
-    /// Where its process records.
+    /// The trace file of its process.
     pub(super) trace: PathBuf,
     /// The task that runs it.
     pub(super) task: u64,
-    /// What it is judged by.
+    /// The settings with which it is checked.
     settings: Settings,
     /// See [`Checks::time_limit`].
     pub(super) time_limit: Duration,
@@ -44,7 +47,7 @@ pub(super) struct Run {
     kept_at: PathBuf,
 }
 
-/// What a test did, and what is to be said of it.
+/// A test's trace and the report on it.
 pub(super) struct CheckedRun {
     pub(super) trace: Trace,
     pub(super) problems: Vec<Problem>,
@@ -56,7 +59,7 @@ pub(super) struct CheckedRun {
 }
 
 impl Run {
-    /// Begins to look at what the test does that the calling thread runs, which is recorded at `trace`.
+    /// Begins the test that runs on the calling thread. `trace` is the file that the process records to.
     #[track_caller]
     pub(super) fn begin(
         checks: Checks,
@@ -85,10 +88,10 @@ impl Run {
         Ok((run, test))
     }
 
-    /// Checks what the test did until it ended.
+    /// Checks the test's events up to its end.
     ///
     /// # Errors
-    /// If the trace cannot be read any more: a line that says why.
+    /// A one-line message if the trace cannot be read.
     pub(super) fn evaluate(&self, ending: Ending<'_>) -> Result<CheckedRun, String> {
         let own = self.own.lock().unwrap_or_else(PoisonError::into_inner).until(&self.id, ending.at);
         let Own { image, tests, is_alone } = own.map_err(|error| error.to_string())?;
@@ -96,7 +99,8 @@ impl Run {
         let (mut trace, problems) = read::from_images([(name, ending.added_to(&image, self))]);
         self.settings.complete(&mut trace);
         let mut report = report::check(&trace, &problems, &self.settings.options);
-        // The cause of a finding may lie in tasks of no test, such as those of a shared pool. Causes precede their effects.
+        // The cause of a finding may lie in tasks of no test, such as those of a shared pool. Causes precede their
+        // effects.
         let mut kept = BTreeSet::new();
         for finding in report.findings.iter().rev() {
             if is_alone || kept.contains(&finding.id) || concerns(&trace, finding, &tests) {
@@ -109,7 +113,8 @@ impl Run {
         Ok(CheckedRun { trace, problems, report, guilty_of, image })
     }
 
-    /// Whether the task that runs the test is hung at the moment `now`. Tasks of other tests count, since they may share objects with it.
+    /// Whether the task that runs the test is hung at the moment `now`. Tasks of other tests count, since they may
+    /// share objects with it.
     pub(super) fn is_hung(&self, now: u64) -> bool {
         // The census may be newer than `now`, and must not be taken to follow events that were left out.
         let Ok(mut image) = self.own.lock().unwrap_or_else(PoisonError::into_inner).all_until(u64::MAX) else {
@@ -127,19 +132,19 @@ impl Run {
         &self.kept_at
     }
 
-    /// Keeps what was judged, in the place of the test's last failure.
+    /// Saves the checked trace, replacing that of the test's previous failure.
     ///
     /// # Errors
     /// If the file cannot be written.
     pub(super) fn keep(&self, checked_run: &CheckedRun, ending: Ending<'_>) -> io::Result<()> {
-        // Never half a file under that name, and never into what somebody else has put there.
+        // Write a new file and rename it. This never leaves a partial trace, or writes into an existing file.
         let beside = self.kept_at.with_extension(format!("{}.tmp", std::process::id()));
         let written = create(&beside).and_then(|file| {
             ending.added_to(&checked_run.image, self).write_to(&mut BufWriter::with_capacity(1 << 20, file))?;
             fs::rename(&beside, &self.kept_at)
         });
         if written.is_err() {
-            // It may never have been there.
+            // The file may never have been created.
             let _ = fs::remove_file(&beside);
         }
         written
@@ -168,7 +173,7 @@ fn create(path: &Path) -> io::Result<File> {
     options.open(path)
 }
 
-/// Whether a finding has to do with one of `tests`: what others did who belong to none is held against nobody.
+/// Whether a finding involves one of `tests`. A finding only about tasks outside any test fails no test.
 fn concerns(trace: &Trace, finding: &FindingNote, tests: &BTreeSet<String>) -> bool {
     let is_own = |event: u32| {
         let test = trace.event(EventId(event)).test();

@@ -1,12 +1,13 @@
-//! Tests that never end: a thread that looks on, tells their story and aborts the process, since no test can be failed from
-//! outside of its thread.
+//! The watchdog thread that detects hangs in tests which use the `checked()` guard.
 //!
-//! It reads what the recorder keeps of each live task, and takes no lock of the program or the recorder. Time alone is no proof that a
-//! test hangs, so most of that comes from who waits for whom:
+//! A Rust test cannot be failed from another thread, so the watchdog prints a report and aborts the process. It reads
+//! the recorder's summary of each live task, and takes no lock of the program or the recorder.
 //!
-//! - A test whose own task is hung by [`Facts::outlook`], in two checks in a row, can never end.
-//! - A test that stands still, though somebody unknown might help it, is given [`super::Checks::patience`].
-//! - Whatever else a test does, it has [`super::Checks::time_limit`].
+//! Elapsed time alone does not prove a hang, so the watchdog relies mostly on the wait-for graph. It aborts a test
+//! when:
+//! - [`Facts::outlook`] finds the test's own task hung in two consecutive checks.
+//! - All its tasks have been blocked for [`super::Checks::patience`], although untraced code might still wake one.
+//! - It has run for [`super::Checks::time_limit`], whatever it is doing.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -28,13 +29,13 @@ use crate::facts::{Facts, Root};
 use crate::model::{TaskId, Trace};
 use crate::read::{self, Problem, ProblemKind};
 
-/// How long nobody looks. Most tests are over before.
+/// The interval between checks. Most tests finish before the first one.
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// The tests that run.
 struct Watched {
     tests: Vec<Test>,
-    /// How long somebody has looked on. While a debugger has stopped the process, no time passes.
+    /// How long the watchdog has run, counted in intervals. It does not advance while a debugger stops the process.
     now: Duration,
     is_watched: bool,
 }
@@ -58,7 +59,7 @@ fn watched() -> MutexGuard<'static, Watched> {
     WATCHED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Looks at `run` from now on.
+/// Starts watching `run`, and starts the watchdog thread if necessary.
 pub(super) fn begin(run: &Arc<Run>) {
     let mut watched = watched();
     let begun = watched.now;
@@ -74,27 +75,27 @@ pub(super) fn begin(run: &Arc<Run>) {
         let (started, begun) = channel();
         let look = move || {
             beside::look_on();
-            // The test goes on whether it hears that or not.
+            // A failed send does not affect the test.
             let _ = started.send(());
             loop {
                 thread::sleep(PAUSE);
                 look();
             }
         };
-        // Where there can be no thread, a test that hangs hangs.
+        // If the thread cannot be spawned, hangs go undetected.
         watched.is_watched = thread::Builder::new().name("peerscope-watch".into()).spawn(look).is_ok();
-        // Else a test that is alone could take it for somebody else.
+        // Wait until the thread has identified itself. Otherwise a test could take it for one of the program's threads.
         let _ = begun.recv();
     }
 }
 
-/// `run` has come to its end.
+/// Stops watching `run`, which has ended.
 pub(super) fn end(run: &Arc<Run>) {
     watched().tests.retain(|test| !Arc::ptr_eq(run, &test.run));
 }
 
 fn look() {
-    // Nobody comes to his end while it is decided that he never will.
+    // Hold the lock throughout, so that no test can end while it is being declared hung.
     let mut watched = watched();
     watched.now += PAUSE;
     let (now, tests) = (watched.now, &mut watched.tests);
@@ -114,7 +115,8 @@ fn look() {
 }
 
 impl Test {
-    /// The reason to end it, if there is one. `slots` shows the open waits of the process, in which the tests `others` run too.
+    /// The reason to end it, if there is one. `slots` shows the open waits of the process, in which the tests `others`
+    /// run too.
     fn must_end(&mut self, now: Duration, slots: Option<&Facts<'_>>, others: &[&str]) -> Option<(StopReason, String)> {
         let run = &self.run;
         if !slots.is_some_and(|slots| is_blocked(slots, run.task)) {
@@ -144,7 +146,7 @@ fn is_blocked(facts: &Facts<'_>, own: u64) -> bool {
     stuck.is_some_and(|stuck| stuck.root != Root::Sleeping(stuck.wait.task))
 }
 
-/// The waits of the test that the task `own` runs beside the tests `others`; `None` if one of its tasks runs or sleeps.
+/// The waits of the test whose task is `own`, ignoring the tests `others`; `None` if one of its tasks runs or sleeps.
 fn still(facts: &Facts<'_>, own: u64, others: &[&str]) -> Option<Waits> {
     let (trace, graph) = (facts.trace(), facts.wait_graph());
     let own = task_called(trace, own)?;
@@ -155,19 +157,19 @@ fn still(facts: &Facts<'_>, own: u64, others: &[&str]) -> Option<Waits> {
     trace.tasks().ids().filter(|task| *task == own || may_help(trace, *task, others)).map(since).collect()
 }
 
-/// Whether the task lives and may do something for a test: all may that work for none of the `others`, but daemons, which wait for work
-/// as long as the process lives.
+/// Whether the task is alive and could unblock a test. Any task could, except those of the tests `others` and daemons,
+/// which wait for work as long as the process lives.
 fn may_help(trace: &Trace, task: TaskId, others: &[&str]) -> bool {
     let life = trace.lifetime(task);
     let mut events = trace.task_events(task).iter().map(|event| trace.event(event)).peekable();
     let test = events.peek().and_then(|event| event.test()).map(|test| trace.tests().name(test));
     let is_others = test.is_some_and(|test| others.contains(&&*test));
-    // Of some there is no more than what they have made.
+    // Some tasks appear only through the objects that they declared, which does not show that they are alive.
     let lives = life.end.is_none() && events.any(|event| !event.kind().is_some_and(Kind::introduces));
     lives && !life.daemon && !is_others
 }
 
-/// Tells the story of `run`, and ends the process so that the harness cannot take it for a success.
+/// Prints the report on `run` and aborts the process, so that the harness cannot take it for a success.
 #[expect(clippy::disallowed_methods, reason = "whatever is called at an exit may wait for the test that hangs")]
 fn abort(run: &Run, stop: StopReason, why: &str, others: &Beside) -> ! {
     let reported = catch_unwind(AssertUnwindSafe(|| {
@@ -191,8 +193,8 @@ fn abort(run: &Run, stop: StopReason, why: &str, others: &Beside) -> ! {
     std::process::abort();
 }
 
-/// Writes to stderr itself, past the harness, which shows nothing of a test that has not ended, and past the lock that the program may
-/// hold on it.
+/// Writes directly to stderr. This bypasses the harness, which shows no output of an unfinished test, and the lock on
+/// stderr, which the program may hold.
 fn announce(text: &str) {
     #[cfg(unix)]
     let written = {
@@ -201,7 +203,7 @@ fn announce(text: &str) {
     };
     #[cfg(not(unix))]
     let written = io::stderr().write_all(text.as_bytes());
-    // If stderr is closed, there is nobody to tell.
+    // If stderr is closed, the error cannot be reported either.
     let _ = written;
 }
 
@@ -210,7 +212,7 @@ mod tests {
     use super::*;
     use crate::testing::trace_from_jsonl;
 
-    /// How the test of task 1 stands beside a test called `other`: the waiting tasks; nothing if it may move.
+    /// The waiting tasks of task 1's test, ignoring a test called `other`; `None` if the test can still make progress.
     fn stands(message: &str) -> Option<Vec<String>> {
         let trace = trace_from_jsonl(message);
         let lives = [Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: String::new() }];

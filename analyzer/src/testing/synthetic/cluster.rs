@@ -1,5 +1,7 @@
-//! A correct Raft in the shape of a recorded Go lab: a task per request and per handler, a lock per peer, bursts of
-//! traffic between sleeps, heartbeats, frequent elections, and one disconnected peer that falls behind in each term.
+//! Generates a benchmark trace of a correct Raft cluster that resembles a recorded Go lab.
+//!
+//! It has a task for each request and each handler, a lock for each peer, heartbeats, bursts of traffic between sleeps,
+//! and frequent elections. In each term, one peer is disconnected and falls behind.
 
 use peerscope_format::shape::Encoding;
 use peerscope_format::value::Value;

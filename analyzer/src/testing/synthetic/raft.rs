@@ -1,4 +1,5 @@
-//! A correct Raft that says all that its detectors ask for: votes, entries, what is durable, committed and applied.
+//! Generates a benchmark trace of a correct Raft cluster that records everything the Raft detectors use: votes, log
+//! entries, and what is persisted, committed and applied.
 
 use peerscope_format::shape::Encoding;
 use peerscope_format::value::Value;
@@ -7,7 +8,7 @@ use peerscope_format::wire::Image;
 
 use super::{Lab, PEERS};
 
-/// How many entries a leader takes in before the next one is elected.
+/// The number of entries that a leader appends before the next one is elected.
 const ENTRIES_A_TERM: u64 = 1_000;
 
 /// A trace of about `events` events: five peers that elect a leader every thousand entries, and store each of them.
@@ -74,7 +75,7 @@ impl Raft {
         self.emit(peer, "persist", &[("durable_term", self.lab.term), ("last_index", self.last)], &[]);
     }
 
-    /// The leader takes in an entry and brings it to all others.
+    /// The leader appends an entry and replicates it to all followers.
     fn replicate(&mut self) {
         let (leader, term) = (self.leader(), self.lab.term);
         self.last += 1;

@@ -1,5 +1,7 @@
-//! Tasks that share locks and variables and send each other messages, at random: nearly every lock comes from another task, so
-//! that nearly every edge tells its taker something new. No real program makes more work for an order.
+//! Generates benchmark traces of tasks that share locks and variables and exchange messages at random.
+//!
+//! They are a worst case for computing the happens-before order. Nearly every lock was last held by another task, so
+//! nearly every acquire adds ordering information. Real programs are cheaper.
 
 use peerscope_format::header::TraceHeader;
 use peerscope_format::shape::{Encoding, Field, Shape};
@@ -7,8 +9,8 @@ use peerscope_format::value::Value;
 use peerscope_format::varint::put_u64;
 use peerscope_format::wire::{Context, Image, ImageBuilder};
 
-/// A trace of about `events` events of so many tasks: turns of five events under a lock, one in eight a message instead, and
-/// one lock in eight with somebody who waits for it.
+/// A trace of about `events` events of `tasks` tasks. Each turn is five events around a lock or, one time in eight, a
+/// message. One lock hold in eight has a waiter.
 pub fn tasks(events: u64, tasks: u64) -> Image {
     let mut program = Program::new(tasks);
     while program.count < events {
@@ -17,9 +19,11 @@ pub fn tasks(events: u64, tasks: u64) -> Image {
     program.builder.finish()
 }
 
-/// A trace of about `events` events of so many tasks in which most things look as if they could go wrong. They have each variable by turns,
-/// without a lock around it: it goes to the next one with a message. One variable in sixteen does so by luck: the one lets a lock go that
-/// the next one takes. And they take locks two at a time, in any order, nearly always with another one in hand that keeps them apart.
+/// A trace of about `events` events of `tasks` tasks, with many patterns that look like races or deadlocks.
+///
+/// Tasks use each variable in turn without a lock, and pass it on with a message. One variable in sixteen is ordered
+/// only by luck, because the next task happens to acquire a lock that the previous one released. Tasks also take pairs
+/// of locks in either order, nearly always while holding a third lock that prevents a deadlock.
 pub fn owners(events: u64, tasks: u64) -> Image {
     let mut program = Program::new(tasks);
     let mut owners: Vec<usize> = (0..tasks as usize).collect();
@@ -116,7 +120,7 @@ impl Program {
 
     /// `task` changes a variable that is its own and gives it to another one.
     fn hand_over(&mut self, variable: usize, task: usize) -> usize {
-        // Those of the locks come first.
+        // The ids of the variables that locks protect come first.
         let (count, id) = (self.contexts.len(), [(self.seqs.len() + variable) as u64]);
         let next = (task + 1 + self.random(count - 1)) % count;
         self.event(task, Op::Read, &id);
@@ -134,7 +138,7 @@ impl Program {
         next
     }
 
-    /// Somebody takes two locks, one within the other, and nearly always the first of all locks around both.
+    /// A random task takes two nested locks, nearly always while holding lock 0.
     fn take_two(&mut self) {
         let count = self.contexts.len();
         let (task, one) = (self.random(count), 1 + self.random(count - 1));
@@ -147,14 +151,14 @@ impl Program {
         }
     }
 
-    /// Gives how often the lock has been taken.
+    /// Acquires the lock and returns the sequence number of the acquire.
     fn acquire(&mut self, task: usize, lock: usize) -> u64 {
         self.seqs[lock] += 1;
         self.event(task, Op::Acquire, &[lock as u64, self.seqs[lock]]);
         self.seqs[lock]
     }
 
-    /// `task` holds `lock` for a while, for which somebody may wait.
+    /// `task` holds `lock` for a while, during which the task `waits`, if any, waits for it.
     fn hold(&mut self, task: usize, lock: usize, waits: Option<usize>) {
         let (id, seq) = (lock as u64, self.acquire(task, lock));
         self.event(task, Op::Read, &[id]);

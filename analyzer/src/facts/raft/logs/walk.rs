@@ -22,7 +22,8 @@ struct Now {
     restoring: bool,
     /// The last index of the snapshot that this incarnation restored before its log.
     restored_snapshot: Option<u64>,
-    /// The last index of the snapshot that this incarnation installed. Discarding the log does not discard the snapshot.
+    /// The last index of the snapshot that this incarnation installed. Discarding the log does not discard the
+    /// snapshot.
     installed: u64,
     /// Whether an incarnation was seen before.
     lived: bool,

@@ -148,7 +148,8 @@ impl<'t, V: FnMut(&Step<'t>)> Replay<'t, V> {
 
     fn receive(&mut self, peer: PeerId, event: Event<'t>) {
         self.communicate(peer, event);
-        // A message that gets no reply is not a step: its end is unknown. Overlapping calls on one task cannot be told apart.
+        // A message that gets no reply is not a step: its end is unknown. Overlapping calls on one task cannot be told
+        // apart.
         let overlaps = self.handlers.remove(&(peer, event.line())).is_some_and(|(step, _)| is_call(&step));
         let key = key(event);
         let sent = key.and_then(|key| self.in_flight.remove(&key));

@@ -91,7 +91,8 @@ impl Writes {
     }
 }
 
-/// A handler from request to reply, a run of changes that one task makes outside a handler, or the send of a vote request.
+/// A handler from request to reply, a run of changes that one task makes outside a handler, or the send of a vote
+/// request.
 #[derive(Clone, Copy)]
 pub(crate) struct Step<'t> {
     pub(crate) peer: PeerId,

@@ -244,7 +244,8 @@ impl<'t> Walk<'t> {
         }
     }
 
-    /// Changes the mode of the line's own youngest hold of the lock; the hold goes on. A failed upgrade changes nothing.
+    /// Changes the mode of the line's own youngest hold of the lock, without ending it. A failed upgrade changes
+    /// nothing.
     fn change_mode(&mut self, event: Event<'_>) {
         let (id, outcome, mode, seq) = match event.body() {
             Body::LockUpgrade(body) => (body.lock, body.outcome, Mode::Exclusive, body.seq),

@@ -10,7 +10,8 @@ use rustc_hash::FxHashSet;
 use super::{Moment, Root, WaitGraph, flag};
 use crate::model::{Dense, EventId, TaskId, Trace};
 
-/// By process: whether something can run in it besides the tasks of `graph` that wait. Exact only where a wait depends on it.
+/// By process: whether something can run in it besides the tasks of `graph` that wait. Exact only where a wait depends
+/// on it.
 pub(super) fn awake(moment: &Moment<'_, '_>, graph: &WaitGraph) -> Vec<bool> {
     let trace = moment.facts.trace();
     let mut awake: Vec<bool> = moment.processes.iter().map(|process| process.has_exited || process.continues).collect();
@@ -34,8 +35,10 @@ pub(super) fn awake(moment: &Moment<'_, '_>, graph: &WaitGraph) -> Vec<bool> {
     awake
 }
 
-/// By process: an event since which everything that can run has completed several rounds of a timed loop. `None` if something has
-/// not: a task in one long sleep or in a read may well be a sender that has not sent yet.
+/// By process: an event since which every task that can run has completed several rounds of a timed loop.
+///
+/// The result is `None` if some task has not. A task in one long sleep, or in a read, may be a sender that has not sent
+/// yet.
 pub(super) fn only_tickers_since(moment: &Moment<'_, '_>, graph: &WaitGraph) -> Vec<Option<EventId>> {
     const ROUNDS: usize = 3;
     let trace = moment.facts.trace();

@@ -28,7 +28,8 @@ pub(crate) struct Causes {
     pub(crate) exhausted: Vec<(Vec<Wait>, Vec<EventId>)>,
     /// Hung waits on a semaphore or for a value, each with an earlier notification that found no waiter.
     pub(crate) missed: Vec<(Wait, EventId)>,
-    /// By process: a task that hangs for a specific reason. Tasks that wait for any other task may be waiting for this one.
+    /// By process: a task that hangs for a specific reason. Tasks that wait for any other task may be waiting for this
+    /// one.
     pub(crate) culprits: FxHashMap<SourceId, TaskId>,
 }
 

@@ -27,7 +27,8 @@ struct Search {
 }
 
 impl WaitGraph {
-    /// Returns which tasks can never continue, and in which processes something can run. Sets the roots of all other tasks.
+    /// Returns which tasks can never continue, and in which processes something can run. Sets the roots of all other
+    /// tasks.
     pub(super) fn find_helpless(&mut self, moment: &Moment<'_, '_>, waits: &[Wait]) -> (Vec<bool>, Vec<bool>) {
         let partners = Partners::new(moment, self, waits);
         let mut search = Search::new(moment, self, &partners);

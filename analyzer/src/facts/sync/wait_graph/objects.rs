@@ -86,8 +86,8 @@ impl Objects {
         given.is_external || (!is_asleep || awaits_more) && given.ends(moment, wait)
     }
 
-    /// The first wait in line for a resource that is free, and the event that freed it, if its task has been polled since
-    /// without taking it.
+    /// Finds a free resource that the first task in its queue has not taken, although that task has been polled since.
+    /// Returns the task's wait and the event that freed the resource.
     pub(super) fn unclaimed(&self, moment: &Moment<'_, '_>, on: WaitOn) -> Option<(Wait, EventId)> {
         let first = *self.first.get(&on).filter(|first| moment.schedule.asleep.contains(&first.task))?;
         let given = &self.given[&object(on)];
@@ -156,14 +156,15 @@ impl Objects {
         holds
     }
 
-    /// The last notification on a condition variable, or on a semaphore that serves as a signal, and the wake that followed it.
+    /// The last notification on a condition variable, or on a semaphore that serves as a signal, and the wake that
+    /// followed it.
     pub(super) fn last_signal(&self, on: WaitOn) -> Option<(EventId, EventId)> {
         let given = self.given.get(&on).filter(|given| !given.is_pool)?;
         given.last.zip(given.last_wake).filter(|(notify, wake)| notify < wake)
     }
 
-    /// The last signal, if it found no waiter and stored nothing: the release of a semaphore that serves as a signal, or a send on an
-    /// unbuffered channel that did not wait.
+    /// The last signal, if it found no waiter and stored nothing: the release of a semaphore that serves as a signal,
+    /// or a send on an unbuffered channel that did not wait.
     pub(super) fn unheard_notification(&self, on: WaitOn) -> Option<EventId> {
         self.given[&object(on)].unheard
     }
@@ -247,7 +248,8 @@ struct Given {
     /// Something outside the trace feeds it.
     is_external: bool,
     is_oneshot: bool,
-    /// The tasks that have tried to receive, and those that have sent or notified; of a group, those that are yet to finish.
+    /// The tasks that have tried to receive, and those that have sent or notified; of a group, those that are yet to
+    /// finish.
     users: [FxHashSet<Option<TaskId>>; 2],
     /// The sends whose values are still queued.
     unread: VecDeque<EventId>,

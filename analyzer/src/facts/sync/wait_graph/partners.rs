@@ -83,7 +83,8 @@ impl Partners {
     }
 }
 
-/// Whether it is a wait for input, which may come from many tasks, rather than for the reply to an unread or lost request.
+/// Whether it is a wait for input, which may come from many tasks, rather than for the reply to an unread or lost
+/// request.
 pub(super) fn wants_work(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
     matches!(wait.on, WaitOn::Channel { sends: false, .. } | WaitOn::Condition(_))
         && unread_request(moment, wait).is_none()
@@ -98,7 +99,8 @@ pub(super) fn is_settled(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
     is_quiet || moment.process(wait.task).has_exited && is_unshared(moment, wait)
 }
 
-/// The last thing that the task did before it began to receive, if that was a send: a request for which it expects a reply.
+/// The last thing that the task did before it began to receive, if that was a send: a request for which it expects a
+/// reply.
 pub(super) fn request(moment: &Moment<'_, '_>, wait: &Wait) -> Option<(WaitOn, EventId)> {
     let WaitOn::Channel { sends: false, .. } = wait.on else { return None };
     let mut before = back_from(moment.facts.trace(), wait.begin, wait.task).skip(1).take(CONTEXT);

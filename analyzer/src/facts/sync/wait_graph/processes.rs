@@ -15,7 +15,8 @@ use crate::facts::{Facts, Wait, WaitOn};
 use crate::model::{Dense, EventId, SourceId, TaskId};
 use crate::read::ProblemKind;
 
-/// A wait that has lasted this long is not just about to end. Duration alone never proves a hang; it settles doubts about one.
+/// A wait that has lasted this long is not merely about to end. Duration alone never proves a hang, but it can dismiss
+/// a doubt about one.
 pub(super) const LONG_NS: u64 = 1_000_000_000;
 
 /// One process at the moment of a graph. Times are those of the run.
@@ -125,8 +126,8 @@ impl Moment<'_, '_> {
         self.processes[event.source().index()].until.saturating_sub(event.ts()) >= LONG_NS
     }
 
-    /// Sets `awake` for each process with evidence of a waker that is not one of its tasks: an untracked thread, or without a census
-    /// a pending timer or requests from elsewhere.
+    /// Sets `awake` for each process that something other than its tasks may wake. The evidence is an untracked thread
+    /// in the census. Without a census, it is a pending timer or a request from another process.
     pub(super) fn note_outside_wakers(&self, awake: &mut [bool]) {
         let trace = self.facts.trace();
         let mut open = FxHashSet::default();

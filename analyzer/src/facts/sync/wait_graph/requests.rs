@@ -72,7 +72,8 @@ fn last_send<'t>(moment: &Moment<'_, 't>, wait: &Wait) -> Option<Event<'t>> {
     last.filter(|event| event.kind() == Some(ChanSent))
 }
 
-/// The cancelled wait of the task that `received` a request, if it then turned back to its queue, and whether the request is lost.
+/// Checks whether the task that `received` a request went back to its queue with the handling cancelled. Returns the
+/// wait at which it was cancelled, and whether the request is lost.
 fn cancellation(moment: &Moment<'_, '_>, received: Event<'_>) -> Option<(Wait, bool)> {
     let (trace, waits, queue) = (received.trace(), moment.facts.waits(), object_of(received));
     let own = trace.task_events(received.task()?);

@@ -32,7 +32,8 @@ pub(super) struct Schedule {
     pub(super) in_block_on: Vec<(TaskId, Wait)>,
     /// Polls that block their thread in untracked code: the thread and the task's wait.
     pub(super) stalled: Vec<(TaskId, Wait)>,
-    /// Waits that are over, such as expired timers, but whose futures are no longer polled; one per task, sorted by task.
+    /// Waits that are over, such as expired timers, but whose futures are no longer polled; one per task, sorted by
+    /// task.
     pub(super) expired: Vec<Wait>,
 }
 
@@ -48,7 +49,8 @@ struct Poll<'t> {
 }
 
 impl Schedule {
-    /// Finds the state of each task, and reduces `waits`, which are sorted by task, to those that decide whether it continues.
+    /// Finds the state of each task, and reduces `waits`, which are sorted by task, to those that decide whether it
+    /// continues.
     pub(super) fn of(moment: &Moment<'_, '_>, waits: &mut Vec<Wait>) -> Schedule {
         let (trace, mut schedule) = (moment.facts.trace(), Schedule::default());
         if trace.count_of(&[Kind::TaskPoll]) == 0 {
@@ -207,8 +209,8 @@ fn deadline(moment: &Moment<'_, '_>, wait: &Wait) -> Option<u64> {
     Some(begin.ts().saturating_add(after?))
 }
 
-/// Whether the task once waited through a combinator, and all its wakers now belong to waits outside of it. A combinator that is still
-/// polled keeps a waker.
+/// Whether the task once waited through a combinator, and all its wakers now belong to waits outside of it. A
+/// combinator that is still polled keeps a waker.
 fn has_abandoned_combinator(pend: Event<'_>) -> bool {
     let wakers = if let Body::TaskPend(body) = pend.body() { body.wakers } else { None };
     wakers.zip(pend.field::<u64>("direct")).is_some_and(|(wakers, direct)| wakers <= direct)
@@ -243,8 +245,8 @@ fn is_over(moment: &Moment<'_, '_>, wait: &Wait, given: &mut Option<FxHashMap<Wa
     ended.is_some_and(|ended| ended <= moment.now && moment.is_long_ago(ended))
 }
 
-/// Whether the task waits through a combinator that may hide untracked waits behind one waker. If its newest wait began outside of
-/// one, and it has no second waker, the combinator is no longer polled.
+/// Whether the task waits through a combinator that may hide untracked waits behind one waker. If its newest wait began
+/// outside of one, and it has no second waker, the combinator is no longer polled.
 fn is_nested(moment: &Moment<'_, '_>, first: &Wait, own: &[Wait], pend: Event<'_>) -> bool {
     let since = back_from(pend.trace(), moment.now, first.task).take_while(|event| event.id() > first.begin);
     let mut pends = since.filter(|event| event.kind() == Some(Kind::TaskPend));

@@ -51,7 +51,8 @@ pub(super) fn misdirected(moment: &Moment<'_, '_>, queue: &[Wait], is_only_hang:
     }
     let again = again.filter(|again| checks <= 1 && again.id() <= moment.now)?;
     let stranded: Vec<_> = queue.iter().copied().filter(|wait| wait.begin < notify && wait.task != woken).collect();
-    // Tasks that wait at one line may be interchangeable workers, of which the woken one did the job or lost it to a third.
+    // Tasks that wait at the same line may be interchangeable workers. The woken one may then have done the job, or
+    // lost it to a third.
     let is_expected =
         |wait: &Wait| wait.begin < notify || [Some(woken), trace.event(notify).task()].contains(&Some(wait.task));
     let differ = stranded.iter().any(|wait| trace.event(wait.begin).src() != again.src());
@@ -59,9 +60,11 @@ pub(super) fn misdirected(moment: &Moment<'_, '_>, queue: &[Wait], is_only_hang:
     (!stranded.is_empty() && is_evident).then_some(Misdirected { notify, wake, again: again.id(), stranded })
 }
 
-/// Whether the hung receive `wait` needed the signal that `send` dropped. Programs also drop signals on purpose, when the receiver is
-/// busy and will check again. So the sender must have held a lock after the receiver's last check under that lock; or, if the receiver
-/// took no lock, no other hang may be left to explain this one.
+/// Whether the hung receive `wait` needed the signal that `send` dropped.
+///
+/// Programs also drop signals on purpose, when the receiver is busy and will check again. The sender must therefore
+/// have held a lock after the receiver's last check under that lock. If the receiver took no lock, there must be no
+/// other hang that could explain this one.
 pub(super) fn is_missed(moment: &Moment<'_, '_>, wait: &Wait, send: EventId, is_only_hang: bool) -> bool {
     let (trace, holds) = (moment.facts.trace(), moment.facts.holds());
     let Some(sender) = trace.event(send).task().filter(|sender| *sender != wait.task && send < wait.begin) else {

@@ -19,7 +19,8 @@ pub(super) fn pool_of(trace: &Trace, task: TaskId) -> Option<(SourceId, u64)> {
     Some((spawn.source(), spawn.field("pool")?))
 }
 
-/// Async tasks that are due, where all workers are blocked. `blocked` has, by thread, the task that blocks it and its wait.
+/// The async tasks that are ready to run while all workers are blocked. `blocked` maps each thread to the task that
+/// blocks it and that task's wait.
 pub(super) fn of_workers(moment: &Moment<'_, '_>, blocked: &FxHashMap<TaskId, (TaskId, EventId)>) -> Vec<Stuck> {
     let trace = moment.facts.trace();
     let mut runtimes: BTreeMap<SourceId, (Vec<_>, Vec<_>)> = BTreeMap::new();
@@ -95,7 +96,8 @@ fn unstarted(moment: &Moment<'_, '_>) -> impl Iterator<Item = (TaskId, EventId)>
     tasks.filter_map(|task| Some((task, trace.lifetime(task).spawn?)))
 }
 
-/// Makes each task of `queue` wait for any of `threads`. In a long queue the later ones wait for the first, which keeps the graph linear.
+/// Makes each task of `queue` wait for any of `threads`. In a long queue the later ones wait for the first, which keeps
+/// the graph linear.
 fn queue_up(mut threads: Vec<(EventId, TaskId)>, mut queue: Vec<(EventId, TaskId)>) -> Vec<Stuck> {
     threads.sort();
     queue.sort();

@@ -89,7 +89,8 @@ impl<'t> Walk<'t, '_> {
         });
     }
 
-    /// Ends the oldest wait that is like `ended`. Sleeps have no identity, so one that began at the event's line is preferred.
+    /// Ends the oldest wait that is like `ended`. Sleeps have no identity, so one that began at the event's line is
+    /// preferred.
     fn end_first(&mut self, event: Event<'t>, task: TaskId, ended: WaitOn) {
         let (trace, found) = (self.trace, &mut self.found);
         let waits = &mut self.tasks[task].waits;
@@ -134,7 +135,8 @@ impl<'t> Walk<'t, '_> {
     }
 }
 
-/// Whether [`Walk::ended_by`] may find an end in an event of this kind, or it returns a call; the rest need not be decoded.
+/// Whether [`Walk::ended_by`] may find an end in an event of this kind, or it returns a call; the rest need not be
+/// decoded.
 fn ends_own(kind: Kind) -> bool {
     use Kind::{ChanReceived, ChanSent, CondWake, GroupPass, LockAcquire, RpcReturn, SemAcquire, SleepEnd, TaskJoined};
     matches!(

@@ -1,4 +1,5 @@
-//! Channels: sends, receives, and selects, which receive from whichever has something.
+//! Implements channel send, receive and select for the interpreter of generated test programs. Each operation records
+//! its trace events and its true happens-before edges.
 
 use super::Machine;
 
@@ -21,7 +22,7 @@ impl Machine<'_> {
         }
     }
 
-    /// One of them has something, or the time is up.
+    /// Completes the select: a channel is ready, or else the timer fires.
     pub(super) fn end_select(&mut self, task: usize) {
         let select = self.tasks[task].select.take();
         match (0..self.program.capacities.len()).find(|channel| self.has_something(*channel)) {
@@ -45,7 +46,7 @@ impl Machine<'_> {
             of.sent_after.push(self.tasks[task].last);
         }
         let seq = offer.unwrap_or(of.sent);
-        // Whose receive made room for it, if there was none to begin with.
+        // If the buffer had filled up, the send comes after the receive that freed its slot.
         let capacity = self.program.capacities[channel];
         let before = capacity.and_then(|capacity| (seq as usize).checked_sub(capacity + 1));
         let freed_slot = before.map(|before| of.received_at[before]);
@@ -57,7 +58,7 @@ impl Machine<'_> {
     pub(super) fn received(&mut self, task: usize, channel: usize, select: Option<u64>) {
         let select = select.map_or_else(String::new, |select| format!(",\"select\":{select}"));
         let of = self.channels.entry(channel).or_default();
-        // What nobody had taken when the channel was closed stays with its sender.
+        // On an unbuffered channel, a value that was not taken before the close is never delivered.
         if of.sent == of.received || of.closed && self.program.capacities[channel] == Some(0) {
             let closed_at = of.closed_at;
             self.hears(task, closed_at);

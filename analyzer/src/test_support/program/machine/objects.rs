@@ -1,4 +1,7 @@
-//! What the tasks of a program share, and how it stands.
+//! The state of the locks, condition variables, channels, wait groups and semaphores in the interpreter of generated
+//! test programs.
+//!
+//! Besides its current value, an object may keep the events that used it, from which happens-before edges are derived.
 
 use std::collections::VecDeque;
 
@@ -7,7 +10,7 @@ pub(super) struct Lock {
     pub(super) grants: u64,
     pub(super) readers: usize,
     pub(super) writer: bool,
-    /// Where the last writer released it, and the readers since.
+    /// The release by the last writer, and those by the readers since.
     pub(super) written: Option<usize>,
     pub(super) read: Vec<usize>,
 }

@@ -1,4 +1,5 @@
-//! What a peer makes of others' requests.
+//! The RequestVote, AppendEntries and InstallSnapshot handlers of the simulated Raft peer that tests use. They follow
+//! the Raft paper, except where a test injects a bug.
 
 use super::{Cause, Peer, Role, content};
 use crate::test_support::raft::Fault;
@@ -9,7 +10,7 @@ impl Peer {
     /// Handles a request and answers it.
     pub(in super::super) fn asked(&mut self, scene: &mut Scene, call: Call) {
         self.emit(scene, format_args!(r#""rpc.recv","from":{},{}"#, call.from, content(&call)));
-        // Some begin to wait anew with each later term, and are not wrong.
+        // Some implementations reset the election timer whenever they see a later term, which is legal.
         let is_news = call.term > self.state.term;
         let was_follower = self.role == Role::Follower;
         let is_older = call.term < self.state.term && scene.has(Fault::TermRegression);
@@ -70,7 +71,8 @@ impl Peer {
         is_granted
     }
 
-    /// Takes entries that follow `previous`. Says whether they fit, and up to where the log is the leader's; else where to try again.
+    /// Appends the entries that follow `previous`. Returns `true` and the last matching index, or `false` and the index
+    /// at which the leader should retry.
     fn append(&mut self, scene: &mut Scene, previous: (u64, u64), new: &[Entry], commit: u64) -> (bool, u64) {
         let (term, index) = previous;
         let log = &self.state.log;
@@ -78,7 +80,7 @@ impl Peer {
         let fits = index <= snapshot || log.term(index) == Some(term);
         let is_taken = fits || scene.has(Fault::LogDivergence) && index <= last;
         if !is_taken {
-            // It goes back a whole term at once (paper, end of 5.3).
+            // Back up a whole term at once (Raft paper, end of section 5.3).
             let is_same = |at: &u64| *at > snapshot + 1 && log.term(*at - 1) == log.term(index);
             let first = (1..=index).rev().find(|at| !is_same(at)).unwrap_or(1);
             return (false, if index > last { last + 1 } else { first });
@@ -101,7 +103,8 @@ impl Peer {
         (true, end)
     }
 
-    /// Puts a snapshot in the place of the log, unless that has it all. Says up to where the log is the leader's.
+    /// Replaces the log with a snapshot, unless the log already covers it. Returns the last index that matches the
+    /// leader's log.
     fn install(&mut self, scene: &mut Scene, snapshot: &Snapshot) -> u64 {
         let Snapshot { index, term, .. } = *snapshot;
         scene.truth.compares(self.id, self.state.term, index, (self.commit, self.commit), &self.state.log);
@@ -130,7 +133,7 @@ impl Peer {
     }
 }
 
-/// What an answer says.
+/// The fields of a reply, as JSON.
 pub(super) fn reply_fields(call: &Call, reply: &Reply) -> String {
     let (rpc, method, term, is_yes) = (call.id, call.ask.method(), reply.term, reply.is_yes);
     let rest = match call.ask {

@@ -1,4 +1,5 @@
-//! How a peer becomes leader, and what it does then.
+//! The candidate and leader logic of the simulated Raft peer that tests use: elections, replication, committing,
+//! membership changes and client requests. It follows the Raft paper, except where a test injects a bug.
 
 use super::answer::reply_fields;
 use super::{Cause, Peer, Role};
@@ -7,7 +8,7 @@ use crate::test_support::raft::log::{Config, Content, Entry, Request, What};
 use crate::test_support::raft::scene::{Ask, Call, Happening, Reply, Scene};
 
 impl Peer {
-    /// Stands for election.
+    /// Starts an election.
     pub(super) fn stand(&mut self, scene: &mut Scene) {
         self.state.term += 1;
         self.emit(scene, format_args!(r#""term""#));
@@ -47,7 +48,7 @@ impl Peer {
         self.reset_timer(scene, "", Cause::Reason);
     }
 
-    /// Puts an entry into its own log, and tells the others.
+    /// Appends an entry to the leader's log and replicates it.
     fn add(&mut self, scene: &mut Scene, content: Content) {
         let entry = Entry { term: self.state.term, content };
         self.write(scene, self.state.log.last() + 1, &[entry]);
@@ -78,7 +79,7 @@ impl Peer {
         self.call(scene, to, ask);
     }
 
-    /// An answer has come, or the time for it is over.
+    /// Handles a reply, or a timeout if `reply` is `None`.
     pub(in super::super) fn answered(&mut self, scene: &mut Scene, call: &Call, reply: Option<&Reply>) {
         if call.life != self.life || !self.open.remove(&call.id) {
             return;
@@ -116,7 +117,7 @@ impl Peer {
         self.emit(scene, format_args!(r#""reply.used","rpc":{},"purpose":"{purpose}""#, call.id));
     }
 
-    /// What the answer says of a follower's log.
+    /// Updates a follower's `nextIndex` and `matchIndex` from its reply.
     fn learn(&mut self, scene: &mut Scene, call: &Call, reply: &Reply) {
         let follower = call.to;
         let known = self.matched.get(&follower).copied().unwrap_or(0);
@@ -141,7 +142,7 @@ impl Peer {
         }
     }
 
-    /// Commits what enough have.
+    /// Commits the entries that a quorum has stored.
     pub(super) fn count_copies(&mut self, scene: &mut Scene) {
         let log = &self.state.log;
         let spared = usize::from(scene.has(Fault::CommitWithoutQuorum));
@@ -160,7 +161,7 @@ impl Peer {
         self.finish_change(scene);
     }
 
-    /// Goes on with a change of membership as soon as its last step is committed.
+    /// Continues a membership change once its last step is committed.
     fn finish_change(&mut self, scene: &mut Scene) {
         if self.is_changing() || self.role != Role::Leader {
             return;
@@ -173,7 +174,7 @@ impl Peer {
         }
     }
 
-    /// Whether a membership stands in the log that is not committed.
+    /// Whether the log has an uncommitted configuration entry.
     fn is_changing(&self) -> bool {
         let log = &self.state.log;
         let mut open = (self.commit + 1..=log.last()).filter_map(|index| log.entry(index));
@@ -190,7 +191,7 @@ impl Peer {
         can
     }
 
-    /// A client wants something.
+    /// Handles a client's request.
     pub(in super::super) fn wanted(&mut self, scene: &mut Scene, request: Request) {
         if self.role != Role::Leader {
             scene.later.push((1_000, Happening::Served { request, by: self.id, answer: None }));
