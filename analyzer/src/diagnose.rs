@@ -1,9 +1,14 @@
-//! Root cause analysis: starts at each failure and works back.
+//! Root cause analysis: explains a failed test with the findings (possible bugs) that the detectors reported.
 //!
-//! [`crate::course`] classifies the failure, [`stall`] and [`hang`] find what it waited for, and [`path`] decides which findings lie on
-//! its path. [`links`] connects findings to each other. If no finding is on the path, [`steps`] shows the path itself.
+//! A real run has several bugs, and most of them do not cause the failure. The analysis therefore starts at each
+//! failure and works backwards:
+//! - [`crate::course`] classifies the failure by its message.
+//! - [`stall`] and [`hang`] find what the test was waiting for.
+//! - [`links`] connects findings to each other as cause and effect.
+//! - [`path`] decides which findings concern the log entry, term, task or lock that failed.
+//! - [`steps`] lists the events that led to the failure if no finding explains it.
 //!
-//! Findings with the same peers, source lines and causes become one with a count.
+//! Finally, findings of one detector with the same peers, source lines and causes are merged into one with a count.
 
 mod explain;
 mod extent;
@@ -34,26 +39,26 @@ type Family = fn(&str) -> &'static str;
 pub struct Raised {
     /// The detector's name.
     pub detector: &'static str,
-    /// What it said.
+    /// The finding that the detector reported.
     pub finding: Finding,
 }
 
-/// Findings of one story.
+/// A group of equivalent findings, with links to the groups that caused it.
 #[derive(Clone, Debug)]
 pub struct Linked {
-    /// `detector/1`: the detector's name and the place among its findings, by deed.
+    /// An id such as `detector/1`: the detector's name and the group's number among that detector's groups.
     pub id: String,
     /// The detector's name.
     pub detector: &'static str,
-    /// The first of them that led to a failed test; otherwise the first.
+    /// The finding that represents the group: the first that led to a failed test, or else the first.
     pub finding: Finding,
-    /// How many there are.
+    /// The number of occurrences in the group.
     pub count: usize,
-    /// The places of its causes in the list, all smaller than its own.
+    /// The indexes of this group's causes in the list of groups. Causes always come earlier in the list.
     pub caused_by: Vec<usize>,
 }
 
-/// Links and groups `raised`.
+/// Links the detectors' findings to their causes, merges equivalent ones and puts the failed tests first.
 pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -> Vec<Linked> {
     noise::remove(facts, &mut raised, family);
     hang::blame_workers(facts, &mut raised);
@@ -62,8 +67,8 @@ pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -
         finding.peers.dedup();
     }
     // Findings are large: sort by a cached key first, which moves each only once.
-    raised.sort_by_cached_key(|raised| raised.finding.deed);
-    for tied in raised.chunk_by_mut(|one, other| one.finding.deed == other.finding.deed) {
+    raised.sort_by_cached_key(|raised| raised.finding.key_event());
+    for tied in raised.chunk_by_mut(|one, other| one.finding.key_event() == other.finding.key_event()) {
         tied.sort_by(|one, other| key(one).cmp(&key(other)));
     }
     let extents = Extents::new(facts, raised.len());
@@ -80,7 +85,7 @@ fn failures_first(trace: &Trace, linked: Vec<Linked>) -> Vec<Linked> {
     let tests: FxHashSet<_> = tests.map(Object::Task).collect();
     let is_failure = |Linked { detector, finding, .. }: &Linked| {
         *detector == TEST_FAILED
-            || finding.severity() == Severity::Error && finding.acts.iter().any(|it| tests.contains(it))
+            || finding.severity() == Severity::Error && finding.affects().iter().any(|it| tests.contains(it))
     };
     let failures: Vec<usize> = (0..linked.len()).filter(|place| is_failure(&linked[*place])).collect();
     if failures.is_empty() {
@@ -98,15 +103,15 @@ fn failures_first(trace: &Trace, linked: Vec<Linked>) -> Vec<Linked> {
 }
 
 fn key(raised: &Raised) -> (EventId, &'static str, &str) {
-    (raised.finding.deed, raised.detector, &raised.finding.title)
+    (raised.finding.key_event(), raised.detector, &raised.finding.title)
 }
 
-/// An order in which causes stand first; otherwise that of `starts`.
+/// Sorts the findings topologically, causes first, by a depth-first search from each of `starts` in turn.
 fn order(causes: &[Vec<usize>], starts: impl Iterator<Item = usize>) -> Vec<usize> {
     let mut order = Vec::with_capacity(causes.len());
     let mut done = vec![false; causes.len()];
     for start in starts {
-        // A place, and how many of its causes have been looked at.
+        // Each stack entry is the index of a finding and the number of its causes that have been visited.
         let mut open = vec![(start, 0)];
         while let Some((place, looked_at)) = open.last_mut() {
             let place = *place;
@@ -130,14 +135,14 @@ fn order(causes: &[Vec<usize>], starts: impl Iterator<Item = usize>) -> Vec<usiz
     order
 }
 
-/// What findings of one group have in common.
+/// The key by which findings are merged into one group.
 #[derive(PartialEq, Eq, Hash)]
 struct Group<'t> {
     detector: &'static str,
     test: Option<TestId>,
     cluster: Option<ClusterId>,
     peers: Vec<PeerId>,
-    story: Vec<Cow<'t, str>>,
+    signature: Vec<Cow<'t, str>>,
     caused_by: Vec<usize>,
 }
 
@@ -157,19 +162,19 @@ fn group(
     for &place in order {
         let Some(Raised { detector, finding }) = raised[place].take() else { continue };
         let mut caused_by: Vec<usize> = causes[place].iter().map(|&cause| group_of[cause]).collect();
-        // A failed test has a few causes, the best first.
+        // The causes of a failed test are already ranked, best first, so keep their order.
         if detector != TEST_FAILED {
             caused_by.sort();
         }
         let mut seen = FxHashSet::default();
         caused_by.retain(|cause| seen.insert(*cause));
-        let deed = trace.event(finding.deed);
+        let key_event = trace.event(finding.key_event());
         let group = Group {
             detector,
-            test: deed.test(),
-            cluster: deed.cluster(),
+            test: key_event.test(),
+            cluster: key_event.cluster(),
             peers: finding.peers.clone(),
-            story: story(trace, &finding),
+            signature: signature(trace, &finding),
             caused_by: caused_by.clone(),
         };
         let fresh = linked.len();
@@ -190,9 +195,10 @@ fn group(
     linked
 }
 
-/// What makes two findings of a detector the same: the source lines of their witnesses. Where a line is unknown, the
-/// title, which has the real names, keeps different stories apart.
-fn story<'t>(trace: &'t Trace, finding: &Finding) -> Vec<Cow<'t, str>> {
+/// Returns what two findings of a detector must share to be merged: their class and the source lines of their
+/// witnesses. If a line is unknown, the title is added. It names the objects involved, and so keeps different bugs
+/// apart.
+fn signature<'t>(trace: &'t Trace, finding: &Finding) -> Vec<Cow<'t, str>> {
     let mut lines = vec![finding.class.name().into()];
     let mut known = true;
     for witness in &finding.witnesses {
@@ -220,11 +226,11 @@ mod tests {
         {"ts":3,"task":1,"kind":"log","msg":"c","src":"a.rs:1"}
     "#;
 
-    fn raised(detector: &'static str, deed: u32, acts: &[u32], suffers: &[u32]) -> Raised {
-        let mut finding = Finding::new(Class::Happened, Nature::Violation, EventId(deed), detector, "fix");
-        finding.witness(EventId(deed), "seen");
+    fn raised(detector: &'static str, key_event: u32, acts: &[u32], suffers: &[u32]) -> Raised {
+        let mut finding = Finding::new(Class::Happened, Nature::Violation, EventId(key_event), detector, "fix");
+        finding.witness(EventId(key_event), "seen");
         finding.acts = acts.iter().map(|rpc| Object::Rpc(RpcId(*rpc))).collect();
-        finding.suffers = suffers.iter().map(|task| (Object::Rpc(RpcId(*task)), EventId(deed))).collect();
+        finding.suffers = suffers.iter().map(|task| (Object::Rpc(RpcId(*task)), EventId(key_event))).collect();
         Raised { detector, finding }
     }
 
@@ -265,13 +271,13 @@ mod tests {
     }
 
     #[test]
-    fn findings_of_one_deed_never_cause_each_other_in_a_circle() {
+    fn findings_of_one_event_never_cause_each_other_in_a_cycle() {
         let found = linked(vec![raised("b", 0, &[1], &[2]), raised("a", 0, &[2], &[1])]);
         assert_eq!(found, [row("a/1", 1, &[]), row("b/1", 1, &["a/1"])]);
     }
 
     #[test]
-    fn one_story_with_other_causes_is_another_finding() {
+    fn the_same_report_with_other_causes_is_another_finding() {
         let found = linked(vec![raised("x", 0, &[], &[]), raised("x", 2, &[], &[])]);
         assert_eq!(found, [row("x/1", 2, &[])], "the same line twice");
         let found = linked(vec![raised("x", 0, &[], &[]), raised("y", 1, &[5], &[]), raised("x", 2, &[], &[5])]);

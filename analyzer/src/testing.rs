@@ -1,5 +1,5 @@
-//! JSON Lines fixtures for testing detectors and, with the `testing` feature, a guard that runs the detectors on a test.
-//! Put `let _checked = checked();` on the test's first line.
+//! JSON Lines fixtures for testing detectors and, with the `testing` feature, a guard that runs the detectors on a
+//! test. Put `let _checked = checked();` on the test's first line.
 //!
 //! - **Parallel tests** are checked separately, each on its own threads, tasks and peers. Events from threads that were
 //!   not spawned through `peerscope` count only in findings that also involve the test's own events.
@@ -38,13 +38,13 @@ const HEADER: &str = "{\"peerscope\":1,\"unit\":\"ns\"}\n";
 pub fn trace_from_jsonl(jsonl: &str) -> Trace {
     let (trace, problems) = trace_and_problems(&[jsonl]);
     use read::ProblemKind::{CutOff, Lost, Unexpected};
-    // What `lost` events say has no place in the file.
-    let told = |problem: &&Problem| match problem.kind {
+    // A problem that a `lost` event reports has no file offset.
+    let is_expected = |problem: &&Problem| match problem.kind {
         CutOff | Lost => true,
         Unexpected => problem.offset.is_none(),
         _ => false,
     };
-    let wrong: Vec<_> = problems.iter().filter(|problem| !told(problem)).collect();
+    let wrong: Vec<_> = problems.iter().filter(|problem| !is_expected(problem)).collect();
     assert!(wrong.is_empty(), "invalid fixture: {wrong:?}");
     trace
 }
@@ -59,8 +59,8 @@ pub fn trace_and_problems(files: &[&str]) -> (Trace, Vec<Problem>) {
         let lines = file.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("//"));
         let body: String = lines.flat_map(|line| [line, "\n"]).collect();
         let text = if body.contains("\"peerscope\"") { body } else { format!("{HEADER}{body}") };
-        let (image, said) = json::read(&mut text.as_bytes()).expect("the fixture should be a valid trace");
-        problems.extend(said.into_iter().map(|problem| Problem {
+        let (image, notes) = json::read(&mut text.as_bytes()).expect("the fixture should be a valid trace");
+        problems.extend(notes.into_iter().map(|problem| Problem {
             source: None,
             kind: problem.kind.into(),
             offset: Some(problem.offset),

@@ -38,8 +38,8 @@
 //! ...
 //! ```
 //!
-//! The finding, `double-vote`, lists both votes with their source lines. To fix it, grant the vote only if `voted_for` is
-//! `None` or the same candidate. To run the check in every `cargo test`, use `peerscope_analyzer::testing::checked`.
+//! The finding, `double-vote`, lists both votes with their source lines. To fix it, grant the vote only if `voted_for`
+//! is `None` or the same candidate. To run the check in every `cargo test`, use `peerscope_analyzer::testing::checked`.
 //!
 //! Recording is off until you set `PEERSCOPE_TRACE` to a file path (`%p` expands to the process id, `%n` to the program
 //! name) or call [`Builder::start`]. `PEERSCOPE` filters events by topic, level and peer; see [`Builder::filter`].
@@ -69,7 +69,7 @@
 //! - **A full disk or truncated file** causes one warning on stderr, and the program continues. The recorder handles
 //!   `SIGBUS` in its own mappings and forwards any other. Threads that block this signal are not protected.
 
-// Without a recorder nobody asks for shapes, numbers and names; the compiler leaves them out of the program.
+// Without the `record` feature, the code for shapes, ids and names is unused, and the compiler removes it.
 #![cfg_attr(not(feature = "record"), allow(dead_code))]
 
 #[cfg_attr(not(feature = "record"), path = "clock_off.rs")]
@@ -132,8 +132,8 @@ pub use crate::recording::test_hooks as __beside;
 pub use crate::tracking::marks::mark_daemon;
 pub use crate::watchdog::{Watchdog, watchdog};
 
-/// Starts the recorder if the environment enables it, and installs a global subscriber that records `tracing` events. If you
-/// have your own subscriber, add [`layer`] to it instead.
+/// Starts the recorder if the environment enables it, and installs a global subscriber that records `tracing` events.
+/// If you have your own subscriber, add [`layer`] to it instead.
 ///
 /// # Errors
 /// If a global subscriber is already set. The recorder still works.

@@ -1,4 +1,4 @@
-//! Raft state changes and log entries in words.
+//! Formats Raft events and log entries as English phrases for bug reports, such as "peer 0 becomes follower in term 2".
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
@@ -8,7 +8,7 @@ use crate::facts::{Entry, Facts, Mark, Voted};
 use crate::model::{EventId, PeerId, Trace};
 
 /// The change in words: `peer 0 becomes follower in term 2`.
-pub(crate) fn tell(trace: &Trace, event: EventId) -> String {
+pub(crate) fn change_text(trace: &Trace, event: EventId) -> String {
     let words = Words(trace);
     let view = trace.event(event);
     let who = words.actor(event);

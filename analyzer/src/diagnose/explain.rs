@@ -1,4 +1,8 @@
-//! Connects each failed test to the findings on its path.
+//! Chooses the causes of each failed test among the findings that the detectors reported.
+//!
+//! Every earlier finding of the test is ranked by how directly it explains the failure, and only those of the best rank
+//! become causes. If none qualifies, the report says that the cause is unknown and lists the events that led to the
+//! failure.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
@@ -14,14 +18,23 @@ use crate::facts::trace::panics;
 use crate::facts::{Facts, PeerStates, STATE_KINDS};
 use crate::model::{EventId, PeerId, TestId};
 
-/// How many failures of one run get the analyses that take linear time each.
+/// How many failures of one run get the full analysis, which takes time linear in the trace for each.
+///
+/// Without a limit, a run with thousands of failures would take quadratic time. With a much lower one, an ordinary
+/// suite in which every test fails would lose its diagnoses. The exact value is a judgement.
 const MAX_FOLLOWED: usize = 64;
-/// How many of a test's latest findings are considered for each failure after those.
+/// How many of a test's latest findings are considered for each failure beyond [`MAX_FOLLOWED`], and how many equally
+/// good candidates are compared for any failure.
+///
+/// Each candidate costs a search through its causes, so a bug that recurs thousands of times needs a limit. A much
+/// lower limit would let the repeats of one finding crowd out the real cause. The exact value is a judgement.
 const MAX_SUSPECTS: usize = 64;
-/// A reply before the write does no harm unless its peer restarts.
+/// The detector whose findings are harmless unless the peer restarts later. Replying before persisting loses state only
+/// in a crash.
 const NEEDS_RESTART: &str = "answer-before-persist";
 
-/// Adds the causes of the failed tests to `causes`, or else their paths to their findings.
+/// Adds the causes of each failed test to `causes`. If a test has none, adds the events that led to the failure to its
+/// finding.
 pub(super) fn failed_tests(
     facts: &Facts<'_>,
     extents: &Extents<'_, '_>,
@@ -32,33 +45,33 @@ pub(super) fn failed_tests(
     let trace = facts.trace();
     let failed = raised.iter().enumerate().filter(|(_, it)| it.detector == TEST_FAILED);
     let failed: FxHashMap<EventId, usize> =
-        failed.filter_map(|(place, it)| Some((it.finding.suffers.first()?.1, place))).collect();
+        failed.filter_map(|(place, it)| Some((it.finding.affected_by().first()?.1, place))).collect();
     if failed.is_empty() {
         return;
     }
-    // Peers may name no test where only one runs.
+    // In a trace with only one test, events of peers may not name the test, so everything shares one key.
     let key = |test: Option<TestId>| test.filter(|_| trace.tests().len() > 1);
     let mut peers: FxHashMap<Option<TestId>, Vec<PeerId>> = FxHashMap::default();
     trace.peers().ids().for_each(|peer| peers.entry(key(trace.peers().scope(peer).test)).or_default().push(peer));
     let is_harmless = harmless(facts);
     let mut suspects: FxHashMap<Option<TestId>, Vec<usize>> = FxHashMap::default();
     for (place, it) in raised.iter().enumerate().filter(|(_, it)| it.detector != TEST_FAILED && !is_harmless(it)) {
-        suspects.entry(key(trace.event(it.finding.deed).test())).or_default().push(place);
+        suspects.entry(key(trace.event(it.finding.key_event()).test())).or_default().push(place);
     }
     let tasks: FxHashMap<_, _> =
         trace.events_of(&[Kind::TestBegin]).map(|begin| (begin.test(), begin.task())).collect();
     let (mut states, mut changes) = (PeerStates::new(trace), trace.events_of(STATE_KINDS).peekable());
     for (number, recorded) in facts.failures().iter().enumerate() {
         let Some(&place) = failed.get(&recorded.event) else { continue };
-        let test = trace.event(raised[place].finding.deed).test();
+        let test = trace.event(raised[place].finding.key_event()).test();
         let suspects = suspects.get(&key(test)).map_or(&[][..], Vec::as_slice);
         let suspects = &suspects[if number < MAX_FOLLOWED { 0 } else { suspects.len().saturating_sub(MAX_SUSPECTS) }..];
-        // The first panic of another task is the failure; the test only notices it.
+        // If another task panicked first, that panic is the real failure, and the test only noticed it.
         let crash = suspects.iter().copied().find(|it| {
             let Raised { detector, finding } = &raised[*it];
-            *detector == TASK_PANICKED && finding.severity() == Severity::Error && finding.deed <= recorded.event
+            *detector == TASK_PANICKED && finding.severity() == Severity::Error && finding.key_event() <= recorded.event
         });
-        let event = trace.event(crash.map_or(recorded.event, |crash| raised[crash].finding.deed));
+        let event = trace.event(crash.map_or(recorded.event, |crash| raised[crash].finding.key_event()));
         while let Some(change) = changes.next_if(|change| change.id() < event.id()) {
             states.update(change);
         }
@@ -89,7 +102,7 @@ pub(super) fn failed_tests(
     }
 }
 
-/// Makes the suspects that fit best the causes of `target`, the finding of the failure.
+/// Makes the best-fitting `suspects` the causes of `target`, the index of the finding that reports the failure.
 fn link(
     failure: &Failure<'_, '_>,
     extents: &Extents<'_, '_>,
@@ -104,10 +117,10 @@ fn link(
     for &place in suspects.iter().filter(|place| **place != target) {
         let Raised { detector, finding } = &raised[place];
         // Peers keep running while the test unwinds, so the last witness may come after the failure.
-        if finding.witnesses.first().map_or(finding.deed, |first| first.event) > failure.event.id() {
+        if finding.witnesses.first().map_or(finding.key_event(), |first| first.event) > failure.event.id() {
             continue;
         }
-        let (event, extent) = (trace.event(finding.deed), extents.of(place, finding));
+        let (event, extent) = (trace.event(finding.key_event()), extents.of(place, finding));
         let suspect = Suspect { finding, family: family(detector), event, extent };
         if let Some(fit) = path::fit(failure, extents, &suspect) {
             fits.push((fit, place));
@@ -117,7 +130,7 @@ fn link(
     let Some(best) = fits.iter().map(|(fit, _)| *fit).min() else { return };
     let best_fits = fits.iter().rev().filter(|(fit, _)| *fit == best).take(MAX_SUSPECTS);
     let chains = best_fits.map(|(_, place)| (ancestors(causes, [*place]), *place));
-    // The chain that starts earliest leads.
+    // Among equal fits, the one whose chain of causes starts earliest comes first.
     let mut chains: Vec<_> = chains
         .filter(|(chain, _)| !chain.contains(&target))
         .map(|(chain, place)| (chain.into_iter().min(), place))
@@ -128,7 +141,8 @@ fn link(
         let is_new = chosen.iter().all(|other| raised[*other].detector != raised[place].detector);
         chosen.extend(is_new.then_some(place));
     }
-    // A step that spoiled a result that the test checked is a better cause than any other of the same kind.
+    // Prefer a step that corrupted a result which the test checked to any other wrong step. These steps are found as
+    // causes of the findings that only report a wrong client history.
     let spoilers: Vec<usize> = restating.iter().take(MAX_CAUSES).flat_map(|place| causes[*place].clone()).collect();
     if best == Fit::Step && !spoilers.is_empty() {
         chosen.clear();
@@ -142,7 +156,8 @@ fn link(
     for &place in &chosen {
         // The failure confirms a suspected hang.
         let finding = &mut raised[place].finding;
-        if finding.class == Class::Suspected && finding.acts.iter().any(|object| matches!(object, Object::Task(_))) {
+        if finding.class == Class::Suspected && finding.affects().iter().any(|object| matches!(object, Object::Task(_)))
+        {
             finding.class = Class::Happened;
         }
     }
@@ -161,7 +176,7 @@ fn harmless(facts: &Facts<'_>) -> impl Fn(&Raised) -> bool {
         *last = scope.incarnation.max(*last);
     }
     move |Raised { detector, finding }| {
-        let reply = trace.event(finding.deed);
+        let reply = trace.event(finding.key_event());
         let restarts = last_starts.get(&reply.peer()) > Some(&reply.id())
             || last_incarnations.get(&reply.peer()) > Some(&reply.incarnation());
         *detector == NEEDS_RESTART && !restarts

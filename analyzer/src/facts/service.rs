@@ -1,4 +1,7 @@
-//! The service above Raft: each client request from its clerk to its reply, and what each replica did with each entry.
+//! Analyzes a service that is replicated with Raft, such as a key/value store.
+//!
+//! It follows each request from the client (the labs call it a clerk) to its reply, and records what each replica did
+//! with each log entry. From that it finds replicas that diverge, and snapshots that omit part of the state.
 
 mod comparison;
 mod replicas;
@@ -60,10 +63,10 @@ impl<'t> Service<'t> {
 
 /// Whether the service's own steps are recorded.
 pub(crate) fn has_steps(trace: &Trace) -> bool {
-    trace.can_say(Kind::Log, steps::FIELD)
+    trace.may_have_field(Kind::Log, steps::FIELD)
 }
 
 /// Whether client operations can be followed to the servers.
 pub(crate) fn has_requests(trace: &Trace) -> bool {
-    trace.can_say(Kind::OpCall, "op") && trace.can_say(Kind::RpcRecv, "rpc")
+    trace.may_have_field(Kind::OpCall, "op") && trace.may_have_field(Kind::RpcRecv, "rpc")
 }

@@ -1,4 +1,7 @@
-//! All events of a trace in their order.
+//! Iterators over the events of a trace, in trace order.
+//!
+//! [`Events`] yields all events, and [`EventsOf`] only those of selected kinds. Both decode the packed columns in
+//! batches, which is faster than looking up one event at a time.
 
 use super::packed::BLOCK;
 use super::present;
@@ -10,7 +13,7 @@ pub struct Events<'t> {
     trace: &'t Trace,
     next: usize,
     end: usize,
-    /// Up to which event the heads of a block have been read.
+    /// The end of the block that `scopes` and `shapes` currently hold.
     read: usize,
     scopes: [u64; BLOCK],
     shapes: [u64; BLOCK],
@@ -66,7 +69,7 @@ impl ExactSizeIterator for Events<'_> {}
 #[derive(Clone)]
 pub struct EventsOf<'t> {
     trace: &'t Trace,
-    /// By row of a shape: whether it is of one of the kinds.
+    /// For each shape, whether its events are yielded.
     wanted: Vec<bool>,
     /// The kinds of those shapes, a bit for each.
     kinds: u128,
@@ -79,7 +82,7 @@ pub struct EventsOf<'t> {
     taken: usize,
 }
 
-/// From so many events of a block on, it takes less time to read all their heads at once than one by one.
+/// If a block has at least this many wanted events, decoding the whole block is faster than decoding each of them.
 const MANY: u32 = 5;
 /// How many events are read ahead. Sparse events miss the CPU's cache, and the misses of a batch overlap.
 const AHEAD: usize = 48;
@@ -122,7 +125,7 @@ impl<'t> EventsOf<'t> {
     /// Reads the next events of the wanted kinds, whatever their shapes.
     fn read_batch(&mut self) {
         let (trace, mut scopes, mut shapes) = (self.trace, [0; BLOCK], [0; BLOCK]);
-        // The positions in `ahead` of the events whose heads are still to be read.
+        // The positions in `ahead` of the events whose scope and shape are still to be read.
         let (mut sparse, mut sparse_count) = ([0_u8; AHEAD + MANY as usize], 0);
         while self.ahead.len() < AHEAD {
             let Some((block, found)) = trace.present.next_with(self.next, self.kinds) else {
@@ -181,21 +184,21 @@ mod tests {
             let kind = |ts: usize| if ts * ts % 5 == 1 { "role" } else { "log" };
             let line = |ts| format!("{{\"ts\":{ts},\"task\":{},\"kind\":\"{}\"}}\n", ts % 3, kind(ts));
             let trace = trace_from_jsonl(&(0..count).map(line).collect::<String>());
-            let told = |event: super::Event<'_>| (event.id(), event.ts(), event.task(), event.kind());
-            let all: Vec<_> = (0..count as u32).map(|id| told(trace.event(super::EventId(id)))).collect();
-            assert!(trace.events().map(told).eq(all.iter().copied()));
-            assert!(trace.events().rev().map(told).eq(all.iter().rev().copied()));
+            let actual = |event: super::Event<'_>| (event.id(), event.ts(), event.task(), event.kind());
+            let all: Vec<_> = (0..count as u32).map(|id| actual(trace.event(super::EventId(id)))).collect();
+            assert!(trace.events().map(actual).eq(all.iter().copied()));
+            assert!(trace.events().rev().map(actual).eq(all.iter().rev().copied()));
             let mut ends = trace.events();
             let both: Vec<_> = std::iter::from_fn(|| Some([ends.next()?, ends.next_back()?])).flatten().collect();
             assert_eq!(both.len(), count / 2 * 2);
             let roles = all.iter().copied().filter(|(.., kind)| *kind == Some(Kind::Role));
-            assert!(trace.events_of(&[Kind::Role, Kind::Vote]).map(told).eq(roles));
+            assert!(trace.events_of(&[Kind::Role, Kind::Vote]).map(actual).eq(roles));
             assert_eq!(trace.events_of(&[Kind::Vote]).count(), 0);
         }
     }
 
     #[test]
-    fn events_come_by_what_they_say() {
+    fn events_are_selected_by_their_fields() {
         let trace = trace_from_jsonl(
             r#"
             {"ts":1,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
@@ -203,7 +206,8 @@ mod tests {
             {"ts":3,"task":2,"kind":"sem.acquire","sem":1,"outcome":"busy"}
             "#,
         );
-        let said: Vec<_> = trace.events_saying(&[Kind::LockAcquire], "outcome").map(|event| event.ts()).collect();
-        assert_eq!(said, [2]);
+        let recorded: Vec<_> =
+            trace.events_with_field(&[Kind::LockAcquire], "outcome").map(|event| event.ts()).collect();
+        assert_eq!(recorded, [2]);
     }
 }

@@ -1,4 +1,6 @@
-//! Decodes chunks on a second thread, in batches that fit the CPU cache.
+//! Decodes the event records of a trace file, which are stored in blocks called chunks.
+//!
+//! Decoding runs on a second thread, and passes the events to the caller in batches that fit the CPU cache.
 
 use std::sync::mpsc;
 
@@ -13,18 +15,18 @@ const BATCH: usize = 4096;
 /// How many decoded batches may wait for the consumer.
 const BATCHES_AHEAD: usize = 4;
 
-/// What is the same for all chunks of an image.
+/// The state for decoding all chunks of one file.
 pub(super) struct Decoder<'i> {
-    /// What its ticks are.
+    /// Converts the file's ticks to ns.
     pub(super) clock: Clock,
-    /// What its records refer to.
+    /// The definitions that the file's records refer to.
     pub(super) tables: &'i Tables,
-    /// By id: the row of each shape in the draft, if it got one.
+    /// For each shape id, its row in the draft, if it has one.
     pub(super) shapes: Vec<Option<u32>>,
     /// Whether a chunk may become several batches. Chunks that overlap in time are merged whole.
     pub(super) splits: bool,
-    /// How many more events the trace can number.
-    pub(super) room: usize,
+    /// How many more events fit in the trace.
+    pub(super) remaining_capacity: usize,
     /// The offsets at which the file is known to be truncated.
     pub(super) cuts: Vec<u64>,
 }
@@ -34,19 +36,19 @@ pub(super) struct Decoder<'i> {
 pub(super) struct Decoded {
     /// Its events.
     pub(super) part: Part,
-    /// Whose they are, in turn.
+    /// The contexts of its events, run-length encoded.
     pub(super) runs: Vec<Run>,
-    /// Where in the chunk it can be read no further, and why.
+    /// The position and cause of an error that ended the decoding of the chunk.
     pub(super) broken: Option<Problem>,
     /// How many bytes of the chunk it covers.
     pub(super) bytes: usize,
-    /// Whether it says that the process ended.
+    /// Whether it contains a `process.end` event.
     pub(super) ended: bool,
 }
 
-/// Events that follow one another and have the same head.
+/// Consecutive events with the same context, task and term.
 pub(super) struct Run {
-    /// Whose, an id in the image's tables.
+    /// The id of their context in the image's tables.
     pub(super) context: Option<u32>,
     /// The task, where the context does not name it.
     pub(super) task: Option<u64>,
@@ -56,8 +58,8 @@ pub(super) struct Run {
     pub(super) count: usize,
 }
 
-/// What is said of a chunk whose further events the trace has no numbers for.
-const NO_ROOM: &str = "the trace has too many events or event layouts";
+/// The error for a chunk whose remaining events do not fit in the trace.
+const TOO_MANY_EVENTS: &str = "the trace has too many events or event layouts";
 
 impl Decoder<'_> {
     /// Passes the batches of `chunks` to `take` in order, each with the index of its chunk, until it returns `false`.
@@ -76,7 +78,7 @@ impl Decoder<'_> {
     /// Returns `false` as soon as `send` does. `ends` says by shape id whether it is a `process.end`.
     fn chunk(&mut self, chunk: &EventChunk, ends: &[bool], send: &dyn Fn(Decoded) -> bool) -> bool {
         let capacity = chunk.payload.len().min(8 * BATCH);
-        let empty = || Decoded { part: Part::with_room(capacity), ..Decoded::default() };
+        let empty = || Decoded { part: Part::with_capacity(capacity), ..Decoded::default() };
         let (mut batch, mut start) = (empty(), 0);
         let mut records = Records::new(&chunk.payload, chunk.base_ticks, self.tables);
         let broken = loop {
@@ -96,10 +98,10 @@ impl Decoder<'_> {
                 Some(Ok(record)) => record,
             };
             batch.ended |= ends.get(record.shape as usize) == Some(&true);
-            let (Some(Some(shape)), 1..) = (self.shapes.get(record.shape as usize), self.room) else {
-                break Some(corrupt(chunk, at, NO_ROOM));
+            let (Some(Some(shape)), 1..) = (self.shapes.get(record.shape as usize), self.remaining_capacity) else {
+                break Some(corrupt(chunk, at, TOO_MANY_EVENTS));
             };
-            self.room -= 1;
+            self.remaining_capacity -= 1;
             let values = &chunk.payload[record.values.clone()];
             batch.part.push(self.clock.ns(record.ticks), record.simulated, *shape, values);
             batch.note_head(&record);
@@ -118,7 +120,7 @@ impl Decoded {
     }
 }
 
-/// That a chunk cannot be read from `at` on.
+/// Reports that `chunk` is unreadable from offset `at` on.
 pub(super) fn corrupt(chunk: &EventChunk, at: usize, why: &str) -> Problem {
     let left = chunk.payload.len() - at;
     let detail = format!("{why}; skipped the last {left} bytes of an event chunk");
@@ -133,10 +135,17 @@ mod tests {
     use crate::testing::synthetic::lab;
 
     /// The first `wanted` batches.
-    fn decode(image: &Image, splits: bool, room: usize, wanted: usize) -> Vec<(usize, Decoded)> {
+    fn decode(image: &Image, splits: bool, remaining_capacity: usize, wanted: usize) -> Vec<(usize, Decoded)> {
         let shapes = (0..image.tables.shapes.len() as u32).map(Some).collect();
         let mut batches = Vec::new();
-        let decoder = Decoder { clock: image.clock(), tables: &image.tables, shapes, splits, room, cuts: Vec::new() };
+        let decoder = Decoder {
+            clock: image.clock(),
+            tables: &image.tables,
+            shapes,
+            splits,
+            remaining_capacity,
+            cuts: Vec::new(),
+        };
         decoder.each(image.chunks.clone(), |index, batch| {
             batches.push((index, batch));
             batches.len() < wanted
@@ -174,6 +183,6 @@ mod tests {
         assert_eq!(decode(&image, true, image.records(chunk).count(), 1)[0].1.broken, None);
         let (_, batch) = decode(&image, true, 7, 1).remove(0);
         let end = image.records(chunk).nth(6).expect("a record").expect("a valid record").values.end;
-        assert_eq!((batch.part.len(), batch.broken), (7, Some(corrupt(chunk, end, NO_ROOM))));
+        assert_eq!((batch.part.len(), batch.broken), (7, Some(corrupt(chunk, end, TOO_MANY_EVENTS))));
     }
 }

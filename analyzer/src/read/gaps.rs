@@ -1,4 +1,7 @@
-//! What the events themselves say about the trace: that something is missing, or that this version does not know them.
+//! Reports two gaps in what can be checked: events that the recorder lost, and event kinds that this version does not
+//! know.
+//!
+//! A recorder marks a loss with a `lost` event, which becomes a problem here. An unknown kind only becomes a note.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +10,11 @@ use peerscope_format::vocabulary::{Body, Kind};
 use super::{Problem, ProblemKind};
 use crate::model::{SourceId, Trace};
 
-/// So many reasons or kinds are told one by one; the others are counted.
-const MAX_TOLD: usize = 20;
+/// How many reasons or kinds are listed individually. The rest are only counted.
+const MAX_SHOWN: usize = 20;
 
-/// What `lost` events say is missing. One that says that 0 events are marks what was kept and is in doubt.
+/// Summarizes the `lost` events by file and reason. A `lost` event with a count of 0 marks data that was kept but is
+/// unreliable.
 pub(super) fn lost(trace: &Trace) -> Vec<Problem> {
     let mut reasons: Vec<(Reason<'_>, Loss)> = Vec::new();
     let mut more = 0_u64;
@@ -20,7 +24,7 @@ pub(super) fn lost(trace: &Trace) -> Vec<Problem> {
         let known = reasons.iter().position(|(other, _)| *other == reason);
         let place = match known {
             Some(place) => place,
-            None if reasons.len() < MAX_TOLD => {
+            None if reasons.len() < MAX_SHOWN => {
                 reasons.push((reason, Loss::default()));
                 reasons.len() - 1
             }
@@ -48,7 +52,7 @@ pub(super) fn lost(trace: &Trace) -> Vec<Problem> {
     problems
 }
 
-/// Where, why, and whether only in doubt.
+/// The file, the reason, and whether the data is only unreliable rather than missing.
 type Reason<'t> = (SourceId, &'t str, bool);
 
 #[derive(Default)]
@@ -76,17 +80,17 @@ impl Loss {
     }
 }
 
-/// A note for each kind that the vocabulary does not know. That is no problem: other kinds may be there on purpose. But a
-/// misspelt one is judged by nobody.
+/// Returns a note for each kind that is not in the vocabulary. This is not a problem, because custom kinds are allowed.
+/// But no detector checks a misspelled kind, so the user should know.
 pub(super) fn unknown_kinds(trace: &Trace) -> Vec<String> {
     let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
     for event in trace.events().filter(|event| event.kind().is_none()) {
         *kinds.entry(event.kind_name()).or_default() += 1;
     }
-    let told = kinds.iter().take(MAX_TOLD).map(|(kind, count)| {
+    let shown = kinds.iter().take(MAX_SHOWN).map(|(kind, count)| {
         let (events, them) = if *count == 1 { ("event", "it is") } else { ("events", "they are") };
         format!("unknown event kind `{kind}` ({count} {events}); {them} shown but not checked")
     });
-    let more = kinds.len().saturating_sub(MAX_TOLD);
-    told.chain((more > 0).then(|| format!("{more} more kinds are unknown"))).collect()
+    let more = kinds.len().saturating_sub(MAX_SHOWN);
+    shown.chain((more > 0).then(|| format!("{more} more kinds are unknown"))).collect()
 }

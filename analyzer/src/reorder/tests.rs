@@ -1,6 +1,9 @@
-//! Each prediction about a random program is brought about: the machine runs the program by the finding's schedule.
+//! Tests that predicted deadlocks are real.
+//!
+//! An interpreter runs random programs, and the detectors predict deadlocks from the traces. Each program is then run
+//! again with the finding's schedule, and must hang.
 
-mod circles;
+mod cycles;
 mod races;
 mod reference;
 
@@ -19,33 +22,34 @@ use crate::test_support::program::{
 };
 use crate::testing::trace_from_jsonl;
 
-/// The machine's number of the task of an event.
+/// The interpreter's number for the task of `event`.
 fn task(event: Event<'_>) -> usize {
     let id = event.task().map(|task| event.trace().tasks().id(task).to_string());
     id.and_then(|id| id.parse().ok()).expect("the machine numbers its tasks")
 }
 
-/// Whoever takes a step in the schedule, one after the other. The machine counts its events from 0 in their times.
-fn steps(trace: &Trace, run: &Run, schedule: &[EventId], circle: &BTreeSet<usize>) -> VecDeque<usize> {
+/// Converts a finding's schedule to the sequence of tasks that take a step. The interpreter uses each event's index as
+/// its timestamp.
+fn steps(trace: &Trace, run: &Run, schedule: &[EventId], cycle: &BTreeSet<usize>) -> VecDeque<usize> {
     let last = |wanted: usize| {
         let last = schedule.iter().map(|event| trace.event(*event)).find(|event| task(*event) == wanted);
         last.map_or(0, |event| event.ts() as usize + 1)
     };
-    // The story begins with the header's line.
+    // The first line of the trace is its header.
     let ends: Vec<usize> = run.steps.iter().map(|lines| lines - 1).collect();
     let begin = |step: usize| step.checked_sub(1).map_or(0, |before| ends[before]);
-    let lines: Vec<&str> = run.story.lines().collect();
-    // Of a deed of several lines the last ones may stand behind the schedule, unless a lock is taken there. Those of the circle ask there
-    // for the next lock.
+    let lines: Vec<&str> = run.jsonl.lines().collect();
+    // A step that records several events may extend past the schedule, unless the excess acquires a lock. For the tasks
+    // of the cycle, the excess is the request for their next lock.
     let is_kept = |step: usize| {
         let (by, writes) = (run.by[step], begin(step) < ends[step]);
         let takes = || (last(by)..ends[step]).any(|event| lines[event + 1].contains(r#""lock.acquire""#));
-        writes && if circle.contains(&by) { ends[step] <= last(by) } else { begin(step) < last(by) && !takes() }
+        writes && if cycle.contains(&by) { ends[step] <= last(by) } else { begin(step) < last(by) && !takes() }
     };
     // A step that writes nothing belongs to the next of its task that does.
     let goes_on = |step: usize| (step..run.by.len()).any(|later| run.by[later] == run.by[step] && is_kept(later));
-    // Whoever waited for a lock may find it free now, which must not be before his turn: he asks for it when he had it. Who did not get
-    // it has to wait as he did.
+    // A task that waited for a lock could now find it free and take it too early, so it requests the lock only when it
+    // originally acquired it. A task that never got the lock waits as before.
     let waits = |step: usize| {
         let own = format!(r#""task":{},"#, run.by[step]);
         let mut later = lines[ends[step] + 1..].iter().filter(|line| line.contains(&own));
@@ -55,14 +59,15 @@ fn steps(trace: &Trace, run: &Run, schedule: &[EventId], circle: &BTreeSet<usize
     (0..run.by.len()).filter(|step| goes_on(*step) && !waits(*step)).map(|step| run.by[step]).collect()
 }
 
-/// Runs the program by the schedule; then those of the circle go on, and only when they cannot, all others. Gives who hangs in the end.
-fn replay(program: &Program, mut steps: VecDeque<usize>, circle: &BTreeSet<usize>) -> (BTreeSet<usize>, String) {
+/// Runs `program` by the schedule `steps`. After that, the tasks of `cycle` run first, and others only if those are
+/// blocked. Returns the tasks that hang at the end, and the trace.
+fn replay(program: &Program, mut steps: VecDeque<usize>, cycle: &BTreeSet<usize>) -> (BTreeSet<usize>, String) {
     let run = run_by(program, |ready| {
         let planned = steps.pop_front().filter(|task| ready.contains(task));
-        let of_circle = || ready.iter().copied().find(|task| circle.contains(task));
-        planned.or_else(of_circle).unwrap_or(ready[0])
+        let in_cycle = || ready.iter().copied().find(|task| cycle.contains(task));
+        planned.or_else(in_cycle).unwrap_or(ready[0])
     });
-    (run.blocked.into_iter().collect(), run.story)
+    (run.blocked.into_iter().collect(), run.jsonl)
 }
 
 fn predicted(detector: &str, trace: &Trace) -> Vec<Finding> {
@@ -72,20 +77,20 @@ fn predicted(detector: &str, trace: &Trace) -> Vec<Finding> {
     outcome.findings.into_iter().filter(|finding| finding.class == Class::Predicted).collect()
 }
 
-/// What the detector predicts of such programs happens when they are run by its schedules.
+/// Asserts that every deadlock that `detector` predicts for `programs` occurs under the predicted schedule.
 fn is_brought_about(detector: &str, programs: &impl Strategy<Value = Program>) {
     let mut runner = TestRunner::deterministic();
     let mut brought_about = 0;
     for _ in 0..4_000 {
         let (program, schedule) = (programs, schedules()).new_tree(&mut runner).expect("there are programs").current();
         let run = run_scheduled(&program, &schedule);
-        let trace = trace_from_jsonl(&run.story);
+        let trace = trace_from_jsonl(&run.jsonl);
         for finding in predicted(detector, &trace) {
-            let circle: BTreeSet<usize> =
+            let cycle: BTreeSet<usize> =
                 finding.witnesses.iter().map(|witness| task(trace.event(witness.event))).collect();
-            let (hang, replayed) = replay(&program, steps(&trace, &run, &finding.schedule, &circle), &circle);
-            let stories = || format!("{:#?}\n{}\nreplayed:\n{replayed}", finding.witnesses, run.story);
-            assert!(hang.is_superset(&circle), "{}: {hang:?} hang\n{}", finding.title, stories());
+            let (hang, replayed) = replay(&program, steps(&trace, &run, &finding.schedule, &cycle), &cycle);
+            let traces = || format!("{:#?}\n{}\nreplayed:\n{replayed}", finding.witnesses, run.jsonl);
+            assert!(hang.is_superset(&cycle), "{}: {hang:?} hang\n{}", finding.title, traces());
             brought_about += 1;
         }
     }
@@ -99,6 +104,6 @@ fn tasks_that_take_locks_in_opposite_orders_can_hang() {
 }
 
 #[test]
-fn tasks_that_talk_with_a_lock_in_hand_can_hang() {
+fn tasks_that_communicate_while_holding_a_lock_can_hang() {
     is_brought_about("lock-held-across-channel", &talking_programs());
 }

@@ -1,4 +1,6 @@
-//! From a verdict to a report: looks up names, phases and source lines.
+//! Runs the detectors and turns their results into a report that no longer needs the trace.
+//!
+//! It resolves ids to names, finds the test phase of each finding, and quotes the source lines of its events.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
@@ -79,11 +81,11 @@ fn finding(
     linked: Linked,
 ) -> FindingNote {
     let Linked { id, detector, finding, count, caused_by } = linked;
-    let deed = trace.event(finding.deed);
+    let key_event = trace.event(finding.key_event());
     let severity = finding.severity();
-    let begun = phases.partition_point(|(begin, ..)| *begin <= finding.deed);
+    let begun = phases.partition_point(|(begin, ..)| *begin <= finding.key_event());
     // A peer's own events may name no test where only one runs.
-    let ours = |test: Option<TestId>| test.is_none() || deed.test().is_none() || test == deed.test();
+    let ours = |test: Option<TestId>| test.is_none() || key_event.test().is_none() || test == key_event.test();
     let phase = phases[..begun].iter().rev().find(|(_, test, _)| ours(*test)).map(|(.., name)| (*name).to_owned());
     FindingNote {
         id,
@@ -92,14 +94,14 @@ fn finding(
         severity,
         title: finding.title,
         count,
-        test: deed.test().map(|test| trace.tests().name(test).into_owned()),
-        cluster: deed.cluster().map(|cluster| trace.clusters().id(cluster).to_string()),
+        test: key_event.test().map(|test| trace.tests().name(test).into_owned()),
+        cluster: key_event.cluster().map(|cluster| trace.clusters().id(cluster).to_string()),
         peers: ids(trace, &finding.peers),
         term: finding.term.map(|term| term.0),
         phase,
-        ts: deed.ts(),
-        sim: deed.sim(),
-        witnesses: finding.witnesses.into_iter().map(|seen| witness(trace, excerpts, seen, finding.deed)).collect(),
+        ts: key_event.ts(),
+        sim: key_event.sim(),
+        witnesses: finding.witnesses.into_iter().map(|seen| witness(trace, excerpts, seen, key_event.id())).collect(),
         caused_by: caused_by.into_iter().map(|cause| names[cause].clone()).collect(),
         fix: finding.fix,
         schedule: finding.schedule.iter().map(|event| event.0).collect(),
@@ -128,7 +130,8 @@ fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness, responsible
     }
 }
 
-/// Omits the missing end of each Go process that its tester killed on purpose. Go's recorder has no buffer, so nothing is lost.
+/// Omits the missing end of each Go process that its tester killed on purpose. Go's recorder has no buffer, so nothing
+/// is lost.
 #[doc(hidden)]
 pub fn unexpected_problems<'p>(trace: &Trace, problems: &'p [Problem]) -> Vec<&'p Problem> {
     let killed = killed_processes(trace);
@@ -136,7 +139,7 @@ pub fn unexpected_problems<'p>(trace: &Trace, problems: &'p [Problem]) -> Vec<&'
     problems.iter().filter(|it| it.kind != ProblemKind::CutOff || !it.source.is_some_and(is_whole)).collect()
 }
 
-/// What there is to say of each file.
+/// Summarizes each trace file: its size, clock correction and problems.
 pub(super) fn traces(trace: &Trace, problems: &[Problem]) -> Vec<TraceNote> {
     let note = |source: &Source| TraceNote {
         path: source.name.clone(),

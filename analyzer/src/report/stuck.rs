@@ -1,7 +1,9 @@
-//! Every unfinished task: where it is, since when, what it waits for, who holds that, and what it holds itself.
+//! The report of `peerscope stuck`: the tasks that are unfinished at one moment of a trace. For each, it shows the
+//! source line, what it waits for and since when, which task holds that, and which locks it holds itself.
 //!
-//! The text has each circle once, as a block of its own, then those who wait behind it; then the other roots with all who
-//! wait behind them; then who waits for nothing. Each task has one line: its next hop. The JSON form has whole chains.
+//! The text lists each deadlock cycle once, followed by the tasks that it blocks. The other waiting tasks follow,
+//! grouped by the root of their wait chain, and then the tasks that are not waiting. The text shows only the next step
+//! of each chain, while the JSON has whole chains.
 
 mod blocks;
 mod goroutines;
@@ -17,7 +19,7 @@ use serde::{Serialize, Serializer};
 
 use self::blocks::{Block, blocks, fold};
 use self::goroutines::Dump;
-use self::helpers::LastDeeds;
+use self::helpers::LastWakers;
 pub use self::stalls::Stalls;
 use std::collections::BTreeSet;
 
@@ -33,11 +35,11 @@ use crate::read::{Problem, ProblemKind};
 use crate::text::duration::{self, timestamp};
 use crate::text::{count, enumerate};
 
-/// Where lines of text are broken, unless somebody knows better.
+/// The default width of the text, in characters.
 pub const WIDTH: usize = 120;
-/// How many tasks of one block of text are told; the rest is counted.
+/// The maximum number of tasks shown in one block. The rest are only counted.
 const MAX_WAITING: usize = 30;
-/// The same of those that wait for nothing.
+/// The maximum number of tasks shown that are not waiting.
 const MAX_RUNNING: usize = 10;
 /// The number of blocks shown.
 const MAX_BLOCKS: usize = 12;
@@ -51,23 +53,23 @@ pub struct StuckReport {
     ts: u64,
     waiting: Vec<TaskNote>,
     running: Vec<TaskNote>,
-    /// Circles of waits, each as the words for its tasks.
+    /// The deadlock cycles, each as the names of its tasks.
     circles: Vec<Vec<String>>,
-    /// What the text tells, in this order.
+    /// The sections of the text, in order.
     blocks: Vec<Block>,
     dumps: Vec<Dump>,
     panics: Vec<PanicNote>,
     problems: Vec<(&'static str, String)>,
-    /// The programs still run: times are told as what has passed until now.
+    /// Set if the programs are still running. Times are then shown as durations up to now.
     live: Option<Evidence>,
 }
 
-/// What a report on programs that still run is made from.
+/// The source of a report on programs that are still running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Evidence {
     /// All their events.
     Events,
-    /// What recorders keep of live tasks beside the events: what each holds and waits for, but nothing that is over.
+    /// The recorder's slots, which show what each live task holds and waits for now, but no history.
     Slots,
 }
 
@@ -81,11 +83,12 @@ struct TaskNote {
     since_ts: u64,
     for_ns: u64,
     src: Option<String>,
-    /// What it waits for, and so on to the root; absent = it waits for nothing.
+    /// Its wait chain up to the root, or `None` if it is not waiting.
     waits: Option<String>,
     root: Option<&'static str>,
-    /// Who did last what ends such waits, where it waits for anybody who does.
-    last_deed: Option<String>,
+    /// For a wait that any task can end: the task that last performed the operation that ends such a wait.
+    #[serde(rename = "last_deed")]
+    last_waker: Option<String>,
     /// Why it hangs, where its wait chain does not show that.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
@@ -141,7 +144,7 @@ struct HoldNote {
     title: String,
 }
 
-/// Until when things last that have not ended.
+/// The moment up to which unfinished waits and holds are measured.
 struct Until<'n> {
     /// The last event that counts.
     last: EventId,
@@ -164,8 +167,9 @@ impl StuckReport {
         Self::until(trace, problems, at, if at.is_none() { &stopped } else { &[] }, None)
     }
 
-    /// The tasks of programs that still run. `now` has the time for each file, in ns of the trace's time, where it is known.
-    /// Threads are read one after the other, so a hang is reliable once a later report [confirms](Self::confirms) it.
+    /// The tasks of programs that still run. `now` has the time for each file, in ns of the trace's time, where it is
+    /// known. Threads are read one after the other, so a hang is reliable once a later report
+    /// [confirms](Self::confirms) it.
     pub fn live(trace: &Trace, problems: &[Problem], now: &[Option<u64>], evidence: Evidence) -> StuckReport {
         Self::until(trace, problems, None, now, Some(evidence))
     }
@@ -192,7 +196,7 @@ impl StuckReport {
         let graph = earlier.as_ref().unwrap_or_else(|| facts.wait_graph());
         let words = Words(trace);
         let until = Until { last: at.unwrap_or(last), now };
-        let deeds = (!from_slots).then(|| LastDeeds::of(&facts, graph, until.last));
+        let wakers = (!from_slots).then(|| LastWakers::of(&facts, graph, until.last));
         let fatal = live.map(|_| graph.fatal_hangs(&facts)).unwrap_or_default();
         let mut hidden = chains::hidden_causes(&facts, graph);
         let (mut waiting, mut running) = (Vec::new(), Vec::new());
@@ -216,7 +220,7 @@ impl StuckReport {
             note.is_fatal = note.outlook == Outlook::Hung && fatal.contains(&task);
             let sought = stuck.filter(|stuck| matches!(stuck.root, Root::Unknown | Root::Standstill));
             let wait = sought.map(|stuck| stuck.wait);
-            note.last_deed = wait.and_then(|wait| deeds.as_ref()?.in_words(&facts, wait.on, wait.begin));
+            note.last_waker = wait.and_then(|wait| wakers.as_ref()?.in_words(&facts, wait.on, wait.begin));
             note.reason = hidden.remove(&task).filter(|_| note.outlook == Outlook::Hung);
             if stuck.is_some() { waiting.push((task, note)) } else { running.push(note) }
         }
@@ -249,21 +253,22 @@ impl StuckReport {
         self.dumps.iter().flat_map(|dump| &dump.notes).filter(move |note| note.waits.is_some() == waiting)
     }
 
-    /// The circles of waits, by the words for their tasks.
+    /// The deadlock cycles, each as the display names of its tasks.
     pub fn circles(&self) -> &[Vec<String>] {
         &self.circles
     }
 
-    /// Who has waited for at least `ns` by now, and since when: the same in two reports between which nothing has moved.
+    /// The tasks that have waited for at least `ns`, each with the start of its wait. Two reports give the same list if
+    /// no task has moved in between.
     pub fn waits_of(&self, ns: u64) -> Vec<(String, u64)> {
         let lasting = self.waiting.iter().filter(|note| note.for_ns >= ns);
         lasting.map(|note| (note.title.clone(), note.since_ts)).collect()
     }
 
-    /// Writes it for people, in lines of at most `width` characters where words allow it.
+    /// Writes the report as text, wrapped at `width` characters where possible.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing to `out` fails.
     pub fn write_text(&self, out: &mut dyn Write, style: Style, width: usize) -> io::Result<()> {
         let mut pen = Pen::new(out, style);
         let waiting =
@@ -280,18 +285,18 @@ impl StuckReport {
             pen.line(ink, format_args!("{waiting}, {} not waiting, {when}", self.running.len()))?;
         }
         let places = |tasks: &[usize]| tasks.iter().map(|task| self.waiting[*task].place()).collect::<BTreeSet<_>>();
-        let blocks = fold(&self.blocks, |block| (places(&block.circle), places(&block.behind)));
+        let blocks = fold(&self.blocks, |block| (places(&block.cycle_tasks), places(&block.blocked)));
         for &(block, others) in blocks.iter().take(MAX_BLOCKS) {
             pen.end()?;
             pen.hanging(block.ink, 0, width, &block.title)?;
             // Every task of a short cycle is needed to follow it.
-            let is_short = block.circle.len() <= MAX_RUNNING;
-            let cycle = fold(&block.circle, |task| (self.waiting[*task].place(), is_short.then_some(*task)));
-            self.tell(&mut pen, &cycle, width)?;
-            if !block.circle.is_empty() && !block.behind.is_empty() {
+            let is_short = block.cycle_tasks.len() <= MAX_RUNNING;
+            let cycle = fold(&block.cycle_tasks, |task| (self.waiting[*task].place(), is_short.then_some(*task)));
+            self.write_tasks(&mut pen, &cycle, width)?;
+            if !block.cycle_tasks.is_empty() && !block.blocked.is_empty() {
                 pen.line(block.ink, "blocked by the cycle")?;
             }
-            self.tell(&mut pen, &fold(&block.behind, |task| self.waiting[*task].place()), width)?;
+            self.write_tasks(&mut pen, &fold(&block.blocked, |task| self.waiting[*task].place()), width)?;
             if others > 0 {
                 pen.line(block.ink, format_args!("and {others} more groups that wait at the same lines"))?;
             }
@@ -336,7 +341,7 @@ impl StuckReport {
     }
 
     /// One line a task, and one for each lock that it holds.
-    fn tell(&self, pen: &mut Pen<'_>, places: &[(&usize, usize)], width: usize) -> io::Result<()> {
+    fn write_tasks(&self, pen: &mut Pen<'_>, places: &[(&usize, usize)], width: usize) -> io::Result<()> {
         for &(place, others) in places.iter().take(MAX_WAITING) {
             let note = &self.waiting[*place];
             let daemon = if note.daemon { ", a daemon," } else { "" };
@@ -349,8 +354,8 @@ impl StuckReport {
                 pen.hanging(Ink::Plain, 2, width, &hop)?;
                 pen.hanging(Ink::Faint, 6, width, &since)?;
             }
-            if let Some(deed) = note.reason.as_ref().or(note.last_deed.as_ref()) {
-                pen.hanging(Ink::Faint, 6, width, deed)?;
+            if let Some(remark) = note.reason.as_ref().or(note.last_waker.as_ref()) {
+                pen.hanging(Ink::Faint, 6, width, remark)?;
             }
             for hold in note.holds.iter().take(MAX_HOLDS) {
                 let since = self.since(hold.since_ts, hold.for_ns);
@@ -368,7 +373,7 @@ impl StuckReport {
         more(pen, places.iter().skip(MAX_WAITING).map(|(_, others)| 1 + others).sum(), 0)
     }
 
-    /// Since when: the moment in a trace that is over, the time that has passed where people wait with the program.
+    /// Formats the start of a wait: as a timestamp for a finished trace, and as a duration for a running program.
     fn since(&self, since_ts: u64, for_ns: u64) -> String {
         if self.live.is_some() {
             format!("for {}", duration::format(for_ns))
@@ -377,10 +382,10 @@ impl StuckReport {
         }
     }
 
-    /// Writes it for programs, in one line.
+    /// Writes the report as one line of JSON.
     ///
     /// # Errors
-    /// If `out` refuses.
+    /// If writing to `out` fails.
     pub fn write_json(&self, out: &mut dyn Write) -> io::Result<()> {
         #[derive(Serialize)]
         struct ProblemDto<'r> {
@@ -407,8 +412,8 @@ impl StuckReport {
     }
 }
 
-fn more(pen: &mut Pen<'_>, all: usize, told: usize) -> io::Result<()> {
-    match all.saturating_sub(told) {
+fn more(pen: &mut Pen<'_>, all: usize, shown: usize) -> io::Result<()> {
+    match all.saturating_sub(shown) {
         0 => Ok(()),
         more => pen.line(Ink::Faint, format_args!("  and {more} more, see --format json")),
     }
@@ -418,7 +423,7 @@ fn at_line(src: &Option<String>) -> String {
     src.as_ref().map_or_else(String::new, |src| format!(" at {src}"))
 }
 
-/// Whether something is kept of the task itself, beside the objects that it has made.
+/// Whether the slots show the task itself, and not just the objects that it created.
 fn is_kept(trace: &Trace, task: TaskId) -> bool {
     let mut kinds = trace.task_events(task).iter().map(|event| trace.event(event).kind());
     kinds.any(|kind| !kind.is_some_and(Kind::introduces))
@@ -457,9 +462,9 @@ fn note(
         let wait = words.wait(facts, stuck.wait.on, event.peer());
         let wait = chains::special_wait(facts, graph, &stuck.wait).unwrap_or(&wait);
         // In a circle the one who could help stands in the next line, with name and peer.
-        let in_circle = chains::in_same_circle(graph, stuck);
+        let in_cycle = chains::in_same_cycle(graph, stuck);
         let name = |event| match trace.event(event).task() {
-            Some(task) if in_circle => words.tasks(&[task]),
+            Some(task) if in_cycle => words.tasks(&[task]),
             _ => words.author(event),
         };
         format!("{wait}{}", chains::by_whom(stuck, name))
@@ -474,7 +479,7 @@ fn note(
         src: event.src().map(str::to_owned),
         waits: stuck.map(|_| chains::chain(facts, graph, task)),
         root: stuck.map(|stuck| root(stuck.root)),
-        last_deed: None,
+        last_waker: None,
         reason: None,
         holds: facts.holds().held_by_task_at(task, until.last).map(hold).collect(),
         daemon: trace.lifetime(task).daemon,

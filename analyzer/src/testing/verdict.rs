@@ -1,4 +1,5 @@
-//! What a fixture says must be found in it: events first, then the verdict, in one text that reads like a story.
+//! Golden tests for the bug detectors. A fixture is one text with the events of a trace, followed by the expected
+//! results (the verdict). [`check`] runs the detectors on the events and compares.
 //!
 //! ```text
 //! {"ts":10,"peer":0,"term":1,"kind":"role","role":"leader"}       events, one JSON object a line
@@ -7,12 +8,12 @@
 //!   raft.rs:20 TEXT                                               a witness: its source line (else its kind), text
 //!   because of stale-reply-acted-on                               the detectors of its causes, if any
 //! gap two-leaders-in-term: WHY (PEERS)                            a gap, and its peers if it names some
-//! clean self-deadlock                                             found nothing, was blind nowhere
-//! idle self-deadlock: WHY                                         had nothing to look at
-//! told elsewhere stuck-task                                       nothing to add to what others found
+//! clean self-deadlock                                             no findings and no gaps
+//! idle self-deadlock: WHY                                         the detector does not apply
+//! told elsewhere stuck-task                                       another detector reports the bug
 //! ```
 //!
-//! All that the detectors named in the verdict say must stand there, exactly; others may say what they like.
+//! The verdict must list exactly what each detector that it names reports. Other detectors are ignored.
 
 use std::fmt::Write;
 
@@ -23,15 +24,15 @@ use crate::facts::Facts;
 use crate::model::Trace;
 use crate::read::{Problem, ProblemKind};
 
-/// Checks that a fixture is judged as it says itself.
+/// Checks that the detectors' results on a fixture match the verdict in it.
 ///
 /// # Panics
-/// If it is not; the message shows both verdicts.
+/// If they differ; the message shows both verdicts.
 pub fn check(fixture: &str) {
     check_with(fixture, &Thresholds::default());
 }
 
-/// As [`check`], with thresholds of one's own.
+/// Like [`check`], with custom thresholds.
 ///
 /// # Panics
 /// If the verdict differs; the message shows both.
@@ -48,8 +49,8 @@ pub fn check_with(fixture: &str, thresholds: &Thresholds) {
     let trace = trace_from_jsonl(&events.join("\n"));
     let problems = problems(&trace);
     let facts = Facts::new(&trace, &problems);
-    let said = detect::run(&facts, thresholds, |_| true);
-    let actual = render(&trace, &said, &names);
+    let detected = detect::run(&facts, thresholds, |_| true);
+    let actual = render(&trace, &detected, &names);
     assert!(actual == expected, "the verdict differs\nexpected:\n{expected}\nactual:\n{actual}");
 }
 
@@ -64,7 +65,7 @@ fn named(line: &str) -> Option<&str> {
         .filter(|name| registry::find(name).is_some())
 }
 
-/// What a reader would have said: a trace without `process.end` was cut off.
+/// The problems that the trace reader would report: a trace without `process.end` is truncated.
 fn problems(trace: &Trace) -> Vec<Problem> {
     if trace.events().any(|event| event.kind_name() == "process.end") {
         return Vec::new();
@@ -72,9 +73,9 @@ fn problems(trace: &Trace) -> Vec<Problem> {
     vec![Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: "no process.end".into() }]
 }
 
-fn render(trace: &Trace, said: &Verdict, names: &[&str]) -> String {
+fn render(trace: &Trace, detected: &Verdict, names: &[&str]) -> String {
     let mut text = String::new();
-    for linked in said.findings.iter().filter(|linked| names.contains(&linked.detector)) {
+    for linked in detected.findings.iter().filter(|linked| names.contains(&linked.detector)) {
         let finding = &linked.finding;
         let count = if linked.count == 1 { String::new() } else { format!(" x{}", linked.count) };
         let _ = writeln!(text, "{} {}{count}: {}", finding.severity().name(), linked.detector, finding.title);
@@ -83,22 +84,22 @@ fn render(trace: &Trace, said: &Verdict, names: &[&str]) -> String {
             let _ = writeln!(text, "{} {}", event.src().unwrap_or(event.kind_name()), witness.text);
         }
         for &cause in &linked.caused_by {
-            let _ = writeln!(text, "because of {}", said.findings[cause].detector);
+            let _ = writeln!(text, "because of {}", detected.findings[cause].detector);
         }
     }
-    for (detector, gap) in said.gaps.iter().filter(|(detector, _)| names.contains(detector)) {
+    for (detector, gap) in detected.gaps.iter().filter(|(detector, _)| names.contains(detector)) {
         let peers: Vec<_> = gap.peers.iter().map(|peer| trace.peers().name(*peer)).collect();
         let peers = if peers.is_empty() { String::new() } else { format!(" ({})", peers.join(", ")) };
         let _ = writeln!(text, "gap {detector}: {}{peers}", gap.why);
     }
-    for clean in said.clean.iter().filter(|clean| names.contains(clean)) {
+    for clean in detected.clean.iter().filter(|clean| names.contains(clean)) {
         let _ = writeln!(text, "clean {clean}");
     }
-    for (idle, why) in said.idle.iter().filter(|(idle, _)| names.contains(idle)) {
+    for (idle, why) in detected.idle.iter().filter(|(idle, _)| names.contains(idle)) {
         let _ = writeln!(text, "idle {idle}: {why}");
     }
-    for told in said.told_elsewhere.iter().filter(|told| names.contains(told)) {
-        let _ = writeln!(text, "told elsewhere {told}");
+    for reported in detected.told_elsewhere.iter().filter(|reported| names.contains(reported)) {
+        let _ = writeln!(text, "told elsewhere {reported}");
     }
     text
 }

@@ -1,4 +1,5 @@
-//! The files of several machines, whose clocks have nothing in common.
+//! Tests that `peerscope` aligns the trace files of several machines with unrelated clocks, and reports the remaining
+//! uncertainty.
 
 use serde_json::Value;
 
@@ -34,7 +35,7 @@ const MACHINES: [(&str, &str); 3] = [
 ];
 
 #[test]
-fn three_machines_have_one_time_and_it_is_said_how_sure_that_is() {
+fn three_machines_are_aligned_and_the_uncertainty_is_reported() {
     let folder = Folder::new();
     MACHINES.iter().for_each(|(name, lines)| drop(folder.file(name, lines)));
     let all = folder.path("");

@@ -1,4 +1,5 @@
-//! `peerscope view` hands over to the viewer, wherever that is. Here the viewer is a script that says how it was called.
+//! Tests that `peerscope view` finds the separate viewer program and passes its arguments on. A script that prints how
+//! it was called stands in for the viewer.
 
 use std::fs;
 use std::process::Command;
@@ -39,12 +40,12 @@ impl Place {
     }
 }
 
-const SAYS_ARGUMENTS: &str = r#"for argument; do printf '[%s]' "$argument"; done"#;
+const PRINTS_ARGUMENTS: &str = r#"for argument; do printf '[%s]' "$argument"; done"#;
 
 #[test]
 fn the_viewer_on_the_path_gets_all_arguments_as_they_are() {
     let place = Place::new();
-    place.viewer("path", SAYS_ARGUMENTS);
+    place.viewer("path", PRINTS_ARGUMENTS);
     let run = place.view(&["a b.pscope", "c.jsonl", "--at", "finding:self-deadlock/1", "--screenshot", "--", "--help"]);
     assert_eq!((run.status, &run.err[..]), (0, ""));
     assert_eq!(run.out, "[a b.pscope][c.jsonl][--at][finding:self-deadlock/1][--screenshot][--][--help]");

@@ -1,4 +1,5 @@
-//! `check`, `stuck`, `run`, `soak` and the watchdog agree on which scenarios hang.
+//! Tests that `peerscope check`, `stuck`, `run`, `soak` and the in-process watchdog agree on which of a set of sample
+//! programs hang.
 
 use peerscope_analyzer::read;
 use peerscope_format::header::StopReason;
@@ -38,7 +39,7 @@ fn run_reports_only_hangs_and_records_the_signal() {
         let stage = Stage::new();
         let mut run = Running::start(stage.run(&["--stall", "200ms", "-o", name], name));
         if hangs {
-            run.says("--- peerscope: stalled");
+            run.reads_until("--- peerscope: stalled");
             run.send(libc::SIGTERM);
         }
         let (status, text) = run.ends();
@@ -55,7 +56,7 @@ fn the_watchdog_reports_only_hangs() {
         let stage = Stage::new();
         let mut program = Running::start(stage.program(name, "trace.pscope").env(WATCHDOG, "1"));
         if hangs {
-            program.says("--- peerscope: ");
+            program.reads_until("--- peerscope: ");
         } else {
             assert_eq!(program.ends(), (0, String::new()), "{name}");
         }

@@ -1,8 +1,8 @@
 //! The procedural macro behind `peerscope::dprintf!`. Do not depend on this crate directly: use the crate `peerscope`,
 //! whose documentation has the syntax and an example.
 //!
-//! The macro splits the template into constant text and values, and passes them to `peerscope::__dprintf!`. It uses only
-//! `proc_macro`, to keep build times short.
+//! The macro splits the template into constant text and values, and passes them to `peerscope::__dprintf!`. It uses
+//! only `proc_macro`, to keep build times short.
 
 mod template;
 
@@ -24,7 +24,7 @@ pub fn dprintf(input: TokenStream) -> TokenStream {
     })
 }
 
-/// What is wrong with the call, and where.
+/// A compile error in the macro call, with its span.
 struct Failure(Span, String);
 
 type Tokens = Vec<TokenTree>;
@@ -64,7 +64,7 @@ fn expand(input: TokenStream) -> Result<TokenStream, Failure> {
     let mut body: Tokens = vec![group(peer.cloned().unwrap_or_default())];
     body.push(TokenTree::Literal(Literal::string(&topic)));
     body.push(literal_at(&template.text(), span));
-    // For whoever formats the line: names become positions, since not every name is one that format_args! takes.
+    // For `format_args!`, replace names with positions, because it does not accept every name.
     let variable = |name: &str| TokenTree::Ident(Ident::new(&format!("value_{}", plain(name)), Span::mixed_site()));
     let mentioned = values.all.iter().filter(|(name, ..)| template.places().any(|place| place.name == *name));
     let mentioned: Vec<&str> = mentioned.map(|(name, ..)| &name[..]).collect();
@@ -118,7 +118,7 @@ impl Values {
                 all.push((name.clone(), format.clone(), expression));
             }
         }
-        // A named value that the text does not mention is recorded all the same: it is data, not text.
+        // A named value that the template does not mention is still recorded, as an extra field.
         for (name, expression, used) in named {
             if used {
                 continue;
@@ -200,8 +200,8 @@ fn literal_at(text: &str, span: Span) -> TokenTree {
     TokenTree::Literal(literal)
 }
 
-/// Splits at the separators of the top level. Commas between the angle brackets of a turbofish are not told apart: put such an
-/// expression into parentheses.
+/// Splits at the separators of the top level. Commas between the angle brackets of a turbofish are not told apart: put
+/// such an expression into parentheses.
 fn split(tokens: Tokens, separator: char) -> Vec<Tokens> {
     let mut parts = vec![Tokens::new()];
     for token in tokens {

@@ -1,4 +1,5 @@
-//! Field values, either owned ([`Value`]) or borrowed from a record ([`ValueRef`]), and the typed ids of the vocabulary.
+//! Field values, either owned ([`Value`]) or borrowed from a record ([`ValueRef`]), and the typed ids of the
+//! vocabulary.
 //!
 //! In the native format, each value starts with a tag for its type:
 //!
@@ -24,7 +25,8 @@ use crate::corrupt::Corrupt;
 use crate::table::Strings;
 use crate::varint::{Cursor, Sink, put_u64, unzigzag, zigzag};
 
-/// The maximum nesting depth of lists and maps. Deeper values are rejected, so that a file cannot overflow the reader's stack.
+/// The maximum nesting depth of lists and maps. Deeper values are rejected, so that a file cannot overflow the reader's
+/// stack.
 pub const MAX_DEPTH: usize = 32;
 
 /// An owned value of a field.
@@ -269,7 +271,7 @@ fn elements<'a>(
 }
 
 impl fmt::Display for ValueRef<'_> {
-    /// A person's form: text bare at the top level, quoted inside lists and maps.
+    /// Formats the value for people. Strings are quoted only inside lists and maps.
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nested = |value: ValueRef<'_>, out: &mut fmt::Formatter<'_>| match value {
             ValueRef::Text(text) => write!(out, "{text:?}"),
@@ -302,7 +304,7 @@ impl fmt::Display for ValueRef<'_> {
     }
 }
 
-/// A number >= 0 has one form, however it was written.
+/// Converts a non-negative number to `U64`, so that it has one form however it was encoded.
 fn signed(value: i64) -> ValueRef<'static> {
     if value < 0 { ValueRef::I64(value) } else { ValueRef::U64(value as u64) }
 }
@@ -346,9 +348,9 @@ pub struct MapRef<'a>(MapForm<'a>);
 
 #[derive(Clone, Copy, Debug)]
 enum MapForm<'a> {
-    /// Names stand beside the values.
+    /// The names are stored with the values.
     Inline(&'a [u8], &'a Strings),
-    /// Names stand in the shape; a DPrintf call site's named values.
+    /// The names are stored in the shape, as for the named values of a `dprintf!` call site.
     Shaped(&'a [Field], &'a [u8], &'a Strings),
 }
 

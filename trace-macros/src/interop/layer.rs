@@ -1,8 +1,9 @@
-//! The `tracing` Layer that takes in *foreign* events and spans: what other crates say, in the same file and order as our
-//! own.
+//! A `tracing` layer that records the events and spans of other crates (*foreign* events) in the Peerscope trace, in
+//! order with Peerscope's own events.
 //!
-//! Our own events come in by the macros, not by this Layer, and their mirror is ignored here. A user's filter can
-//! therefore take away foreign events, never a vote. (`PEERSCOPE` alone can: it is there for that.)
+//! Peerscope's macros write to the trace directly, and this layer ignores their `tracing` copies. A user's `tracing`
+//! filter can therefore remove foreign events, but never a Peerscope event such as a vote. Only the `PEERSCOPE` filter
+//! can do that.
 
 mod network;
 mod numbers;
@@ -31,7 +32,7 @@ use self::numbers::Numbers;
 use self::peers::{SpanPeer, peer_of};
 use self::values::{Described, MAX_VALUES, Named, Values, with_values};
 #[cfg(feature = "log")]
-use crate::interop::bridge::hears_log;
+use crate::interop::bridge::has_log_bridge;
 use crate::recording::arg::{Arg, constant, source_line};
 use crate::recording::context::hosted::{self, Hosted};
 use crate::recording::context::scope::{self, Scope};
@@ -95,9 +96,9 @@ impl LayerBuilder {
 
     /// Takes an event's peer id from this field of the innermost span that has it, wherever that span was entered.
     ///
-    /// Use it for crates that put the node's id only in an outer span, such as `id` in openraft. Events outside such spans
-    /// belong to the current task's peer. The span's level must be enabled by [`LayerBuilder::up_to`], but the `PEERSCOPE`
-    /// filter may omit it.
+    /// Use it for crates that put the node's id only in an outer span, such as `id` in openraft. Events outside such
+    /// spans belong to the current task's peer. The span's level must be enabled by [`LayerBuilder::up_to`], but the
+    /// `PEERSCOPE` filter may omit it.
     ///
     /// ```
     /// use tracing_subscriber::layer::SubscriberExt as _;
@@ -109,8 +110,8 @@ impl LayerBuilder {
         LayerBuilder { peer_field: Some(name), ..self }
     }
 
-    /// Converts the `tracing` events of a simulated network into message events: sender, receiver, content and delivery. All
-    /// events inside a host's span, including Peerscope's own, belong to the peer of that name, as with
+    /// Converts the `tracing` events of a simulated network into message events: sender, receiver, content and
+    /// delivery. All events inside a host's span, including Peerscope's own, belong to the peer of that name, as with
     /// [`Peer::enter_as_host`](crate::Peer::enter_as_host).
     pub fn network(self, network: SimulatedNetwork) -> Self {
         LayerBuilder { network: Some(network), ..self }
@@ -122,7 +123,8 @@ impl LayerBuilder {
         S: Subscriber + for<'l> LookupSpan<'l>,
     {
         let (layer, filter) = self.parts();
-        // Only layers on a bare `Registry` support per-layer filters. Other subscribers panic, and cannot be queried first.
+        // Only layers on a bare `Registry` support per-layer filters. Other subscribers panic, and cannot be queried
+        // first.
         if type_name::<S>().trim_end_matches('>').ends_with(type_name::<Registry>()) {
             Box::new(layer.with_filter(filter))
         } else {
@@ -141,7 +143,7 @@ impl LayerBuilder {
     }
 
     fn parts(self) -> (PeerscopeLayer, ForeignEvents) {
-        // Decided now: the filter only looks, since it is asked with tracing's own locks held.
+        // Start recording now if it is enabled. The filter must not, because it runs with `tracing`'s locks held.
         crate::is_recording();
         LAYER_EXISTS.store(true, Ordering::SeqCst);
         let LayerBuilder { level, peer_field, network } = self;
@@ -150,7 +152,8 @@ impl LayerBuilder {
     }
 }
 
-/// The layer's filter: it accepts other crates' events up to a level. It is a per-layer filter, so other layers are unaffected.
+/// The layer's filter: it accepts other crates' events up to a level. It is a per-layer filter, so other layers are
+/// unaffected.
 #[derive(Clone, Debug)]
 pub struct ForeignEvents {
     level: LevelFilter,
@@ -162,7 +165,7 @@ pub struct ForeignEvents {
 impl ForeignEvents {
     fn wants(&self, metadata: &Metadata<'_>) -> bool {
         let is_of_network = self.network.is_some_and(|network| network.wants(metadata));
-        // A recorder that starts later has the call sites ask again.
+        // A recorder that starts later rebuilds the interest cache, so this is evaluated again.
         (*metadata.level() <= self.level || is_of_network)
             && !metadata.target().starts_with("peerscope::")
             && started().is_some_and(|recorder| {
@@ -172,7 +175,7 @@ impl ForeignEvents {
             })
     }
 
-    /// Whether it is a span that says whose events are, and must be known for that even if it is not recorded itself.
+    /// Whether it is a span that names the peer of its events. The layer needs such a span even if it is not recorded.
     fn names_peer(&self, metadata: &Metadata<'_>) -> bool {
         let field = peer_field(self.peer_field, self.network.as_ref(), metadata);
         metadata.is_span() && field.is_some_and(|name| metadata.fields().field(name).is_some())
@@ -195,7 +198,7 @@ impl<S> Filter<S> for ForeignEvents {
     }
 }
 
-/// The field in which a span of this call site may say whose events are.
+/// Returns the name of the field in which a span of this call site may name its peer.
 fn peer_field(
     named: Option<&'static str>,
     network: Option<&SimulatedNetwork>,
@@ -204,14 +207,14 @@ fn peer_field(
     network.filter(|network| network.owns(metadata)).map(|network| network.host).or(named)
 }
 
-/// Whether it is what `tracing-log` makes of a record of the `log` crate.
+/// Whether the event is a `log` record that `tracing-log` has converted.
 fn is_from_log(metadata: &Metadata<'_>) -> bool {
     metadata.target() == "log" && metadata.fields().field("log.target").is_some()
 }
 
-/// Without the bridge nobody else brings it.
+/// Without the `log` feature, there is no bridge.
 #[cfg(not(feature = "log"))]
-fn hears_log() -> bool {
+fn has_log_bridge() -> bool {
     false
 }
 
@@ -235,23 +238,24 @@ impl PeerscopeLayer {
         self.filter.as_ref().is_some_and(|filter| !metadata().is_some_and(|metadata| filter.wants(metadata)))
     }
 
-    /// Whether an event that is no other deed is a line of the log.
+    /// Whether a network event that is not a message or a fault should be recorded as a log line.
     fn is_line(&self, recorder: &Recorder, metadata: &Metadata<'_>) -> bool {
         let wanted = recorder.filter().wanted(metadata.target(), level(metadata.level()));
         *metadata.level() <= self.level && wanted != Wanted::Never
     }
 
-    /// Whether it is a span of the simulated network: that enters and leaves it whenever it has a host run, which nobody wants to read.
+    /// Whether it is a span of the simulated network. Those are entered on every step of a host, and are too noisy to
+    /// record.
     fn is_of_network<S>(&self, id: &Id, context: &Context<'_, S>) -> bool
     where
         S: Subscriber + for<'l> LookupSpan<'l>,
     {
         let network = self.network.as_ref();
-        network.is_some_and(|network| context.metadata(id).is_some_and(|metadata| network.says.owns(metadata)))
+        network.is_some_and(|network| context.metadata(id).is_some_and(|metadata| network.schema.owns(metadata)))
     }
 
     fn peer_field(&self, metadata: &Metadata<'_>) -> Option<&'static str> {
-        peer_field(self.peer_field, self.network.as_ref().map(|network| &network.says), metadata)
+        peer_field(self.peer_field, self.network.as_ref().map(|network| &network.schema), metadata)
     }
 }
 
@@ -261,14 +265,14 @@ where
 {
     fn on_event(&self, event: &Event<'_>, context: Context<'_, S>) {
         let Some(recorder) = recorder() else { return };
-        // Asked here and not by the filter, which `tracing-log` asks under the target of the record.
-        if hears_log() && is_from_log(event.metadata()) || self.ignores(|| Some(event.metadata())) {
+        // Check this here and not in the filter, which `tracing-log` calls with the record's own target.
+        if has_log_bridge() && is_from_log(event.metadata()) || self.ignores(|| Some(event.metadata())) {
             return;
         }
         let names_peers = self.peer_field.is_some() || self.network.is_some();
         let span = if names_peers { context.event_span(event) } else { None };
         let peer = span.and_then(|span| span.extensions().get::<SpanPeer>().cloned());
-        if let Some(network) = self.network.as_ref().filter(|network| network.says.wants(event.metadata())) {
+        if let Some(network) = self.network.as_ref().filter(|network| network.schema.wants(event.metadata())) {
             let here = peer.as_ref().map(|peer| &*peer.0);
             if network.record(recorder, event, here) || !self.is_line(recorder, event.metadata()) {
                 return;
@@ -276,14 +280,14 @@ where
         }
         if let Some(numbers) = Numbers::usual_at(event.metadata()) {
             let mut done = false;
-            in_name_of(peer.as_ref(), |scope| done = record_numbers(recorder, scope, event, numbers));
+            with_peer_scope(peer.as_ref(), |scope| done = record_numbers(recorder, scope, event, numbers));
             if done {
                 return;
             }
         }
         with_values(|values| {
             event.record(values);
-            in_name_of(peer.as_ref(), |scope| record_event(recorder, scope, event, values));
+            with_peer_scope(peer.as_ref(), |scope| record_event(recorder, scope, event, values));
         });
     }
 
@@ -313,7 +317,7 @@ where
             record.record(&mut Named(values));
             if let Some(fields) = span.extensions_mut().get_mut::<SpanFields>() {
                 if fields.0.len() + values.encoded.len() > MAX_VALUES {
-                    // The latest values are worth more than the first.
+                    // Prefer the latest values to the earlier ones.
                     fields.0.clear();
                     fields.1 = 0;
                 }
@@ -361,7 +365,7 @@ where
 }
 
 thread_local! {
-    /// The hosts in whose spans the simulated network is.
+    /// The guards of the simulated hosts whose spans this thread is in.
     static HOSTS: RefCell<Vec<Hosted>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -369,7 +373,7 @@ thread_local! {
 struct SpanFields(Vec<u8>, u64);
 
 /// Runs `run` with the scope of a span's peer, else with the current one.
-fn in_name_of(peer: Option<&SpanPeer>, run: impl FnOnce(&Scope)) {
+fn with_peer_scope(peer: Option<&SpanPeer>, run: impl FnOnce(&Scope)) {
     match peer {
         Some(SpanPeer(scope)) => run(scope),
         None => scope::with_current(run),
@@ -387,7 +391,8 @@ fn record_event(recorder: &Recorder, scope: &Scope, event: &Event<'_>, values: &
     }
 }
 
-/// Records an event that is expected to have only numbers, which go straight to their places; whether that was so.
+/// Records an event that is expected to have only numeric fields, without buffering them. Returns `false` if it has
+/// others.
 #[inline]
 fn record_numbers(recorder: &Recorder, scope: &Scope, event: &Event<'_>, numbers: Numbers) -> bool {
     if !is_wanted(recorder, scope, event.metadata()) {
@@ -397,7 +402,7 @@ fn record_numbers(recorder: &Recorder, scope: &Scope, event: &Event<'_>, numbers
     append_if(recorder, scope, form, numbers.max_len(), |out| numbers.put(event, out))
 }
 
-/// Call sites whose shapes a thread remembers; a collision costs a look-up under the lock.
+/// The size of a thread's cache of shape ids. A collision costs a lookup under the lock.
 const SHAPES: usize = 64;
 
 thread_local! {
@@ -425,7 +430,7 @@ fn put_map(out: &mut impl Sink, count: u64, entries: &[u8]) {
     out.put_slice(entries);
 }
 
-/// The shape of events of this call site with such values: names and all else that is the call site's are in it.
+/// Builds the shape for this call site and these value types. It has the field names and the call site's constants.
 #[cold]
 fn event_shape(event: &Event<'_>) -> Shape {
     let metadata = event.metadata();
@@ -464,7 +469,7 @@ where
     };
     let extensions = span.extensions();
     let (entries, count) = extensions.get::<SpanFields>().map_or((&[][..], 0), |fields| (&fields.0[..], fields.1));
-    in_name_of(extensions.get::<SpanPeer>(), |scope| {
+    with_peer_scope(extensions.get::<SpanPeer>(), |scope| {
         if !recorder.filter().wants(metadata.target(), level(metadata.level()), scope.peer.as_ref()) {
             return;
         }
@@ -476,7 +481,7 @@ where
     });
 }
 
-/// Whether the filter lets this pass in this scope. That it lets it pass for somebody, [`ForeignEvents`] has asked.
+/// Whether the filter accepts this in `scope`. [`ForeignEvents`] has already checked that it does for some peer.
 #[inline]
 fn is_wanted(recorder: &Recorder, scope: &Scope, metadata: &Metadata<'_>) -> bool {
     let filter = recorder.filter();

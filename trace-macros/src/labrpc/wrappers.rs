@@ -1,9 +1,14 @@
-//! The types that replace those of `labrpc`.
+//! The `labrpc!` macro, which defines recording wrappers for the `Network`, `Client` and `ServerBuilder` of `labrpc`,
+//! the simulated network of the talent-plan Raft labs.
+//!
+//! It is a macro because `labrpc` is part of each student's checkout, so the wrappers have to be defined inside that
+//! crate.
 
 /// Wraps `Network`, `Client` and `ServerBuilder` of talent-plan's `labrpc` so that they record RPCs and faults.
 ///
-/// In `labrpc/src/lib.rs`, it replaces the `pub use` lines of the modules `client`, `network` and `server`. It adds one method,
-/// `Network::start_peer(i)`, whose guard the tester holds while it creates the clients, the state and the services of server `i`.
+/// In `labrpc/src/lib.rs`, it replaces the `pub use` lines of the modules `client`, `network` and `server`. It adds one
+/// method, `Network::start_peer(i)`, whose guard the tester holds while it creates the clients, the state and the
+/// services of server `i`.
 #[macro_export]
 macro_rules! labrpc {
     () => {

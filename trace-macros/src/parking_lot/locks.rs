@@ -1,4 +1,7 @@
-//! The tracked locks: those of `lock_api` around the tracked raw ones, with the names of what they protect.
+//! Drop-in replacements for `parking_lot`'s `Mutex`, `FairMutex`, `RwLock` and `ReentrantMutex`.
+//!
+//! Each is a `lock_api` lock around a raw lock that records its operations in the trace. The wrapper adds constructors
+//! that name the lock, by default after the type that it protects.
 
 use std::ops::{Deref, DerefMut};
 use std::time::{Duration, Instant};
@@ -9,7 +12,7 @@ use lock_api::GetThreadId as _;
 use super::ReentrantMutexGuard;
 use super::raw_mutex::{RawFairMutex, RawMutex};
 use super::raw_rw_lock::RawRwLock;
-use super::tracked::Said;
+use super::tracked::CallerLine;
 use crate::tracking::identity::{Name, short_type_name};
 
 macro_rules! lock {
@@ -105,13 +108,13 @@ lock!(
     RawMutex
 );
 
-/// What takes a re-entrant mutex, with the line that `lock_api` does not hand on.
+/// These methods pass the caller's line to the raw lock, because `lock_api` does not do so for a re-entrant mutex.
 impl<T: ?Sized> ReentrantMutex<T> {
     /// Same as in the original type.
     #[inline]
     #[track_caller]
     pub fn lock(&self) -> ReentrantMutexGuard<'_, T> {
-        let _said = Said::here();
+        let _caller = CallerLine::here();
         self.0.lock()
     }
 
@@ -119,21 +122,21 @@ impl<T: ?Sized> ReentrantMutex<T> {
     #[inline]
     #[track_caller]
     pub fn try_lock(&self) -> Option<ReentrantMutexGuard<'_, T>> {
-        let _said = Said::here();
+        let _caller = CallerLine::here();
         self.0.try_lock()
     }
 
     /// Same as in the original type.
     #[track_caller]
     pub fn try_lock_for(&self, timeout: Duration) -> Option<ReentrantMutexGuard<'_, T>> {
-        let _said = Said::here();
+        let _caller = CallerLine::here();
         self.0.try_lock_for(timeout)
     }
 
     /// Same as in the original type.
     #[track_caller]
     pub fn try_lock_until(&self, timeout: Instant) -> Option<ReentrantMutexGuard<'_, T>> {
-        let _said = Said::here();
+        let _caller = CallerLine::here();
         self.0.try_lock_until(timeout)
     }
 }

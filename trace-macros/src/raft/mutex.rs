@@ -1,4 +1,6 @@
-//! Tracked locks that record state changes at unlock. As separate types, they cost other locks nothing.
+//! A `Mutex` and an `RwLock` for a Raft peer's state. At each unlock, they record what has changed in that state.
+//!
+//! They are separate types from the ordinary tracked locks, so that those do not pay for the comparison.
 
 use std::cell::{Cell, RefCell};
 use std::fmt;
@@ -33,8 +35,8 @@ pub fn while_restoring<R>(run: impl FnOnce() -> R) -> R {
     run()
 }
 
-/// Records that term, vote and log are now on disk. Does nothing unless `state` is in a locked [`Mutex`] or a write-locked
-/// [`RwLock`].
+/// Records that term, vote and log are now on disk. Does nothing unless `state` is in a locked [`Mutex`] or a
+/// write-locked [`RwLock`].
 #[track_caller]
 pub fn persisted(state: &impl State) {
     let find = |held: &RefCell<Vec<(usize, Shared)>>| held.borrow().iter().find(|it| it.0 == address(state)).cloned();

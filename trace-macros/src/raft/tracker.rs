@@ -1,4 +1,6 @@
-//! Records state changes on request.
+//! [`Tracker`], which records the changes to a Raft peer's state each time that it is called.
+//!
+//! A Raft that runs in an event loop calls it after each step. The locks in `raft` call it at each unlock.
 
 use std::panic::Location;
 #[cfg(feature = "record")]
@@ -24,7 +26,8 @@ pub struct Tracker {
 crate::forward::default!(Tracker);
 
 impl Tracker {
-    /// Creates a tracker for the entered peer. After a restart, the first state that it observes counts as restored from disk.
+    /// Creates a tracker for the entered peer. After a restart, the first state that it observes counts as restored
+    /// from disk.
     pub fn new() -> Self {
         Tracker {
             #[cfg(feature = "record")]

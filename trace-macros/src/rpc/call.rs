@@ -1,4 +1,7 @@
-//! The caller's end.
+//! Records the caller's side of an RPC.
+//!
+//! Creating a [`Call`] records the request, and finishing or dropping it records the outcome. A call that is abandoned
+//! therefore still ends in the trace.
 
 use std::borrow::Cow;
 use std::panic::Location;
@@ -7,13 +10,14 @@ use super::Id;
 use crate::recording::context::peer::{Called, InScope, PeerId};
 use crate::{__event, rpc_return, rpc_send};
 
-/// An RPC that has been sent and has not returned. Dropping it records the outcome `cancelled`, or `error` during a panic.
+/// An RPC that has been sent and has not returned. Dropping it records the outcome `cancelled`, or `error` during a
+/// panic.
 #[derive(Debug)]
 #[must_use = "a call that is dropped is recorded as cancelled"]
 pub struct Call<P: InScope> {
     peer: P,
     id: Id,
-    /// Whom and what an unmarked call asked, for its return to say it again.
+    /// The target and method of a call without an id, which its return event must repeat.
     unmarked: Option<(PeerId, Cow<'static, str>)>,
     caller: &'static Location<'static>,
     open: bool,
@@ -34,7 +38,8 @@ pub fn call_with<P: InScope>(peer: P, send: impl FnOnce(&Called<&P>, Id)) -> Cal
     begin(peer, Location::caller(), None, send)
 }
 
-/// As [`call`], for a message that cannot carry an id. The analyzer pairs the two ends by link and content where it can.
+/// As [`call`], for a message that cannot carry an id. The analyzer pairs the two ends by link and content where it
+/// can.
 #[track_caller]
 pub fn call_unmarked<P: InScope>(peer: P, to: impl Into<PeerId>, method: impl Into<Cow<'static, str>>) -> Call<P> {
     let (to, method) = (to.into(), method.into());
@@ -50,7 +55,7 @@ fn begin<P: InScope>(
     unmarked: Option<(PeerId, Cow<'static, str>)>,
     send: impl FnOnce(&Called<&P>, Id),
 ) -> Call<P> {
-    // A transport that was called itself knows the program's line.
+    // Prefer a source line that the transport has passed on from its own caller.
     let caller = peer.caller().unwrap_or(caller);
     let call = Call { peer, id: Id::new(), unmarked, caller, open: true };
     send(&Called::new(&call.peer, caller), call.id);

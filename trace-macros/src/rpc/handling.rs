@@ -1,4 +1,5 @@
-//! The handler's end.
+//! Records the handler's side of an RPC. Creating a [`Handling`] records that the request was received, and its methods
+//! record the reply.
 
 use std::borrow::Cow;
 use std::panic::Location;
@@ -13,7 +14,7 @@ use crate::{__event, rpc_recv, rpc_reply};
 pub struct Handling<P: InScope> {
     peer: P,
     id: Id,
-    /// Who and what an unmarked request asked, for its answer to say it again.
+    /// The sender and method of a request without an id, which its reply event must repeat.
     unmarked: Option<(PeerId, Cow<'static, str>)>,
     caller: &'static Location<'static>,
 }
@@ -50,8 +51,8 @@ impl<P: InScope> Handling<P> {
         }
     }
 
-    /// As [`Handling::reply`], with extra fields. `reply` records the event, as in `|peer, id| rpc_reply!(peer, id, "granted":
-    /// true)`.
+    /// As [`Handling::reply`], with extra fields. `reply` records the event, as in
+    /// `|peer, id| rpc_reply!(peer, id, "granted": true)`.
     pub fn reply_with(self, reply: impl FnOnce(&Called<&P>, Id)) {
         reply(&Called::new(&self.peer, self.caller), self.id);
     }

@@ -1,4 +1,5 @@
-//! The tracked mutex.
+//! A drop-in replacement for `std::sync::Mutex` that records waits, acquisitions and releases in the trace, with their
+//! source lines.
 
 use std::convert::Infallible;
 use std::ops::DerefMut;
@@ -12,7 +13,8 @@ use crate::tracking::seen::Seen;
 
 /// As [`std::sync::Mutex`], tracked.
 ///
-/// Use its guards with this crate's [`Condvar`](super::Condvar). The one in `std` would release the lock without recording it.
+/// Use its guards with this crate's [`Condvar`](super::Condvar). The one in `std` would release the lock without
+/// recording it.
 pub struct Mutex<T: ?Sized> {
     lock: Lock,
     inner: std::sync::Mutex<T>,
@@ -107,7 +109,7 @@ impl<'a, T: ?Sized> MutexGuard<'a, T> {
         MutexGuard { held: Alone::new(lock), inner }
     }
 
-    /// For whoever gives the lock up while it waits, and says so.
+    /// Splits the guard without recording a release, for a condition variable, which records the release itself.
     pub(super) fn into_parts(self) -> (&'a Lock, std::sync::MutexGuard<'a, T>) {
         (self.held.into_lock(), self.inner)
     }

@@ -1,4 +1,6 @@
-//! A shared variable whose reads and writes are events.
+//! [`Shared`], a variable that any thread can read or write without a lock, and that records each access in the trace.
+//!
+//! It lets safe Rust reproduce the data races of languages such as Go, so that the analyzer can detect them.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,11 +13,11 @@ use crate::tracking::identity::{Identity, Name, Sort, short_type_name};
 use crate::tracking::provoke::{self, Point};
 use crate::tracking::seen::Seen;
 
-/// A plain shared variable, as in Go: any thread can read or write it, with or without a lock. The trace records which write
-/// each read observed, so safe Rust can demonstrate a lost update or an unguarded read.
+/// A plain shared variable, as in Go: any thread can read or write it, with or without a lock. The trace records which
+/// write each read observed, so safe Rust can demonstrate a lost update or an unguarded read.
 ///
-/// Each access is atomic, so there is no undefined behavior. That internal synchronization is not recorded, and runs no user
-/// code except the allocator. Two accesses that no recorded lock or message orders count as a race.
+/// Each access is atomic, so there is no undefined behavior. That internal synchronization is not recorded, and runs no
+/// user code except the allocator. Two accesses that no recorded lock or message orders count as a race.
 ///
 /// ```
 /// use peerscope::sync::Shared;
@@ -31,9 +33,9 @@ pub struct Shared<T> {
 }
 
 struct State<T> {
-    /// What it was made with, until somebody asks.
+    /// The initial value, until the first access.
     initial: Option<T>,
-    /// Shared, so that readers look at it when they have let go.
+    /// In an `Arc`, so that readers can use it after releasing the mutex.
     value: Option<Arc<T>>,
     /// The number of writes.
     version: u64,
@@ -62,7 +64,7 @@ impl<T> Shared<T> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The value as it is now, and the number of the write that made it so.
+    /// Returns the current value and its version.
     fn now(&self) -> (Arc<T>, u64) {
         let mut state = self.state();
         let value = match state.initial.take() {
@@ -83,7 +85,8 @@ impl<T: fmt::Debug> Shared<T> {
         T::clone(&self.read(Seen::here()))
     }
 
-    /// Reads the value without cloning it. `look` sees the value as of this call, even if another thread writes concurrently.
+    /// Reads the value without cloning it. `look` sees the value as of this call, even if another thread writes
+    /// concurrently.
     #[track_caller]
     pub fn with<R>(&self, look: impl FnOnce(&T) -> R) -> R {
         look(&self.read(Seen::here()))
@@ -131,7 +134,7 @@ impl<T: fmt::Debug> Shared<T> {
         if let (Some(seen), Some(shown)) = (seen, shown) {
             self.record(seen, &WRITE, &NAMED, &shown, version);
         }
-        // Its destructor is the program's code.
+        // Drop the old value last, because its destructor is user code.
         drop(before);
     }
 

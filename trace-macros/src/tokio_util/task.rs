@@ -1,4 +1,5 @@
-//! Owners of tracked tasks.
+//! A drop-in replacement for `tokio_util::task`. Its `TaskTracker` spawns tasks that are recorded in the trace, and its
+//! `AbortOnDropHandle` wraps a tracked `JoinHandle`. Other items are re-exported unchanged.
 
 use std::ops::Deref;
 use std::pin::Pin;
@@ -17,7 +18,8 @@ pub mod task_tracker {
     pub use super::TaskTracker;
 }
 
-/// As [`tokio_util::task::TaskTracker`](original::TaskTracker), to which it dereferences. Its tasks are recorded; `wait` is not.
+/// As [`tokio_util::task::TaskTracker`](original::TaskTracker), to which it dereferences. Its tasks are recorded;
+/// `wait` is not.
 #[derive(Clone, Default)]
 pub struct TaskTracker(original::TaskTracker);
 

@@ -1,4 +1,7 @@
-//! Gaps from peers whose test is unknown: comparing them could mix different tests, or miss part of a cluster.
+//! Adds a coverage gap for peers that the trace does not assign to a test, because they started on untracked threads.
+//!
+//! A detector that compares the peers of a cluster could otherwise mix peers of different tests, or miss part of a
+//! cluster. Findings that may mix tests are removed.
 
 use peerscope_format::header::{UNSCOPED_ONE_TEST, UNSCOPED_PEERS};
 use peerscope_format::value::Value;
@@ -22,7 +25,7 @@ pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcom
         return;
     }
     if may_mix_tests {
-        outcome.findings.retain(|finding| trace.event(finding.deed).test().is_some());
+        outcome.findings.retain(|finding| trace.event(finding.key_event()).test().is_some());
     }
     let gap = Gap::of(unscoped, "peers were started on untracked threads, so their test is unknown");
     outcome

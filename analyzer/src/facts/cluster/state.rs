@@ -1,4 +1,7 @@
-//! The state of one Raft group at one event, as plain data.
+//! Plain data types for a table of one Raft group's state at one event of a trace.
+//!
+//! Each row is a peer, with its role, term, vote and indexes. Each column is a log index or a folded range of indexes.
+//! The `state` command, the HTML report and the viewer all display this table.
 
 use crate::facts::Entry;
 use crate::model::{EventId, PeerId, PeerScope};
@@ -160,7 +163,8 @@ impl Row {
     /// The headings of [`Row::fields`].
     pub const HEADINGS: [&str; 9] = ["peer", "role", "term", "vote", "commit", "applied", "next", "match", "persisted"];
 
-    /// The values beside the log, with `-` for none. The last is `TERM/VOTE/LAST INDEX`, followed by `*` if it is stale.
+    /// The values beside the log, with `-` for none. The last is `TERM/VOTE/LAST INDEX`, followed by `*` if it is
+    /// stale.
     pub fn fields(&self) -> [String; 9] {
         fn text(value: &Option<impl ToString>) -> String {
             value.as_ref().map_or("-".into(), ToString::to_string)

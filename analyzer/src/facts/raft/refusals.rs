@@ -1,5 +1,8 @@
-//! Writes to `votedFor` that are not votes. Some peers set it whenever they adopt a term: to a candidate whose request they then
-//! reject, or to the peer whose reply had the higher term.
+//! Recognizes writes to a Raft peer's `votedFor` that are not real votes, so that they are not reported as double
+//! votes.
+//!
+//! Some implementations set the field whenever they adopt a term. They set it to a candidate whose request they then
+//! reject, or to the peer whose reply carried the higher term.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind};
@@ -15,14 +18,15 @@ pub(crate) struct Refusals<'f, 't> {
     facts: &'f Facts<'t>,
     /// By voter, term and candidate: the last reply, or `None` if any reply granted the vote.
     replies: FxHashMap<(PeerId, Term, PeerId), Option<EventId>>,
-    /// By voter and candidate, if known: where each vote request arrived, and the last reply to it or to an earlier one.
+    /// By voter and candidate, if known: where each vote request arrived, and the last reply to it or to an earlier
+    /// one.
     requests: FxHashMap<(PeerId, Option<PeerId>), Vec<EventPair>>,
 }
 
 impl<'f, 't> Refusals<'f, 't> {
     pub(crate) fn new(facts: &'f Facts<'t>) -> Self {
         let (trace, mut refusals) = (facts.trace(), FxHashMap::default());
-        for event in trace.events_saying(&[Kind::RpcReply, Kind::MsgSend], "granted") {
+        for event in trace.events_with_field(&[Kind::RpcReply, Kind::MsgSend], "granted") {
             let peer = |id: Option<_>| trace.peer_of(event, id?);
             let (granted, method, candidate, term) = match event.body() {
                 Body::RpcReply(body) => {
@@ -58,8 +62,8 @@ impl<'f, 't> Refusals<'f, 't> {
         Refusals { facts, replies: refusals, requests }
     }
 
-    /// Whether the voter never granted the candidate its vote in that term, and either rejected it after `ballot` or had no request
-    /// from it to decide.
+    /// Whether the voter never granted the candidate its vote in that term, and either rejected it after `ballot` or
+    /// had no request from it to decide.
     pub(crate) fn cancel(&self, ballot: &Ballot) -> bool {
         match self.replies.get(&(ballot.voter, ballot.term, ballot.candidate)) {
             Some(None) => false,

@@ -1,4 +1,8 @@
-//! RPCs: request, handler, answer and use of each as one object with its fate.
+//! Joins the events of each remote procedure call into one record: the send, the receive, the reply, the return to the
+//! caller and any use of the reply.
+//!
+//! Events are matched by the call's id. A trace can have very many calls, so they are stored as packed numbers and
+//! decoded on access.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -7,26 +11,26 @@ use peerscope_format::value::{Id, Term};
 use peerscope_format::vocabulary::{Kind, ReplyUsed, RpcRecv, RpcReply, RpcReturn, RpcSend};
 use rustc_hash::FxHashSet;
 
-use crate::facts::store::packed::{TextId, Texts, at, behind};
+use crate::facts::store::packed::{TextId, Texts, at, offset_from};
 use crate::model::packed::{Packed, Packer};
 use crate::model::{Dense, Event, EventId, EventLists, Grouped, OrNone, PeerId, RpcId, Trace};
 
 /// One remote procedure call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rpc<'a> {
-    /// Which.
+    /// The id of the call.
     pub id: RpcId,
-    /// What is called.
+    /// The name of the method.
     pub method: Option<&'a str>,
-    /// Who calls.
+    /// The calling peer.
     pub caller: Option<PeerId>,
-    /// Who is called.
+    /// The called peer.
     pub callee: Option<PeerId>,
     /// `rpc.send`; `None` if it is not in the trace.
     pub send: Option<EventId>,
     /// `rpc.recv`; several if the network duplicated the request.
     pub recvs: &'a [EventId],
-    /// `rpc.reply`, at most one a handler.
+    /// `rpc.reply`; at most one for each handler.
     pub replies: &'a [EventId],
     /// `rpc.return`; `None` if the caller never had an outcome.
     pub return_: Option<EventId>,
@@ -36,7 +40,7 @@ pub struct Rpc<'a> {
     pub used: &'a [EventId],
     /// The term that the request carries.
     pub msg_term: Option<Term>,
-    /// Whether it was sent more than once under one id, which ids must not: which reply is to which request is unknown.
+    /// Whether the id was wrongly used for several sends. It is then unknown which reply belongs to which request.
     pub ambiguous: bool,
 }
 
@@ -53,9 +57,9 @@ pub struct Rpcs<'t> {
     rows: Rows,
     /// Methods and outcomes.
     texts: Texts<'t>,
-    /// By RPC, by [`List`]: its events.
+    /// The event lists of all RPCs, ordered by RPC and then by [`List`].
     listed: Vec<EventId>,
-    /// By line: the events with which it began to handle requests.
+    /// By line of execution: the events at which it began to handle a request.
     recvs_by_line: OnceLock<EventLists>,
     /// Those that were sent more than once under one id.
     ambiguous: Vec<RpcId>,
@@ -64,15 +68,16 @@ pub struct Rpcs<'t> {
     timed_out: FxHashSet<Option<&'t str>>,
 }
 
-/// The RPCs but for their lists, as numbers.
+/// The RPCs as packed numbers, without their event lists.
 #[derive(Debug, Default)]
 struct Rows {
-    /// Some event, before which none of the RPC stands; how far [`behind`] that are the request and the outcome; where in
-    /// `Rpcs::listed` the lists begin.
+    /// A base event, at or before all events of the RPC; the [`offset_from`] it of the send and of the return; the
+    /// start of the RPC's lists in `Rpcs::listed`.
     steps: Packed<4>,
-    /// How long the first lists are, the last of which ends where those of the next RPC begin; method and outcome.
-    said: Packed<4>,
-    /// Caller and callee, the term of the request, and what [`Row::flags`] says.
+    /// The lengths of the first two lists, the method and the outcome. The third list ends where the next RPC's lists
+    /// begin.
+    details: Packed<4>,
+    /// The caller, the callee, the term of the request and [`Row::flags`].
     whose: Packed<4>,
 }
 
@@ -80,7 +85,7 @@ const ALL: [usize; 4] = [0, 1, 2, 3];
 /// A column of [`Rows::steps`].
 const LISTS_BEGIN: usize = 3;
 
-/// An RPC but for its lists; what they mean, [`Rpc`] says.
+/// One RPC without its event lists. [`Rpc`] documents the fields.
 #[derive(Clone, Copy, Debug, Default)]
 struct Row {
     msg_term: u64,
@@ -114,26 +119,31 @@ impl Row {
 impl Rows {
     /// Packs `rows`, whose `lists` hold their events.
     fn new(rows: &[Row], lists: &Grouped<EventId>) -> Rows {
-        let (mut steps, mut said, mut whose) = (Packer::default(), Packer::default(), Packer::default());
+        let (mut steps, mut details, mut whose) = (Packer::default(), Packer::default(), Packer::default());
         let mut first = EventId(0);
         for (rpc, row) in rows.iter().enumerate() {
-            // One that no event names takes the place of the one before, which is near that of the next.
+            // An RPC without events reuses the previous base event, which keeps neighboring values close for packing.
             first = row.first.get().unwrap_or(first);
             let list = |list: List| lists.range(list.of(RpcId::from_index(rpc)));
             let begin = list(List::Recvs).start as u64;
-            steps.push([first.0.into(), behind(first, row.send.get()), behind(first, row.return_.get()), begin]);
+            steps.push([
+                first.0.into(),
+                offset_from(first, row.send.get()),
+                offset_from(first, row.return_.get()),
+                begin,
+            ]);
             let count = |which: List| list(which).len() as u64;
-            said.push([count(List::Recvs), count(List::Replies), row.method.number(), row.outcome.number()]);
+            details.push([count(List::Recvs), count(List::Replies), row.method.number(), row.outcome.number()]);
             whose.push([row.caller.number(), row.callee.number(), row.msg_term, row.flags()]);
         }
-        Rows { steps: steps.finish(), said: said.finish(), whose: whose.finish() }
+        Rows { steps: steps.finish(), details: details.finish(), whose: whose.finish() }
     }
 
     fn len(&self) -> usize {
         self.steps.len()
     }
 
-    /// Where the RPC's lists begin; for the one behind the last, where they all end.
+    /// The start of the RPC's lists. For one past the last RPC, returns `all`, the end of all lists.
     fn begin(&self, rpc: usize, all: usize) -> usize {
         if rpc < self.len() { self.steps.get(rpc, LISTS_BEGIN) as usize } else { all }
     }
@@ -199,12 +209,12 @@ impl<'t> Rpcs<'t> {
 
     /// All RPCs, in the order of their ids.
     pub fn all(&self) -> impl ExactSizeIterator<Item = Rpc<'_>> {
-        let Rows { steps, said, whose } = &self.rows;
+        let Rows { steps, details, whose } = &self.rows;
         let mut ends = steps.scan([LISTS_BEGIN]).skip(1);
-        let rows = steps.scan(ALL).zip(said.scan(ALL)).zip(whose.scan(ALL)).enumerate();
-        rows.map(move |(index, ((steps, said), whose))| {
+        let rows = steps.scan(ALL).zip(details.scan(ALL)).zip(whose.scan(ALL)).enumerate();
+        rows.map(move |(index, ((steps, details), whose))| {
             let end = ends.next().map_or(self.listed.len(), |[end]| end as usize);
-            self.assemble(RpcId::from_index(index), [steps, said, whose], end)
+            self.assemble(RpcId::from_index(index), [steps, details, whose], end)
         })
     }
 
@@ -234,7 +244,7 @@ impl<'t> Rpcs<'t> {
         self.ambiguous.binary_search(&id).is_ok()
     }
 
-    /// How many events of requests and answers name no RPC, by who wrote them: nothing says which belong together.
+    /// By peer: the number of request and reply events that have no RPC id, and so cannot be matched.
     pub fn nameless(&self) -> &BTreeMap<Option<PeerId>, usize> {
         &self.nameless
     }
@@ -244,8 +254,8 @@ impl<'t> Rpcs<'t> {
         self.timed_out.contains(&method)
     }
 
-    /// Whether `recv`'s task may still handle its request right after `now`: until it takes the next one. (Whether it has
-    /// answered is another question.)
+    /// Whether the task of `recv` may still be handling that request right after `now`, because it has not received
+    /// another. This does not check whether it has replied.
     pub(crate) fn is_handled_at(&self, trace: &Trace, recv: EventId, now: EventId) -> bool {
         let Some(line) = trace.event(recv).line() else { return true };
         let recvs = || {
@@ -263,9 +273,9 @@ impl<'t> Rpcs<'t> {
     /// # Panics
     /// If `id` is of another trace.
     pub fn get(&self, id: RpcId) -> Rpc<'_> {
-        let Rows { steps, said, whose } = &self.rows;
+        let Rows { steps, details, whose } = &self.rows;
         let end = self.rows.begin(id.index() + 1, self.listed.len());
-        self.assemble(id, [steps, said, whose].map(|rows| rows.row(id.index())), end)
+        self.assemble(id, [steps, details, whose].map(|rows| rows.row(id.index())), end)
     }
 
     /// The RPC with these [`Rows`], whose lists end at `end`.
@@ -294,8 +304,8 @@ impl<'t> Rpcs<'t> {
     }
 }
 
-/// What an event says of its RPC.
-struct Said<'t> {
+/// The fields of an RPC that one event records.
+struct RpcFields<'t> {
     rpc: Option<Id<'t>>,
     method: Option<&'t str>,
     caller: Option<Id<'t>>,
@@ -304,36 +314,36 @@ struct Said<'t> {
     outcome: Option<&'t str>,
 }
 
-impl<'t> Said<'t> {
-    fn of(event: Event<'t>, kind: Kind) -> Option<Said<'t>> {
-        let said = |rpc, method, [caller, callee]: [Option<Id<'t>>; 2], msg_term| {
-            Some(Said { rpc, method, caller, callee, msg_term, outcome: None })
+impl<'t> RpcFields<'t> {
+    fn of(event: Event<'t>, kind: Kind) -> Option<RpcFields<'t>> {
+        let details = |rpc, method, [caller, callee]: [Option<Id<'t>>; 2], msg_term| {
+            Some(RpcFields { rpc, method, caller, callee, msg_term, outcome: None })
         };
         match kind {
             Kind::RpcSend => {
                 let RpcSend { rpc, method, from, to, msg_term, .. } = event.typed()?;
-                said(rpc, method, [from, to], msg_term)
+                details(rpc, method, [from, to], msg_term)
             }
             Kind::RpcRecv => {
                 let RpcRecv { rpc, method, from, to, msg_term, .. } = event.typed()?;
-                said(rpc, method, [from, to], msg_term)
+                details(rpc, method, [from, to], msg_term)
             }
             Kind::RpcReply => {
                 let RpcReply { rpc, method, from, to, .. } = event.typed()?;
-                said(rpc, method, [to, from], None)
+                details(rpc, method, [to, from], None)
             }
             Kind::RpcReturn => {
                 let RpcReturn { rpc, method, from, to, outcome, .. } = event.typed()?;
-                Some(Said { outcome, ..said(rpc, method, [to, from], None)? })
+                Some(RpcFields { outcome, ..details(rpc, method, [to, from], None)? })
             }
-            Kind::ReplyUsed => said(event.typed::<ReplyUsed<'t>>()?.rpc, None, [None; 2], None),
+            Kind::ReplyUsed => details(event.typed::<ReplyUsed<'t>>()?.rpc, None, [None; 2], None),
             _ => None,
         }
     }
 }
 
-/// Enters what `event` says of its RPC. The request's own event speaks first; the others fill in what it left open. `false` if
-/// it is a request or an answer that does not say of which.
+/// Adds the fields of `event` to its RPC. The send takes precedence, and other events fill in what it lacks. Returns
+/// `false` for a request or reply without an RPC id.
 fn note<'t>(
     trace: &'t Trace,
     event: Event<'t>,
@@ -341,23 +351,25 @@ fn note<'t>(
     texts: &mut Texts<'t>,
     found: &mut Vec<(RpcId, List, EventId)>,
 ) -> bool {
-    let Some((kind, said)) = event.kind().and_then(|kind| Some((kind, Said::of(event, kind)?))) else { return true };
-    let is_named = said.rpc.is_some() || kind == Kind::ReplyUsed;
-    let Some(rpc) = said.rpc.and_then(|id| trace.tables().rpcs.get((), id)) else { return is_named };
+    let Some((kind, details)) = event.kind().and_then(|kind| Some((kind, RpcFields::of(event, kind)?))) else {
+        return true;
+    };
+    let is_named = details.rpc.is_some() || kind == Kind::ReplyUsed;
+    let Some(rpc) = details.rpc.and_then(|id| trace.tables().rpcs.get((), id)) else { return is_named };
     let row = &mut rows[rpc.index()];
     row.first.fill(Some(event.id()));
-    // Whoever writes the event is the one or the other, whatever the event says.
+    // The peer that recorded the event is the caller or the callee, even if the event's fields name another.
     let (mut is_caller, mut is_callee) = (false, false);
     match kind {
         Kind::RpcSend => {
             row.ambiguous = row.send.get().is_some();
             row.send.fill(Some(event.id()));
-            row.set_msg_term(said.msg_term.or(row.msg_term()));
+            row.set_msg_term(details.msg_term.or(row.msg_term()));
             is_caller = true;
         }
         Kind::RpcRecv => {
             found.push((rpc, List::Recvs, event.id()));
-            row.set_msg_term(row.msg_term().or(said.msg_term));
+            row.set_msg_term(row.msg_term().or(details.msg_term));
             is_callee = true;
         }
         Kind::RpcReply => {
@@ -366,23 +378,23 @@ fn note<'t>(
         }
         Kind::RpcReturn if row.return_.get().is_none() => {
             row.return_.fill(Some(event.id()));
-            row.outcome.fill(Some(texts.intern(said.outcome.unwrap_or("ok"))));
+            row.outcome.fill(Some(texts.intern(details.outcome.unwrap_or("ok"))));
             is_caller = true;
         }
         Kind::ReplyUsed => found.push((rpc, List::Used, event.id())),
         _ => {}
     }
     if row.method.get().is_none() {
-        row.method.fill(said.method.map(|method| texts.intern(method)));
+        row.method.fill(details.method.map(|method| texts.intern(method)));
     }
     let peer = |is_own: bool, named: Option<Id<'_>>| {
         event.peer().filter(|_| is_own).or_else(|| named.and_then(|id| trace.peer_of(event, id)))
     };
     if row.caller.get().is_none() {
-        row.caller.fill(peer(is_caller, said.caller));
+        row.caller.fill(peer(is_caller, details.caller));
     }
     if row.callee.get().is_none() {
-        row.callee.fill(peer(is_callee, said.callee));
+        row.callee.fill(peer(is_callee, details.callee));
     }
     true
 }
@@ -395,10 +407,10 @@ mod tests {
 
     const WORDS: [&str; 3] = ["ok", "AppendEntries", "RequestVote"];
 
-    /// Where events stand, whose they are, what was called, and how many events each list has.
-    type Said = ([Option<u16>; 2], [Option<u32>; 2], [Option<u8>; 2], Option<u64>, [usize; LISTS]);
+    /// The offsets of the send and return, the peers, the method and outcome, the term, and the length of each list.
+    type RpcFields = ([Option<u16>; 2], [Option<u32>; 2], [Option<u8>; 2], Option<u64>, [usize; LISTS]);
 
-    fn said() -> impl Strategy<Value = Said> {
+    fn details() -> impl Strategy<Value = RpcFields> {
         let lists = prop::array::uniform(0..3_usize);
         (any::<[Option<u16>; 2]>(), any::<[Option<u32>; 2]>(), any::<[Option<u8>; 2]>(), any::<Option<u64>>(), lists)
     }
@@ -407,12 +419,12 @@ mod tests {
         #![proptest_config(crate::test_support::seeded())]
 
         #[test]
-        fn rpcs_come_out_as_they_went_in(all in prop::collection::vec(said(), 0..200)) {
+        fn rpcs_come_out_as_they_went_in(all in prop::collection::vec(details(), 0..200)) {
             let mut texts = Texts::default();
             let words = WORDS.map(|word| texts.intern(word));
             let word = |word: Option<u8>| word.map(|word| usize::from(word) % WORDS.len());
             let id = |peer: Option<u32>| peer.filter(|peer| *peer != u32::MAX).map(PeerId);
-            let event = |rpc: usize, behind: Option<u16>| behind.map(|behind| EventId(rpc as u32 * 3 + u32::from(behind)));
+            let event = |rpc: usize, offset_from: Option<u16>| offset_from.map(|offset_from| EventId(rpc as u32 * 3 + u32::from(offset_from)));
             let rows: Vec<Row> = all.iter().enumerate().map(|(rpc, ([send, back], [caller, callee], [method, outcome], term, _))| {
                 let (send, back) = (event(rpc, *send), event(rpc, *back));
                 let mut row = Row {
@@ -430,7 +442,7 @@ mod tests {
                 row
             }).collect();
             let lists = Grouped::new(rows.len() * LISTS, || {
-                all.iter().flat_map(|said| said.4).enumerate().flat_map(|(list, count)| {
+                all.iter().flat_map(|details| details.4).enumerate().flat_map(|(list, count)| {
                     (0..count).map(move |event| (list, EventId((list * 10 + event) as u32)))
                 })
             });

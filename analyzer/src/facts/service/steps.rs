@@ -1,4 +1,8 @@
-//! Reads a service's steps: `log` events whose field `service` names the step, with its values in `args`.
+//! Reads the events that record the steps of a Raft-based service, such as taking a log entry, writing a field or
+//! decoding a snapshot.
+//!
+//! These steps have no event kind of their own. Each is a `log` event whose field `service` names the step, with its
+//! values in `args`.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -28,7 +32,7 @@ impl<'t> Step<'t> {
 }
 
 pub(super) fn all(trace: &Trace) -> impl Iterator<Item = Step<'_>> {
-    trace.events_saying(&[Kind::Log], FIELD).filter_map(Step::of)
+    trace.events_with_field(&[Kind::Log], FIELD).filter_map(Step::of)
 }
 
 /// Reduces a command's digest or a key to a number.

@@ -1,4 +1,7 @@
-//! Random programs under random schedules: who can go on, the machine that runs them knows.
+//! Property tests of deadlock and data race detection, on random concurrent programs under random schedules.
+//!
+//! An interpreter runs each program and writes its trace. The interpreter knows which tasks are really blocked, and the
+//! detectors must report exactly those. Races are compared with a check of every pair of accesses.
 
 use std::collections::BTreeSet;
 
@@ -15,23 +18,23 @@ use crate::test_support::fixture::detect_all;
 use crate::test_support::program::{cases, programs, run_scheduled, schedules};
 use crate::testing::trace_from_jsonl;
 
-/// The tasks that are said to be stuck for good.
+/// The tasks that the detectors report as blocked forever.
 fn stuck(trace: &Trace, verdict: &Verdict) -> BTreeSet<String> {
     let findings = verdict.findings.iter().map(|linked| &linked.finding);
     let certain = findings.filter(|finding| (finding.class, finding.nature) == (Class::Happened, Nature::Violation));
-    let tasks = certain.flat_map(|finding| &finding.acts).filter_map(|object| match object {
+    let tasks = certain.flat_map(|finding| finding.affects()).filter_map(|object| match object {
         Object::Task(task) => Some(trace.tasks().id(*task).to_string()),
         _ => None,
     });
     tasks.collect()
 }
 
-/// What a reader says of a program that was killed.
+/// The problem that the trace reader reports for a program that was killed.
 fn cut() -> Problem {
     Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: "killed".into() }
 }
 
-/// Of all who are stuck and of all circles: who waits, and for whom.
+/// The edges of all wait chains and cycles, as pairs of a waiting task and the task that it waits for.
 fn chains(trace: &Trace, problems: &[Problem]) -> Vec<(usize, usize)> {
     let number = |task: TaskId| trace.tasks().id(task).to_string().parse().expect("the machine numbers its tasks");
     let facts = Facts::new(trace, problems);
@@ -41,7 +44,7 @@ fn chains(trace: &Trace, problems: &[Problem]) -> Vec<(usize, usize)> {
     links.filter_map(|(wait, blocker)| Some((number(wait.task), number(blocker?.task()?)))).collect()
 }
 
-/// The variables of which two accesses are in no order, of which one at least writes: each is compared with each.
+/// The variables with two concurrent accesses, at least one of them a write. Compares every pair.
 fn racing(trace: &Trace) -> BTreeSet<Object> {
     let order = Order::new(trace);
     let access = |event: Event<'_>| {
@@ -59,30 +62,30 @@ fn racing(trace: &Trace) -> BTreeSet<Object> {
     race.map(|((_, variable, _), _)| Object::Variable(*variable)).collect()
 }
 
-/// What detectors say of tasks that end in disorder; those of random programs never do.
+/// The detectors for tasks that end uncleanly, which the tasks of random programs never do.
 const DISORDER: [&str; 4] = ["lock-never-released", "task-outlives-kill", "task-panicked", "unanswered-rpc"];
 
 proptest! {
     #![proptest_config(cases(1000))]
 
     #[test]
-    fn whoever_is_stuck_is_named_and_nobody_else(program in programs(), schedule in schedules()) {
+    fn exactly_the_stuck_tasks_are_named(program in programs(), schedule in schedules()) {
         let run = run_scheduled(&program, &schedule);
         let blocked: BTreeSet<String> = run.blocked.iter().map(usize::to_string).collect();
         if blocked.is_empty() {
             let end = r#"{"ts":999999,"kind":"process.end","how":"exit 0"}"#;
-            let trace = trace_from_jsonl(&format!("{}{end}", run.story));
+            let trace = trace_from_jsonl(&format!("{}{end}", run.jsonl));
             let verdict = detect_all(&trace, &[]);
-            prop_assert_eq!(stuck(&trace, &verdict), blocked, "{}", run.story);
+            prop_assert_eq!(stuck(&trace, &verdict), blocked, "{}", run.jsonl);
             let disorder = verdict.findings.iter().find(|linked| DISORDER.contains(&linked.detector));
-            prop_assert!(disorder.is_none(), "{:#?}\n{}", disorder, run.story);
+            prop_assert!(disorder.is_none(), "{:#?}\n{}", disorder, run.jsonl);
         } else {
-            // It hangs until somebody kills it.
-            let trace = trace_from_jsonl(&run.story);
+            // The program hangs until it is killed.
+            let trace = trace_from_jsonl(&run.jsonl);
             let verdict = detect_all(&trace, &[cut()]);
-            prop_assert_eq!(stuck(&trace, &verdict), blocked, "{}", run.story);
+            prop_assert_eq!(stuck(&trace, &verdict), blocked, "{}", run.jsonl);
             for (waits, needed) in chains(&trace, &[cut()]) {
-                prop_assert!(run.needs.contains(&(waits, needed)), "{} does not wait for {}: {}", waits, needed, run.story);
+                prop_assert!(run.needs.contains(&(waits, needed)), "{} does not wait for {}: {}", waits, needed, run.jsonl);
             }
         }
     }
@@ -90,18 +93,18 @@ proptest! {
     #[test]
     fn a_variable_races_if_any_two_of_its_accesses_do(program in programs(), schedule in schedules()) {
         let run = run_scheduled(&program, &schedule);
-        let trace = trace_from_jsonl(&run.story);
+        let trace = trace_from_jsonl(&run.jsonl);
         let races = detect_all(&trace, &[cut()]).findings.into_iter().filter(|linked| linked.detector == "data-race");
         let found: BTreeSet<Object> = races.flat_map(|linked| linked.finding.acts).collect();
-        prop_assert_eq!(found, racing(&trace), "{}", run.story);
+        prop_assert_eq!(found, racing(&trace), "{}", run.jsonl);
     }
 
     #[test]
-    fn whoever_is_stuck_when_a_program_is_killed_would_never_have_gone_on(
+    fn a_task_stuck_when_a_program_is_killed_would_never_have_continued(
         program in programs(), schedule in schedules(), killed in 0..200_usize
     ) {
         let run = run_scheduled(&program, &schedule);
-        let lines: Vec<&str> = run.story.lines().collect();
+        let lines: Vec<&str> = run.jsonl.lines().collect();
         let (before, after) = lines.split_at(run.steps.get(killed).copied().unwrap_or(lines.len()));
         let trace = trace_from_jsonl(&before.join("\n"));
         for task in stuck(&trace, &detect_all(&trace, &[cut()])) {

@@ -1,16 +1,19 @@
-//! Coverage: what the trace does not show, so that a detector can say what it could not judge.
+//! Summarizes what a trace contains and lacks: the event kinds that each peer records, and whether events were lost or
+//! a file is truncated or damaged.
+//!
+//! A detector uses this to report what it could not check, instead of treating missing data as a bug or as a pass.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
 
-use super::losses::{leaves_holes, said_lost};
+use super::losses::{leaves_holes, lost_count};
 use crate::model::{Dense, Event, PeerId, Scope, Seen, SourceId, TaskId, Trace};
 use crate::read::{Problem, ProblemKind};
 
 /// What the trace shows of one peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PeerCoverage {
-    /// Bit n: it writes events of the nth kind of the vocabulary.
+    /// Bit n is set if the peer records events of the nth [`Kind`].
     kinds: u128,
     /// The same for events that name no task.
     kinds_without_task: u128,
@@ -20,11 +23,11 @@ pub struct PeerCoverage {
     pub events: u64,
     /// Whether what it did before its first event is unknown: no `peer.start`, or one that says `attached`.
     pub joined_in_mid_life: bool,
-    /// Whether a `peer.start` says that the trace joined it in mid-life (`how: attached`).
+    /// Whether a `peer.start` says that the peer was already running when recording began (`how: attached`).
     pub attached: bool,
-    /// Whether a `lost` event of its own says that something of it is missing, with or without saying how much.
+    /// Whether the peer recorded a `lost` event, with or without a count.
     pub lost: bool,
-    /// Events that its own `lost` events say are missing, where they say it.
+    /// The sum of the counts in the peer's `lost` events.
     pub lost_events: u64,
 }
 
@@ -34,8 +37,8 @@ impl PeerCoverage {
         self.kinds >> kind as u32 & 1 == 1
     }
 
-    /// Whether the peer writes events of this kind that name no task. The order of their lines is that of the peer, but
-    /// whether one task wrote them or several, which of them waits, and which holds a lock, they do not say.
+    /// Whether the peer records events of this kind that name no task. Such events are ordered within the peer, but
+    /// they do not show how many tasks recorded them, which task waits, or which holds a lock.
     pub fn writes_without_task(&self, kind: Kind) -> bool {
         self.kinds_without_task >> kind as u32 & 1 == 1
     }
@@ -45,12 +48,12 @@ impl PeerCoverage {
 #[derive(Debug, Default)]
 pub struct Coverage {
     peers: Vec<PeerCoverage>,
-    /// Bit n: anybody writes events of the nth kind.
-    anybody: u128,
+    /// Bit n is set if the trace has any event of the nth [`Kind`].
+    kinds_written: u128,
     /// The same for events that name no task.
-    anybody_without_task: u128,
+    kinds_without_task: u128,
     /// The same for events that name no peer.
-    anybody_without_peer: u128,
+    kinds_without_peer: u128,
     /// Whether recording began after some peer had started.
     pub(crate) attached: bool,
     /// By task: whether it is async.
@@ -61,11 +64,12 @@ pub struct Coverage {
     pub(crate) ends_early: bool,
     /// Those processes.
     pub(crate) killed: FxHashSet<SourceId>,
-    /// Whether anything is said to be missing, with or without saying how much.
+    /// Whether any events were reported as lost, with or without a count.
     pub lost: bool,
-    /// Whether a loss is nobody's (a recorder's, or a `lost` event without a peer), so that it concerns all peers.
+    /// Whether a loss names no peer, and so may affect all of them. The recorder's own count of lost events is such a
+    /// loss.
     pub lost_for_all: bool,
-    /// Events that are said to be missing, in all, where it is said: by recorders and by `lost` events.
+    /// The total of the counts of lost events, from recorders and from `lost` events.
     pub lost_events: u64,
     /// Whether some part of a file could not be read.
     pub damaged: bool,
@@ -74,7 +78,7 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Finds what `trace` covers; `problems` are what reading it said.
+    /// Computes the coverage of `trace`. `problems` are those returned when it was read.
     pub fn new(trace: &Trace, problems: &[Problem]) -> Self {
         let has = |kinds: &[ProblemKind]| problems.iter().any(|problem| kinds.contains(&problem.kind));
         let recorders = trace.sources().iter().fold(0_u64, |sum, source| sum.saturating_add(source.lost_events));
@@ -84,9 +88,9 @@ impl Coverage {
             ends_early: cuts.any(|cut| cut.source.is_none_or(|source| !killed.contains(&source))),
             killed,
             peers: vec![PeerCoverage { joined_in_mid_life: true, ..PeerCoverage::default() }; trace.peers().len()],
-            anybody: 0,
-            anybody_without_task: 0,
-            anybody_without_peer: 0,
+            kinds_written: 0,
+            kinds_without_task: 0,
+            kinds_without_peer: 0,
             attached: false,
             polled: vec![false; trace.tasks().len()],
             cut_off: has(&[ProblemKind::CutOff]),
@@ -110,11 +114,11 @@ impl Coverage {
         coverage
     }
 
-    /// Takes in all that was seen of one scope.
+    /// Adds the event kinds and the event count of one scope.
     fn take_in(&mut self, scope: &Scope, seen: Seen) {
-        self.anybody_without_peer |= if scope.peer.is_none() { seen.kinds } else { 0 };
-        self.anybody |= seen.kinds;
-        self.anybody_without_task |= seen.kinds_without_task;
+        self.kinds_without_peer |= if scope.peer.is_none() { seen.kinds } else { 0 };
+        self.kinds_written |= seen.kinds;
+        self.kinds_without_task |= seen.kinds_without_task;
         let Some(peer) = scope.peer.map(|peer| &mut self.peers[peer.index()]) else { return };
         peer.has_terms |= scope.term.is_some();
         peer.kinds |= seen.kinds;
@@ -135,7 +139,7 @@ impl Coverage {
     }
 
     fn lose(&mut self, event: Event<'_>) {
-        let Some(events) = said_lost(event) else { return };
+        let Some(events) = lost_count(event) else { return };
         self.lost = true;
         self.lost_for_all |= event.peer().is_none();
         self.lost_events = self.lost_events.saturating_add(events);
@@ -157,19 +161,19 @@ impl Coverage {
         self.polled.get(task.index()) == Some(&true)
     }
 
-    /// Whether any event of this kind is in the trace, whoever wrote it.
+    /// Whether the trace has any event of this kind.
     pub fn writes(&self, kind: Kind) -> bool {
-        self.anybody >> kind as u32 & 1 == 1
+        self.kinds_written >> kind as u32 & 1 == 1
     }
 
     /// Whether any event of this kind, of a peer or of none, names no task.
     pub fn writes_without_task(&self, kind: Kind) -> bool {
-        self.anybody_without_task >> kind as u32 & 1 == 1
+        self.kinds_without_task >> kind as u32 & 1 == 1
     }
 
     /// Whether any event of this kind names no peer.
     pub(crate) fn writes_without_peer(&self, kind: Kind) -> bool {
-        self.anybody_without_peer >> kind as u32 & 1 == 1
+        self.kinds_without_peer >> kind as u32 & 1 == 1
     }
 
     /// Whether the trace is whole: not cut off, nothing lost, nothing damaged.

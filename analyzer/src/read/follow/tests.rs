@@ -1,4 +1,5 @@
-//! Files that grow: what comes piece by piece is what is there in the end.
+//! Tests of following a trace file while it is being written. Reading it incrementally must give the same events as
+//! reading the finished file.
 
 use std::fs::{self, File};
 use std::io::{Seek, SeekFrom, Write};
@@ -9,11 +10,11 @@ use super::*;
 use crate::read;
 use crate::testing::synthetic::lab;
 
-/// A file of which so far only a part counts, and somebody who writes.
+/// Simulates a recorder: it locks a complete trace file, and commits its chunks step by step.
 struct Growing {
     folder: tempfile::TempDir,
     writer: File,
-    /// Where chunks of events stand, how many bytes they have, and where in them records end.
+    /// For each event chunk: its offset, its length, and the offsets at which its records end.
     chunks: Vec<(u64, usize, Vec<usize>)>,
 }
 
@@ -41,7 +42,7 @@ impl Growing {
         self.folder.path().join("run.pscope")
     }
 
-    /// So many bytes of a chunk count from now on; with all of them it is sealed.
+    /// Commits the first `bytes` bytes of a chunk. Committing all of them seals it.
     fn commit(&mut self, chunk: usize, bytes: usize) {
         let (offset, all, _) = self.chunks[chunk];
         for (place, value) in [(chunk_offset::COMMITTED, bytes as u32), (chunk_offset::SEALED, (bytes == all).into())] {
@@ -51,8 +52,8 @@ impl Growing {
     }
 }
 
-/// What events say, and when.
-fn told(trace: &Trace) -> Vec<(u64, String)> {
+/// The time and description of each event.
+fn messages(trace: &Trace) -> Vec<(u64, String)> {
     trace.events().map(|event| (event.ts(), crate::report::log::describe(event))).collect()
 }
 
@@ -72,10 +73,10 @@ fn what_comes_piece_by_piece_is_all_there_is() {
             let bytes = records.checked_sub(1).map_or(0, |last| ends[last]);
             growing.commit(chunk, bytes);
         }
-        all.extend(told(&run.next(None).expect("a trace")));
+        all.extend(messages(&run.next(None).expect("a trace")));
     }
     let (trace, _) = read::read(&[growing.path()]).expect("a trace");
-    let mut expected = told(&trace);
+    let mut expected = messages(&trace);
     expected.sort();
     all.sort();
     assert!(all.len() > 20_000 && all == expected, "{} events of {}", all.len(), expected.len());
@@ -86,15 +87,15 @@ fn what_comes_piece_by_piece_is_all_there_is() {
     assert_eq!(run.writers(), Writers::Ended);
 }
 
-/// A trace of one task's lines, after a moment by which events count as old.
-fn story(lines: &str) -> Image {
+/// Builds a trace from JSON `lines`, with a known start time from which the age of events is computed.
+fn image_of(lines: &str) -> Image {
     let text = format!("{{\"peerscope\":1,\"unit\":\"ns\",\"meta\":{{\"monotonic_start\":1000}}}}\n{lines}");
     peerscope_format::json::read(&mut text.as_bytes()).expect("a trace").0
 }
 
 #[test]
 fn events_are_held_back_until_they_are_a_little_old() {
-    let image = story(
+    let image = image_of(
         r#"{"ts":1,"peer":1,"task":7,"kind":"task.begin","name":"ticker"}
 {"ts":100000000,"peer":1,"task":7,"term":3,"kind":"log","msg":"old"}
 {"ts":200000000,"peer":1,"task":7,"term":4,"kind":"log","msg":"young"}
@@ -120,14 +121,14 @@ fn events_are_held_back_until_they_are_a_little_old() {
     assert_eq!(first.len(), 2);
     assert_eq!(first[1], ticker("old", Some(3))[0]);
     assert_eq!(at(160), []);
-    // Whose it is, and what that one is called, was said with events that are gone.
+    // The task and its name were recorded in events that an earlier call returned.
     assert_eq!(at(250), ticker("young", Some(4)));
     growing.writer.unlock().expect("it is locked");
     assert_eq!(at(251), ticker("last", None), "once nobody writes, all there is");
 }
 
 #[test]
-fn a_file_may_come_later_and_what_is_none_is_told() {
+fn a_file_may_come_later_and_an_invalid_one_is_reported() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("run.pscope");
     let mut run = Follow::new(&path);
@@ -140,14 +141,14 @@ fn a_file_may_come_later_and_what_is_none_is_told() {
     let error = run.next(None).expect_err("it is of another form");
     assert!(error.to_string().contains("only native traces"), "{error}");
 
-    // In a folder it is left alone.
+    // In a folder, the invalid file is ignored.
     let mut run = Follow::new(folder.path());
     assert!(run.next(None).expect("it waits").is_empty());
-    let mut growing = Growing::new(&story("{\"ts\":5,\"task\":1,\"kind\":\"log\",\"msg\":\"here\"}\n"));
+    let mut growing = Growing::new(&image_of("{\"ts\":5,\"task\":1,\"kind\":\"log\",\"msg\":\"here\"}\n"));
     let all = growing.chunks[0].1;
     growing.commit(0, all);
     fs::rename(growing.path(), folder.path().join("late.pscope")).expect("the same file system");
-    assert_eq!(told(&run.next(None).expect("a trace")), [(5, "here".to_owned())]);
+    assert_eq!(messages(&run.next(None).expect("a trace")), [(5, "here".to_owned())]);
     assert_eq!(run.files(), [folder.path().join("late.pscope")]);
 }
 
@@ -184,7 +185,7 @@ fn a_run_is_seen_to_grow_without_a_look_at_its_events() {
             before = now.bytes;
         }
     }
-    // Who looks for the first time sees as much as who has looked all the time.
+    // A new observer sees the same as one that has polled all along.
     assert_eq!(read::Growth::new(&paths).look(), growth.look());
     growing.writer.unlock().expect("it was locked");
     assert_eq!(growth.look(), read::Grown { bytes: before, goes_on: false });

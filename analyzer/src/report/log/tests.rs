@@ -1,4 +1,4 @@
-//! What the lines and columns of small traces look like.
+//! Tests the text output of `peerscope log` on small traces: its lines, its columns per peer and its filters.
 
 use super::*;
 use crate::testing::trace_from_jsonl;
@@ -34,7 +34,7 @@ fn filters_leave_the_rest_out() {
 }
 
 #[test]
-fn a_line_says_who_and_leaves_out_what_is_absent() {
+fn a_line_names_its_author_and_leaves_out_what_is_absent() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1000000,"peer":0,"task":3,"kind":"task.begin","name":"election timer","daemon":null}

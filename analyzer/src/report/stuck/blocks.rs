@@ -1,4 +1,5 @@
-//! Groups waiting tasks by the root of their waits, and folds repetitions so that the text stays short.
+//! Arranges the blocked tasks in the report of `peerscope stuck`. It groups them by the root of their wait chain, such
+//! as one deadlock cycle, and folds similar entries so that the text stays short.
 
 use std::collections::BTreeMap;
 use std::hash::Hash;
@@ -12,18 +13,19 @@ use crate::facts::{Facts, Outlook, Root, WaitGraph};
 use crate::model::{Dense, PeerId, TaskId, Trace};
 use crate::report::style::Ink;
 
-/// Tasks that wait for the same thing in the end.
+/// Tasks whose wait chains have the same root.
 #[derive(Clone, Debug)]
 pub(super) struct Block {
     pub(super) title: String,
     pub(super) ink: Ink,
-    /// Places in the list of those that wait: the circle, in its order.
-    pub(super) circle: Vec<usize>,
-    /// Those behind it, or all, by the beginning of their waits.
-    pub(super) behind: Vec<usize>,
+    /// The tasks of the cycle, in its order, as indexes into the list of waiting tasks.
+    pub(super) cycle_tasks: Vec<usize>,
+    /// The other tasks of the block, ordered by the start of their waits.
+    pub(super) blocked: Vec<usize>,
 }
 
-/// Keeps `items` in order, but only the first of four or more with the same key. Each comes with the number that it stands in for.
+/// Keeps `items` in order, but only the first of four or more with the same key. Each comes with the number that it
+/// stands in for.
 pub(super) fn fold<T, K: Hash + Eq>(items: &[T], key: impl Fn(&T) -> K) -> Vec<(&T, usize)> {
     const MAX_ALIKE: usize = 3;
     let mut counts: FxHashMap<K, usize> = FxHashMap::default();
@@ -50,7 +52,7 @@ impl Block {
             (Outlook::Idle, _) => (format!("idle: {title}"), Ink::Strong),
             (Outlook::Continues, _) => (title.into(), Ink::Strong),
         };
-        Block { title, ink, circle: Vec::new(), behind: Vec::new() }
+        Block { title, ink, cycle_tasks: Vec::new(), blocked: Vec::new() }
     }
 }
 
@@ -64,7 +66,7 @@ fn rank(outlook: Outlook) -> u8 {
     }
 }
 
-/// Puts those that wait, given in their order, into blocks by what their chains end in.
+/// Groups the waiting tasks, which must be sorted, into blocks by the root of their wait chains.
 pub(super) fn blocks(
     facts: &Facts<'_>,
     graph: &WaitGraph,
@@ -74,7 +76,7 @@ pub(super) fn blocks(
     let words = Words(facts.trace());
     let places: FxHashMap<TaskId, usize> = waiting.iter().map(|(task, _)| *task).zip(0..).collect();
     let mut blocks: BTreeMap<(u8, (u32, usize)), Block> = BTreeMap::new();
-    let mut in_circle = vec![false; waiting.len()];
+    let mut in_cycle = vec![false; waiting.len()];
     for (number, cycle) in graph.cycles().iter().enumerate() {
         let mut peers: Vec<PeerId> =
             cycle.steps.iter().filter_map(|step| facts.trace().event(step.wait.begin).peer()).collect();
@@ -85,23 +87,24 @@ pub(super) fn blocks(
             1 => format!("cycle: 1 task{of} waits for itself"),
             tasks => format!("cycle: {tasks} tasks{of} wait for each other"),
         };
-        let circle: Vec<usize> = cycle.steps.iter().filter_map(|step| places.get(&step.wait.task).copied()).collect();
-        circle.iter().for_each(|place| in_circle[*place] = true);
-        let outlooks = circle.iter().map(|place| waiting[*place].1.outlook);
+        let cycle_tasks: Vec<usize> =
+            cycle.steps.iter().filter_map(|step| places.get(&step.wait.task).copied()).collect();
+        cycle_tasks.iter().for_each(|place| in_cycle[*place] = true);
+        let outlooks = cycle_tasks.iter().map(|place| waiting[*place].1.outlook);
         let outlook = outlooks.min_by_key(|outlook| rank(*outlook)).unwrap_or(Outlook::Continues);
         let root = Root::Cycle(number);
-        blocks.insert((rank(outlook), block_of(root)), Block { circle, ..Block::new(&title, root, outlook) });
+        blocks.insert((rank(outlook), block_of(root)), Block { cycle_tasks, ..Block::new(&title, root, outlook) });
     }
-    for (place, (task, note)) in waiting.iter().enumerate().filter(|(place, _)| !in_circle[*place]) {
+    for (place, (task, note)) in waiting.iter().enumerate().filter(|(place, _)| !in_cycle[*place]) {
         let Some(stuck) = graph.of(*task) else { continue };
         let new = || Block::new(&heading(facts.trace(), stuck.root, from_slots), stuck.root, note.outlook);
-        blocks.entry((rank(note.outlook), block_of(stuck.root))).or_insert_with(new).behind.push(place);
+        blocks.entry((rank(note.outlook), block_of(stuck.root))).or_insert_with(new).blocked.push(place);
     }
     blocks.into_values().collect()
 }
 
-/// The block of tasks with this root: what can never go on comes first, what goes on by itself last. Where each task's
-/// root is its own (a request, its own sleep), one block has them all.
+/// The sort key of the block for this root. Permanent hangs come first, and waits that end by themselves last. Tasks
+/// that each have their own root, such as a request or a sleep, share one block.
 fn block_of(root: Root) -> (u32, usize) {
     match root {
         Root::Cycle(number) => (0, number),

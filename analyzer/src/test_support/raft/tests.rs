@@ -1,4 +1,5 @@
-//! Detectors before the judge: a correct Raft raises no alarm, and a mistake that took effect is found.
+//! Tests the Raft bug detectors against a simulated cluster over many seeds. A correct run must produce no finding, and
+//! an injected bug that really broke a rule must be found.
 
 use std::collections::BTreeSet;
 
@@ -15,20 +16,20 @@ pub(super) fn seeds(full: u32) -> std::ops::Range<u64> {
     0..campaign_size(full).into()
 }
 
-fn judge(run: &Run) -> Verdict {
-    judge_story(&run.story, &[])
+fn evaluate(run: &Run) -> Verdict {
+    check_jsonl(&run.jsonl, &[])
 }
 
-/// Judges a trace of which reading it says that it has these problems.
-fn judge_story(story: &str, expected: &[ProblemKind]) -> Verdict {
-    let (trace, problems) = trace_and_problems(&[story]);
+/// Runs the detectors on a trace, after asserting that reading it gives the `expected` problems.
+fn check_jsonl(jsonl: &str, expected: &[ProblemKind]) -> Verdict {
+    let (trace, problems) = trace_and_problems(&[jsonl]);
     let kinds: Vec<_> = problems.iter().map(|problem| problem.kind).collect();
     assert_eq!(kinds, expected, "{problems:?}");
     let facts = Facts::new(&trace, &problems);
     detect::run(&facts, &Thresholds::default(), |_| true)
 }
 
-/// What was found, a line each.
+/// The detector and title of each finding.
 fn alarms(verdict: &Verdict) -> Vec<(&'static str, &str)> {
     verdict.findings.iter().map(|found| (found.detector, found.finding.title.as_str())).collect()
 }
@@ -39,15 +40,15 @@ fn a_correct_raft_raises_no_alarm() {
     for seed in seeds(1_000) {
         let run = run(seed, None);
         assert_eq!(run.broken, BTreeSet::new(), "seed {seed}: the simulator itself is wrong");
-        assert_eq!(alarms(&judge(&run)), [], "seed {seed}");
+        assert_eq!(alarms(&evaluate(&run)), [], "seed {seed}");
         served += run.served;
     }
     assert!(served as u64 > 10 * seeds(1_000).end, "clients are served: {served}");
 }
 
-/// The run's trace with one or two of its events lost, as its recorder would say.
+/// The run's trace with one or two of its events replaced by `lost` events.
 fn with_losses(run: &Run, seed: u64) -> String {
-    let mut lines: Vec<String> = run.story.lines().map(str::to_owned).collect();
+    let mut lines: Vec<String> = run.jsonl.lines().map(str::to_owned).collect();
     for place in [1, 2].map(|factor| (seed + 1) * factor * 7_919 % lines.len() as u64) {
         let Some((begin, _)) = lines[place as usize].split_once(r#""kind":"#) else { continue };
         lines[place as usize] = format!(r#"{begin}"kind":"lost","events":1}}"#);
@@ -55,7 +56,7 @@ fn with_losses(run: &Run, seed: u64) -> String {
     lines.join("\n")
 }
 
-/// What judges by logs, and by commit and apply indexes.
+/// The detectors that check logs, and commit and apply indexes.
 const OF_LOGS: [&str; 14] = [
     "apply-divergence",
     "apply-gap",
@@ -76,21 +77,21 @@ const OF_LOGS: [&str; 14] = [
 #[test]
 fn a_correct_raft_of_which_events_were_lost_raises_no_alarm() {
     for seed in seeds(400) {
-        let verdict = judge_story(&with_losses(&run(seed, None), seed), &[ProblemKind::Lost]);
+        let verdict = check_jsonl(&with_losses(&run(seed, None), seed), &[ProblemKind::Lost]);
         let alarms: Vec<_> = alarms(&verdict).into_iter().filter(|(name, _)| OF_LOGS.contains(name)).collect();
         assert_eq!(alarms, [], "seed {seed}");
     }
 }
 
-/// What follows from other mistakes in ways that the judge does not follow up.
+/// The detectors that report consequences of other bugs, which the simulator's oracle does not fully track.
 const CONSEQUENCES: [&str; 3] = ["follower-never-catches-up", "deposed-leader-serves", "not-linearizable"];
 
-/// Where the evidence is what a peer did *not* do. One that never writes a vote or an entry may be one that says nothing of them, so
-/// that it is right to give a gap instead.
+/// The detectors whose evidence is what a peer did *not* do. A peer that never records a vote or an entry may simply
+/// not be instrumented, so these may report a coverage gap instead.
 const BY_ABSENCE: [&str; 3] = ["apply-gap", "commit-without-quorum", "leader-without-majority"];
 
 #[test]
-fn a_mistake_that_took_effect_is_found() {
+fn a_bug_that_took_effect_is_found() {
     for (fault, name) in Fault::ALL {
         let (mut harmful, mut found) = (0, 0);
         for seed in 0..seeds(50).end.max(50) {
@@ -101,7 +102,7 @@ fn a_mistake_that_took_effect_is_found() {
             if !run.broken.contains(name) && !is_thorough() {
                 continue;
             }
-            let verdict = judge(&run);
+            let verdict = evaluate(&run);
             for (detector, title) in alarms(&verdict) {
                 // A leader that reads from local state also does so right after its election.
                 let follows = (name, detector) == ("deposed-leader-serves", "read-before-own-commit")

@@ -1,4 +1,7 @@
-//! Properties of legal Raft: no style, omitted field or order of independent changes creates an error.
+//! Property tests that the Raft bug detectors report no false errors on correct but unusual implementations.
+//!
+//! They take a correct simulated run and vary it: by using another legal implementation style, by omitting optional
+//! fields from the trace, or by reordering independent changes within a critical section.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +27,7 @@ fn legal_run(seed: u64, random: &mut Random) -> Vec<Event> {
     };
     let run = World::new(seed, None, style).run();
     assert_eq!(run.broken, BTreeSet::new(), "seed {seed}: {style:?} is not legal");
-    run.story.lines().map(|line| serde_json::from_str(line).expect("the simulator writes JSON")).collect()
+    run.jsonl.lines().map(|line| serde_json::from_str(line).expect("the simulator writes JSON")).collect()
 }
 
 /// Applies `change`, which describes what it did, to correct runs and expects no error.

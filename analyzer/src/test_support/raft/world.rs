@@ -1,4 +1,5 @@
-//! Time, the clients, and what befalls the machines.
+//! The main loop of the simulated Raft cluster that tests use. It delivers scheduled events in order of simulated time,
+//! runs the clients, and injects crashes, partitions and membership changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,18 +8,18 @@ use super::peer::{Peer, Role, list};
 use super::scene::{Happening, Scene};
 use super::{Fault, Run, Style};
 
-/// So many peers there can be, members or not.
+/// The number of peers, including those that are not members.
 const PEERS: usize = 6;
 const KEYS: u64 = 2;
-/// When it ends, in microseconds.
+/// The simulated time at which a run ends, in microseconds.
 const END: u64 = 3_000_000;
 
-/// A client: it asks for one thing after the other, and again until it has an answer.
+/// A client. It sends one request at a time, and retries until it gets a response.
 struct Client {
     request: Request,
-    /// Whom it asks.
+    /// The peer that it sends to.
     server: usize,
-    /// How often it has asked.
+    /// The number of attempts so far.
     attempt: u64,
 }
 
@@ -28,7 +29,7 @@ pub(super) struct World {
     /// The first members.
     members: BTreeSet<usize>,
     clients: Vec<Client>,
-    /// By time and number.
+    /// The scheduled events, by time and sequence number.
     coming: BTreeMap<(u64, u64), Happening>,
     count: u64,
     served: usize,
@@ -62,7 +63,7 @@ impl World {
         for client in 0..1 + self.scene.random.below(3) as usize {
             let request = self.wish(client, 0);
             self.clients.push(Client { request, server: 0, attempt: 0 });
-            self.ask_anew(client);
+            self.start_next_request(client);
         }
         loop {
             for (after, what) in std::mem::take(&mut self.scene.later) {
@@ -73,8 +74,8 @@ impl World {
             self.scene.now = now;
             self.happen(what);
         }
-        self.scene.say(format_args!(""), format_args!(r#""process.end","how":"exit 0""#));
-        Run { story: self.scene.story, broken: self.scene.truth.broken, served: self.served }
+        self.scene.emit(format_args!(""), format_args!(r#""process.end","how":"exit 0""#));
+        Run { jsonl: self.scene.jsonl, broken: self.scene.truth.broken, served: self.served }
     }
 
     fn happen(&mut self, what: Happening) {
@@ -99,24 +100,24 @@ impl World {
                     self.ask(client);
                 }
             }
-            Happening::Wish { client } => self.ask_anew(client),
+            Happening::Wish { client } => self.start_next_request(client),
             Happening::Crash { peer } if self.peers[peer].is_up => {
-                scene.say(format_args!(""), format_args!(r#""fault","what":"crash","peers":[{peer}]"#));
+                scene.emit(format_args!(""), format_args!(r#""fault","what":"crash","peers":[{peer}]"#));
                 self.peers[peer].crash(scene);
                 let after = 50_000 + scene.random.below(600_000);
                 scene.later.push((after, Happening::Restart { peer }));
             }
             Happening::Restart { peer } => {
-                scene.say(format_args!(""), format_args!(r#""fault","what":"restart","peers":[{peer}]"#));
+                scene.emit(format_args!(""), format_args!(r#""fault","what":"restart","peers":[{peer}]"#));
                 let members = if self.members.contains(&peer) { self.members.clone() } else { BTreeSet::new() };
                 self.peers[peer].start(scene, &members);
             }
             Happening::Isolate { peer } => {
-                // It is leaders who go on alone that make it hard.
+                // Prefer the leader, because an isolated leader is the hard case.
                 let leader = self.peers.iter().position(|peer| peer.is_up && peer.role == Role::Leader);
                 let peer = peer.map(|peer| leader.filter(|_| scene.random.chance(70)).unwrap_or(peer));
                 let (what, peers) = if peer.is_some() { ("partition", list(peer)) } else { ("heal", list(0..PEERS)) };
-                scene.say(format_args!(""), format_args!(r#""fault","what":"{what}","peers":{peers}"#));
+                scene.emit(format_args!(""), format_args!(r#""fault","what":"{what}","peers":{peers}"#));
                 scene.isolated = peer;
                 if peer.is_some() {
                     let after = 200_000 + scene.random.below(700_000);
@@ -124,12 +125,12 @@ impl World {
                 }
             }
             Happening::Change => self.change(),
-            // Nobody is there to hear it.
+            // The peer is down, or the timer is from an earlier incarnation.
             _ => {}
         }
     }
 
-    /// Has a leader change the membership; later if there is none.
+    /// Asks a leader to change the membership. Does nothing if there is no leader.
     fn change(&mut self) {
         let count = 1 + self.scene.random.below(4) as usize;
         let first = self.scene.random.below(PEERS as u64) as usize;
@@ -145,7 +146,7 @@ impl World {
         }
     }
 
-    /// What a client wants next.
+    /// Generates a client's next request.
     fn wish(&mut self, client: usize, number: u64) -> Request {
         let random = &mut self.scene.random;
         let text = format!("{client}.{number} ");
@@ -158,7 +159,7 @@ impl World {
     }
 
     /// The client begins with its next request.
-    fn ask_anew(&mut self, client: usize) {
+    fn start_next_request(&mut self, client: usize) {
         let Request { key, what, .. } = &self.clients[client].request;
         let (op, args) = match what {
             What::Get => ("get", String::new()),
@@ -166,7 +167,7 @@ impl World {
             What::Append(text) => ("append", format!(r#","args":"{text}""#)),
         };
         let call = format!(r#""op.call","client":{client},"model":"kv","op":"{op}","key":"{key}"{args}"#);
-        self.scene.say(format_args!(""), format_args!("{call}"));
+        self.scene.emit(format_args!(""), format_args!("{call}"));
         self.ask(client);
     }
 
@@ -187,7 +188,7 @@ impl World {
             return;
         }
         let Some(answer) = answer else {
-            // It asks the next one, but not at once: perhaps there is no leader yet.
+            // Retry after a short delay, since there may be no leader yet.
             if of.server == by {
                 let (number, attempt) = (request.number, of.attempt);
                 self.scene.later.push((10_000, Happening::Impatient { client, number, attempt }));
@@ -195,8 +196,8 @@ impl World {
             return;
         };
         let result = if request.what == What::Get { format!(r#","result":"{answer}""#) } else { String::new() };
-        let told = format!(r#""op.return","client":{client},"outcome":"ok","server":{by}{result}"#);
-        self.scene.say(format_args!(""), format_args!("{told}"));
+        let returned = format!(r#""op.return","client":{client},"outcome":"ok","server":{by}{result}"#);
+        self.scene.emit(format_args!(""), format_args!("{returned}"));
         self.served += 1;
         self.clients[client].request = self.wish(client, request.number);
         self.scene.later.push((self.scene.random.below(60_000), Happening::Wish { client }));

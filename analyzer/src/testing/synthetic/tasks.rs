@@ -1,5 +1,7 @@
-//! Tasks that share locks and variables and send each other messages, at random: nearly every lock comes from another task, so
-//! that nearly every edge tells its taker something new. No real program makes more work for an order.
+//! Generates benchmark traces of tasks that share locks and variables and exchange messages at random.
+//!
+//! They are a worst case for computing the happens-before order. Nearly every lock was last held by another task, so
+//! nearly every acquire adds ordering information. Real programs are cheaper.
 
 use peerscope_format::header::TraceHeader;
 use peerscope_format::shape::{Encoding, Field, Shape};
@@ -7,8 +9,8 @@ use peerscope_format::value::Value;
 use peerscope_format::varint::put_u64;
 use peerscope_format::wire::{Context, Image, ImageBuilder};
 
-/// A trace of about `events` events of so many tasks: turns of five events under a lock, one in eight a message instead, and
-/// one lock in eight with somebody who waits for it.
+/// A trace of about `events` events of `tasks` tasks. Each turn is five events around a lock or, one time in eight, a
+/// message. One lock hold in eight has a waiter.
 pub fn tasks(events: u64, tasks: u64) -> Image {
     let mut program = Program::new(tasks);
     while program.count < events {
@@ -17,9 +19,11 @@ pub fn tasks(events: u64, tasks: u64) -> Image {
     program.builder.finish()
 }
 
-/// A trace of about `events` events of so many tasks in which most things look as if they could go wrong. They have each variable by turns,
-/// without a lock around it: it goes to the next one with a message. One variable in sixteen does so by luck: the one lets a lock go that
-/// the next one takes. And they take locks two at a time, in any order, nearly always with another one in hand that keeps them apart.
+/// A trace of about `events` events of `tasks` tasks, with many patterns that look like races or deadlocks.
+///
+/// Tasks use each variable in turn without a lock, and pass it on with a message. One variable in sixteen is ordered
+/// only by luck, because the next task happens to acquire a lock that the previous one released. Tasks also take pairs
+/// of locks in either order, nearly always while holding a third lock that prevents a deadlock.
 pub fn owners(events: u64, tasks: u64) -> Image {
     let mut program = Program::new(tasks);
     let mut owners: Vec<usize> = (0..tasks as usize).collect();
@@ -34,7 +38,7 @@ pub fn owners(events: u64, tasks: u64) -> Image {
 
 /// What the tasks do; each is a row of [`KINDS`].
 #[derive(Clone, Copy)]
-enum Deed {
+enum Op {
     Wait,
     Acquire,
     Release,
@@ -88,11 +92,11 @@ impl Program {
         (self.random >> 32) as usize % end
     }
 
-    fn event(&mut self, task: usize, deed: Deed, values: &[u64]) {
+    fn event(&mut self, task: usize, op: Op, values: &[u64]) {
         let mut bytes = Vec::with_capacity(16);
         values.iter().for_each(|value| put_u64(&mut bytes, *value));
         self.count += 1;
-        let pushed = self.builder.push(self.count * 100, self.contexts[task], None, self.shapes[deed as usize], &bytes);
+        let pushed = self.builder.push(self.count * 100, self.contexts[task], None, self.shapes[op as usize], &bytes);
         assert_eq!(pushed, Ok(false), "a synthetic trace is in order");
     }
 
@@ -102,8 +106,8 @@ impl Program {
         let other = (task + 1 + self.random(count - 1)) % count;
         if self.random(8) == 0 {
             let message = self.count;
-            self.event(task, Deed::Send, &[message]);
-            self.event(other, Deed::Receive, &[message]);
+            self.event(task, Op::Send, &[message]);
+            self.event(other, Op::Receive, &[message]);
             return;
         }
         let lock = self.random(self.seqs.len());
@@ -116,25 +120,25 @@ impl Program {
 
     /// `task` changes a variable that is its own and gives it to another one.
     fn hand_over(&mut self, variable: usize, task: usize) -> usize {
-        // Those of the locks come first.
+        // The ids of the variables that locks protect come first.
         let (count, id) = (self.contexts.len(), [(self.seqs.len() + variable) as u64]);
         let next = (task + 1 + self.random(count - 1)) % count;
-        self.event(task, Deed::Read, &id);
-        self.event(task, Deed::Write, &id);
+        self.event(task, Op::Read, &id);
+        self.event(task, Op::Write, &id);
         if variable.is_multiple_of(16) {
             for task in [task, next] {
                 let seq = self.acquire(task, variable);
-                self.event(task, Deed::Release, &[variable as u64, seq]);
+                self.event(task, Op::Release, &[variable as u64, seq]);
             }
         } else {
             let message = [self.count];
-            self.event(task, Deed::Send, &message);
-            self.event(next, Deed::Receive, &message);
+            self.event(task, Op::Send, &message);
+            self.event(next, Op::Receive, &message);
         }
         next
     }
 
-    /// Somebody takes two locks, one within the other, and nearly always the first of all locks around both.
+    /// A random task takes two nested locks, nearly always while holding lock 0.
     fn take_two(&mut self) {
         let count = self.contexts.len();
         let (task, one) = (self.random(count), 1 + self.random(count - 1));
@@ -143,24 +147,24 @@ impl Program {
         let locks = if self.random(1_000) == 0 { &locks[1..] } else { &locks };
         let seqs: Vec<u64> = locks.iter().map(|lock| self.acquire(task, *lock)).collect();
         for (lock, seq) in locks.iter().zip(seqs).rev() {
-            self.event(task, Deed::Release, &[*lock as u64, seq]);
+            self.event(task, Op::Release, &[*lock as u64, seq]);
         }
     }
 
-    /// Gives how often the lock has been taken.
+    /// Acquires the lock and returns the sequence number of the acquire.
     fn acquire(&mut self, task: usize, lock: usize) -> u64 {
         self.seqs[lock] += 1;
-        self.event(task, Deed::Acquire, &[lock as u64, self.seqs[lock]]);
+        self.event(task, Op::Acquire, &[lock as u64, self.seqs[lock]]);
         self.seqs[lock]
     }
 
-    /// `task` holds `lock` for a while, for which somebody may wait.
+    /// `task` holds `lock` for a while, during which the task `waits`, if any, waits for it.
     fn hold(&mut self, task: usize, lock: usize, waits: Option<usize>) {
         let (id, seq) = (lock as u64, self.acquire(task, lock));
-        self.event(task, Deed::Read, &[id]);
-        waits.into_iter().for_each(|other| self.event(other, Deed::Wait, &[id]));
-        self.event(task, Deed::Write, &[id]);
-        self.event(task, Deed::Release, &[id, seq]);
-        self.event(task, Deed::Log, &[seq]);
+        self.event(task, Op::Read, &[id]);
+        waits.into_iter().for_each(|other| self.event(other, Op::Wait, &[id]));
+        self.event(task, Op::Write, &[id]);
+        self.event(task, Op::Release, &[id, seq]);
+        self.event(task, Op::Log, &[seq]);
     }
 }

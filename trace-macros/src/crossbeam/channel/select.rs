@@ -1,4 +1,7 @@
-//! Waiting for several operations at once.
+//! A tracked version of crossbeam's `Select`, which waits for the first of several channel operations.
+//!
+//! A select that blocks records a wait for every case, so that the analyzer knows all the channels that could wake the
+//! task.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -11,8 +14,8 @@ use super::{
 use crate::tracking::channel::{ReceivingEnd, SendingEnd};
 use crate::tracking::seen::Seen;
 
-/// As [`crossbeam_channel::Select`]. A select that blocks records the start of every case and the end of the chosen one, all
-/// with the same `select` id. One that does not block records only the chosen operation.
+/// As [`crossbeam_channel::Select`]. A select that blocks records the start of every case and the end of the chosen
+/// one, all with the same `select` id. One that does not block records only the chosen operation.
 #[derive(Clone)]
 pub struct Select<'a> {
     inner: crossbeam_channel::Select<'a>,
@@ -176,7 +179,7 @@ impl<'a> Select<'a> {
         }
     }
 
-    /// The task is about to block: says so of each case, and gives the number of this select.
+    /// Records the start of a wait for each case, and returns the number of this select.
     fn waits(&self, seen: Seen) -> u64 {
         static GIVEN: AtomicU64 = AtomicU64::new(0);
         let number = GIVEN.fetch_add(1, Ordering::Relaxed) + 1;

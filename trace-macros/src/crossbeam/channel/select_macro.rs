@@ -1,24 +1,29 @@
-//! `select!` and `select_biased!`: lists of cases, which become a [`Select`](super::Select).
+//! The `select!` and `select_biased!` macros for tracked crossbeam channels.
+//!
+//! They accept crossbeam's syntax, and expand to calls on this crate's [`Select`](super::Select), which records the
+//! wait.
 
 /// As [`crossbeam_channel::select!`]: waits for several operations and runs the first that is ready.
 ///
-/// A case is `recv(receiver) -> result => body`, `send(sender, value) -> result => body`, `default => body` (nothing is possible
-/// now), or `default(timeout) => body` (nothing was possible in time). All its events carry the line of the macro.
+/// A case is `recv(receiver) -> result => body`, `send(sender, value) -> result => body`, `default => body` (nothing is
+/// possible now), or `default(timeout) => body` (nothing was possible in time). All its events carry the line of the
+/// macro.
 #[macro_export]
 #[doc(hidden)]
 macro_rules! __crossbeam_select {
     ($($cases:tt)*) => { $crate::__crossbeam_cases!(@parse new [] [] $($cases)*) };
 }
 
-/// As [`crossbeam_channel::select_biased!`]: as [`select!`](super::select!), but the first case that is possible goes first.
+/// As [`crossbeam_channel::select_biased!`]: as [`select!`](super::select!), but the first case that is possible goes
+/// first.
 #[macro_export]
 #[doc(hidden)]
 macro_rules! __crossbeam_select_biased {
     ($($cases:tt)*) => { $crate::__crossbeam_cases!(@parse new_biased [] [] $($cases)*) };
 }
 
-/// `@parse` makes of each case `{operation handle index (channel) (value) (pattern) (body)}`, with two names of its own; `@bind`
-/// evaluates the channels, `@select` selects one, `@complete` does it.
+/// `@parse` turns each case into `{operation handle index (channel) (value) (pattern) (body)}`, with two fresh
+/// identifiers. `@bind` evaluates the channels, `@select` selects an operation, and `@complete` performs it.
 #[macro_export]
 #[doc(hidden)]
 macro_rules! __crossbeam_cases {
@@ -68,7 +73,7 @@ macro_rules! __crossbeam_cases {
         ))
     };
 
-    // Each round has names of its own for what it adds.
+    // Macro hygiene gives each added case its own `handle` and `index`.
     (@add $new:ident [$($cases:tt)*] $default:tt $case:tt $($rest:tt)*) => {
         $crate::__crossbeam_cases!(@parse $new [$($cases)* $case] $default $($rest)*)
     };
@@ -91,7 +96,8 @@ macro_rules! __crossbeam_cases {
         )
     }};
 
-    // Everything that borrows the channels is moved before a body runs, so that the body can borrow their owner mutably.
+    // Everything that borrows the channels is moved before a body runs, so that the body can borrow their owner
+    // mutably.
     (@select $select:ident [] $cases:tt) => {{
         let selected = { $select }.select();
         $crate::__crossbeam_cases!(@complete selected $cases)

@@ -1,11 +1,12 @@
-//! The bridge from the `log` crate.
+//! [`LogBridge`], a logger for the `log` crate that records messages in the Peerscope trace, and can forward them to a
+//! second logger.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use log::kv::{Error, Key, Value, VisitSource, VisitValue};
 use log::{LevelFilter, Log, Metadata, Record, SetLoggerError};
 
-use super::{KeyValues, Place, Told, is_wanted, tell};
+use super::{KeyValues, LogRecord, Place, is_wanted, record_entry};
 use crate::recording::arg::Formatted;
 use peerscope_format::filter::Level;
 
@@ -13,8 +14,8 @@ use peerscope_format::filter::Level;
 ///
 /// A program has only one logger, so install the bridge and pass your own logger to [`LogBridge::and`].
 ///
-/// While a bridge is installed, the `tracing` layer ignores events from `tracing-log`, to avoid duplicates. The `log-always`
-/// feature of `tracing` emits every event both ways: with it, use either the bridge or the layer.
+/// While a bridge is installed, the `tracing` layer ignores events from `tracing-log`, to avoid duplicates. The
+/// `log-always` feature of `tracing` emits every event both ways: with it, use either the bridge or the layer.
 ///
 /// ```
 /// use log::LevelFilter;
@@ -41,19 +42,19 @@ impl std::fmt::Debug for LogBridge {
 }
 
 /// Whether there is a bridge.
-static THERE: AtomicBool = AtomicBool::new(false);
+static BRIDGE_EXISTS: AtomicBool = AtomicBool::new(false);
 
-/// Whether what is said through `log` arrives here by itself.
+/// Whether a bridge exists, so that `log` messages are already recorded directly.
 #[cfg(feature = "tracing")]
-pub(crate) fn hears_log() -> bool {
-    THERE.load(Ordering::Relaxed)
+pub(crate) fn has_log_bridge() -> bool {
+    BRIDGE_EXISTS.load(Ordering::Relaxed)
 }
 
 impl LogBridge {
     /// Creates a bridge that records messages up to `level`.
     pub fn up_to(level: LevelFilter) -> Self {
         crate::is_recording();
-        THERE.store(true, Ordering::Relaxed);
+        BRIDGE_EXISTS.store(true, Ordering::Relaxed);
         LogBridge { level, other: None }
     }
 
@@ -91,9 +92,10 @@ impl Log for LogBridge {
                 }
                 _ => Place::Somewhere { file: record.file(), line: record.line() },
             };
-            let told = Told { level: level(record.level()), topic: record.target(), message: *record.args(), place };
+            let entry =
+                LogRecord { level: level(record.level()), topic: record.target(), message: *record.args(), place };
             // A value that cannot be visited is left out.
-            tell(&told, |values| drop(record.key_values().visit(&mut Each(values))));
+            record_entry(&entry, |values| drop(record.key_values().visit(&mut Each(values))));
         }
         if let Some(other) = self.other.as_ref().filter(|other| other.enabled(record.metadata())) {
             other.log(record);

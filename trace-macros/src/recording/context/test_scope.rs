@@ -1,4 +1,6 @@
-//! Tests: which one runs, what it does now, how it ended. Several may run at once in one process.
+//! The [`Test`] guard, which records the start, end and verdict of a test and attributes events to it.
+//!
+//! Each test has its own scope, so several can run at once in one process without mixing their events.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -32,11 +34,11 @@ pub(crate) fn runs() -> MutexGuard<'static, Runs> {
     RUNS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A guard for a running test. Until it is dropped, this thread, the peers that it creates and the threads that it spawns
-/// belong to the test.
+/// A guard for a running test. Until it is dropped, this thread, the peers that it creates and the threads that it
+/// spawns belong to the test.
 ///
-/// Dropping it ends the test, as failed if the thread is panicking and otherwise as passed. Call [`Test::end`] to set the
-/// verdict yourself.
+/// Dropping it ends the test, as failed if the thread is panicking and otherwise as passed. Call [`Test::end`] to set
+/// the verdict yourself.
 ///
 /// ```
 /// let test = peerscope::Test::begin("re-election");
@@ -100,7 +102,7 @@ impl Drop for Test {
     fn drop(&mut self) {
         if !self.ended {
             let failure = std::thread::panicking().then(panic_message);
-            // Where a scope ends, a destructor cannot know.
+            // A destructor cannot know its caller's line, so use the line where the test began.
             self.finish(failure.as_deref().map_or(Ok(()), Err), self.begun_at);
         }
         self.guard.take();

@@ -1,4 +1,5 @@
-//! Where nothing forks, nobody is a child.
+//! The stub of the recorder's `fork` handling for systems without `fork`, such as Windows. No process there is a forked
+//! child, so there is nothing to do.
 
 use std::io;
 use std::path::Path;
@@ -11,6 +12,6 @@ pub(super) fn is_new_child() -> bool {
     false
 }
 
-pub(super) fn go_on(_recorder: &Recorder, _path: &Path) -> io::Result<()> {
+pub(super) fn resume_in_child(_recorder: &Recorder, _path: &Path) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }

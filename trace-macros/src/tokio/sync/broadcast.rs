@@ -1,4 +1,4 @@
-//! A drop-in replacement for [`tokio::sync::broadcast`].
+//! A drop-in replacement for [`tokio::sync::broadcast`] that records sends, receives and waits in the trace.
 //!
 //! A receive that missed values has the outcome `lagged`. Senders never wait.
 
@@ -16,7 +16,8 @@ use crate::tracking::identity::{Name, short_type_name};
 use crate::tracking::provoke::Point;
 use crate::tracking::seen::Seen;
 
-/// As [`tokio::sync::broadcast::channel`](original::channel), named in the trace after its item type: `broadcast<Event>`.
+/// As [`tokio::sync::broadcast::channel`](original::channel), named in the trace after its item type:
+/// `broadcast<Event>`.
 ///
 /// # Panics
 /// If `capacity` is 0 or more than tokio allows.

@@ -1,4 +1,5 @@
-//! The tracked channel for one value, as in [`tokio::sync::oneshot`].
+//! A drop-in replacement for [`tokio::sync::oneshot`]: a channel for one value that records the send, the receive and
+//! any wait in the trace.
 //!
 //! A task that stops awaiting `&mut receiver` appears to wait until the receiver is dropped.
 
@@ -83,8 +84,8 @@ impl<T> Sender<T> {
         watch_closed(Seen::here(), &self.end, self.inner.closed())
     }
 
-    /// As [`Sender::poll_closed`](original::Sender::poll_closed). It records no wait, because the caller may stop polling at
-    /// any time.
+    /// As [`Sender::poll_closed`](original::Sender::poll_closed). It records no wait, because the caller may stop
+    /// polling at any time.
     pub fn poll_closed(&mut self, context: &mut Context<'_>) -> Poll<()> {
         self.inner.poll_closed(context)
     }
@@ -99,7 +100,8 @@ crate::forward::debug!(Sender<T> => inner, for T: fmt::Debug);
 
 /// As [`tokio::sync::oneshot::Receiver`](original::Receiver).
 ///
-/// A wait carries the source line of the `.await`. If you await `&mut receiver`, it carries the line that created the channel.
+/// A wait carries the source line of the `.await`. If you await `&mut receiver`, it carries the line that created the
+/// channel.
 pub struct Receiver<T> {
     // First, so that it has recorded the close before the sender can see it.
     wait: Waiting,
@@ -114,7 +116,7 @@ struct Waiting {
 }
 
 impl Waiting {
-    /// Records how it ended. What began as a wait ends at its line.
+    /// Records the outcome. If the receive had to wait, the event has the line where the wait began.
     fn ends<T>(
         &mut self,
         seen: Option<Seen>,

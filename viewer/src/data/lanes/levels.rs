@@ -1,4 +1,5 @@
-//! How far a peer is with its log: up to where it reaches, is committed and is applied, as three lines below its role.
+//! Builds the three step lines below a Raft peer's role on the timeline. They plot its last log index, its commit index
+//! and its applied index over time.
 
 use peerscope_analyzer::model::{Event, EventId, PeerId};
 use peerscope_analyzer::vocabulary::{Body, Kind};
@@ -90,7 +91,7 @@ fn indexes(material: &Material<'_, '_>, peer: PeerId) -> [Line; 2] {
 }
 
 fn step(event: Event<'_>, applied: &mut Line, committed: &mut Line) {
-    // Most deeds of a peer say nothing of it, and need not be read.
+    // Most events of a peer do not change these indexes, and need not be decoded.
     if !matches!(event.kind(), Some(Kind::Commit | Kind::Apply | Kind::Snapshot)) {
         return;
     }

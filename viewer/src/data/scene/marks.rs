@@ -1,4 +1,5 @@
-//! The witnesses of all findings, and those of a row by time, so that a frame looks at no more of them than it shows.
+//! Indexes the witnesses of all findings (the events that they cite) by timeline row and by time, so that a frame
+//! examines only those that it draws.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -9,14 +10,14 @@ use peerscope_analyzer::model::EventId;
 use super::Group;
 use crate::time::axis::Times;
 
-/// Where an event of a finding stands.
+/// A witness of a finding, with its lane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Mark {
     /// The event.
     pub event: EventId,
     /// Its lane, as a place in [`super::Scene::lanes`].
     pub lane: u32,
-    /// The worst severity of the findings to which it bears witness.
+    /// The worst severity of the findings that cite it.
     pub severity: Severity,
 }
 

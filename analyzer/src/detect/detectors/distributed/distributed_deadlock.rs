@@ -1,4 +1,6 @@
-//! Tasks of several peers wait for each other in a circle, through locks and remote calls.
+//! The `distributed-deadlock` detector: reports tasks on several peers that wait for each other through locks and RPCs.
+//!
+//! The evidence is a cycle in the wait-for graph at the end of the trace, with at least one RPC to another peer.
 
 use std::collections::BTreeSet;
 
@@ -54,35 +56,35 @@ Before acting on the reply, check that currentTerm and the role have not changed
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let cycles = facts.wait_graph().cycles().iter();
-    let findings = cycles.filter(|cycle| crosses_peers(facts, cycle)).map(|cycle| judge(facts, cycle)).collect();
+    let findings = cycles.filter(|cycle| crosses_peers(facts, cycle)).map(|cycle| report(facts, cycle)).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::unpaired_rpcs(facts));
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait, Kind::RpcSend, Kind::RpcRecv]));
     Outcome::new(findings, gaps)
 }
 
-/// One remote call of the circle: whose, of what, and under which lock that the circle needs.
+/// One RPC in the cycle, with the lock that its caller holds and that the previous task of the cycle waits for.
 struct Hop {
     caller: Option<PeerId>,
     callee: Option<PeerId>,
-    /// The request and its receipt, whose tasks stand for an end without a peer.
+    /// The events that send and receive the request. If an end has no peer, it is named by its task.
     ends: [EventId; 2],
     method: String,
     lock: Option<LockId>,
 }
 
-fn judge(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
+fn report(facts: &Facts<'_>, cycle: &Cycle) -> Finding {
     let hops = hops(facts, cycle);
     let fix = "do not hold a lock across an RPC: copy the arguments, release the lock, send the request, then \
         reacquire the lock and check that currentTerm and the role have not changed";
-    let deed = closed_at(cycle);
+    let key_event = closed_at(cycle);
     let doubt = chains::doubt(facts, cycle);
     let title = format!("{}{}", title(facts, &hops), chains::but(doubt));
-    let mut finding = Finding::new(chains::class(doubt), Nature::Violation, deed, title, fix);
-    tell(facts, cycle, &mut finding);
+    let mut finding = Finding::new(chains::class(doubt), Nature::Violation, key_event, title, fix);
+    add_witnesses(facts, cycle, &mut finding);
     finding.order_witnesses();
     finding.peers = peers(&hops);
-    finding.term = facts.trace().event(deed).term();
+    finding.term = facts.trace().event(key_event).term();
     finding.acts = chains::tasks(cycle).into_iter().map(Object::Task).collect();
     finding
 }
@@ -150,8 +152,8 @@ fn title(facts: &Facts<'_>, hops: &[Hop]) -> String {
     format!("{all} wait for each other in a cycle: {}", enumerate(&parts))
 }
 
-/// The story: each hold, the call under it, its arrival and the handler's wait.
-fn tell(facts: &Facts<'_>, cycle: &Cycle, finding: &mut Finding) {
+/// Adds the witnesses: each lock acquisition, the RPC sent under it, the RPC's arrival and the handler's wait.
+fn add_witnesses(facts: &Facts<'_>, cycle: &Cycle, finding: &mut Finding) {
     let words = Words(facts.trace());
     for step in &cycle.steps {
         let who = words.author(step.wait.begin);
@@ -238,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn before_the_second_handler_waits_there_is_no_circle_yet() {
+    fn there_is_no_cycle_before_the_second_handler_waits() {
         check(&format!(
             r#"{ELECTIONS}
             {{"ts":40,"peer":1,"task":3,"term":1,"kind":"lock.wait","lock":11}}

@@ -1,11 +1,12 @@
-//! Clients were told what no order of their operations explains.
+//! The `not-linearizable` detector: reports a client history whose results no valid order of the operations produces.
 //!
-//! [`crate::linearizability`] looks for an order; here its verdict becomes a finding. Where any operation may be missing in the trace,
-//! what clients read may come from it, so that nothing is judged.
+//! The history consists of the recorded calls and returns of clients. [`crate::linearizability`] searches for a valid
+//! order, and this module turns its verdict into a finding. If the trace may lack an operation, nothing is checked,
+//! because a value that a client read could have come from that operation.
 
 use peerscope_format::vocabulary::{Body, Kind};
 
-use super::operations::judge::{Judged, Violated, judge};
+use super::operations::search::{SearchResult, Violated, evaluate};
 use super::operations::{Object, Operations, RealTime, words};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{self, Class, Finding, Gap, Nature, Outcome};
@@ -57,8 +58,8 @@ leadership with a majority before responding. Give a retried request the same se
     run,
 };
 
-/// Of the operations that contradict each other, so many are told: those that returned last.
-const MOST_TOLD: usize = 6;
+/// The maximum number of conflicting operations shown. Those that returned last are chosen.
+const MAX_SHOWN: usize = 6;
 
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
@@ -80,13 +81,13 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     for (object, left) in objects.iter().zip((1..=objects.len() as u64).rev()) {
         let mut budget = Budget { steps: steps / left, bytes };
         steps -= budget.steps;
-        match judge(object, &time, &mut budget) {
-            Judged::Fits => {}
-            Judged::Violated(_) if *held_before.get_or_insert_with(|| may_hold_more(facts)) => {
+        match evaluate(object, &time, &mut budget) {
+            SearchResult::Fits => {}
+            SearchResult::Violated(_) if *held_before.get_or_insert_with(|| may_hold_more(facts)) => {
                 before.push(words::object(object))
             }
-            Judged::Violated(violated) => outcome.findings.push(tell(facts, object, &violated)),
-            Judged::Unknown => unknown.push(words::object(object)),
+            SearchResult::Violated(violated) => outcome.findings.push(report(facts, object, &violated)),
+            SearchResult::Unknown => unknown.push(words::object(object)),
         }
         steps += budget.steps;
     }
@@ -109,7 +110,7 @@ fn may_miss_any(facts: &Facts<'_>) -> bool {
         || !filtered::gaps(facts, &[Kind::OpCall, Kind::OpReturn]).is_empty()
 }
 
-/// Whether servers go on with what was written before the trace begins.
+/// Whether a server resumes from state that was written before the trace began.
 fn may_hold_more(facts: &Facts<'_>) -> bool {
     let trace = facts.trace();
     let mut seen = vec![false; trace.peers().len()];
@@ -139,7 +140,7 @@ fn given_up(unknown: &[String]) -> Option<Gap> {
     Some(Gap::everywhere(why).advise("use fewer concurrent clients per key"))
 }
 
-fn tell(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding {
+fn report(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding {
     let trace = facts.trace();
     let last = &object.operations[violated.operation];
     let name = words::object(object);
@@ -150,11 +151,11 @@ fn tell(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding 
             format!(", which can only have {first}{} by then", others.collect::<String>())
         }
     };
-    let title = format!("{} {}{why}", words::client(trace, last), words::deed(last, &name));
+    let title = format!("{} {}{why}", words::client(trace, last), words::action(last, &name));
     let fix = "check which server responded and what it had applied; put reads into the log or confirm \
         leadership with a majority first, and apply a retried request only once (section 8)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, last.returned.unwrap_or(last.call), title, fix);
-    for place in violated.core.iter().rev().take(MOST_TOLD) {
+    for place in violated.core.iter().rev().take(MAX_SHOWN) {
         let operation = &object.operations[*place];
         let client = words::client(trace, operation);
         finding.witness(operation.call, format!("{client} {} ({name})", words::call(operation)));
@@ -174,7 +175,7 @@ fn tell(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated) -> Finding 
     finding
 }
 
-/// How much is right.
+/// Says how many earlier operations are linearizable, as a suffix for a witness.
 fn fitted(count: usize) -> String {
     match count {
         0 => String::new(),
@@ -305,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn where_operations_may_be_missing_nothing_is_judged() {
+    fn a_history_that_may_lack_operations_is_not_checked() {
         let read = r#"
             {"ts":30,"kind":"op.call","client":2,"model":"register","op":"read","key":"x"}
             {"ts":40,"kind":"op.return","client":2,"outcome":"ok","result":3}"#;

@@ -1,7 +1,8 @@
-//! A peer gets requests and handles none of them, since one of its tasks keeps the lock that all handlers need.
+//! The `starved-peer` detector: reports a peer that receives requests but handles none, because one of its tasks holds
+//! the lock that all handlers need.
 //!
-//! To wait for a lock is what locks are for. A peer starves only where the holder does not work but waits in turn: for
-//! the answer to a call, or for ever.
+//! Waiting for a lock is normal. The detector therefore also requires that the holder is itself blocked, either on an
+//! RPC reply or forever.
 
 use std::collections::BTreeMap;
 
@@ -61,8 +62,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// Holds in the course of which the holder waits for something else than a lock, or for ever; each with that wait. By
-/// acquire.
+/// The lock holds during which the holder waits for an RPC reply or is stuck, each with that wait. The key is the
+/// `lock.acquire` event.
 fn idle_holders(facts: &Facts<'_>) -> BTreeMap<EventId, (Hold, Wait)> {
     let (trace, holds) = (facts.trace(), facts.holds());
     let mut found = BTreeMap::new();
@@ -117,7 +118,7 @@ fn starved(facts: &Facts<'_>, idle_holders: &BTreeMap<EventId, (Hold, Wait)>, le
             let answers = answers.get(&peer).map_or(&[][..], |answers| answers);
             let next = answers.partition_point(|reply| *reply <= during[0].recv);
             if answers.get(next).is_none_or(|reply| !hold.covers(*reply)) {
-                findings.push(judge(facts, peer, hold, wait, &during));
+                findings.push(report(facts, peer, hold, wait, &during));
             }
         }
     }
@@ -153,7 +154,7 @@ fn waiting_requests(
     requests
 }
 
-fn judge(facts: &Facts<'_>, peer: PeerId, hold: &Hold, wait: &Wait, requests: &[&Request]) -> Finding {
+fn report(facts: &Facts<'_>, peer: PeerId, hold: &Hold, wait: &Wait, requests: &[&Request]) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let lock = words.lock(facts, hold.lock, Some(peer));
     let holder = words.author(hold.acquire);
@@ -236,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn who_works_under_his_lock_lets_others_wait() {
+    fn working_under_a_lock_makes_others_wait() {
         let works = r#"{"ts":20,"peer":0,"task":1,"kind":"log","msg":"works"}"#;
         let releases = r#"{"ts":61,"peer":0,"task":1,"kind":"lock.release","lock":"raft","seq":1}"#;
         heartbeats(works, 5, releases, "clean starved-peer");
@@ -248,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_answers_somebody_does_not_starve() {
+    fn a_peer_that_answers_some_request_does_not_starve() {
         let pings = r#"
             {"ts":50,"peer":0,"task":50,"kind":"rpc.recv","rpc":50,"method":"Ping","from":1}
             {"ts":51,"peer":0,"task":50,"kind":"rpc.reply","rpc":50}"#;

@@ -1,9 +1,12 @@
-//! A task waits on a channel with a lock in its hands that its partner takes as well.
+//! The `lock-held-across-channel` detector: predicts a deadlock when a task blocks on a channel while holding a lock
+//! that the task at the other end also acquires.
 //!
-//! All went well in this run, as the partner had the lock before, or will have it later. There is harm if another run of the same deeds
-//! brings the partner to the lock right then: it waits for the lock, the other one for it, and nobody else has anything to do with
-//! that end of the channel. Where the partner never takes the lock, others may have to wait for a while, but nobody for ever; that is
-//! not told here. Nor is a channel on which the run did hang.
+//! The recorded run did not deadlock, because the other task acquired the lock earlier or later. The detector searches
+//! for another interleaving of the same events in which all tasks at the other end request the lock at that moment.
+//! They would then wait for the lock while its holder waits for them.
+//!
+//! If the other end never acquires the lock, some tasks may be delayed but none blocks forever, so nothing is reported.
+//! Channels on which the run did hang are left to other detectors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,7 +58,7 @@ Release the lock before sending or receiving. More channel capacity only makes t
     run,
 };
 
-/// A wait on a channel with a lock in hand.
+/// A wait on a channel while holding a lock.
 #[derive(Clone, Copy)]
 struct Case {
     hold: Hold,
@@ -64,7 +67,7 @@ struct Case {
     sends: bool,
 }
 
-/// A case in which the partners could have wanted the lock, and how.
+/// A case, with an interleaving in which the tasks at the other end request the lock.
 struct Met<'c> {
     case: &'c Case,
     encounter: Encounter,
@@ -84,7 +87,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut found = Vec::new();
     for (cases, count) in places.values() {
         let meet = |case| ends.meet(&mut encounters, case).map(|encounter| Met { case, encounter });
-        found.extend(cases.iter().find_map(meet).map(|met| tell(facts, met, *count)));
+        found.extend(cases.iter().find_map(meet).map(|met| report(facts, met, *count)));
     }
     gaps.extend(encounters.gap());
     Outcome::new(found, gaps)
@@ -128,7 +131,7 @@ fn places<'t>(facts: &Facts<'t>) -> (Places<'t>, bool) {
     (places, are_async)
 }
 
-/// Whether the wait has a limit, or is one of several cases.
+/// Whether the wait has a timeout or is one branch of a `select`.
 fn may_end_otherwise(event: Event<'_>) -> bool {
     match event.body() {
         Body::ChanSend(body) => body.limit.is_some() || body.select.is_some(),
@@ -137,17 +140,17 @@ fn may_end_otherwise(event: Event<'_>) -> bool {
     }
 }
 
-/// What was done at the ends of channels.
+/// The recorded operations on the channels of interest.
 struct Ends<'f, 't> {
     facts: &'f Facts<'t>,
-    of: FxHashMap<ChannelId, Vec<Deed>>,
-    /// Of those that have room for some values, and no more.
+    of: FxHashMap<ChannelId, Vec<ChannelOp>>,
+    /// The capacities of the bounded channels.
     capacities: FxHashMap<ChannelId, u64>,
 }
 
-/// One of them.
+/// One operation on a channel.
 #[derive(Clone, Copy)]
-struct Deed {
+struct ChannelOp {
     event: EventId,
     task: TaskId,
     line: LineId,
@@ -182,17 +185,17 @@ impl<'f, 't> Ends<'f, 't> {
             if let (Some(channel), Some(task), Some(line)) = (id.and_then(channel), event.task(), event.line())
                 && channels.contains(&channel)
             {
-                ends.of.entry(channel).or_default().push(Deed { event: event.id(), task, line, sends, is_done });
+                ends.of.entry(channel).or_default().push(ChannelOp { event: event.id(), task, line, sends, is_done });
             }
         }
         ends
     }
 
-    /// A run in which all who could end the wait want the lock.
+    /// Searches for an interleaving in which every task that could end the wait requests the lock.
     fn meet(&self, encounters: &mut Encounters<'_, '_>, case: &Case) -> Option<Encounter> {
-        let deeds = self.of.get(&case.channel)?;
-        let partners = deeds.iter().filter(|deed| deed.task != case.wait.task && deed.sends != Some(case.sends));
-        let partners: BTreeSet<TaskId> = partners.map(|deed| deed.task).collect();
+        let ops = self.of.get(&case.channel)?;
+        let partners = ops.iter().filter(|op| op.task != case.wait.task && op.sends != Some(case.sends));
+        let partners: BTreeSet<TaskId> = partners.map(|op| op.task).collect();
         let requests = encounters.requests(&case.hold);
         let requests: Option<Vec<&[EventId]>> =
             partners.iter().map(|task| requests.get(task).map(|requests| &requests[..])).collect();
@@ -201,15 +204,16 @@ impl<'f, 't> Ends<'f, 't> {
         self.must_wait(case, &encounter.last).then_some(encounter)
     }
 
-    /// Whether there is no room, or nothing to receive, after all events up to `last`.
+    /// Whether the operation would block after all events up to `last`: the channel is full for a send, or empty for a
+    /// receive.
     fn must_wait(&self, case: &Case, last: &[EventId]) -> bool {
         let trace = self.facts.trace();
         let until: FxHashMap<Option<LineId>, EventId> =
             last.iter().map(|last| (trace.event(*last).line(), *last)).collect();
-        let is_kept = |deed: &&Deed| until.get(&Some(deed.line)).is_some_and(|until| deed.event <= *until);
+        let is_kept = |op: &&ChannelOp| until.get(&Some(op.line)).is_some_and(|until| op.event <= *until);
         let (mut sent, mut received) = (0_u64, 0_u64);
-        for deed in self.of.get(&case.channel).into_iter().flatten().filter(|deed| deed.is_done).filter(is_kept) {
-            match deed.sends {
+        for op in self.of.get(&case.channel).into_iter().flatten().filter(|op| op.is_done).filter(is_kept) {
+            match op.sends {
                 Some(true) => sent += 1,
                 Some(false) => received += 1,
                 None => return false,
@@ -224,7 +228,7 @@ impl<'f, 't> Ends<'f, 't> {
     }
 }
 
-fn tell(facts: &Facts<'_>, met: Met<'_>, times: usize) -> Finding {
+fn report(facts: &Facts<'_>, met: Met<'_>, times: usize) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let Met { case, encounter } = met;
     let lock = words.lock(facts, case.hold.lock, trace.event(case.wait.begin).peer());
@@ -303,15 +307,15 @@ mod tests {
     fn a_receiver_who_never_wants_the_lock_always_comes() {
         sends_twice(0, ["", ""], END, CLEAN);
         // Somebody else does.
-        let others = APPLIES.map(|deeds| deeds.replace("\"task\":2", "\"task\":3"));
+        let others = APPLIES.map(|ops| ops.replace("\"task\":2", "\"task\":3"));
         sends_twice(0, [&others[0], &others[1]], END, CLEAN);
         // It only tries.
-        let tries = APPLIES.map(|deeds| deeds.replace("\"lock.acquire\"", "\"lock.acquire\",\"for\":0"));
+        let tries = APPLIES.map(|ops| ops.replace("\"lock.acquire\"", "\"lock.acquire\",\"for\":0"));
         sends_twice(0, [&tries[0], &tries[1]], END, CLEAN);
     }
 
     #[test]
-    fn where_there_is_room_nobody_waits() {
+    fn a_channel_with_free_capacity_does_not_block() {
         // Both values have room, whatever the first wait was for.
         sends_twice(2, APPLIES, END, CLEAN);
     }

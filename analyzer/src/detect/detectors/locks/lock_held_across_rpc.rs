@@ -1,17 +1,17 @@
-//! A task keeps a lock while it waits for another peer's answer.
+//! The `lock-held-across-rpc` detector: reports a task that holds a lock while it waits for another peer's reply.
 //!
-//! What proves it: the `rpc.return` in the same task, with the lock still held. Where the trace ends first, the last that
-//! is known of the task is that it sent a request under the lock, and a message that nobody waits for looks the same.
-//! Then it is still proved in two cases:
+//! The usual evidence is an `rpc.return` event in the same task while the lock is still held. If the trace ends first,
+//! it shows only a request sent under the lock, and a message that expects no reply looks the same. The finding is
+//! still confirmed in two cases:
 //!
-//! - Calls from the same place were waited for elsewhere in the trace, so this one is waited for as well. That holds
-//!   wherever the trace was cut: the lock was held when the call began, and only its end can be followed by a release.
-//! - The program ended by itself, and another task had asked for the lock and never got it: the task did nothing more and
-//!   the lock was not released, in as much time as the program wanted to give them. Behind a cut that
-//!   shows nothing: between a send and the release that follows it there is always room for a waiter and a `kill -9`.
+//! - Other calls from the same source line waited for their replies, so this one waits too. This holds wherever the
+//!   trace was truncated: the lock was held when the call began, and cannot be released before it returns.
+//! - The program exited by itself, and another task requested the lock and never got it. The sender then had until the
+//!   exit to continue and release the lock. In a truncated trace this proves nothing, because a `kill -9` can always
+//!   fall between a send and the release that follows it.
 //!
-//! Otherwise it is suspected, and no more. (A send that the trace itself shows not to be waited for is not even that; see
-//! `facts/waits.rs`.)
+//! Otherwise the finding is unconfirmed. If the trace shows that the sender does not wait, there is no finding; see
+//! `facts/waits.rs`.
 
 use std::cell::LazyCell;
 
@@ -68,11 +68,11 @@ are unchanged before acting on the reply.",
     run,
 };
 
-/// What is known of a call under a lock.
+/// An RPC that was sent while holding a lock.
 #[derive(Clone, Copy)]
 struct Call {
     rpc: RpcId,
-    /// Whether the task waits.
+    /// How certain it is that the task waits for the reply.
     certainty: Certainty,
 }
 
@@ -85,7 +85,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let of_handlers = LazyCell::new(|| locks_of_handlers(facts));
     let is_general = |case: &Kept<Call>| is_over_connection(facts.trace().event(case.begin));
     cases.retain(|cases| !cases.iter().all(|case| is_general(case) && !of_handlers.contains(&case.hold.lock)));
-    let findings = cases.into_iter().filter_map(|cases| tell(facts, cases)).collect();
+    let findings = cases.into_iter().filter_map(|cases| report(facts, cases)).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(locks_unseen(facts));
     gaps.extend(gaps::unpaired_rpcs(facts));
@@ -93,8 +93,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// The locks that only one task acquires or waits for, although other tasks of its peer use locks. Without that evidence
-/// the peer's handlers may just not have run.
+/// The locks that only one task acquires or waits for, although other tasks of its peer use locks. Without that
+/// evidence the peer's handlers may just not have run.
 fn private_locks(facts: &Facts<'_>) -> FxHashSet<LockId> {
     let holds = facts.holds().all().map(|hold| (hold.lock, hold.acquire));
     let waits = facts.waits().on_locks().filter_map(|wait| match wait.on {
@@ -124,7 +124,7 @@ fn locks_of_handlers(facts: &Facts<'_>) -> FxHashSet<LockId> {
     held.chain(wanted).collect()
 }
 
-/// The exclusive holds under which the call was sent and which lasted until its answer was there.
+/// The exclusive locks that were held from the sending of the request until the reply arrived.
 fn cases(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Vec<Kept<Call>> {
     let trace = facts.trace();
     let Some((send, task)) = rpc.send.and_then(|send| Some((send, trace.event(send).task()?))) else {
@@ -147,7 +147,7 @@ fn cases(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Vec<Kept<Call>> {
     kept(facts, task, (send, rpc.return_), Call { rpc: rpc.id, certainty }).collect()
 }
 
-fn tell(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
+fn report(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
     let trace = facts.trace();
     let words = Words(trace);
     // Where one call proves it, those that are merely likely are no part of the proof.
@@ -156,7 +156,7 @@ fn tell(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
     let proved = cases.iter().any(sure);
     cases.retain(|case| sure(case) == proved);
     cases.sort_by_key(|case| case.begin);
-    let deed = cases.first()?.begin;
+    let key_event = cases.first()?.begin;
     let worst = worst(&cases)?;
     let lock = words.lock(facts, worst.hold.lock, trace.event(worst.begin).peer());
     let reply = words.reply(facts, worst.what.rpc);
@@ -169,7 +169,7 @@ fn tell(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
     };
     let fix =
         format!("release {lock} before the call; after reacquiring it, check that the term and role are unchanged");
-    let mut finding = Finding::new(class, Nature::Habit, deed, title, fix);
+    let mut finding = Finding::new(class, Nature::Habit, key_event, title, fix);
     finding.witness(worst.hold.acquire, words.taking(facts, worst.hold.acquire));
     let asks =
         if proved { "sends a request and waits" } else { "sends a request as its last event and may be waiting" };
@@ -181,8 +181,8 @@ fn tell(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
     Some(finding)
 }
 
-/// Peers that call others and never show a lock: whether they hold one meanwhile is unknown. Locks that a calling task took
-/// in nobody's name are shown as well.
+/// A coverage gap for peers that send RPCs but record no lock events. A peer is covered if a calling task records
+/// locks, even without naming the peer.
 fn locks_unseen(facts: &Facts<'_>) -> Option<Gap> {
     let (trace, coverage) = (facts.trace(), facts.coverage());
     let blind = |peer: &PeerId| {
@@ -278,7 +278,7 @@ mod tests {
     const CUT: &str = "gap lock-held-across-rpc: the trace is truncated; later events are unknown";
 
     #[test]
-    fn behind_a_cut_an_unanswered_request_is_a_suspicion() {
+    fn an_unanswered_request_in_a_truncated_trace_is_only_suspected() {
         let verdict = "\
 info lock-held-across-rpc: peer 0 holds lock `1` and may be waiting for the Append reply from peer 1 when the trace ends; meanwhile task 2 of peer 0 waits 0 ns for it
 raft.rs:40 task 1 of peer 0 acquires lock `1`
@@ -313,7 +313,7 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
     }
 
     #[test]
-    fn nobody_waits_so_an_unanswered_request_proves_nothing() {
+    fn an_unanswered_request_without_waiters_proves_nothing() {
         check_ended(
             r#"
             {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
@@ -368,7 +368,7 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
     }
 
     #[test]
-    fn a_message_that_nobody_waits_for_does_not_count() {
+    fn a_message_without_a_waiter_does_not_count() {
         check_ended(
             r#"
             {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
@@ -382,7 +382,7 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
     }
 
     #[test]
-    fn without_locks_in_the_trace_nobody_knows() {
+    fn a_trace_without_locks_is_inconclusive() {
         check(
             r#"
             {"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1}

@@ -1,7 +1,8 @@
-//! A task sleeps with a lock in its hands that others want.
+//! The `lock-held-across-sleep` detector: reports a task that sleeps while holding a lock that other tasks need.
 //!
-//! Who waited for the lock meanwhile proves it. Where nobody did, it is by luck, if there is a run of the same deeds in which somebody
-//! asks for the lock right when the other is about to sleep; what that costs is time, so it is no more than a suspicion.
+//! The finding is confirmed if another task waited for the lock during the sleep. Otherwise the detector searches for
+//! another interleaving of the same events in which a task requests the lock just before the sleep. That would cost
+//! only time, so such a finding is unconfirmed.
 
 use peerscope_format::vocabulary::{Body, Kind};
 
@@ -56,7 +57,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let sleeps = facts.trace().events_of(&[Kind::Sleep]);
     let mut encounters = Encounters::new(facts);
     let cases = by_place(facts, sleeps.flat_map(|sleep| cases(facts, sleep)));
-    let findings = cases.into_iter().filter_map(|cases| judge(facts, &mut encounters, cases)).collect();
+    let findings = cases.into_iter().filter_map(|cases| evaluate(facts, &mut encounters, cases)).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(encounters.gap());
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire]));
@@ -64,7 +65,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// The locks that the task keeps while it sleeps. To sleep for no time is to let others go first.
+/// The locks that the task holds during the sleep. A sleep of zero length is only a yield, and is ignored.
 fn cases(facts: &Facts<'_>, sleep: Event<'_>) -> Vec<Sleep> {
     if sleep.task().is_none_or(|task| facts.holds().held_by_task_at(task, sleep.id()).next().is_none()) {
         return Vec::new();
@@ -81,25 +82,25 @@ fn cases(facts: &Facts<'_>, sleep: Event<'_>) -> Vec<Sleep> {
     }
 }
 
-fn judge(facts: &Facts<'_>, encounters: &mut Encounters<'_, '_>, mut cases: Vec<Sleep>) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, encounters: &mut Encounters<'_, '_>, mut cases: Vec<Sleep>) -> Option<Finding> {
     if cases.iter().any(|case| case.queue.tasks > 0) {
         cases.retain(|case| case.queue.tasks > 0);
-        return Some(tell(facts, &cases, worst(&cases)?, None));
+        return Some(report(facts, &cases, worst(&cases)?, None));
     }
     // Of a loop, the first turns stand for all.
     const MOST: usize = 4;
     let met = cases.iter().take(MOST).find_map(|case| Some((case, who_could_wait(encounters, case)?)));
-    met.map(|(case, request)| tell(facts, &cases, case, Some(request)))
+    met.map(|(case, request)| report(facts, &cases, case, Some(request)))
 }
 
-/// By which event somebody else could have asked for the lock when its holder is about to sleep.
+/// Finds another task's request for the lock that could have come just before the holder sleeps.
 fn who_could_wait(encounters: &mut Encounters<'_, '_>, case: &Sleep) -> Option<EventId> {
     let others = encounters.requests(&case.hold);
     let met = others.values().find_map(|requests| encounters.meet(&case.hold, case.begin, &[requests]));
     met.and_then(|met| met.requests.first().copied())
 }
 
-fn tell(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<EventId>) -> Finding {
+fn report(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<EventId>) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let lock = words.lock(facts, shown.hold.lock, trace.event(shown.begin).peer());
     let (who, holder) = (words.author(shown.begin), words.actor(shown.begin));
@@ -112,8 +113,8 @@ fn tell(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<Event
     };
     let title = format!("{holder} holds {lock} while sleeping{time}{cost}");
     let fix = format!("release {lock} before sleeping; to wait for a change, use a condition variable");
-    let deed = cases.iter().map(|case| case.begin).min().unwrap_or(shown.begin);
-    let mut finding = Finding::new(class, Nature::Habit, deed, title, fix);
+    let key_event = cases.iter().map(|case| case.begin).min().unwrap_or(shown.begin);
+    let mut finding = Finding::new(class, Nature::Habit, key_event, title, fix);
     finding.witness(shown.hold.acquire, words.taking(facts, shown.hold.acquire));
     finding.witness(shown.begin, format!("{who} sleeps while holding {lock}"));
     if let Some(request) = request {
@@ -123,7 +124,7 @@ fn tell(facts: &Facts<'_>, cases: &[Sleep], shown: &Sleep, request: Option<Event
     finding
 }
 
-/// Who sleeps without a name may do so with any lock in his hands.
+/// A coverage gap for `sleep` events that name no task, since the locks held during them are unknown.
 fn taskless_sleeps(facts: &Facts<'_>) -> Option<Gap> {
     let is_blind = facts.coverage().writes_without_task(Kind::Sleep);
     is_blind.then(|| Gap::everywhere("`sleep` without a task: the locks held during the sleep are unknown"))
@@ -178,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_waits_by_mere_luck() {
+    fn no_task_waits_but_only_by_luck() {
         comes_later(
             "",
             "",
@@ -202,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn who_lets_go_first_keeps_nobody_waiting() {
+    fn releasing_first_keeps_no_task_waiting() {
         check(&format!(
             r#"
             {{"ts":10,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}}
@@ -220,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn without_sleeps_and_names_there_is_little_to_say() {
+    fn without_sleeps_and_names_there_is_little_to_report() {
         check(&format!("{END}\n\nidle lock-held-across-sleep: no task sleeps"));
         check(&format!(
             r#"

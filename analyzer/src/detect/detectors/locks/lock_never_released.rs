@@ -1,8 +1,8 @@
-//! A task ended while it held a lock.
+//! The `lock-never-released` detector: reports a task that ended while holding a lock.
 //!
-//! The lock of a task that has ended may be meant to stay locked for ever (a program's instance lock), so it counts
-//! only where somebody wanted it afterwards, or had used it before. And a guard of an async lock can move to another
-//! task and be dropped there: of such a lock it is a suspicion.
+//! Some locks are meant to stay locked, such as a program's single-instance lock. A lock is therefore reported only if
+//! another task requested it afterwards or had used it before. The guard of an async lock can move to another task and
+//! be dropped there, so the finding is unconfirmed for such a lock.
 
 use peerscope_format::vocabulary::{Kind, LockAcquire};
 use rustc_hash::FxHashMap;
@@ -57,13 +57,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let end = |hold: &Hold| hold.task.and_then(|task| facts.trace().lifetime(task).end);
     kept.retain(|hold| !end(hold).is_some_and(|end| stops.killed(facts.trace().event(hold.acquire), end)));
     let mut wanted = if kept.is_empty() { FxHashMap::default() } else { wanted(facts, &kept) };
-    let findings = kept.iter().filter_map(|hold| judge(facts, hold, wanted.remove(&hold.lock))).collect();
+    let findings = kept.iter().filter_map(|hold| evaluate(facts, hold, wanted.remove(&hold.lock))).collect();
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire]));
     Outcome::new(findings, gaps)
 }
 
-/// The holds whose tasks have ended in the course of them. One lock can have several that share it: the first counts.
+/// The holds whose task ended without releasing the lock. If several tasks share a lock, only the first hold counts.
 fn kept(facts: &Facts<'_>) -> Vec<Hold> {
     let (trace, holds) = (facts.trace(), facts.holds());
     let ended = |hold: &Hold| hold.task.and_then(|task| trace.lifetime(task).end).is_some_and(|end| end > hold.acquire);
@@ -73,15 +73,15 @@ fn kept(facts: &Facts<'_>) -> Vec<Hold> {
     kept
 }
 
-/// Who wanted a lock after its holder had ended.
+/// An attempt to acquire a lock whose holder has ended.
 enum Wanted {
-    /// He waits for it where the trace ends.
+    /// The task is still waiting when the trace ends.
     Waits(Wait),
-    /// He tried, and had to give up.
+    /// The task gave up.
     InVain(EventId),
 }
 
-/// By lock: the first who wanted it in vain.
+/// The first unsuccessful attempt on each lock.
 fn wanted(facts: &Facts<'_>, kept: &[Hold]) -> FxHashMap<LockId, Wanted> {
     let trace = facts.trace();
     let ends: FxHashMap<LockId, (EventId, Hold)> =
@@ -95,7 +95,7 @@ fn wanted(facts: &Facts<'_>, kept: &[Hold]) -> FxHashMap<LockId, Wanted> {
             wanted.entry(lock).or_insert(Wanted::Waits(wait));
         }
     }
-    for event in trace.events_saying(&[Kind::LockAcquire], "outcome") {
+    for event in trace.events_with_field(&[Kind::LockAcquire], "outcome") {
         let Some(body) = event.typed::<LockAcquire<'_>>() else { continue };
         let in_vain = matches!(body.outcome, Some("busy" | "timeout"));
         if let Some(lock) = body.lock.filter(|_| in_vain).and_then(|id| trace.lock_of(event, id))
@@ -107,14 +107,14 @@ fn wanted(facts: &Facts<'_>, kept: &[Hold]) -> FxHashMap<LockId, Wanted> {
     wanted
 }
 
-/// Whether the one who waits cannot have the lock because of `hold`: readers keep nobody from reading, unless a writer waits in between.
+/// Whether `hold` blocks the waiter. A reader blocks another reader only if a writer is queued between them.
 fn keeps_out(facts: &Facts<'_>, hold: &Hold, wait: &Wait) -> bool {
     let reads_beside =
         wanted_mode(facts, wait).is_some_and(|mode| facts.holds().mode_at(hold, wait.begin).goes_with(mode));
     !reads_beside || facts.wait_graph().writer_before(facts, wait, hold.lock).is_some()
 }
 
-fn judge(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, hold: &Hold, wanted: Option<Wanted>) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let holder = hold.task?;
     let end = trace.lifetime(holder).end?;
@@ -170,7 +170,7 @@ mod tests {
         {"ts":12,"task":1,"kind":"task.end","how":"ok","src":"main.rs:7"}"#;
 
     #[test]
-    fn whoever_comes_next_waits_for_ever() {
+    fn the_next_task_to_lock_waits_forever() {
         check_ended(&format!(
             r#"
             {KEPT}
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nobody_has_asked_since_it_is_a_suspicion() {
+    fn without_a_later_request_it_is_only_suspected() {
         check_ended(&format!(
             r#"
             {KEPT}
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_that_nobody_else_ever_wanted_may_stay_locked() {
+    fn a_lock_that_no_other_task_wanted_may_stay_locked() {
         check_ended(
             r#"
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"instance","seq":1}

@@ -1,8 +1,10 @@
-//! Tasks take the same locks in opposite orders, and could have met.
+//! The `lock-order-inversion` detector: predicts a deadlock between tasks that acquire the same locks in opposite
+//! orders.
 //!
-//! Nothing hung in this run. `Reorder` looks for another one, of the same deeds, in which each task has its first lock and asks for that
-//! of the next. Where there is one if nothing matters that is written within the locks themselves, it is a prediction; if it takes
-//! that what is written within others does not matter either, no more than a suspicion.
+//! The recorded run did not deadlock. `Reorder` searches for another interleaving of the same events, in which each
+//! task holds its first lock and requests that of the next task. The search assumes that the data guarded by the locks
+//! of the cycle does not change what the tasks do. If it must assume the same of other locks, the finding is only a
+//! suspicion.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
@@ -76,8 +78,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     const LEAST: usize = 100_000;
     let most = thresholds.work(&WORK, &PREDICT_WORK);
     let mut work = facts.trace().len().saturating_mul(most).max(LEAST);
-    let (mut circles, mut is_whole) = orders.cycles(work.max(4 * LEAST));
-    if circles.is_empty() && is_whole {
+    let (mut candidates, mut is_whole) = orders.cycles(work.max(4 * LEAST));
+    if candidates.is_empty() && is_whole {
         return Outcome::new(Vec::new(), gaps);
     }
     // A deadlock that happened needs no prediction.
@@ -89,7 +91,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let reorder = Reorder::new(facts);
     let mut search = Search { facts, orders: &orders, firm: reorder.firm(false), reorder, found: Vec::new(), reported };
     // Short cycles first, since their fix often covers the long ones; then those whose requests came closest to meeting.
-    circles.sort_by_cached_key(|cycle| {
+    candidates.sort_by_cached_key(|cycle| {
         let requests = || cycle.iter().map(|place| orders.patterns[*place].example().0);
         (cycle.len(), requests().max().zip(requests().min()).map(|(last, first)| last - first))
     });
@@ -97,8 +99,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         if look == Look::Near && facts.trace().len() <= NEAR {
             continue;
         }
-        for circle in &circles {
-            is_whole &= search.judge(circle, look, &mut work);
+        for candidate in &candidates {
+            is_whole &= search.evaluate(candidate, look, &mut work);
         }
     }
     if !is_whole && !orders.patterns.iter().all(|pattern| search.is_reported(pattern)) {
@@ -110,14 +112,14 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome { told_elsewhere, ..Outcome::new(search.findings(), gaps) }
 }
 
-/// In which runs it looks for a circle.
+/// Which interleavings are searched for a deadlock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Look {
-    /// In those whose requests stand near each other in the trace: that is quick, and finds most.
+    /// Those whose requests are close together in the trace. This is fast and finds most deadlocks.
     Near,
-    /// In all.
+    /// All feasible interleavings.
     Anywhere,
-    /// In those also in which what is read within other locks would be something else.
+    /// Also those in which a task would read different values under other locks.
     Doubtful,
 }
 
@@ -126,7 +128,7 @@ struct Search<'f, 't> {
     orders: &'f LockOrders<'t>,
     firm: Firm<'t>,
     reorder: Reorder<'f, 't>,
-    /// What has been found, by the locks of its circle.
+    /// The findings so far, each with the locks of its cycle.
     found: Vec<(Vec<LockId>, Finding)>,
     /// The source lines of the requests in those findings.
     reported: FxHashSet<&'t str>,
@@ -141,9 +143,9 @@ impl<'t> Search<'_, 't> {
         self.src(pattern).is_some_and(|src| self.reported.contains(src))
     }
 
-    /// Looks for a run in which the circle closes. `false` if it gave up.
-    fn judge(&mut self, circle: &[usize], look: Look, work: &mut usize) -> bool {
-        let patterns: Vec<&Pattern> = circle.iter().map(|place| &self.orders.patterns[*place]).collect();
+    /// Searches for an interleaving in which the cycle deadlocks. Returns `false` if the budget ran out.
+    fn evaluate(&mut self, candidate: &[usize], look: Look, work: &mut usize) -> bool {
+        let patterns: Vec<&Pattern> = candidate.iter().map(|place| &self.orders.patterns[*place]).collect();
         // The same lines with other locks are the same bug.
         if patterns.iter().all(|pattern| self.is_reported(pattern)) {
             return true;
@@ -154,7 +156,7 @@ impl<'t> Search<'_, 't> {
         if *work == 0 {
             return false;
         }
-        if self.found.iter().any(|(told, _)| is_part(told, &locks)) {
+        if self.found.iter().any(|(reported, _)| is_part(reported, &locks)) {
             return true;
         }
         // Where one line takes locks in both orders, all its locks are of one kind, like the accounts of a bank. Their contents
@@ -168,7 +170,7 @@ impl<'t> Search<'_, 't> {
         };
         match self.meet(&patterns, &mut Vec::new(), (look, ignored), work) {
             Meeting::Possible { next, last } => {
-                let finding = self.tell(&patterns, &next, last, class);
+                let finding = self.report(&patterns, &next, last, class);
                 self.found.push((locks, finding));
                 self.reported.extend(lines.into_iter().flatten());
                 true
@@ -178,7 +180,7 @@ impl<'t> Search<'_, 't> {
         }
     }
 
-    /// Tries all tasks that could make the requests, each another one.
+    /// Tries every way to assign the patterns to distinct tasks.
     fn meet<'p>(
         &self,
         patterns: &[&'p Pattern],
@@ -208,7 +210,7 @@ impl<'t> Search<'_, 't> {
         Meeting::Impossible
     }
 
-    /// Whether one request of each row can meet the others.
+    /// Whether one request from each row can be pending at the same time.
     fn meet_at(&self, rows: &[&[EventId]], (look, ignored): (Look, Ignored<'_>), work: &mut usize) -> Meeting {
         if look != Look::Near {
             return self.reorder.meet(rows, ignored, work);
@@ -217,14 +219,14 @@ impl<'t> Search<'_, 't> {
         met.find(|met| *met != Meeting::Impossible).unwrap_or(Meeting::Impossible)
     }
 
-    /// What was found, but for long circles that run through the locks of a short one.
+    /// The findings, without the long cycles that contain all locks of a shorter one.
     fn findings(self) -> Vec<Finding> {
         let all: Vec<Vec<LockId>> = self.found.iter().map(|(locks, _)| locks.clone()).collect();
         let is_least = |locks: &[LockId]| !all.iter().any(|other| other.len() < locks.len() && is_part(other, locks));
         self.found.into_iter().filter(|(locks, _)| is_least(locks)).map(|(_, finding)| finding).collect()
     }
 
-    fn tell(&self, patterns: &[&Pattern], next: &[EventId], last: Vec<EventId>, class: Class) -> Finding {
+    fn report(&self, patterns: &[&Pattern], next: &[EventId], last: Vec<EventId>, class: Class) -> Finding {
         let (facts, words) = (self.facts, Words(self.facts.trace()));
         let tasks: Vec<String> = next.iter().map(|event| words.author(*event)).collect();
         let lock = |(pattern, event): (&&Pattern, &EventId)| {
@@ -242,8 +244,8 @@ impl<'t> Search<'_, 't> {
             enumerate(&locks)
         );
         let fix = format!("acquire {} in the same order in all tasks", enumerate(&locks));
-        let deed = next.iter().copied().max().unwrap_or(EventId(0));
-        let mut finding = Finding::new(class, Nature::Violation, deed, title, fix);
+        let key_event = next.iter().copied().max().unwrap_or(EventId(0));
+        let mut finding = Finding::new(class, Nature::Violation, key_event, title, fix);
         for (place, request) in next.iter().enumerate() {
             // What the one before it wants.
             let wanted = patterns[(place + patterns.len() - 1) % patterns.len()].wants.0;
@@ -260,7 +262,7 @@ impl<'t> Search<'_, 't> {
     }
 }
 
-/// Whether all `locks` stand among `others`, which are sorted.
+/// Whether all `locks` are in `others`, which must be sorted.
 fn is_part(locks: &[LockId], others: &[LockId]) -> bool {
     locks.iter().all(|lock| others.binary_search(lock).is_ok())
 }
@@ -317,11 +319,11 @@ mod tests {
     }
 
     #[test]
-    fn a_circle_of_three() {
-        let story = [takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "c"]), takes(3, 30, &["c", "a"])].concat();
+    fn a_cycle_of_three() {
+        let jsonl = [takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "c"]), takes(3, 30, &["c", "a"])].concat();
         check(&format!(
             r#"
-            {story}{END_IN_TASK}
+            {jsonl}{END_IN_TASK}
 
             warning lock-order-inversion: task 1, task 2 and task 3 acquire lock `b`, lock `c` and lock `a` in a cyclic order: another interleaving would deadlock
               1.rs:0 task 1 acquires lock `a`
@@ -348,17 +350,17 @@ mod tests {
         let joins = r#"{"ts":15,"task":1,"kind":"task.end"}
             {"ts":16,"task":2,"kind":"task.joined","child":1}
             "#;
-        let tells = r#"{"ts":15,"task":1,"kind":"msg.send","msg":1,"to":2}
+        let sends = r#"{"ts":15,"task":1,"kind":"msg.send","msg":1,"to":2}
             {"ts":16,"task":2,"kind":"msg.recv","msg":1,"from":1}
             "#;
-        for story in [
+        for jsonl in [
             gate,
             alone,
             [&one, starts, &other].concat(),
             [&one, joins, &other].concat(),
-            [&one, tells, &other].concat(),
+            [&one, sends, &other].concat(),
         ] {
-            check(&format!("{story}{END_IN_TASK}\n\n{CLEAN}"));
+            check(&format!("{jsonl}{END_IN_TASK}\n\n{CLEAN}"));
         }
         // Whoever gives up by himself waits for nobody for ever.
         let tries = other.replacen(r#""lock.acquire","lock":"a""#, r#""lock.acquire","for":0,"lock":"a""#, 1);
@@ -422,7 +424,7 @@ mod tests {
 
     #[test]
     fn what_is_read_within_a_third_lock_may_keep_them_apart() {
-        let story =
+        let jsonl =
             [takes(1, 10, &["a", "b"]), takes(1, 14, &["done"]), takes(2, 16, &["done"]), takes(2, 20, &["b", "a"])];
         check(&format!(
             r#"
@@ -434,17 +436,17 @@ mod tests {
               2.rs:0 task 2 acquires lock `b`
               2.rs:1 task 2 then tries to acquire lock `a`
             "#,
-            story.concat()
+            jsonl.concat()
         ));
     }
 
     #[test]
-    fn where_there_are_too_many_orders_it_says_so() {
+    fn too_many_lock_orders_are_reported() {
         // Each takes two of many locks, in any order: more circles than anybody can look at.
         let lock = |number: usize| format!("lock {}", number % 40);
         let pair = |task: usize| takes(task as u32, task * 4, &[&lock(task), &lock(task + 1 + task / 40)]);
-        let story: String = (1..1500).map(pair).collect();
-        let trace = crate::testing::trace_from_jsonl(&story);
+        let jsonl: String = (1..1500).map(pair).collect();
+        let trace = crate::testing::trace_from_jsonl(&jsonl);
         let facts = crate::facts::Facts::new(&trace, &[]);
         let outcome = super::run(&facts, &super::Thresholds::default());
         assert!(!outcome.findings.is_empty());
@@ -489,8 +491,8 @@ mod tests {
     }
 
     #[test]
-    fn readers_shut_nobody_out_but_writers() {
-        let reads = |story: String| story.replace(r#""seq""#, r#""mode":"shared","seq""#);
+    fn readers_exclude_only_writers() {
+        let reads = |jsonl: String| jsonl.replace(r#""seq""#, r#""mode":"shared","seq""#);
         let (one, other) = (reads(takes(1, 10, &["a", "b"])), reads(takes(2, 20, &["b", "a"])));
         check(&format!("{one}{other}{END_IN_TASK}\n\n{CLEAN}"));
     }

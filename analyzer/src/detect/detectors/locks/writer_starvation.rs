@@ -1,4 +1,6 @@
-//! A task waits to write, while reader after reader is let in before it.
+//! The `writer-starvation` detector: reports a task that waits for a write lock while many later readers overtake it.
+//!
+//! Locks that the trace declares as fair or writer-preferring are not checked.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
@@ -42,16 +44,16 @@ the lock and read after releasing it.",
     judges_by: &[Kind::LockWait, Kind::LockAcquire],
     thresholds: &[READERS],
     idle: |facts| {
-        let reads = facts.trace().events_saying(&[Kind::LockAcquire], "mode").next();
+        let reads = facts.trace().events_with_field(&[Kind::LockAcquire], "mode").next();
         reads.is_none().then_some("no read lock is acquired")
     },
     run,
 };
 
-/// Who was let in to read a lock, in the trace's order.
+/// The read acquisitions of one lock, in trace order.
 struct Readers {
     acquires: Vec<EventId>,
-    /// When each of them had asked for it, in the order of that.
+    /// The events by which those readers requested the lock, sorted.
     asked: Vec<EventId>,
 }
 
@@ -64,7 +66,7 @@ impl Readers {
         Readers { acquires, asked }
     }
 
-    /// How many were let in during `wait` though they had asked later, and the last of them.
+    /// The number of later readers that acquired the lock during `wait`, and the last of them.
     fn passed(&self, wait: &Wait) -> (usize, Option<EventId>) {
         let let_in = self.acquires.partition_point(|acquire| wait.end.is_none_or(|end| *acquire < end));
         let came_before = self.asked.partition_point(|asked| *asked <= wait.begin);
@@ -87,7 +89,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         }
         let readers = readers.entry(lock).or_insert_with(|| Readers::of(facts, lock));
         let (passed, last) = readers.passed(&wait);
-        last.filter(|_| passed >= least).map(|last| judge(facts, &wait, lock, passed, last))
+        last.filter(|_| passed >= least).map(|last| report(facts, &wait, lock, passed, last))
     });
     let findings = findings.collect();
     let mut gaps = missing_parts(facts);
@@ -95,7 +97,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-fn judge(facts: &Facts<'_>, wait: &Wait, lock: LockId, passed: usize, last: EventId) -> Finding {
+fn report(facts: &Facts<'_>, wait: &Wait, lock: LockId, passed: usize, last: EventId) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let who = words.author(wait.begin);
     let lock = words.lock(facts, lock, trace.event(wait.begin).peer());
@@ -185,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn who_stands_behind_many_readers_in_a_queue_is_not_passed_by() {
+    fn queueing_behind_many_readers_is_not_starvation() {
         // All of them asked while task 9 wrote, and before task 1 did; the lock lets them in in that order.
         let each = |event: &str| -> String {
             (100..250).map(|reader| event.replace("READER", &reader.to_string()) + "\n").collect()

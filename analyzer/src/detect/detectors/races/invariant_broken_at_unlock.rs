@@ -1,7 +1,8 @@
-//! A lock is released while the invariant that it protects does not hold.
+//! The `invariant-broken-at-unlock` detector: reports a lock that is released while an invariant that it protects is
+//! false.
 //!
-//! Nobody sees that at the release itself, unless the program looks there. But whoever takes the lock next and looks before he
-//! changes anything sees what was left.
+//! The evidence is a failed `invariant!` check in the traced program. The check need not be at the release itself: if
+//! the next holder checks before it changes anything, it sees the state that the release left behind.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
@@ -44,11 +45,11 @@ Make the whole update one critical section, so that the invariant holds whenever
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
     // Several may see what one release has left; the first tells it.
-    let mut told: FxHashSet<(EventId, &str)> = FxHashSet::default();
+    let mut reported: FxHashSet<(EventId, &str)> = FxHashSet::default();
     for broken in facts.broken_invariants() {
         match broken.place {
-            Place::Released { hold, release, write } if told.insert((release, broken.name)) => {
-                outcome.findings.push(tell(facts, broken, hold, release, write));
+            Place::Released { hold, release, write } if reported.insert((release, broken.name)) => {
+                outcome.findings.push(report(facts, broken, hold, release, write));
             }
             Place::Released { .. } => {}
             Place::Quiet { .. } | Place::Amid(_) => outcome.told_elsewhere = true,
@@ -57,7 +58,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-fn tell(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, write: Option<EventId>) -> Finding {
+fn report(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, write: Option<EventId>) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let (name, sees) = (broken.name, broken.sees());
     let (who, looker) = (words.author(release), words.author(broken.look));
@@ -97,9 +98,9 @@ fn tell(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, wr
     finding
 }
 
-/// The release of the last who had the lock before, and could change something.
+/// The release by the previous holder that could have changed the data, skipping readers.
 fn last_change(facts: &Facts<'_>, hold: &Hold) -> Option<EventId> {
-    /// So many readers in between are passed over.
+    /// The maximum number of earlier holds examined.
     const FARTHEST: usize = 1024;
     let mut before = facts.holds().of_lock_until(hold.lock, hold.acquire).skip(1).take(FARTHEST);
     before.find(|before| before.mode != Mode::Shared)?.release
@@ -192,8 +193,8 @@ mod tests {
               audit.rs:4 task 2 observes sum = 199
               audit.rs:6 task 2 releases lock `bank`",
         );
-        let mends = r#"{"ts":5,"task":2,"kind":"invariant","name":"total","holds":true}"#;
-        within_lock(mends, "clean invariant-broken-at-unlock\nclean invariant-violated");
+        let restores = r#"{"ts":5,"task":2,"kind":"invariant","name":"total","holds":true}"#;
+        within_lock(restores, "clean invariant-broken-at-unlock\nclean invariant-violated");
     }
 
     #[test]

@@ -1,4 +1,7 @@
-//! The program evaluates one of its own invariants, and it does not hold.
+//! The `invariant-violated` detector: reports a failed `invariant!` check in the traced program.
+//!
+//! The finding is unconfirmed if another task may have been in the middle of an update. A failure that can be traced to
+//! the release of a lock is left to `invariant-broken-at-unlock`.
 
 use peerscope_format::vocabulary::Kind;
 
@@ -41,13 +44,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     for broken in facts.broken_invariants() {
         match broken.place {
             Place::Released { .. } => outcome.told_elsewhere = true,
-            Place::Quiet { .. } | Place::Amid(_) => outcome.findings.push(tell(facts, broken)),
+            Place::Quiet { .. } | Place::Amid(_) => outcome.findings.push(report(facts, broken)),
         }
     }
     outcome
 }
 
-fn tell(facts: &Facts<'_>, broken: &Broken<'_>) -> Finding {
+fn report(facts: &Facts<'_>, broken: &Broken<'_>) -> Finding {
     let words = Words(facts.trace());
     let who = words.author(broken.look);
     let lock = |lock| words.lock(facts, lock, facts.trace().event(broken.look).peer());

@@ -1,7 +1,7 @@
-//! A task writes what it has made of a value that is no longer there.
+//! The `lost-update` detector: reports a read-modify-write that overwrites another task's update of the same variable.
 //!
-//! Versions tell it: a read says which write it saw, and a write its own number. Who reads and then writes has made the one of the
-//! other if it did nothing else in between.
+//! The evidence is version numbers: each write records its own, and each read records that of the write which it saw. A
+//! write is assumed to be computed from a read if the task recorded nothing between the two.
 
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Kind;
@@ -43,12 +43,12 @@ Hold one lock from the read to the write in every task that updates the variable
     run,
 };
 
-/// A write that was made of an older value than the last.
+/// A write that was computed from an outdated value.
 struct Stale {
     variable: VariableId,
     read: EventId,
     write: EventId,
-    /// The number of the first write that it did not know.
+    /// The version of the first write that the task had not seen.
     unknown: u64,
 }
 
@@ -70,7 +70,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let place = *places.entry((stale.variable, lines)).or_insert(findings.len());
         match findings.get_mut(place) {
             Some(finding) => finding.count += 1,
-            None => findings.push(judge(facts, stale, lost)),
+            None => findings.push(report(facts, stale, lost)),
         }
     }
     Outcome::new(findings, gaps)
@@ -96,8 +96,8 @@ fn stale_writes(facts: &Facts<'_>) -> Vec<Stale> {
     found
 }
 
-/// Whether the write that was overwritten is gone by that: who sets a flag that is set already changes nothing. But two that have both
-/// counted on from one number have counted once.
+/// Whether the overwritten update is really lost. Setting a flag that is already set loses nothing. Two increments from
+/// the same number write the same value too, but one of them is lost.
 fn is_lost(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> bool {
     let [lost, write] = [lost, stale.write].map(|event| facts.trace().event(event));
     let is_number = |value: &Value| matches!(value, Value::U64(_) | Value::I64(_) | Value::F64(_));
@@ -110,7 +110,7 @@ fn is_lost(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> bool {
     }
 }
 
-/// The read of which the write was made, if it was.
+/// The read from which the write was computed, if there is one.
 fn read_before(write: Event<'_>) -> Option<EventId> {
     let before = write.trace().previous_in_line(write.id())?;
     let read = write.trace().event(before);
@@ -118,7 +118,7 @@ fn read_before(write: Event<'_>) -> Option<EventId> {
     is_of_same.then_some(before)
 }
 
-fn judge(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> Finding {
+fn report(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let name = trace.tables().variables.name(stale.variable);
     let (who, whose) = (words.author(stale.write), words.author(lost));
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_told_is_a_gap() {
+    fn unrecorded_data_is_a_gap() {
         check(
             r#"
             {"ts":1,"task":1,"kind":"var.read","var":"x","version":1}
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nobody_can_have_written_in_between_no_count_is_needed() {
+    fn no_count_is_needed_if_no_write_can_interleave() {
         check_ended_in_task(
             r#"
             {"ts":1,"task":2,"kind":"lock.acquire","lock":"mu","seq":1}
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nothing_is_tracked_there_is_nothing_to_judge() {
+    fn without_tracked_variables_there_is_nothing_to_check() {
         check(&format!("{END_IN_TASK}\nidle lost-update: no variable is read and written"));
     }
 }

@@ -1,4 +1,7 @@
-//! Two replicas of a service write different state for the same entry.
+//! The `replica-divergence` detector: reports two replicas of a Raft-based service that write different state when they
+//! apply the same log entry.
+//!
+//! A typical cause is iterating over a Go map, whose order is random. Only failed tests are checked.
 
 use peerscope_format::vocabulary::Kind;
 
@@ -83,7 +86,7 @@ fn report(facts: &Facts<'_>, divergence: &Divergence<'_>) -> Finding {
         finding.peers.push(entry.replica.0);
         finding.suffers.push((Object::Progress(entry.replica.0), entry.event));
     }
-    finding.suffers.push((Object::History(trace.peers().scope(entries[0].replica.0)), finding.deed));
+    finding.suffers.push((Object::History(trace.peers().scope(entries[0].replica.0)), finding.key_event()));
     let mut requests = facts.service().requests.iter();
     let key = requests.find(|request| request.applied.contains(&divergence.applied[0])).and_then(|request| request.key);
     shared::spoil(facts, &mut finding, key);

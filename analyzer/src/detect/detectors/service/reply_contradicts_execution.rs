@@ -1,4 +1,8 @@
-//! A client's result disagrees with what the service did with its request.
+//! The `reply-contradicts-execution` detector: reports a client result that disagrees with what a Raft-based service
+//! did with the request.
+//!
+//! The client may see success for a write that no replica executed, the result of another log entry, or a failure for a
+//! write that took effect.
 
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;
@@ -211,7 +215,7 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
     );
     shared::spoil(facts, &mut finding, request.key);
     if let Some(peer) = replied.and_then(|reply| trace.event(reply).peer()) {
-        finding.suffers.push((Object::History(trace.peers().scope(peer)), finding.deed));
+        finding.suffers.push((Object::History(trace.peers().scope(peer)), finding.key_event()));
     }
     finding
 }

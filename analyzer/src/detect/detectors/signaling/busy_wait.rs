@@ -1,4 +1,7 @@
-//! A task takes a lock again and again, only to look whether something has changed.
+//! The `busy-wait` detector: reports a task that spins, repeatedly acquiring a lock only to check whether a variable
+//! has changed.
+//!
+//! The evidence is many consecutive reads of an unchanged tracked variable, with no sleep or other work between them.
 
 use peerscope_format::vocabulary::{Kind, TaskEnd};
 
@@ -18,8 +21,8 @@ const LOOKS: Threshold = Threshold {
     reason: "a few polls may be a brief spin; a hundred indicate a wait loop",
 };
 
-/// Who waits goes on when something has changed, and may look again a few times then. Who goes on though nothing has changed has
-/// merely read often.
+/// How many polls may follow the last change. A waiting task leaves its loop soon after a change. A task that leaves it
+/// without one was only reading often.
 const AFTER: usize = 3;
 
 /// The declaration.
@@ -62,10 +65,10 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let waits = |watch: &&Watch| watch.next.is_none() || watch.since_news <= AFTER;
     let busy = watches.iter().filter(|watch| !watch.slept && watch.in_vain >= least && watch.quick * 2 > watch.in_vain);
     let busy = busy.filter(waits);
-    Outcome::new(busy.filter_map(|watch| judge(facts, watch)).collect(), missing_parts(facts))
+    Outcome::new(busy.filter_map(|watch| evaluate(facts, watch)).collect(), missing_parts(facts))
 }
 
-fn judge(facts: &Facts<'_>, watch: &Watch) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, watch: &Watch) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let (first, last) = (trace.event(watch.first), trace.event(watch.last_in_vain));
     let who = words.author(watch.first);
@@ -146,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn who_works_between_his_looks_waits_for_nothing() {
+    fn working_between_checks_is_not_busy_waiting() {
         // The trace does not show the work, only the time that it takes.
         let looks = looks(200, 2_000, "");
         check(&format!("{looks}\n{END}\n\nclean busy-wait"));

@@ -1,4 +1,9 @@
-//! A task waits for a notify that was made before it waited.
+//! The `lost-wakeup` detector: reports a task that is blocked waiting for a notification which was sent before the wait
+//! began.
+//!
+//! The finding is confirmed if a tracked variable changed, and the notification was sent, between the task's check of
+//! that variable and its wait. Without tracked variables, it is reported only if the task hangs and no notification
+//! ever found a waiter.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -70,7 +75,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings.chain(signals).collect(), missing_parts(facts))
 }
 
-/// A hung wait for a signal that is not stored, such as `Notify::notify_waiters` or a send in a `select` with a default case.
+/// A hung wait for a signal that is not stored, such as `Notify::notify_waiters` or a send in a `select` with a default
+/// case.
 fn unheard(facts: &Facts<'_>, wait: &Wait, notify: EventId) -> Finding {
     let words = Words(facts.trace());
     let (what, act, fix) = match wait.on {
@@ -95,7 +101,7 @@ fn unheard(facts: &Facts<'_>, wait: &Wait, notify: EventId) -> Finding {
     finding
 }
 
-/// A change that the task did not see, and was told too early.
+/// A change that the waiter did not see, with the notification that came too early.
 struct Missed {
     look: Look,
     write: EventId,
@@ -103,12 +109,12 @@ struct Missed {
 }
 
 fn missed(facts: &Facts<'_>, writes: &Writes, notified: &Notified, looks: &Looks, look: &Look) -> Option<Missed> {
-    /// Who changes something tells it soon.
+    /// The notification of a change is expected among this many that follow it.
     const SOON: usize = 16;
     let write = writes.missed(facts, look)?;
-    let mut behind = notified.behind(write).iter().take(SOON);
-    let notify = behind.find(|notify| facts.order().before(write, notify.event))?;
-    writes.are_as_told(facts, looks, notify.event).then_some(Missed { look: *look, write, notify: *notify })
+    let mut after = notified.after(write).iter().take(SOON);
+    let notify = after.find(|notify| facts.order().before(write, notify.event))?;
+    writes.are_as_notified(facts, looks, notify.event).then_some(Missed { look: *look, write, notify: *notify })
 }
 
 fn proved(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, missed: Missed) -> Finding {
@@ -135,8 +141,8 @@ fn proved(facts: &Facts<'_>, wait: &Wait, condition: ConditionId, missed: Missed
     finding
 }
 
-/// Nothing shows what the task waits for. But nobody is left who could tell it, and nobody ever waited when it was
-/// told.
+/// Reports a lost wakeup whose condition is not tracked. No task is left that could notify, and no notification ever
+/// found a waiter.
 fn suspected(
     facts: &Facts<'_>,
     wait: &Wait,
@@ -145,8 +151,8 @@ fn suspected(
     is_only_hang: bool,
 ) -> Option<Finding> {
     let stuck = facts.wait_graph().of(wait.task)?;
-    let nobody_waited = notified.all.iter().all(|notify| notify.waiters == Some(0));
-    let last = notified.all.last().filter(|_| nobody_waited && stuck.root == Root::Standstill)?;
+    let had_no_waiters = notified.all.iter().all(|notify| notify.waiters == Some(0));
+    let last = notified.all.last().filter(|_| had_no_waiters && stuck.root == Root::Standstill)?;
     let words = Words(facts.trace());
     let name = facts.trace().tables().conditions.name(condition);
     let who = words.author(wait.begin);
@@ -228,11 +234,11 @@ mod tests {
 
     #[test]
     fn an_early_notify_explains_the_only_hang() {
-        let suspicion = r#"error lost-wakeup: task 1 waits on condition `c`, but every notification preceded the wait (it may already have seen those changes)
+        let suspected = r#"error lost-wakeup: task 1 waits on condition `c`, but every notification preceded the wait (it may already have seen those changes)
             cond.notify task 2 notifies condition `c`, which has no waiter
             cond.wait task 1 waits on condition `c`
             gap lost-wakeup: the trace is truncated; later events are unknown"#;
-        worker(0, "", JOINS, suspicion);
+        worker(0, "", JOINS, suspected);
         // Somebody was told something while he waited, so that this is how it is meant to be.
         worker(1, "", JOINS, CUT);
     }
@@ -276,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_waits_no_longer_than_for_some_time_needs_no_notify() {
+    fn a_wait_with_a_timeout_needs_no_notify() {
         after_missed_notify(
             r#"
             {"ts":31,"task":1,"kind":"cond.wait","cond":"c","lock":"mu","for":50000000}

@@ -1,7 +1,9 @@
-//! What tasks wait for is changed without the lock under which they look at it.
+//! The `notify-without-lock` detector: reports a wait condition that is changed without the lock under which waiters
+//! check it, so that a wakeup can be lost.
 //!
-//! Whoever notifies need not hold the lock. But the change must be made under it, or the lock be taken between the change and the
-//! notify: else both can come after a task has looked, and before it waits.
+//! A task need not hold the lock to notify. But it must either make the change under the lock, or acquire the lock
+//! between the change and the notification. Otherwise both can happen after a waiter has checked the condition and
+//! before it waits.
 
 use std::collections::BTreeMap;
 
@@ -44,10 +46,11 @@ between the check and the wait.",
     run,
 };
 
-/// Waits for one condition variable, and what was looked at before each under the lock that it gave up.
+/// For each condition variable: its waits, each with the lock that it released and a read made under that lock
+/// beforehand.
 type Watched = FxHashMap<ConditionId, Vec<(Wait, LockId, Look)>>;
 
-/// So many looks at a variable are compared with each of its changes.
+/// The maximum number of such reads that are compared with each change.
 const MOST_LOOKS: usize = 64;
 
 /// A change that can be missed.
@@ -75,7 +78,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             found.entry((missable.condition, lines[0], lines[1])).or_insert(missable).times += 1;
         }
     }
-    Outcome::new(found.into_values().map(|missable| missable.tell(facts)).collect(), gaps)
+    Outcome::new(found.into_values().map(|missable| missable.report(facts)).collect(), gaps)
 }
 
 fn watched(facts: &Facts<'_>) -> Watched {
@@ -97,7 +100,7 @@ fn watched(facts: &Facts<'_>) -> Watched {
     watched
 }
 
-/// What `notify` tells of, if its task has changed that without the lock of those who wait.
+/// Finds the change that `notify` announces, if it was made without the waiters' lock.
 fn can_be_missed(facts: &Facts<'_>, watched: &Watched, notify: Event<'_>) -> Option<Missable> {
     /// How far back the change is sought.
     const FARTHEST: usize = 32;
@@ -134,7 +137,7 @@ fn can_be_missed(facts: &Facts<'_>, watched: &Watched, notify: Event<'_>) -> Opt
 }
 
 impl Missable {
-    fn tell(&self, facts: &Facts<'_>) -> Finding {
+    fn report(&self, facts: &Facts<'_>) -> Finding {
         let (trace, words) = (facts.trace(), Words(facts.trace()));
         let variable = trace.tables().variables.name(self.look.variable);
         let condition = trace.tables().conditions.name(self.condition);
@@ -202,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_takes_the_lock_for_the_change_or_after_it_is_never_missed() {
+    fn locking_for_the_change_or_after_it_loses_no_notify() {
         waits_for_flag("", &[TAKE, WRITE, LET_GO].join("\n"), END, "clean notify-without-lock");
         let after = TAKE.replace("\"ts\":10", "\"ts\":12");
         waits_for_flag("", &[WRITE, &after, LET_GO].join("\n"), END, "clean notify-without-lock");
@@ -214,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn a_notify_that_tells_of_nothing_tracked_is_not_judged() {
+    fn a_notify_about_no_tracked_variable_is_not_checked() {
         waits_for_flag("", r#"{"ts":11,"task":2,"kind":"log","msg":"hello"}"#, END, "clean notify-without-lock");
     }
 

@@ -1,4 +1,7 @@
-//! A task adds itself to a wait group, while another may have waited for it already.
+//! The `wait-group-add-after-wait` detector: reports an `add` to an empty wait group that races with the group's
+//! `wait`, so the wait can return too early.
+//!
+//! The evidence is that no happens-before relation orders the two. Usually the spawned task calls `add` itself.
 
 use peerscope_format::vocabulary::{Kind, Waiting};
 use rustc_hash::FxHashMap;
@@ -43,19 +46,19 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let groups = facts.wait_groups();
     // Barriers and latches begin with their count, and are filled again by whoever empties them.
     let counted = groups.iter().filter(|(_, group)| group.initial.is_none_or(|initial| initial == 0));
-    let findings = counted.filter_map(|(id, group)| judge(facts, *id, group));
+    let findings = counted.filter_map(|(id, group)| evaluate(facts, *id, group));
     Outcome::new(findings.collect(), missing_parts(facts))
 }
 
-/// An `add` to an empty group, and a pass that does not follow it.
+/// An `add` to an empty group, and a completed wait that is not ordered after it.
 struct Unordered {
     add: Change,
     pass: EventId,
-    /// Whether the task passed before.
+    /// Whether the wait did return before the `add` in this run.
     too_late: bool,
 }
 
-fn judge(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     let to_empty = group.changes.iter().filter(|change| change.by > 0 && change.now == Some(change.by));
     // Whoever empties a group and fills it again at once is the last at a barrier, whose making the trace does not show.
     let trace = facts.trace();
@@ -90,12 +93,12 @@ fn judge(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     Some(finding)
 }
 
-/// Only neighbours in the trace's order need be compared: what stands further away is ordered with them, or of another
-/// round.
+/// Only waits near the `add` in the trace are compared with it. More distant ones are ordered with those, or belong to
+/// another use of the group.
 const NEIGHBOURS: usize = 4;
 
-/// `earliest` has the earliest add that is known to precede each wait. A wait at shutdown is far from most adds, so it is cheaper to
-/// compare an add with the next one.
+/// `earliest` has the earliest add that is known to precede each wait. A wait at shutdown is far from most adds, so it
+/// is cheaper to compare an add with the next one.
 fn unordered(
     facts: &Facts<'_>,
     group: &Group,
@@ -129,16 +132,16 @@ fn unordered(
     })
 }
 
-/// Where the wait began that ended with `pass`: the deed before it, which is its `group.wait`, or the last thing that
-/// the task did before it found nobody to wait for. An async task is scheduled in between.
+/// The start of the wait that ended with `pass`. That is its `group.wait`, or the task's previous event if it did not
+/// block. The scheduling events of an async task are skipped.
 fn call(facts: &Facts<'_>, pass: EventId) -> EventId {
-    /// So often it may be woken for something else.
+    /// The maximum number of scheduling events skipped.
     const FARTHEST: usize = 64;
     let trace = facts.trace();
     let Some(line) = trace.event(pass).line() else { return pass };
     let before = trace.line_events(line).before(pass);
-    let is_deed = |event: &EventId| trace.event(*event).kind().is_none_or(|kind| kind.waiting() != Waiting::Keeps);
-    before.iter().rev().take(FARTHEST).find(is_deed).or(before.last()).unwrap_or(pass)
+    let is_progress = |event: &EventId| trace.event(*event).kind().is_none_or(|kind| kind.waiting() != Waiting::Keeps);
+    before.iter().rev().take(FARTHEST).find(is_progress).or(before.last()).unwrap_or(pass)
 }
 
 #[cfg(test)]

@@ -1,4 +1,7 @@
-//! A task waits for a group of which somebody will never be done.
+//! The `wait-group-never-done` detector: reports a task that is blocked on a wait group whose counter can never reach
+//! zero.
+//!
+//! The evidence is a global deadlock, in which every recorded task that could call `done` is blocked or has ended.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -55,7 +58,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         WaitOn::Group(group) => {
             let of_group = groups.get(&group)?;
             let missing = missing.entry(group).or_insert_with(|| Missing::of(facts, of_group));
-            let finding = judge(facts, wait, missing);
+            let finding = report(facts, wait, missing);
             let mut suffers = missed(facts, &kept, wait);
             suffers.extend(in_cycles.contains(&wait.task).then_some((Object::Task(wait.task), wait.begin)));
             Some(Finding { suffers, ..finding })
@@ -65,7 +68,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings.collect(), missing_parts(facts))
 }
 
-/// Who is missing in a group; the same for all who wait for it.
+/// The members that a group still waits for. This is the same for all its waiters.
 struct Missing {
     /// How many, where that is known.
     count: Option<i64>,
@@ -84,7 +87,7 @@ impl Missing {
     }
 }
 
-fn judge(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
+fn report(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let stuck = facts.wait_graph().of(wait.task);
@@ -121,7 +124,7 @@ fn judge(facts: &Facts<'_>, wait: &Wait, missing: &Missing) -> Finding {
     finding
 }
 
-/// Tasks that were spawned by one who had just added to the group, and ended without a word to it; the first few.
+/// The first few tasks that were spawned right after an `add` and ended without calling `done`.
 fn ended_without_done(facts: &Facts<'_>, group: &Group) -> Vec<(TaskId, EventId)> {
     const MOST: usize = 3;
     let trace = facts.trace();
@@ -140,7 +143,7 @@ fn ended_without_done(facts: &Facts<'_>, group: &Group) -> Vec<(TaskId, EventId)
 mod tests {
     use crate::testing::verdict::check;
 
-    fn story(header: &str, end_of_worker: &str, verdict: &str) {
+    fn jsonl(header: &str, end_of_worker: &str, verdict: &str) {
         check(&format!(
             r#"
             {{"peerscope":1,"unit":"ns"{header}}}
@@ -161,7 +164,7 @@ mod tests {
     #[test]
     fn a_worker_that_ends_early_is_never_done() {
         let ends = r#"{"ts":6,"task":2,"kind":"task.end","how":"ok","src":"main.rs:5"}"#;
-        story(
+        jsonl(
             r#","meta":{"tasks":"all"}"#,
             ends,
             &format!(
@@ -176,7 +179,7 @@ mod tests {
                 {GAP}"
             ),
         );
-        story(
+        jsonl(
             "",
             ends,
             &format!(
@@ -191,15 +194,15 @@ mod tests {
 
     #[test]
     fn who_still_works_may_be_done_yet() {
-        story(r#","meta":{"tasks":"all"}"#, r#"{"ts":6,"task":2,"kind":"log","msg":"works"}"#, GAP);
+        jsonl(r#","meta":{"tasks":"all"}"#, r#"{"ts":6,"task":2,"kind":"log","msg":"works"}"#, GAP);
     }
 
     #[test]
-    fn whoever_was_waited_for_is_done() {
+    fn a_task_that_was_waited_for_is_done() {
         let done = r#"
             {"ts":6,"task":2,"kind":"group.done","group":1,"now":0,"seq":2}
             {"ts":7,"task":1,"kind":"group.pass","group":1,"seq":2}
             {"ts":99,"task":1,"kind":"process.end","how":"exit 0"}"#;
-        story("", done, "clean wait-group-never-done");
+        jsonl("", done, "clean wait-group-never-done");
     }
 }

@@ -1,4 +1,8 @@
-//! A task wakes, and goes on though nothing has changed.
+//! The `wait-without-recheck` detector: reports a task that wakes from a condition variable and continues although its
+//! condition is unchanged. The usual cause is `if` in place of `while` around the wait.
+//!
+//! The evidence is that no variable which the task checked before waiting has changed since. This is checked only if
+//! the state under the lock is tracked.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -38,7 +42,7 @@ Recheck the condition in a loop: `while votes < majority { ... }`, or use `wait_
     run,
 };
 
-/// A wait after which the task went on.
+/// A wait after which the task continued.
 struct Woken {
     wait: Wait,
     wake: EventId,
@@ -79,16 +83,16 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let place = *places.entry((begin.src(), begin.peer(), lock)).or_insert(findings.len());
         match findings.get_mut(place) {
             Some(finding) => finding.count += 1,
-            None => findings.push(judge(facts, &woken)),
+            None => findings.push(report(facts, &woken)),
         }
     }
     Outcome::new(findings, gaps)
 }
 
-/// What becomes of the task that woke there, if it let go of the lock without waiting again. Whom time woke had enough
-/// of waiting.
+/// Follows the task that woke at `wake`, if it released the lock without waiting again. A wait that timed out is
+/// ignored.
 fn went_on(facts: &Facts<'_>, wake: EventId) -> Option<Woken> {
-    /// A task that does more with the lock in its hands has other things to go on with.
+    /// A task that records more events than this under the lock is assumed to have other work to do.
     const SOON: usize = 64;
     let trace = facts.trace();
     let event = trace.event(wake);
@@ -102,9 +106,9 @@ fn went_on(facts: &Facts<'_>, wake: EventId) -> Option<Woken> {
         return None;
     }
     let after = trace.task_events(event.task()?).after(wake);
-    let mut deeds = after.iter().take(SOON).map(|event| trace.event(event));
+    let mut next_events = after.iter().take(SOON).map(|event| trace.event(event));
     let mut others = Vec::new();
-    let went_on = deeds.find(|event| match event.body() {
+    let went_on = next_events.find(|event| match event.body() {
         Body::CondWait(_) | Body::TaskEnd(_) => true,
         Body::VarRead(_) => {
             others.extend(Look::of(*event));
@@ -116,7 +120,8 @@ fn went_on(facts: &Facts<'_>, wake: EventId) -> Option<Woken> {
     (went_on.kind() == Some(Kind::LockRelease)).then_some(Woken { wait, wake, went_on: went_on.id(), looks, others })
 }
 
-/// Whether whoever holds the lock reads or writes tracked variables, each time: then what it protects is seen.
+/// Whether every hold of the lock accesses a tracked variable. If so, the state that it protects is taken to be
+/// visible.
 fn shows_what_it_protects(facts: &Facts<'_>, lock: LockId) -> bool {
     const ENOUGH: usize = 1000;
     /// How much of each hold is looked at.
@@ -131,7 +136,7 @@ fn shows_what_it_protects(facts: &Facts<'_>, lock: LockId) -> bool {
     facts.holds().of_lock(lock).take(ENOUGH).all(shows)
 }
 
-fn judge(facts: &Facts<'_>, woken: &Woken) -> Finding {
+fn report(facts: &Facts<'_>, woken: &Woken) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let Woken { wait, wake, went_on, looks, .. } = woken;
@@ -260,14 +265,14 @@ mod tests {
     }
 
     #[test]
-    fn whoever_sees_a_change_has_something_to_go_on_with() {
+    fn a_task_that_sees_a_change_may_continue() {
         // Who made it, the trace does not show.
         let sees = r#"{"ts":22,"task":1,"kind":"var.read","var":"votes","value":5,"version":5}"#;
         election(REFUSES, r#""seq":1"#, &format!("{sees}\n{GOES_ON}"), "clean wait-without-recheck");
     }
 
     #[test]
-    fn whoever_is_woken_to_stop_has_something_to_go_on_with() {
+    fn a_task_woken_to_stop_may_continue() {
         let stops = r#"{"ts":11,"task":2,"kind":"var.write","var":"stop","value":true,"version":1}"#;
         let sees = r#"{"ts":22,"task":1,"kind":"var.read","var":"stop","value":true,"version":1}"#;
         election(stops, r#""seq":1"#, &format!("{sees}\n{GOES_ON}"), "clean wait-without-recheck");

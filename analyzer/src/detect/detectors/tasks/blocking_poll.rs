@@ -1,6 +1,8 @@
-//! A poll blocks the only thread that polls other tasks.
+//! The `blocking-poll` detector: reports an async task that blocks its executor thread during a poll, so that other
+//! tasks cannot be polled.
 //!
-//! Delays count only on threads that alone poll some tasks; hangs count on any runtime. A lock that is released soon is not reported.
+//! A hang is reported on any runtime. A mere delay is reported only if the delayed tasks are pinned to the blocked
+//! thread. Waiting for a lock that is soon released is not reported.
 
 use std::collections::BTreeMap;
 
@@ -50,7 +52,7 @@ mutex across an `.await`.",
 };
 
 fn is_alone_nowhere(facts: &Facts<'_>) -> bool {
-    let spawns = facts.trace().events_saying(&[Kind::TaskSpawn], "thread");
+    let spawns = facts.trace().events_with_field(&[Kind::TaskSpawn], "thread");
     let mut threads =
         spawns.filter_map(|spawn| if let Body::TaskSpawn(body) = spawn.body() { body.thread } else { None });
     threads.next().is_none()
@@ -58,7 +60,7 @@ fn is_alone_nowhere(facts: &Facts<'_>) -> bool {
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut gaps = missing_parts(facts);
-    if gaps::written(facts, &[Kind::TaskPoll]) && !facts.trace().can_say(Kind::TaskSpawn, "thread") {
+    if gaps::written(facts, &[Kind::TaskPoll]) && !facts.trace().may_have_field(Kind::TaskSpawn, "thread") {
         let why = "the trace does not record which async tasks are pinned to one thread";
         gaps.push(Gap::everywhere(why).advise("record `thread` in `task.spawn`"));
     }
@@ -88,13 +90,13 @@ fn blocked_polls<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Vec<&'f Stuck>> 
     kept
 }
 
-/// What is said of a blocked thread in all cases.
+/// The usual fix for a blocked executor thread.
 const FIX: &str = "use the async equivalent, or move the blocking call to `spawn_blocking`";
 
 const FIX_UNTRACKED: &str = "look for a blocking call in this task, such as `block_on` or an untracked lock, and for a guard of that \
 lock held across an `.await`; drop the guard first, or move the call to `spawn_blocking`";
 
-/// The wait that began at `wait` lasts to the end of the trace.
+/// Reports a blocking wait that begins at `wait` and lasts to the end of the trace.
 fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     let graph = facts.wait_graph();
     let words = Words(facts.trace());
@@ -130,7 +132,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     );
     let is_untracked = chains::untracked(graph, &blocker.wait).is_some();
     let mut finding = Finding::new(class, nature, wait, title, if is_untracked { FIX_UNTRACKED } else { FIX });
-    chains::tell(facts, &blocker.wait, blocker.via, &mut finding);
+    chains::add_wait_witnesses(facts, &blocker.wait, blocker.via, &mut finding);
     if is_untracked {
         if let Some(spawn) = facts.trace().lifetime(blocker.wait.task).spawn {
             // A poll has no source line of its own.
@@ -138,8 +140,8 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
             finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.waiter(&blocker.wait)));
         }
         // One of the suspended tasks probably holds the untracked lock.
-        for stuck in kept.iter().take(chains::LONGEST_STORY) {
-            let mut recent = facts.trace().task_events(stuck.wait.task).iter().rev().take(chains::LONGEST_STORY);
+        for stuck in kept.iter().take(chains::MAX_WAITS_SHOWN) {
+            let mut recent = facts.trace().task_events(stuck.wait.task).iter().rev().take(chains::MAX_WAITS_SHOWN);
             if let Some(wait) = recent.find_map(|event| facts.waits().began_at(event)) {
                 finding.witness(wait.begin, format!("{}, and is never resumed", words.waiting(facts, &wait)));
             }
@@ -150,7 +152,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     let workers =
         kept.first().into_iter().flat_map(|stuck| &stuck.blockers).filter_map(|other| graph.of(other.task()?));
     let others: Vec<_> = workers.map(|other| other.wait).filter(|other| other.task != blocker.wait.task).collect();
-    for other in others.iter().take(chains::LONGEST_STORY) {
+    for other in others.iter().take(chains::MAX_WAITS_SHOWN) {
         let chain = chains::chain(facts, graph, other.task);
         finding.witness(other.begin, format!("{} blocks another worker: it {chain}", words.waiter(other)));
     }
@@ -166,12 +168,12 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
     Some(finding)
 }
 
-/// Whether the task did not merely pend when its thread was blocked, but was to be polled.
+/// Whether the task was runnable, and not just pending, when its thread was blocked.
 fn is_ready(facts: &Facts<'_>, stuck: &Stuck) -> bool {
     matches!(facts.trace().event(stuck.wait.begin).kind(), Some(Kind::TaskSpawn | Kind::TaskWake))
 }
 
-/// Waits of one line of the program that ended, and whom they kept.
+/// The finished blocking waits at one source line, and the tasks that they delayed.
 struct Delay {
     first: EventId,
     /// A task that was ready then, and what made it so.
@@ -180,7 +182,7 @@ struct Delay {
     most: usize,
 }
 
-/// Tasks that were ready when a wait began that blocked their thread, or in the course of it, and had to wait until it was over.
+/// Reports the blocking waits that delayed a runnable task on the same thread.
 fn delays(facts: &Facts<'_>) -> Vec<Finding> {
     let mut ready = Ready::default();
     let mut delays: BTreeMap<(Option<&str>, &str), Delay> = BTreeMap::new();
@@ -214,10 +216,10 @@ fn delays(facts: &Facts<'_>) -> Vec<Finding> {
             None => _ = blocked.insert(thread, wait),
         }
     }
-    delays.into_values().filter_map(|delay| tell_delay(facts, &delay)).collect()
+    delays.into_values().filter_map(|delay| report_delay(facts, &delay)).collect()
 }
 
-fn tell_delay(facts: &Facts<'_>, delay: &Delay) -> Option<Finding> {
+fn report_delay(facts: &Facts<'_>, delay: &Delay) -> Option<Finding> {
     let words = Words(facts.trace());
     let wait = facts.waits().began_at(delay.first)?;
     let (kept, since) = delay.ready;
@@ -238,7 +240,7 @@ fn tell_delay(facts: &Facts<'_>, delay: &Delay) -> Option<Finding> {
     Some(finding)
 }
 
-/// Who waits for a poll that may come at once, by the only thread that polls it.
+/// The runnable tasks, grouped by the thread to which they are pinned.
 #[derive(Default)]
 struct Ready {
     homes: FxHashMap<TaskId, TaskId>,
@@ -247,7 +249,7 @@ struct Ready {
 }
 
 impl Ready {
-    /// Who has become ready by `event`, and the thread that is to poll him.
+    /// Applies a scheduling event. Returns the task that it made runnable, if any, and that task's thread.
     fn take_in(&mut self, event: Event<'_>) -> Option<(TaskId, TaskId)> {
         let trace = event.trace();
         let (task, is_ready) = match event.body() {
@@ -276,7 +278,8 @@ impl Ready {
         is_ready.then_some((task, thread))
     }
 
-    /// The first of those that `thread` is to poll, but for `task`, what made it ready, and how many there are.
+    /// The first runnable task on `thread` other than `task`, the event that made it runnable, and the number of such
+    /// tasks.
     fn on(&self, thread: TaskId, task: TaskId) -> Option<((TaskId, EventId), usize)> {
         let waiting = self.waiting.get(&thread)?;
         let first = waiting.iter().find(|(other, _)| **other != task)?;
@@ -294,7 +297,7 @@ mod tests {
     use crate::testing::verdict::check;
 
     /// A thread runs its own future and task 2, which only it can poll and which has been polled once.
-    fn on_one_thread(story: &str, verdict: &str) {
+    fn on_one_thread(jsonl: &str, verdict: &str) {
         check(&format!(
             r#"
             {{"ts":1,"task":1,"kind":"task.poll","by":1,"seq":1}}
@@ -302,7 +305,7 @@ mod tests {
             {{"ts":3,"task":1,"kind":"task.pend"}}
             {{"ts":4,"task":2,"kind":"task.begin","src":"main.rs:1"}}
             {{"ts":5,"task":2,"kind":"task.poll","by":1,"seq":1}}
-            {story}
+            {jsonl}
 
             {verdict}
             "#
@@ -313,14 +316,14 @@ mod tests {
 
     #[test]
     fn a_lock_that_is_held_across_an_await() {
-        let story = r#"
+        let jsonl = r#"
             {"ts":10,"task":2,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:5"}
             {"ts":11,"task":2,"kind":"task.pend"}
             {"ts":12,"task":1,"kind":"task.wake","by":2}
             {"ts":13,"task":1,"kind":"task.poll","by":1,"seq":2}
             {"ts":14,"task":1,"kind":"lock.wait","lock":"state","thread":1,"src":"main.rs:9"}"#;
         on_one_thread(
-            &format!("{story}\n{END}"),
+            &format!("{jsonl}\n{END}"),
             "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits for lock `state`, held by task 2, in the same cycle; all are blocked forever
                main.rs:5 task 2 acquires lock `state`
                task.pend task 2 waits to be polled
@@ -330,7 +333,7 @@ mod tests {
              told elsewhere stuck-task",
         );
         // The same with a lock that is awaited: its waiter gives the thread back.
-        let awaited = story.replace(r#","thread":1"#, "");
+        let awaited = jsonl.replace(r#","thread":1"#, "");
         on_one_thread(
             &format!("{awaited}\n{{\"ts\":15,\"task\":1,\"kind\":\"task.pend\"}}\n{END}"),
             "clean blocking-poll
@@ -341,7 +344,7 @@ mod tests {
     #[test]
     fn a_sleep_that_is_not_awaited_while_others_are_ready() {
         let sleeps = |thread: &str, verdict: &str| {
-            let story = format!(
+            let jsonl = format!(
                 r#"
                 {{"ts":10,"task":2,"kind":"task.pend"}}
                 {{"ts":11,"task":2,"kind":"task.wake","by":3}}
@@ -356,7 +359,7 @@ mod tests {
                 {{"ts":20,"task":2,"kind":"task.end","how":"ok"}}
                 {END}"#
             );
-            on_one_thread(&story, verdict);
+            on_one_thread(&jsonl, verdict);
         };
         sleeps(
             r#","thread":1"#,
@@ -368,20 +371,20 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_that_comes_free_soon_keeps_nobody_long() {
-        let story = r#"
+    fn a_lock_that_is_soon_released_delays_no_task_for_long() {
+        let jsonl = r#"
             {"ts":10,"task":2,"kind":"task.pend"}
             {"ts":11,"task":2,"kind":"task.wake","by":3}
             {"ts":12,"task":1,"kind":"task.poll","by":1,"seq":2}
             {"ts":13,"task":1,"kind":"lock.wait","lock":"state","thread":1}
             {"ts":14,"task":1,"kind":"lock.acquire","lock":"state","seq":2}"#;
-        on_one_thread(&format!("{story}\n{END}"), "clean blocking-poll");
+        on_one_thread(&format!("{jsonl}\n{END}"), "clean blocking-poll");
     }
 
     #[test]
     fn where_the_value_must_come_from_a_task_that_is_never_polled() {
         // As in the example: task 2 was started, and main waits in a way that keeps it from being polled.
-        let story = |header: &str, alone: &str, verdict: &str| {
+        let jsonl = |header: &str, alone: &str, verdict: &str| {
             check(&format!(
                 r#"
                 {{"peerscope":1,"unit":"ns","meta":{{{header}}}}}
@@ -396,7 +399,7 @@ mod tests {
         };
         // That the trace shows all tasks, or that there is no other thread.
         for (header, alone) in [(r#""tasks":"all""#, ""), ("", r#","alone":true"#)] {
-            story(
+            jsonl(
                 header,
                 alone,
                 "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and no task can end the wait; all are blocked forever
@@ -404,7 +407,7 @@ mod tests {
                    main.rs:2 task 1 waits to receive from channel `results`",
             );
         }
-        story(
+        jsonl(
             "",
             "",
             "error blocking-poll: task 1 blocks the only thread that polls task 2: it waits to receive from channel `results`, and no recorded task can end the wait; all are blocked forever
@@ -432,7 +435,7 @@ mod tests {
     }
 
     #[test]
-    fn who_merely_pends_is_kept_from_nothing() {
+    fn a_task_that_is_merely_pending_is_not_blocked() {
         // Task 2 waits for a value, and the trace is cut off while task 1 sleeps.
         on_one_thread(
             r#"

@@ -1,14 +1,16 @@
-//! A task waits for something for which nobody is left to care, while the rest has ended well.
+//! The `leaked-task` detector: reports a task that is left blocked forever after a test passed or the program ended
+//! normally.
 //!
-//! At the end of a program many tasks wait, and need not be told of: workers for work, tickers for time. A test that has passed is
-//! another matter, since the process goes on: what it has left behind adds up. Of a program that has ended, only who waits for
-//! something that nobody else uses any more is mentioned.
+//! Many tasks rightly still wait when a program ends, such as idle workers and tickers. There, a task is reported only
+//! if all other users of the object that it waits for have ended. Leaks of a passed test matter more, because the
+//! process continues and they accumulate. There, a blocked send is reported, as is any wait that the Go runtime has
+//! proved to be endless.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
-use crate::detect::chains::{but, class, finish, is_idle, tell};
+use crate::detect::chains::{add_wait_witnesses, but, class, finish, is_idle};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
@@ -92,9 +94,9 @@ fn proven(facts: &Facts<'_>) -> Vec<Finding> {
         graph.is_proven(task) && is_idle(facts, task) && !trace.lifetime(task).daemon && !facts.is_of_node(begin)
     };
     let leaks = Vec::from_iter(graph.stuck().iter().filter(is_leak));
-    let mut behind: FxHashMap<TaskId, &Stuck> = FxHashMap::default();
+    let mut waiters: FxHashMap<TaskId, &Stuck> = FxHashMap::default();
     for stuck in graph.stuck().iter().filter(|stuck| !leaks.is_empty() && matches!(stuck.wait.on, WaitOn::Lock(_))) {
-        behind.extend(stuck.via.and_then(|blocker| blocker.task()).map(|holder| (holder, stuck)));
+        waiters.extend(stuck.via.and_then(|blocker| blocker.task()).map(|holder| (holder, stuck)));
     }
     let ends = if leaks.is_empty() { FxHashMap::default() } else { test_ends(trace) };
     let report = |stuck: &Stuck| {
@@ -115,14 +117,15 @@ fn proven(facts: &Facts<'_>) -> Vec<Finding> {
         if let Some(spawn) = trace.lifetime(stuck.wait.task).spawn {
             finding.witness(spawn, format!("{} starts it", words.author(spawn)));
         }
-        behind.get(&stuck.wait.task).inspect(|other| tell(facts, &other.wait, other.via, &mut finding));
+        waiters.get(&stuck.wait.task).inspect(|other| add_wait_witnesses(facts, &other.wait, other.via, &mut finding));
         finish(facts, &mut finding);
         Some(finding)
     };
     leaks.into_iter().filter_map(report).collect()
 }
 
-/// The Go tests that have left a goroutine that can continue, or a pending callback. Either may yet receive from any channel.
+/// The Go tests that have left a goroutine that can continue, or a pending callback. Either may yet receive from any
+/// channel.
 fn busy_tests(facts: &Facts<'_>, used: &Used) -> FxHashSet<TestId> {
     let trace = facts.trace();
     if !trace.sources().iter().any(|source| source.is_go()) {
@@ -162,7 +165,8 @@ fn has_undelivered_value(facts: &Facts<'_>, stuck: &Stuck) -> bool {
         && !facts.is_of_node(facts.trace().event(stuck.wait.begin))
 }
 
-/// What a wait is for, whichever end of it; nothing if somebody is known who can end it.
+/// The object of a wait, with both ends of a channel treated alike. Returns `None` for waits on a known task, such as a
+/// lock's holder.
 fn object_of(on: WaitOn) -> Option<WaitOn> {
     match on {
         WaitOn::Channel { channel, .. } => Some(WaitOn::Channel { channel, sends: false }),
@@ -171,18 +175,18 @@ fn object_of(on: WaitOn) -> Option<WaitOn> {
     }
 }
 
-/// What tasks did with the things for which others wait.
+/// How tasks used the objects on which others are blocked.
 struct Used {
     by: FxHashMap<WaitOn, Use>,
 }
 
-/// What tasks did with one thing.
+/// How tasks used one object.
 #[derive(Default)]
 struct Use {
     users: FxHashSet<TaskId>,
-    /// The last deed by which somebody may have been helped: who waits to send on a channel; and whoever else waits.
+    /// The last events that may have unblocked a waiter: one for blocked senders, and one for all other waiters.
     served: [Option<EventId>; 2],
-    /// The test in whose name it was used first, and whether it was used in that of another as well.
+    /// The first test that used the object, and whether another test used it too.
     test: Option<TestId>,
     is_shared: bool,
     /// Untracked code uses it too.
@@ -231,7 +235,7 @@ impl Used {
         self.by.get(&object_of(stuck.wait.on)?)
     }
 
-    /// Whether somebody has done since what may have ended the wait: then the task only had no time to say so.
+    /// Whether a later event may have ended the wait. If so, the task may just not have had time to record that.
     fn is_served(&self, stuck: &Stuck) -> bool {
         let other = usize::from(!matches!(stuck.wait.on, WaitOn::Channel { sends: true, .. }));
         self.of_wait(stuck).and_then(|of| of.served[other]).is_some_and(|served| served > stuck.wait.begin)
@@ -249,7 +253,7 @@ impl Used {
     }
 }
 
-/// Whether such a deed can end the wait of another who sends on a channel, and of whoever else waits.
+/// Whether the event can unblock a sender on a channel, and whether it can unblock any other waiter.
 fn serves(event: Event<'_>) -> [bool; 2] {
     let is_done = |outcome: Option<&str>| outcome.is_none_or(|outcome| outcome == "ok");
     match event.body() {
@@ -266,7 +270,7 @@ fn serves(event: Event<'_>) -> [bool; 2] {
 
 const FIX: &str = "unblock the task on every exit path (close the channel, notify or join it), or mark it as a daemon";
 
-/// A test has passed, and left the task behind.
+/// Reports a task that a passed test left blocked.
 fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId, may_be_received: bool) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let test = trace.event(end).test().map_or_else(String::new, |test| format!(" `{}`", trace.tests().name(test)));
@@ -274,10 +278,10 @@ fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId, may_be_received:
         may_be_received.then_some("a goroutine or callback of the test can still run, and may receive the value");
     let waiting = words.waiting(facts, &stuck.wait);
     let title = format!("{waiting} and is still blocked after test{test} passed{}", but(doubt));
-    told(facts, stuck, (end, format!("test{test} passes")), title, class(doubt))
+    report(facts, stuck, (end, format!("test{test} passes")), title, class(doubt))
 }
 
-/// The program has ended, and before it all who could have ended the wait, as far as the trace shows.
+/// Reports a task that was blocked at exit, after all recorded tasks that could have unblocked it had ended.
 fn bereft(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let others = used.gone(trace, stuck)?;
@@ -294,10 +298,10 @@ fn bereft(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Finding> {
         }
     };
     let title = format!("{} until the program exits, although {who} ended", words.waiting(facts, &stuck.wait));
-    Some(told(facts, stuck, (last, format!("{} ends", words.author(last))), title, Class::Suspected))
+    Some(report(facts, stuck, (last, format!("{} ends", words.author(last))), title, Class::Suspected))
 }
 
-fn told(facts: &Facts<'_>, stuck: &Stuck, end: (EventId, String), title: String, class: Class) -> Finding {
+fn report(facts: &Facts<'_>, stuck: &Stuck, end: (EventId, String), title: String, class: Class) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let mut finding = Finding::new(class, Nature::Habit, stuck.wait.begin, title, FIX);
     if let Some(spawn) = trace.lifetime(stuck.wait.task).spawn {
@@ -349,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_told_only_had_no_time_to_say_so() {
+    fn a_notified_task_only_had_no_time_to_record_it() {
         let closes = r#"{"ts":7,"test":"asks","task":1,"kind":"chan.close","chan":"answers"}"#;
         gives_up("pass", closes, "clean leaked-task");
         gives_up("fail", "", "clean leaked-task");

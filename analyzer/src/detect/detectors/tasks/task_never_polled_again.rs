@@ -1,7 +1,8 @@
-//! An async task is ready, and nobody polls it any more.
+//! The `task-never-polled-again` detector: reports an async task that is runnable but never polled, because its thread
+//! keeps polling other tasks or has left the runtime.
 //!
-//! Every queue is long now and then. So it counts how often the thread that is to poll the task has polled one and the same other
-//! task since: who stands in a queue comes before whoever joins it later.
+//! A long run queue is normal, so the detector does not measure time. It counts how often the thread has since polled
+//! one and the same other task. In a fair queue, the waiting task would have come before those repeated polls.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
-use crate::detect::chains::{LONGEST_STORY, finish};
+use crate::detect::chains::{MAX_WAITS_SHOWN, finish};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
@@ -48,16 +49,16 @@ Join the tasks inside `block_on`, or use a multi-threaded runtime. Keep driving 
     run,
 };
 
-/// A task that is to be polled.
+/// A task that is runnable when the trace ends.
 #[derive(Clone, Copy)]
 struct Ready {
     task: TaskId,
     /// `task.wake`, or `task.spawn`.
     since: EventId,
-    /// Who is to poll it, as far as is known: who did so last, or alone can.
+    /// The thread expected to poll it: the one that last did, or the one to which it is pinned.
     thread: TaskId,
-    /// Somebody waits for its end, or for what it holds.
-    behind: Option<Wait>,
+    /// Another task's wait for this task, or for something that it holds.
+    waiter: Option<Wait>,
 }
 
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
@@ -68,22 +69,22 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut ready = ready_at_end(facts.trace());
     // Who cannot be polled since another blocks the thread is told with that one; and polls may be among what is missing.
     let is_hidden = |ready: &Ready| facts.losses().may_hide_own(facts.trace().event(ready.since), EventId(u32::MAX));
-    let is_told = |ready: &Ready| facts.wait_graph().of(ready.task).is_some_and(|stuck| stuck.wait.on == WaitOn::Poll);
-    ready.retain(|ready| !is_told(ready) && !is_hidden(ready));
+    let is_reported =
+        |ready: &Ready| facts.wait_graph().of(ready.task).is_some_and(|stuck| stuck.wait.on == WaitOn::Poll);
+    ready.retain(|ready| !is_reported(ready) && !is_hidden(ready));
     note_who_waits(facts, &mut ready);
     let others = polled_meanwhile(facts.trace(), &ready);
     let mut left: FxHashMap<TaskId, Option<Wait>> = FxHashMap::default();
     let passed_by = ready.iter().zip(others).filter_map(|(ready, other)| match other {
         Some((other, rounds)) if rounds >= thresholds.value(&ROUNDS) => Some(passed_over(facts, ready, other, rounds)),
         // Of one thread the same is true for all.
-        _ => {
-            left_behind(facts, ready, (*left.entry(ready.thread).or_insert_with_key(|thread| outside(facts, *thread)))?)
-        }
+        _ => abandoned(facts, ready, (*left.entry(ready.thread).or_insert_with_key(|thread| outside(facts, *thread)))?),
     });
     Outcome::new(passed_by.chain(deserted(facts)).collect(), gaps)
 }
 
-/// Tasks that nobody can poll any more since the only thread of the process has left their runtime, and waits for ever.
+/// Reports the tasks that can never be polled, because the process's only thread has left their runtime and is blocked
+/// forever.
 fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
     let (graph, words) = (facts.wait_graph(), Words(facts.trace()));
     let mut left: BTreeMap<EventId, Vec<TaskId>> = BTreeMap::new();
@@ -95,7 +96,7 @@ fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
             left.entry(wait).or_default().push(stuck.wait.task);
         }
     }
-    let tell = |(begin, tasks): (EventId, Vec<TaskId>)| {
+    let report = |(begin, tasks): (EventId, Vec<TaskId>)| {
         let wait = facts.waits().began_at(begin)?;
         let (have, them) = if tasks.len() == 1 { ("has", "it") } else { ("have", "them") };
         let title = format!(
@@ -104,7 +105,7 @@ fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
             words.waiting(facts, &wait)
         );
         let mut finding = Finding::new(Class::Happened, Nature::Violation, begin, title, STAY);
-        for task in tasks.iter().take(LONGEST_STORY) {
+        for task in tasks.iter().take(MAX_WAITS_SHOWN) {
             if let Some(spawn) = facts.trace().lifetime(*task).spawn {
                 finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.task(*task)));
             }
@@ -114,7 +115,7 @@ fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
         finding.acts = tasks.into_iter().chain([wait.task]).map(Object::Task).collect();
         Some(finding)
     };
-    left.into_iter().filter_map(tell).collect()
+    left.into_iter().filter_map(report).collect()
 }
 
 fn note_who_waits(facts: &Facts<'_>, ready: &mut [Ready]) {
@@ -122,7 +123,7 @@ fn note_who_waits(facts: &Facts<'_>, ready: &mut [Ready]) {
     let stuck = facts.wait_graph().stuck().iter().filter(|_| !places.is_empty());
     for (stuck, task) in stuck.flat_map(|stuck| stuck.blockers.iter().map(move |of| (stuck, of.task()))) {
         if let Some(place) = task.and_then(|task| places.get(&task)) {
-            ready[*place].behind.get_or_insert(stuck.wait);
+            ready[*place].waiter.get_or_insert(stuck.wait);
         }
     }
 }
@@ -148,7 +149,7 @@ fn ready_at_end(trace: &Trace) -> Vec<Ready> {
             _ => _ = event.task().map(|task| ready.remove(&task)),
         }
     }
-    let with_thread = |(task, since)| Some(Ready { task, since, thread: *threads.get(&task)?, behind: None });
+    let with_thread = |(task, since)| Some(Ready { task, since, thread: *threads.get(&task)?, waiter: None });
     let mut ready: Vec<Ready> = ready.into_iter().filter_map(with_thread).collect();
     // A waker may be called when its task has long ended.
     let lives = |task: TaskId| trace.lifetime(task).end.is_none();
@@ -159,7 +160,7 @@ fn ready_at_end(trace: &Trace) -> Vec<Ready> {
 
 /// For each, which other task its thread has polled most since, and how often.
 fn polled_meanwhile(trace: &Trace, ready: &[Ready]) -> Vec<Option<(TaskId, u64)>> {
-    /// Of more, the others are likely to have the same story.
+    /// Only this many tasks are examined. Any others probably have the same cause.
     const MOST: usize = 16;
     let mut polls: Vec<FxHashMap<TaskId, u64>> = vec![FxHashMap::default(); ready.len().min(MOST)];
     let polled = if ready.is_empty() { None } else { Some(trace.events_of(&[Kind::TaskPoll])) };
@@ -184,26 +185,26 @@ fn poller(event: Event<'_>) -> Option<TaskId> {
     }
 }
 
-/// Its thread polls others again and again.
+/// Reports a task whose thread keeps polling another task.
 fn passed_over(facts: &Facts<'_>, ready: &Ready, other: TaskId, rounds: u64) -> Finding {
     let words = Words(facts.trace());
     let since = format!("although its thread has since polled {} {rounds} times", words.task(other));
     let fix = "keep driving its `LocalSet` or executor until all tasks finish";
-    told(facts, ready, &since, fix)
+    finding_for(facts, ready, &since, fix)
 }
 
-/// What is said where a thread has left its runtime.
+/// The fix for a thread that has left its runtime.
 const STAY: &str = "join the task inside `block_on`, or use a multi-threaded runtime";
 
-/// For what a thread waits that has left its runtime.
+/// The wait in which a thread is blocked after leaving its runtime, if any.
 fn outside(facts: &Facts<'_>, thread: TaskId) -> Option<Wait> {
     let trace = facts.trace();
     let wait = facts.wait_graph().of(thread)?.wait;
     let before = trace.task_events(thread).before(wait.begin);
     // Where it awaits, or has blocked in the midst of a poll, the wait says so or a pend follows.
     let scheduling = [Some(Kind::TaskPoll), Some(Kind::TaskPend)];
-    let behind = trace.task_events(thread).after(wait.begin);
-    let pends = behind.iter().any(|event| scheduling.contains(&trace.event(event).kind()));
+    let waiter = trace.task_events(thread).after(wait.begin);
+    let pends = waiter.iter().any(|event| scheduling.contains(&trace.event(event).kind()));
     let last = before.iter().rev().map(|event| trace.event(event).kind()).find(|kind| scheduling.contains(kind))?;
     (!pends && last == Some(Kind::TaskPoll)).then_some(wait)
 }
@@ -219,33 +220,33 @@ fn may_be_awaiting(facts: &Facts<'_>, wait: Wait) -> bool {
     facts.coverage().cut_off && end.is_none_or(|end| end.saturating_sub(begin.ts()) < POLL_NS)
 }
 
-/// Its thread has left the runtime, and waits for something else.
-fn left_behind(facts: &Facts<'_>, ready: &Ready, wait: Wait) -> Option<Finding> {
+/// Reports a task whose thread has left the runtime and waits for something else.
+fn abandoned(facts: &Facts<'_>, ready: &Ready, wait: Wait) -> Option<Finding> {
     let words = Words(facts.trace());
     if ready.since > wait.begin || may_be_awaiting(facts, wait) {
         return None;
     }
     let since = format!("and its thread has left the runtime: {}", words.waiting(facts, &wait));
-    let mut finding = told(facts, ready, &since, STAY);
+    let mut finding = finding_for(facts, ready, &since, STAY);
     finding.witness(wait.begin, words.waiting(facts, &wait));
     finish(facts, &mut finding);
     Some(finding)
 }
 
-fn told(facts: &Facts<'_>, ready: &Ready, since: &str, fix: &str) -> Finding {
+fn finding_for(facts: &Facts<'_>, ready: &Ready, since: &str, fix: &str) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let who = words.task(ready.task);
     let is_new = trace.event(ready.since).kind() == Some(Kind::TaskSpawn);
     let (was, never) = if is_new { ("spawned", "never polled") } else { ("woken", "never polled again") };
-    let class = if ready.behind.is_some() { Class::Happened } else { Class::Suspected };
+    let class = if ready.waiter.is_some() { Class::Happened } else { Class::Suspected };
     let title = format!("{who} was {was} and {never}, {since}");
     let mut finding = Finding::new(class, Nature::Violation, ready.since, title, fix);
     if let Some(spawn) = trace.lifetime(ready.task).spawn {
         finding.witness(spawn, format!("{} spawns {who}", words.author(spawn)));
     }
     finding.witness(ready.since, format!("{who} is woken"));
-    if let Some(behind) = ready.behind {
-        finding.witness(behind.begin, words.waiting(facts, &behind));
+    if let Some(waiter) = ready.waiter {
+        finding.witness(waiter.begin, words.waiting(facts, &waiter));
     }
     finish(facts, &mut finding);
     finding.acts = vec![Object::Task(ready.task)];
@@ -311,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn a_thread_leaves_its_runtime_and_waits_for_what_was_left_behind() {
+    fn a_thread_leaves_its_runtime_and_waits_for_an_abandoned_task() {
         let left = |then: &str, verdict: &str| {
             check(&format!(
                 r#"

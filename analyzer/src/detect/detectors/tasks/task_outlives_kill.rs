@@ -1,7 +1,8 @@
-//! A peer was killed, and one of its tasks goes on.
+//! The `task-outlives-kill` detector: reports a task that keeps looping after the peer (the node) that it belongs to
+//! was killed.
 //!
-//! A task need not notice at once: the kill may come while it sleeps, and then it does one turn more. Only who has
-//! slept and woken since, and sleeps again, was due to look and did not.
+//! A task need not notice the kill at once: it may be asleep, and then run one more iteration. It is reported only if
+//! it sleeps several more times at the same source line, which shows that its loop does not check for shutdown.
 
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -80,14 +81,14 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut outliving: Vec<_> =
         sleeps.into_iter().filter(|(_, (_, sleeps))| comes_round(trace, sleeps, least)).collect();
     outliving.sort_by_key(|(task, _)| *task);
-    let findings = outliving.iter().map(|(task, (stop, sleeps))| judge(facts, *task, *stop, sleeps)).collect();
+    let findings = outliving.iter().map(|(task, (stop, sleeps))| report(facts, *task, *stop, sleeps)).collect();
     Outcome::new(findings, missing_parts(facts))
 }
 
-/// The kinds of events that begin a sleep, or end a wait by which a task may do the same.
+/// The event kinds that begin a sleep, or that can end a wait by a timeout.
 const KINDS: [Kind; 4] = [Kind::Sleep, Kind::TimerFire, Kind::CondWake, Kind::ChanReceived];
 
-/// Whether a task lets time pass there: it sleeps, or nothing but time has ended its wait.
+/// Whether the event is a sleep, or the end of a wait by a timer or timeout.
 fn is_by_time(event: Event<'_>) -> bool {
     !matches!(event.kind(), Some(Kind::CondWake | Kind::ChanReceived)) || event.field("outcome") == Some("timeout")
 }
@@ -99,7 +100,7 @@ fn comes_round(trace: &Trace, sleeps: &[EventId], least: usize) -> bool {
     places.values().any(|times| *times >= least)
 }
 
-fn judge(facts: &Facts<'_>, task: TaskId, stop: Stop, sleeps: &[EventId]) -> Finding {
+fn report(facts: &Facts<'_>, task: TaskId, stop: Stop, sleeps: &[EventId]) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let life = trace.lifetime(task);
     let (first, last) = (sleeps[0], life.last.unwrap_or(sleeps[sleeps.len() - 1]));
@@ -236,8 +237,8 @@ mod tests {
             );
         }
         // It is told something each time.
-        let told = r#""kind":"chan.received","chan":1,"src":"raft.rs:30""#;
-        ticks(told, told, "clean task-outlives-kill");
+        let received = r#""kind":"chan.received","chan":1,"src":"raft.rs:30""#;
+        ticks(received, received, "clean task-outlives-kill");
     }
 
     #[test]
@@ -247,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_killed_before_his_first_sleep_never_looks_either() {
+    fn a_task_killed_before_its_first_sleep_never_checks_either() {
         ticks(
             r#""kind":"log","msg":"begins""#,
             r#""kind":"sleep","for":900000,"src":"raft.rs:30""#,

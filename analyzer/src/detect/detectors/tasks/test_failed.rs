@@ -1,4 +1,7 @@
-//! A test failed. The witnesses show the state of its peers at that moment; diagnosis adds the cause or the path.
+//! The `test-failed` detector: reports each test failure that the trace records.
+//!
+//! The finding shows the state of each peer at that moment, and the cluster's last progress. Root cause analysis later
+//! adds the finding that caused the failure or, if there is none, the events that led to it.
 
 use std::cmp::Reverse;
 
@@ -50,7 +53,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut states = PeerStates::new(trace);
     let mut changes = trace.events_of(STATE_KINDS).peekable();
     let run_of = |event: Event<'_>| (event.source(), event.test());
-    let goroutines = trace.events_saying(&[Kind::Log], "dump").filter(|event| event.topic() == Some(GOROUTINE_TOPIC));
+    let goroutines =
+        trace.events_with_field(&[Kind::Log], "dump").filter(|event| event.topic() == Some(GOROUTINE_TOPIC));
     let dumped: FxHashSet<_> = goroutines.map(run_of).collect();
     let mut findings = Vec::new();
     for failure in facts.failures() {

@@ -1,4 +1,7 @@
-//! The pass that divides each peer's events into steps. Steps are visited, not stored: there is one per request.
+//! Replays a trace and divides each Raft peer's events into steps, such as the handling of one request. Detectors check
+//! each step against the rules in Figure 2 of the Raft paper.
+//!
+//! There is a step for every request, so steps are passed to a callback instead of being stored.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Commit, Kind, Progress, Role, Snapshot};
@@ -145,7 +148,8 @@ impl<'t, V: FnMut(&Step<'t>)> Replay<'t, V> {
 
     fn receive(&mut self, peer: PeerId, event: Event<'t>) {
         self.communicate(peer, event);
-        // A message that gets no reply is not a step: its end is unknown. Overlapping calls on one task cannot be told apart.
+        // A message that gets no reply is not a step: its end is unknown. Overlapping calls on one task cannot be told
+        // apart.
         let overlaps = self.handlers.remove(&(peer, event.line())).is_some_and(|(step, _)| is_call(&step));
         let key = key(event);
         let sent = key.and_then(|key| self.in_flight.remove(&key));

@@ -1,4 +1,7 @@
-//! One step of a Raft peer: its input, its state before and after, its output, and the events that locate them.
+//! The data types for one atomic step of a Raft peer, such as the handling of one request.
+//!
+//! A [`Step`] holds the request, the peer's state before and after, the reply, and the events that made each change.
+//! Detectors check it against the rules in Figure 2 of the Raft paper.
 
 use peerscope_format::value::Term;
 
@@ -88,7 +91,8 @@ impl Writes {
     }
 }
 
-/// A handler from request to reply, a run of changes that one task makes outside a handler, or the send of a vote request.
+/// A handler from request to reply, a run of changes that one task makes outside a handler, or the send of a vote
+/// request.
 #[derive(Clone, Copy)]
 pub(crate) struct Step<'t> {
     pub(crate) peer: PeerId,

@@ -1,4 +1,7 @@
-//! What the wait-for graph has learned about the causes of its hangs, for the detectors that name them.
+//! Collects the specific causes of hangs other than plain deadlock cycles, such as an exhausted semaphore, a missed
+//! notification or a future that is no longer polled.
+//!
+//! They are derived once from the wait-for graph, and each is then reported by its own detector.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -25,7 +28,8 @@ pub(crate) struct Causes {
     pub(crate) exhausted: Vec<(Vec<Wait>, Vec<EventId>)>,
     /// Hung waits on a semaphore or for a value, each with an earlier notification that found no waiter.
     pub(crate) missed: Vec<(Wait, EventId)>,
-    /// By process: a task that hangs for a specific reason. Tasks that wait for any other task may be waiting for this one.
+    /// By process: a task that hangs for a specific reason. Tasks that wait for any other task may be waiting for this
+    /// one.
     pub(crate) culprits: FxHashMap<SourceId, TaskId>,
 }
 
@@ -109,7 +113,7 @@ impl WaitGraph {
             |wait: &Wait| signals.contains(&wait.on) || matches!(wait.on, WaitOn::Join(_) | WaitOn::Group(_));
         causes.knots.retain(|knot| signals.is_empty() || !knot.iter().all(is_guess));
         let has_reason = |stuck: &&super::Stuck| match stuck.root {
-            Root::Cycle(_) => self.is_in_circle(stuck.wait.task),
+            Root::Cycle(_) => self.is_task_in_cycle(stuck.wait.task),
             Root::Forsaken(task) => task == stuck.wait.task,
             Root::HolderEnded { .. } => true,
             _ => causes.stalled.contains(&stuck.wait.task),

@@ -1,4 +1,7 @@
-//! Finds the tasks that can never continue, by propagating from those that can.
+//! Finds the tasks in a wait-for graph that can never continue, which the code calls helpless.
+//!
+//! It first assumes that every waiting task is helpless. Starting from the tasks that can run, it then clears each task
+//! whose blockers can continue, until nothing changes. The tasks that remain are blocked forever.
 
 use std::collections::VecDeque;
 
@@ -7,7 +10,7 @@ use super::{Blocker, Moment, Root, Stuck, WaitGraph};
 use crate::facts::Wait;
 use crate::model::Dense;
 
-/// The state of the propagation. Tasks are places in the graph.
+/// The state of the propagation. Tasks are identified by their index in the graph.
 struct Search {
     helpless: Vec<bool>,
     /// By task: the tasks that it blocks.
@@ -24,16 +27,18 @@ struct Search {
 }
 
 impl WaitGraph {
-    /// Returns which tasks can never continue, and in which processes something can run. Sets the roots of all other tasks.
+    /// Returns which tasks can never continue, and in which processes something can run. Sets the roots of all other
+    /// tasks.
     pub(super) fn find_helpless(&mut self, moment: &Moment<'_, '_>, waits: &[Wait]) -> (Vec<bool>, Vec<bool>) {
         let partners = Partners::new(moment, self, waits);
         let mut search = Search::new(moment, self, &partners);
-        // Assume that only partners can end a long wait, then withdraw that for every task outside a knot.
+        // First assume that only a long wait's partners can end it. Then withdraw that assumption for every task
+        // outside a knot, which is a group of tasks that wait only for each other.
         let (mut assumed, mut tickers) = (Vec::new(), None);
         let is_open = |stuck: &Stuck| stuck.root == Root::Standstill && !self.is_proven(stuck.wait.task);
         for (place, stuck) in self.stuck.iter().enumerate().filter(|(_, stuck)| is_open(stuck)) {
             let mut may_get_input = || {
-                let tickers = tickers.get_or_insert_with(|| super::anybody::only_tickers_since(moment, self));
+                let tickers = tickers.get_or_insert_with(|| super::any_task::only_tickers_since(moment, self));
                 wants_work(moment, &stuck.wait) && tickers[search.helps[place][0]] < Some(stuck.wait.begin)
             };
             if !partners.of[place].is_empty() && is_settled(moment, &stuck.wait) && !may_get_input() {
@@ -65,7 +70,7 @@ impl Search {
             open: vec![0; count],
             waiting: vec![Vec::new(); processes + partners.helpers.len()],
             helps: graph.stuck.iter().map(|stuck| vec![tasks.scope(stuck.wait.task).index()]).collect(),
-            awake: super::anybody::awake(moment, graph),
+            awake: super::any_task::awake(moment, graph),
             to_free: VecDeque::new(),
         };
         for (entry, helpers) in partners.helpers.iter().enumerate() {

@@ -1,5 +1,8 @@
-//! The state of the objects on which tasks wait: which tasks have used them, and whether a wait is about to end. A program may be
-//! killed after a value was sent and before its receiver woke.
+//! Reconstructs the state of the channels, condition variables, wait groups and semaphores on which tasks are waiting.
+//!
+//! Deadlock detection needs two things from it: which tasks have used each object, and whether a wait is about to end.
+//! The latter matters because a program may be killed after a value was sent and before its receiver woke up. That
+//! receiver looks blocked, but is not.
 
 use std::collections::VecDeque;
 
@@ -83,8 +86,8 @@ impl Objects {
         given.is_external || (!is_asleep || awaits_more) && given.ends(moment, wait)
     }
 
-    /// The first wait in line for a resource that is free, and the event that freed it, if its task has been polled since
-    /// without taking it.
+    /// Finds a free resource that the first task in its queue has not taken, although that task has been polled since.
+    /// Returns the task's wait and the event that freed the resource.
     pub(super) fn unclaimed(&self, moment: &Moment<'_, '_>, on: WaitOn) -> Option<(Wait, EventId)> {
         let first = *self.first.get(&on).filter(|first| moment.schedule.asleep.contains(&first.task))?;
         let given = &self.given[&object(on)];
@@ -153,20 +156,21 @@ impl Objects {
         holds
     }
 
-    /// The last notification on a condition variable, or on a semaphore that serves as a signal, and the wake that followed it.
+    /// The last notification on a condition variable, or on a semaphore that serves as a signal, and the wake that
+    /// followed it.
     pub(super) fn last_signal(&self, on: WaitOn) -> Option<(EventId, EventId)> {
         let given = self.given.get(&on).filter(|given| !given.is_pool)?;
         given.last.zip(given.last_wake).filter(|(notify, wake)| notify < wake)
     }
 
-    /// The last signal, if it found no waiter and stored nothing: the release of a semaphore that serves as a signal, or a send on an
-    /// unbuffered channel that did not wait.
+    /// The last signal, if it found no waiter and stored nothing: the release of a semaphore that serves as a signal,
+    /// or a send on an unbuffered channel that did not wait.
     pub(super) fn unheard_notification(&self, on: WaitOn) -> Option<EventId> {
         self.given[&object(on)].unheard
     }
 }
 
-/// What is waited for, from whichever end.
+/// The object that a wait is for, ignoring the direction of a channel.
 fn object(on: WaitOn) -> WaitOn {
     match on {
         WaitOn::Channel { channel, .. } => WaitOn::Channel { channel, sends: false },
@@ -205,7 +209,7 @@ pub(crate) fn object_of(event: Event<'_>) -> Option<WaitOn> {
     }
 }
 
-/// Tasks, as far as one must know them to know whether another one is among them.
+/// A summary of a set of tasks, which can only tell whether the set contains a task other than a given one.
 #[derive(Default)]
 struct Tasks {
     first: Option<TaskId>,
@@ -222,27 +226,30 @@ impl Tasks {
     }
 }
 
-/// What was given to those who wait for one object, and what was taken of it.
+/// The state of one object: the values, permits or notifications that it was given, and those that were consumed.
 #[derive(Default)]
 struct Given {
-    /// Permits, or notifies that have woken nobody yet. Of a channel, the values that were sent and not received; where values
-    /// have numbers, the second counts, as events without any reserve room.
+    /// The available permits, the notifications that have not woken a task yet, or a channel's unreceived values.
+    ///
+    /// The second element counts numbered values. If a channel has any, only that count applies, because its events
+    /// without a number merely reserve capacity.
     left: [i64; 2],
     has_numbers: bool,
-    /// Who waits to receive, and who to send.
+    /// The tasks that wait to receive, and those that wait to send.
     offers: [Tasks; 2],
     capacity: Option<u64>,
     /// Each receiver gets each value.
     is_for_all: bool,
     is_closed: bool,
-    /// The last event by which something was given; of a group, all.
+    /// The last send, notification or release. For a wait group, the event at which its count reached zero.
     last: Option<EventId>,
     /// The last event that gave or took something.
     last_use: Option<EventId>,
     /// Something outside the trace feeds it.
     is_external: bool,
     is_oneshot: bool,
-    /// The tasks that have tried to receive, and those that have sent or notified; of a group, those that are yet to finish.
+    /// The tasks that have tried to receive, and those that have sent or notified; of a group, those that are yet to
+    /// finish.
     users: [FxHashSet<Option<TaskId>>; 2],
     /// The sends whose values are still queued.
     unread: VecDeque<EventId>,
@@ -345,7 +352,7 @@ impl Given {
                 self.left[0] = self.left[0].saturating_add(woken);
                 self.last = Some(event.id());
             }
-            // Some wake without having been notified.
+            // A wakeup may be spurious, so the count must not become negative.
             Body::CondWake(body) if is_done(body.outcome) => {
                 self.left[0] = self.left[0].saturating_sub(1).max(0);
                 self.last_wake = Some(event.id());
@@ -374,13 +381,13 @@ impl Given {
                 self.is_closed || values > 0 || self.offers[1].has_another(wait.task)
             }
             WaitOn::Channel { sends: true, .. } => {
-                let has_room = match self.capacity {
-                    // It was taken already, if one more was received than was sent.
+                let has_capacity = match self.capacity {
+                    // The value was already taken if more receives than sends were recorded.
                     Some(0) => values < 0,
                     Some(capacity) => values < i64::try_from(capacity).unwrap_or(i64::MAX),
                     None => false,
                 };
-                self.is_closed || has_room || self.offers[0].has_another(wait.task)
+                self.is_closed || has_capacity || self.offers[0].has_another(wait.task)
             }
             WaitOn::Condition(_) => since && self.left[0] > 0,
             WaitOn::Group(_) => since,

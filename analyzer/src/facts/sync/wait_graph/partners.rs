@@ -1,12 +1,13 @@
-//! Groups of tasks that block each other through channels, conditions or permits.
+//! Finds groups of tasks that block each other through channels, condition variables or semaphores.
 //!
-//! A trace does not show which tasks own the other end of a channel, only which have used it: the *partners* of a wait. A *knot* is
-//! a cycle of waits through partners. Once all its waits have lasted long it is a hang, even while unrelated tasks run.
+//! A trace does not show which tasks own the other end of a channel. It shows only which tasks have used it, and these
+//! are the *partners* of a wait. A *knot* is a cycle of waits through partners. Once all its waits have lasted long, a
+//! knot counts as a hang, even while unrelated tasks are still running.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashMap;
 
-use super::circles::knots;
+use super::cycles::knots;
 use super::objects::object_of;
 use super::polls::back_from;
 use super::{Moment, Root, WaitGraph, flag};
@@ -19,14 +20,14 @@ const CONTEXT: usize = 64;
 /// The waits with known partners. Waits on one object share an entry, which keeps the graph linear.
 #[derive(Default)]
 pub(super) struct Partners {
-    /// For each entry, the places of the partners.
+    /// For each entry, the partners' indexes in the graph.
     pub(super) helpers: Vec<Vec<usize>>,
-    /// By place: its entries; empty if any task could end its wait.
+    /// By task: its entries; empty if any task could end its wait.
     pub(super) of: Vec<Vec<usize>>,
 }
 
 impl Partners {
-    /// The partners of `waits`, which are sorted by task, where all of them wait too.
+    /// Finds the partners of each of `waits` whose partners are all waiting too. `waits` must be sorted by task.
     pub(super) fn new(moment: &Moment<'_, '_>, graph: &WaitGraph, waits: &[Wait]) -> Partners {
         let mut partners = Partners { helpers: Vec::new(), of: vec![Vec::new(); graph.stuck.len()] };
         let mut entries: FxHashMap<WaitOn, Option<usize>> = FxHashMap::default();
@@ -52,8 +53,8 @@ impl Partners {
         partners
     }
 
-    /// The knots among the `helpless`, as places. Tasks that merely wait for work from each other are none, unless another task
-    /// waits for one of them.
+    /// The knots among the `helpless` tasks, as indexes in the graph. Tasks that merely wait for work from each other
+    /// form no knot, unless another task waits for one of them.
     pub(super) fn knots(&self, moment: &Moment<'_, '_>, graph: &WaitGraph, helpless: &[bool]) -> Vec<Vec<usize>> {
         if self.helpers.is_empty() {
             return Vec::new();
@@ -82,7 +83,8 @@ impl Partners {
     }
 }
 
-/// Whether it is a wait for input, which may come from many tasks, rather than for the reply to an unread or lost request.
+/// Whether it is a wait for input, which may come from many tasks, rather than for the reply to an unread or lost
+/// request.
 pub(super) fn wants_work(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
     matches!(wait.on, WaitOn::Channel { sends: false, .. } | WaitOn::Condition(_))
         && unread_request(moment, wait).is_none()
@@ -97,7 +99,8 @@ pub(super) fn is_settled(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
     is_quiet || moment.process(wait.task).has_exited && is_unshared(moment, wait)
 }
 
-/// The last thing that the task did before it began to receive, if that was a send: a request for which it expects a reply.
+/// The last thing that the task did before it began to receive, if that was a send: a request for which it expects a
+/// reply.
 pub(super) fn request(moment: &Moment<'_, '_>, wait: &Wait) -> Option<(WaitOn, EventId)> {
     let WaitOn::Channel { sends: false, .. } = wait.on else { return None };
     let mut before = back_from(moment.facts.trace(), wait.begin, wait.task).skip(1).take(CONTEXT);
@@ -110,7 +113,7 @@ pub(super) fn request(moment: &Moment<'_, '_>, wait: &Wait) -> Option<(WaitOn, E
     }
 }
 
-/// The queue in which the request still lies whose reply `wait` expects: only its receivers can reply.
+/// If `wait` expects the reply to a request that is still queued, returns that queue. Only its receivers can reply.
 fn unread_request(moment: &Moment<'_, '_>, wait: &Wait) -> Option<WaitOn> {
     let (queue, sent) = request(moment, wait)?;
     (moment.objects.is_oneshot(wait.on) && moment.objects.is_unread(queue, sent)).then_some(queue)

@@ -1,7 +1,8 @@
-//! The hangs for which a supervisor may end a run.
+//! Selects the hangs that are certain enough for the `peerscope` command to kill a running test early.
 //!
-//! [`Outlook::Hung`] also covers waits whose known partners are all blocked. That explains a run that has failed, but in Go it
-//! proves nothing, because any goroutine may own the other end of a channel or unlock a mutex.
+//! The verdict [`Outlook::Hung`] also covers a wait for which all tasks that are known to use the channel or lock are
+//! blocked. That is enough to explain a run that has failed. In Go it proves nothing, because any goroutine may own the
+//! other end of a channel or unlock a mutex, so Go hangs need stronger evidence.
 
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
@@ -13,8 +14,9 @@ use crate::facts::{Facts, WaitOn};
 use crate::model::{Dense, TaskId};
 
 impl WaitGraph {
-    /// The hung tasks for which the run may be ended. In Go, the hang must be certain, and the task must be one without which a
-    /// test cannot succeed: `main`, the goroutine of a test, or a goroutine of a live peer in a test that still runs.
+    /// The hung tasks for which the run may be ended. In Go, the hang must be certain, and the task must be one without
+    /// which a test cannot succeed: `main`, the goroutine of a test, or a goroutine of a live peer in a test that still
+    /// runs.
     pub(crate) fn fatal_hangs(&self, facts: &Facts<'_>) -> FxHashSet<TaskId> {
         let trace = facts.trace();
         let hung = self.stuck.iter().filter(|stuck| facts.outlook(self, stuck.wait.task) == Outlook::Hung);

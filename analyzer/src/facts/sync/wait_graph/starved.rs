@@ -1,5 +1,7 @@
-//! Tasks that need nothing but a thread, while every thread that could run them is blocked: the workers of an async runtime, or the
-//! threads of a blocking pool. Any one of those threads would do.
+//! Finds tasks that are ready to run but have no thread, because every thread that could run them is blocked.
+//!
+//! The threads are the workers of an async runtime, or those of its pool for blocking jobs. In the wait-for graph, such
+//! a task waits for any one of them.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +19,8 @@ pub(super) fn pool_of(trace: &Trace, task: TaskId) -> Option<(SourceId, u64)> {
     Some((spawn.source(), spawn.field("pool")?))
 }
 
-/// Async tasks that are due, where all workers are blocked. `blocked` has, by thread, the task that blocks it and its wait.
+/// The async tasks that are ready to run while all workers are blocked. `blocked` maps each thread to the task that
+/// blocks it and that task's wait.
 pub(super) fn of_workers(moment: &Moment<'_, '_>, blocked: &FxHashMap<TaskId, (TaskId, EventId)>) -> Vec<Stuck> {
     let trace = moment.facts.trace();
     let mut runtimes: BTreeMap<SourceId, (Vec<_>, Vec<_>)> = BTreeMap::new();
@@ -93,7 +96,8 @@ fn unstarted(moment: &Moment<'_, '_>) -> impl Iterator<Item = (TaskId, EventId)>
     tasks.filter_map(|task| Some((task, trace.lifetime(task).spawn?)))
 }
 
-/// Makes each task of `queue` wait for any of `threads`. In a long queue the later ones wait for the first, which keeps the graph linear.
+/// Makes each task of `queue` wait for any of `threads`. In a long queue the later ones wait for the first, which keeps
+/// the graph linear.
 fn queue_up(mut threads: Vec<(EventId, TaskId)>, mut queue: Vec<(EventId, TaskId)>) -> Vec<Stuck> {
     threads.sort();
     queue.sort();

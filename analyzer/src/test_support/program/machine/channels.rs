@@ -1,4 +1,5 @@
-//! Channels: sends, receives, and selects, which receive from whichever has something.
+//! Implements channel send, receive and select for the interpreter of generated test programs. Each operation records
+//! its trace events and its true happens-before edges.
 
 use super::Machine;
 
@@ -14,21 +15,21 @@ impl Machine<'_> {
         let select = self.selects;
         self.tasks[task].select = Some(select);
         for channel in 0..self.program.capacities.len() {
-            self.say(task, format_args!(r#""chan.recv","chan":{channel},"select":{select}"#));
+            self.emit(task, format_args!(r#""chan.recv","chan":{channel},"select":{select}"#));
         }
         if timer {
-            self.say(task, format_args!(r#""timer.set","timer":{task},"select":{select}"#));
+            self.emit(task, format_args!(r#""timer.set","timer":{task},"select":{select}"#));
         }
     }
 
-    /// One of them has something, or the time is up.
+    /// Completes the select: a channel is ready, or else the timer fires.
     pub(super) fn end_select(&mut self, task: usize) {
         let select = self.tasks[task].select.take();
         match (0..self.program.capacities.len()).find(|channel| self.has_something(*channel)) {
             Some(channel) => self.received(task, channel, select),
             None => {
                 let select = select.unwrap_or_default();
-                self.say(task, format_args!(r#""timer.fire","timer":{task},"select":{select}"#));
+                self.emit(task, format_args!(r#""timer.fire","timer":{task},"select":{select}"#));
             }
         }
     }
@@ -38,35 +39,35 @@ impl Machine<'_> {
         let offer = self.tasks[task].offers.take();
         let taken = offer.is_some_and(|offer| of.received >= offer);
         if of.closed && !taken {
-            return self.say(task, format_args!(r#""chan.sent","chan":{channel},"outcome":"closed""#));
+            return self.emit(task, format_args!(r#""chan.sent","chan":{channel},"outcome":"closed""#));
         }
         if offer.is_none() {
             of.sent += 1;
             of.sent_after.push(self.tasks[task].last);
         }
         let seq = offer.unwrap_or(of.sent);
-        // Whose receive made room for it, if there was none to begin with.
+        // If the buffer had filled up, the send comes after the receive that freed its slot.
         let capacity = self.program.capacities[channel];
         let before = capacity.and_then(|capacity| (seq as usize).checked_sub(capacity + 1));
-        let made_room = before.map(|before| of.received_at[before]);
-        self.hears(task, made_room);
-        self.say(task, format_args!(r#""chan.sent","chan":{channel},"seq":{seq}"#));
+        let freed_slot = before.map(|before| of.received_at[before]);
+        self.hears(task, freed_slot);
+        self.emit(task, format_args!(r#""chan.sent","chan":{channel},"seq":{seq}"#));
     }
 
     /// The task receives, alone or as one case of the select of this number.
     pub(super) fn received(&mut self, task: usize, channel: usize, select: Option<u64>) {
         let select = select.map_or_else(String::new, |select| format!(",\"select\":{select}"));
         let of = self.channels.entry(channel).or_default();
-        // What nobody had taken when the channel was closed stays with its sender.
+        // On an unbuffered channel, a value that was not taken before the close is never delivered.
         if of.sent == of.received || of.closed && self.program.capacities[channel] == Some(0) {
             let closed_at = of.closed_at;
             self.hears(task, closed_at);
-            return self.say(task, format_args!(r#""chan.received","chan":{channel},"outcome":"closed"{select}"#));
+            return self.emit(task, format_args!(r#""chan.received","chan":{channel},"outcome":"closed"{select}"#));
         }
         of.received += 1;
         of.received_at.push(self.now as usize);
         let (seq, sent_after) = (of.received, of.sent_after[of.received as usize - 1]);
         self.hears(task, sent_after);
-        self.say(task, format_args!(r#""chan.received","chan":{channel},"seq":{seq}{select}"#));
+        self.emit(task, format_args!(r#""chan.received","chan":{channel},"seq":{seq}{select}"#));
     }
 }

@@ -1,4 +1,5 @@
-//! What a peer makes of others' requests.
+//! The RequestVote, AppendEntries and InstallSnapshot handlers of the simulated Raft peer that tests use. They follow
+//! the Raft paper, except where a test injects a bug.
 
 use super::{Cause, Peer, Role, content};
 use crate::test_support::raft::Fault;
@@ -8,8 +9,8 @@ use crate::test_support::raft::scene::{Ask, Call, Happening, Reply, Scene};
 impl Peer {
     /// Handles a request and answers it.
     pub(in super::super) fn asked(&mut self, scene: &mut Scene, call: Call) {
-        self.say(scene, format_args!(r#""rpc.recv","from":{},{}"#, call.from, content(&call)));
-        // Some begin to wait anew with each later term, and are not wrong.
+        self.emit(scene, format_args!(r#""rpc.recv","from":{},{}"#, call.from, content(&call)));
+        // Some implementations reset the election timer whenever they see a later term, which is legal.
         let is_news = call.term > self.state.term;
         let was_follower = self.role == Role::Follower;
         let is_older = call.term < self.state.term && scene.has(Fault::TermRegression);
@@ -25,9 +26,9 @@ impl Peer {
                     self.step_down(scene);
                 }
                 if scene.style.remembers_leader && self.state.vote.replace(call.from) != Some(call.from) {
-                    self.say(scene, format_args!(r#""vote","for":{}"#, call.from));
+                    self.emit(scene, format_args!(r#""vote","for":{}"#, call.from));
                 }
-                self.wait_anew(scene, "heard from the leader", Cause::Reason);
+                self.reset_timer(scene, "heard from the leader", Cause::Reason);
                 match ask {
                     Ask::Append { previous, entries, commit } => self.append(scene, *previous, entries, *commit),
                     Ask::Install(snapshot) => (true, self.install(scene, snapshot)),
@@ -41,7 +42,7 @@ impl Peer {
                 (true, false) => Cause::Reason,
                 (false, _) => Cause::Nothing,
             };
-            self.wait_anew(scene, "asked", cause);
+            self.reset_timer(scene, "asked", cause);
         }
         let is_hasty = scene.has(Fault::AnswerBeforePersist);
         if !is_hasty {
@@ -49,7 +50,7 @@ impl Peer {
         }
         scene.truth.promises(!is_yes || self.disk == self.state);
         let reply = Reply { term: self.state.term, is_yes, index };
-        self.say(scene, format_args!(r#""rpc.reply","to":{},{}"#, call.from, said(&call, &reply)));
+        self.emit(scene, format_args!(r#""rpc.reply","to":{},{}"#, call.from, reply_fields(&call, &reply)));
         scene.send(self.id, call.from, Happening::Answered(call, reply));
         self.save(scene);
     }
@@ -61,16 +62,17 @@ impl Peer {
         let is_granted = call.term == self.state.term && self.role != Role::Leader && is_free && is_good;
         if is_granted {
             let is_repeated = self.state.vote.replace(call.from) == Some(call.from);
-            self.say(scene, format_args!(r#""vote","for":{}"#, call.from));
+            self.emit(scene, format_args!(r#""vote","for":{}"#, call.from));
             if !is_repeated {
                 scene.truth.votes(self.id, self.state.term, call.from, is_behind);
             }
-            self.wait_anew(scene, "voted", Cause::Reason);
+            self.reset_timer(scene, "voted", Cause::Reason);
         }
         is_granted
     }
 
-    /// Takes entries that follow `previous`. Says whether they fit, and up to where the log is the leader's; else where to try again.
+    /// Appends the entries that follow `previous`. Returns `true` and the last matching index, or `false` and the index
+    /// at which the leader should retry.
     fn append(&mut self, scene: &mut Scene, previous: (u64, u64), new: &[Entry], commit: u64) -> (bool, u64) {
         let (term, index) = previous;
         let log = &self.state.log;
@@ -78,7 +80,7 @@ impl Peer {
         let fits = index <= snapshot || log.term(index) == Some(term);
         let is_taken = fits || scene.has(Fault::LogDivergence) && index <= last;
         if !is_taken {
-            // It goes back a whole term at once (paper, end of 5.3).
+            // Back up a whole term at once (Raft paper, end of section 5.3).
             let is_same = |at: &u64| *at > snapshot + 1 && log.term(*at - 1) == log.term(index);
             let first = (1..=index).rev().find(|at| !is_same(at)).unwrap_or(1);
             return (false, if index > last { last + 1 } else { first });
@@ -101,7 +103,8 @@ impl Peer {
         (true, end)
     }
 
-    /// Puts a snapshot in the place of the log, unless that has it all. Says up to where the log is the leader's.
+    /// Replaces the log with a snapshot, unless the log already covers it. Returns the last index that matches the
+    /// leader's log.
     fn install(&mut self, scene: &mut Scene, snapshot: &Snapshot) -> u64 {
         let Snapshot { index, term, .. } = *snapshot;
         scene.truth.compares(self.id, self.state.term, index, (self.commit, self.commit), &self.state.log);
@@ -117,21 +120,21 @@ impl Peer {
         scene.truth.installs(index, self.commit.max(self.applied));
         let before = self.state.log.config().clone();
         if scene.style.discards_log {
-            self.say(scene, format_args!(r#""log.truncate","from":{}"#, self.state.log.snapshot.index + 1));
+            self.emit(scene, format_args!(r#""log.truncate","from":{}"#, self.state.log.snapshot.index + 1));
         }
         self.state.log = Log { snapshot: snapshot.clone(), entries: Vec::new() };
         (self.commit, self.applied, self.store) = (index, index, snapshot.store.clone());
-        self.say(scene, format_args!(r#""snapshot","last_index":{index},"last_term":{term},"how":"installed""#));
+        self.emit(scene, format_args!(r#""snapshot","last_index":{index},"last_term":{term},"how":"installed""#));
         if *self.state.log.config() != before {
-            self.say_config(scene, "");
+            self.emit_config(scene, "");
         }
         scene.truth.writes(self.id, &self.state.log, index + 1);
         index
     }
 }
 
-/// What an answer says.
-pub(super) fn said(call: &Call, reply: &Reply) -> String {
+/// The fields of a reply, as JSON.
+pub(super) fn reply_fields(call: &Call, reply: &Reply) -> String {
     let (rpc, method, term, is_yes) = (call.id, call.ask.method(), reply.term, reply.is_yes);
     let rest = match call.ask {
         Ask::Vote { .. } => format!(r#""granted":{is_yes}"#),

@@ -1,23 +1,24 @@
-//! How a peer becomes leader, and what it does then.
+//! The candidate and leader logic of the simulated Raft peer that tests use: elections, replication, committing,
+//! membership changes and client requests. It follows the Raft paper, except where a test injects a bug.
 
-use super::answer::said;
+use super::answer::reply_fields;
 use super::{Cause, Peer, Role};
 use crate::test_support::raft::Fault;
 use crate::test_support::raft::log::{Config, Content, Entry, Request, What};
 use crate::test_support::raft::scene::{Ask, Call, Happening, Reply, Scene};
 
 impl Peer {
-    /// Stands for election.
+    /// Starts an election.
     pub(super) fn stand(&mut self, scene: &mut Scene) {
         self.state.term += 1;
-        self.say(scene, format_args!(r#""term""#));
+        self.emit(scene, format_args!(r#""term""#));
         self.become_role(scene, Role::Candidate);
         self.state.vote = Some(self.id);
-        self.say(scene, format_args!(r#""vote","for":{}"#, self.id));
+        self.emit(scene, format_args!(r#""vote","for":{}"#, self.id));
         scene.truth.votes(self.id, self.state.term, self.id, false);
         self.votes = [self.id].into();
         self.save(scene);
-        self.wait_anew(scene, "stands for election", Cause::Reason);
+        self.reset_timer(scene, "stands for election", Cause::Reason);
         for other in self.others() {
             self.call(scene, other, Ask::Vote { end: self.state.log.end() });
         }
@@ -44,10 +45,10 @@ impl Peer {
         self.next = self.others().into_iter().map(|other| (other, self.state.log.last() + 1)).collect();
         self.matched.clear();
         self.add(scene, Content::Nothing);
-        self.wait_anew(scene, "", Cause::Reason);
+        self.reset_timer(scene, "", Cause::Reason);
     }
 
-    /// Puts an entry into its own log, and tells the others.
+    /// Appends an entry to the leader's log and replicates it.
     fn add(&mut self, scene: &mut Scene, content: Content) {
         let entry = Entry { term: self.state.term, content };
         self.write(scene, self.state.log.last() + 1, &[entry]);
@@ -78,20 +79,20 @@ impl Peer {
         self.call(scene, to, ask);
     }
 
-    /// An answer has come, or the time for it is over.
+    /// Handles a reply, or a timeout if `reply` is `None`.
     pub(in super::super) fn answered(&mut self, scene: &mut Scene, call: &Call, reply: Option<&Reply>) {
         if call.life != self.life || !self.open.remove(&call.id) {
             return;
         }
         let Some(reply) = reply else {
             let (rpc, method) = (call.id, call.ask.method());
-            return self.say(
+            return self.emit(
                 scene,
                 format_args!(r#""rpc.return","from":{},"rpc":{rpc},"method":"{method}","outcome":"timeout""#, call.to),
             );
         };
-        let said = said(call, reply);
-        self.say(scene, format_args!(r#""rpc.return","from":{},"outcome":"ok",{said}"#, call.to));
+        let reply_fields = reply_fields(call, reply);
+        self.emit(scene, format_args!(r#""rpc.return","from":{},"outcome":"ok",{reply_fields}"#, call.to));
         if reply.term > self.state.term {
             self.move_to(scene, reply.term);
             return self.save(scene);
@@ -113,10 +114,10 @@ impl Peer {
 
     fn act_on(&self, scene: &mut Scene, call: &Call, purpose: &str, is_stale: bool) {
         scene.truth.uses(is_stale);
-        self.say(scene, format_args!(r#""reply.used","rpc":{},"purpose":"{purpose}""#, call.id));
+        self.emit(scene, format_args!(r#""reply.used","rpc":{},"purpose":"{purpose}""#, call.id));
     }
 
-    /// What the answer says of a follower's log.
+    /// Updates a follower's `nextIndex` and `matchIndex` from its reply.
     fn learn(&mut self, scene: &mut Scene, call: &Call, reply: &Reply) {
         let follower = call.to;
         let known = self.matched.get(&follower).copied().unwrap_or(0);
@@ -126,22 +127,22 @@ impl Peer {
             Ask::Vote { .. } => 0,
         };
         let (matched, next) = if reply.is_yes {
-            let said = if scene.has(Fault::StaleIndexFromReply) { self.state.log.last() } else { shown };
-            scene.truth.believes(said, shown.max(known));
-            (known.max(said), known.max(said) + 1)
+            let reply_fields = if scene.has(Fault::StaleIndexFromReply) { self.state.log.last() } else { shown };
+            scene.truth.believes(reply_fields, shown.max(known));
+            (known.max(reply_fields), known.max(reply_fields) + 1)
         } else {
             (known, reply.index.max(known + 1))
         };
         self.matched.insert(follower, matched);
         self.next.insert(follower, next);
-        self.say(scene, format_args!(r#""progress","of":{follower},"next":{next},"match":{matched}"#));
+        self.emit(scene, format_args!(r#""progress","of":{follower},"next":{next},"match":{matched}"#));
         self.count_copies(scene);
         if self.role == Role::Leader && next <= self.state.log.last() {
             self.send_entries(scene, follower);
         }
     }
 
-    /// Commits what enough have.
+    /// Commits the entries that a quorum has stored.
     pub(super) fn count_copies(&mut self, scene: &mut Scene) {
         let log = &self.state.log;
         let spared = usize::from(scene.has(Fault::CommitWithoutQuorum));
@@ -160,7 +161,7 @@ impl Peer {
         self.finish_change(scene);
     }
 
-    /// Goes on with a change of membership as soon as its last step is committed.
+    /// Continues a membership change once its last step is committed.
     fn finish_change(&mut self, scene: &mut Scene) {
         if self.is_changing() || self.role != Role::Leader {
             return;
@@ -173,7 +174,7 @@ impl Peer {
         }
     }
 
-    /// Whether a membership stands in the log that is not committed.
+    /// Whether the log has an uncommitted configuration entry.
     fn is_changing(&self) -> bool {
         let log = &self.state.log;
         let mut open = (self.commit + 1..=log.last()).filter_map(|index| log.entry(index));
@@ -190,7 +191,7 @@ impl Peer {
         can
     }
 
-    /// A client wants something.
+    /// Handles a client's request.
     pub(in super::super) fn wanted(&mut self, scene: &mut Scene, request: Request) {
         if self.role != Role::Leader {
             scene.later.push((1_000, Happening::Served { request, by: self.id, answer: None }));

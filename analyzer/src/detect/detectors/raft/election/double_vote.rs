@@ -1,8 +1,7 @@
-//! A peer votes for two candidates in one term.
+//! The `double-vote` detector: reports a Raft peer that votes for two candidates in one term.
 //!
-//! Order does not matter here: one term has room for one vote, whichever came first and however often the peer was
-//! restarted between. A vote that was read back from disk was given before. One that a crash took away before anybody was told of it
-//! was never given.
+//! A peer has one vote per term, so neither the order of the votes nor restarts between them matter. A vote restored
+//! from disk counts as cast earlier. A vote does not count if a crash erased it before it was persisted or sent.
 
 use std::cell::OnceCell;
 
@@ -50,8 +49,8 @@ currentTerm increases. Persist both before replying, and restore both before han
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let words = Given { facts, by_peer: OnceCell::new() };
     let refusals = Refusals::new(facts);
-    let judge = |ballots: &[Ballot]| judge(&words, ballots.iter().filter(|ballot| !refusals.cancel(ballot)));
-    let findings = facts.ballots().by_term().filter_map(judge).collect();
+    let evaluate = |ballots: &[Ballot]| evaluate(&words, ballots.iter().filter(|ballot| !refusals.cancel(ballot)));
+    let findings = facts.ballots().by_term().filter_map(evaluate).collect();
     let mut gaps = protocol::gaps(facts, &[Kind::Vote]);
     gaps.extend(gaps::termless(facts, |body| matches!(body, Body::Vote(_))));
     let unnamed = facts
@@ -65,10 +64,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// What makes a vote more than a thought: it is on the disk, or somebody was told of it.
+/// Determines whether a vote took effect, by being persisted or sent to another peer.
 struct Given<'f, 't> {
     facts: &'f Facts<'t>,
-    /// By peer: what it persisted and granted, and whom it asked to vote for it as it does itself. Only asked for where there are two votes.
+    /// For each peer: the events that persist state, grant a vote or request votes. Built only if a peer has two votes.
     by_peer: OnceCell<FxHashMap<PeerId, Vec<EventId>>>,
 }
 
@@ -78,7 +77,7 @@ impl Given<'_, '_> {
             let mut by_peer: FxHashMap<PeerId, Vec<EventId>> = FxHashMap::default();
             let trace = self.facts.trace();
             for event in trace.events_of(&[Kind::Persist, Kind::RpcReply, Kind::RpcSend, Kind::MsgSend]) {
-                let tells = match event.body() {
+                let is_informative = match event.body() {
                     Body::RpcReply(body) => body.granted == Some(true),
                     Body::MsgSend(body) => body.granted == Some(true) || body.last_index.is_some(),
                     Body::RpcSend(body) => body.last_index.is_some(),
@@ -86,7 +85,7 @@ impl Given<'_, '_> {
                 };
                 event
                     .peer()
-                    .filter(|_| tells && self.facts.stops().before(event).is_none())
+                    .filter(|_| is_informative && self.facts.stops().before(event).is_none())
                     .into_iter()
                     .for_each(|peer| by_peer.entry(peer).or_default().push(event.id()));
             }
@@ -94,7 +93,7 @@ impl Given<'_, '_> {
         })
     }
 
-    /// Whether a crash took the vote away before anybody knew of it. Of whom nothing is known to be durable, all may be.
+    /// Whether a crash erased the vote before it took effect. If a peer records no `persist`, any vote may be durable.
     fn is_forgotten(&self, vote: &Ballot) -> bool {
         let trace = self.facts.trace();
         if self.facts.stops().before(trace.event(vote.event)).is_some() {
@@ -112,7 +111,7 @@ impl Given<'_, '_> {
 }
 
 /// The votes of one peer in one term.
-fn judge<'b>(given: &Given<'_, '_>, mut ballots: impl Iterator<Item = &'b Ballot>) -> Option<Finding> {
+fn evaluate<'b>(given: &Given<'_, '_>, mut ballots: impl Iterator<Item = &'b Ballot>) -> Option<Finding> {
     let (facts, peers) = (given.facts, given.facts.trace().peers());
     let life = |ballot: &Ballot| facts.trace().event(ballot.event).incarnation();
     let mut kept = ballots.next()?;
@@ -138,13 +137,13 @@ fn judge<'b>(given: &Given<'_, '_>, mut ballots: impl Iterator<Item = &'b Ballot
         {
             kept = ballot;
         } else if !ballot.restored && !is_unfinished() {
-            return Some(tell(facts, kept, ballot));
+            return Some(report(facts, kept, ballot));
         }
     }
     None
 }
 
-fn tell(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
+fn report(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let (voter, term) = (words.peer(first.voter), first.term);
@@ -170,11 +169,11 @@ fn tell(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
             .into()
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, cleared.unwrap_or(second.event), title, fix);
-    finding.witness(first.event, describe::raft::tell(trace, first.event));
+    finding.witness(first.event, describe::raft::change_text(trace, first.event));
     if let Some(cleared) = cleared {
         finding.witness(cleared, format!("{voter} clears its vote, but stays in term {term}"));
     }
-    finding.witness(second.event, describe::raft::tell(trace, second.event));
+    finding.witness(second.event, describe::raft::change_text(trace, second.event));
     finding.peers = vec![first.voter];
     finding.term = Some(term);
     finding.acts = vec![Object::Ballot(first.voter, term)];
@@ -260,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_said_again_or_read_back_is_one_vote() {
+    fn a_vote_recorded_again_or_restored_is_one_vote() {
         check_ended(
             r#"
             {"ts":10,"peer":2,"inc":0,"term":3,"kind":"vote","for":0}

@@ -1,10 +1,10 @@
-//! Two peers claim the leadership of one term.
+//! The `two-leaders-in-term` detector: reports two Raft peers that claim to lead the same term.
 //!
-//! A claim is a `role` event that says leader, or a deed as leader after the leader's term has risen without a new role
-//! (the vocabulary: such a leader leads no longer). One peer that claims a term in two incarnations claims it once.
+//! A *claim* is a `role` event that says leader. It is also a claim if a leader keeps acting as one after its term has
+//! risen, without recording a new role. A peer that claims a term again after a restart counts once.
 //!
-//! Some systems tell leaders apart by term *and* peer, so that a term may have several. Their traces say so in the
-//! header: `"meta":{"leader-id":"term,peer"}`; then there is nothing to find here.
+//! Some systems identify a leader by term *and* peer, so a term may have several. Their traces declare
+//! `"meta":{"leader-id":"term,peer"}` in the header, and this detector does not apply to them.
 
 use std::collections::BTreeMap;
 
@@ -76,32 +76,32 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
     if !terms.is_empty() {
         let past = Past::new(facts);
-        outcome.findings = terms.values().map(|claims| tell(&past, claims)).collect();
+        outcome.findings = terms.values().map(|claims| report(&past, claims)).collect();
     }
     outcome.gaps.extend(gaps(facts));
     outcome
 }
 
-/// How many witnesses a story has at most.
-const LONGEST_STORY: usize = 10;
+/// The maximum number of witnesses in a finding.
+const MAX_WITNESSES: usize = 10;
 
 /// How many changes between an election and the claim are looked at: a peer may claim many terms after one election.
 const MOST_CHANGES: usize = 256;
 
-/// What a witness is to the story, the most telling first: what does not fit is left out from the end.
+/// The role of a witness in the finding, most important first. If there are too many, the last are dropped.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
     Claim,
     Election,
-    /// A vote by one who also voted for another claimant, or by a claimant for another.
+    /// A vote for one claimant by a peer that also voted for another claimant, or is one itself.
     VoteGivenAway,
     SteppingDown,
-    /// A claimant counts an answer that it asked for in another term.
+    /// A claimant counts a vote that it requested in another term.
     OldVote,
     Vote,
 }
 
-fn tell(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
+fn report(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
     let facts = past.facts;
     let trace = facts.trace();
     let words = Words(trace);
@@ -111,19 +111,19 @@ fn tell(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
     let title =
         format!("{} {} claim to lead term {term}", words.peers(&peers), if peers.len() == 2 { "both" } else { "all" });
     let mut finding = Finding::new(Class::Happened, Nature::Violation, claims[1].event, title, fix(facts, &elections));
-    let mut story = story(facts, past.changes, &elections);
-    story.sort();
-    story.dedup_by_key(|(_, event)| *event);
-    let mut told: Vec<EventId> = Vec::new();
-    for (part, event) in story {
-        if told.len() < LONGEST_STORY && !told.contains(&event) {
-            told.push(event);
+    let mut evidence = evidence(facts, past.changes, &elections);
+    evidence.sort();
+    evidence.dedup_by_key(|(_, event)| *event);
+    let mut shown: Vec<EventId> = Vec::new();
+    for (part, event) in evidence {
+        if shown.len() < MAX_WITNESSES && !shown.contains(&event) {
+            shown.push(event);
             let text = match part {
                 Part::Claim if trace.event(event).kind() != Some(Kind::Role) => {
                     format!("{} acts as leader in term {term} without being elected in it", words.actor(event))
                 }
                 Part::OldVote => old_vote(facts, event),
-                _ => describe::raft::tell(trace, event),
+                _ => describe::raft::change_text(trace, event),
             };
             finding.witness(event, text);
         }
@@ -138,7 +138,7 @@ fn tell(past: &Past<'_, '_>, claims: &[Claim]) -> Finding {
     finding
 }
 
-/// `peer 0 counts the reply of RequestVote to peer 2, which it asked for in term 1, in term 2`.
+/// Describes the counting of a stale vote, as in `peer 0 counts a vote of term 1 in term 2`.
 fn old_vote(facts: &Facts<'_>, used: EventId) -> String {
     let trace = facts.trace();
     let words = Words(trace);
@@ -153,25 +153,25 @@ fn old_vote(facts: &Facts<'_>, used: EventId) -> String {
     format!("{} counts {vote}{term}", words.actor(used))
 }
 
-/// All that belongs to the story, each with its part in it.
-fn story(facts: &Facts<'_>, changes: &Changes, elections: &[Election]) -> Vec<(Part, EventId)> {
+/// All candidate witnesses, each with its role in the finding.
+fn evidence(facts: &Facts<'_>, changes: &Changes, elections: &[Election]) -> Vec<(Part, EventId)> {
     let trace = facts.trace();
-    let mut story = Vec::new();
+    let mut evidence = Vec::new();
     for (place, election) in elections.iter().enumerate() {
         let Claim { peer, term, event } = election.claim;
-        story.push((Part::Claim, event));
-        story.extend(election.candidacy.map(|(began, _)| (Part::Election, began)));
+        evidence.push((Part::Claim, event));
+        evidence.extend(election.candidacy.map(|(began, _)| (Part::Election, began)));
         for (voter, vote) in &election.votes {
             let others = elections.iter().enumerate().filter(|(other, _)| *other != place).map(|(_, other)| other);
             let twice = others.clone().any(|other| other.votes.iter().any(|(double, _)| double == voter));
-            story.push((if twice && voter != &peer { Part::VoteGivenAway } else { Part::Vote }, *vote));
+            evidence.push((if twice && voter != &peer { Part::VoteGivenAway } else { Part::Vote }, *vote));
         }
         let asked = |rpc: RpcId| facts.rpcs().get(rpc).send.and_then(|send| trace.event(send).term());
         let old = election.counted.iter().filter(|(_, rpc)| asked(*rpc).is_some_and(|asked| asked != term));
         let old = old.filter(|(_, rpc)| !is_refusal(facts, *rpc));
-        story.extend(old.map(|(used, _)| (Part::OldVote, *used)));
+        evidence.extend(old.map(|(used, _)| (Part::OldVote, *used)));
         // What moved the claimant on between its election (or the term that it led) and its claim.
-        let led = election.led.inspect(|(began, _)| story.push((Part::Election, *began)));
+        let led = election.led.inspect(|(began, _)| evidence.push((Part::Election, *began)));
         let Some((began, stood_in)) = led.or(election.candidacy) else { continue };
         if stood_in == Some(term) {
             continue;
@@ -181,11 +181,11 @@ fn story(facts: &Facts<'_>, changes: &Changes, elections: &[Election]) -> Vec<(P
             let away = matches!(view.body(), Body::Vote(body)
                 if body.candidate.is_some_and(|id| trace.peer_of(view, id) != Some(peer)));
             if view.term() > stood_in {
-                story.push((if away { Part::VoteGivenAway } else { Part::SteppingDown }, change));
+                evidence.push((if away { Part::VoteGivenAway } else { Part::SteppingDown }, change));
             }
         }
     }
-    story
+    evidence
 }
 
 fn fix(facts: &Facts<'_>, elections: &[Election]) -> String {
@@ -225,7 +225,7 @@ fn fix(facts: &Facts<'_>, elections: &[Election]) -> String {
     "become leader only with votes from a majority in currentTerm (Figure 2, Candidates)".into()
 }
 
-/// Where a claim could stand that is not seen.
+/// The coverage gaps that could hide a claim.
 fn gaps(facts: &Facts<'_>) -> Vec<Gap> {
     let mut gaps: Vec<Gap> = gaps::silent(facts).into_iter().collect();
     gaps.extend(roles_unseen(facts));
@@ -239,8 +239,8 @@ fn gaps(facts: &Facts<'_>) -> Vec<Gap> {
     gaps
 }
 
-/// Peers that state terms or votes and never a role. Such a peer may have led all the while. It has not if it writes its votes
-/// and never voted for itself: who stands for election does that first; unless it does what only leaders do.
+/// A coverage gap for peers that record terms or votes but no role, and so may have been leader. A peer is exempt if it
+/// records its votes, never voted for itself, and does nothing that only leaders do.
 fn roles_unseen(facts: &Facts<'_>) -> Option<Gap> {
     let (trace, coverage) = (facts.trace(), facts.coverage());
     let roleless = |peer: &PeerId| {
@@ -289,7 +289,7 @@ fn members_unseen(facts: &Facts<'_>) -> Option<Gap> {
     Some(gap.advise("if it runs in another process, pass that trace too"))
 }
 
-/// Words for roles that the vocabulary does not know: whether they mean a leader is unknown.
+/// A coverage gap for role names that the trace format does not define, since they might mean leader.
 fn strange_roles(facts: &Facts<'_>) -> Option<Gap> {
     const MOST: usize = 4;
     let strange = facts.roles().unknown_words();
@@ -393,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn clusters_tests_and_incarnations_are_told_apart() {
+    fn clusters_tests_and_incarnations_are_distinguished() {
         check_ended(
             r#"
             {"ts":10,"test":"a","cluster":1,"peer":0,"term":1,"kind":"role","role":"leader"}

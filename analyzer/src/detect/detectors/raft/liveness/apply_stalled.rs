@@ -1,4 +1,5 @@
-//! A peer keeps taking part in replication and never applies entries that it has committed.
+//! The `apply-stalled` detector: reports a Raft peer that keeps taking part in replication but never applies entries
+//! that it has committed.
 //!
 //! A state machine may be slow, so entries that are applied late are not reported.
 
@@ -110,8 +111,8 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// Whether applying the backlog would have left an event: many programs record none for no-op and configuration entries.
-/// `applied` has the indexes that any peer of the cluster applied.
+/// Whether applying the backlog would have left an event: many programs record none for no-op and configuration
+/// entries. `applied` has the indexes that any peer of the cluster applied.
 fn would_be_recorded(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>, applied: &BTreeSet<u64>) -> bool {
     let failed = stalls::test_failed(facts, backlog.since);
     let is_instrumented =
@@ -141,8 +142,8 @@ fn report(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>) -> Option<Find
     );
     let fix = "while commitIndex > lastApplied, increment lastApplied and apply log[lastApplied] (Figure 2, All Servers); \
                wake the applier wherever commitIndex changes";
-    let deed = last.map_or(commit.event, |mark| mark.event);
-    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, deed, false), deed, title, fix);
+    let key_event = last.map_or(commit.event, |mark| mark.event);
+    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, false), key_event, title, fix);
     finding.witness(commit.event, format!("{name} sets commitIndex={}", commit.index));
     finding.suffers = vec![(Object::Progress(peer), backlog.since)];
     if let Some(last) = last {

@@ -1,11 +1,12 @@
-//! Term after term has its election, and none a leader.
+//! The `election-livelock` detector: reports consecutive Raft terms that all end in a split vote and elect no leader.
 //!
-//! Where the network is at fault, or a peer is away, votes are split by no mistake of the peers: only terms count in
-//! which no fault was in force and no request was lost. A peer that is cut off raises its term for ever, and rightly
-//! so: only terms count in which a majority voted, so that somebody could have been elected. And where one had the
-//! majority, and the network lost the answers, nobody was at fault. Peers that are all cut off vote for themselves, too: that the
-//! requests of a term arrived must be in the trace. If a test fails without a leader, terms in which a majority could communicate
-//! count despite faults.
+//! Failed elections are often not the peers' fault, so a term counts only under these conditions:
+//!
+//! - No injected fault was active and no request was lost. If a test fails without a leader, terms in which a majority
+//!   could communicate count despite faults.
+//! - A majority voted, so a leader could have been elected. A partitioned peer rightly raises its term forever.
+//! - No candidate won a majority. If one did, the network may have lost the replies.
+//! - The trace shows that vote requests arrived. Peers that are all partitioned vote for themselves too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -104,11 +105,11 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
                 && (!excuses.has(*group, *term, votes) || excuses.connected.contains(&(*group, *term)));
             let goes_on = row.last().is_none_or(|last| follows(facts, led, *last, (*term, votes)));
             if !(is_fair && goes_on) {
-                findings.extend(judge(facts, &std::mem::take(&mut row), least, true));
+                findings.extend(evaluate(facts, &std::mem::take(&mut row), least, true));
             }
             row.extend(is_fair.then_some((*term, votes)));
         }
-        findings.extend(judge(facts, &row, least, false));
+        findings.extend(evaluate(facts, &row, least, false));
     }
     let mut gaps = missing_parts(facts);
     if unheard {
@@ -120,7 +121,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     Outcome::new(findings, gaps)
 }
 
-/// Whether nobody led between two terms, as far as the trace can know: whoever did may be among what is missing.
+/// Whether the trace shows that no peer led between the two terms. Lost events could hide a leader.
 fn follows(facts: &Facts<'_>, led: &BTreeSet<Term>, last: (Term, &Votes), next: (Term, &Votes)) -> bool {
     let until = next.1.iter().map(|(.., vote)| *vote).max().unwrap_or(EventId(0));
     let is_whole = |(.., vote): &(PeerId, PeerId, EventId)| !facts.losses().may_hide(facts.trace().event(*vote), until);
@@ -137,16 +138,16 @@ fn led(facts: &Facts<'_>) -> BTreeMap<Group, BTreeSet<Term>> {
     led
 }
 
-/// What keeps peers from electing somebody, and is no mistake of theirs.
+/// The causes of a failed election that are not the peers' fault.
 struct Excuses {
-    /// By test; those of none concern all.
+    /// The injected faults, by test. Faults outside any test apply to all.
     faults: BTreeMap<Option<TestId>, Faults>,
     /// The terms of which a request never arrived.
     lost: BTreeMap<Group, BTreeSet<Term>>,
     /// The terms of which some request arrived.
     heard: BTreeMap<Group, BTreeSet<Term>>,
-    /// The final leaderless terms of failed tests in which every candidate that got a reply heard from a majority in time.
-    /// No fault excuses these.
+    /// The final leaderless terms of failed tests in which every candidate that got a reply heard from a majority in
+    /// time. No fault excuses these.
     connected: BTreeSet<(Group, Term)>,
 }
 
@@ -200,7 +201,7 @@ impl Excuses {
         Excuses { faults, lost, heard, connected }
     }
 
-    /// Whether somebody was asked for its vote: it may have said so by voting for another.
+    /// Whether a vote request of the term arrived. A vote for another peer also shows that.
     fn is_heard(&self, group: Group, term: Term, votes: &Votes) -> bool {
         votes.iter().any(|(voter, candidate, _)| voter != candidate)
             || self.heard.get(&group).is_some_and(|heard| heard.contains(&term))
@@ -252,7 +253,7 @@ fn is_split(votes: &Votes, members: usize) -> bool {
     voters.len() >= majority && won.values().all(|voters| voters.len() < majority)
 }
 
-fn judge(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -> Option<Finding> {
+fn evaluate(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -> Option<Finding> {
     let (first, last) = row.first().zip(row.last()).filter(|_| row.len() >= least)?;
     let words = Words(facts.trace());
     let candidates: BTreeSet<PeerId> = row.iter().flat_map(|(_, votes)| votes.iter().map(|vote| vote.1)).collect();
@@ -269,8 +270,8 @@ fn judge(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -
     let mut finding = Finding::new(Class::Happened, nature, last.1[0].2, title, fix);
     // One vote for each candidate of the first and of the last term.
     for (term, votes) in [first, last] {
-        let mut told = BTreeSet::new();
-        for (voter, candidate, vote) in votes.iter().filter(|(_, candidate, _)| told.insert(*candidate)) {
+        let mut reported = BTreeSet::new();
+        for (voter, candidate, vote) in votes.iter().filter(|(_, candidate, _)| reported.insert(*candidate)) {
             let whom = if voter == candidate { "itself".into() } else { words.peer(*candidate) };
             finding.witness(*vote, format!("{} votes for {whom} in term {term}", words.peer(*voter)));
         }
@@ -283,8 +284,8 @@ fn judge(facts: &Facts<'_>, row: &[(Term, &Votes)], least: usize, ended: bool) -
     Some(finding)
 }
 
-/// The locks for which peers had to wait that were asked for their votes in these terms: what kept those kept the votes. `vote` is one of
-/// them all, and says whose terms are meant.
+/// The lock holds that blocked request handlers in these terms, and so delayed the votes. `vote` is any vote of these
+/// terms, and identifies the test and the cluster.
 fn held_up(facts: &Facts<'_>, vote: EventId, terms: RangeInclusive<Term>) -> Vec<(Object, EventId)> {
     let trace = facts.trace();
     let group = |event: EventId| (trace.event(event).test(), trace.event(event).cluster());
@@ -413,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn a_term_with_a_leader_ends_the_row_though_nobody_wrote_a_vote() {
+    fn a_term_with_a_leader_ends_the_streak_without_recorded_votes() {
         let leads = r#"{"ts":45,"peer":2,"task":2,"term":4,"kind":"role","role":"leader"}"#;
         let votes = split(7);
         let fourth = votes.find(r#"{"ts":40,"#).expect("the votes of term 4");
@@ -457,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_of_another_test_excuses_nobody() {
+    fn a_fault_of_another_test_is_no_excuse() {
         let split = split(6).replace(r#"{"ts":"#, r#"{"test":"a","ts":"#);
         let fault = |test: &str| format!(r#"{{"ts":5,"test":"{test}","kind":"fault","what":"partition"}}"#);
         let (before, after) = split.split_at(split.find(r#""ts":10,"#).expect("the votes of term 1") - 12);

@@ -1,7 +1,8 @@
-//! One leader after another is deposed, with no fault or lost request to explain it.
+//! The `leader-churn` detector: reports several Raft leaders in a row that are deposed by a new election, with no
+//! injected fault or lost request to explain it.
 //!
-//! An overloaded machine also delays heartbeats. Unless the challengers had just received one, the churn is therefore
-//! reported only if it lasts until a test fails.
+//! An overloaded machine also delays heartbeats. Unless the peers that started the elections had just received a
+//! heartbeat, the churn is therefore reported only if it lasts until a test fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -162,7 +163,7 @@ fn report(facts: &Facts<'_>, row: &[Deposed<'_>], least: u64, recovered: bool) -
     if (row.len() as u64) < least || !(is_fatal || is_proven) {
         return None;
     }
-    let (deed, why, fix) = match cause {
+    let (key_event, why, fix) = match cause {
         Cause::TimerNotReset if let Some(round) = first.heard.filter(|round| round.request == Request::Snapshot) => (
             round.replied,
             "elections start although snapshots arrive",
@@ -189,7 +190,7 @@ fn report(facts: &Facts<'_>, row: &[Deposed<'_>], least: u64, recovered: bool) -
     };
     let (from, to) = (row.first()?.claim.term, row.last()?.claim.term);
     let title = format!("{} leaders in a row are deposed in terms {from} to {to}: {why}", row.len());
-    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, deed, !is_fatal), deed, title, fix);
+    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, !is_fatal), key_event, title, fix);
     let words = Words(facts.trace());
     for Deposed { claim, challenger, heard, .. } in [last, first] {
         finding.witness(claim.event, format!("{} becomes leader of term {}", words.peer(claim.peer), claim.term));

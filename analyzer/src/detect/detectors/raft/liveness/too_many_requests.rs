@@ -1,4 +1,7 @@
-//! A test's limit on RPCs or their size fails because one line sends too often, or repeats acknowledged entries.
+//! The `too-many-requests` detector: explains why a Raft test exceeded its limit on the number or size of RPCs.
+//!
+//! It reports a source line that sends requests too often, or a leader that resends entries which the follower has
+//! already acknowledged.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +37,7 @@ After a successful reply, set nextIndex to prevLogIndex + len(entries) + 1. Send
     judges_by: KINDS,
     thresholds: &[],
     idle: |facts| {
-        (!facts.trace().can_say(Kind::RpcSend, "prev_index")).then_some("no AppendEntries request is recorded")
+        (!facts.trace().may_have_field(Kind::RpcSend, "prev_index")).then_some("no AppendEntries request is recorded")
     },
     run,
 };

@@ -1,4 +1,8 @@
-//! No leader is elected because peers refuse votes that Figure 2 requires them to grant.
+//! The `vote-refused-without-cause` detector: reports Raft elections that keep failing because a peer refuses votes
+//! which Figure 2 of the Raft paper requires it to grant.
+//!
+//! A refusal counts if the peer has not voted in that term and the candidate's log is at least as up-to-date as its
+//! own.
 
 use std::collections::BTreeMap;
 
@@ -124,7 +128,7 @@ fn report(facts: &Facts<'_>, refusals: &BTreeMap<Term, &Round>, recovered: bool)
     let changes = facts.changes().between(first.to, first.sent, first.replied).iter();
     let adopts = |event: &&EventId| facts.trace().event(**event).kind() == Some(Kind::TermChange);
     if let Some(change) = changes.rev().find(adopts) {
-        finding.witness(*change, crate::describe::raft::tell(facts.trace(), *change));
+        finding.witness(*change, crate::describe::raft::change_text(facts.trace(), *change));
     }
     [last, first].into_iter().for_each(|round| stalls::witness(facts, &mut finding, round));
     let scope = facts.trace().peers().scope(first.to);

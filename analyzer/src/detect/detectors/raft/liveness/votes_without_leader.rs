@@ -1,4 +1,5 @@
-//! Candidates receive the votes of a majority and do not become leader.
+//! The `votes-without-leader` detector: reports Raft candidates that receive the votes of a majority and still do not
+//! become leader.
 
 use peerscope_format::vocabulary::Kind;
 
@@ -76,7 +77,8 @@ fn won<'r>(facts: &Facts<'_>, candidate: &'r Sender) -> Option<Won<'r>> {
     is_candidate(candidate.first).then_some(Won { candidate, votes, decided, in_time })
 }
 
-/// Follows a reply through the peer's channels for up to `limit` ns: an event loop cannot count a vote that is still queued.
+/// Follows a reply through the peer's channels for up to `limit` ns: an event loop cannot count a vote that is still
+/// queued.
 fn dequeued(facts: &Facts<'_>, returned: EventId, limit: u64) -> EventId {
     const MAX_EDGES: usize = 4096;
     let trace = facts.trace();
@@ -113,12 +115,13 @@ fn check(facts: &Facts<'_>, run: &Leaderless<'_>, least: u64) -> Option<Finding>
         return None;
     };
     let (first, last, words) = (elections.first()?, elections.last()?, Words(facts.trace()));
-    let (name, term, deed) = (words.peer(first.candidate.peer), first.candidate.term, first.decided);
+    let (name, term, key_event) = (words.peer(first.candidate.peer), first.candidate.term, first.decided);
     let mut title = format!("{name} receives a majority of votes for term {term} {outcome}");
     if elections.len() > 1 {
         title += &format!("; {} elections up to term {} end this way", elections.len(), last.candidate.term);
     }
-    let mut finding = Finding::new(Class::Happened, stalls::nature(facts, deed, run.recovered), deed, title, fix);
+    let mut finding =
+        Finding::new(Class::Happened, stalls::nature(facts, key_event, run.recovered), key_event, title, fix);
     for Won { candidate, votes, .. } in [first, last] {
         let (name, term) = (words.peer(candidate.peer), candidate.term);
         finding.witness(candidate.first, format!("{name} requests votes for term {term}"));

@@ -1,7 +1,8 @@
-//! A follower commits up to an index that its log does not reach, or that its leader has not compared.
+//! The `commit-beyond-log` detector: reports a Raft follower that commits an index beyond the end of its log, or beyond
+//! the entries that the leader's request has verified.
 //!
-//! Some tell a commit before the entries that came with it, so the log counts as it is at the end of the step. A leader is not
-//! judged: it may hold in memory what it has yet to write.
+//! Some programs record the commit before the entries that arrived with it, so the log is examined at the end of the
+//! step. Leaders are not checked, because a leader may hold entries in memory that it has not yet written.
 
 use std::collections::BTreeMap;
 
@@ -70,7 +71,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
     }
     outcome.findings =
-        found.values().map(|(advance, last, count)| tell(facts, advance, last.as_ref(), *count)).collect();
+        found.values().map(|(advance, last, count)| report(facts, advance, last.as_ref(), *count)).collect();
     let mut found: BTreeMap<(PeerId, bool), (Uncompared, usize)> = BTreeMap::new();
     for uncompared in uncompared(facts) {
         let peer = uncompared.commit.peer;
@@ -80,12 +81,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             unsure.unordered.push(peer);
         }
     }
-    outcome.findings.extend(found.values().map(|(uncompared, count)| tell_uncompared(facts, uncompared, *count)));
+    outcome.findings.extend(found.values().map(|(uncompared, count)| report_uncompared(facts, uncompared, *count)));
     outcome.gaps.extend(unsure.gaps(facts));
     outcome
 }
 
-fn tell(facts: &Facts<'_>, advance: &Advance, last: Option<&Entry>, count: usize) -> Finding {
+fn report(facts: &Facts<'_>, advance: &Advance, last: Option<&Entry>, count: usize) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let (peer, index) = (words.peer(advance.peer), advance.to.index);
@@ -98,7 +99,7 @@ fn tell(facts: &Facts<'_>, advance: &Advance, last: Option<&Entry>, count: usize
     finish(facts, finding, advance, count)
 }
 
-fn tell_uncompared(facts: &Facts<'_>, uncompared: &Uncompared, count: usize) -> Finding {
+fn report_uncompared(facts: &Facts<'_>, uncompared: &Uncompared, count: usize) -> Finding {
     let Uncompared { commit, entry, request, .. } = uncompared;
     let words = Words(facts.trace());
     let peer = words.peer(commit.peer);
@@ -175,15 +176,15 @@ mod tests {
     }
 
     #[test]
-    fn entries_may_be_told_after_the_commit_that_came_with_them() {
+    fn entries_may_be_recorded_after_the_commit_that_came_with_them() {
         commits(
             r#"{"ts":4,"peer":2,"term":1,"kind":"log.append","first":2,"entries":[{"term":1}]}"#,
             "clean commit-beyond-log",
         );
     }
 
-    /// Peer 2 has entry 1, and entry 2 of a leader that is gone. The leader of term 2 asks, `compares` being what it speaks of, and
-    /// peer 2 commits both.
+    /// Peer 2 has entry 1, and entry 2 of a leader that is gone. The leader of term 2 asks, `compares` being what it
+    /// speaks of, and peer 2 commits both.
     fn commits_both(before: &str, compares: &str, verdict: &str) {
         check_ended(&format!(
             r#"

@@ -1,8 +1,10 @@
-//! An entry is committed that no majority can have.
+//! The `commit-without-quorum` detector: reports a Raft entry that is committed before a majority stores it.
 //!
-//! That is proved by logs into which the entry had certainly *not* come. A voter whose log is not known all the way
-//! counts as one that has it. Judged is each step of a leader; of followers, whose leader may not be in the trace, only who
-//! commits an index first: what they learn of it later says nothing new.
+//! The proof rests on logs that certainly did *not* contain the entry. A voter whose log is not fully recorded counts
+//! as having it.
+//!
+//! Every commit of a leader is checked. A follower's leader may not be in the trace, so a follower is checked too, but
+//! only if it is the first to commit an index. Later commits of that index add no information.
 
 use std::cell::LazyCell;
 
@@ -67,19 +69,19 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         facts.logs().written_since(facts, peer).filter(|_| facts.coverage().peer(peer).writes(Kind::LogAppend))
     });
     // By cluster: up to where all is judged.
-    let mut judged: FxHashMap<u32, u64> = FxHashMap::default();
+    let mut checked: FxHashMap<u32, u64> = FxHashMap::default();
     let (mut lonely, mut unsure) = (Vec::new(), Vec::new());
     let disks = Disks::new(facts);
     let exchanges = LazyCell::new(|| Exchanges::new(facts));
     for advance in facts.steps().of(Advanced::Commit) {
-        let judged = judged.entry(clusters[advance.peer.index()]).or_default();
+        let checked = checked.entry(clusters[advance.peer.index()]).or_default();
         let event = trace.event(advance.to.event);
         let leads = facts.roles().leading_at(event).is_some();
         let rises = advance.from.is_none_or(|from| from.index < advance.to.index);
-        if advance.to.index <= *judged && !(leads && rises) {
+        if advance.to.index <= *checked && !(leads && rises) {
             continue;
         }
-        *judged = advance.to.index.max(*judged);
+        *checked = advance.to.index.max(*checked);
         // Who leads goes by its own configuration; that of a follower may be an old one, unless there is only one.
         let own = facts.configs().at(advance.peer, event.id()).filter(|_| leads);
         let Some(config) = own.or_else(|| facts.configs().only(trace, advance.peer)) else {
@@ -95,7 +97,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         // Usually a majority comes earlier in the trace. That saves a causal query for each copy that comes later.
         let earlier = facts.logs().copies(&entry).filter(|copy| disks.has_earlier(event.id(), copy));
         let minority = facts.configs().get(config).sets().iter().map(|set| set.len() / 2).max().unwrap_or(0);
-        if reaches_quorum(earlier, minority, |peers| quorums.judge(config, term, event, peers) == Quorum::Seen) {
+        if reaches_quorum(earlier, minority, |peers| quorums.evaluate(config, term, event, peers) == Quorum::Seen) {
             continue;
         }
         let copies = copies(facts, &advance, &entry);
@@ -103,12 +105,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let mut having: Vec<_> = copies.iter().chain([&entry]).filter(is_durable).map(|copy| copy.peer).collect();
         having.sort();
         having.dedup();
-        match quorums.judge(config, term, event, &having) {
+        match quorums.evaluate(config, term, event, &having) {
             Quorum::Missing(minority) => {
-                let mut finding = tell(facts, &advance, &entry, (&copies, &disks), &format!("{minority} have"));
+                let mut finding = report(facts, &advance, &entry, (&copies, &disks), &format!("{minority} have"));
                 if !having.contains(&advance.peer) && saves_at_once(facts, event.id()) {
                     having.push(advance.peer);
-                    if !matches!(quorums.judge(config, term, event, &having), Quorum::Missing(_)) {
+                    if !matches!(quorums.evaluate(config, term, event, &having), Quorum::Missing(_)) {
                         finding.downgrade();
                     }
                 }
@@ -118,7 +120,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 && !facts.configs().get(config).is_alone(advance.peer)
                 && exchanges.is_unacknowledged(&entry, event.id()) =>
             {
-                outcome.findings.push(tell(
+                outcome.findings.push(report(
                     facts,
                     &advance,
                     &entry,
@@ -147,8 +149,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// Whether the peers of the first few `copies` are a quorum. That takes more than a `minority`, and two peers: a sole copy
-/// needs the check for acknowledgments.
+/// Whether the peers of the first few `copies` are a quorum. That takes more than a `minority`, and two peers: a sole
+/// copy needs the check for acknowledgments.
 fn reaches_quorum(
     copies: impl Iterator<Item = Entry>,
     minority: usize,
@@ -161,7 +163,7 @@ fn reaches_quorum(
     })
 }
 
-/// The entry in all logs into which it may have come before it was committed.
+/// The copies of the entry that may have been appended before the commit.
 fn copies(facts: &Facts<'_>, advance: &Advance, entry: &Entry) -> Vec<Entry> {
     let all: Vec<_> = facts.logs().copies(entry).collect();
     let is_restored = |copy: &Entry| facts.trace().event(copy.event).restored();
@@ -194,10 +196,10 @@ fn saves_at_once(facts: &Facts<'_>, commit: EventId) -> bool {
     }
 }
 
-/// How many of the entry's copies are told.
+/// The maximum number of copies shown as witnesses.
 const MOST_COPIES: usize = 6;
 
-fn tell(
+fn report(
     facts: &Facts<'_>,
     advance: &Advance,
     entry: &Entry,
@@ -298,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn the_configuration_in_force_says_who_counts() {
+    fn the_current_configuration_decides_which_peers_count() {
         let config = |voters: &str| format!(r#"{{"ts":5,"peer":0,"term":1,"kind":"config","voters":[0,1],{voters}}}"#);
         commits(1, &config(r#""learners":[2,3,4]"#), "clean commit-without-quorum");
         commits(

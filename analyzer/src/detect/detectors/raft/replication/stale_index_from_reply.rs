@@ -1,8 +1,9 @@
-//! A leader takes from an answer an index that the answer does not confirm.
+//! The `stale-index-from-reply` detector: reports a Raft leader that sets a follower's `matchIndex` higher than the
+//! follower has acknowledged, or decreases it.
 //!
-//! An answer confirms what its request spoke of: all up to `prev_index` + `count`, or up to the end of a snapshot.
-//! Whoever puts in its place what the log holds by now, or lets an older answer overwrite a newer one, goes by an index
-//! that is not the follower's.
+//! A reply acknowledges only what its request covered: the entries up to `prev_index` + `count`, or up to the end of a
+//! snapshot. The usual bugs are to use the current length of the leader's log, or to let a late reply overwrite a newer
+//! one.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind, MsgRecv, Progress, RpcReply, RpcReturn, RpcSend};
@@ -50,9 +51,9 @@ struct Account {
     since: EventId,
     term: Option<Term>,
     matched: Option<Mark>,
-    /// The farthest that an answer has confirmed.
+    /// The highest index that a reply has acknowledged.
     confirmed: Option<Mark>,
-    /// Whether an answer came that does not say what it confirms.
+    /// Whether a reply arrived whose acknowledged index is not recorded.
     is_open: bool,
 }
 
@@ -79,8 +80,8 @@ impl Accounts {
         }
     }
 
-    /// The account of a leader with a follower at `event`: an empty one in each new term. A follower that restarted, or
-    /// joined anew, is counted from the beginning, and has what it had confirmed.
+    /// What a leader knows of a follower at `event`. It starts empty in each term. After a restart or a change of
+    /// configuration, `matchIndex` starts over, but earlier acknowledgments still count.
     fn of(&mut self, event: Event<'_>, term: Option<Term>, leader: PeerId, follower: PeerId) -> &mut Account {
         let renewed = [leader, follower].iter().filter_map(|peer| self.renewed.get(peer)).max();
         let account = self.by_pair.entry((leader, event.incarnation(), follower)).or_default();
@@ -110,8 +111,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 let Some(follower) = body.of.and_then(|id| trace.peer_of(event, id)).filter(|of| *of != leader) else {
                     continue;
                 };
-                if let Some(found) = accounts.of(event, term, leader, follower).judge(facts, event, body, &mut unsure) {
-                    outcome.findings.push(tell(facts, [leader, follower], found));
+                if let Some(found) =
+                    accounts.of(event, term, leader, follower).evaluate(facts, event, body, &mut unsure)
+                {
+                    outcome.findings.push(report(facts, [leader, follower], found));
                 }
             }
             Body::RpcReturn(body) => {
@@ -152,7 +155,7 @@ impl Account {
         }
     }
 
-    fn judge(
+    fn evaluate(
         &mut self,
         facts: &Facts<'_>,
         event: Event<'_>,
@@ -188,7 +191,8 @@ fn is_followed(facts: &Facts<'_>, peer: PeerId, term: Option<Term>) -> bool {
     has_answers && facts.accounts().since(peer).is_some_and(|since| Some(since) <= term)
 }
 
-/// What the answer to a request confirms, if it does: of whom, and up to where, as far as it says so.
+/// The follower that a successful reply comes from and the index that it acknowledges, as far as they are recorded.
+/// Returns `None` if the reply acknowledges nothing.
 fn by_rpc(facts: &Facts<'_>, event: Event<'_>, body: RpcReturn<'_>) -> Option<(Option<PeerId>, Option<u64>)> {
     let trace = facts.trace();
     let Some(rpc) = body.rpc.and_then(|id| trace.tables().rpcs.get((), id)) else { return Some((None, None)) };
@@ -199,15 +203,16 @@ fn by_rpc(facts: &Facts<'_>, event: Event<'_>, body: RpcReturn<'_>) -> Option<(O
     // Any reply to a duplicated request may be the one that arrived.
     let refuses =
         |reply: &EventId| trace.event(*reply).typed::<RpcReply<'_>>().is_some_and(|body| body.success == Some(false));
-    let said = body.success.or_else(|| (!rpc.replies.is_empty() && rpc.replies.iter().all(refuses)).then_some(false));
-    let is_answered = said != Some(false) && body.granted.is_none();
+    let recorded =
+        body.success.or_else(|| (!rpc.replies.is_empty() && rpc.replies.iter().all(refuses)).then_some(false));
+    let is_answered = recorded != Some(false) && body.granted.is_none();
     // An answer of an earlier term confirms nothing in this one.
     let asked = rpc.send.and_then(|send| trace.event(send).term());
     let is_old = asked.zip(event.term()).is_some_and(|(asked, now)| asked < now) && !outlives_its_term(rpc.method);
     (is_answered && !is_old).then(|| (rpc.callee, body.index.map(|index| index.0).or_else(|| sent(facts, &rpc))))
 }
 
-/// Up to which index a request speaks.
+/// The last index that a request covers.
 fn sent(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Option<u64> {
     let body: RpcSend<'_> = facts.trace().event(rpc.send.filter(|_| !rpc.ambiguous)?).typed()?;
     match (body.prev_index, body.count) {
@@ -229,7 +234,7 @@ fn by_message(event: Event<'_>, body: MsgRecv<'_>) -> Option<(Option<PeerId>, Op
         .then_some((follower, body.index.map(|index| index.0)))
 }
 
-fn tell(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> Finding {
+fn report(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let Found { matched, known, falls } = found;
@@ -331,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_does_not_say_what_it_confirms() {
+    fn a_reply_that_does_not_record_what_it_acknowledges() {
         check(
             r#"
             {"ts":1,"peer":0,"term":2,"kind":"rpc.send","rpc":1,"method":"AppendEntries","to":1}

@@ -1,8 +1,8 @@
-//! A peer leaves out an entry when it applies its log.
+//! The `apply-gap` detector: reports a Raft peer that skips an entry when it applies its log.
 //!
-//! Many systems hand only commands to the state machine, and neither the empty entry of a new leader nor a change of
-//! membership. So an entry counts as left out only if another peer, or an earlier incarnation, has applied it. If others have
-//! passed over it as well, it is taken for none; if nobody else came as far, that is unknown.
+//! Many systems pass only commands to the state machine, and skip no-op entries and membership changes. An entry
+//! therefore counts as skipped only if another peer, or an earlier incarnation, applied it. If other peers skipped it
+//! too, it is assumed not to be a command. If no other peer got that far, the result is a coverage gap.
 
 use std::collections::BTreeMap;
 
@@ -44,7 +44,7 @@ Apply entries in one place: while commitIndex > lastApplied, increment lastAppli
     run,
 };
 
-/// An apply that does not follow the one before.
+/// An apply whose index does not directly follow the previous one.
 struct Jump {
     peer: PeerId,
     from: Mark,
@@ -78,7 +78,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             }
         }
     }
-    let findings = found.values().map(|(jump, missing, count)| tell(facts, jump, *missing, *count)).collect();
+    let findings = found.values().map(|(jump, missing, count)| report(facts, jump, *missing, *count)).collect();
     let mut outcome = Outcome::new(findings, protocol::gaps(facts, &[Kind::Apply]));
     outcome.gaps.extend(protocol::unordered(facts, unordered, protocol::INDEXES));
     let gap = gaps::of_peers(facts, unsure, |one| {
@@ -127,7 +127,7 @@ fn first_applied(facts: &Facts<'_>, clusters: &[u32]) -> FxHashMap<u32, Applied>
     applied
 }
 
-/// By cluster and the entry behind which somebody went on: the peer, if it is the only one.
+/// For each cluster and index after which entries were skipped: the peer that skipped them, or `None` if several did.
 fn passed_over(clusters: &[u32], jumps: &[Jump]) -> FxHashMap<(u32, u64), Option<PeerId>> {
     let mut passed = FxHashMap::default();
     for jump in jumps {
@@ -148,14 +148,15 @@ fn has_another(facts: &Facts<'_>, jump: &Jump, applied: Mark) -> bool {
     })
 }
 
-/// Whether it is known that no snapshot brought the entry: this peer writes them down, or the peer had the entry itself.
+/// Whether the entry certainly did not come with a snapshot: the peer records its snapshots, or had the entry in its
+/// log.
 fn has_no_snapshot(facts: &Facts<'_>, jump: &Jump, missing: u64) -> bool {
     let log = facts.logs().at(jump.peer, jump.to.event);
     facts.coverage().peer(jump.peer).writes(Kind::Snapshot)
         || log.is_some_and(|log| matches!(log.slot(missing), Slot::Entry(_)))
 }
 
-fn tell(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Finding {
+fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let peer = words.peer(jump.peer);
@@ -302,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_else_came_to_may_be_no_command() {
+    fn an_entry_that_no_other_peer_reached_may_not_be_a_command() {
         apply(&[1, 3], &[1], "", "gap apply-gap: peer 0 skips entries that may or may not be commands (0)");
     }
 }

@@ -1,7 +1,8 @@
-//! A leader answers a client although another leads a later term by then.
+//! The `deposed-leader-serves` detector: reports a Raft leader that responds to a client although another peer already
+//! led a later term when the client's call began.
 //!
-//! That it does not know yet that it is deposed is no mistake; to answer all the same is one. Real time between the new
-//! leader and the client's call is, as for all client operations, that of one clock, or an order by messages.
+//! A leader may not yet know that it is deposed; the bug is to respond without checking. The new leader's election must
+//! provably precede the call, either by timestamps on one clock or by a chain of messages.
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind, OpCall};
@@ -38,13 +39,13 @@ that expires before another leader can be elected. Respond to a write only after
     judges_by: &[Kind::Role, Kind::OpCall, Kind::OpReturn],
     thresholds: &[],
     idle: |facts| {
-        let mut served = facts.trace().events_saying(&[Kind::OpReturn], "server");
+        let mut served = facts.trace().events_with_field(&[Kind::OpReturn], "server");
         served.next().is_none().then_some("no operation records its server")
     },
     run,
 };
 
-/// Who leads when, and who claimed later terms.
+/// An index of when each peer was leader, and of when higher terms were first claimed.
 struct Terms<'f> {
     clusters: Vec<u32>,
     /// By peer: its times as leader, in their order.
@@ -83,7 +84,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 if !facts.coverage().peer(server).writes(Kind::Role) {
                     roleless.push(server);
                 }
-                match terms.judge(facts, server, call, event.id()) {
+                match terms.evaluate(facts, server, call, event.id()) {
                     Served::Well => {}
                     Served::Unknown => unordered.push(server),
                     Served::Late(mut finding) => {
@@ -119,14 +120,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// Whether a client asks for the same once more.
+/// Whether two calls request the same operation, as a retry does.
 fn is_same_call(trace: &Trace, one: EventId, other: EventId) -> bool {
     let said =
         |event| trace.event(event).typed::<OpCall<'_>>().map(|body| format!("{:?}", (body.op, body.key, body.args)));
     said(one) == said(other)
 }
 
-/// What there is to say of an answer.
+/// The result of checking one response.
 enum Served {
     Well,
     /// Another led a later term, and whether that was before the call is unknown.
@@ -151,8 +152,8 @@ impl<'f> Terms<'f> {
         Terms { clusters, leads, rises }
     }
 
-    /// In whose term a peer answers that takes itself for the leader from before the call until after the answer, and the first claim to
-    /// a later one.
+    /// If the server considered itself leader from before the call until after the response, returns that role, its
+    /// term and the first claim to a later term.
     fn rival(&self, server: PeerId, call: EventId, answer: EventId) -> Option<(&Role, Term, &Claim)> {
         let leads = self.leads.get(&server)?;
         let role = leads[..leads.partition_point(|role| role.begin < call)].last()?;
@@ -161,19 +162,25 @@ impl<'f> Terms<'f> {
         Some((role, term, rises.get(rises.partition_point(|claim| claim.term <= term))?))
     }
 
-    fn judge(&self, facts: &Facts<'_>, server: PeerId, call: EventId, answer: EventId) -> Served {
+    fn evaluate(&self, facts: &Facts<'_>, server: PeerId, call: EventId, answer: EventId) -> Served {
         let Some((role, term, newer)) = self.rival(server, call, answer) else { return Served::Well };
         let trace = facts.trace();
         let (from, to) = (trace.event(newer.event), trace.event(call));
         let has_one_clock = from.source() == to.source();
         if has_one_clock && newer.event < call && from.ts() < to.ts() || facts.precedes(newer.event, call) {
-            return Served::Late(tell(facts, server, (role, term), newer, [call, answer]));
+            return Served::Late(report(facts, server, (role, term), newer, [call, answer]));
         }
         if has_one_clock || facts.precedes(call, newer.event) { Served::Well } else { Served::Unknown }
     }
 }
 
-fn tell(facts: &Facts<'_>, server: PeerId, old: (&Role, Term), newer: &Claim, [call, answer]: [EventId; 2]) -> Finding {
+fn report(
+    facts: &Facts<'_>,
+    server: PeerId,
+    old: (&Role, Term),
+    newer: &Claim,
+    [call, answer]: [EventId; 2],
+) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let (role, term) = old;
@@ -186,8 +193,8 @@ fn tell(facts: &Facts<'_>, server: PeerId, old: (&Role, Term), newer: &Claim, [c
     let fix = "confirm leadership with a majority before serving a read (section 8); respond to a write only \
         after applying it (Figure 2, Leaders)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, fix);
-    finding.witness(role.begin, describe::raft::tell(trace, role.begin));
-    finding.witness(newer.event, describe::raft::tell(trace, newer.event));
+    finding.witness(role.begin, describe::raft::change_text(trace, role.begin));
+    finding.witness(newer.event, describe::raft::change_text(trace, newer.event));
     finding.witness(call, format!("a client calls `{what}`"));
     finding.witness(answer, format!("{who} responds to `{what}`"));
     finding.order_witnesses();

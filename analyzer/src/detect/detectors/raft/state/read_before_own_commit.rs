@@ -1,4 +1,7 @@
-//! A new leader serves a read before it knows which of its entries are committed.
+//! The `read-before-own-commit` detector: reports a new Raft leader that serves a read before it has committed an entry
+//! of its own term.
+//!
+//! Until then it does not know which inherited entries are committed, so the read can miss a completed write.
 
 use peerscope_format::vocabulary::{Kind, OpCall, OpReturn};
 use rustc_hash::FxHashMap;
@@ -33,7 +36,9 @@ Append a no-op entry on election, and delay reads until an entry of currentTerm 
     needs: &[Need::Order, Need::Rpcs, Need::Logs, Need::Advances, Need::Roles],
     judges_by: &[Kind::Role, Kind::LogAppend, Kind::Commit, Kind::OpCall, Kind::OpReturn],
     thresholds: &[],
-    idle: |facts| (!facts.trace().can_say(Kind::OpReturn, "server")).then_some("no operation records its server"),
+    idle: |facts| {
+        (!facts.trace().may_have_field(Kind::OpReturn, "server")).then_some("no operation records its server")
+    },
     run,
 };
 

@@ -1,4 +1,7 @@
-//! The rule for a lab's `GetState`: it returns the peer's term, and whether the peer leads that term.
+//! The rule of the `invalid-step` detector for `GetState`, the method by which a Raft lab's tester queries a peer.
+//!
+//! It must return the peer's current term and whether the peer leads that term. A result that contradicts the peer's
+//! recorded state is reported.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +10,7 @@ use rustc_hash::FxHashSet;
 
 use super::context::Context;
 use crate::course::{self, Symptom};
-use crate::describe::raft::tell;
+use crate::describe::raft::change_text;
 use crate::detect::finding::{Class, Finding, Nature, Object};
 
 const FIX: &str = "make GetState return currentTerm and whether the role is leader, read in one critical section; if it reads \
@@ -15,8 +18,8 @@ const FIX: &str = "make GetState return currentTerm and whether the role is lead
 
 /// One finding for each peer whose `GetState` contradicts its state.
 ///
-/// A claim to lead a term that the peer never led is an error. Any other result may come from a copy that lags for a moment, so it
-/// is reported only if it recurs `repeats` times in a test that fails for its leaders.
+/// A claim to lead a term that the peer never led is an error. Any other result may come from a copy that lags for a
+/// moment, so it is reported only if it recurs `repeats` times in a test that fails for its leaders.
 pub(super) fn check(cx: &Context<'_, '_>, repeats: u64) -> Vec<Finding> {
     let (trace, roles) = (cx.facts.trace(), cx.facts.roles());
     let failures = cx.facts.failures().iter();
@@ -36,7 +39,7 @@ pub(super) fn check(cx: &Context<'_, '_>, repeats: u64) -> Vec<Finding> {
         let title =
             format!("GetState of {name} returns ({returned}, {is_leader}), but {name} is a {role_name} in term {term}");
         let mut finding = Finding::new(Class::Happened, Nature::Violation, event.id(), title, FIX);
-        role.into_iter().for_each(|role| finding.witness(role.begin, tell(trace, role.begin)));
+        role.into_iter().for_each(|role| finding.witness(role.begin, change_text(trace, role.begin)));
         finding.witness(event.id(), format!("GetState of {name} returns ({returned}, {is_leader})"));
         (finding.peers, finding.term, finding.acts) = (vec![peer], Some(term), vec![Object::Term(peer, term)]);
         // The latest is shown, because a test fails soon after the result that it rejects.

@@ -1,9 +1,10 @@
-//! Shows a step: its input, the state that it saw, its changes and its output.
+//! Describes one step of a Raft peer for a finding of the `invalid-step` detector. It lists the request, the peer's
+//! state at the time, each change of state and the reply as the finding's witness events.
 
 use peerscope_format::vocabulary::{Kind, LogAppend};
 
 use super::context::Context;
-use crate::describe::raft::tell;
+use crate::describe::raft::change_text;
 use crate::detect::finding::Finding;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::{Arguments, Results};
@@ -33,7 +34,7 @@ pub(super) fn add(cx: &Context<'_, '_>, step: &Step<'_>, finding: &mut Finding) 
     }
     let writes = &step.writes;
     for event in [writes.term, writes.role, writes.vote].into_iter().flatten() {
-        finding.witness(event, tell(trace, event));
+        finding.witness(event, change_text(trace, event));
     }
     for event in [writes.snapshot, writes.truncate, writes.append, writes.commit].into_iter().flatten() {
         if let Some(change) = change(trace.event(event)) {

@@ -1,4 +1,7 @@
-//! From what clients asked and were told to the models of [`crate::linearizability`].
+//! Runs the linearizability check on one object, such as a register or a key.
+//!
+//! It translates the recorded calls and results of clients into operations of a model in [`crate::linearizability`],
+//! runs the search for a valid order, and maps the result back to the recorded operations.
 
 use std::rc::Rc;
 
@@ -13,27 +16,27 @@ use crate::linearizability::{Budget, Call, Model, Verdict, explain};
 /// A value as text, since emitters write 4 and "4" for the same; `None` is null.
 type Content = Option<Rc<str>>;
 
-/// What came out of the search for an order.
-pub(crate) enum Judged {
+/// The result of the search for a valid order.
+pub(crate) enum SearchResult {
     Fits,
     Violated(Violated),
     Unknown,
 }
 
-/// Why there is none. Operations are called by their places in [`Object::operations`].
+/// Explains why no valid order exists. Operations are given as indexes into [`Object::operations`].
 pub(crate) struct Violated {
-    /// The one that fits nowhere.
+    /// The operation that cannot be linearized.
     pub(crate) operation: usize,
-    /// How many of those fit that had returned before it.
+    /// How many of the operations that returned before it can be linearized.
     pub(crate) fitted: usize,
-    /// Those that contradict each other.
+    /// The operations that contradict each other.
     pub(crate) core: Vec<usize>,
-    /// What the object can have been when it returned: `held 4`.
+    /// The states that the object could have had when the operation returned, such as `held 4`.
     pub(crate) states: Vec<String>,
 }
 
-/// Looks for an order of all that clients did to the object.
-pub(crate) fn judge(object: &Object<'_>, time: &RealTime<'_>, budget: &mut Budget) -> Judged {
+/// Searches for a valid order of all operations on the object.
+pub(crate) fn evaluate(object: &Object<'_>, time: &RealTime<'_>, budget: &mut Budget) -> SearchResult {
     match object.sort {
         Sort::Register => search(&Register { initial: None }, object, time, budget, register, |state: &Content| {
             format!("held {}", shown(state.as_deref()))
@@ -77,11 +80,11 @@ fn search<M: Model>(
     budget: &mut Budget,
     read: impl Fn(&Operation<'_>) -> Option<Option<M::Operation>>,
     describe: impl Fn(&M::State) -> String,
-) -> Judged {
+) -> SearchResult {
     let mut places = Vec::new();
     let mut history = Vec::new();
     for (place, operation) in object.operations.iter().enumerate() {
-        let Some(said) = read(operation).flatten() else { continue };
+        let Some(recorded) = read(operation).flatten() else { continue };
         places.push(place);
         let clock = time.clock(time.event(operation.call));
         // One that returned by another clock has happened, but that does not say when.
@@ -89,15 +92,15 @@ fn search<M: Model>(
             .returned
             .map(|returned| if time.clock(time.event(returned)) == clock { time.number(returned) } else { u64::MAX });
         let (called, after) = (time.number(operation.call), time.before(operation.call));
-        history.push(Call { operation: said, clock, called, returned, after });
+        history.push(Call { operation: recorded, clock, called, returned, after });
     }
     leave_out_silent_clocks(&mut history);
     let violation = match explain(model, &history, budget) {
         Ok(violation) => violation,
-        Err(Verdict::Linearizable(_)) => return Judged::Fits,
-        Err(_) => return Judged::Unknown,
+        Err(Verdict::Linearizable(_)) => return SearchResult::Fits,
+        Err(_) => return SearchResult::Unknown,
     };
-    Judged::Violated(Violated {
+    SearchResult::Violated(Violated {
         operation: places[violation.operation],
         fitted: violation.prefix.iter().filter(|place| history[**place].returned.is_some()).count(),
         core: violation.core.iter().map(|place| places[*place]).collect(),
@@ -105,7 +108,7 @@ fn search<M: Model>(
     })
 }
 
-/// Counts anew the clocks by which anybody asked: a search that knows one clock is faster and says more.
+/// Renumbers the clocks, leaving out those without a call. With a single clock, the search is faster and explains more.
 fn leave_out_silent_clocks<O>(history: &mut [Call<O>]) {
     let mut clocks: Vec<usize> = history.iter().map(|call| call.clock).collect();
     clocks.sort();
@@ -234,7 +237,7 @@ fn change(name: &str, key: usize, value: ValueRef<'_>) -> Option<KeyValueOperati
     }
 }
 
-/// Its result has a value for each step, or for each that reads.
+/// Parses a transaction. Its result has one value per step, or one per step that reads.
 fn transaction(
     steps: ValueRef<'_>,
     result: Option<ValueRef<'_>>,
