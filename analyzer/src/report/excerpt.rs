@@ -35,7 +35,8 @@ impl Excerpts {
 pub(super) fn place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
     let (file, line) = split(src)?;
     let whole = fs::canonicalize(root).ok()?;
-    let below = find(&whole, file)?.strip_prefix(&whole).ok()?.to_owned();
+    let found = find(&whole, file)?;
+    let below = found.strip_prefix(&whole).unwrap_or(&found);
     // As the user calls the folder: some systems have names of their own for what links resolve to.
     (line > 0).then(|| (root.join(below), line))
 }
@@ -51,7 +52,10 @@ fn find(root: &Path, file: &str) -> Option<PathBuf> {
     let mut bases = root.ancestors().filter(|base| *base == root || base.join("Cargo.toml").is_file());
     let path = bases.find_map(|base| fs::canonicalize(base.join(file)).ok())?;
     let meta = fs::metadata(&path).ok()?;
-    (path.starts_with(root) && meta.is_file() && meta.len() <= MAX_FILE).then_some(path)
+    // Go names the files of a sibling package from the tested one, as in `../raft/raft.go`.
+    let module = || root.ancestors().find(|base| base.join("go.mod").is_file());
+    let is_sibling = || path.extension() == Some("go".as_ref()) && module().is_some_and(|it| path.starts_with(it));
+    ((path.starts_with(root) || is_sibling()) && meta.is_file() && meta.len() <= MAX_FILE).then_some(path)
 }
 
 fn read(root: &Path, file: &str) -> Option<String> {
@@ -73,6 +77,22 @@ mod tests {
             assert_eq!(Excerpts::new(Some(root)).line("raft/lib.rs:1").as_deref(), Some("vote();"));
         }
         assert_eq!(Excerpts::new(Some(&member)).line("Cargo.toml:1"), None);
+    }
+
+    #[test]
+    fn go_files_are_quoted_from_the_whole_module() {
+        let outside = tempfile::tempdir().expect("a folder");
+        let module = outside.path().join("src");
+        ["kv", "raft"].iter().for_each(|package| fs::create_dir_all(module.join(package)).expect("a folder"));
+        for file in ["raft/raft.go", "raft/secret", "../other.go"] {
+            fs::write(module.join(file), "vote()").expect("a file");
+        }
+        let line = |src| Excerpts::new(Some(&module.join("kv"))).line(src);
+        assert_eq!(line("../raft/raft.go:1"), None);
+        fs::write(module.join("go.mod"), "module labs").expect("a file");
+        assert_eq!(line("../raft/raft.go:1").as_deref(), Some("vote()"));
+        assert!(place(&module.join("kv"), "../raft/raft.go:1").is_some_and(|(file, _)| file.is_file()));
+        assert_eq!((line("../raft/secret:1"), line("../../other.go:1")), (None, None));
     }
 
     #[test]
