@@ -367,7 +367,24 @@ impl Report {
     /// # Errors
     /// If writing fails.
     pub fn write_story(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
-        text::story(self, out, style)
+        text::story(self, "", out, style)
+    }
+
+    /// As [`Report::write_story`], with the lines of `aside` next to the first finding.
+    #[doc(hidden)]
+    pub fn write_story_with(&self, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
+        text::story(self, aside, out, style)
+    }
+
+    /// The lines of the program that [`Report::write_story_with`] shows before its aside.
+    #[doc(hidden)]
+    pub fn lines_before_aside(&self) -> std::collections::BTreeSet<&str> {
+        let groups = self.groups();
+        let first = groups.chunk_by(|_, next| next.depth > 0).next().unwrap_or_default();
+        let mut bug = first.iter().map(|group| &self.findings[group.shown]).peekable();
+        let proven = bug.peek().copied().filter(|it| !it.fix.starts_with(crate::diagnose::finding::CAUSE_UNKNOWN));
+        let witnesses = proven.into_iter().flat_map(|it| &it.witnesses).filter_map(|it| it.src.as_deref());
+        witnesses.chain(bug.filter_map(FindingNote::src)).filter(|src| !src.contains("_test.go:")).collect()
     }
 
     /// Writes one finding, given by its index in [`Report::findings`], with its witnesses and fix but without its consequences.

@@ -1,5 +1,6 @@
-// The statements of a detailed replay: a step for each, and a table of what guards it and what it computes.
-// docs/design/values.md describes the table.
+// The -values pass, which prepares a program for a detailed replay. It inserts a call of the runtime before each
+// statement, and writes a table of the statements: what guards each, what it computes and what it can change.
+// The inserted calls must not change the order of evaluation. docs/design/values.md describes the design.
 
 package main
 

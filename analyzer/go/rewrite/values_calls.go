@@ -1,4 +1,5 @@
-// The calls of a detailed replay: their arguments, and what uninstrumented code stores through them.
+// Function calls in the -values pass. It records their arguments. Code that is not instrumented reports no writes, so
+// a value whose address is passed to it is recorded again after the call.
 
 package main
 

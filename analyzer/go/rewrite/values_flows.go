@@ -1,4 +1,5 @@
-// The operands of a detailed replay: which values are recorded, and how each expression depends on them.
+// Expressions in the -values pass. It wraps each value worth recording (an operand) in a call of the runtime, and
+// describes how the expression depends on its parts (a flow), so that the analyzer can follow it backwards.
 
 package main
 

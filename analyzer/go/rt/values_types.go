@@ -1,4 +1,5 @@
-// The types in the log of a detailed replay, and the summaries of their values.
+// Types in a detailed replay. Each is described once in a file, with the offsets of its fields. A value is recorded as
+// a summary of fixed size, such as a number, a length or the ends of a string.
 
 package rt
 

@@ -155,7 +155,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let (variables, has_started) = (plan.as_slice(), Some(&has_started));
     let run = Run { seed, variables, echo: args.verbose, has_started, jobs, ..Run::default() };
     let remove_if_empty = |_: &Failure| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
-    let mut detailed = None;
+    let detailed;
     let (outcome, replays, checker) = if launcher.is_simulated() {
         let all = || launcher.execute_and_check(&place, &run).inspect_err(remove_if_empty);
         let mut outcome = if args.verbose { all() } else { progress::told(status_line, all) }?;
@@ -172,6 +172,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         launcher.release();
         let outcome = progress::timed("checking", || launcher.checker().check(&place, end))?;
         let replays = Vec::from_iter(Replay::of_madsim(&launcher, &run, &outcome));
+        detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values);
         (outcome, replays, launcher.finish())
     };
     let applied = Applied::new(&rules, &outcome.reports);

@@ -1,4 +1,6 @@
-//! `peerscope why`: where a value of a replayed run came from, or why a line did not run.
+//! `peerscope why`: answers one question about the detailed replay of a simulated Go test.
+//!
+//! It reads the files that `peerscope test --simulate` left in a run's `values` folder, and runs nothing.
 
 use std::io::Write;
 use std::ops::Range;

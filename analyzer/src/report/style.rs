@@ -87,6 +87,11 @@ impl<'o> Pen<'o> {
         self.put(Ink::Plain, piece)
     }
 
+    /// Copies lines that another pen has written.
+    pub(crate) fn copy(&mut self, lines: &str) -> io::Result<()> {
+        self.out.write_all(lines.as_bytes())
+    }
+
     pub(crate) fn end(&mut self) -> io::Result<()> {
         self.out.write_all(b"\n")
     }

@@ -36,7 +36,7 @@ pub(super) fn write(report: &Report, out: &mut dyn Write, style: Style, detail: 
     let groups = if detail.all { report.ungrouped() } else { report.groups() };
     verdict(&mut pen, report, &groups)?;
     files(&mut pen, report, &groups, detail.verbose)?;
-    findings(&mut pen, report, &groups, detail.all || detail.verbose)?;
+    findings(&mut pen, report, &groups, detail.all || detail.verbose, "")?;
     if !groups.is_empty() {
         pen.end()?;
     }
@@ -44,19 +44,19 @@ pub(super) fn write(report: &Report, out: &mut dyn Write, style: Style, detail: 
     next_steps(&mut pen, report, &groups)
 }
 
-/// The report without its coverage.
-pub(super) fn story(report: &Report, out: &mut dyn Write, style: Style) -> io::Result<()> {
+/// The report without its coverage. `aside` follows the first bug, or precedes a failure of unknown cause.
+pub(super) fn story(report: &Report, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
     let (mut pen, groups) = (Pen::new(out, style), report.groups());
     verdict(&mut pen, report, &groups)?;
     files(&mut pen, report, &groups, false)?;
-    findings(&mut pen, report, &groups, false)?;
+    findings(&mut pen, report, &groups, false, aside)?;
     pen.end()?;
     next_steps(&mut pen, report, &groups)
 }
 
 /// The findings alone.
 pub(super) fn only_findings(pen: &mut Pen<'_>, report: &Report) -> io::Result<()> {
-    findings(pen, report, &report.groups(), true)
+    findings(pen, report, &report.groups(), true, "")
 }
 
 /// One occurrence without its consequences; nothing if there is none at `place`.
@@ -99,7 +99,8 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
             let is_only_bug = groups[1..].iter().all(|group| group.depth > 0 || is_side_finding(report, groups, group));
             let bug = &groups[..=groups[1..].iter().take_while(|group| group.depth > 0).count()];
             let unknown = if first.fix.starts_with(CAUSE_UNKNOWN) { " (cause unknown)" } else { "" };
-            let label = if is_only_bug && has_proven_error(report, bug) { "root cause" } else { "first" };
+            let is_root = is_only_bug && has_proven_error(report, bug) && unknown.is_empty();
+            let label = if is_root { "root cause" } else { "first" };
             format!("{}; {label}: {}{at}{unknown}", parts.join(", "), first.detector)
         }
         None if report.checked_nothing() => "nothing was checked: no detector can use these events".to_owned(),
@@ -165,7 +166,10 @@ fn files(pen: &mut Pen<'_>, report: &Report, groups: &[Group], verbose: bool) ->
 }
 
 /// Each root cause with its consequences. Unless `in_full`, a bug of severity info is only counted if there are worse ones.
-fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool) -> io::Result<()> {
+fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool, mut aside: &str) -> io::Result<()> {
+    if groups.first().is_some_and(|group| report.findings[group.shown].fix.starts_with(CAUSE_UNKNOWN)) {
+        pen.copy(std::mem::take(&mut aside))?;
+    }
     let has_worse = report.worst() != Some(Severity::Info);
     let (mut hidden, mut is_listing_unrelated, mut leads) = (0, false, true);
     for (number, bug) in groups.chunk_by(|_, next| next.depth > 0).enumerate() {
@@ -193,7 +197,9 @@ fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool)
         finding::proof(pen, report, &bug[0], 4, in_full)?;
         finding::fix(pen, &report.findings[bug[0].shown], 4)?;
         consequences(pen, report, bug, in_full)?;
+        pen.copy(std::mem::take(&mut aside))?;
     }
+    pen.copy(aside)?;
     if hidden > 0 {
         pen.end()?;
         pen.line(Ink::Faint, format_args!("and {} (see `check --verbose`)", count(hidden, "more finding")))?;

@@ -1,16 +1,21 @@
-//! The detailed replay of a simulated Go test: each statement that ran, with the values that it read and wrote.
+//! Explains a failed test by the statements that led to it.
 //!
-//! `peerscope test --simulate` records one after a failure. [`Replay::story`] follows values and branches back from the
-//! failure, or from any line.
+//! After a simulated Go test fails, `peerscope test` runs it again and records each statement with the values that it
+//! read and wrote. [`Replay`] reads that recording. [`Replay::story`] follows values and branches back from the failure,
+//! or from any line, and returns a [`Story`] of a few source lines. A run without such a recording only gets
+//! [`Story::of_loops`]. `docs/design/values.md` describes the design.
 
 mod branches;
 mod files;
 mod links;
 mod log;
 mod loops;
+mod omissions;
 mod origins;
 mod program;
+mod questions;
 mod restores;
+mod rounds;
 mod search;
 mod story;
 #[cfg(test)]
@@ -26,9 +31,9 @@ pub use self::files::collect;
 use self::links::Links;
 use self::log::{Kind, Log, Number, Record};
 use self::program::StatementKind;
-use self::search::{Search, Trail};
 #[doc(hidden)]
-pub use self::story::start_of_failure;
+pub use self::questions::{is_symptom, start_of_failure};
+use self::search::{Search, Trail};
 pub use self::story::{PLACES, Place, Question, Story};
 use crate::model::{EventId, Trace};
 

@@ -129,12 +129,14 @@ impl Results {
             writeln!(out, "{:<4}  {}{notes}", verdict.words().0, Escaped(clip(name, 200)))?;
         }
         let stories = self.stories();
+        let mut detailed = self.detailed.as_ref();
         for report in &stories {
             writeln!(out)?;
-            report.write_story(out, output::style())?;
+            let aside = detailed.take_if(|it| it.is_about(report)).map(Detailed::text).unwrap_or_default();
+            report.write_story_with(&aside, out, output::style())?;
             self.write_next_steps(out, report)?;
         }
-        self.detailed.iter().try_for_each(|detailed| detailed.write(out))?;
+        detailed.iter().try_for_each(|detailed| detailed.write(out))?;
         writeln!(out)?;
         self.write_gaps(out, verbose)?;
         writeln!(out, "{}", self.summary())?;

@@ -1,4 +1,8 @@
-//! "Why did this run?" and "why not?": the branches that decided.
+//! Finds the branches that made a statement run, or kept it from running.
+//!
+//! The rewriter lists each statement's guards: the conditions, cases and loops that it depends on. For a step that ran,
+//! the lead is its nearest guard. For a statement that did not run, it is the innermost guard that ran and went the other
+//! way. If its function never ran, the question moves to the callers, or to the senders on its channel.
 
 use std::ops::Range;
 
@@ -39,6 +43,8 @@ impl Search<'_> {
         let log = self.log;
         let (record, statement) = log.get(step).zip(log.statement(step))?;
         let trail = trail.with_obstacle(false);
+        self.follow_idle_branch(step, trail.plus(SHORT_DETOUR));
+        self.follow_early_exit(step, trail.plus(SHORT_DETOUR));
         // A branch that jumps over the step says less than one that contains it.
         let mut extra = 0;
         for guard in statement.guards.iter().rev().take(4) {
@@ -53,7 +59,10 @@ impl Search<'_> {
             if matches!(kind, StatementKind::Loop | StatementKind::Round) {
                 continue;
             }
-            let cost = extra + if guard.avoided { SHORT_DETOUR } else { 0 };
+            // A switch mostly dispatches on the kind of a request.
+            let cost = extra
+                + if guard.avoided { SHORT_DETOUR } else { 0 }
+                + if kind == StatementKind::Switch { DETOUR } else { 0 };
             self.lead(branch, Ask::Inputs, trail.plus(cost));
             if !guard.avoided {
                 return None;
@@ -74,6 +83,13 @@ impl Search<'_> {
         }
     }
 
+    /// The first step in the body of the case that begins with the step `case`.
+    fn first_in_case(&self, case: Number) -> Option<Number> {
+        let first = self.log.next_in_call(case)?;
+        let taken = self.log.get(case)?.id();
+        self.log.statement(first)?.guards.last().filter(|guard| guard.outcome == taken).map(|_| first)
+    }
+
     /// Asks why no statement changed `target`, which `step` read, within these records.
     pub(super) fn follow_absent_writes(&mut self, step: Number, target: &str, within: Range<Number>, trail: Trail) {
         let (log, Some(reader)) = (self.log, self.log.statement(step)) else { return };
@@ -85,9 +101,11 @@ impl Search<'_> {
         let object =
             self.receiver(step).filter(|_| is_own || is_local).map(|(address, _)| (address, &*reader.receiver));
         let trail = trail.plus(if trail.is_obstacle { SHORT_DETOUR } else { 2 * DETOUR });
+        self.follow_companions(step, target, within.clone(), trail);
         for (id, statement) in log.program.statements() {
             // A definition of a variable makes a new one.
-            let changes = statement.targets.iter().any(|it| it == target) && statement.kind == StatementKind::Simple;
+            let changes = statement.targets.iter().any(|it| it == target)
+                && matches!(statement.kind, StatementKind::Simple | StatementKind::Case);
             if changes && self.missed.insert((id, object.map(|it| it.0))) {
                 self.follow_absent(id, within.clone(), object, trail, 0);
             }
@@ -135,7 +153,13 @@ impl Search<'_> {
             let blocks = |step: &&Number| self.outcome(**step).is_some_and(|it| (it == guard.outcome) == guard.avoided);
             let blocked = Vec::from_iter(steps.iter().filter(blocks));
             if !branch.awaits.is_empty() {
-                if let Some(last) = blocked.first() {
+                let case = blocked.first().and_then(|last| log.next_in_call(**last));
+                // If the statement updates a variable of this loop, the other case may have had to do so too.
+                let other = case.and_then(|case| self.first_in_case(case)).filter(|_| depth == 0 && goal.is_local());
+                if let Some(other) = other {
+                    let note = format!("this case ran, and not the one with {}", line_from(&goal.src, &branch.src));
+                    self.show(other, Ask::Nothing, trail, note);
+                } else if let Some(last) = blocked.first() {
                     let note = obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src);
                     self.show(**last, Ask::Nothing, trail.plus(2 * DETOUR), note);
                 }
@@ -175,9 +199,13 @@ pub(super) fn obstacle_note(guard: Guard, kind: StatementKind, count: usize, goa
         _ => "took another case",
     };
     let times = if count > 1 { format!(" {count} times") } else { String::new() };
-    let goal = match (goal.rsplit_once(':'), branch.rsplit_once(':')) {
+    format!("{outcome}{times}, so {} did not run", line_from(goal, branch))
+}
+
+/// Names the line `src` in a note on the line `from`.
+pub(super) fn line_from(src: &str, from: &str) -> String {
+    match (src.rsplit_once(':'), from.rsplit_once(':')) {
         (Some((file, line)), Some((own, _))) if file == own => format!("line {line}"),
-        _ => goal.into(),
-    };
-    format!("{outcome}{times}, so {goal} did not run")
+        _ => src.into(),
+    }
 }

@@ -1,4 +1,6 @@
-//! The files of a detailed replay, which lie beside its trace.
+//! Loads and gathers the three files of a detailed replay, which lie beside its trace.
+//!
+//! The rewriter writes `values.statements`. The test process writes `values.types` and `values.records`.
 
 use std::fs::{self, File};
 use std::io::{self, Read};

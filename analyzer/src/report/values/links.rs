@@ -1,4 +1,7 @@
-//! Connects steps with the events of the trace, which know what passed between goroutines.
+//! Follows a value from one goroutine to another.
+//!
+//! The log of statements knows only memory. The trace of the same run knows which send belongs to which receive, RPC handler
+//! or `go` statement. Each record holds the count of events at its time, which maps a step to an event and back.
 
 use std::cell::OnceCell;
 
@@ -76,6 +79,11 @@ impl<'r> Links<'r> {
             (0..end).rev().map(EventId).find(|id| trace.event(*id).task() == Some(task))
         });
         std::iter::successors(last, |id| trace.previous_in_line(*id)).take(MAX_EVENTS_BACK).map(|id| trace.event(id))
+    }
+
+    /// The last event of the task of `step` before it.
+    pub(super) fn last_event(&self, step: Number) -> Option<EventId> {
+        self.events_before(step).next().map(Event::id)
     }
 
     /// The name of the peer that a step ran on.

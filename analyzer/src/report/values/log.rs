@@ -1,4 +1,7 @@
-//! The records of a detailed replay, and the indexes for moving through them.
+//! Decodes `values.records`, the log of a detailed replay, and indexes it by statement, task and call.
+//!
+//! A step is one execution of a statement. Its record is followed by one for each value that it read or wrote. The file is
+//! a ring, so the log may begin in the middle of the run. `docs/design/values.md` has the layout of a record.
 
 use std::iter::successors;
 use std::ops::Range;

@@ -1,4 +1,7 @@
-//! "Why again and again?": the loops that kept a test waiting, and the exits that they did not take.
+//! Finds what a failed test was still waiting for in a detailed replay.
+//!
+//! A retry loop becomes a count of rounds and the conditions of the exits that it did not take. A blocked send, receive or
+//! timer becomes a lead too. The last branches of the user's code are the fallback for a failure that nothing else explains.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -6,7 +9,7 @@ use std::ops::Range;
 
 use super::branches::{MAX_STEPS, obstacle_note};
 use super::log::{Number, Record};
-use super::program::StatementKind;
+use super::program::{Flow, FlowKind, StatementKind};
 use super::search::{Ask, DETOUR, Search, Trail};
 use crate::text::duration;
 
@@ -18,6 +21,8 @@ const MIN_BLOCKED_NS: u64 = 1_000_000_000;
 /// How many of the last executions of an exit's condition are compared.
 const MAX_COMPARED: usize = 30;
 const MAX_RECENT: u32 = 24;
+/// The functions of package `time` that take the length of a wait.
+const TIMERS: [&str; 5] = ["Sleep", "After", "NewTimer", "NewTicker", "Reset"];
 
 /// One execution of a loop.
 struct Retry {
@@ -45,11 +50,15 @@ impl Search<'_> {
                 self.show(top, Ask::Nothing, trail.plus(DETOUR), "still waits to send".into());
             }
         }
+        let all = current.clone();
         // A call that began before the log does may have been the tester's too.
         let is_cut_off = |step| log.get(step).is_some_and(|it| (1..log.first()).contains(&it.caller()));
         current.retain(|top| log.stack(*top).any(|step| self.is_tester(step) || is_cut_off(step)));
         let loops = Vec::from_iter(current.iter().flat_map(|top| log.stack(*top)).flat_map(|step| self.retries(step)));
         let longest = loops.iter().map(|it| it.waited_ns).max().unwrap_or(0);
+        if loops.is_empty() {
+            all.into_iter().for_each(|top| self.follow_timer(top, trail.plus(DETOUR).with_obstacle(true)));
+        }
         for retry in loops {
             // The loop that has lasted longest comes first.
             let trail = trail.plus(DETOUR * (longest / retry.waited_ns).ilog2());
@@ -63,6 +72,18 @@ impl Search<'_> {
             for (id, _) in log.program.statements().filter(|(_, it)| it.targets.iter().any(|it| awaits.contains(it))) {
                 self.follow_absent(id, top..moment, None, trail.plus(DETOUR), 0);
             }
+        }
+    }
+
+    /// If the step `top` of the user's code sleeps or waits for a channel, leads to the duration that its call last computed.
+    fn follow_timer(&mut self, top: Number, trail: Trail) {
+        let log = self.log;
+        let waits = log.statement(top).is_some_and(|it| !it.awaits.is_empty() || it.call(&TIMERS).is_some());
+        let is_computed = |call: &Flow| call.parts.get(1).is_some_and(|it| it.kind != FlowKind::Constant);
+        let mut earlier = log.back_in_call(top).take(MAX_COMPARED).filter(|_| waits && !self.is_tester(top));
+        let timer = earlier.find(|step| log.statement(*step).and_then(|it| it.call(&TIMERS)).is_some_and(is_computed));
+        if let Some(timer) = timer {
+            self.show(timer, Ask::Inputs, trail, "its goroutine is still waiting at the failure".into());
         }
     }
 
@@ -132,9 +153,15 @@ impl Search<'_> {
         let Some((record, round)) = self.log.get(retry.last).zip(self.log.statement(retry.last)) else { return };
         let (at_least, time) = (if retry.is_whole { "" } else { "at least " }, duration::format(retry.waited_ns));
         let ask = if round.exits.is_empty() { Ask::Inputs } else { Ask::Nothing };
-        self.show(retry.last, ask, trail, format!("went round {at_least}{} times in {time}", retry.count));
+        let (rounds, known) = (format!("went round {at_least}{} times in {time}", retry.count), self.fresh.len());
         for exit in &round.exits {
             self.follow_exit(*exit, retry.records.clone(), Some(record.frame()), trail.plus(1));
+        }
+        // The tester's loop does not get a place of its own.
+        let is_tester = self.is_tester(retry.last);
+        match self.fresh.get_mut(known).and_then(|exit| exit.note.as_mut()).filter(|_| is_tester) {
+            Some(note) => *note += &format!("; its loop {rounds}"),
+            None => self.show(retry.last, ask, trail, rounds),
         }
     }
 

@@ -1,4 +1,8 @@
-//! "Why this value?": from an expression to the steps that produced its value.
+//! Follows an expression back to the steps that produced its value.
+//!
+//! A `Flow` from the rewriter says how the expression depends on its parts. The writer of a value in memory is the last
+//! write to its address. A path of fields and indexes is carried along, so that copying a struct or a slice does not make
+//! its other parts matter.
 
 use peerscope_format::vocabulary::Kind as EventKind;
 
@@ -91,7 +95,10 @@ impl<'r> Search<'r> {
                     log.get(*earlier).is_some_and(|record| record.id() == start)
                 });
                 // The order of a map's entries is a decision of its own.
-                self.decides |= flow.kind == FlowKind::Member;
+                if flow.kind == FlowKind::Member {
+                    self.decides = true;
+                    self.follow_sort(step, trail.plus(SHORT_DETOUR));
+                }
                 let index = Some(Part::Index(Some(rounds))).filter(|_| flow.kind == FlowKind::Element);
                 let path = if index.is_some() { joined(index, path) } else { Vec::new() };
                 first.inspect(|first| self.follow_first(*first, flow, &path, trail));

@@ -1,4 +1,8 @@
-//! What the rewriter knows of a program: its statements, how their values depend on each other, and its types.
+//! The static side of a detailed replay: the program's statements, the data flow of their expressions, and its types.
+//!
+//! The Go rewriter (`go/rewrite/values.go`) writes the first two as JSON, and the runtime lists the types that it meets.
+//! A target names something that a statement can change: `name@position` is a variable, `Type.field` a field, and
+//! `chan Type` any channel of that type.
 
 use rustc_hash::FxHashMap;
 use serde::Deserialize;
@@ -187,6 +191,16 @@ impl Statement {
     /// The folder of its file.
     pub(super) fn package(&self) -> &str {
         self.src.rsplit_once('/').map_or("", |(folder, _)| folder)
+    }
+
+    /// Whether it changes variables, and no field or channel.
+    pub(super) fn is_local(&self) -> bool {
+        !self.targets.is_empty() && self.targets.iter().all(|target| target.contains('@'))
+    }
+
+    /// Whether `target` is a field of its method's receiver.
+    pub(super) fn owns(&self, target: &str) -> bool {
+        target.rsplit_once('.').is_some_and(|(owner, _)| owner == self.receiver) && !target.contains(' ')
     }
 
     /// Its call of a function with one of these names.

@@ -1,13 +1,25 @@
-//! Values that were saved and restored, or that a restore left out.
+//! Follows values through `Encode` and `Decode`, whose bytes are not recorded.
+//!
+//! A decoded value is matched with an encoded one by its position among the calls of its function. This also finds fields
+//! that a restore left at their initial value, and fields that are restored from another field's position.
 
 use super::log::{Kind, Number, Record};
+use super::omissions::field_name;
 use super::origins::Location;
+use super::program::{Statement, StatementKind};
 use super::search::{Ask, Part, SHORT_DETOUR, Search, Trail};
 
 const ENCODERS: [&str; 2] = ["Encode", "Marshal"];
 const DECODERS: [&str; 2] = ["Decode", "Unmarshal"];
 /// How far the calls and steps around an encoder or decoder are searched.
 const MAX_STEPS: usize = 200;
+
+/// The statements of a function that encode a value, each with the field or variable that it encodes.
+fn saved<'r>(function: &[(u32, &'r Statement)]) -> Vec<(u32, &'r str)> {
+    let calls = function.iter().flat_map(|(id, statement)| statement.calls.iter().map(|call| (*id, call)));
+    let encoders = calls.filter(|(_, call)| ENCODERS.contains(&&*call.name));
+    encoders.filter_map(|(id, call)| Some((id, field_name(&call.parts.last()?.target)))).collect()
+}
 
 impl<'r> Search<'r> {
     /// How many steps of the same call, up to `step`, call one of `names`.
@@ -39,6 +51,52 @@ impl<'r> Search<'r> {
             self.lead(encoder, Ask::Flow(value, path.to_vec()), trail);
         }
         true
+    }
+
+    /// Leads to the last step before `moment` that saved a field in the position from which another one was restored.
+    pub(super) fn follow_swapped_fields(&mut self, moment: Number, trail: Trail) {
+        let log = self.log;
+        let statements = Vec::from_iter(log.program.statements());
+        let functions = statements.chunk_by(|_, (_, next)| next.kind != StatementKind::Enter);
+        let last = |id| log.steps_of_statement(id, 0..moment).last().copied();
+        let (saves, restores): (Vec<_>, Vec<_>) = functions.map(|all| (saved(all), self.restored(all, moment))).unzip();
+        for saved in saves.iter().filter(|saved| !saved.is_empty()) {
+            let is_saved = |field: &str| saved.iter().any(|(_, it)| *it == field);
+            // Both are of one format if all that is restored was saved.
+            let is_same = |all: &&Vec<Vec<&str>>| {
+                all.len() == saved.len() && all.iter().all(|fields| fields.iter().any(|it| is_saved(it)))
+            };
+            for ((id, field), restored) in restores.iter().filter(is_same).flat_map(|all| saved.iter().zip(all)) {
+                let other = restored.iter().find(|other| *other != field && is_saved(other));
+                if let Some((step, other)) = last(*id).zip(other) {
+                    let note = format!("saves `{field}` in the position from which `{other}` is restored");
+                    self.show(step, Ask::Nothing, trail, note);
+                }
+            }
+        }
+    }
+
+    /// For each value that a function decodes, the fields that get it. Empty unless that happened before `moment`.
+    fn restored(&self, function: &[(u32, &'r Statement)], moment: Number) -> Vec<Vec<&'r str>> {
+        let log = self.log;
+        let ran =
+            || function.iter().filter_map(|(id, it)| Some((*log.steps_of_statement(*id, 0..moment).last()?, *it)));
+        let decoders = ran().filter(|(_, it)| it.call(&DECODERS).is_some());
+        let is_decoded = |it: &Record| {
+            let flow = log.program.operand(it.id()).and_then(|it| it.flow.as_ref());
+            it.is(Kind::Write) && flow.is_some_and(|it| DECODERS.contains(&&*it.name))
+        };
+        let mut decoded =
+            Vec::from_iter(decoders.flat_map(|(step, _)| log.values(step).map(|(_, it)| it).filter(is_decoded)));
+        decoded.sort_by_key(|it| it.id());
+        let fields = |decoded: Record| {
+            let is_copy = |it: Record| it.is(Kind::Read) && it.address() == decoded.address();
+            let copies =
+                ran().filter(|(step, it)| it.targets.len() == 1 && log.values(*step).any(|(_, it)| is_copy(it)));
+            let direct = log.program.operand(decoded.id()).map(|it| &*it.text).filter(|it| it.contains('.'));
+            copies.map(|(_, it)| &*it.targets[0]).chain(direct).map(field_name).collect()
+        };
+        decoded.into_iter().map(fields).collect()
     }
 
     /// If the object that `place` is in was restored after `write`, shows the last field that was.

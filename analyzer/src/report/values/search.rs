@@ -1,7 +1,8 @@
-//! The search for the steps that explain a failure, nearest first.
+//! Picks the few steps that best explain a failure, out of the many that it depends on.
 //!
-//! Each lead has a cost: the length of the chain that led to it. Copies and the tester's code are cheap to pass, so that
-//! the few places of a story go to statements that decide something.
+//! This is a shortest-path search. A lead is a question about one step, such as where a value came from. Answering it adds
+//! further leads, each costlier than the last. Copies and the tester's code are cheap to pass and are not shown, so the
+//! places of a story go to statements that decide something.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -10,6 +11,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::links::Links;
 use super::log::{Log, Number};
+use super::omissions::Deviant;
 use super::program::{Flow, Statement, StatementKind};
 
 /// What it costs to pass a step.
@@ -116,14 +118,16 @@ pub(super) struct Search<'r> {
     pub(super) notes: Vec<String>,
     /// The statements whose absence has been looked into, with the object that they would have run on.
     pub(super) missed: FxHashSet<(u32, Option<u64>)>,
+    /// By field, the statements that change what usually changes with it, and leave it alone.
+    pub(super) deviants: FxHashMap<String, Vec<Deviant<'r>>>,
     /// Whether a value was last written before the log begins.
     pub(super) is_cut_off: bool,
 }
 
 impl<'r> Search<'r> {
     pub(super) fn new(log: &'r Log, links: Links<'r>, is_tester: &'r dyn Fn(&str) -> bool) -> Search<'r> {
-        let (fresh, notes, missed) = Default::default();
-        Search { log, links, is_tester, fresh, decides: false, notes, missed, is_cut_off: false }
+        let (fresh, notes, missed, deviants) = Default::default();
+        Search { log, links, is_tester, fresh, decides: false, notes, missed, deviants, is_cut_off: false }
     }
 
     pub(super) fn is_tester(&self, step: Number) -> bool {
@@ -203,16 +207,22 @@ impl<'r> Search<'r> {
         found
     }
 
+    /// Whether `flow` is a parameter of the plain function that `step` is in.
+    fn returns_argument(&self, step: Number, flow: &Flow) -> bool {
+        let entry = self.log.get(step).and_then(|record| self.log.statement(record.frame()));
+        entry.is_some_and(|entry| entry.receiver.is_empty() && entry.targets.contains(&flow.target))
+    }
+
     fn examine(&mut self, step: Number, ask: Ask<'r>, trail: Trail) {
         match ask {
             Ask::Flow(flow, path) => {
-                // Of several returns, it matters which one was taken.
-                let is_choice =
-                    |it: &Statement| it.kind == StatementKind::Return && it.guards.iter().any(|it| !it.avoided);
-                self.decides |= self.log.statement(step).is_some_and(is_choice);
+                // Of several returns, it matters which one was taken, except in a helper such as `min`.
+                let returned = self.log.statement(step).filter(|it| it.kind == StatementKind::Return);
+                let is_helper = returned.is_some() && self.returns_argument(step, flow);
+                self.decides |= !is_helper && returned.is_some_and(|it| it.guards.iter().any(|it| !it.avoided));
                 self.follow(step, flow, &path, trail);
-                if !self.decides && self.log.statement(step).is_some_and(|it| it.kind == StatementKind::Return) {
-                    self.follow_branches(step, trail.plus(DETOUR));
+                if !self.decides && returned.is_some() {
+                    self.follow_branches(step, trail.plus(if is_helper { 4 * DETOUR } else { DETOUR }));
                 }
             }
             Ask::Write(write, path) => self.follow_write(write, &path, trail),

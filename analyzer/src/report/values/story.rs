@@ -1,17 +1,19 @@
-//! Questions about a detailed replay, and the stories that answer them.
+//! A story: the few statements that answer a [`Question`] about a run, each with its source line and values.
+//!
+//! `questions` picks where the search starts and `search` finds the statements. This file orders and prints them.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::Path;
 
 use peerscope_format::vocabulary::Kind;
 use serde::Serialize;
 
-use super::links::{self, Links};
+use super::links::Links;
 use super::log::Number;
-use super::search::{Ask, DETOUR, Found, Search, Trail};
+use super::search::{Found, Search};
 use super::{Replay, StepId, Value};
 use crate::course;
-use crate::detect::finding::{Class, Severity};
 use crate::facts::Facts;
 use crate::model::EventId;
 use crate::report::escape::{Escaped, clip};
@@ -25,8 +27,8 @@ pub const PLACES: usize = 12;
 const MAX_VALUES: usize = 6;
 const MAX_LOG_LINES: usize = 3;
 const MAX_INDENT: usize = 6;
-/// The cost of places that nothing connects with the failure.
-const LAST_RESORT: u32 = 100 * DETOUR;
+/// A report keeps this many new places of its story, however many its finding shows.
+const MIN_NEW_PLACES: usize = 4;
 
 /// What a story starts from.
 #[derive(Clone, Debug)]
@@ -60,6 +62,12 @@ pub struct Place {
     pub values: Vec<Value>,
     /// What else is known, such as how often a condition was false.
     pub notes: Vec<String>,
+    /// Its position by nearness to the question, from 0. A place ranks after the one that it explains.
+    #[serde(skip)]
+    pub(crate) rank: usize,
+    /// The last event of its task before it.
+    #[serde(skip)]
+    pub(crate) event: Option<EventId>,
 }
 
 /// The statements that led to something. It states facts, and claims no cause.
@@ -74,22 +82,6 @@ pub struct Story {
     pub continues: bool,
     /// Whether a value was last written before the recorded part of the run.
     pub incomplete: bool,
-}
-
-/// The event from which the story of a failure starts, and whether it is a symptom and not a broken rule.
-pub fn start_of_failure(facts: &Facts<'_>, report: &Report) -> Option<(EventId, bool)> {
-    let root = report.groups().first().map(|group| &report.findings[group.shown])?;
-    let is_symptom = root.severity != Severity::Error
-        || ["test-failed", "task-panicked"].contains(&root.detector)
-        || root.class != Class::Happened;
-    let witness = root.witnesses.iter().find(|it| it.is_responsible).or(root.witnesses.last());
-    let trace = facts.trace();
-    let panic = facts.panics().first().map(|it| it.said.unwrap_or(it.end));
-    let failure = facts.failures().first().map(|it| it.event).into_iter().chain(panic).min();
-    match is_symptom {
-        true => Some((failure.unwrap_or(EventId((trace.len() as u32).checked_sub(1)?)), true)),
-        false => Some((EventId(witness?.event), false)),
-    }
 }
 
 impl Replay {
@@ -123,6 +115,8 @@ impl Replay {
                 peer: links.peer(*step),
                 values,
                 notes: notes.clone(),
+                rank: index,
+                event: links.last_event(*step),
             }
         };
         let places = in_tree_order(&found).into_iter().filter(|(index, _)| places.contains(index)).map(place).collect();
@@ -148,95 +142,6 @@ impl Replay {
             packages.filter(|all| !all[0].1.package().is_empty() && all.iter().all(|it| it.1.src != first.src));
         others.filter(|all| all.iter().any(|it| has_run(it.0))).map(|all| (all[0].0, all[all.len() - 1].0)).collect()
     }
-
-    /// Adds the first leads, and returns the record that the question is about.
-    fn ask(
-        &self,
-        search: &mut Search<'_>,
-        (facts, report): (&Facts<'_>, &Report),
-        question: &Question,
-    ) -> Result<Number, String> {
-        let (log, trace, trail) = (search.log, facts.trace(), Trail::default());
-        let start = |search: &mut Search<'_>, step| {
-            // What an assertion prints matters less than what it tested.
-            let is_message = log.statement(step).is_some_and(|it| search.is_tester(step) && !it.guards.is_empty());
-            search.lead(step, Ask::Inputs, trail.plus(if is_message { 3 * DETOUR } else { 0 }));
-            search.lead(step, Ask::Guards, trail);
-            step + 1
-        };
-        let named = |step, name: &str| {
-            let is_named = |id| log.program.operand(id).is_some_and(|it| it.text == name);
-            log.values(step).filter(|(_, record)| is_named(record.id())).last()
-        };
-        let (step, name) = match question {
-            Question::Failure => {
-                let (event, is_symptom) =
-                    start_of_failure(facts, report).ok_or("the run has no failure; ask about a line")?;
-                let (event, moment) = (trace.event(event), log.after_events(event.0 + 1));
-                let asserted = event.src().filter(|_| event.kind() == Some(Kind::TestEnd));
-                // A run that was stopped ends at an event like any other.
-                let is_telling = !is_symptom || !facts.panics().is_empty() || event.kind() == Some(Kind::TestEnd);
-                let step = asserted.and_then(|src| self.last_step_at(src, moment));
-                let step = step.or_else(|| links::cause_of(log, event).filter(|_| is_telling));
-                let moment =
-                    step.map_or(moment, |step| start(search, step).max(if asserted.is_some() { 0 } else { moment }));
-                // What else was going on has little bearing on a wrong value, and none on a panic.
-                if step.is_none_or(|step| search.is_tester(step)) {
-                    let has_waited = step.is_none_or(|step| !is_symptom || search.has_waited(step));
-                    search.follow_unfinished(moment, trail.plus(if has_waited { 0 } else { 6 * DETOUR }));
-                }
-                search.follow_recent(moment, trail.plus(LAST_RESORT));
-                return Ok(moment);
-            }
-            Question::Event(id) => {
-                let event = Some(*id).filter(|id| (id.0 as usize) < trace.len()).map(|id| trace.event(id));
-                let step = event.and_then(|event| links::cause_of(log, event));
-                return step
-                    .map(|step| start(search, step))
-                    .ok_or(format!("no recorded statement belongs to event {}", id.0));
-            }
-            Question::Line(src, name) => match (self.last_step_at(src, log.end()), name) {
-                (Some(step), None) => return Ok(start(search, step)),
-                (Some(step), Some(name)) => {
-                    let mut line = log
-                        .back_in_call(step)
-                        .take_while(|it| log.statement(*it).is_some_and(|it| is_at(&it.src, src)));
-                    (line.find(|step| named(*step, name).is_some()), name)
-                }
-                (None, _) => {
-                    let mut statements = log.program.statements();
-                    let (id, _) = statements
-                        .find(|(_, it)| is_at(&it.src, src))
-                        .ok_or(format!("no statement begins at {src}"))?;
-                    search.follow_absent(id, 0..log.end(), None, trail, 0);
-                    return Ok(log.end());
-                }
-            },
-            Question::Variable(name) => {
-                let is_use = |step: &Number| log.statement(*step).is_some() && named(*step, name).is_some();
-                ((log.first()..log.end()).rev().find(is_use), name)
-            }
-        };
-        let value = step.and_then(|step| named(step, name));
-        let (number, record) =
-            value.ok_or(format!("no value of `{name}` was recorded there; spell it as the source does"))?;
-        search.show(record.step(), Ask::Nothing, trail, format!("`{name}` is used here"));
-        match record.is_write() {
-            true => search.lead(record.step(), Ask::Write(number, Vec::new()), trail),
-            false => _ = search.follow_record(number, record, &[], trail.plus(1)),
-        }
-        Ok(number)
-    }
-
-    fn last_step_at(&self, src: &str, moment: Number) -> Option<Number> {
-        let statements = self.log.program.statements().filter(|(_, statement)| is_at(&statement.src, src));
-        statements.filter_map(|(id, _)| self.log.steps_of_statement(id, 0..moment).last().copied()).max()
-    }
-}
-
-/// Whether `src` is `asked`, which may leave out folders.
-fn is_at(src: &str, asked: &str) -> bool {
-    src.strip_suffix(asked).is_some_and(|folders| folders.is_empty() || folders.ends_with('/'))
 }
 
 /// The indexes and depths of the places, each before those that explain it.
@@ -259,6 +164,19 @@ impl Place {
 }
 
 impl Story {
+    /// Drops the farthest places, so that the rest and the lines `shown` before it make [`PLACES`] distinct lines.
+    /// Returns whether it dropped any.
+    #[doc(hidden)]
+    pub fn shorten(&mut self, shown: &BTreeSet<&str>) -> bool {
+        let is_new = |place: &&Place| !shown.contains(&*place.src) && !place.src.contains("_test.go:");
+        let ranks = BTreeSet::from_iter(self.places.iter().filter(is_new).map(|place| place.rank));
+        let Some(end) = ranks.into_iter().nth(PLACES.saturating_sub(shown.len()).max(MIN_NEW_PLACES)) else {
+            return false;
+        };
+        self.places.retain(|place| place.rank < end);
+        true
+    }
+
     /// Writes the places and the log messages for a terminal.
     pub fn write_text(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
         let mut pen = Pen::new(out, style);

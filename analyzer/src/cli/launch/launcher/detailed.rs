@@ -1,4 +1,7 @@
-//! Repeats a simulated Go test with all statements and values recorded, and finds the story of its failure.
+//! The story that `peerscope test` prints for a failed test.
+//!
+//! A simulated Go test is built again with every statement recorded, and run with the same seed. The replay counts only
+//! if its events equal those of the first run. A Rust test is not run again: its story is the loops in its events.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -8,8 +11,8 @@ use std::{fs, slice};
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::{EventId, Trace};
 use peerscope_analyzer::read;
-use peerscope_analyzer::report::escape::{Escaped, quoted};
-use peerscope_analyzer::report::{self, Report};
+use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
+use peerscope_analyzer::report::{self, FindingNote, Report};
 use peerscope_analyzer::values::{self, PLACES, Question, Replay, Story};
 use peerscope_analyzer::vocabulary::Kind;
 
@@ -49,26 +52,58 @@ struct Extent {
     ends_at_hang: bool,
 }
 
-/// A detailed replay, or why there is none.
+/// The story of a test, or why there is none.
 pub(crate) struct Detailed {
     test: String,
-    directory: PathBuf,
+    /// Where its detailed replay is. A story from events alone has none.
+    directory: Option<PathBuf>,
     story: Result<Story, String>,
+    /// The title of the test's first finding.
+    finding: Option<String>,
+    /// Whether the story was cut to fit beside that finding.
+    is_shortened: bool,
+}
+
+fn first_finding(report: &Report) -> Option<&FindingNote> {
+    report.groups().first().map(|group| &report.findings[group.shown])
 }
 
 impl Detailed {
+    fn new(test: &Test, report: &Report, directory: Option<PathBuf>, mut story: Result<Story, String>) -> Detailed {
+        let is_shortened = story.as_mut().is_ok_and(|story| story.shorten(&report.lines_before_aside()));
+        let finding = first_finding(report).map(|it| it.title.to_string());
+        Detailed { test: test.name.clone(), directory, story, finding, is_shortened }
+    }
+
+    /// Whether it has places that belong beside the first finding of `report`.
+    pub(crate) fn is_about(&self, report: &Report) -> bool {
+        let has_places = self.story.as_ref().is_ok_and(|story| !story.places.is_empty());
+        has_places && self.directory.is_some() && first_finding(report).map(|it| &*it.title) == self.finding.as_deref()
+    }
+
+    pub(crate) fn text(&self) -> String {
+        let mut text = Vec::new();
+        let _ = self.write(&mut text);
+        String::from_utf8_lossy(&text).into_owned()
+    }
+
     pub(crate) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (test, directory) = (Escaped(&self.test), quoted(&self.directory));
-        match &self.story {
-            Err(why) => writeln!(out, "\nno values were recorded for {test}: {}", Escaped(why)),
-            Ok(story) if story.places.is_empty() => {
+        let test = Escaped(&self.test);
+        match (&self.story, self.directory.as_ref().map(quoted)) {
+            (Err(why), _) => writeln!(out, "\nno values were recorded for {test}: {}", Escaped(why)),
+            (Ok(story), None) => {
+                writeln!(out, "\nloops: what {test} was still repeating when it failed, with the last round")?;
+                story.write_text(out, output::style())
+            }
+            (Ok(story), Some(directory)) if story.places.is_empty() => {
                 writeln!(out, "\nvalues of {test}: peerscope why {directory} FILE:LINE")
             }
-            Ok(story) => {
-                writeln!(out, "\nvalues: what led there, in a replay of {test}; each line explains the one above it")?;
+            (Ok(story), Some(directory)) => {
+                let finding = Escaped(clip(self.finding.as_deref().unwrap_or(&self.test), 100));
+                writeln!(out, "\nvalues: what led to: {finding}")?;
                 story.write_text(out, output::style())?;
-                let question = if story.continues { "--continue" } else { "FILE:LINE" };
-                writeln!(out, "more: peerscope why {directory} {question}")
+                let question = if story.continues { " --continue" } else { " FILE:LINE" };
+                writeln!(out, "  more: peerscope why {directory}{}", if self.is_shortened { "" } else { question })
             }
         }
     }
@@ -76,12 +111,12 @@ impl Detailed {
 
 /// Whether the first finding is a wait for a lock or a data race, to which values add nothing.
 fn is_explained(report: &Report) -> bool {
-    let root = report.groups().first().map(|group| &report.findings[group.shown]);
-    root.is_some_and(|it| it.detector == "data-race" || it.witnesses.iter().any(|it| it.kind == Kind::LockWait.name()))
+    first_finding(report)
+        .is_some_and(|it| it.detector == "data-race" || it.witnesses.iter().any(|it| it.kind == Kind::LockWait.name()))
 }
 
 impl Launcher {
-    /// Replays the first failed test of `run`, which was recorded in `place`.
+    /// Replays the first failed test of `run`, which was recorded in `place`. A Rust test only gets its loops described.
     pub(crate) fn replay_in_detail(
         &self,
         place: &Place,
@@ -90,8 +125,10 @@ impl Launcher {
         when: When,
     ) -> Option<Detailed> {
         let is_repeatable = !matches!(outcome.end, End::Interrupted) && outcome.build_failure.is_none();
-        if when == When::Never || !(self.is_go() && self.is_simulated() && is_repeatable) {
+        if when == When::Never || !is_repeatable || self.is_go() && !self.is_simulated() {
             return None;
+        } else if !self.is_go() {
+            return self.loops(outcome);
         }
         let is_wanted = |test: &&Test| when == When::Always || !is_explained(&outcome.report_of(test));
         let failed = outcome.failed_tests(&self.checker.settings.options).find(is_wanted);
@@ -101,7 +138,18 @@ impl Launcher {
         if story.is_err() {
             let _ = fs::remove_dir_all(&directory);
         }
-        (!self.is_interrupted()).then(|| Detailed { test: test.name.clone(), directory, story })
+        (!self.is_interrupted()).then(|| Detailed::new(test, &outcome.report_of(test), Some(directory), story))
+    }
+
+    /// The loops in the events of the first failed test whose cause no rule proves.
+    fn loops(&self, outcome: &Outcome) -> Option<Detailed> {
+        let options = &self.checker.settings.options;
+        let mut failed = outcome.failed_tests(options).map(|test| (test, outcome.report_of(test)));
+        let (test, report) = failed.find(|(_, report)| first_finding(report).is_some_and(values::is_symptom))?;
+        let files = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
+        let (trace, problems) = read::read(&files).ok()?;
+        let story = Story::of_loops(&Facts::new(&trace, &problems), &report, self.source_root());
+        (!story.places.is_empty()).then(|| Detailed::new(test, &report, None, Ok(story)))
     }
 
     fn story_of(&self, test: &Test, outcome: &Outcome, run: &Run<'_>, directory: &Path) -> Result<Story, String> {

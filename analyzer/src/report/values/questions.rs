@@ -1,0 +1,182 @@
+//! Where the search for a story starts: the statements that a [`Question`] is about.
+//!
+//! A question about a line, a variable or an event has one such statement. A failure has several: the failed assertion
+//! or the broken rule, the other events that the report cites, and whatever the test was still waiting for.
+
+use peerscope_format::vocabulary::Kind;
+
+use super::log::Number;
+use super::search::{Ask, DETOUR, SHORT_DETOUR, Search, Trail};
+use super::{Question, Replay, links};
+use crate::detect::finding::{Class, Severity, TEST_FAILED};
+use crate::diagnose::finding::{CAUSE_UNKNOWN, TASK_PANICKED};
+use crate::facts::Facts;
+use crate::model::{EventId, Trace};
+use crate::report::{FindingNote, Report};
+
+/// The cost of places that nothing connects with the failure.
+const LAST_RESORT: u32 = 100 * DETOUR;
+/// How many errors without a known link to the failure are followed.
+const MAX_OTHER_ERRORS: usize = 2;
+
+/// Whether `finding` only says that something failed, and no rule proves why.
+#[doc(hidden)]
+pub fn is_symptom(finding: &FindingNote) -> bool {
+    finding.severity != Severity::Error
+        || [TEST_FAILED, TASK_PANICKED].contains(&finding.detector)
+        || finding.class != Class::Happened
+        || finding.fix.starts_with(CAUSE_UNKNOWN)
+}
+
+/// The last witness on the responsible line. Of two executions that conflict, the second breaks the rule.
+fn breach(finding: &FindingNote) -> Option<EventId> {
+    let responsible = finding.witnesses.iter().find(|it| it.is_responsible).or(finding.witnesses.last())?;
+    let same = finding.witnesses.iter().filter(|it| it.src == responsible.src && it.kind == responsible.kind);
+    same.map(|it| EventId(it.event)).max()
+}
+
+/// The event from which the story of a failure starts, and whether it is a symptom and not a broken rule.
+pub fn start_of_failure(facts: &Facts<'_>, report: &Report) -> Option<(EventId, bool)> {
+    let root = report.groups().first().map(|group| &report.findings[group.shown])?;
+    let panic = facts.panics().first().map(|it| it.said.unwrap_or(it.end));
+    let failure = facts.failures().first().map(|it| it.event).into_iter().chain(panic).min();
+    match is_symptom(root) {
+        true => Some((failure.unwrap_or(EventId((facts.trace().len() as u32).checked_sub(1)?)), true)),
+        false => Some((breach(root)?, false)),
+    }
+}
+
+/// Asks what `step` read and why it ran. Returns the record after it.
+fn start(search: &mut Search<'_>, step: Number) -> Number {
+    // What an assertion prints matters less than what it tested.
+    let is_message = search.log.statement(step).is_some_and(|it| search.is_tester(step) && !it.guards.is_empty());
+    search.lead(step, Ask::Inputs, Trail::default().plus(if is_message { 3 * DETOUR } else { 0 }));
+    search.lead(step, Ask::Guards, Trail::default());
+    step + 1
+}
+
+/// Leads to the events that `report` cites, beside the `main` step of the failure.
+fn follow_findings(search: &mut Search<'_>, (trace, report): (&Trace, &Report), main: Option<Number>, moment: Number) {
+    let (log, trail, groups) = (search.log, Trail::default(), report.groups());
+    let mut roots = groups.iter().filter(|group| group.depth == 0).map(|group| &report.findings[group.shown]);
+    let Some(first) = roots.next() else { return };
+    let step_of = |event| links::cause_of(log, trace.event(event)).filter(|step| *step < moment);
+    let is_context = first.fix.starts_with(CAUSE_UNKNOWN);
+    for witness in first.witnesses.iter().rev() {
+        let Some(step) = step_of(EventId(witness.event)).filter(|step| !search.is_tester(*step)) else { continue };
+        match trace.event(EventId(witness.event)).kind() {
+            Some(Kind::OpCall | Kind::OpReturn) => {}
+            // The last exchange of a stalled cluster: what made its reply?
+            Some(Kind::RpcReturn) if is_context => {
+                for (write, _) in log.values(step).filter(|(_, record)| record.is_write()) {
+                    search.lead(step, Ask::Write(write, Vec::new()), trail.plus(DETOUR));
+                }
+            }
+            Some(Kind::ChanSend | Kind::LockWait) if is_context => {
+                search.show(step, Ask::Nothing, trail.plus(2 * DETOUR), "still waits here".into());
+            }
+            _ if is_context => {}
+            _ => {
+                search.lead(step, Ask::Guards, trail.plus(DETOUR));
+                search.follow_early_exit(step, trail.plus(SHORT_DETOUR));
+                search.follow_sort(step, trail.plus(SHORT_DETOUR));
+                for target in log.statement(step).map_or(&[][..], |it| &it.targets) {
+                    search.follow_companions(main.unwrap_or(step), target, 0..moment, trail.plus(SHORT_DETOUR));
+                }
+            }
+        }
+    }
+    for error in roots.filter(|it| is_symptom(first) && !is_symptom(it)).take(MAX_OTHER_ERRORS) {
+        if let Some(step) = breach(error).and_then(step_of) {
+            search.show(step, Ask::Inputs, trail.plus(DETOUR), format!("reported as {}", error.id));
+        }
+    }
+}
+
+impl Replay {
+    /// Adds the first leads, and returns the record that the question is about.
+    pub(super) fn ask(
+        &self,
+        search: &mut Search<'_>,
+        (facts, report): (&Facts<'_>, &Report),
+        question: &Question,
+    ) -> Result<Number, String> {
+        let (log, trace, trail) = (search.log, facts.trace(), Trail::default());
+        let named = |step, name: &str| {
+            let is_named = |id| log.program.operand(id).is_some_and(|it| it.text == name);
+            log.values(step).filter(|(_, record)| is_named(record.id())).last()
+        };
+        let (step, name) = match question {
+            Question::Failure => return self.ask_failure(search, facts, report),
+            Question::Event(id) => {
+                let event = Some(*id).filter(|id| (id.0 as usize) < trace.len()).map(|id| trace.event(id));
+                let step = event.and_then(|event| links::cause_of(log, event));
+                return step
+                    .map(|step| start(search, step))
+                    .ok_or(format!("no recorded statement belongs to event {}", id.0));
+            }
+            Question::Line(src, name) => match (self.last_step_at(src, log.end()), name) {
+                (Some(step), None) => return Ok(start(search, step)),
+                (Some(step), Some(name)) => {
+                    let mut line = log
+                        .back_in_call(step)
+                        .take_while(|it| log.statement(*it).is_some_and(|it| is_at(&it.src, src)));
+                    (line.find(|step| named(*step, name).is_some()), name)
+                }
+                (None, _) => {
+                    let mut statements = log.program.statements();
+                    let (id, _) = statements
+                        .find(|(_, it)| is_at(&it.src, src))
+                        .ok_or(format!("no statement begins at {src}"))?;
+                    search.follow_absent(id, 0..log.end(), None, trail, 0);
+                    return Ok(log.end());
+                }
+            },
+            Question::Variable(name) => {
+                let is_use = |step: &Number| log.statement(*step).is_some() && named(*step, name).is_some();
+                ((log.first()..log.end()).rev().find(is_use), name)
+            }
+        };
+        let value = step.and_then(|step| named(step, name));
+        let (number, record) =
+            value.ok_or(format!("no value of `{name}` was recorded there; spell it as the source does"))?;
+        search.show(record.step(), Ask::Nothing, trail, format!("`{name}` is used here"));
+        match record.is_write() {
+            true => search.lead(record.step(), Ask::Write(number, Vec::new()), trail),
+            false => _ = search.follow_record(number, record, &[], trail.plus(1)),
+        }
+        Ok(number)
+    }
+
+    fn ask_failure(&self, search: &mut Search<'_>, facts: &Facts<'_>, report: &Report) -> Result<Number, String> {
+        let (log, trail) = (search.log, Trail::default());
+        let (event, is_symptom) = start_of_failure(facts, report).ok_or("the run has no failure; ask about a line")?;
+        let (event, moment) = (facts.trace().event(event), log.after_events(event.0 + 1));
+        let asserted = event.src().filter(|_| event.kind() == Some(Kind::TestEnd));
+        // A run that was stopped ends at an event like any other.
+        let is_telling = !is_symptom || !facts.panics().is_empty() || event.kind() == Some(Kind::TestEnd);
+        let step = asserted.and_then(|src| self.last_step_at(src, moment));
+        let step = step.or_else(|| links::cause_of(log, event).filter(|_| is_telling));
+        let moment = step.map_or(moment, |step| start(search, step).max(if asserted.is_some() { 0 } else { moment }));
+        // What else was going on has little bearing on a wrong value, and none on a panic.
+        if step.is_none_or(|step| search.is_tester(step)) {
+            let has_waited = step.is_none_or(|step| !is_symptom || search.has_waited(step));
+            search.follow_unfinished(moment, trail.plus(if has_waited { 0 } else { 6 * DETOUR }));
+            search.follow_dropped_result(moment, trail.plus(3 * DETOUR));
+        }
+        search.follow_swapped_fields(moment, trail.plus(SHORT_DETOUR));
+        follow_findings(search, (facts.trace(), report), step, moment);
+        search.follow_recent(moment, trail.plus(LAST_RESORT));
+        Ok(moment)
+    }
+
+    fn last_step_at(&self, src: &str, moment: Number) -> Option<Number> {
+        let statements = self.log.program.statements().filter(|(_, statement)| is_at(&statement.src, src));
+        statements.filter_map(|(id, _)| self.log.steps_of_statement(id, 0..moment).last().copied()).max()
+    }
+}
+
+/// Whether `src` is `asked`, which may leave out folders.
+fn is_at(src: &str, asked: &str) -> bool {
+    src.strip_suffix(asked).is_some_and(|folders| folders.is_empty() || folders.ends_with('/'))
+}

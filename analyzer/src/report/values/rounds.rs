@@ -1,0 +1,122 @@
+//! "Why again and again?" for a run without a detailed replay, such as a Rust test's.
+//!
+//! A loop shows in a task's events as a source line that keeps coming back. The story is the count of its rounds, and the
+//! events of the last whole one. The tasks of peers are left out, because their timers and heartbeats loop in healthy runs too.
+
+use std::cmp::Reverse;
+use std::path::Path;
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::{PLACES, Place, Story, is_symptom};
+use crate::facts::Facts;
+use crate::model::{Event, EventId, TaskId, Trace};
+use crate::report::escape::clip;
+use crate::report::excerpt::Excerpts;
+use crate::report::log::describe;
+use crate::report::{Report, duration};
+
+const MIN_ROUNDS: usize = 10;
+/// How many of a task's last events are read, and how many events before the failure are searched for tasks.
+const MAX_EVENTS: usize = 200_000;
+/// A round with more events is not recognized.
+const MAX_ROUND: usize = 64;
+const MAX_LOOPS: usize = 2;
+
+/// A loop that a task was still in.
+struct Loop<'t> {
+    count: usize,
+    /// Whether the task's events were read back to before its first round.
+    is_whole: bool,
+    waited_ns: u64,
+    /// The events of its last whole round.
+    round: Vec<Event<'t>>,
+}
+
+impl<'t> Loop<'t> {
+    /// The loop in the last events of `task` before `failure`, unless the task has left it and done other things.
+    fn of(trace: &'t Trace, task: TaskId, failure: Event<'t>) -> Option<Loop<'t>> {
+        let all = trace.task_events(task).before(failure.id());
+        let events = all.iter().rev().take(MAX_EVENTS).map(|id| trace.event(id));
+        let events = Vec::from_iter(events.filter(|event| event.src().is_some()));
+        let site = |event: &Event<'t>| (event.src(), event.kind_name());
+        // By site, the positions of its events, from the latest and for as long as they are at most a round apart.
+        let mut sites = FxHashMap::<_, Vec<usize>>::default();
+        for (position, event) in events.iter().enumerate() {
+            let positions = sites.entry(site(event)).or_default();
+            if position - positions.last().unwrap_or(&0) <= MAX_ROUND {
+                positions.push(position);
+            }
+        }
+        // The outermost loop repeats least often. Its round begins with the site that came first.
+        let repeated = sites.values().filter(|positions| positions.len() >= MIN_ROUNDS);
+        let first = repeated.clone().map(|positions| positions[positions.len() - 1]).max()?;
+        let starts = repeated.filter(|positions| positions[positions.len() - 1] + MAX_ROUND > first);
+        let starts =
+            starts.min_by_key(|positions| (positions.len().ilog2(), Reverse(positions[positions.len() - 1])))?;
+        let (last, first) = (events[starts[0]], events[starts[starts.len() - 1]]);
+        let waited_ns = last.ts().saturating_sub(first.ts());
+        let is_current = failure.ts().saturating_sub(last.ts()) <= waited_ns / 2;
+        let round = events[starts[0] + 1..=starts[1]].iter().rev().copied().collect();
+        is_current.then(|| Loop {
+            count: starts.len(),
+            is_whole: all.iter().nth(MAX_EVENTS).is_none(),
+            waited_ns,
+            round,
+        })
+    }
+}
+
+impl Story {
+    /// The loops that a failed test and its clients were still in, from the recorded events alone. It is empty if there are
+    /// none, or if a rule proves a cause. Source lines are quoted from below `root`.
+    pub fn of_loops(facts: &Facts<'_>, report: &Report, root: Option<&Path>) -> Story {
+        let trace = facts.trace();
+        // A trace can hold several tests, and `report` can be that of one.
+        let first = report.groups().first().map(|group| &report.findings[group.shown]).filter(|it| is_symptom(it));
+        let cited = first.and_then(|it| it.witnesses.first()).filter(|it| (it.event as usize) < trace.len());
+        let test = cited.map(|witness| trace.event(EventId(witness.event)).test());
+        let mut failures = facts.failures().iter().map(|it| it.event);
+        let Some(failure) = failures.find(|it| Some(trace.event(*it).test()) == test) else { return Story::default() };
+        let (failure, mut seen) = (trace.event(failure), FxHashSet::default());
+        let recent = (0..=failure.id().0).rev().take(MAX_EVENTS).map(|id| trace.event(EventId(id)));
+        let last = recent.filter(|event| event.test() == failure.test() && seen.insert(event.task()));
+        let open = last.filter(|event| {
+            event.peer().is_none() && event.kind() != Some(Kind::TaskEnd) || event.task() == failure.task()
+        });
+        let mut loops = Vec::from_iter(open.filter_map(|event| Loop::of(trace, event.task()?, failure)));
+        loops.sort_by_key(|it| Reverse(it.waited_ns));
+        // Clients that run the same code are described once.
+        let mut heads = FxHashSet::default();
+        loops.retain(|it| heads.insert(it.round[0].src()));
+        let (mut excerpts, mut places) = (Excerpts::new(root), Vec::<Place>::new());
+        for Loop { count, is_whole, waited_ns, round } in loops.into_iter().take(MAX_LOOPS) {
+            let head = places.len();
+            for event in round {
+                let (src, text) = (event.src().unwrap_or_default(), clip(describe(event).trim_end(), 200).into_owned());
+                if let Some(known) = places[head..].iter_mut().find(|place| place.src == src) {
+                    // What a call returned says more than that it was made.
+                    known.notes.pop();
+                    known.notes.push(text);
+                    continue;
+                }
+                let (at_least, time) = (if is_whole { "" } else { "at least " }, duration::format(waited_ns));
+                let rounds = (places.len() == head).then(|| format!("went round {at_least}{count} times in {time}"));
+                places.push(Place {
+                    src: src.into(),
+                    excerpt: excerpts.line(src),
+                    depth: usize::from(rounds.is_none()),
+                    ts: event.ts(),
+                    peer: event.peer().map(|peer| trace.peers().name(peer).into_owned()),
+                    values: Vec::new(),
+                    notes: rounds.into_iter().chain([text]).collect(),
+                    rank: places.len(),
+                    event: Some(event.id()),
+                });
+            }
+        }
+        places.truncate(PLACES);
+        Story { places, ..Story::default() }
+    }
+}
