@@ -8,6 +8,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{limits, stalls};
 use crate::detect::finding::{Finding, Outcome};
 use crate::detect::gaps;
+use crate::diagnose::finding::CAUSE_UNKNOWN;
 use crate::facts::{Facts, Link, PeerStates, STATE_KINDS};
 use crate::model::{Event, PeerId, Trace};
 use crate::text::duration;
@@ -118,7 +119,13 @@ fn check<'t>(facts: &Facts<'t>, failure: Event<'t>, events: &[Event<'t>]) -> Opt
     let title = format!("no election is started by {} in {length} without a leader", words.peers(&live));
     let fix = "start an election whenever the timeout passes without a leader's request, also after voting or campaigning; \
                the timer's task must not wait for replies (Figure 2, Followers and Candidates)";
-    report(facts, failure, silence.since, timer.unwrap_or(silence.since), title, fix)
+    let Some(timer) = timer else {
+        let mut finding = limits::error(failure, failure, title, &format!("{CAUSE_UNKNOWN}; {fix}"));
+        finding.witness(silence.since.id(), "the silence begins");
+        finding.order_witnesses();
+        return Some(finding);
+    };
+    report(facts, failure, silence.since, timer, title, fix)
 }
 
 /// Shows what the task of `sender` does last. `None` if it is blocked, which other detectors explain.
@@ -133,11 +140,16 @@ fn report(
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let last = last_activity(trace, sender, failure)?;
     let task = words.task(last.task()?);
+    // A task that is still busy does not explain the silence.
+    let is_explained = matches!(last.kind()?, Kind::RpcSend | Kind::Sleep | Kind::TaskEnd)
+        || failure.ts().saturating_sub(last.ts()) >= LEADER_LIMIT;
+    let fix = &if is_explained { fix.to_owned() } else { format!("{CAUSE_UNKNOWN}; {fix}") };
     let text = match last.kind()? {
         Kind::RpcSend => format!("{task} waits for the {} reply", last.field::<&str>("method").unwrap_or("RPC")),
         Kind::Sleep => format!("{task} sleeps, and sends nothing when it wakes"),
         Kind::TaskEnd => format!("{task} ends"),
         Kind::LockWait | Kind::ChanSend => return None,
+        _ if !is_explained => format!("{task} is still running, and sends nothing"),
         _ => format!("{task} gets no further than this"),
     };
     let mut finding = limits::error(failure, last, title, fix);
@@ -183,8 +195,26 @@ mod tests {
     #[test]
     fn followers_that_start_no_election() {
         let verdict = "error silent-peer: no election is started by peers 0 and 1 in 4 s without a leader
-            raft.go:11 task 3 gets no further than this
+            raft.go:11 the silence begins
             test_test.go:9 the test fails";
-        check(&format!("{}\n\n{verdict}", edited(r#""role":"leader""#, r#""role":"follower""#)));
+        let events = edited(r#""role":"leader""#, r#""role":"follower""#);
+        check(&format!("{events}\n\n{verdict}"));
+        assert!(headline(&events).ends_with("first: silent-peer at test_test.go:9 (cause unknown)"));
+    }
+
+    fn headline(events: &str) -> String {
+        let report = crate::report::check(&crate::testing::trace_from_jsonl(events), &[], &Default::default());
+        crate::report::text::headline(&report, &report.groups())
+    }
+
+    #[test]
+    fn only_a_task_that_stopped_is_a_root_cause() {
+        let end = r#"{"ts":5000001000,"#;
+        assert!(headline(&edited(end, end)).ends_with("root cause: silent-peer at raft.go:95"));
+        let busy = r#"{"ts":5000000000,"peer":0,"task":2,"term":1,"kind":"timer.reset","timer":1,"src":"raft.go:80"}"#;
+        let returned = r#"{"ts":3000,"peer":0,"task":2,"term":1,"kind":"rpc.return","rpc":1,"outcome":"dropped"}"#;
+        let events = edited(end, &format!("{busy}\n{end}"));
+        let events = events.replace(r#"{"ts":1000001000,"#, &format!("{returned}\n{}", r#"{"ts":1000001000,"#));
+        assert!(headline(&events).ends_with("first: silent-peer at raft.go:80 (cause unknown)"));
     }
 }
