@@ -30,6 +30,7 @@ mod declare;
 pub(crate) mod network;
 mod raft;
 mod run;
+mod story;
 mod sync;
 #[cfg(test)]
 mod tests;
@@ -55,6 +56,7 @@ pub fn all() -> &'static [Table] {
         network::OPERATIONS,
         run::TESTS,
         run::FINDINGS,
+        story::STORY,
     ]
 }
 
@@ -211,7 +213,7 @@ impl Projection {
         self.indexes.iter().map(|index| &self.table.columns[*index])
     }
 
-    /// Passes all rows of one run to `sink`, ordered by `event`. Findings have the order of the report.
+    /// Passes all rows of one run to `sink`, ordered by `event`. Findings and stories have the order of the report.
     ///
     /// # Errors
     /// The first error of `sink`.

@@ -62,6 +62,7 @@ class Trace:
     operations: Table
     tests: Table
     findings: Table
+    story: Table
 
     def __init__(self, runs: list[_native.Run], *, run_column: bool = True) -> None:
         self._runs = runs

@@ -157,3 +157,36 @@ fn tests_have_one_row_per_execution() {
     assert_eq!(rows(events, "tests", "name verdict reason duration_ns"), ["a pass - 2", "b - - -", "a fail late 5"]);
     assert_eq!(rows(events, "findings", "event test detector severity root_cause"), ["4 a test-failed error true"]);
 }
+
+#[test]
+fn a_story_without_a_replay_is_the_last_round_of_a_loop() {
+    let round = |n: u64| {
+        let ts = n * 1_000_000;
+        format!(
+            r#"{{"ts":{ts},"task":2,"kind":"rpc.send","rpc":{n},"method":"Get","src":"client.rs:10"}}
+               {{"ts":{ts},"task":2,"kind":"rpc.return","rpc":{n},"outcome":"timeout","src":"client.rs:10"}}
+               {{"ts":{ts},"task":2,"kind":"log","text":"again","src":"client.rs:14"}}
+            "#
+        )
+    };
+    let run = |rounds: u64, verdict: &str| {
+        let end =
+            format!(r#"{{"ts":{rounds}000001,"task":1,"kind":"test.end","verdict":"{verdict}","why":"no value"}}"#);
+        rows(&(String::from_iter((1..=rounds).map(round)) + &end), "story", "step depth place notes")
+    };
+    let story = run(30, "fail");
+    assert_eq!(story.len(), 2, "{story:?}");
+    assert!(story[0].starts_with(r#"0 0 client.rs:10 ["went round 30 times in 29 ms","#), "{story:?}");
+    assert!(story[0].contains("timeout") && story[1].starts_with("1 1 client.rs:14"), "{story:?}");
+    assert_eq!((run(30, "pass").len(), run(3, "fail").len()), (0, 0));
+}
+
+#[test]
+fn a_story_with_a_replay_has_values() {
+    let file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/replay/values/shop.jsonl");
+    let (trace, _) = crate::read::read(&[file]).unwrap();
+    let columns = find("story").unwrap().select(&["place", "operands"]).unwrap();
+    let mut rows = Rows(columns.columns().map(|column| column.ty).collect(), String::new());
+    columns.scan(&Input::new(&Facts::new(&trace, &[])), &mut rows).unwrap();
+    assert!(rows.1.contains(r#"shop.go:24 [{"name":"s.stock","text":"1","is_write":false}]"#), "{}", rows.1);
+}

@@ -147,7 +147,7 @@ fn the_tables_page_is_current() {
         "# Tables\n\n\
          [`peerscope export`](../guide/scripting.md#command-line), the Python package and `peerscope_analyzer::tables` provide these tables:\n\
          {}.\n\n\
-         Rows are ordered by `event`, and findings as in the report. A value that was not recorded is null. Select columns by\n\
+         Rows are ordered by `event`, and findings and stories as in the report. A value that was not recorded is null. Select columns by\n\
          name, because new ones may be added.\n\n\
          | Type | Value |\n| --- | --- |\n\
          | int | 64-bit signed integer; a larger recorded value becomes the maximum |\n\
