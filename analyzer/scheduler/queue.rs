@@ -22,6 +22,9 @@ const STEP: u64 = 100;
 pub(crate) const WAKE_UP: Range<u64> = 2_000..20_000;
 pub(crate) const START_UP: Range<u64> = 20_000..120_000;
 pub(crate) const TIMER_SLACK: Range<u64> = 50_000..150_000;
+/// An idle program's timer waits for others that are due within this time, in half of the cases. Linux groups timers too.
+/// Their threads can then overtake each other, which they cannot while one is asleep, because a preemption stops the clock.
+const TIMER_GROUP: u64 = 200_000;
 
 /// Each time that the program takes this many steps without a pause, a step costs [`SLOWDOWN`] more. A thread that spins
 /// until a timer fires then needs a few seconds of real time at most.
@@ -143,6 +146,15 @@ impl Queue {
             || self.timers.first().is_some_and(|next| next.0 <= self.now)
     }
 
+    /// When a timer that is due at `due` fires, if no thread can run.
+    fn end_of_group(&self, due: u64) -> u64 {
+        if due <= self.now || mix(self.seed, due) & 1 == 0 {
+            return due;
+        }
+        let group = self.timers.iter().map(|it| it.0).take_while(|other| other - due <= TIMER_GROUP);
+        group.last().unwrap_or(due)
+    }
+
     /// Removes what comes next, and moves the clock to it.
     pub(crate) fn next(&mut self) -> Next {
         let [timer, ready] = [self.timers.first().map(|it| it.0), self.ready.first().map(|it| it.0)];
@@ -155,6 +167,7 @@ impl Queue {
         } else {
             if ready == NEVER && self.preempted.is_empty() {
                 self.streak = 0;
+                self.now = self.now.max(self.end_of_group(timer));
             }
             self.now = self.now.max(timer);
             return self.timers.pop_first().map_or(Next::Nothing, |(_, timer)| Next::Fire(timer));

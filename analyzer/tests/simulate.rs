@@ -116,6 +116,13 @@ fn a_search_finds_races_of_atomics_and_of_locks() {
 }
 
 #[test]
+fn threads_that_sleep_equally_long_can_overtake_each_other() {
+    let search = "peerscope soak -o \"$OUT\" -j 1 -n 100 --until-failure --simulate --provoke --stage order";
+    let line = marked("tests/failures.rs", "rare_race_after_equal_sleeps");
+    shell(&format!("{search} -- cargo test --test failures equal_sleeps"), &[]).expect(1, &[&line]);
+}
+
+#[test]
 fn a_failure_that_needs_a_delay_does_not_count() {
     let search = "peerscope soak -o \"$OUT\" -j 1 -n 20 --simulate --provoke --stage delays";
     shell(&format!("{search} -- cargo test --test time a_reply"), &[]).expect(0, &["fails only with delays"]);

@@ -101,3 +101,14 @@ fn stack_overflow() {
     }
     assert_eq!(depth(0), 0);
 }
+
+#[test]
+fn rare_race_after_equal_sleeps() {
+    let count = AtomicU32::new(0);
+    let increment = || {
+        sleep(Duration::from_secs(1));
+        count.store(count.load(SeqCst) + 1, SeqCst); // rare_race_after_equal_sleeps
+    };
+    scope(|scope| (0..2).for_each(|_| drop(scope.spawn(increment))));
+    assert_eq!(count.into_inner(), 2);
+}
