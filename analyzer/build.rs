@@ -1,6 +1,8 @@
 //! Lists the sources that the `peerscope` binary embeds: everything under `go/` and `scheduler/` except tests.
+//! Also finds the commit that `--version` prints.
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::{env, fs, io};
 
 fn main() -> io::Result<()> {
@@ -8,6 +10,7 @@ fn main() -> io::Result<()> {
         println!("cargo::rerun-if-changed=build.rs");
         return Ok(());
     }
+    println!("cargo::rustc-env=PEERSCOPE_VERSION={}", version());
     let out = PathBuf::from(env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("OUT_DIR is not set"))?);
     for root in ["go", "scheduler"] {
         println!("cargo::rerun-if-changed={root}");
@@ -17,6 +20,23 @@ fn main() -> io::Result<()> {
         fs::write(out.join(format!("{root}_sources.rs")), format!("&[{}]", entries.join(",\n")))?;
     }
     Ok(())
+}
+
+/// The version for `--version`, with the commit if the source is in a clone of the repository.
+fn version() -> String {
+    let git = |arguments: &[&str]| {
+        let done = Command::new("git").args(arguments).output().ok().filter(|done| done.status.success())?;
+        String::from_utf8(done.stdout).ok().map(|text| text.trim().to_owned())
+    };
+    // A published or vendored copy may be inside some other repository.
+    let is_clone = git(&["ls-files", "--full-name", "build.rs"]).is_some_and(|path| path == "analyzer/build.rs");
+    let commit = git(&["rev-parse", "--short=7", "HEAD"]).filter(|_| is_clone);
+    // This log grows with every commit and checkout.
+    if let Some(log) = git(&["rev-parse", "--git-path", "logs/HEAD"]).filter(|log| is_clone && Path::new(log).is_file())
+    {
+        println!("cargo::rerun-if-changed={log}");
+    }
+    env::var("CARGO_PKG_VERSION").unwrap_or_default() + &commit.map(|it| format!(" ({it})")).unwrap_or_default()
 }
 
 /// Appends a `(path, content)` expression for each file under `{root}/{prefix}`.

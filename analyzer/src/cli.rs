@@ -2,6 +2,8 @@
 
 mod args;
 mod check;
+mod companion;
+mod confirm;
 mod convert;
 mod diff;
 mod explain;
@@ -22,15 +24,17 @@ mod state;
 mod stats;
 mod stuck;
 mod test;
-mod view;
 mod why;
 
 use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 
+use clap::builder::Resettable;
 use clap::{Arg, ColorChoice, CommandFactory, FromArgMatches, ValueEnum};
 use peerscope_analyzer::report::escape::Escaped;
+
+use self::companion::{mcp, view};
 
 /// What a command found, or how the program ended that it ran.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,7 +97,7 @@ Examples:
   peerscope run -o traces -- cargo test
   peerscope check traces
 
-Exit status (`test`, `run`, `soak`, `diff`, `stuck` and `view` describe their own):
+Exit status (`test`, `confirm`, `run`, `soak`, `diff`, `stuck` and `view` describe their own):
   0  no errors found
   1  errors found
   2  invalid arguments or unreadable input
@@ -101,7 +105,7 @@ Exit status (`test`, `run`, `soak`, `diff`, `stuck` and `view` describe their ow
 
 /// Find Raft and concurrency bugs in Peerscope traces
 #[derive(clap::Parser)]
-#[command(name = "peerscope", bin_name = "peerscope", version, after_help = HELP)]
+#[command(name = "peerscope", bin_name = "peerscope", version = env!("PEERSCOPE_VERSION"), after_help = HELP)]
 #[command(args_override_self = true, max_term_width = 100)]
 struct Cli {
     /// Color the output; `auto` colors a terminal unless NO_COLOR is set
@@ -116,6 +120,7 @@ enum Command {
     Test(test::Args),
     Check(check::Args),
     Why(why::Args),
+    Confirm(confirm::Args),
     View(view::Args),
     Stuck(stuck::Args),
     State(state::Args),
@@ -128,6 +133,7 @@ enum Command {
     Run(run::Args),
     Soak(soak::Args),
     Diff(diff::Args),
+    Mcp(mcp::Args),
     Completions(generate::Completions),
     Man(generate::Man),
 }
@@ -137,7 +143,11 @@ fn definition() -> clap::Command {
     let allow_hyphens = |arg: Arg| {
         if !arg.is_positional() && arg.get_action().takes_values() { arg.allow_hyphen_values(true) } else { arg }
     };
-    Cli::command().mut_subcommands(|command| command.mut_args(allow_hyphens))
+    // `confirm` always simulates and searches, so options that need either one are allowed.
+    let always = |arg: Arg| arg.requires(Resettable::Reset);
+    Cli::command()
+        .mut_subcommands(|command| command.mut_args(allow_hyphens))
+        .mut_subcommand("confirm", |it| it.mut_arg("faults", always))
 }
 
 /// Runs the command line `args`, which starts with the program's name.
@@ -160,8 +170,16 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
             return if error.use_stderr() { failure_status(args) } else { Exit::Clean };
         }
     };
-    output::set_color(cli.color);
+    let is_document = match &cli.command {
+        Command::Test(args) => args.format != args::ReportFormat::Text,
+        Command::Confirm(args) => args.format != args::ReportFormat::Text,
+        _ => false,
+    };
+    // These formats embed parts of the text report.
+    output::set_color(if is_document { ColorChoice::Never } else { cli.color });
     let result = match cli.command {
+        Command::Confirm(args) => confirm::run(args),
+        Command::Mcp(args) => mcp::run(args),
         Command::Why(args) => why::run(args),
         Command::View(args) if args.wants_help() => Ok(dispatch(&["peerscope", "help", "view"].map(OsString::from))),
         Command::View(args) => view::run(args),

@@ -21,6 +21,8 @@ mod json;
 #[doc(hidden)]
 pub mod log;
 #[doc(hidden)]
+pub mod markdown;
+#[doc(hidden)]
 pub mod moment;
 mod panics;
 #[doc(hidden)]
@@ -312,7 +314,8 @@ pub struct Format {
 }
 
 /// All output formats. The first is the default.
-pub const FORMATS: &[Format] = &[text::FORMAT, json::FORMAT, ci::sarif::FORMAT, ci::junit::FORMAT, ci::github::FORMAT];
+pub const FORMATS: &[Format] =
+    &[text::FORMAT, json::FORMAT, ci::sarif::FORMAT, ci::junit::FORMAT, ci::github::FORMAT, markdown::FORMAT];
 
 impl Format {
     /// Writes `report` in this format, with that much detail.
@@ -339,6 +342,7 @@ impl Format {
             "json" => json::check(report, out, invocation.detail),
             "sarif" => ci::sarif::write(report, out, invocation),
             "junit" => ci::junit::write(report, out, invocation),
+            "markdown" => markdown::write(report, out, invocation),
             "github" => ci::github::write(report, out, invocation),
             _ => (self.write)(report, out, style),
         }

@@ -224,3 +224,28 @@ fn gdb_and_nextest_repeat_the_same_run() {
         format!("{commands} | peerscope run -o \"$OUT\" --gdb --simulate --seed 1 -- cargo test --test time choices");
     assert_eq!(shell(&gdb, &[]).expect(0, &["Breakpoint 2, time::choices"]).line("choices: "), expected);
 }
+
+#[test]
+#[ignore = "needs git"]
+fn only_the_right_fix_is_confirmed_in_a_shared_build_directory() {
+    const BUG: &str = "fn take(n: &std::sync::Mutex<i32>) {
+        if *n.lock().unwrap() > 0 {
+            *n.lock().unwrap() -= 1;
+        }
+    }
+    #[test]
+    fn last() {
+        let n = std::sync::Mutex::new(1);
+        std::thread::scope(|scope| _ = [scope.spawn(|| take(&n)), scope.spawn(|| take(&n))]);
+        assert_eq!(*n.lock().unwrap(), 0);
+    }";
+    let confirm = |edit: &str| {
+        let line = r#"mkdir -p "$OUT/src" && cd "$OUT" && printf '%s\n' "$BUG" >src/lib.rs &&
+            printf '[package]\nname = "stock"\nedition = "2021"\n' >Cargo.toml &&
+            sed "$EDIT" src/lib.rs | diff -u -L a/src/lib.rs -L b/src/lib.rs src/lib.rs - >edit.patch
+            peerscope confirm --seed 1 -j 1 -n 100 --for 60min --patch edit.patch -- cargo test --lib"#;
+        shell(line, &[("BUG", BUG), ("EDIT", edit)])
+    };
+    confirm("s/-= 1/= 0/").expect(0, &["\nfixed: ", "new: 0 of 100"]);
+    confirm("s/-= 1/+= -1/").expect(1, &["\nstill fails: ", "replay: "]);
+}

@@ -15,6 +15,7 @@ import io
 import json
 import logging
 import os
+import random
 import shlex
 import shutil
 import subprocess
@@ -32,13 +33,13 @@ from pathlib import Path
 from queue import Empty, SimpleQueue
 from typing import TYPE_CHECKING, Any, BinaryIO, TypeVar
 
-from . import _native
+from . import _confirm, _native
 from ._native import Error
 
 if TYPE_CHECKING:
     from distributed import Client
 
-__all__ = ["check", "soak"]
+__all__ = ["check", "confirm", "soak"]
 
 _JOURNAL = "journal.ndjson"
 # A search learns from its earlier runs, and a simulated run can be much shorter than the start of the command. Such runs
@@ -138,6 +139,31 @@ def check(
     with _connect(scheduler, workers) as client:
         results = dict(_execute(client, map(task, runs)))
     return {run.name: results[run.name] for run in runs}
+
+
+def confirm(
+    command: Sequence[str],
+    *,
+    scheduler: str | Client | None = None,
+    workers: int | None = None,
+    cwd: _Path = ".",
+    options: Sequence[str] = (),
+) -> _Json:
+    """Run `peerscope confirm` on each worker with other seeds, and return the JSON answer that counts.
+
+    `options` are those of `peerscope confirm`, such as `["--for", "5min"]`. The other arguments are those of `soak`.
+    Workers that share a cache take turns, because they share its copy of the project.
+    """
+    with _connect(scheduler, workers) as client:
+        threads = list(client.nthreads().values()) or [1]  # type: ignore[no-untyped-call]
+        first = random.randrange(10**6)
+        own = [[f"--seed={first + index * 10**6}", f"-j{count}"] for index, count in enumerate(threads)]
+        tasks = (partial(_confirm_once, [*it, *options, "--", *command], os.path.abspath(cwd)) for it in own)
+        return _confirm.combine(list(_execute(client, tasks)))
+
+
+def _confirm_once(arguments: Sequence[str], cwd: str) -> _Json:
+    return dict(json.loads(_output(_peerscope(["confirm", "--format=json", *arguments], cwd))))
 
 
 @contextmanager
@@ -340,10 +366,13 @@ def _parser() -> argparse.ArgumentParser:
     soaking.add_argument("command", metavar="CMD", nargs="+", help="the program and its arguments, after `--`")
     soaking.add_argument("-o", "--output", metavar="DIR", required=True, help="keep runs in this local directory")
     soaking.add_argument("-n", dest="runs", type=int, default=100, help="the number of runs (default: 100)")
+    confirming = actions.add_parser("confirm", help="compare two versions on every worker")
+    confirming.add_argument("command", metavar="CMD", nargs="+", help="the test command, after `--`")
     checking = actions.add_parser("check", help="check each run in a folder")
     checking.add_argument("path", metavar="DIR")
     for name, action, forwarded in (
         ("soak", soaking, ["stall", "time-limit", "go", "faults"]),
+        ("confirm", confirming, ["against", "patch", "for", "schedule", "stall", "time-limit", "go", "faults"]),
         ("check", checking, []),
     ):
         action.add_argument("--scheduler", metavar="ADDRESS", help="use this scheduler instead of a local cluster")
@@ -354,7 +383,7 @@ def _parser() -> argparse.ArgumentParser:
         for option in [*forwarded, "only", "skip", "deny", "threshold", "settings"]:
             spell = f"--{option}={{}}".format
             group.add_argument(f"--{option}", dest="options", action="append", type=spell, metavar="VALUE", default=[])
-        for flag in ["--predict", "--verify"] if action is soaking else ["--predict", "--strict"]:
+        for flag in ["--predict", *{"soak": ["--verify"], "check": ["--strict"]}.get(name, [])]:
             group.add_argument(flag, dest="options", action="append_const", const=flag)
         if action is soaking:
             for flags in [("--first", "--seed"), ("--keep-passing",)]:
@@ -389,9 +418,15 @@ def _check_command(arguments: _Json, as_json: bool) -> int:
     return min((int(result["status"]) for result in failed.values()), default=0)
 
 
+def _confirm_command(arguments: _Json, as_json: bool) -> int:
+    answer = confirm(**arguments)
+    print(json.dumps(answer) if as_json else answer["text"].rstrip())
+    return _confirm.STATUS[answer["answer"]]
+
+
 def main(argv: Sequence[str] | None = None) -> int:
     arguments = vars(_parser().parse_args(argv))
-    command = _soak_command if arguments.pop("action") == "soak" else _check_command
+    command = {"soak": _soak_command, "check": _check_command, "confirm": _confirm_command}[arguments.pop("action")]
     try:
         return command(arguments, arguments.pop("format") == "json")
     except (Error, OSError, ValueError) as error:

@@ -12,7 +12,7 @@ import psutil
 import pytest
 from distributed import Client
 
-from peerscope import Error, cluster
+from peerscope import Error, _confirm, cluster
 
 # Every third run has two leaders, and run 5 exits with an error. If the file `armed` exists, run 3 kills its worker.
 PROGRAM = r"""
@@ -126,3 +126,19 @@ def test_returned_files_are_private(client: Client) -> None:
     paths = [Path("runs"), *Path("runs").rglob("*")]
     assert Path("runs/3/t.jsonl") in paths
     assert [path for path in paths if path.stat().st_mode & 0o077] == []
+
+
+def test_every_worker_confirms(client: Client, capsys: pytest.CaptureFixture[str]) -> None:
+    for arguments in (["init", "-q"], ["commit", "-qm", "Empty", "--allow-empty"]):
+        subprocess.run(["git", "-c", "user.name=t", "-c", "user.email=t@example.test", *arguments], check=True)
+    assert cluster.main(["confirm", "--scheduler", client.scheduler.address, "--", "go", "test"]) == 2
+    printed = capsys.readouterr().out
+    assert printed.startswith("not shown: the two versions are the same") and "workers: not shown" in printed
+
+
+def test_one_failure_outweighs_the_other_workers() -> None:
+    evidence = {"old": {"failed": 20, "runs": 60}, "new": {"failed": 0, "runs": 300}}
+    fixed = {"answer": "fixed", "subject": "", "evidence": evidence, "text": ""}
+    failing, unknown = (fixed | {"answer": it, "evidence": None} for it in ("still fails", "not shown"))
+    assert _confirm.combine([fixed, failing, unknown])["answer"] == "still fails"
+    assert "old: 40 of 120 directed runs fail; new: 0 of 600" in _confirm.combine([unknown, fixed, fixed])["text"]

@@ -30,6 +30,15 @@ pub(crate) enum Format {
     Json,
 }
 
+/// An output format of a command that runs tests.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum ReportFormat {
+    #[default]
+    Text,
+    Json,
+    Markdown,
+}
+
 /// The value of one occurrence of a comma-separated option.
 pub(crate) type Names = Vec<String>;
 

@@ -1,4 +1,4 @@
-//! `peerscope check`: what went wrong in a run.
+//! `peerscope check`: runs the detectors on recorded traces, and prints the findings in the requested format.
 
 use std::ffi::OsString;
 use std::mem::{self, ManuallyDrop};
@@ -8,7 +8,7 @@ use clap::builder::PossibleValuesParser;
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::html::Page;
 use peerscope_analyzer::read::{self, Reading};
-use peerscope_analyzer::report::{FORMATS, Invocation, Report, check_facts, custom};
+use peerscope_analyzer::report::{FORMATS, Invocation, Report, Style, check_facts, custom, markdown};
 use peerscope_analyzer::settings::Settings;
 use peerscope_analyzer::values::{PLACES, Question};
 
@@ -108,6 +108,12 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     // The process exits next, which is faster than freeing many findings.
     let report = ManuallyDrop::new(report);
     output::print(exit, |out| match format {
+        Some(format) if format.name == "markdown" => {
+            format.write_for(&report, out, output::style(), &invocation)?;
+            let root = settings.options.source_root.as_deref();
+            let story = traces.iter().find_map(|path| why::story(path, &Question::Failure, 0..PLACES, root).ok());
+            markdown::block(out, "text", |out| story.iter().try_for_each(|story| story.write_text(out, Style::Plain)))
+        }
         Some(format) => format.write_for(&report, out, output::style(), &invocation),
         None => page.unwrap_or_default().write(&report, out, &invocation),
     })

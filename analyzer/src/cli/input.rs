@@ -1,4 +1,4 @@
-//! Reading what the arguments name, with a word on stderr about what is worth one.
+//! Opens the traces and settings that the arguments name, and prints notes about them to stderr.
 
 use std::fmt::Display;
 use std::io::{self, Write};

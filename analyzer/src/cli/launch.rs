@@ -1,4 +1,5 @@
-//! What `test`, `run` and `soak` share to start, record, supervise and check a command.
+//! The pipeline that `test`, `soak`, `run` and `confirm` share: build a command, start it, supervise it, and check its
+//! traces.
 
 pub(super) mod cache;
 pub(super) mod captured;

@@ -1,16 +1,25 @@
-//! A word on how far it is, for whoever waits at a terminal.
+//! Shows on stderr how far a long operation has got.
 
 use std::io::{self, IsTerminal as _, Write};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-/// Whoever waits less than that needs no word.
+/// If this variable is `lines`, the status is printed as a line each second, also if stderr is no terminal.
+const VARIABLE: &str = "PEERSCOPE_PROGRESS";
+/// A shorter operation shows no status.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// How often the word is renewed.
+/// How often the status on a terminal is updated.
 const PACE: Duration = Duration::from_millis(200);
 
-/// Does `work`. If that takes longer than a second, a line on the terminal tells what `status` statuss, until it is done.
+/// Does `work`. If that takes longer than a second, shows `status` in one line until it is done.
 pub(crate) fn shown<R>(status: impl Fn() -> String + Sync, work: impl FnOnce() -> R) -> R {
+    if std::env::var_os(VARIABLE).is_some_and(|value| value == "lines") {
+        return beside(work, |done| {
+            while done.recv_timeout(PATIENCE) == Err(RecvTimeoutError::Timeout) {
+                let _ = writeln!(io::stderr(), "peerscope: progress: {}", status());
+            }
+        });
+    }
     let is_dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");
     if !io::stderr().is_terminal() || is_dumb {
         return work();
@@ -30,13 +39,18 @@ fn shown_on<R>(
     status: impl Fn() -> String + Sync,
     work: impl FnOnce() -> R,
 ) -> R {
+    beside(work, |done| show(&mut screen, patience, &status, done))
+}
+
+/// Does `work` while `show` runs on another thread. The receiver disconnects when the work is done.
+fn beside<R>(work: impl FnOnce() -> R, show: impl FnOnce(Receiver<()>) + Send) -> R {
     let (working, done) = channel::<()>();
     let work = || {
         // Dropping it, also by a panic, ends `show`.
         let _working = working;
         work()
     };
-    crate::parallel::both(|| show(&mut screen, patience, &status, done), work).1
+    crate::parallel::both(|| show(done), work).1
 }
 
 fn show(screen: &mut dyn Write, patience: Duration, status: &dyn Fn() -> String, done: Receiver<()>) {
@@ -74,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_is_told_and_then_sees_nothing_of_it() {
+    fn the_status_is_shown_and_then_erased() {
         let (send, shown) = channel();
         let reads = || "reading: 43 %".to_owned();
         // The work is done once the word has been seen.
@@ -91,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_wait_is_told_nothing() {
+    fn a_short_operation_shows_nothing() {
         let (send, shown) = channel();
         assert_eq!(shown_on(Screen(send), Duration::MAX, String::new, || 7), 7);
         assert_eq!(shown.iter().count(), 0);

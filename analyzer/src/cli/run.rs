@@ -1,4 +1,4 @@
-//! `peerscope run`: starts a program with its tracing on, and says who waits for whom while it runs.
+//! `peerscope run`: starts a program with tracing enabled, and prints its wait-for graph on request or when it hangs.
 
 mod children;
 mod simulated;

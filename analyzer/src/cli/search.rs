@@ -1,16 +1,23 @@
-//! One provoked run: executes a plan, decides whether a failure is the program's, shrinks it, and saves its schedule.
+//! The search for failures that `test --provoke`, `soak --provoke` and `confirm` share.
+//!
+//! A [`Provoker`] executes one plan, decides whether a failure is the program's own, shrinks it, and saves its schedule.
 
 mod attempts;
 pub(super) mod causes;
+pub(super) mod retry;
+pub(super) mod saved;
 pub(super) mod schedules;
+pub(super) mod series;
 mod trial;
 mod verdict;
 
 use std::fs;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use peerscope_analyzer::explore::aim::Aim;
 use peerscope_analyzer::explore::fairness::Baseline;
 use peerscope_analyzer::explore::network::Fault;
 use peerscope_analyzer::explore::plan::Injection;
@@ -34,12 +41,14 @@ use crate::cli::launch::supervisor::End;
 const MAX_ARRIVALS: usize = 200;
 /// How many entries of a schedule a report shows.
 const SHOWN: usize = 5;
+/// After this long, a user is better served by a schedule that is not the smallest.
+const SHRINK_TIME: Duration = Duration::from_secs(30);
 
 const NOTHING_TO_DELAY: &str = "--provoke has nothing to delay, because the command recorded no trace; in Rust, use the \
     locks, channels and tasks of the peerscope crate; add `--go always` if the command builds Go code";
 
 /// The options of a search that `test` and `soak` share.
-#[derive(clap::Args)]
+#[derive(Clone, clap::Args)]
 #[group(skip)]
 pub(crate) struct Args {
     /// Also break simulated connections during --provoke, which a healthy test may not survive
@@ -57,13 +66,39 @@ pub(crate) struct Provoker {
     search: Mutex<Search>,
     /// Only the first failure of each cause is shrunk; once among those that count, and once among the others.
     shrunk: Mutex<BTreeSet<(Cause, bool)>>,
+    /// How long the shrinking of one failure may take.
+    shrink_time: Duration,
+    /// The failures that count even if they need a delay, as long as that only undoes a sleep.
+    expected: Vec<Aim>,
 }
 
 impl Provoker {
     /// `means` applies to a simulation. In real time there are only delays.
     pub(crate) fn new(launcher: &Launcher, means: Means, strategy: Strategy, args: Args) -> Provoker {
         let means = if launcher.is_simulated() { means } else { Means::Delays };
-        Provoker { search: Mutex::new(Search::new(means, strategy).with_faults(args.faults)), shrunk: Mutex::default() }
+        let search = Mutex::new(Search::new(means, strategy).with_faults(args.faults));
+        Provoker { search, shrunk: Mutex::default(), shrink_time: SHRINK_TIME, expected: Vec::new() }
+    }
+
+    /// Shortens the shrinking of each failure to this time.
+    pub(crate) fn shrinking_for(self, time: Duration) -> Provoker {
+        Provoker { shrink_time: time.min(SHRINK_TIME), ..self }
+    }
+
+    /// For a version of the code that is meant to fix these failures.
+    pub(crate) fn expecting(self, failures: &[Aim]) -> Provoker {
+        Provoker { expected: failures.to_vec(), ..self }
+    }
+
+    pub(crate) fn search(&self) -> MutexGuard<'_, Search> {
+        self.search.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether `trial` has an expected failure, which only an added sleep had hidden.
+    fn has_undone_sleep(&self, trial: &Trial) -> bool {
+        let longest = trial.fired.iter().map(|it| it.exact.rule.duration_ns).max().unwrap_or(0);
+        let Some((detector, src)) = trial.cause().map(Cause::finding) else { return false };
+        self.expected.iter().any(|aim| aim.is_same(detector, src) && self.search().undoes_sleep(aim, longest))
     }
 
     /// For a search of at most this many runs.
@@ -74,20 +109,19 @@ impl Provoker {
         self
     }
 
-    /// Executes `run`, at this position in the search, in the empty directory `folder`. Leaves the execution that it
-    /// returns there.
-    pub(crate) fn run(
+    /// Executes `run` with `plan` in the empty directory `folder`. Leaves the execution that it returns there.
+    pub(crate) fn execute(
         &self,
         launcher: &Launcher,
         folder: &Path,
         run: &Run<'_>,
-        (position, seed): (u64, u64),
+        seed: u64,
+        plan: Vec<Injection>,
     ) -> Result<(Outcome, Verdict), Failure> {
-        let mut attempts = Attempts { launcher, folder, run, seed, only: None, baseline: Baseline::default() };
-        let search = || self.search.lock().unwrap_or_else(PoisonError::into_inner);
-        let plan = search().plan(position, seed);
+        let baseline = Baseline::default();
+        let mut attempts = Attempts { provoker: self, launcher, folder, run, seed, only: None, baseline };
         let mut trial = attempts.execute(plan)?;
-        trial.traces().for_each(|(trace, report)| search().learn(trace, report));
+        trial.traces().for_each(|(trace, report)| self.search().learn(trace, report));
         let Outcome { end, reports, unreadable, unrecorded, .. } = &trial.outcome;
         let is_silent = reports.is_empty() && unreadable.is_none() && unrecorded.is_empty();
         if *end == End::Status(0) && is_silent && !launcher.is_go() {
@@ -139,7 +173,12 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
         }
     }
     if !(verify && launcher.is_simulated()) {
-        return Ok(Replay::new(launcher, &Run { test: attempts.only.as_deref(), ..*run }, &trial.outcome, &options));
+        return Ok(Replay::new(
+            launcher,
+            &Run { test: attempts.only.as_deref().or(run.test), ..*run },
+            &trial.outcome,
+            &options,
+        ));
     }
     attempts.with_plan(&plan, |run| Replay::verified(launcher, run, (&trial.place, &trial.outcome), None, &options))
 }

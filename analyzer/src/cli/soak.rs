@@ -1,4 +1,4 @@
-//! `peerscope soak`: one command many times, since some mistakes show once in a thousand runs; and what made it fail.
+//! `peerscope soak`: runs one command many times to find rare failures, and groups the failed runs by root cause.
 
 mod journal;
 mod layout;

@@ -1,28 +1,32 @@
 //! `peerscope test`: runs a test command with tracing enabled, and checks each test.
 
+mod printed;
 mod provoked;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs;
 use std::io::Write;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
-use peerscope_analyzer::read;
+use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::report::escape::{Escaped, clip};
 
+use self::printed::{Printed, Wanted};
 use self::provoked::Applied;
+use super::args::ReportFormat;
 use super::args::selection::Selection;
-use super::launch::captured::{OUTPUT, Tail};
+use super::launch::captured::Tail;
 use super::launch::launcher::{Launcher, Options, Run, detailed};
 use super::launch::outcome::{Outcome, Test};
 use super::launch::place::Place;
 use super::launch::replay::Replay;
 use super::launch::results::Results;
-use super::launch::{cache, go, private, simulation};
-use super::search::{self, schedules};
+use super::launch::{cache, go, simulation};
+use super::search::{self, causes, saved, schedules};
 use super::{Exit, Failure, args, output, progress};
 
 const HELP: &str = "\
@@ -31,6 +35,8 @@ Go code is instrumented through a build overlay, so your files are not changed. 
 
 If a test fails or has warnings, the traces and the command's output are kept in the cache directory, which holds the \
 last 20 such runs. Ctrl-C stops the command and checks what it has recorded.
+
+A simulated run without --seed or --schedule first tries the failures in peerscope-failures/.
 
 Examples:
   peerscope test -- go test -race -run 3C
@@ -86,6 +92,15 @@ pub(super) struct Args {
     /// Search for a failure for up to 30 seconds: by reordering tasks under --simulate, and by delaying them
     #[arg(long, conflicts_with_all = ["verify", "schedule"])]
     provoke: bool,
+    /// Search for this long instead, not counting the build
+    #[arg(long = "for", value_name = "TIME", requires = "provoke", value_parser = args::duration)]
+    budget: Option<Duration>,
+    /// Save a simulated failure in peerscope-failures/, so that later runs try it first
+    #[arg(long)]
+    save: bool,
+    /// Select the output format
+    #[arg(long, value_enum, default_value_t)]
+    pub(super) format: ReportFormat,
     #[command(flatten)]
     search: search::Args,
     /// Repeat the preemptions and delays in this file from --provoke; its seed and mode are the defaults
@@ -114,6 +129,9 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     if let Some((_, schedule)) = &schedule {
         args.simulation.follow(schedule);
     }
+    if args.save && !args.simulation.simulate {
+        return Err(Failure::Usage("--save needs --simulate, because only a simulated failure can be repeated".into()));
+    }
     let options = Options {
         stall: args.stall,
         time_limit: args.time_limit.or(args.provoke.then_some(provoked::TIME_LIMIT)),
@@ -123,6 +141,12 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         runs_doc_tests: true,
     };
     let mut launcher = Launcher::new(args.command, &args.go, settings, options)?;
+    // A replay must run nothing but the run that it names.
+    let tries_saved = args.simulation.simulate && args.simulation.seed.is_none();
+    let saved = if tries_saved { saved::find(&launcher)? } else { Vec::new() };
+    if !saved.is_empty() {
+        launcher.prepare_many_runs();
+    }
     let seed = args.simulation.choose_seed();
     // The rules of a schedule were found in one process.
     let may_split = args.simulation.simulate && args.jobs != Some(1) && !args.provoke && schedule.is_none();
@@ -133,15 +157,16 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let rules = schedule
         .as_ref()
         .map_or(Ok(Vec::new()), |(path, schedule)| schedules::fit(path, schedule, launcher.source_root()))?;
-    let directory = args.output.as_deref().map_or_else(directory_in_cache, empty_directory)?;
-    if args.provoke {
-        return provoked::search(
-            &launcher,
-            args.search,
-            &directory,
-            seed,
-            (args.keep || args.output.is_some(), args.verbose, args.values),
-        );
+    let directory = cache::run_directory(args.output.as_deref())?;
+    let Args { verbose, values, save, format, .. } = args;
+    let wanted = Wanted { keep: args.keep || args.output.is_some(), verbose, values, save, format };
+    let mut printed = Printed::default();
+    if args.provoke || !saved.is_empty() {
+        let budget = args.provoke.then_some(args.budget);
+        match provoked::search(&launcher, args.search, (&directory, seed), (&saved, budget), &wanted)? {
+            ControlFlow::Break(exit) => return Ok(exit),
+            ControlFlow::Continue(earlier) => printed = earlier,
+        }
     }
     let plan = schedule.as_ref().map(|(_, it)| schedules::install(&directory, it.seed, &rules)).transpose()?;
     let added = Vec::from_iter(schedule.iter().flat_map(|(path, _)| ["--schedule".into(), path.as_os_str().into()]));
@@ -162,6 +187,14 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         let replays =
             progress::timed("replaying", || replays(&launcher, &run, (&place, &outcome), &added, args.verify))?;
         detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values);
+        let failure = causes::of_outcome(&outcome, &launcher.checker().settings.options);
+        if let Some((failure, seed)) = failure.zip(seed).filter(|_| save && outcome.build_failure.is_none()) {
+            let schedule = Schedule::of(seed, true, &rules, &schedules::sources(launcher.source_root()));
+            saved::save(
+                launcher.source_root().unwrap_or(Path::new(".")),
+                &saved::describe(schedule, failure, &launcher, &outcome),
+            )?;
+        }
         launcher.finish_in_real_time(&place, &run, &mut outcome)?;
         launcher.add_doc_tests(&directory, &mut outcome);
         (outcome, replays, launcher.finish())
@@ -177,16 +210,15 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     };
     let applied = Applied::new(&rules, &outcome.reports);
     let results = Results::new(outcome, Tail::read(&directory), (replays, detailed), &checker.settings.options)?;
-    let keep = args.keep || args.output.is_some() || results.need_attention();
+    let keep = wanted.keep || results.need_attention() || printed.has_files;
     if !keep {
         // A later run removes what is left.
         let _ = fs::remove_dir_all(&directory);
     }
-    output::print(applied.exit(results.exit()), |out| {
-        applied.write_fired(out)?;
-        results.write(out, keep.then_some(&directory), args.verbose)?;
-        applied.write_missed(out)
-    })
+    let exit = applied.exit(results.exit());
+    applied.write_fired(&mut printed.before)?;
+    applied.write_missed(&mut printed.after)?;
+    printed.print(&results, keep.then_some(&directory), &wanted, exit)
 }
 
 /// How to repeat each failure of a simulated run; with `verify`, also a run that passed.
@@ -225,29 +257,4 @@ fn replays(
     }
     replays.extend(failed.next().map(|_| whole));
     Ok(replays)
-}
-
-/// Older traces in the directory would be checked as part of this run.
-fn empty_directory(path: &Path) -> Result<PathBuf, Failure> {
-    match private::create_dir_all(path).and_then(|()| fs::read_dir(path)).map(Iterator::count) {
-        Ok(0) => Ok(path.to_owned()),
-        Ok(_) => Err(Failure::Input(format!("{} is not empty; remove it or choose another -o", path.display()))),
-        Err(error) => Err(Failure::Input(format!("cannot create {}: {error}", path.display()))),
-    }
-}
-
-/// Creates the next numbered directory in the cache, and removes the oldest finished runs.
-fn directory_in_cache() -> Result<PathBuf, Failure> {
-    const KEPT: usize = 20;
-    let runs = cache::directory("test-runs")?;
-    let _lock = cache::lock(&runs)?;
-    let entries = fs::read_dir(&runs).into_iter().flatten().flatten();
-    let mut numbers: Vec<u32> = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
-    numbers.sort();
-    for old in numbers.iter().rev().skip(KEPT).map(|number| runs.join(number.to_string())) {
-        if !read::is_being_written(&old.join(OUTPUT)) {
-            let _ = fs::remove_dir_all(old);
-        }
-    }
-    empty_directory(&runs.join(numbers.last().map_or(1, |last| u64::from(*last) + 1).to_string()))
 }

@@ -137,7 +137,8 @@ fn is_import(text: &str) -> bool {
 mod tests {
     use super::*;
 
-    const PROGRAM: &str = "package a\n\nimport \"sync\"\n\nfunc Buy() {\n\tcheck()\n\tmu.Lock()\n}\n\nfunc Sell() {\n}\n";
+    const PROGRAM: &str =
+        "package a\n\nimport \"sync\"\n\nfunc Buy() {\n\tcheck()\n\tmu.Lock()\n}\n\nfunc Sell() {\n}\n";
     const TEST: &str = "package a\n\nfunc TestA(t *T) {\n\tBuy()\n\tif free < 0 {\n\t\tt.Fatal(free)\n\t}\n}\n";
     const RUST: &str = "fn pay() {}\n\n#[cfg(test)]\nmod tests {\n    use super::*;\n    #[test]\n    fn pays() {\n        \
                         assert!(\n            left >= 0,\n        );\n    }\n}\n";

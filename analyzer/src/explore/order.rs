@@ -9,7 +9,8 @@ use peerscope_format::vocabulary::Kind;
 use super::plan::{Effect, Fired, Injection, Point, Rule};
 use crate::model::{Event, EventId, Trace};
 
-/// How many events of the preempted task, and of those that overtake it, are searched for a conflict.
+/// How many events of the preempted task, and of those that overtake it, are searched for a conflict. The
+/// conflicting operation follows the preemption closely, and the second limit bounds the time for a long trace.
 const OWN_EVENTS: usize = 50;
 const OTHER_EVENTS: usize = 50_000;
 

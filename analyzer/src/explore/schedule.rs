@@ -15,8 +15,10 @@ use crate::report::escape::clip;
 const VERSION: u64 = 3;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
+/// An hour. A longer delay is a typing error, since tests time out sooner.
 const MAX_DELAY_NS: u64 = 3_600_000_000_000;
 const TABLES: [&str; 3] = ["preemption", "delay", "fault"];
+/// The recorders draw ranks up to this, which makes ties rare.
 const MAX_RANK: u64 = 1_000_000;
 const SCHEDULE_COMMENT: &str = "A schedule for `peerscope test --schedule`.";
 const RANDOM: &str = "random";
@@ -48,6 +50,12 @@ impl Failure {
         let at = at.filter(|at| split(at).is_some());
         let anchor = at.as_deref().and_then(|at| Anchor::of(at, sources));
         Failure { test, detector, at, anchor, title: clip(&title, MAX_TITLE).into_owned() }
+    }
+
+    /// What stays the same when the failure happens again, even if its line has moved.
+    pub fn identity(&self) -> [Option<&str>; 4] {
+        let anchor = self.anchor.as_ref();
+        [self.test.as_deref(), self.detector.as_deref(), anchor.map(|it| &*it.function), anchor.map(|it| &*it.text)]
     }
 }
 
@@ -158,8 +166,12 @@ impl Schedule {
         let mut out = format!("# {comment}\nversion = {version}\nseed = {seed}\nsimulated = {is_simulated}\n");
         if let Some(Failure { test, detector, at, anchor, title }) = failure {
             out += "\n[failure]\n";
-            let keys = [("test", text(test.as_ref())), ("detector", text(detector.as_ref())), ("at", text(at.as_ref()))];
-            write_keys(&mut out, keys.into_iter().chain(anchor_keys(anchor.as_ref())).chain([("title", text(Some(title)))]));
+            let keys =
+                [("test", text(test.as_ref())), ("detector", text(detector.as_ref())), ("at", text(at.as_ref()))];
+            write_keys(
+                &mut out,
+                keys.into_iter().chain(anchor_keys(anchor.as_ref())).chain([("title", text(Some(title)))]),
+            );
         }
         for (injection @ Injection { rule, effect }, anchor) in entries {
             let ns = rule.duration_ns;
@@ -172,7 +184,10 @@ impl Schedule {
             let is_fault = matches!(effect, Effect::Network(_));
             out += &format!("\n[[{}]]\n", table(injection));
             // The last key is required, so a table that is truncated is invalid.
-            write_keys(&mut out, [("at", text(rule.at.as_ref())), ("point", (!is_fault).then(|| quote(rule.point.name())))]);
+            write_keys(
+                &mut out,
+                [("at", text(rule.at.as_ref())), ("point", (!is_fault).then(|| quote(rule.point.name())))],
+            );
             write_keys(&mut out, anchor_keys(anchor.as_ref()));
             let conditions = [
                 ("test", text(rule.test.as_ref())),

@@ -48,6 +48,7 @@ struct Place {
 impl Place {
     fn weight(&self) -> f64 {
         // A recorder refuses to delay a tester.
+        // The square roots let a busy line or one that was often tried lose weight slowly, so that none is ruled out.
         let is_refused = self.hits == 0 && self.tries >= 2;
         let rarity = 1.0 + 4.0 / (self.arrivals as f64).sqrt();
         let weight = self.promise * rarity * f64::from(2 + self.discoveries.min(6)) / f64::from(2 + self.tries).sqrt();
@@ -116,6 +117,7 @@ impl Steering {
             let delayed: BTreeSet<_> = delayed.filter_map(|rule| Some((rule.at.clone()?, rule.point))).collect();
             let has_failed = report.findings.iter().any(|it| it.detector == TEST_FAILED && it.test == name);
             let test = self.tests.entry(name).or_default();
+            // Back off fast and recover slowly. Five halvings turn the most delays, 60, into one.
             test.restraint = if has_failed { (test.restraint + 3).min(5) } else { test.restraint.saturating_sub(1) };
             let known = test.seen.len();
             test.seen.extend(observed.seen);
@@ -165,6 +167,7 @@ impl Steering {
             }
         }
         for (name, test) in self.tests.iter_mut() {
+            // A line of a predicted finding outweighs the best other kind of point, which has the weight 6.
             let boost = |src: &String| if self.predicted.contains(src) { 8.0 } else { 1.0 };
             let mut weights: Vec<_> = test.places.iter().map(|((src, ..), it)| it.weight() * boost(src)).collect();
             let timers = Vec::from_iter(test.timers.values().copied());
@@ -173,6 +176,7 @@ impl Steering {
                 let Some(((src, point, effect), place)) = test.places.iter_mut().nth(index) else { break };
                 weights[index] = 0.0;
                 place.tries += 1;
+                // Some failures need one delay and others many, so the choices are a factor of three apart.
                 let expected = ([2, 6, 20, 60][random.below(4) as usize] >> test.restraint).max(1);
                 // Delaying every arrival at a busy point shifts all tasks alike, and reorders nothing.
                 let most = if place.arrivals > 3 { 500_000 } else { 900_000 };
@@ -246,6 +250,8 @@ fn observe(trace: &Trace) -> Vec<(Option<String>, Observed<'_>)> {
                 _ => arrive(release, Point::Unlock, 0.2),
             }
         }
+        // The weights are a ranking. Windows between critical sections and requests in flight come first, because stale
+        // checks and stale replies arise there.
         match kind {
             Kind::LockAcquire => {
                 // No prediction covers the lock orders of async tasks.

@@ -1,4 +1,4 @@
-//! Quotes source lines, and only those below one folder: a foreign trace must not make a report carry other files.
+//! Quotes source lines in reports. It reads only files of the project, so a trace cannot make a report show any other.
 
 use std::collections::HashMap;
 use std::fs;
@@ -28,6 +28,13 @@ impl Excerpts {
         let text = self.files.entry(file.to_owned()).or_insert_with(|| read(root, file)).as_deref()?;
         let text = text.lines().nth(line.checked_sub(1)?)?.trim();
         (!text.is_empty()).then(|| super::escape::clip(text, MAX_LINE).into_owned())
+    }
+
+    /// The lines of `file` that are at most `distance` from `line`, with their numbers and indentation.
+    pub(super) fn around(&mut self, file: &str, line: usize, distance: usize) -> Vec<(usize, String)> {
+        let text = self.root.as_deref().and_then(|root| read(root, file)).unwrap_or_default();
+        let near = (1..).zip(text.lines()).filter(|(number, _)| line.abs_diff(*number) <= distance);
+        near.map(|(number, text)| (number, super::escape::clip(text, MAX_LINE).into_owned())).collect()
     }
 }
 

@@ -74,6 +74,15 @@ pub(super) fn group(report: &Report, group: &Group, out: &mut dyn Write, style: 
     finding::fix(&mut pen, &report.findings[group.shown], 4)
 }
 
+/// A root cause with its consequences, without color.
+pub(super) fn bug(report: &Report, bug: &[Group], out: &mut dyn Write) -> io::Result<()> {
+    let mut pen = Pen::new(out, Style::Plain);
+    finding::title(&mut pen, report, &bug[0], 0)?;
+    finding::proof(&mut pen, report, &bug[0], 4, false)?;
+    finding::fix(&mut pen, &report.findings[bug[0].shown], 4)?;
+    consequences(&mut pen, report, bug, false)
+}
+
 fn verdict(pen: &mut Pen<'_>, report: &Report, groups: &[Group]) -> io::Result<()> {
     let worst = report.worst().or(has_no_events(report).then_some(Severity::Error));
     let worst = worst.or((!report.has_clean_detector()).then_some(Severity::Warning));

@@ -4,8 +4,14 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+use peerscope_analyzer::read;
+
+use super::captured::OUTPUT;
 use super::private;
 use crate::cli::{Failure, os};
+
+/// The subdirectory with the copies of projects that `confirm` makes.
+pub(crate) const COPIES: &str = "copies";
 
 /// Creates the subdirectory `name` of the cache and returns its absolute path.
 pub(crate) fn directory(name: &str) -> Result<PathBuf, Failure> {
@@ -32,7 +38,7 @@ pub(crate) fn unwritable(path: &Path, error: &io::Error) -> Failure {
 }
 
 /// The name of an entry that depends on `value`.
-pub(super) fn key(value: impl Hash) -> String {
+pub(crate) fn key(value: impl Hash) -> String {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     format!("{:016x}", hasher.finish())
@@ -81,4 +87,46 @@ impl Drop for Temporary {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.path);
     }
+}
+
+/// Removes all but the `kept` most recently locked directories beside `own`. Those in use stay.
+pub(crate) fn remove_oldest_beside(own: &Path, kept: usize) {
+    let siblings = own.parent().and_then(|parent| fs::read_dir(parent).ok()).into_iter().flatten().flatten();
+    let mut all = Vec::from_iter(siblings.map(|entry| entry.path()));
+    all.sort_by_cached_key(|it| std::cmp::Reverse(it.join(".lock").metadata().and_then(|it| it.modified()).ok()));
+    for old in all.iter().skip(kept) {
+        if let Some(_lock) = fs::File::open(old.join(".lock")).ok().filter(|lock| os::try_lock(lock).is_ok()) {
+            let _ = fs::remove_dir_all(old);
+        }
+    }
+}
+
+/// The empty directory for the runs of a command: the one that `-o` names, or else a new one in the cache.
+pub(crate) fn run_directory(output: Option<&Path>) -> Result<PathBuf, Failure> {
+    output.map_or_else(directory_in_cache, empty_directory)
+}
+
+/// Older traces in the directory would be checked as part of this run.
+fn empty_directory(path: &Path) -> Result<PathBuf, Failure> {
+    match private::create_dir_all(path).and_then(|()| fs::read_dir(path)).map(Iterator::count) {
+        Ok(0) => Ok(path.to_owned()),
+        Ok(_) => Err(Failure::Input(format!("{} is not empty; remove it or choose another -o", path.display()))),
+        Err(error) => Err(Failure::Input(format!("cannot create {}: {error}", path.display()))),
+    }
+}
+
+/// Creates the next numbered directory in the cache, and removes the oldest finished runs.
+fn directory_in_cache() -> Result<PathBuf, Failure> {
+    const KEPT: usize = 20;
+    let runs = directory("test-runs")?;
+    let _lock = lock(&runs)?;
+    let entries = fs::read_dir(&runs).into_iter().flatten().flatten();
+    let mut numbers: Vec<u32> = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
+    numbers.sort();
+    for old in numbers.iter().rev().skip(KEPT).map(|number| runs.join(number.to_string())) {
+        if !read::is_being_written(&old.join(OUTPUT)) {
+            let _ = fs::remove_dir_all(old);
+        }
+    }
+    empty_directory(&runs.join(numbers.last().map_or(1, |last| u64::from(*last) + 1).to_string()))
 }

@@ -1,5 +1,6 @@
 //! Builds a command once, then executes it any number of times, recorded and supervised.
 
+mod built;
 pub(crate) mod detailed;
 mod parts;
 mod refused;

@@ -1,8 +1,10 @@
 //! The results of a test command: one line per test, the findings, the coverage gaps and the exit status.
 
+mod formats;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::facts::WAITING_KINDS;
@@ -34,6 +36,7 @@ pub(crate) struct Results {
     has_failure: bool,
     replays: Vec<Replay>,
     detailed: Option<Detailed>,
+    source_root: Option<PathBuf>,
 }
 
 impl Results {
@@ -63,7 +66,7 @@ impl Results {
             let harmless = outcome.reports.iter_mut().filter(|report| report.worst() == Some(Severity::Info));
             harmless.for_each(|report| report.findings.clear());
         }
-        Ok(Results { outcome, tail, lines, has_failure, replays, detailed })
+        Ok(Results { outcome, tail, lines, has_failure, replays, detailed, source_root: options.source_root.clone() })
     }
 
     /// Why the run has no verdict, if so.

@@ -1,4 +1,5 @@
-//! Simulated runs: their options and seeds, hangs, refusals and replay.
+//! The options and seeds of simulated runs. The submodules handle hangs, tests that cannot be simulated, and the
+//! comparison of a run with its replay.
 
 pub(super) mod compare;
 pub(crate) mod hangs;

@@ -6,10 +6,11 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
-use peerscope_analyzer::explore::fairness::Baseline;
+use peerscope_analyzer::explore::fairness::{Baseline, Doubt};
 use peerscope_analyzer::explore::plan::Injection;
 use peerscope_analyzer::explore::shrink;
 
+use super::Provoker;
 use super::schedules;
 use super::trial::Trial;
 use crate::cli::Failure;
@@ -21,12 +22,12 @@ use crate::cli::launch::supervisor::End;
 
 /// The budget for shrinking one failure. One that may not count gets less time, which the search needs more.
 const SHRINK_RUNS: usize = 400;
-const SHRINK_TIME: Duration = Duration::from_secs(30);
 const SHRINK_TIME_IN_DOUBT: Duration = Duration::from_secs(2);
 /// How often a plan is repeated in real time, within the same time again.
 const REPETITIONS: usize = 5;
 
 pub(super) struct Attempts<'a> {
+    pub(super) provoker: &'a Provoker,
     pub(super) launcher: &'a Launcher,
     pub(super) folder: &'a Path,
     pub(super) run: &'a Run<'a>,
@@ -46,7 +47,7 @@ impl Attempts<'_> {
         let mut variables = [self.run.variables, &[schedules::install(self.folder, self.seed, plan)?]].concat();
         // Under madsim nothing is delayed, and the seed chooses the interleaving. Its default changes only once a second.
         variables.extend(std::env::var_os(MADSIM_SEED).is_none().then(|| (MADSIM_SEED, self.seed.to_string())));
-        work(&Run { variables: &variables, test: self.only.as_deref(), ..*self.run })
+        work(&Run { variables: &variables, test: self.only.as_deref().or(self.run.test), ..*self.run })
     }
 
     pub(super) fn execute(&self, plan: Vec<Injection>) -> Result<Trial, Failure> {
@@ -54,6 +55,10 @@ impl Attempts<'_> {
         let outcome = self.with_plan(&plan, |run| self.launcher.run(&place, run))?;
         let mut trial = Trial::new(place, outcome, plan);
         trial.assess(self.launcher, &self.baseline);
+        let is_undone = self.provoker.has_undone_sleep(&trial);
+        if let Some(failed) = trial.failed.as_mut().filter(|_| is_undone) {
+            failed.doubt.take_if(|doubt| !matches!(doubt, Doubt::TimeLimit | Doubt::LabTiming));
+        }
         Ok(trial)
     }
 
@@ -106,7 +111,9 @@ impl Attempts<'_> {
     pub(super) fn narrow(&mut self, best: &mut Trial) -> Result<(), Failure> {
         let (tests, id) = (&best.outcome.tests, best.failed.as_ref().and_then(|failed| failed.test.as_ref()));
         let Some(failed) = tests.iter().find(|test| Some(&test.id) == id) else { return Ok(()) };
-        if self.launcher.always_splits() || tests.iter().any(|other| other.name != failed.name) {
+        if self.launcher.always_splits() && self.run.test.is_none()
+            || tests.iter().any(|other| other.name != failed.name)
+        {
             self.only = Some(failed.name.clone());
             let mut own = best.by_line();
             own.retain(|it| it.rule.test.is_none() || it.rule.test.as_ref() == id);
@@ -123,7 +130,7 @@ impl Attempts<'_> {
         let (begin, mut runs, mut error) = (Instant::now(), 0, None);
         let mut fails = |best: &mut Trial, plan: &[Injection]| {
             runs += 1;
-            let time = if best.counts() { SHRINK_TIME } else { SHRINK_TIME_IN_DOUBT };
+            let time = if best.counts() { self.provoker.shrink_time } else { SHRINK_TIME_IN_DOUBT };
             if runs > SHRINK_RUNS || runs > 2 && begin.elapsed() > time || self.launcher.is_interrupted() {
                 return None;
             }
@@ -147,7 +154,10 @@ impl Attempts<'_> {
     /// Counts how often `plan` causes the failure of `best` again.
     pub(super) fn repeat(&self, best: &mut Trial, plan: &[Injection]) -> Result<Option<(usize, usize)>, Failure> {
         let (begin, failed, mut all) = (Instant::now(), Cell::new(0), 0);
-        while all < REPETITIONS && (all < 2 || begin.elapsed() < SHRINK_TIME) && !self.launcher.is_interrupted() {
+        while all < REPETITIONS
+            && (all < 2 || begin.elapsed() < self.provoker.shrink_time)
+            && !self.launcher.is_interrupted()
+        {
             self.replace(best, plan, |trial, best| {
                 failed.set(failed.get() + usize::from(trial.cause() == best.cause()));
                 false

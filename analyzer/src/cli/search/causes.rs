@@ -6,6 +6,7 @@ use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::report::{FindingNote, Options, Report};
 use serde::{Deserialize, Serialize};
 
+use crate::cli::launch::outcome::Outcome;
 use crate::cli::launch::supervisor::End;
 
 /// Why a run failed; equal for all runs that fail in the same way.
@@ -29,6 +30,23 @@ pub(crate) fn of(end: End, report: Option<Result<Report, String>>, options: &Opt
     }
 }
 
+/// As [`of`], for all reports of a run without delays.
+pub(crate) fn of_outcome(outcome: &Outcome, options: &Options) -> Option<(Cause, String)> {
+    let mut all = Report::default();
+    outcome.reports.iter().for_each(|report| all.append(report.clone()));
+    of(outcome.end, Some(Ok(all)), options).filter(|_| outcome.end != End::Interrupted)
+}
+
+impl Cause {
+    /// The detector and the line of the root cause, if there was a finding.
+    pub(crate) fn finding(&self) -> (Option<&str>, Option<&str>) {
+        match self {
+            Cause::Found { detector, src } => (Some(detector), src.as_deref()),
+            Cause::Ended(_) | Cause::Unreadable => (None, None),
+        }
+    }
+}
+
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -49,12 +67,12 @@ fn named(finding: &FindingNote) -> (Cause, String) {
     (Cause::Found { detector: finding.detector.into(), src }, finding.title.clone())
 }
 
-/// What a run failed by: where the chain of causes begins that leads to the first finding that counts; if none does, to the
-/// first that is no mere suspicion.
+/// The start of the chain of causes that leads to the first finding which fails the run. If no finding does, the first
+/// error or warning takes its place.
 fn root_cause<'r>(report: &'r Report, options: &Options) -> Option<&'r FindingNote> {
     let matters = || report.findings.iter().find(|finding| finding.severity != Severity::Info);
     let mut first = report.first_failure(options).or_else(matters)?;
-    // Causes stand before what they cause.
+    // A cause precedes its consequences, so this ends.
     while let Some(cause) = first.caused_by.first()
         && let Some(found) = report.findings.iter().find(|finding| finding.id == *cause)
     {

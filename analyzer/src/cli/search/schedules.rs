@@ -32,7 +32,7 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
     file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(Failure::at(path))
 }
 
-pub(super) fn sources(root: Option<&Path>) -> impl Fn(&str) -> Option<String> + use<> {
+pub(crate) fn sources(root: Option<&Path>) -> impl Fn(&str) -> Option<String> + use<> {
     let root = root.map(Path::to_owned).unwrap_or_default();
     move |file| read_text(&root.join(file)).ok()
 }

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use peerscope_analyzer::explore::aim::Aim;
 use peerscope_analyzer::report::escape::{Escaped, clip};
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +10,7 @@ use super::causes::Cause;
 use crate::cli::launch::replay::Replay;
 
 /// What the preemptions and delays of a run did.
-#[derive(Default, Deserialize, Serialize)]
+#[derive(Clone, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct Provocation {
     /// The numbers of delays and of preemptions, before shrinking.
@@ -79,5 +80,18 @@ pub(crate) struct Verdict {
 impl Verdict {
     pub(crate) fn has_failed(&self) -> bool {
         self.failure.is_some()
+    }
+
+    /// The root cause in words. It is empty if the run did not fail.
+    pub(crate) fn cause(&self) -> String {
+        self.failure.as_ref().map(|(cause, _)| cause.to_string()).unwrap_or_default()
+    }
+
+    /// Whether the run had this known failure.
+    pub(crate) fn is(&self, aim: &Aim) -> bool {
+        self.failure
+            .as_ref()
+            .map(|(cause, _)| cause.finding())
+            .is_some_and(|(detector, src)| aim.is_same(detector, src))
     }
 }

@@ -158,7 +158,8 @@ impl Soak<'_> {
             None => plan.launcher.run(&place, &run).map(|outcome| (outcome, None)),
             Some(provoker) => {
                 let position = plan.searched.saturating_add((number - plan.first) as u64);
-                let executed = provoker.run(&plan.launcher, &folder, &run, (position, number as u64));
+                let rules = provoker.search().plan(position, number as u64);
+                let executed = provoker.execute(&plan.launcher, &folder, &run, number as u64, rules);
                 executed.map(|(outcome, verdict)| (outcome, Some(verdict)))
             }
         };

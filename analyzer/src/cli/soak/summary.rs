@@ -264,10 +264,7 @@ impl Summary {
             replay: Option<&'c str>,
         }
         let causes = self.groups().into_iter().map(|(cause, group)| {
-            let (detector, src) = match cause {
-                Cause::Found { detector, src } => (Some(&**detector), src.as_deref()),
-                Cause::Ended(_) | Cause::Unreadable => (None, None),
-            };
+            let (detector, src) = cause.finding();
             let runs = group
                 .iter()
                 .map(|record| RunDto {

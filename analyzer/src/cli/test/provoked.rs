@@ -1,27 +1,24 @@
-//! `test --provoke`, a short search, and `test --schedule`, which repeats what a search found.
+//! The runs of `peerscope test` that have a plan: saved failures, the search of `--provoke`, and `--schedule`.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Write};
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use peerscope_analyzer::explore::plan::Injection;
-use peerscope_analyzer::explore::schedule;
+use peerscope_analyzer::explore::schedule::{self, Schedule};
 use peerscope_analyzer::explore::search::Means;
 use peerscope_analyzer::explore::steering::Strategy;
 use peerscope_analyzer::report::Report;
-use peerscope_analyzer::report::escape::{Escaped, quoted};
+use peerscope_analyzer::report::escape::Escaped;
 
-use crate::cli::launch::captured::Tail;
-use crate::cli::launch::launcher::{Launcher, Run, detailed};
-use crate::cli::launch::outcome::Outcome;
-use crate::cli::launch::place::Place;
-use crate::cli::launch::results::Results;
-use crate::cli::search::schedules;
-use crate::cli::search::{self, Provoker, Verdict};
-use crate::cli::{Exit, Failure, args, os, output, progress};
+use super::printed::{Printed, Wanted};
+use crate::cli::launch::launcher::{Launcher, Run};
+use crate::cli::search::series::{Done, Next, Others, Series};
+use crate::cli::search::{self, Provoker, retry, saved, schedules};
+use crate::cli::{Exit, Failure, args, os, progress};
 
 /// The search ends after this many runs, or this long after its first, which is plain and includes the build. Simulated
 /// runs of a small test take milliseconds.
@@ -31,118 +28,74 @@ const TIME: Duration = Duration::from_secs(30);
 /// The default limit of each run. With a limit, the launcher also builds the tests only once.
 pub(super) const TIME_LIMIT: Duration = Duration::from_secs(600);
 
-/// One run of the search.
-struct Done {
-    outcome: Outcome,
-    verdict: Verdict,
-    folder: PathBuf,
-    seed: Option<u64>,
-}
-
-impl Done {
-    /// Repeats the run with its saved schedule, if it has one.
-    fn replay_in_detail(&self, launcher: &Launcher, when: detailed::When) -> Option<detailed::Detailed> {
-        let path = self.folder.join(schedules::SCHEDULE);
-        let plan = path.is_file().then(|| {
-            let schedule = schedules::load(&path)?;
-            schedules::install(&self.folder, schedule.seed, &schedules::fit(&path, &schedule, launcher.source_root())?)
-        });
-        let (plan, place) = (plan.transpose().ok()?, Place::new(Some(&self.folder), Path::new("")).ok()?);
-        let run = Run { seed: self.seed, variables: plan.as_slice(), ..Run::default() };
-        launcher.replay_in_detail(&place, &run, &self.outcome, when)
-    }
-}
-
-/// What the runs that did not fail have shown.
-#[derive(Default)]
-struct Others {
-    preemptions: usize,
-    delays: usize,
-    /// The first run of each failure that our delays may have caused.
-    excused: Vec<(Verdict, PathBuf)>,
-}
-
-impl Others {
-    fn add(&mut self, Done { verdict, folder, .. }: Done) {
-        self.preemptions += verdict.provocation.preempted;
-        self.delays += verdict.provocation.injected;
-        if verdict.provocation.is_first_excused() {
-            self.excused.push((verdict, folder));
-        } else {
-            let _ = fs::remove_dir_all(folder);
-        }
-    }
-
-    fn write_excused(&self, out: &mut dyn Write) -> io::Result<()> {
-        for (verdict, folder) in &self.excused {
-            verdict.provocation.write_excused(out, "", verdict.replay.as_ref())?;
-            writeln!(out, "  next: peerscope check {}", quoted(folder))?;
-        }
-        Ok(())
-    }
-}
-
-/// Searches until a run fails, and prints that run, or else the first. Each run has a subdirectory of `directory`.
+/// Tries the saved `failures`, and then searches if there is a `budget`, whose time is optional.
+///
+/// Prints the run that fails, or else the first of the search. If there is neither, returns what the caller's own run should
+/// print. Each run has a subdirectory of `directory`.
 pub(super) fn search(
     launcher: &Launcher,
     args: search::Args,
-    directory: &Path,
-    seed: Option<u64>,
-    (keep, verbose, values): (bool, bool, detailed::When),
-) -> Result<Exit, Failure> {
-    let (provoker, runs) = (Provoker::new(launcher, Means::Both, Strategy::Steered, args), AtomicU64::new(0));
-    let most = if launcher.is_simulated() { SIMULATED_RUNS } else { REAL_RUNS };
-    let one = || {
-        let index = runs.fetch_add(1, Relaxed);
-        let (folder, seed) = (directory.join((index + 1).to_string()), seed.map(|seed| seed.wrapping_add(index)));
-        let run = Run { seed, echo: verbose, jobs: launcher.always_splits().then(args::cores), ..Run::default() };
-        let (outcome, verdict) = provoker.run(launcher, &folder, &run, (index, seed.unwrap_or(index)))?;
-        Ok::<_, Failure>(Done { outcome, verdict, folder, seed })
+    (directory, seed): (&Path, Option<u64>),
+    (failures, budget): (&[(PathBuf, Schedule)], Option<Option<Duration>>),
+    wanted: &Wanted,
+) -> Result<ControlFlow<Exit, Printed>, Failure> {
+    let first = Run { seed, echo: wanted.verbose, jobs: launcher.always_splits().then(args::cores), ..Run::default() };
+    let provoker = Provoker::new(launcher, Means::Both, Strategy::Steered, args);
+    let (series, mut notes) = (Series::new(launcher, provoker, directory.into(), first), Vec::new());
+    let mut all = || match retry::all(&series, failures, &mut notes)? {
+        None => budget.map(|time| until_failure(&series, time)).transpose(),
+        done => Ok(done),
     };
-    let mut others = Others::default();
-    let mut all = || {
-        let (first, begin) = (one()?, Instant::now());
-        let is_usable = !first.verdict.has_failed() && first.outcome.unrecorded.is_empty();
-        while is_usable && first.outcome.unreadable.is_none() && runs.load(Relaxed) < most && begin.elapsed() < TIME {
-            if launcher.is_interrupted() {
-                break;
-            }
-            match one()? {
-                done if done.verdict.has_failed() => return Ok(done),
-                done => others.add(done),
-            }
-        }
-        Ok::<_, Failure>(first)
+    let done =
+        if wanted.verbose { all() } else { progress::shown(|| format!("provoking, run {}", series.begun()), all) }?;
+    let others = std::mem::take(&mut *series.others());
+    let mut printed = Printed { has_files: !others.excused.is_empty(), ..Printed::default() };
+    notes.iter().try_for_each(|note| writeln!(printed.before, "{}", Escaped(note)))?;
+    let Some(done) = done else {
+        others.write_excused(&mut printed.after)?;
+        return Ok(ControlFlow::Continue(printed));
     };
-    let status = || format!("provoking, run {} of at most {most}", runs.load(Relaxed));
-    let done = if verbose { all() } else { progress::shown(status, all) }?;
-    let detailed = done.replay_in_detail(launcher, values);
-    let Done { mut outcome, verdict, folder, .. } = done;
-    launcher.add_doc_tests(&folder, &mut outcome);
-    let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
-    let results =
-        Results::new(outcome, Tail::read(&folder), (replays, detailed), &launcher.checker().settings.options)?;
-    let keep = keep || results.need_attention();
+    if let Some(failure) = done.to_saved(launcher)?.filter(|_| wanted.save && done.outcome.build_failure.is_none()) {
+        saved::save(launcher.source_root().unwrap_or(Path::new(".")), &failure)?;
+    }
+    let folder = done.folder.clone();
+    let (results, verdict) = done.report(launcher, wanted.values)?;
+    let keep = wanted.keep || results.need_attention();
     if !keep {
-        let _ = fs::remove_dir_all(if others.excused.is_empty() { directory } else { &folder });
+        let _ = fs::remove_dir_all(if printed.has_files { &folder } else { directory });
+    }
+    if verdict.has_failed() && results.exit() == Exit::Found {
+        verdict.provocation.write(&mut printed.before, "")?;
+        writeln!(printed.before)?;
     }
     // A search that was cut short has not shown that the tests pass.
     let is_cut_short = results.found_nothing() && launcher.is_interrupted();
-    output::print(if is_cut_short { Exit::Status(128 + os::SIGINT as u8) } else { results.exit() }, |out| {
-        if verdict.has_failed() && results.exit() == Exit::Found {
-            verdict.provocation.write(out, "")?;
-            writeln!(out)?;
+    if results.found_nothing() {
+        let (runs, Others { preemptions, delays, .. }) = (series.begun(), &others);
+        let preemptions =
+            if launcher.is_simulated() { format!("{preemptions} preemptions and ") } else { String::new() };
+        let next = if is_cut_short { "the search was interrupted" } else { "`peerscope soak` searches longer" };
+        writeln!(printed.after, "provoked: no failure in {runs} runs with {preemptions}{delays} delays; {next}")?;
+    }
+    others.write_excused(&mut printed.after)?;
+    let exit = if is_cut_short { Exit::Status(128 + os::SIGINT as u8) } else { results.exit() };
+    printed.print(&results, keep.then_some(&folder), wanted, exit).map(ControlFlow::Break)
+}
+
+/// Returns the first run that fails, or else the first of all.
+fn until_failure(series: &Series<'_>, time: Option<Duration>) -> Result<Done, Failure> {
+    let most = if series.launcher.is_simulated() { SIMULATED_RUNS } else { REAL_RUNS };
+    let (first, begin) = (series.run(Next::Search)?, Instant::now());
+    let is_usable =
+        !first.verdict.has_failed() && first.outcome.unrecorded.is_empty() && first.outcome.unreadable.is_none();
+    let is_due = || (time.is_some() || series.searched() < most) && begin.elapsed() < time.unwrap_or(TIME);
+    while is_usable && is_due() && !series.launcher.is_interrupted() {
+        match series.run(Next::Search)? {
+            done if done.verdict.has_failed() => return Ok(done),
+            done => series.discard(done),
         }
-        results.write(out, keep.then_some(&folder), verbose)?;
-        if results.found_nothing() {
-            let (runs, Others { preemptions, delays, .. }) = (runs.load(Relaxed), &others);
-            let preemptions =
-                if launcher.is_simulated() { format!("{preemptions} preemptions and ") } else { String::new() };
-            let next = if is_cut_short { "the search was interrupted" } else { "`peerscope soak` searches longer" };
-            writeln!(out, "provoked: no failure in {runs} runs with {preemptions}{delays} delays; {next}")?;
-        }
-        others.write_excused(out)
-    })
+    }
+    Ok(first)
 }
 
 /// What became of the rules of a schedule.

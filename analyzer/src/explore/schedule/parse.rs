@@ -64,7 +64,8 @@ pub(super) fn parse(text: &str) -> Result<Schedule, Problem> {
     let seed = keys.number("seed", 0..=u64::MAX)?;
     let is_simulated = keys.take("simulated", "true or false", DeValue::as_bool)?;
     let offset = keys.table.get("failure").map_or(0, |it| it.span().start);
-    let failure = keys.take("failure", "a [failure] table", |it| Some(Keys { table: it.as_table()?.clone(), offset }))?;
+    let failure =
+        keys.take("failure", "a [failure] table", |it| Some(Keys { table: it.as_table()?.clone(), offset }))?;
     let failure = failure.map(parse_failure).transpose()?;
     let mut entries = Vec::new();
     for key in TABLES {
@@ -162,4 +163,3 @@ fn integer(value: &DeValue<'_>, range: &RangeInclusive<u64>) -> Option<u64> {
     let integer = value.as_integer()?;
     u64::from_str_radix(integer.as_str(), integer.radix()).ok().filter(|number| range.contains(number))
 }
-

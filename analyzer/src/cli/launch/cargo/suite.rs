@@ -85,6 +85,10 @@ impl Suite {
             Err(messages) => return Ok(Suite { build_failure: Some(messages), ..Suite::default() }),
         };
         let target = own_directory.last().map_or(workspace.target_directory, PathBuf::from);
+        // Cargo would take the builds of two versions of one package in one directory for each other.
+        let is_copy =
+            cache::directory(cache::COPIES)?.canonicalize().is_ok_and(|it| workspace.workspace_root.starts_with(it));
+        let target = if is_copy { workspace.workspace_root.join("target") } else { target };
         let directory = build_directory(&target, &toolchain).map_err(|error| unusable(&target, &error))?;
         let calls = cache::Temporary::new("calls")?;
         let mut cargo = Command::new(&command[0]);

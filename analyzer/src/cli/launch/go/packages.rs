@@ -66,6 +66,20 @@ impl Packages {
         self.find(name).and_then(|package| self.independent_of(package))
     }
 
+    pub(crate) fn directories(&self) -> impl Iterator<Item = &Path> {
+        self.all.iter().map(|package| &*package.dir)
+    }
+
+    /// Whether any package has a top-level test with this name.
+    pub(crate) fn has_test(&self, name: &str) -> bool {
+        self.all.iter().flat_map(|package| package.tests.iter().flatten()).any(|test| test == name)
+    }
+
+    /// Whether the command's filter lets a test with this name run, as far as is known.
+    pub(crate) fn may_select(&self, name: &str) -> bool {
+        self.filter.as_ref().is_none_or(|filter| filter.selects(name))
+    }
+
     pub(crate) fn any_independent(&self) -> bool {
         self.all.iter().any(|package| self.independent_of(package).is_some())
     }

@@ -81,6 +81,10 @@ impl Detailed {
         has_places && self.directory.is_some() && first_finding(report).map(|it| &*it.title) == self.finding.as_deref()
     }
 
+    pub(crate) fn story(&self) -> Option<&Story> {
+        self.story.as_ref().ok()
+    }
+
     pub(crate) fn text(&self) -> String {
         let mut text = Vec::new();
         let _ = self.write(&mut text);

@@ -48,7 +48,7 @@ impl Launcher {
 
     /// Builds what a run with [`Run::jobs`] needs. Without that, it is one start of the command.
     pub(crate) fn prepare_parts(&mut self) {
-        if self.options.time_limit.is_none() && self.may_split() {
+        if self.options.time_limit.is_none() && self.build.prebuilt.is_none() && self.may_split() {
             self.build_binaries();
         }
     }

@@ -1,8 +1,8 @@
-//! Stops a simulated run at a hang, at a virtual time that depends only on its trace.
+//! Stops a simulated run that hangs, at a virtual time that depends only on its trace.
 //!
-//! A run ends at the first *checkpoint* at which a certain hang has lasted for the stall time. Checkpoints follow the start of
-//! each test at doubling distances. The process runs on while nothing watches, so its trace is cut back afterwards; the
-//! [`Watcher`] only saves the time that it would spend beyond that point.
+//! *Checkpoints* lie at 1, 2, 4, ... times the stall time after each test starts. The run ends at the first one at which
+//! a definite hang has lasted for the stall time. The process may run past that point, so its trace is cut back
+//! afterwards. The [`Watcher`] kills it early only to save time.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

@@ -1,4 +1,7 @@
-//! Writes the one trace of a Rust process: the scheduler's events, the test's result, and what the program recorded itself.
+//! Writes the final trace file of a simulated Rust process, after the process has ended.
+//!
+//! It merges the scheduler's events, the test's result and any trace that the program recorded itself, in order of
+//! time. The merged file replaces the program's own trace.
 
 use std::fs;
 use std::io::{self, BufWriter, Write};

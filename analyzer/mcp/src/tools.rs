@@ -1,0 +1,195 @@
+//! The tools: their arguments, and the `peerscope` command line that each one runs.
+//!
+//! The documentation of an argument is also its description for the model.
+
+use std::path::PathBuf;
+use std::{fs, io};
+
+use rmcp::RoleServer;
+use rmcp::schemars::{self, JsonSchema};
+use rmcp::service::RequestContext;
+use serde::Deserialize;
+use serde_json::Value;
+use tempfile::TempDir;
+use tokio::process::Command;
+
+use crate::{arguments, child};
+
+const MAX_SECONDS: u32 = 1800;
+
+type Call = RequestContext<RoleServer>;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Search {
+    /// The exact name of one test. By default, all tests of the configured command are searched.
+    test: Option<String>,
+    /// How long to search, not counting the build. The default is 30.
+    seconds: Option<u32>,
+    /// The first seed, to repeat a search. By default it is new.
+    seed: Option<u64>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ConfirmFix {
+    /// The path of a unified diff inside the project. It is applied to a copy, and compared with the working tree.
+    patch: Option<String>,
+    /// Without `patch`: the git revision that has the bug, which is compared with the working tree. The default is HEAD.
+    against: Option<String>,
+    /// The exact name of one test. By default, all tests of the configured command are used.
+    test: Option<String>,
+    /// How long to search at most, not counting the builds. The default is 60.
+    seconds: Option<u32>,
+    /// The most runs in each step of the comparison. By default only the time limits them.
+    runs: Option<u32>,
+    /// The first seed, to repeat a comparison. By default it is new.
+    seed: Option<u64>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ReadFinding {
+    /// The number of a failed run. The default is the latest.
+    run: Option<usize>,
+    /// A detector's name, such as `double-vote`, to read only its findings.
+    detector: Option<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Why {
+    /// The number of a failed run. The default is the latest.
+    run: Option<usize>,
+    /// Ask about the last execution of this `file:line`, or why it never ran. By default, ask about the failure.
+    line: Option<String>,
+    /// Ask about this variable or field, spelled as in the source.
+    value: Option<String>,
+    /// How many statements to show. The default is 12.
+    places: Option<u8>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Around {
+    /// The number of a failed run. The default is the latest.
+    run: Option<usize>,
+    /// The number of an event, which a finding shows as `#N`.
+    event: u32,
+}
+
+/// A failed run that the other tools can examine.
+struct Run {
+    folder: String,
+    /// The directory of its version of the source.
+    source_root: PathBuf,
+}
+
+pub(crate) struct Tools {
+    peerscope: PathBuf,
+    command: Vec<String>,
+    project: PathBuf,
+    /// Holds the runs until the server ends.
+    scratch: TempDir,
+    /// How many directories it has had.
+    directories: usize,
+    runs: Vec<Run>,
+    /// The schedule of the last failure that a search found.
+    schedule: Option<PathBuf>,
+}
+
+impl Tools {
+    pub(crate) fn new(peerscope: PathBuf, command: Vec<String>) -> io::Result<Tools> {
+        let (project, scratch) = (fs::canonicalize(".")?, tempfile::Builder::new().prefix("peerscope-mcp").tempdir()?);
+        Ok(Tools { peerscope, command, project, scratch, directories: 0, runs: Vec::new(), schedule: None })
+    }
+
+    pub(crate) async fn search(&mut self, asked: Search, call: &Call) -> Result<String, String> {
+        let mut command = self.searching("test", asked.seconds.unwrap_or(30), asked.seed)?;
+        command
+            .args(["--simulate", "--provoke", "--"])
+            .args(arguments::select_test(&self.command, asked.test.as_deref())?);
+        let results = parse(&child::output(command, call).await?)?;
+        let schedule = results["folder"].as_str().map(|folder| PathBuf::from(folder).join("schedule.toml"));
+        self.schedule = schedule.filter(|file| file.is_file() && results["status"] == 1);
+        Ok(self.remember(&results, &results["text"]))
+    }
+
+    pub(crate) async fn confirm_fix(&mut self, asked: ConfirmFix, call: &Call) -> Result<String, String> {
+        let mut command = self.searching("confirm", asked.seconds.unwrap_or(60), asked.seed)?;
+        command.args(asked.runs.map(|runs| format!("-n{runs}")));
+        if let Some(patch) = &asked.patch {
+            command.arg("--patch").arg(arguments::file_in(&self.project, patch)?);
+        }
+        if let Some(revision) = &asked.against {
+            command.args(["--against", arguments::word("against", revision)?]);
+        }
+        command.args(self.schedule.iter().flat_map(|file| ["--schedule".as_ref(), file.as_os_str()]));
+        command.arg("--").args(arguments::select_test(&self.command, asked.test.as_deref())?);
+        let answer = parse(&child::output(command, call).await?)?;
+        Ok(self.remember(&answer["new_failure"]["results"], &answer["text"]))
+    }
+
+    pub(crate) async fn read_finding(&self, asked: ReadFinding, call: &Call) -> Result<String, String> {
+        let mut command = self.examining("check", asked.run)?;
+        command.arg("--verbose").args(asked.detector.map(|name| format!("--only={name}")));
+        child::output(command, call).await
+    }
+
+    pub(crate) async fn why(&self, asked: Why, call: &Call) -> Result<String, String> {
+        let mut command = self.examining("why", asked.run)?;
+        command.args(asked.line.as_deref().map(|line| arguments::word("line", line)).transpose()?);
+        command.args(asked.value.map(|name| format!("--value={name}")));
+        command.args(asked.places.map(|count| format!("--places={count}")));
+        child::output(command, call).await
+    }
+
+    pub(crate) async fn show_log(&self, asked: Around, call: &Call) -> Result<String, String> {
+        let mut command = self.examining("log", asked.run)?;
+        command.arg(format!("--around={}", asked.event));
+        child::output(command, call).await
+    }
+
+    pub(crate) async fn show_state(&self, asked: Around, call: &Call) -> Result<String, String> {
+        let mut command = self.examining("state", asked.run)?;
+        command.arg(format!("--at=event:{}", asked.event));
+        child::output(command, call).await
+    }
+
+    /// The start of a command that runs tests.
+    fn searching(&mut self, subcommand: &str, seconds: u32, seed: Option<u64>) -> Result<Command, String> {
+        if !(1..=MAX_SECONDS).contains(&seconds) {
+            return Err(format!("invalid `seconds`: expected 1 to {MAX_SECONDS}"));
+        }
+        self.directories += 1;
+        let mut command = Command::new(&self.peerscope);
+        command
+            .args([subcommand, "--format=json", &format!("--for={seconds}s")])
+            .args(seed.map(|it| format!("--seed={it}")));
+        command.arg("-o").arg(self.scratch.path().join(self.directories.to_string()));
+        Ok(command)
+    }
+
+    /// The start of a command that reads a failed run.
+    fn examining(&self, subcommand: &str, run: Option<usize>) -> Result<Command, String> {
+        let run = run.unwrap_or(self.runs.len()).checked_sub(1).and_then(|index| self.runs.get(index));
+        let run =
+            run.ok_or("there is no such failed run; `search` and `confirm_fix` make them, and give their numbers")?;
+        let mut command = Command::new(&self.peerscope);
+        command.args([subcommand, &run.folder]).current_dir(&run.source_root);
+        Ok(command)
+    }
+
+    /// Numbers the run of `results` if it failed, and returns the report's `text` with that number.
+    fn remember(&mut self, results: &Value, text: &Value) -> String {
+        let text = text.as_str().unwrap_or_default();
+        let Some(folder) = results["folder"].as_str().filter(|_| results["status"] == 1) else { return text.into() };
+        let source_root = results["source_root"].as_str().map_or_else(|| self.project.clone(), PathBuf::from);
+        self.runs.push(Run { folder: folder.into(), source_root });
+        format!("{text}\nThe failed run has the number {}.", self.runs.len())
+    }
+}
+
+fn parse(output: &str) -> Result<Value, String> {
+    serde_json::from_str(output).map_err(|error| format!("cannot read the output of peerscope: {error}"))
+}

@@ -1,0 +1,51 @@
+//! Commands that start a separate program: the viewer and the MCP server.
+//!
+//! Both have large dependencies, which a user who only checks traces should not have to build.
+
+pub(super) mod mcp;
+pub(super) mod view;
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::{env, process};
+
+use super::{Exit, Failure};
+
+/// The executable of `program` beside our own, or else the first on the PATH.
+fn find(program: &str) -> Option<PathBuf> {
+    let name = format!("{program}{}", env::consts::EXE_SUFFIX);
+    let beside = env::current_exe().ok().and_then(|own| Some(own.parent()?.to_owned()));
+    let path = env::var_os("PATH").unwrap_or_default();
+    // An empty entry means the working directory, from which users do not expect us to start programs.
+    let on_path = env::split_paths(&path).filter(|folder| !folder.as_os_str().is_empty());
+    beside.into_iter().chain(on_path).map(|folder| folder.join(&name)).find(|file| is_program(file))
+}
+
+#[cfg(unix)]
+fn is_program(file: &Path) -> bool {
+    use std::os::unix::fs::PermissionsExt;
+    file.metadata().is_ok_and(|meta| meta.is_file() && meta.permissions().mode() & 0o111 != 0)
+}
+
+#[cfg(not(unix))]
+fn is_program(file: &Path) -> bool {
+    file.is_file()
+}
+
+/// Replaces this process with `program`, so that signals and the exit status are its own.
+#[cfg(unix)]
+fn replace_process(program: &Path, args: Vec<OsString>) -> Result<Exit, Failure> {
+    use std::os::unix::process::CommandExt;
+    Err(not_started(program, &process::Command::new(program).args(args).exec()))
+}
+
+/// Runs `program`, and exits with its status.
+#[cfg(not(unix))]
+fn replace_process(program: &Path, args: Vec<OsString>) -> Result<Exit, Failure> {
+    let status = process::Command::new(program).args(args).status().map_err(|error| not_started(program, &error))?;
+    process::exit(status.code().unwrap_or(Exit::Unusable.status().into()))
+}
+
+fn not_started(program: &Path, error: &std::io::Error) -> Failure {
+    Failure::Input(format!("cannot start {}: {error}", program.display()))
+}

@@ -1,0 +1,126 @@
+//! `peerscope confirm`: compares two versions of the code under the same search, to see whether a failure is gone.
+
+mod answer;
+mod compare;
+mod copy;
+mod runs;
+mod versions;
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use super::args::selection::Selection;
+use super::args::{self, ReportFormat};
+use super::launch::launcher::detailed;
+use super::launch::{cache, go, simulation};
+use super::search::{self, schedules};
+use super::{Exit, Failure, output};
+
+const HELP: &str = "\
+Both versions are simulated. The search first makes the old version fail, and measures how often that recurs. It then \
+tries the same on the new version, and finally searches all tests of the command. Your files, index and stash are not changed.
+
+The first line of the report is the answer: `fixed`, `still fails`, `fails differently` or `not shown`.
+
+Examples:
+  peerscope confirm -- go test -run Figure8
+  peerscope confirm --against HEAD~1 --for 5min -- cargo test
+  peerscope confirm --patch fix.patch --save -- go test .
+
+Exit status:
+  0    fixed
+  1    still fails, or fails differently
+  2    not shown; invalid arguments; or a version cannot be built or simulated
+  130  interrupted before the new version failed";
+
+/// Check whether a change fixes a rare failure of a Go or Rust test
+#[derive(clap::Args)]
+#[command(after_help = HELP)]
+pub(super) struct Args {
+    /// The test command and its arguments; the `--` before them is optional
+    #[arg(value_name = "CMD", required = true, trailing_var_arg = true, value_hint = clap::ValueHint::CommandWithArguments)]
+    command: Vec<OsString>,
+    /// Compare the working tree with this git revision, which is the old version
+    #[arg(long, value_name = "REV", default_value = "HEAD")]
+    against: String,
+    /// Compare the working tree, as the old version, with a copy that has this patch
+    #[arg(long, value_name = "FILE", conflicts_with = "against")]
+    patch: Option<PathBuf>,
+    /// Search for at most about this long, not counting the builds
+    #[arg(long = "for", value_name = "TIME", default_value = "1min", value_parser = args::duration)]
+    budget: Duration,
+    /// Also end each step of the comparison after N runs
+    #[arg(short = 'n', value_name = "N", value_parser = args::count)]
+    runs: Option<usize>,
+    /// Start from this schedule or saved failure [default: the saved failures of the project]
+    #[arg(long, value_name = "FILE")]
+    schedule: Option<PathBuf>,
+    /// Save the old version's failure in peerscope-failures/, so that later runs try it first
+    #[arg(long)]
+    save: bool,
+    /// Number the seeds from N [default: a new one]
+    #[arg(long, value_name = "N")]
+    seed: Option<u64>,
+    /// Execute N runs in parallel [default: the number of CPUs]
+    #[arg(short, value_name = "N", value_parser = args::count)]
+    jobs: Option<usize>,
+    /// Kill a run when a task has been hung for this long; idle tasks are not hung
+    #[arg(long, value_name = "TIME", default_value = "2s", value_parser = args::duration)]
+    stall: Duration,
+    /// Kill a run that takes longer than this, not counting its build
+    #[arg(long, value_name = "TIME", default_value = "2min", value_parser = args::duration)]
+    time_limit: Duration,
+    /// Keep failed runs in this new or empty directory [default: one in the cache]
+    #[arg(short, long, value_name = "DIR")]
+    output: Option<PathBuf>,
+    /// Replay a Go failure of the new version with all its values recorded
+    #[arg(long, value_name = "WHEN", value_enum, default_value_t)]
+    values: detailed::When,
+    /// Select the output format
+    #[arg(long, value_enum, default_value_t)]
+    pub(super) format: ReportFormat,
+    // `confirm` always simulates and searches. It accepts these so that a command of `test` needs only its name changed.
+    #[arg(long, hide = true)]
+    simulate: bool,
+    #[arg(long, hide = true)]
+    provoke: bool,
+    #[command(flatten)]
+    search: search::Args,
+    #[command(flatten)]
+    go: go::Args,
+    #[command(flatten)]
+    selection: Selection,
+}
+
+pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+    let (repeated, settings) = (args.selection.words(), args.selection.settings()?);
+    let given = args.schedule.map(|path| schedules::load(&path).map(|schedule| (path, schedule))).transpose()?;
+    let versions = match &args.patch {
+        Some(patch) => versions::Versions::with_patch(patch)?,
+        None => versions::Versions::against(&args.against)?,
+    };
+    let directory = cache::run_directory(args.output.as_deref())?;
+    let setup = compare::Setup {
+        command: args.command,
+        go: args.go,
+        search: args.search,
+        settings,
+        repeated,
+        stall: args.stall,
+        time_limit: args.time_limit,
+        budget: args.budget,
+        most_runs: args.runs.unwrap_or(usize::MAX),
+        jobs: args.jobs.unwrap_or_else(args::cores),
+        seed: simulation::Args { simulate: true, seed: args.seed }.choose_seed(),
+        directory: std::path::absolute(&directory).map_err(Failure::at(&directory))?,
+        values: args.values,
+        save: args.save,
+    };
+    let answer = compare::compare(&setup, &versions, given)?;
+    output::print(answer.exit(), |out| match args.format {
+        ReportFormat::Text => answer.write_text(out),
+        ReportFormat::Json => answer.write_json(out),
+        ReportFormat::Markdown => answer.write_markdown(out),
+    })
+}

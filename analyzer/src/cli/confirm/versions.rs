@@ -1,0 +1,214 @@
+//! The two versions that `confirm` compares: where they come from, and in which directory each one runs.
+//!
+//! A version is the working tree with some files replaced. If no file is replaced, it runs in the working tree, and
+//! otherwise in a copy. Git is used only through commands that write nothing to the repository.
+
+use std::ffi::{OsStr, OsString};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::{env, fs};
+
+use peerscope_analyzer::explore::change::{self, Change};
+
+use super::copy::{self, Files, ProjectCopy};
+use crate::cli::Failure;
+use crate::cli::search::saved::relative;
+
+const WORKING_TREE: &str = "the working tree";
+
+pub(super) struct Versions {
+    /// The working directory, and the directory above it that holds all files which can differ.
+    here: PathBuf,
+    root: PathBuf,
+    /// The contents of the files that differ, in each version.
+    old: Files,
+    pub(super) new: Files,
+    /// The source files that git does not track. They may be a part of the fix, or older than it.
+    untracked: Vec<PathBuf>,
+    /// What the report calls the old and the new version.
+    pub(super) names: [String; 2],
+}
+
+impl Versions {
+    /// The git `revision` is the old version, and the working tree is the new one.
+    pub(super) fn against(revision: &str) -> Result<Versions, Failure> {
+        let here = working_directory()?;
+        let no_git = |why| Failure::Input(format!("{why}; without a git repository, give the change as --patch FILE"));
+        let root = repository(&here).map_err(no_git)?;
+        let commit = git(&root, ["rev-parse", "--verify", "--end-of-options", &format!("{revision}^{{commit}}")]);
+        let commit =
+            commit.map_err(|_| Failure::Input(format!("invalid --against `{revision}`: expected a commit")))?;
+        let commit = String::from_utf8_lossy(&commit).trim().to_owned();
+        let paths = |arguments: &[&str]| {
+            let output = git(&root, arguments).map_err(Failure::Input)?;
+            Ok::<_, Failure>(Vec::from_iter(String::from_utf8_lossy(&output).split_terminator('\0').map(PathBuf::from)))
+        };
+        let mut untracked = paths(&["ls-files", "-z", "--others", "--exclude-standard"])?;
+        untracked.retain(|path| is_source(path));
+        let (mut old, mut new) = (Files::new(), Files::new());
+        // Unlike `git diff`, this never refreshes the index. It also lists files whose only change is their time.
+        let changed = paths(&["diff-index", "-z", "--name-only", "--no-renames", &commit, "--"])?;
+        for path in changed.iter().chain(&untracked).filter(|path| !root.join(path).is_symlink()) {
+            let before = git(&root, ["cat-file", "--filters", &format!("{commit}:{}", path.display())]).ok();
+            let after = fs::read(root.join(path)).ok();
+            if before != after {
+                old.insert(path.clone(), before);
+                new.insert(path.clone(), after);
+            }
+        }
+        Ok(Versions { here, root, old, new, untracked, names: [revision.into(), WORKING_TREE.into()] })
+    }
+
+    /// The working tree is the old version, and the result of applying `patch` to it is the new one.
+    pub(super) fn with_patch(patch: &Path) -> Result<Versions, Failure> {
+        let (here, file) = (working_directory()?, patch.canonicalize().map_err(Failure::at(patch))?);
+        let is_tracked = git(&here, ["ls-files"]).is_ok_and(|files| !files.is_empty());
+        let holder = |name| here.ancestors().find(|directory| directory.join(name).is_file());
+        let project = ["go.mod", "Cargo.lock", "Cargo.toml"].into_iter().find_map(holder).unwrap_or(&here);
+        let root = repository(&here).ok().filter(|_| is_tracked).unwrap_or_else(|| project.to_owned());
+        let copy = ProjectCopy::update(&root, "new", &Files::new())?;
+        let why = |why| Failure::Input(format!("{} does not apply to the working tree: {why}", patch.display()));
+        apply(&file, &copy, &copy::mirrored(&copy.base, &here)).map_err(why)?;
+        let new = copy.differences(&root).map_err(Failure::at(&copy.root))?;
+        let old = new.keys().map(|path| (path.clone(), fs::read(root.join(path)).ok())).collect();
+        let names = [WORKING_TREE.into(), format!("{WORKING_TREE} with {}", patch.display())];
+        Ok(Versions { here, root, old, new, untracked: Vec::new(), names })
+    }
+
+    /// The forms of the old version, of which the first that builds is used.
+    ///
+    /// If both the program and its tests have changed, the first form has the old program with the new tests. A test
+    /// that came with the fix can then show the failure, and a test that was weakened cannot pass for a fix.
+    pub(super) fn old_forms(&self) -> Vec<Files> {
+        let mut mixed = self.old.clone();
+        for (path, content) in mixed.iter_mut().filter(|(path, _)| is_source(path)) {
+            let (before, after) = (text(content), text(&self.new[path]));
+            let both = change::with_new_tests(&path.to_string_lossy(), &before, &after);
+            if both != before {
+                *content = Some(both.into_bytes());
+            }
+        }
+        let mut with_untracked = self.old.clone();
+        with_untracked.retain(|path, _| !self.untracked.contains(path));
+        let mut forms = vec![mixed, self.old.clone(), with_untracked];
+        if self.change(&self.old, &self.root).is_only_tests() {
+            forms.remove(0);
+        }
+        forms.dedup();
+        forms
+    }
+
+    /// The change from `old` to the new version, with names that are relative to `source_root` in the working tree.
+    pub(super) fn change(&self, old: &Files, source_root: &Path) -> Change {
+        let mut change = Change::default();
+        for (path, before) in old.iter().filter(|(path, _)| is_source(path)) {
+            change.add(relative(source_root, &self.root.join(path)), text(before), text(&self.new[path]));
+        }
+        change
+    }
+
+    /// Makes the version with these `files` the working directory of this process, until the result is dropped.
+    pub(super) fn enter(&self, role: &str, files: &Files) -> Result<Entered<'_>, Failure> {
+        let mut entered = Entered { versions: self, copy: None, gopath: env::var_os("GOPATH") };
+        if files.iter().any(|(path, content)| *content != fs::read(self.root.join(path)).ok()) {
+            let copy = ProjectCopy::update(&self.root, role, files)?;
+            let directory = copy::mirrored(&copy.base, &self.here);
+            env::set_current_dir(&directory).map_err(Failure::at(&directory))?;
+            // Without modules, Go finds the project's other packages through GOPATH.
+            if !directory.ancestors().any(|directory| directory.join("go.mod").is_file()) {
+                let mirror =
+                    |all| env::join_paths(env::split_paths(all).map(|it| copy::mirrored(&copy.base, &it))).ok();
+                set_gopath(entered.gopath.as_ref().and_then(mirror).as_deref());
+            }
+            entered.copy = Some(copy);
+        }
+        Ok(entered)
+    }
+}
+
+/// A version in whose directory this process is.
+pub(super) struct Entered<'v> {
+    versions: &'v Versions,
+    copy: Option<ProjectCopy>,
+    gopath: Option<OsString>,
+}
+
+impl Entered<'_> {
+    /// Translates the directory that a command builds to the working tree. It is an error if that is outside the version.
+    pub(super) fn original(&self, directory: &Path) -> Result<PathBuf, Failure> {
+        let Some(copy) = &self.copy else { return Ok(directory.to_owned()) };
+        let inside = directory.strip_prefix(&copy.base).map(|rest| Path::new("/").join(rest));
+        inside.map_err(|_| {
+            let advice = "run `confirm` in the project, and use no absolute path in the command";
+            Failure::Input(format!("the command builds {} in both versions; {advice}", directory.display()))
+        })
+    }
+}
+
+impl Drop for Entered<'_> {
+    fn drop(&mut self) {
+        let _ = env::set_current_dir(&self.versions.here);
+        set_gopath(self.gopath.as_deref());
+    }
+}
+
+fn set_gopath(value: Option<&OsStr>) {
+    // SAFETY: versions are entered and left only between searches, when the process has no other thread.
+    value.inspect(|value| unsafe { env::set_var("GOPATH", value) });
+}
+
+/// Applies a patch whose paths start at `directory`, or at one of its parents in the copy.
+fn apply(patch: &Path, copy: &ProjectCopy, directory: &Path) -> Result<(), String> {
+    let mut first_error = None;
+    // `--recount` accepts wrong line counts, which are common in patches that no tool has written.
+    for options in [&["-p1"][..], &["-p0"], &["-p1", "--recount"], &["-p0", "--recount"]] {
+        for start in directory.ancestors().take_while(|start| start.starts_with(&copy.root)) {
+            let mut command = git_command(start);
+            // Inside a repository, git would skip the paths that are outside the current directory.
+            command.env("GIT_CEILING_DIRECTORIES", start.parent().unwrap_or(start));
+            command.env_remove("GIT_DIR").env_remove("GIT_WORK_TREE");
+            match output_of(
+                command.args(["apply", "--ignore-whitespace", "--whitespace=nowarn"]).args(options).arg(patch),
+            ) {
+                Ok(_) => return Ok(()),
+                Err(why) => _ = first_error.get_or_insert(why),
+            }
+        }
+    }
+    Err(first_error.unwrap_or_default())
+}
+
+fn working_directory() -> Result<PathBuf, Failure> {
+    fs::canonicalize(".").map_err(Failure::at(Path::new(".")))
+}
+
+fn repository(directory: &Path) -> Result<PathBuf, String> {
+    let root = git(directory, ["rev-parse", "--show-toplevel"])?;
+    fs::canonicalize(String::from_utf8_lossy(&root).trim_end_matches('\n')).map_err(|error| error.to_string())
+}
+
+fn git(directory: &Path, arguments: impl IntoIterator<Item: AsRef<OsStr>>) -> Result<Vec<u8>, String> {
+    output_of(git_command(directory).args(arguments))
+}
+
+fn git_command(directory: &Path) -> Command {
+    let mut command = Command::new("git");
+    command.current_dir(directory).stdin(Stdio::null());
+    command
+}
+
+/// What git printed, or the first line of its error.
+fn output_of(command: &mut Command) -> Result<Vec<u8>, String> {
+    let done = command.output().map_err(|error| format!("cannot run git, which `confirm` needs: {error}"))?;
+    let error = String::from_utf8_lossy(&done.stderr);
+    let why = error.lines().next().unwrap_or_default().trim_start_matches("fatal: ").trim_start_matches("error: ");
+    if done.status.success() { Ok(done.stdout) } else { Err(why.to_owned()) }
+}
+
+fn is_source(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "go" || extension == "rs")
+}
+
+fn text(content: &Option<Vec<u8>>) -> String {
+    String::from_utf8_lossy(content.as_deref().unwrap_or_default()).into_owned()
+}
