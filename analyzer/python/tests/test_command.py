@@ -13,7 +13,7 @@ pytestmark = pytest.mark.usefixtures("workspace")
 
 
 def test_version_and_exit_statuses() -> None:
-    assert execute("python", "-m", "peerscope", "--version").stdout == f"peerscope {peerscope.__version__}\n"
+    assert execute("python", "-m", "peerscope", "--version").stdout.split()[:2] == ["peerscope", peerscope.__version__]
     not_utf8 = os.fsdecode(b"\xff.jsonl")
     os.rename("good.jsonl", not_utf8)
     assert [execute("peerscope", "check", path).returncode for path in (not_utf8, "run.pscope", "missing")] == [0, 1, 2]

@@ -17,7 +17,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use peerscope_analyzer::explore::aim::Aim;
+use peerscope_analyzer::explore::aim::{Aim, Seen};
 use peerscope_analyzer::explore::fairness::Baseline;
 use peerscope_analyzer::explore::network::Fault;
 use peerscope_analyzer::explore::plan::Injection;
@@ -96,9 +96,14 @@ impl Provoker {
 
     /// Whether `trial` has an expected failure, which only an added sleep had hidden.
     fn has_undone_sleep(&self, trial: &Trial) -> bool {
+        let Some(Failed { cause, doubt: Some(doubt), .. }) = &trial.failed else { return false };
         let longest = trial.fired.iter().map(|it| it.exact.rule.duration_ns).max().unwrap_or(0);
-        let Some((detector, src)) = trial.cause().map(Cause::finding) else { return false };
-        self.expected.iter().any(|aim| aim.is_same(detector, src) && self.search().undoes_sleep(aim, longest))
+        let (detector, src) = cause.finding();
+        self.expected.iter().filter(|aim| aim.is_same(detector, src)).any(|aim| {
+            let mut seen = Seen::default();
+            trial.traces().for_each(|(trace, _)| seen.add(trace));
+            aim.dismisses(doubt, longest, &seen)
+        })
     }
 
     /// For a search of at most this many runs.

@@ -12,6 +12,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
 use super::change::Change;
+use super::fairness::Doubt;
 use super::order;
 use super::plan::{Effect, Injection, Point, Rule};
 use super::schedule::{Failure, Schedule};
@@ -32,7 +33,8 @@ pub struct Seen {
 }
 
 impl Seen {
-    pub(super) fn add(&mut self, trace: &Trace) {
+    /// Adds what a trace shows.
+    pub fn add(&mut self, trace: &Trace) {
         let mut counts = FxHashMap::<&str, u64>::default();
         trace.events().filter_map(|event| event.src()).for_each(|src| *counts.entry(src).or_default() += 1);
         for (src, count) in counts {
@@ -76,6 +78,7 @@ pub struct Aim {
     /// The lines of the functions that the change has edited.
     touched: BTreeSet<String>,
     added_sleeps: Vec<String>,
+    adds_async_sleep: bool,
     has_same_program: bool,
 }
 
@@ -95,6 +98,8 @@ impl Aim {
         };
         let entries = schedule.entries.iter().map(&mut locate).collect();
         let failing = schedule.failure.as_ref().and_then(|it| Some((it.at.as_deref()?, it.anchor.as_ref())));
+        let is_async = |line: &String| Anchor::of(line, sources).is_some_and(|it| it.text.contains(".await"));
+        let added_sleeps = change.added_sleeps();
         Aim {
             seed: schedule.seed,
             failure: schedule.failure.clone(),
@@ -102,7 +107,8 @@ impl Aim {
             entries,
             functions,
             touched: change.touched_lines(),
-            added_sleeps: change.added_sleeps(),
+            adds_async_sleep: added_sleeps.iter().any(is_async),
+            added_sleeps,
             has_same_program: change.is_only_tests(),
         }
     }
@@ -138,11 +144,20 @@ impl Aim {
         missed.filter(|_| self.has_same_program || !is_any_reached).map(|(name, _)| &**name)
     }
 
-    /// Whether a delay of this length does no more than undo a sleep that the change has added.
-    pub(super) fn undoes_sleep(&self, delay_ns: u64, seen: &Seen) -> bool {
-        // The trace does not show the line of an async sleep, so its length is unknown.
-        let is_undone = |line| seen.sleeps.get(line).is_none_or(|ns| delay_ns <= ns.saturating_mul(DELAY_PER_SLEEP));
-        self.added_sleeps.iter().any(is_undone)
+    /// Whether a run's `doubt` can be dismissed, because its delays did no more than undo a sleep that the change has
+    /// added. `delay_ns` is the longest of them, and `seen` is of that run alone.
+    pub fn dismisses(&self, doubt: &Doubt, delay_ns: u64, seen: &Seen) -> bool {
+        let lasted =
+            |line: &String, is_enough: &dyn Fn(u64) -> bool| seen.sleeps.get(line).is_some_and(|ns| is_enough(*ns));
+        let is_undone = |line| lasted(line, &|ns| delay_ns <= ns.saturating_mul(DELAY_PER_SLEEP));
+        match doubt {
+            // The trace shows neither the line nor the length of an async sleep.
+            Doubt::Slept(_) if self.adds_async_sleep => true,
+            _ if !self.added_sleeps.iter().any(is_undone) => false,
+            // The test's own sleep is no excuse if it is the added one, or is far longer than our delay.
+            Doubt::Slept(line) => self.added_sleeps.contains(line) || lasted(line, &|ns| ns / 10 >= delay_ns),
+            other => *other == Doubt::TestDelayed,
+        }
     }
 
     /// The schedule itself, as far as its lines can be found. With its seed, it repeats the failure in unchanged code.
@@ -258,15 +273,17 @@ mod tests {
     fn directed_runs_undo_an_added_sleep() {
         let aim = aim_at(&OLD.replace("\tcheck()", "\ttime.Sleep(d)\n\tcheck()"));
         let seen = seen(&[r#""kind":"sleep","task":1,"for":5000,"src":"a.go:2""#]);
-        let plans = Vec::from_iter((0..100).flat_map(|recipe| aim.plan(&mut Random(recipe), 77, &seen)));
+        let plans = Vec::from_iter((0..500).flat_map(|recipe| aim.plan(&mut Random(recipe), 77, &seen)));
         let at_lock = || plans.iter().filter(|it| it.rule.at.as_deref() == Some("a.go:4"));
         assert!(at_lock().all(|it| it.rule.peer.is_none()) && at_lock().any(|it| it.rule.nth.is_none()));
         assert!(at_lock().any(Injection::is_preemption));
         for ns in [5000, 15_000, 77] {
             assert!(at_lock().any(|it| it.effect == Effect::Delay && it.rule.duration_ns == ns), "{ns}");
         }
-        assert!(aim.undoes_sleep(15_000, &seen) && !aim.undoes_sleep(15_001, &seen));
-        assert!(!aim_at(OLD).undoes_sleep(1, &seen));
+        let (own, other) = (Doubt::Slept("a.go:2".into()), Doubt::Slept("a_test.go:9".into()));
+        assert!(aim.dismisses(&own, 15_000, &seen) && !aim.dismisses(&own, 15_001, &seen));
+        assert!(!aim.dismisses(&other, 1, &seen) && !aim.dismisses(&Doubt::Timeout("a.go:9".into()), 1, &seen));
+        assert!(!aim.dismisses(&own, 1, &Seen::default()), "a sleep that did not run has hidden nothing");
     }
 
     #[test]

@@ -95,11 +95,6 @@ impl Search {
         }
     }
 
-    /// Whether a delay of this length does no more than undo a sleep that was added to the code around `aim`.
-    pub fn undoes_sleep(&self, aim: &Aim, delay_ns: u64) -> bool {
-        aim.undoes_sleep(delay_ns, &self.seen)
-    }
-
     /// What the runs so far have executed.
     pub fn seen(&self) -> &Seen {
         &self.seen

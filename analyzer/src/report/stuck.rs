@@ -87,8 +87,7 @@ struct TaskNote {
     waits: Option<String>,
     root: Option<&'static str>,
     /// For a wait that any task can end: the task that last performed the operation that ends such a wait.
-    #[serde(rename = "last_deed")]
-    last_waker: Option<String>,
+    last_deed: Option<String>,
     /// Why it hangs, where its wait chain does not show that.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
@@ -220,7 +219,7 @@ impl StuckReport {
             note.is_fatal = note.outlook == Outlook::Hung && fatal.contains(&task);
             let sought = stuck.filter(|stuck| matches!(stuck.root, Root::Unknown | Root::Standstill));
             let wait = sought.map(|stuck| stuck.wait);
-            note.last_waker = wait.and_then(|wait| wakers.as_ref()?.in_words(&facts, wait.on, wait.begin));
+            note.last_deed = wait.and_then(|wait| wakers.as_ref()?.in_words(&facts, wait.on, wait.begin));
             note.reason = hidden.remove(&task).filter(|_| note.outlook == Outlook::Hung);
             if stuck.is_some() { waiting.push((task, note)) } else { running.push(note) }
         }
@@ -354,7 +353,7 @@ impl StuckReport {
                 pen.hanging(Ink::Plain, 2, width, &hop)?;
                 pen.hanging(Ink::Faint, 6, width, &since)?;
             }
-            if let Some(remark) = note.reason.as_ref().or(note.last_waker.as_ref()) {
+            if let Some(remark) = note.reason.as_ref().or(note.last_deed.as_ref()) {
                 pen.hanging(Ink::Faint, 6, width, remark)?;
             }
             for hold in note.holds.iter().take(MAX_HOLDS) {
@@ -479,7 +478,7 @@ fn note(
         src: event.src().map(str::to_owned),
         waits: stuck.map(|_| chains::chain(facts, graph, task)),
         root: stuck.map(|stuck| root(stuck.root)),
-        last_waker: None,
+        last_deed: None,
         reason: None,
         holds: facts.holds().held_by_task_at(task, until.last).map(hold).collect(),
         daemon: trace.lifetime(task).daemon,

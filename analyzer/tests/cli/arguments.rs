@@ -51,11 +51,12 @@ fn help_and_version_are_data() {
         assert!(examples.contains(&format!("peerscope {command}")), "{examples}");
         assert!(one.out.lines().all(|line| line.chars().count() <= 100), "{}", one.out);
         assert_eq!(peerscope(&["help", command]).out, one.out);
-        let checks = ["check", "test", "soak"].contains(&command);
+        let checks = ["check", "test", "soak", "confirm"].contains(&command);
         assert_eq!(one.out.contains("--predict"), checks, "only a check predicts: {}", one.out);
     }
     let version = peerscope(&["--version"]);
-    assert_eq!((version.status, version.out), (0, format!("peerscope {}\n", env!("CARGO_PKG_VERSION"))));
+    assert_eq!((version.status, version.out), (0, format!("peerscope {}\n", env!("PEERSCOPE_VERSION"))));
+    assert!(env!("PEERSCOPE_VERSION").starts_with(env!("CARGO_PKG_VERSION")));
 }
 
 #[test]

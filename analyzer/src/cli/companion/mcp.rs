@@ -13,7 +13,8 @@ configuration of your assistant. It runs only CMD, calls no model, and sends not
 
 It is a separate program, peerscope-mcp, which must be next to this one or on the PATH.
 
-Example:
+Examples:
+  peerscope mcp -- cargo test
   peerscope mcp -- go test -run 3B";
 
 /// Let an assistant search for failures, ask why, and confirm fixes

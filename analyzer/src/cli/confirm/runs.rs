@@ -42,8 +42,11 @@ impl<'l> Runs<'l> {
 
     /// Keeps `done` if it is the first run with its failure.
     pub(super) fn add(&self, done: Done) {
-        if done.verdict.has_failed() && done.verdict.provocation.shrunk {
-            self.failures().push(done);
+        let mut failures = self.failures();
+        // A cause is shrunk a second time if its first run was in doubt at first.
+        let is_new = failures.iter().all(|other| other.verdict.cause() != done.verdict.cause());
+        if done.verdict.has_failed() && done.verdict.provocation.shrunk && is_new {
+            failures.push(done);
         } else {
             self.series.discard(done);
         }

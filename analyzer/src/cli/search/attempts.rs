@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
-use peerscope_analyzer::explore::fairness::{Baseline, Doubt};
+use peerscope_analyzer::explore::fairness::Baseline;
 use peerscope_analyzer::explore::plan::Injection;
 use peerscope_analyzer::explore::shrink;
 
@@ -57,7 +57,7 @@ impl Attempts<'_> {
         trial.assess(self.launcher, &self.baseline);
         let is_undone = self.provoker.has_undone_sleep(&trial);
         if let Some(failed) = trial.failed.as_mut().filter(|_| is_undone) {
-            failed.doubt.take_if(|doubt| !matches!(doubt, Doubt::TimeLimit | Doubt::LabTiming));
+            failed.doubt = None;
         }
         Ok(trial)
     }

@@ -214,7 +214,7 @@ mod tests {
     fn only_a_task_that_stopped_is_a_root_cause() {
         let end = r#"{"ts":5000001000,"#;
         assert!(headline(&edited(end, end)).ends_with("root cause: silent-peer at raft.go:95"));
-        let busy = r#"{"ts":5000000000,"peer":0,"task":2,"term":1,"kind":"timer.reset","timer":1,"src":"raft.go:80"}"#;
+        let busy = r#"{"ts":5000000000,"peer":0,"task":2,"term":1,"kind":"timer.set","timer":1,"after":100,"src":"raft.go:80"}"#;
         let returned = r#"{"ts":3000,"peer":0,"task":2,"term":1,"kind":"rpc.return","rpc":1,"outcome":"dropped"}"#;
         let events = edited(end, &format!("{busy}\n{end}"));
         let events = events.replace(r#"{"ts":1000001000,"#, &format!("{returned}\n{}", r#"{"ts":1000001000,"#));
