@@ -246,6 +246,6 @@ fn only_the_right_fix_is_confirmed_in_a_shared_build_directory() {
             peerscope confirm --seed 1 -j 1 -n 100 --for 60min --patch edit.patch -- cargo test --lib"#;
         shell(line, &[("BUG", BUG), ("EDIT", edit)])
     };
-    confirm("s/-= 1/= 0/").expect(0, &["\nfixed: ", "new: 0 of 100"]);
-    confirm("s/-= 1/+= -1/").expect(1, &["\nstill fails: ", "replay: "]);
+    confirm("s/-= 1/= 0/").expect(0, &["fixed: test-failed", "new: 0 of 100"]);
+    confirm("s/-= 1/+= -1/").expect(1, &["still fails: test-failed", "replay: "]);
 }
