@@ -13,7 +13,7 @@ use crate::report::Report;
 
 /// The first stage covers about this many events, so a small test gets many runs, and a long one leaves time for delays.
 const FIRST_STAGE_EVENTS: u64 = 100_000;
-/// Even the longest test gets two orders. After a hundred, a failure that needs only reordering has usually shown.
+/// Even the longest test gets two orders. The upper limit leaves a short search most of its runs for delays.
 const FIRST_STAGE_RUNS: std::ops::RangeInclusive<u64> = 2..=100;
 
 /// What a search may inject.

@@ -10,8 +10,8 @@ use super::schedules;
 use super::series::{Done, Next, Series};
 use crate::cli::Failure;
 
-/// Each saved failure gets this many runs, or as many as cover this many events. That costs a few seconds at most. A limit
-/// in time would make the result depend on the machine.
+/// Each saved failure gets this many runs, or as many as cover this many events. A limit in time would make
+/// the result depend on the machine.
 const MAX_RUNS: usize = 60;
 const MAX_EVENTS: usize = 500_000;
 
