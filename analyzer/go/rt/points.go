@@ -21,7 +21,7 @@ const (
 // pause is called without the recorder's lock. The site may be nil.
 func (s *Site) pause(at point) {
 	if isSimulated {
-		Current().loopWork = 0
+		Current().loop = loopState{}
 		step()
 	}
 	s.provoke(at)
@@ -31,16 +31,37 @@ func (s *Site) pause(at point) {
 // Shared wraps an operand of an operation that synchronizes and is not recorded, such as an atomic one. It takes no
 // step, so only a preemption lets another goroutine in.
 func Shared[T any](site *Site, operand T) T {
+	Current().loop.hasPolled = true
 	site.offerTurn(beforeSync)
 	return operand
 }
 
+// loopState describes what a goroutine's loops have done since its last recorded synchronization.
+type loopState struct {
+	work      int  // The weight of the iterations since the last step.
+	polls     int  // The iterations that used shared memory, in loops that do not only count.
+	hasPolled bool // Whether the current iteration has used shared memory.
+}
+
+const (
+	workPerStep = 1 << 16
+	// A goroutine that has polled this often is probably waiting for a timer, so each further poll takes a step.
+	// Otherwise it would need 50 million iterations to pass a second.
+	patientPolls = 1 << 16
+)
+
 // Loop is called in each iteration of a for loop in a simulation, so that a loop that never blocks takes time. A loop
-// that only counts has a small weight. Time passes in large units, because each step may switch goroutines.
+// that only counts has the weight 1. Time passes in large units, because each step may switch goroutines.
 func Loop(weight int) {
-	g := Current()
-	if g.loopWork += weight; g.loopWork >= 1<<16 {
-		g.loopWork = 0
+	loop := &Current().loop
+	if weight > 1 && loop.hasPolled {
+		loop.hasPolled = false
+		if loop.polls++; loop.polls > patientPolls {
+			weight = workPerStep
+		}
+	}
+	if loop.work += weight; loop.work >= workPerStep {
+		loop.work = 0
 		step()
 	}
 }

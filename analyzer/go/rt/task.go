@@ -37,9 +37,9 @@ type G struct {
 	daemon     *daemon
 	joining    *G
 	lastSocket interface{} // The simulated socket that it or its parent has last accepted or read.
-	loopWork   int         // The weight of the loop iterations since its last step.
-	changedAt  int         // Its position in changedTasks plus one, or 0.
-	wakeAt     uint64      // When a sleep or a timer ends its wait, or 0.
+	loop       loopState
+	changedAt  int    // Its position in changedTasks plus one, or 0.
+	wakeAt     uint64 // When a sleep or a timer ends its wait, or 0.
 
 	isProven, isDaemon bool // It is known to be blocked forever; it may wait forever.
 	waitsOnPurpose     bool // It is in `select {}`.

@@ -106,6 +106,18 @@ func TestWorksBesideBusyLoops(t *testing.T) {
 	}
 }
 
+func TestWorksWithFewPolls(t *testing.T) {
+	var ready atomic.Bool
+	time.AfterFunc(time.Second, func() { ready.Store(true) })
+	polls := 0
+	for !ready.Load() {
+		polls++
+	}
+	if polls > 1_000_000 {
+		t.Fatal("a second took", polls, "polls")
+	}
+}
+
 func TestWorksQuicklyEnough(t *testing.T) {
 	start, c := time.Now(), make(chan int)
 	go func() {
