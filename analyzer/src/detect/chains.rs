@@ -272,15 +272,19 @@ pub(crate) fn finish(facts: &Facts<'_>, finding: &mut Finding) {
 pub(crate) fn kept_from_others<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Vec<&'f Stuck>> {
     let graph = facts.wait_graph();
     let mut kept: BTreeMap<EventId, Vec<&Stuck>> = BTreeMap::new();
-    for stuck in graph.stuck().iter().filter(|stuck| stuck.root == Root::Standstill && !is_idle(facts, stuck.wait.task))
-    {
+    let test = |stuck: &Stuck| facts.trace().event(stuck.wait.begin).test();
+    for stuck in graph.stuck().iter().filter(|stuck| stuck.root == Root::Standstill) {
+        // An idle task matters if the holder is not idle: a shutdown may be waiting for the tasks that it has stopped.
+        let matters = |holder: &Stuck| {
+            !is_idle(facts, stuck.wait.task) || !is_idle(facts, holder.wait.task) && test(holder) == test(stuck)
+        };
         for blocker in &stuck.blockers {
             // Who waits for somebody in particular is told of elsewhere.
             let sleeps = |holder: &Stuck| {
                 holder.root == Root::Standstill && holder.via.is_none() && holder.wait.on != WaitOn::Poll
             };
             if let Blocker::Holder { acquire, task: Some(holder) } = *blocker
-                && graph.of(holder).is_some_and(sleeps)
+                && graph.of(holder).is_some_and(|holder| sleeps(holder) && matters(holder))
             {
                 kept.entry(acquire).or_default().push(stuck);
             }

@@ -177,6 +177,25 @@ mod tests {
     }
 
     #[test]
+    fn a_shutdown_holds_the_lock_that_a_stopped_task_needs() {
+        check(&format!(
+            r#"{ALL}
+            {{"ts":9,"task":1,"peer":0,"kind":"group.add","group":"workers","n":1,"now":1,"seq":1}}
+            {{"ts":10,"task":1,"peer":0,"kind":"peer.stop","how":"killed"}}
+            {{"ts":11,"task":1,"peer":0,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:2"}}
+            {{"ts":12,"task":1,"peer":0,"kind":"group.wait","group":"workers","src":"main.rs:3"}}
+            {{"ts":13,"task":2,"peer":0,"kind":"lock.wait","lock":"state","src":"main.rs:7"}}
+
+            error lock-held-across-wait: task 1 of peer 0 waits for group `workers` to finish while holding lock `state`, for which task 2 of peer 0 waits; no other task can end the wait
+              main.rs:2 task 1 of peer 0 acquires lock `state`
+              main.rs:3 task 1 of peer 0 waits for group `workers` to finish
+              main.rs:7 task 2 of peer 0 waits for lock `state`
+            gap lock-held-across-wait: the trace is truncated; later events are unknown
+            "#
+        ));
+    }
+
+    #[test]
     fn a_running_task_may_still_receive() {
         check(&format!(
             r#"{ALL}
