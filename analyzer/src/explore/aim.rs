@@ -6,10 +6,11 @@
 //! every version, so the recipes that made the old version fail can be tried on the new one.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::BuildHasher;
 use std::mem::discriminant;
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::change::Change;
 use super::fairness::Doubt;
@@ -73,10 +74,14 @@ pub struct Aim {
     /// The lines at which it may be reported now.
     failing_lines: Vec<String>,
     entries: Vec<Entry>,
+    /// The plan that found the failure, before it was shrunk. It is empty if that is not known.
+    origin: Vec<Injection>,
     /// The lines of each function of the program, not of a test, that the schedule names and that still exists.
     functions: BTreeMap<String, Vec<String>>,
     /// The lines of the functions that the change has edited.
     touched: BTreeSet<String>,
+    /// The lines of all those functions and of the one that failed, each with a key that survives edits elsewhere.
+    nearby: BTreeMap<String, u64>,
     added_sleeps: Vec<String>,
     adds_async_sleep: bool,
     has_same_program: bool,
@@ -99,18 +104,31 @@ impl Aim {
         let entries = schedule.entries.iter().map(&mut locate).collect();
         let failing = schedule.failure.as_ref().and_then(|it| Some((it.at.as_deref()?, it.anchor.as_ref())));
         let is_async = |line: &String| Anchor::of(line, sources).is_some_and(|it| it.text.contains(".await"));
-        let added_sleeps = change.added_sleeps();
+        let (added_sleeps, touched) = (change.added_sleeps(), change.touched_lines());
+        let failing_lines = failing.map(|(at, anchor)| nearest(at, anchor, sources)).unwrap_or_default();
+        // Some injections of a schedule only shift the timing, so the bug may be closer to the line that failed.
+        let in_program = failing_lines.first().filter(|line| !source::is_test_code(line, sources));
+        let failing_function = in_program.and_then(|at| Some(function_of(at, &Anchor::of(at, sources)?, sources)));
+        let nearby = keyed(functions.values().chain(&failing_function).flatten().chain(&touched), sources);
         Aim {
             seed: schedule.seed,
             failure: schedule.failure.clone(),
-            failing_lines: failing.map(|(at, anchor)| nearest(at, anchor, sources)).unwrap_or_default(),
+            failing_lines,
             entries,
+            origin: Vec::new(),
             functions,
-            touched: change.touched_lines(),
+            touched,
+            nearby,
             adds_async_sleep: added_sleeps.iter().any(is_async),
             added_sleeps,
             has_same_program: change.is_only_tests(),
         }
+    }
+
+    /// Adds the plan that found the failure. Shrinking keeps the right lines, but only that plan shows how many of their
+    /// arrivals must be held up for a new seed to fail too.
+    pub fn found_by(self, plan: &Schedule, sources: Sources<'_>) -> Aim {
+        Aim { origin: Aim::new(plan, sources, &Change::default()).exact(), ..self }
     }
 
     /// The test that failed.
@@ -171,13 +189,17 @@ impl Aim {
 
     /// The plan of a directed run. `usual_ns` is a length of delay that suits the program's timers.
     pub(super) fn plan(&self, random: &mut Random, usual_ns: u64, seen: &Seen) -> Vec<Injection> {
+        if random.below(3) == 0 && !self.origin.is_empty() {
+            return self.origin.clone();
+        }
         // A sleep narrows a window between two tasks. A delay that is as long as the sleep, or longer, opens it again.
         let sleeps = Vec::from_iter(self.added_sleeps.iter().filter_map(|line| seen.sleeps.get(line)));
         let halves = 2 + random.below(2 * DELAY_PER_SLEEP - 1);
         let undoing = random.pick(&sleeps).map(|ns| ns.saturating_mul(halves) / 2).filter(|ns| *ns > 0);
         let delay_ns = [undoing, undoing, None][random.below(3) as usize].unwrap_or(usual_ns);
         let delay = if random.below(4) == 0 { Effect::DelayTest } else { Effect::Delay };
-        let [uses_delays, adds_line, samples_order] = [3, 3, 2].map(|one_in| random.below(one_in) == 0);
+        let [uses_delays, adds_line, samples_order] = [3, 2, 2].map(|one_in| random.below(one_in) == 0);
+        let mut for_line = Random(random.below(u64::MAX));
 
         let mut plan = Vec::new();
         let mut known = Vec::new();
@@ -197,14 +219,37 @@ impl Aim {
             let is_one_point = *has_same_text || matches!(effect, Effect::Network(_));
             plan.extend(if is_one_point { vec![Injection { rule, effect }] } else { at_every_point(&rule, effect) });
         }
-        let nearby = seen.among(self.functions.values().flatten().chain(&self.touched));
-        if let Some(line) = random.pick(&nearby).filter(|_| adds_line) {
-            let rule = Rule { at: Some((*line).clone()), duration_ns: delay_ns, ..Rule::default() };
-            plan.extend(at_every_point(&widened(rule, random, seen), delay));
+        if let Some(line) = self.pick_nearby(&mut for_line, seen).filter(|_| adds_line) {
+            let rule = Rule { at: Some(line.clone()), duration_ns: delay_ns, ..Rule::default() };
+            plan.extend(at_every_point(&widened(rule, &mut for_line, seen), delay));
         }
         plan.extend(samples_order.then(order::sample).into_iter().flatten());
         plan
     }
+
+    /// A nearby line that has run. The choice goes by the lines' keys, so a recipe picks the same line in every version.
+    fn pick_nearby(&self, random: &mut Random, seen: &Seen) -> Option<&String> {
+        let draw = random.below(u64::MAX);
+        seen.among(self.nearby.keys()).into_iter().max_by_key(|line| Random(self.nearby[*line] ^ draw).below(u64::MAX))
+    }
+}
+
+/// Gives each "file:line" a key that depends on its function and text, but not on its number.
+fn keyed<'l>(lines: impl Iterator<Item = &'l String>, sources: Sources<'_>) -> BTreeMap<String, u64> {
+    let mut by_file = BTreeMap::<_, BTreeSet<_>>::new();
+    for (file, number) in lines.filter_map(|at| source::split(at)) {
+        by_file.entry(file).or_default().insert(number);
+    }
+    let mut keys = BTreeMap::new();
+    for (file, numbers) in by_file {
+        let (text, mut occurrences) = (sources(file).unwrap_or_default(), FxHashMap::default());
+        for line in source::lines(&text).filter(|line| numbers.contains(&line.number)) {
+            let hash = FxBuildHasher.hash_one((&line.function, line.text));
+            let occurrence = *occurrences.entry(hash).and_modify(|count| *count += 1).or_insert(0_u64);
+            keys.insert(format!("{file}:{}", line.number), FxBuildHasher.hash_one((hash, occurrence)));
+        }
+    }
+    keys
 }
 
 /// Makes a rule select random arrivals of any peer, instead of one arrival.
@@ -284,6 +329,32 @@ mod tests {
         assert!(aim.dismisses(&own, 15_000, &seen) && !aim.dismisses(&own, 15_001, &seen));
         assert!(!aim.dismisses(&other, 1, &seen) && !aim.dismisses(&Doubt::Timeout("a.go:9".into()), 1, &seen));
         assert!(!aim.dismisses(&own, 1, &Seen::default()), "a sleep that did not run has hidden nothing");
+    }
+
+    #[test]
+    fn some_directed_runs_repeat_the_plan_that_found_the_failure() {
+        let plan = |at: &str| {
+            let rule = Rule { at: Some(at.into()), per_million: Some(123), duration_ns: 9, ..Rule::default() };
+            vec![Injection::from(rule)]
+        };
+        let (origin, new) = (Schedule::of(1, true, &plan("a.go:7"), &|_| Some(OLD.into())), format!("\n{OLD}"));
+        let aim = aim_at(&new).found_by(&origin, &|_| Some(new.clone()));
+        let repeats = (0..90).filter(|recipe| aim.plan(&mut Random(*recipe), 77, &Seen::default()) == plan("a.go:8"));
+        assert!((15..45).contains(&repeats.count()));
+    }
+
+    #[test]
+    fn a_recipe_picks_the_same_line_after_an_edit() {
+        let picks = |source: &str| {
+            let event = |line| format!(r#""kind":"log","task":1,"src":"a.go:{line}""#);
+            let events = Vec::from_iter((1..=source.lines().count()).map(event));
+            let (aim, seen) = (aim_at(source), seen(&Vec::from_iter(events.iter().map(String::as_str))));
+            let line = |recipe| aim.pick_nearby(&mut Random(recipe), &seen).unwrap().clone();
+            Vec::from_iter((0..100).map(|recipe| Anchor::of(&line(recipe), &|_| Some(source.into())).unwrap().text))
+        };
+        let (old, new) = (picks(OLD), picks(&OLD.replace("\tcheck()", "\tadded()\n\tcheck()")));
+        assert!(old.iter().zip(&new).all(|(old, new)| old == new || new == "added()"));
+        assert_eq!(BTreeSet::from_iter(new).len(), 6);
     }
 
     #[test]

@@ -12,13 +12,15 @@ use serde_json::json;
 use super::runs::Tally;
 use crate::cli::launch::launcher::{Launcher, detailed};
 use crate::cli::launch::results::Results;
-use crate::cli::search::Provocation;
 use crate::cli::search::series::{Done, Others};
+use crate::cli::search::{Provocation, schedules};
 use crate::cli::{Exit, Failure, os};
 
 /// A failure of the old version.
 pub(super) struct Known {
     pub(super) saved: Schedule,
+    /// The plan that found it.
+    pub(super) origin: Schedule,
     cause: String,
     provocation: Provocation,
     /// Its directed runs in each version.
@@ -33,7 +35,16 @@ impl Known {
     pub(super) fn new(done: &Done, launcher: &Launcher) -> Result<Option<Known>, Failure> {
         let (cause, provocation, (old, new)) =
             (done.verdict.cause(), done.verdict.provocation.clone(), Default::default());
-        Ok(done.to_saved(launcher)?.map(|saved| Known { saved, cause, provocation, old, new, has_recurred: false }))
+        let origin = Schedule::of(0, true, &done.origin, &schedules::sources(launcher.source_root()));
+        Ok(done.to_saved(launcher)?.map(|saved| Known {
+            saved,
+            origin,
+            cause,
+            provocation,
+            old,
+            new,
+            has_recurred: false,
+        }))
     }
 
     fn title(&self) -> &str {

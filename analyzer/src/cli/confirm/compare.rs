@@ -79,6 +79,10 @@ impl Version<'_> {
     fn aim(&self, saved: &Schedule, change: &Change) -> Aim {
         Aim::new(saved, &schedules::sources(self.launcher.source_root()), change)
     }
+
+    fn aim_at_known(&self, known: &Known, change: &Change) -> Aim {
+        self.aim(&known.saved, change).found_by(&known.origin, &schedules::sources(self.launcher.source_root()))
+    }
 }
 
 /// The end of a step that may use this share of the time before `end`.
@@ -199,7 +203,8 @@ impl Setup {
             let is_enough = |_, Tally { any, .. }: &Tally| {
                 any.runs >= MEASURED_RUNS && any.failed >= MEASURED_FAILURES || any.runs >= MOST_TO_MEASURE
             };
-            let (aims, deadline) = ([old.aim(&known.saved, change)], share(end, if index == 0 { 0.35 } else { 0.1 }));
+            let (aims, deadline) =
+                ([old.aim_at_known(&known, change)], share(end, if index == 0 { 0.35 } else { 0.1 }));
             known.old = runs.direct("measuring the old version", deadline, (&aims, &[]), is_enough)?.swap_remove(0);
             answer.known.push(known);
         }
@@ -220,7 +225,7 @@ impl Setup {
         answer: &mut Answer,
     ) -> Result<Option<Schedule>, Failure> {
         let (launcher, known) = (&new.launcher, &mut answer.known);
-        let aims = Vec::from_iter(known.iter().map(|known| new.aim(&known.saved, change)));
+        let aims = Vec::from_iter(known.iter().map(|known| new.aim_at_known(known, change)));
         let runs = self.runs(new, "new", &aims);
         let has_recurred = |aim: &Aim| runs.failures().iter().any(|done| done.verdict.is(aim));
         let mut missing = aims.iter().filter_map(Aim::test).find(|test| !launcher.selects_test(test));

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use peerscope_analyzer::explore::aim::Aim;
+use peerscope_analyzer::explore::plan::Injection;
 use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::report::escape::quoted;
 
@@ -37,6 +38,8 @@ pub(crate) struct Done {
     pub(crate) verdict: Verdict,
     pub(crate) folder: PathBuf,
     pub(crate) seed: Option<u64>,
+    /// Its plan before shrinking. It is empty if the run followed a schedule, whose arrivals suit only that seed.
+    pub(crate) origin: Vec<Injection>,
 }
 
 impl Done {
@@ -129,8 +132,9 @@ impl<'l> Series<'l> {
         };
         let folder = self.directory.join((index + 1).to_string());
         let run = Run { seed: self.first.seed.and(Some(seed)), test, ..self.first };
+        let origin = if matches!(next, Next::Exact(_)) { Vec::new() } else { plan.clone() };
         let (outcome, verdict) = self.provoker.execute(self.launcher, &folder, &run, seed, plan)?;
-        Ok(Done { outcome, verdict, folder, seed: run.seed })
+        Ok(Done { outcome, verdict, folder, seed: run.seed, origin })
     }
 
     /// Counts a run that is not reported, and removes its files unless it is the first to fail only with delays.
