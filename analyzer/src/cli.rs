@@ -36,18 +36,18 @@ use peerscope_analyzer::report::escape::Escaped;
 
 use self::companion::{mcp, view};
 
-/// What a command found, or how the program ended that it ran.
+/// The outcome of a command, which determines the exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Exit {
-    /// Nothing of severity error.
+    /// No finding fails the check.
     Clean,
-    /// Something.
+    /// The command found a bug or a failure.
     Found,
     /// Arguments or input are unusable.
     Unusable,
-    /// With `--strict`: nothing, but not everything could be checked.
+    /// With `--strict`: no finding fails the check, but there are coverage gaps.
     Unchecked,
-    /// As a program ended that was run.
+    /// The exit status of the program that was run.
     Status(u8),
 }
 
@@ -67,11 +67,11 @@ impl Exit {
 /// Why a command could not do its work.
 #[derive(Debug)]
 pub(crate) enum Failure {
-    /// The arguments make no sense; says what does.
+    /// The arguments are invalid. The message explains what is expected.
     Usage(String),
     /// The input cannot be used, or the output cannot be written.
     Input(String),
-    /// Nobody reads our output any more.
+    /// The reader closed our output pipe.
     Pipe,
 }
 

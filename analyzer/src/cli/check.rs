@@ -119,7 +119,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     })
 }
 
-/// The verdict on `paths` as one run. If it `is_only_run`, its memory is left for the exit to free.
+/// Checks `paths` as one run. With `is_only_run`, the memory is not freed, because the process is about to exit.
 fn check(
     paths: &[PathBuf],
     findings: &[PathBuf],

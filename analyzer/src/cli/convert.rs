@@ -1,4 +1,4 @@
-//! `peerscope convert`: from one form of a trace to another.
+//! `peerscope convert`: converts a trace from one file format to another.
 
 mod export;
 
@@ -91,22 +91,22 @@ fn replace(from: &[PathBuf], beside: &Path, to: &Path, exporter: &Exporter) -> R
         fs::rename(beside, to).map_err(failed)
     });
     if written.is_err() {
-        // It may never have been there.
+        // The error is ignored because the file may not have been created.
         let _ = fs::remove_file(beside);
     }
     written
 }
 
-/// Whoever presses Ctrl-C finds no half of a file, under whatever name.
+/// Removes the temporary file at `path` and exits when a signal arrives, so that Ctrl-C leaves no partial file.
 fn remove_if_interrupted(signals: Signals, path: PathBuf) {
-    // It ends with the program, which ends once the file is written.
+    // The thread is never joined: the process exits as soon as the file is written.
     std::thread::spawn(move || {
         let caught = loop {
             if let Some(caught) = signals.wait(std::time::Duration::from_secs(60)) {
                 break caught;
             }
         };
-        // It may have its proper name by now, and then it is whole.
+        // Removal fails harmlessly if the file is already complete and renamed.
         let _ = fs::remove_file(&path);
         std::process::exit(128 + caught.signal);
     });

@@ -1,4 +1,4 @@
-//! `peerscope diff`: what failing runs do that passing runs do not.
+//! `peerscope diff`: ranks the behaviors that distinguish failing runs from passing runs.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! `peerscope explain`: what the detectors look for.
+//! `peerscope explain`: lists the detectors, or prints the explanation of one.
 
 use std::io::Write;
 

@@ -1,4 +1,4 @@
-//! `peerscope info`: what a trace is.
+//! `peerscope info`: prints a summary of a trace's contents.
 
 use std::path::PathBuf;
 

@@ -61,16 +61,16 @@ pub(crate) fn open_even_if_empty(paths: &[PathBuf], settings: &Settings) -> Resu
     Ok(reading)
 }
 
-/// Says on stderr what costs nothing and may still be meant otherwise.
+/// Prints each note to stderr as a line that starts with `peerscope:`.
 pub(crate) fn say<T: Display>(notes: &[T]) {
     let mut err = io::stderr().lock();
     for note in notes {
-        // If even stderr is closed, there is nobody to tell.
+        // A failure to write to stderr cannot be reported anywhere.
         let _ = writeln!(err, "peerscope: {}", Escaped(note));
     }
 }
 
-/// Says on stderr what keeps the trace from being whole, for commands whose output has no place for it.
+/// Prints the trace's read problems to stderr, for commands whose output has no section for them.
 pub(crate) fn mention(trace: &Trace, problems: &[Problem]) {
     let problems = unexpected_problems(trace, problems);
     let words = |problem: &Problem| {

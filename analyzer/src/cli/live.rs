@@ -1,4 +1,4 @@
-//! The stuck report of programs that still run.
+//! Builds the stuck report (the wait-for graph) of programs that are still running.
 
 pub(super) mod follow;
 
@@ -11,10 +11,10 @@ use peerscope_analyzer::report::stuck::{self, Evidence, StuckReport};
 
 use super::os;
 
-/// What is to be seen of the programs that write `files`; `None` as long as they have not begun.
+/// Returns the stuck report of the programs that write `files`, or `None` if they have not started recording.
 ///
 /// # Errors
-/// If the files cannot be read: a line that says why.
+/// Returns a message if the files cannot be read.
 pub(super) fn report(files: &[PathBuf]) -> Result<Option<StuckReport>, String> {
     const ATTEMPTS: usize = 4;
     if files.is_empty() {
@@ -53,7 +53,8 @@ fn reading(files: &[PathBuf], with_events: bool) -> Result<(Reading, Evidence), 
     Ok(is_incomplete.then(slots).flatten().unwrap_or((events, Evidence::Events)))
 }
 
-/// The processes that write `files`, by the ids that they have themselves.
+/// The IDs of the processes that write `files`, as each process sees its own ID. In a container, that differs from
+/// ours.
 pub(super) fn processes(files: &[PathBuf]) -> Vec<os::ProcessId> {
     let Ok((reading, _)) = reading(files, false) else { return Vec::new() };
     let ids = reading.trace.sources().iter().filter_map(|source| source.header.pid);
@@ -69,9 +70,9 @@ pub(super) fn snapshot(files: &[PathBuf], with_events: bool) -> Result<StuckRepo
     Ok(StuckReport::live(&trace, &problems, &now, evidence))
 }
 
-/// The files at `path` that somebody writes now, and what that means for the run.
+/// Returns the files at `path` that are being written now, and the state of the run's writers.
 pub(super) fn running(path: &Path) -> (Vec<PathBuf>, Writers) {
-    // A folder without a trace may get one.
+    // A folder without a trace is not an error, because recording may not have started yet.
     let files = if path.exists() { read::files(&[path.to_owned()]).map(|(files, _)| files).ok() } else { None };
     let Some(mut files) = files else { return (Vec::new(), Writers::NotYet) };
     files.retain(|file| read::is_being_written(file));
@@ -79,14 +80,14 @@ pub(super) fn running(path: &Path) -> (Vec<PathBuf>, Writers) {
     (files, writers)
 }
 
-/// Writes to stderr, in one piece, so that the program's own words do not come between; lines are as long as the terminal
-/// has room for.
+/// Prints `report` to stderr, fitted to the terminal's width. A single write keeps the program's own output from
+/// interleaving with it.
 pub(super) fn tell(report: &StuckReport) {
     let width = os::terminal_size(io::stderr()).map_or(stuck::WIDTH, |(columns, _)| columns);
     let style = super::output::style_of(&io::stderr());
     let mut text = Vec::new();
-    // A vector takes all.
+    // Writing to a `Vec` cannot fail.
     let _ = report.write_text(&mut text, style, width.clamp(40, 160));
-    // If stderr is closed, there is nobody to tell.
+    // A failure to write to stderr cannot be reported anywhere.
     let _ = io::stderr().lock().write_all(&text);
 }

@@ -1,4 +1,4 @@
-//! `peerscope log`: the events as lines, or in columns.
+//! `peerscope log`: prints the events of a run as lines, or in one column per peer.
 
 use std::io::Write;
 use std::path::PathBuf;

@@ -12,12 +12,12 @@ pub(crate) use self::unix::*;
 #[cfg(windows)]
 pub(crate) use self::windows::*;
 
-/// A signal that came.
+/// A signal that was received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Caught {
     /// Its number.
     pub(crate) signal: i32,
-    /// Whether a process sent it to us; else the terminal sent it to all programs in its foreground.
+    /// Whether a process sent it. Otherwise the terminal sent it to the whole foreground process group.
     pub(crate) by_process: bool,
 }
 

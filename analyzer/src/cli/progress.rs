@@ -72,7 +72,7 @@ mod tests {
 
     use super::*;
 
-    /// Hands on what is written.
+    /// A fake terminal that sends everything written to it over a channel.
     struct Screen(Sender<String>);
 
     impl Write for Screen {
@@ -91,7 +91,7 @@ mod tests {
     fn the_status_is_shown_and_then_erased() {
         let (send, shown) = channel();
         let reads = || "reading: 43 %".to_owned();
-        // The work is done once the word has been seen.
+        // The work finishes once the status has appeared.
         let seen = shown_on(Screen(send), Duration::ZERO, reads, || {
             let mut seen = String::new();
             while !seen.ends_with('%') {

@@ -79,12 +79,13 @@ pub(super) struct Args {
     go: go::Args,
 }
 
-/// The exit status if the program could not be started because of ourselves, because of it, or since there is none.
+/// Exit statuses as in `env` and `timeout`: 125 if Peerscope failed, 126 if the program cannot be executed, and 127 if
+/// it does not exist.
 pub(super) const FAILED: Exit = Exit::Status(125);
 const NOT_EXECUTABLE: Exit = Exit::Status(126);
 const NOT_FOUND: Exit = Exit::Status(127);
 
-/// As the `timeout` command.
+/// The exit status after the time limit, as in the `timeout` command.
 const STOPPED: u8 = 124;
 
 pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
@@ -169,7 +170,7 @@ fn move_old_trace(path: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Waits until the command has ended, and does meanwhile what signals and stalls ask for.
+/// Waits until the command has exited. Meanwhile it handles signals and reports stalls.
 fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> Ended {
     const PAUSE: Duration = Duration::from_millis(100);
     let (mut supervisor, begin) = (Supervisor::new(args.stall), Instant::now());
@@ -211,7 +212,7 @@ fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> E
     }
 }
 
-/// Shows who waits for whom now.
+/// Prints the current wait-for graph.
 fn report(place: &Place) {
     let files = place.files_of_running();
     match live::report(&files) {
@@ -224,15 +225,16 @@ fn report(place: &Place) {
     }
 }
 
-/// A line that sets the report apart from the program's own words; behind the `^\` that a terminal shows.
+/// Prints a heading that separates a report from the program's output. On a terminal, it first ends the line with the
+/// echoed `^\`.
 fn head(what: &str) {
     let mut err = io::stderr().lock();
     let end = if err.is_terminal() { "\r\n" } else { "" };
-    // If stderr is closed, there is nobody to tell.
+    // A failure to write to stderr cannot be reported anywhere.
     let _ = writeln!(err, "{end}--- peerscope: {what} ---");
 }
 
-/// Says what there is to look at now.
+/// Prints what was recorded, and the command that checks it.
 fn summarize(place: &Place, recorded: usize, id: os::ProcessId, ended: &Ended, lasted: Duration) {
     let lasted = format!("{}.{} s", lasted.as_secs(), lasted.subsec_millis() / 100);
     let path = quoted(place.path());

@@ -1,4 +1,4 @@
-//! The forms in which `convert` writes: one file a form, one row each.
+//! The output formats of `convert`. Each format has a submodule and an entry in [`EXPORTERS`].
 
 mod damage;
 mod jsonl;
@@ -10,18 +10,18 @@ use std::path::{Path, PathBuf};
 
 use crate::cli::Failure;
 
-/// A form of traces.
+/// An output format.
 pub(super) struct Exporter {
-    /// What its files are called, without the dot.
+    /// The file extension, without the dot.
     pub(super) extension: &'static str,
-    /// Reads a trace and writes it in this form; reports its problems on stderr.
+    /// Reads a trace and writes it in this format. Problems in the trace are reported on stderr.
     pub(super) write: fn(&[PathBuf], &mut dyn Write) -> Result<(), Failure>,
 }
 
-/// All forms.
+/// All output formats.
 const EXPORTERS: &[Exporter] = &[jsonl::EXPORTER, pscope::EXPORTER, perfetto::EXPORTER];
 
-/// The form of a file called `path`.
+/// Selects the format from the extension of `path`.
 pub(super) fn by_extension(path: &Path) -> Result<&'static Exporter, String> {
     let extension = path.extension().map(|extension| extension.to_string_lossy().into_owned());
     EXPORTERS.iter().find(|exporter| Some(exporter.extension) == extension.as_deref()).ok_or_else(|| {

@@ -216,7 +216,7 @@ pub(super) fn record_timeout(place: &Place, end: End) -> bool {
     let Some(limit) = crash.as_ref().and_then(|it| it.0.lines().next()?.strip_prefix("panic: test timed out")) else {
         return false;
     };
-    // A virtual clock jumps to the limit, without a census on the way.
+    // A virtual clock jumps straight to the limit, so no census is taken before the timeout.
     let limit_ns = duration_ns(limit.trim_start_matches(" after "));
     let testers = place.files().into_iter().filter(|file| Process::read(file.clone()).parent().is_none());
     let unfinished = testers.filter_map(|file| {

@@ -37,7 +37,7 @@ use super::{private, simulation};
 use crate::cli::os::{self, Job, Signals};
 use crate::cli::{Failure, progress};
 
-/// What is the same for all runs.
+/// The options that apply to every run.
 pub(crate) struct Options {
     pub(crate) stall: Duration,
     /// Does not count the build.
@@ -83,7 +83,7 @@ pub(crate) struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// Whether it executes a plan.
+    /// Whether the run follows a plan of injected preemptions or delays.
     fn is_provoked(&self) -> bool {
         self.variables.iter().any(|(name, _)| *name == plan::VARIABLE)
     }
@@ -111,7 +111,7 @@ impl Build {
 /// How one start of the command ended.
 struct Attempt {
     end: End,
-    /// If there are any, nothing can be concluded from what it recorded.
+    /// The reasons why tests could not be simulated. If there are any, the attempt's traces must not be checked.
     refusals: Vec<Refusal>,
 }
 

@@ -35,10 +35,10 @@ pub(crate) struct Test {
     pub(crate) name: String,
     /// Its ID in the trace, which differs between repetitions.
     pub(crate) id: String,
-    /// Its own result, whatever was found.
+    /// The result that the test itself reported, regardless of findings.
     pub(crate) verdict: Verdict,
     pub(crate) duration_ns: Option<u64>,
-    /// An index into [`Outcome::reports`], and those of its findings in that report.
+    /// An index into [`Outcome::reports`], and the indexes of the test's findings in that report.
     pub(crate) findings: (usize, Vec<usize>),
     /// Whether it had a process of its own in a split suite.
     pub(crate) ran_alone: bool,

@@ -12,20 +12,20 @@ use super::private;
 /// Where a run is recorded.
 #[derive(Debug)]
 pub(crate) enum Place {
-    /// A folder; each process of the run has a file of its own there.
+    /// A directory with one file per process.
     Folder {
-        /// Which.
+        /// The directory's path.
         path: PathBuf,
-        /// Whether it was made for this run, and is of no use if nothing was recorded.
+        /// Whether it was created for this run. If so, it is removed when nothing was recorded.
         is_new: bool,
-        /// Traces that were there before, and are none of ours.
+        /// The traces that existed before this run.
         before: Vec<PathBuf>,
     },
-    /// A file; further processes add their ids to its name.
+    /// A single file. Additional processes add their process ID to its name.
     File {
-        /// Which.
+        /// The file's path.
         path: PathBuf,
-        /// When the run began: what is older is none of ours.
+        /// When the run began. Older files belong to other runs.
         begin: SystemTime,
     },
 }
@@ -34,10 +34,10 @@ pub(crate) enum Place {
 const EXTENSION: &str = "pscope";
 
 impl Place {
-    /// The place that `-o` names, else a new folder that is called after the program.
+    /// Uses the path given with `-o`, or else creates a directory named after `program`.
     ///
     /// # Errors
-    /// If it cannot be made, or cannot be told to the program: a line that says why.
+    /// Returns a message if the directory is missing or cannot be created, or if the path is not UTF-8.
     pub(crate) fn new(output: Option<&Path>, program: &Path) -> Result<Place, String> {
         let path = match output {
             Some(path) => path.to_owned(),
@@ -80,14 +80,14 @@ impl Place {
         Ok([("PEERSCOPE_TRACE", pattern), ("PEERSCOPE_RUN", mark())])
     }
 
-    /// The path to be named to people.
+    /// The path to show to the user.
     pub(crate) fn path(&self) -> &Path {
         match self {
             Place::Folder { path, .. } | Place::File { path, .. } => path,
         }
     }
 
-    /// How many traces of earlier runs are there, which a check of the folder would take for part of this one.
+    /// The number of traces from earlier runs. A check of the directory would mistake them for part of this run.
     pub(crate) fn traces_before(&self) -> usize {
         match self {
             Place::Folder { before, .. } => before.len(),
@@ -135,22 +135,22 @@ impl Place {
         self.files().into_iter().filter(|file| read::is_being_written(file)).collect()
     }
 
-    /// Takes the folder away again if nothing came into it.
+    /// Removes the directory if it was created for this run and is still empty.
     pub(crate) fn leave(&self) {
         if let Place::Folder { path, is_new: true, .. } = self {
-            // It fails if there is something in it, which is as it should be.
+            // `remove_dir` fails on a non-empty directory, which is intended.
             let _ = fs::remove_dir(path);
         }
     }
 }
 
-/// What all processes of a run have in common, and those of no other: when it began, and by whom.
+/// Returns an identifier for all processes of one run: the current time and this process's ID.
 pub(crate) fn mark() -> String {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     format!("{}.{}", now.as_micros(), std::process::id())
 }
 
-/// The traces right in `folder`, by name; none if it cannot be listed.
+/// The traces directly in `folder`, sorted by name. Empty if the folder cannot be listed.
 fn traces_in(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();

@@ -78,8 +78,8 @@ impl Process {
         verdicts::of_tests(&trace, &Report::default()).into_iter().map(span).collect()
     }
 
-    /// Those of its parent's `tests` that can have started this process: the one that it names, else those that were
-    /// running at its start, else all.
+    /// Returns the parent's `tests` that may have started this process: the one named in its header, or else those that
+    /// were running when it started, or else all of them.
     fn starters<'t>(&self, tests: &'t [TestSpan]) -> Vec<&'t TestSpan> {
         let name = self.meta("parent_test").and_then(|test| test.split('/').next());
         let named = tests.iter().filter(|test| Some(&*test.id) == name).collect();
@@ -91,13 +91,13 @@ impl Process {
 
 struct TestSpan {
     id: String,
-    /// By the machine's monotonic clock, in ns.
+    /// When the test ran, in ns on the machine's monotonic clock.
     time: RangeInclusive<u64>,
-    /// Or was skipped.
+    /// Whether the test passed or was skipped.
     has_passed: bool,
 }
 
-/// What a group of processes is to the run.
+/// The role of a group of processes in the run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
     /// It runs the tests, or is the program.

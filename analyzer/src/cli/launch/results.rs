@@ -159,7 +159,8 @@ impl Results {
         reports
     }
 
-    /// A story suggests commands only if it has one trace. In a joined one, events are numbered within each test's trace.
+    /// Suggests follow-up commands for a joined report. A report does that itself only if it has a single trace,
+    /// because event numbers are relative to each test's trace.
     fn write_next_steps(&self, out: &mut dyn Write, story: &Report) -> io::Result<()> {
         let root = story.groups().first().and_then(|group| story.findings[group.shown].witnesses.first());
         let Some(first) = root.filter(|_| story.traces.len() > 1) else { return Ok(()) };
@@ -237,7 +238,7 @@ impl Results {
         if (self.outcome.reports.len() == 1 || is_clean_suite) && self.outcome.real_time.is_empty() {
             return writeln!(out, "open:   peerscope view {}", quoted(directory));
         }
-        // Of a split suite, only the traces that the root causes are shown from.
+        // For a split suite, list only the traces that the printed root causes come from.
         let mut shown = BTreeSet::new();
         for story in stories {
             let roots = story.groups().into_iter().filter(|group| group.depth == 0);

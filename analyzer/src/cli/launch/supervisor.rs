@@ -18,11 +18,11 @@ use crate::cli::{input, live};
 /// How a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum End {
-    /// By itself, with this status; as a shell gives it, where a signal ended it.
+    /// It exited by itself with this status, which is 128 + N if signal N ended it.
     Status(i32),
     /// We ended it, because a task had been hung for this long.
     Hung(Duration),
-    /// We ended it after so long.
+    /// We ended it, because it exceeded this time limit.
     TookTooLong(Duration),
     /// We ended it after Ctrl-C or another signal.
     Interrupted,

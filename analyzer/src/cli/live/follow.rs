@@ -1,4 +1,4 @@
-//! What follows a run that goes on: `log --follow` and `stuck --follow`.
+//! Follows a run while it is being recorded, for `log --follow` and `stuck --follow`.
 
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
@@ -14,16 +14,17 @@ use crate::cli::args::Format;
 use crate::cli::os::{self, Signals};
 use crate::cli::{Exit, Failure, input, live, output};
 
-/// How often to look for new events: a person sees no difference.
-const LOOK: Duration = Duration::from_millis(50);
-/// How often to look who waits.
-const LOOK_FOR_WAITS: Duration = Duration::from_millis(500);
-/// A wait must last so long before it is worth a report where reports are appended to each other.
-const WORTH_A_REPORT_NS: u64 = 1_000_000_000;
-/// In a folder another process may begin after the last one has ended; so long it is waited for.
+/// The polling interval for new events. It is short enough to look immediate.
+const EVENT_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The polling interval for the wait-for graph.
+const WAIT_POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// When reports are appended instead of redrawn, shorter waits do not trigger a new report.
+const MIN_REPORTED_WAIT_NS: u64 = 1_000_000_000;
+/// How long to keep following a folder after its last process has exited, because another process may start.
 const LINGER: Duration = Duration::from_secs(1);
 
-/// Writes the events of the run at `path` as they come, until all its processes have ended, or Ctrl-C.
+/// Prints the events of the run at `path` as they arrive, until all its processes have exited or the user presses
+/// Ctrl-C.
 pub(crate) fn log(path: &Path, options: &log::Options, query: &Query, format: Format) -> Result<Exit, Failure> {
     let signals = Signals::block(&[os::SIGINT]);
     let (mut run, mut page, mut end) = (Follow::new(path), Page::default(), End::of(path));
@@ -44,14 +45,14 @@ pub(crate) fn log(path: &Path, options: &log::Options, query: &Query, format: Fo
         if run.has_missed() && !std::mem::replace(&mut has_missed, true) {
             input::say(&["some events are missing: the ring buffer overwrote them before they were read"]);
         }
-        if end.has_come(run.writers()) || signals.wait(LOOK).is_some() {
+        if end.has_come(run.writers()) || signals.wait(EVENT_POLL_INTERVAL).is_some() {
             return Ok(Exit::Clean);
         }
     }
 }
 
-/// Says who waits for whom in the run at `path`, again whenever that has changed, until all its processes have ended, or
-/// Ctrl-C. On a terminal each report takes the place of the one before.
+/// Prints the wait-for graph of the run at `path` whenever it changes, until all processes have exited or the user
+/// presses Ctrl-C. On a terminal, each report replaces the previous one.
 pub(crate) fn stuck(path: &Path, format: Format) -> Result<Exit, Failure> {
     let signals = Signals::block(&[os::SIGINT]);
     let (mut end, mut screen) = (End::of(path), Screen::new(format));
@@ -64,8 +65,8 @@ pub(crate) fn stuck(path: &Path, format: Format) -> Result<Exit, Failure> {
         if end.has_come(writers) {
             break;
         }
-        // Reading a long trace takes its time, which is not to be taken from the program.
-        if signals.wait(LOOK_FOR_WAITS.max(10 * begin.elapsed())).is_some() {
+        // Reading a long trace is slow. Pause ten times as long as it took, to leave the CPU to the program.
+        if signals.wait(WAIT_POLL_INTERVAL.max(10 * begin.elapsed())).is_some() {
             return Ok(Exit::Clean);
         }
     }
@@ -75,12 +76,12 @@ pub(crate) fn stuck(path: &Path, format: Format) -> Result<Exit, Failure> {
     Ok(if report.any_waits() { Exit::Found } else { Exit::Clean })
 }
 
-/// When to stop.
+/// Decides when to stop following.
 struct End {
     path: PathBuf,
-    /// Whether it was said that there is nothing to follow yet.
+    /// Whether the user has been told that there is nothing to follow yet.
     waited: bool,
-    /// Since when nobody writes.
+    /// Since when no process has been writing.
     since: Option<Instant>,
 }
 
@@ -108,11 +109,11 @@ impl End {
     }
 }
 
-/// Where reports are shown one after the other.
+/// Displays successive reports.
 struct Screen {
     format: Format,
     is_terminal: bool,
-    /// What was shown last where reports are appended.
+    /// The waits in the last report, if reports are appended instead of redrawn.
     before: Option<Vec<(String, u64)>>,
 }
 
@@ -125,7 +126,7 @@ impl Screen {
         if self.is_terminal && self.format == Format::Text {
             return self.redraw(report);
         }
-        let lasting = report.waits_of(WORTH_A_REPORT_NS);
+        let lasting = report.waits_of(MIN_REPORTED_WAIT_NS);
         if self.before.as_ref() == Some(&lasting) {
             return Ok(());
         }
@@ -148,7 +149,7 @@ impl Screen {
         out.flush()
     }
 
-    /// Puts the report in the place of the one before, as far as the terminal has room.
+    /// Draws `report` over the previous one, truncated to the terminal's height.
     fn redraw(&mut self, report: &StuckReport) -> io::Result<()> {
         let (width, height) = os::terminal_size(io::stdout()).unwrap_or((80, 24));
         let mut text = Vec::new();
@@ -156,7 +157,7 @@ impl Screen {
         let text = String::from_utf8_lossy(&text);
         let (lines, room) = (text.lines().count(), height.saturating_sub(2).max(1));
         let mut out = output::stdout();
-        // From the upper left corner; each line is cleared behind its end, and what is below the last one too.
+        // Move to the top left corner. Clear the rest of each line, and then everything below the last line.
         out.write_all(b"\x1b[H")?;
         for line in text.lines().take(room) {
             write!(out, "{line}\x1b[K\r\n")?;
@@ -168,7 +169,7 @@ impl Screen {
         out.flush()
     }
 
-    /// The report after the end, which stays.
+    /// Prints the final report, which stays on the screen.
     fn last(&self, report: &StuckReport) -> io::Result<()> {
         if self.is_terminal && self.format == Format::Text {
             output::stdout().write_all(b"\x1b[H\x1b[J")?;

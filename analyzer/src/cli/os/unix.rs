@@ -1,7 +1,7 @@
-//! Linux and macOS.
+//! The implementation of the `os` interface for Linux and macOS.
 //!
-//! Signals are blocked and then fetched one by one ([`Signals::wait`]), so nothing here runs in a signal handler. Signal masks and
-//! dispositions use `libc`, because `rustix` does not cover them.
+//! Signals are blocked and then fetched one by one ([`Signals::wait`]), so nothing here runs in a signal handler.
+//! Signal masks and dispositions use `libc`, because `rustix` does not cover them.
 
 use std::fs::{self, File, TryLockError};
 use std::io;
@@ -14,17 +14,17 @@ use rustix::process::{self, Pid, Signal, WaitId, WaitIdOptions, WaitOptions, Wai
 
 use super::Caught;
 
-/// Signals that this process no longer obeys, but fetches. Threads that are started later do as the main thread does.
+/// A set of blocked signals, which [`Signals::wait`] receives synchronously. Threads started later inherit the mask.
 pub(crate) struct Signals {
     set: libc::sigset_t,
-    /// What was blocked before, and is for those whom we start.
+    /// The previous signal mask, which child processes get.
     before: libc::sigset_t,
 }
 
 impl Signals {
-    /// Blocks `signals`. To be called before there are other threads: they would obey them.
+    /// Blocks `signals`. Call it before starting other threads, in which the signals would otherwise stay unblocked.
     pub(crate) fn block(signals: &[i32]) -> Signals {
-        // SAFETY: both sets are initialised by the calls that get them; a number that is no signal is refused.
+        // SAFETY: both sets are initialised by the calls that receive them, and an invalid signal number is rejected.
         unsafe {
             let mut set = std::mem::zeroed::<libc::sigset_t>();
             let mut before = std::mem::zeroed::<libc::sigset_t>();
@@ -48,7 +48,7 @@ impl Signals {
         unsafe { libc::pthread_sigmask(libc::SIG_SETMASK, &raw const self.before, std::ptr::null_mut()) };
     }
 
-    /// The next of them; `None` if none came within `timeout`.
+    /// Returns the next blocked signal, or `None` if none arrives within `timeout`.
     #[cfg(target_os = "linux")]
     pub(crate) fn wait(&self, timeout: Duration) -> Option<Caught> {
         let timeout = libc::timespec {
@@ -59,12 +59,13 @@ impl Signals {
         unsafe {
             let mut info = std::mem::zeroed::<libc::siginfo_t>();
             let signal = libc::sigtimedwait(&raw const self.set, &raw mut info, &raw const timeout);
-            // What the terminal sends comes from the kernel.
+            // Signals from the terminal are sent by the kernel, which uses a positive `si_code`.
             (signal > 0).then_some(Caught { signal, by_process: info.si_code <= 0 })
         }
     }
 
-    /// The next of them; `None` if none came within `timeout`. Who sent it cannot be told here.
+    /// Returns the next blocked signal, or `None` if none arrives within `timeout`. The sender is unknown on this
+    /// platform.
     #[cfg(not(target_os = "linux"))]
     pub(crate) fn wait(&self, timeout: Duration) -> Option<Caught> {
         let begin = std::time::Instant::now();
@@ -88,8 +89,8 @@ impl Signals {
     }
 }
 
-/// Makes `command` start with the signals as we got them, but SIGQUIT ignored, and end when this thread ends, however
-/// that comes about.
+/// Makes `command` start with our original signal mask and with SIGQUIT ignored. On Linux, it is also killed when this
+/// thread ends for any reason.
 pub(crate) fn prepare(command: &mut Command, signals: &Signals) {
     let (before, own) = (signals.before, process::getpid());
     let between_fork_and_exec = move || {

@@ -1,8 +1,9 @@
-//! The command that was started, and all that it started in turn: signals handed on, ends noticed, nothing left behind.
+//! Manages the command of `peerscope run` and its descendants: forwards signals, reaps exits and cleans up.
 //!
-//! The command stays in our process group, as if it had been started without us: it can read the terminal, Ctrl-C and
-//! Ctrl-Z reach it and us alike, and the shell sees one job. What a process sends to us alone, we hand on. If we are
-//! killed, so is the command. What the command leaves behind becomes our child (on Linux); if we were told to end, so are these.
+//! The command stays in our process group, so it behaves as if the shell had started it. It can read the terminal, it
+//! receives Ctrl-C and Ctrl-Z directly, and the shell sees one job. Signals that another process sends only to us are
+//! forwarded. On Linux, the command dies if we are killed, and its orphans become our children. If we are asked to
+//! terminate, we terminate those orphans too.
 
 use std::io;
 use std::process::Command;
@@ -10,29 +11,29 @@ use std::time::{Duration, Instant};
 
 use crate::cli::os::{self, Caught, Job, ProcessId, Signals};
 
-/// What we fetch instead of obeying.
+/// The signals that we block and handle synchronously.
 pub(super) const FETCHED: &[i32] =
     &[os::SIGCHLD, os::SIGHUP, os::SIGINT, os::SIGQUIT, os::SIGTERM, os::SIGUSR1, os::SIGUSR2];
 
-/// How long those that were told to end may take to do so.
+/// How long processes get to exit after a signal, before they are killed.
 const GRACE: Duration = Duration::from_secs(2);
 
-/// The command that runs.
+/// The running command and its descendants.
 pub(super) struct Family {
     pub(super) job: Job,
-    /// The signal by which somebody wanted us to end.
-    told: Option<i32>,
-    /// Ctrl-C, which ends the command or not.
+    /// The signal that asked us to terminate, if any.
+    termination_signal: Option<i32>,
+    /// Whether the user pressed Ctrl-C. The command may survive that.
     interrupted: bool,
 }
 
 /// How the command ended.
 pub(super) struct Ended {
-    /// As a shell gives it: 128 + signal, where one ended it.
+    /// The exit status as a shell reports it: 128 + N if signal N ended the command.
     pub(super) status: u8,
     /// Whether a signal ended it after Ctrl-C or a signal sent to us.
     pub(super) by_request: bool,
-    /// Processes that it started and that go on without it.
+    /// Descendants of the command that are still running.
     pub(super) left: Vec<ProcessId>,
 }
 
@@ -42,20 +43,20 @@ impl Family {
     /// # Errors
     /// If it cannot be executed.
     pub(super) fn start(command: Command, signals: &Signals) -> io::Result<Family> {
-        Ok(Family { job: Job::foreground(command, signals)?, told: None, interrupted: false })
+        Ok(Family { job: Job::foreground(command, signals)?, termination_signal: None, interrupted: false })
     }
 
-    /// Does what a signal asks for, other than a report; says whether the command has ended.
+    /// Handles a signal other than a request for a report. Returns `Some` if the command has ended.
     pub(super) fn hear(&mut self, caught: Caught) -> Option<Ended> {
         match caught.signal {
-            os::SIGCHLD => return self.bury(),
+            os::SIGCHLD => return self.reap(),
             os::SIGQUIT => {}
             os::SIGINT if !caught.by_process => self.interrupted = true,
             signal => {
                 if matches!(signal, os::SIGTERM | os::SIGHUP | os::SIGINT) {
-                    self.told = Some(signal);
+                    self.termination_signal = Some(signal);
                 }
-                // What the terminal sends, all in its foreground have got already.
+                // A signal from the terminal has already reached the whole foreground process group.
                 if caught.by_process {
                     self.job.send(self.job.id(), signal);
                 }
@@ -66,31 +67,31 @@ impl Family {
 
     /// Ends the command and all that it has started.
     pub(super) fn kill(&mut self, signals: &Signals) -> Ended {
-        self.told = Some(os::SIGKILL);
+        self.termination_signal = Some(os::SIGKILL);
         self.job.send(self.job.id(), os::SIGKILL);
         loop {
-            if let Some(ended) = self.bury() {
+            if let Some(ended) = self.reap() {
                 return ended;
             }
             signals.wait(Duration::from_millis(10));
         }
     }
 
-    fn bury(&self) -> Option<Ended> {
+    fn reap(&self) -> Option<Ended> {
         // Windows has 32-bit statuses, and truncating one could turn a failure into 0.
         let status = u8::try_from(self.job.reap()?).unwrap_or(u8::MAX);
         let by_ctrl_c = self.interrupted && i32::from(status) == 128 + os::SIGINT;
-        if let Some(signal) = self.told.or(by_ctrl_c.then_some(os::SIGINT)) {
+        if let Some(signal) = self.termination_signal.or(by_ctrl_c.then_some(os::SIGINT)) {
             end_others(&self.job, signal);
         }
-        let by_request = by_ctrl_c || self.told.is_some() && status > 128;
+        let by_request = by_ctrl_c || self.termination_signal.is_some() && status > 128;
         let mut left = self.job.survivors();
         left.sort();
         Some(Ended { status, by_request, left })
     }
 }
 
-/// Ends all that the command left behind: first by `signal`, then by force.
+/// Terminates the processes that outlived the command: first with `signal`, then with `SIGKILL`.
 fn end_others(job: &Job, signal: i32) {
     let begin = Instant::now();
     let mut sent = Vec::new();
@@ -98,7 +99,7 @@ fn end_others(job: &Job, signal: i32) {
         job.reap();
         let others = job.survivors();
         let elapsed = begin.elapsed();
-        // Whoever is stuck within the kernel cannot be killed, and shall not hold us up.
+        // A process in uninterruptible sleep cannot be killed, so stop waiting eventually.
         if others.is_empty() || elapsed > 2 * GRACE {
             return;
         }
@@ -106,7 +107,7 @@ fn end_others(job: &Job, signal: i32) {
             if elapsed > GRACE {
                 job.send(other, os::SIGKILL);
             } else if !sent.contains(&other) {
-                // Those below it become our children when it ends.
+                // Its children become ours when it exits.
                 job.send(other, signal);
                 sent.push(other);
             }

@@ -1,8 +1,8 @@
-//! The native stacks of the programs that run, as a debugger sees them: where in the code each thread is, down to the libraries.
+//! Prints the native stack of every thread of the running programs, using an external debugger.
 //!
-//! No trace has them, since nothing that a program does to its own threads is harmless (see `docs/design/analyzer.md`). A debugger
-//! stops the program from outside for as long as it looks, so it does that only for those who ask. Threads carry the names that
-//! the report gives to their tasks, as far as the system keeps those.
+//! Traces do not contain these stacks, because a program cannot safely interrupt its own threads (see
+//! `docs/design/analyzer.md`). A debugger pauses the program while it reads them, so this is opt-in. Threads have the
+//! same names as their tasks in the report, unless the system truncates them.
 
 use std::io::{self, Write as _};
 use std::path::PathBuf;
@@ -11,17 +11,18 @@ use std::process::{Command, Stdio};
 use crate::cli::live;
 use crate::cli::os::{self, Job, ProcessId, Signals};
 
-/// Names the process whose debuggers a program that records lets near it, where the system asks for that (Linux with Yama).
+/// The environment variable that names the process whose descendants may attach to the recorded program. Linux with
+/// Yama requires that permission.
 pub(super) const DEBUGGER_VARIABLE: &str = "PEERSCOPE_DEBUGGER";
 
-/// What can show all stacks of a process, whose id comes last; the first one that is installed does.
+/// Commands that print all stacks of a process, given its ID as the last argument. The first one installed is used.
 const DEBUGGERS: &[(&str, &[&str])] =
     &[("gdb", &["-nx", "-q", "-batch", "-ex", "thread apply all backtrace", "-p"]), ("eu-stack", &["-i", "-p"])];
 
 /// Writes the stacks of all processes that record into `files` to stderr.
 pub(super) fn tell(files: &[PathBuf], job: &Job, signals: &Signals) {
     for process in live::processes(files) {
-        // In a container of its own it counts its processes from 1, and here the number is somebody else's.
+        // A program in a container has its own PID namespace, so its ID may belong to an unrelated process here.
         if !job.contains(process) {
             super::say(&format!(
                 "no stacks for process {process}: no child process has that ID; is it in a container?"
@@ -31,7 +32,7 @@ pub(super) fn tell(files: &[PathBuf], job: &Job, signals: &Signals) {
         match of(process, signals) {
             Ok(stacks) => {
                 super::head(&format!("stacks of process {process}"));
-                // If stderr is closed, there is nobody to tell.
+                // A failure to write to stderr cannot be reported anywhere.
                 let _ = io::stderr().lock().write_all(&stacks);
             }
             Err(why) => super::say(&why),
@@ -39,10 +40,10 @@ pub(super) fn tell(files: &[PathBuf], job: &Job, signals: &Signals) {
     }
 }
 
-/// The stacks of one process.
+/// Returns the stacks of one process.
 ///
 /// # Errors
-/// If there is no debugger, or it may not look: a line that says why.
+/// Returns a message if no debugger is installed, or if it cannot attach.
 fn of(process: ProcessId, signals: &Signals) -> Result<Vec<u8>, String> {
     for (name, arguments) in DEBUGGERS {
         let mut debugger = Command::new(name);

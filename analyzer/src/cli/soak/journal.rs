@@ -28,7 +28,7 @@ pub(super) struct Record {
     pub(super) run: usize,
     /// How it ended, in the wording of the JSON summary.
     pub(super) end: String,
-    /// The same for the text summary.
+    /// How it ended, in the wording of the text summary.
     pub(super) end_text: String,
     pub(super) recorded: bool,
     /// Whether it left files that look like traces but were not checked.
@@ -41,7 +41,7 @@ pub(super) struct Record {
     /// The tests that ran and were not recorded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) unrecorded: Vec<Unrecorded>,
-    /// Whether that is true of all its tests, and there are no findings.
+    /// Whether none of its tests was recorded, and there are no findings.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) untraced: bool,
     /// `None` without `--provoke`.

@@ -67,7 +67,7 @@ struct Soak<'p> {
     gaps: Mutex<BTreeSet<String>>,
 }
 
-/// Does all runs; fewer if somebody ends them.
+/// Executes all runs, unless the soak is stopped early.
 ///
 /// # Errors
 /// If the program cannot be started, or the folder cannot be written.
@@ -122,7 +122,7 @@ impl Soak<'_> {
         if count == 0 { Ok(()) } else { crate::parallel::repeat(count, || self.work()).into_iter().collect() }
     }
 
-    /// Does one run after the other.
+    /// The loop of one worker thread: executes runs until none is left.
     fn work(&self) -> Result<(), Failure> {
         while !self.enough.load(Relaxed) && !self.plan.launcher.is_interrupted() {
             let index = self.begun.fetch_add(1, Relaxed);
@@ -268,7 +268,7 @@ impl Soak<'_> {
     }
 }
 
-/// The data behind a lock. Whoever panicked with it has left it whole: each change is one step.
+/// Locks `mutex` and ignores poisoning. Each update is a single step, so a panic cannot leave the data inconsistent.
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -315,7 +315,7 @@ impl Summary {
     }
 }
 
-/// The replay of a group that was tried, or else its first.
+/// The replay to show for a group: one whose verification was attempted, or else the first.
 fn replay_of<'r>(group: &[&'r Record]) -> Option<&'r Replay> {
     if group[0].provoked.is_some() {
         return simplest(group).replay.as_ref();

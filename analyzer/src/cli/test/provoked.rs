@@ -98,7 +98,7 @@ fn until_failure(series: &Series<'_>, time: Option<Duration>) -> Result<Done, Fa
     Ok(first)
 }
 
-/// What became of the rules of a schedule.
+/// Records which rules of a schedule fired in a run.
 pub(super) struct Applied<'r> {
     rules: &'r [Injection],
     fired: BTreeSet<usize>,

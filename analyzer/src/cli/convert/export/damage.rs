@@ -1,9 +1,9 @@
-//! What was wrong with the input, as `lost` events of the output: a converted file is as incomplete as what it was made
-//! from, and must not look whole.
+//! Records the problems of the input as `lost` events in the output, so that a converted trace does not look more
+//! complete than its source.
 //!
-//! They stand at the end and in nobody's name: where exactly something is missing is rarely known, and whatever is still
-//! open behind it (a hold, a wait) may have ended in what is missing. What was kept but is in doubt (a time that ran
-//! backwards) says that 0 events are missing.
+//! The events go at the end and belong to no task. The exact position of a gap is rarely known, and any hold or wait
+//! that is still open may have ended inside it. Data that was kept but is suspect, such as a timestamp that went
+//! backwards, is recorded as a loss of 0 events.
 
 use std::collections::BTreeSet;
 
@@ -13,19 +13,20 @@ use peerscope_format::value::Value;
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_format::wire::{self, Corrupt, Definition, EventChunk, FIRST_SHAPE, Image, put_head};
 
-/// Something that is missing, or in doubt.
+/// A part of the input that is missing or suspect.
 pub(super) struct Damage {
     events: Option<u64>,
     why: String,
 }
 
 impl Damage {
-    /// Events that the recorder itself could not keep.
+    /// Returns the damage for events that the recorder dropped, if there are any.
     pub(super) fn of_recorder(events: u64) -> Option<Damage> {
         (events > 0).then(|| Damage { events: Some(events), why: "dropped by the recorder".into() })
     }
 
-    /// What a problem costs. A file says itself that it has no end, and what its own `lost` events say is in it already.
+    /// Converts a read problem. Returns `None` for a missing end marker or a `lost` event, which the output shows
+    /// anyway.
     fn new(kind: ProblemKind, offset: Option<u64>, detail: &str) -> Option<Damage> {
         let events = match kind {
             ProblemKind::CutOff | ProblemKind::Lost => return None,
@@ -41,33 +42,34 @@ impl Damage {
     }
 }
 
-/// How the reason for a loss begins that an earlier conversion wrote.
+/// The prefix of the reason in every `lost` event that a conversion writes for a read problem.
 const BEFORE: &str = "before conversion, ";
 
-/// The damage behind the problems of reading a trace.
+/// Converts the problems found while reading a trace.
 pub(super) fn of_trace(problems: &[Problem]) -> Vec<Damage> {
     let known: Vec<String> = problems.iter().map(|problem| problem.detail.clone()).collect();
-    // What an earlier conversion put into doubt is an event of the trace already.
+    // Suspect data that an earlier conversion noted already has its `lost` event.
     let is_old = |problem: &Problem| problem.kind == ProblemKind::Unexpected && problem.detail.starts_with(BEFORE);
     let new = problems.iter().filter(|problem| !is_old(problem));
-    new_ones(new.filter_map(|problem| Damage::new(problem.kind, problem.offset, &problem.detail)), &known)
+    not_yet_recorded(new.filter_map(|problem| Damage::new(problem.kind, problem.offset, &problem.detail)), &known)
 }
 
-/// The damage behind the problems of reading an image, without what its own events say already.
+/// Converts the problems found while reading an image, except those that its `lost` events already record.
 pub(super) fn of_image(image: &Image, problems: &[wire::Problem]) -> Vec<Damage> {
     let damage = |problem: &wire::Problem| Damage::new(problem.kind.into(), Some(problem.offset), &problem.detail);
-    new_ones(problems.iter().filter_map(damage), &reasons(image))
+    not_yet_recorded(problems.iter().filter_map(damage), &reasons(image))
 }
 
-/// Leaves out what an earlier conversion wrote already. Only what was kept can be met again: what is missing is gone.
-fn new_ones(damage: impl Iterator<Item = Damage>, known: &[String]) -> Vec<Damage> {
+/// Drops the damage that an earlier conversion recorded. Only suspect data (0 events lost) can be found a second time,
+/// because unreadable data is not copied.
+fn not_yet_recorded(damage: impl Iterator<Item = Damage>, known: &[String]) -> Vec<Damage> {
     let known: BTreeSet<String> =
-        known.iter().filter(|why| why.starts_with(BEFORE)).map(|why| without_places(why)).collect();
-    damage.filter(|damage| damage.events != Some(0) || !known.contains(&without_places(&damage.why))).collect()
+        known.iter().filter(|why| why.starts_with(BEFORE)).map(|why| without_offsets(why)).collect();
+    damage.filter(|damage| damage.events != Some(0) || !known.contains(&without_offsets(&damage.why))).collect()
 }
 
-/// A reason without its numbers: places move with each conversion.
-fn without_places(why: &str) -> String {
+/// Removes the digits from a reason, because byte offsets change with each conversion.
+fn without_offsets(why: &str) -> String {
     why.chars().filter(|character| !character.is_ascii_digit()).collect()
 }
 
@@ -90,13 +92,13 @@ fn reasons(image: &Image) -> Vec<String> {
     reasons
 }
 
-/// The shape of the events that are written here.
+/// The shape of the `lost` events that this module writes.
 fn shape() -> Shape {
     let field = |name: &str| Field { name: name.into(), encoding: Encoding::Any };
     Shape { kind: Kind::Lost.name().into(), fields: [field("events"), field("why")].into() }
 }
 
-/// Calls `write` with the record of each.
+/// Calls `write` with one `lost` record for each item of `damage`.
 pub(super) fn records<E>(damage: &[Damage], mut write: impl FnMut(&Record<'_>) -> Result<(), E>) -> Result<(), E> {
     let (shape, strings) = (ResolvedShape::new(shape()), wire::Strings::default());
     damage.iter().try_for_each(|damage| {
@@ -106,7 +108,7 @@ pub(super) fn records<E>(damage: &[Damage], mut write: impl FnMut(&Record<'_>) -
     })
 }
 
-/// Puts it at the end of `image`.
+/// Appends one `lost` event to `image` for each item of `damage`.
 pub(super) fn append(image: &mut Image, damage: &[Damage]) -> Result<(), Corrupt> {
     if damage.is_empty() {
         return Ok(());

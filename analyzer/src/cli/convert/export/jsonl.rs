@@ -1,8 +1,8 @@
-//! JSON Lines, in the trace's own order: a reader takes the order of lines for the order of events, and a native file's
-//! chunks (one thread each) stand in no such order.
+//! Writes a trace as JSON Lines, in the order of the merged trace. Readers take the line order as the event order, so
+//! the per-thread chunks of a native file cannot be copied one after another.
 //!
-//! What the native file's recorder counted as lost, and what could not be read of the input, becomes `lost` events at
-//! the end. An incarnation 0 is not written, as unknown counts as the first.
+//! Events that the recorder dropped and input that could not be read become `lost` events at the end. Incarnation 0 is
+//! omitted, because a missing incarnation means the first.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -41,7 +41,7 @@ fn write(from: &[PathBuf], out: &mut dyn Write) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The head of events with this scope, in the ids that the emitter gave.
+/// Returns the context fields for events in `scope`, with the IDs that the recorded program used.
 fn context(trace: &Trace, scope: &Scope) -> Context {
     Context {
         test: scope.test.map(|test| trace.tests().id(test).into()),

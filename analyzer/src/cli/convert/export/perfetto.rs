@@ -1,4 +1,4 @@
-//! A Perfetto trace, with the findings of a check under the project's settings.
+//! Writes a Perfetto trace that includes the findings of a check with the project's settings.
 
 use std::io::Write;
 use std::path::PathBuf;

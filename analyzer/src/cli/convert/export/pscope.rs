@@ -1,4 +1,4 @@
-//! The native form: all that was read, as it was encoded, and what could not be read as `lost` events at the end.
+//! Writes the native format. Readable data keeps its encoding, and unreadable data becomes `lost` events at the end.
 
 use std::io::Write;
 use std::path::PathBuf;

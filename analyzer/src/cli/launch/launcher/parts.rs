@@ -126,7 +126,8 @@ impl Launcher {
         self.is_interrupted().then_some(End::Interrupted).or(limit.map(End::TookTooLong))
     }
 
-    /// Starts the command as it is, if that may give another verdict than the parts. Returns its outcome if it does.
+    /// Reruns the command unsplit if splitting may have changed the verdict. Returns the new outcome if the verdict
+    /// differs.
     fn second_opinion(
         &self,
         parts: &[Part<'_>],

@@ -1,7 +1,7 @@
-//! What the launcher does about tests that cannot be simulated.
+//! Handles tests that cannot be simulated.
 //!
-//! A process that gives up takes its other tests with it, so the command is started again without the test to blame. Each
-//! test's schedule depends only on the seed and its name, and so the others run as they would have.
+//! When the simulator refuses a test, the whole process exits, so the launcher restarts the command without that test.
+//! A test's schedule depends only on the seed and the test's name, so the restart does not change how the others run.
 
 use std::fs::{self, File};
 use std::io;
