@@ -57,14 +57,14 @@ pub(crate) fn is_simulated() -> bool {
     SIMULATED.load(Ordering::Relaxed)
 }
 
-/// The simulated time in ns, plus one; 0 = none.
+/// Returns the simulated time in ns plus one, or 0 if there is none.
 #[inline(always)]
 pub(crate) fn now() -> u64 {
     if is_simulated() { ask() } else { 0 }
 }
 
 thread_local! {
-    // No destructors, so that they can be used until the thread's very last moment.
+    // These have no destructors, so they stay usable while the thread is being torn down.
     static ASKING: Cell<bool> = const { Cell::new(false) };
     static BEFORE: Cell<u64> = const { Cell::new(0) };
 }
@@ -78,7 +78,7 @@ fn ask() -> u64 {
     }
     let clock = CLOCK.try_read().ok().and_then(|clock| clock.clone());
     let time = match clock.map(|clock| catch_unwind(AssertUnwindSafe(|| clock()))) {
-        // Another clock is being set.
+        // The clock is being replaced, so reuse the previous time.
         None => BEFORE.get(),
         Some(Ok(time)) => encoded(time),
         Some(Err(_)) => {
@@ -96,6 +96,6 @@ fn ask() -> u64 {
 }
 
 fn encoded(time: Option<Duration>) -> u64 {
-    // 584 years are enough for a simulation.
+    // A `u64` of nanoseconds covers 584 years, which is enough for any simulation.
     time.map_or(0, |time| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX - 1).saturating_add(1))
 }

@@ -28,7 +28,7 @@ macro_rules! dprintf {
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __dprintf {
-    // Items are not hygienic, and the user's expressions see the site: hence its long name.
+    // Items are not hygienic, so the site's name is visible to the user's expressions. A long name avoids collisions.
     (
         ($($peer:expr)?) $topic:literal $template:literal $message:tt
         $(($value:ident $name:literal $format:literal ($($expr:tt)+)))*
@@ -38,7 +38,7 @@ macro_rules! __dprintf {
         );
         let recording = PEERSCOPE_SITE.is_recorded();
         if recording || $crate::__mirrors!(concat!("peerscope::", $topic), DEBUG) {
-            // Bound by reference, each evaluated once.
+            // Each value is evaluated once, and bound by reference.
             #[allow(unused_imports)]
             use $crate::__private::{FormattedArg as _, TypedArg as _};
             match ($crate::__peer!($($peer)?), $(&($($expr)+),)*) {

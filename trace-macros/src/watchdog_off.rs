@@ -8,13 +8,13 @@ pub fn watchdog(_after: Duration) -> Watchdog {
     Watchdog(())
 }
 
-/// What [`watchdog`] returns.
+/// A stub of the handle that [`watchdog`] returns.
 #[derive(Debug)]
 #[must_use = "the watchdog stops when this is dropped"]
 pub struct Watchdog(());
 
 impl Watchdog {
-    /// How many reports it has written: none.
+    /// Returns 0, because this build prints no reports.
     pub fn reports(&self) -> u64 {
         0
     }

@@ -31,7 +31,7 @@ type Tokens = Vec<TokenTree>;
 
 fn expand(input: TokenStream) -> Result<TokenStream, Failure> {
     let mut tokens = input.into_iter();
-    // `$crate;`, put in front by the macro that users call.
+    // The macro that users call passes `$crate;` first.
     let home: Tokens = tokens.by_ref().take_while(|token| !is_punct(token, ';')).collect();
     let parts = split(tokens.collect(), ',');
     let usage = || Failure(Span::call_site(), "expected `dprintf!([peer,] [topic,] \"template\" [, values])`".into());
@@ -56,7 +56,7 @@ fn expand(input: TokenStream) -> Result<TokenStream, Failure> {
     let values = Values::new(values, &template, span)?;
     let mut out: Tokens = home;
     out.extend([punct(':', span), punct(':', span)]);
-    // Joint, so that it reads as one `::`.
+    // Make the first colon joint, so that the two parse as `::`.
     if let Some(TokenTree::Punct(first)) = out.iter_mut().rev().nth(1) {
         *first = Punct::new(':', Spacing::Joint);
     }
@@ -84,7 +84,7 @@ fn expand(input: TokenStream) -> Result<TokenStream, Failure> {
     Ok(out.into_iter().collect())
 }
 
-/// Every value of the line: its name, how its place formats it, and the expression.
+/// The values of a log line. Each has a name, the format of its placeholder, and an expression.
 struct Values {
     all: Vec<(String, String, Tokens)>,
 }
@@ -139,7 +139,7 @@ impl Values {
     }
 }
 
-/// `::core::format_args!("{:x}", expression)`.
+/// Builds an expression such as `::core::format_args!("{:x}", expression)`.
 fn formatted(format: &str, expression: Tokens, span: Span) -> Tokens {
     let mut tokens: Tokens = Vec::new();
     for word in ["core", "format_args"] {
@@ -152,14 +152,14 @@ fn formatted(format: &str, expression: Tokens, span: Span) -> Tokens {
     tokens
 }
 
-/// A raw identifier's name.
+/// Strips the `r#` of a raw identifier.
 fn plain(name: &str) -> &str {
     name.strip_prefix("r#").unwrap_or(name)
 }
 
-/// The variable of this name, which may be a keyword; `None` if it cannot be one.
+/// Returns the identifier for the variable `name`, which may be a keyword. Returns `None` if the name is invalid.
 fn captured(name: &str, span: Span) -> Option<TokenTree> {
-    // Parsed, since `Ident::new` panics; `self` and the like stay what they are.
+    // Parse the name, because `Ident::new` panics on an invalid one. `self` and `Self` cannot be raw identifiers.
     let source = if matches!(name, "self" | "Self") { name.to_owned() } else { format!("r#{name}") };
     let mut tokens = source.parse::<TokenStream>().ok()?.into_iter();
     match (tokens.next(), tokens.next()) {
@@ -175,7 +175,7 @@ fn is_position(name: &str) -> bool {
     name.starts_with(|first: char| first.is_ascii_digit())
 }
 
-/// `a = = b` cannot be, but `a == b` comes as two tokens.
+/// Whether `rest` starts with a second `=`. The `==` in `a == b` arrives as two tokens, and does not name a value.
 fn starts_comparison(rest: &[TokenTree]) -> bool {
     rest.first().is_some_and(|token| is_punct(token, '='))
 }
@@ -200,8 +200,8 @@ fn literal_at(text: &str, span: Span) -> TokenTree {
     TokenTree::Literal(literal)
 }
 
-/// Splits at the separators of the top level. Commas between the angle brackets of a turbofish are not told apart: put
-/// such an expression into parentheses.
+/// Splits `tokens` at each top-level `separator`. It also splits at commas inside a turbofish, so such an expression
+/// must be put in parentheses.
 fn split(tokens: Tokens, separator: char) -> Vec<Tokens> {
     let mut parts = vec![Tokens::new()];
     for token in tokens {
@@ -214,7 +214,8 @@ fn split(tokens: Tokens, separator: char) -> Vec<Tokens> {
     parts
 }
 
-/// The text of a part that is one string literal; a `literal` fragment of a macro comes inside an invisible group.
+/// Returns the text of a part that is a single string literal. A macro's `literal` fragment arrives inside an invisible
+/// group.
 fn text(part: &[TokenTree]) -> Option<(String, Span)> {
     match part {
         [TokenTree::Literal(literal)] => Some((template::unquote(&literal.to_string())?, literal.span())),

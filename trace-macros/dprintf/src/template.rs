@@ -20,7 +20,7 @@ pub(crate) struct Place {
     /// The field name in the record. It is the value's name, unless another placeholder formats the same value
     /// differently.
     pub(crate) name: String,
-    /// The value's name; a position is a name of digits.
+    /// The value's name. For a positional value, it is the position in digits.
     pub(crate) source: String,
     /// The format of this value alone: `{}`, `{:?}`, `{:>4}`.
     pub(crate) format: String,
@@ -94,7 +94,7 @@ impl Template {
         Ok(Template { pieces })
     }
 
-    /// The places in order; a value may have several.
+    /// Iterates over the placeholders in order. A value may have several.
     pub(crate) fn places(&self) -> impl Iterator<Item = &Place> {
         self.pieces.iter().filter_map(|piece| match piece {
             Piece::Place(place) => Some(place),
@@ -102,12 +102,12 @@ impl Template {
         })
     }
 
-    /// The template with every place named.
+    /// Returns the template's text, with a name in every placeholder.
     pub(crate) fn text(&self) -> String {
         self.text_with(str::to_owned)
     }
 
-    /// The template with every name replaced by what `rename` makes of it.
+    /// Returns the template's text, with `rename` applied to each placeholder's name.
     pub(crate) fn text_with(&self, rename: impl Fn(&str) -> String) -> String {
         let piece = |piece: &Piece| match piece {
             Piece::Text(text) => text.clone(),
@@ -117,7 +117,7 @@ impl Template {
     }
 }
 
-/// The text that a string literal's source stands for; `None` if it is not a string literal.
+/// Returns the value of a string literal, given its source text. Returns `None` if it is not a string literal.
 pub(crate) fn unquote(source: &str) -> Option<String> {
     if let Some(raw) = source.strip_prefix('r') {
         let inner = raw.trim_matches('#');

@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 use std::fmt::Write;
 
-/// `text` with every character that a terminal acts on, or that shows nothing, replaced by its escape (`\n`, `\u{1b}`).
+/// Replaces each terminal control character and invisible character in `text` with its escape (`\n`, `\u{1b}`).
 ///
-/// A backslash itself stays as it is: the result is for a person's eyes, not for reading back.
+/// Backslashes are not escaped, so the result is for display and cannot be parsed back.
 pub fn escape(text: &str) -> Cow<'_, str> {
     if !text.contains(is_unsafe) {
         return Cow::Borrowed(text);
@@ -23,7 +23,7 @@ pub fn escape(text: &str) -> Cow<'_, str> {
     Cow::Owned(safe)
 }
 
-/// Whether `character` may reach neither a terminal nor a JSON report as it is.
+/// Whether `character` must be escaped before it is written to a terminal or a JSON report.
 pub fn is_unsafe(character: char) -> bool {
     match character {
         // C0, DEL and C1 (a lone U+009B begins a control sequence as ESC [ does).

@@ -98,7 +98,7 @@ pub fn is_always_recorded(kind: Kind) -> bool {
     frame.contains(&kind) || kind.name().ends_with(".new")
 }
 
-/// A filter.
+/// A parsed filter, which selects events by topic, level and peer.
 #[derive(Clone, Debug, PartialEq)]
 #[doc(hidden)]
 pub struct Filter {
@@ -109,7 +109,7 @@ pub struct Filter {
 }
 
 impl Default for Filter {
-    /// The filter that leaves out nothing.
+    /// Returns the filter that accepts all events.
     fn default() -> Self {
         Filter { rest: Level::Trace, topics: Vec::new(), peers: Vec::new() }
     }
@@ -123,7 +123,7 @@ pub enum Wanted {
     Never,
     /// All peers.
     Always,
-    /// That depends on the peer: ask [`Filter::wants`].
+    /// Only some peers. Call [`Filter::wants`] for each one.
     ByPeer,
 }
 
@@ -151,7 +151,7 @@ impl Filter {
         (filter, troubles)
     }
 
-    /// Whether it leaves out nothing.
+    /// Whether the filter accepts all events.
     pub fn is_all(&self) -> bool {
         let mut levels = self.topics.iter().map(|(_, level)| level).chain(self.peers.iter().map(|(_, level)| level));
         self.rest == Level::Trace && levels.all(|level| *level == Level::Trace)
@@ -265,7 +265,7 @@ impl<'a> Part<'a> {
 mod tests {
     use super::*;
 
-    /// Which of some topics (with a level) and peers the filter lets pass: `vote`, and `vote@2` of peer 2.
+    /// Returns whether `filter` accepts each of `events`. An event is a topic and a level; `vote@2` is one of peer 2.
     fn passes(filter: &str, events: &[&str]) -> Vec<bool> {
         let (filter, troubles) = Filter::parse(filter);
         assert_eq!(troubles, [""; 0]);

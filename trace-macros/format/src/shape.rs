@@ -119,7 +119,7 @@ impl ResolvedShape {
         ResolvedShape { shape, kind, slots, steps, stored, src }
     }
 
-    /// Moves `cursor` over one record's values, checking that they are whole.
+    /// Advances `cursor` past one record's values, and validates them.
     #[inline(always)]
     pub fn skip(&self, cursor: &mut Cursor<'_>, strings: &Strings) -> Result<(), Corrupt> {
         for encoding in &self.stored {
@@ -142,7 +142,7 @@ pub struct Record<'a> {
 }
 
 impl<'a> Record<'a> {
-    /// A record whose `payload` has been walked by [`ResolvedShape::skip`].
+    /// Creates a record from a `payload` that [`ResolvedShape::skip`] has validated.
     #[doc(hidden)]
     pub fn new(shape: &'a ResolvedShape, payload: &'a [u8], strings: &'a Strings) -> Self {
         Record { shape, payload, strings }

@@ -5,8 +5,8 @@
 
 use crate::corrupt::Corrupt;
 
-/// A table whose ids may have holes where a definition was damaged. Boxed, so that a hole is small: a hostile file can
-/// make one for every few of its bytes.
+/// A table with holes at the ids whose definitions were damaged. Entries are boxed to keep holes small, because a
+/// malicious file can create a hole with every few bytes.
 #[derive(Clone, Debug)]
 pub struct Sparse<T>(Vec<Option<Box<T>>>);
 
@@ -23,12 +23,12 @@ impl<T> Sparse<T> {
         self.0.get(usize::try_from(id).ok()?)?.as_deref()
     }
 
-    /// How many ids there are, unused ones included.
+    /// Returns the number of ids, including unused ones.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there is no id.
+    /// Whether the table is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -63,7 +63,7 @@ impl Strings {
         self.0.get(id).map(|text| &**text).ok_or(Corrupt("a string id is not in the string table"))
     }
 
-    /// How many ids there are, unused ones included.
+    /// Returns the number of ids, including unused ones.
     pub fn len(&self) -> usize {
         self.0.len()
     }

@@ -98,7 +98,7 @@ impl Value {
         }
     }
 
-    /// The self-describing form as bytes of its own.
+    /// Returns the self-describing form in a new buffer.
     #[doc(hidden)]
     pub fn to_bytes(&self) -> Box<[u8]> {
         let mut bytes = Vec::new();

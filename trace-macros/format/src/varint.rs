@@ -25,7 +25,7 @@ impl Sink for Vec<u8> {
     }
 }
 
-/// The most bytes that one integer takes.
+/// The maximum encoded size of an integer, in bytes.
 pub const MAX_LEN: usize = 10;
 
 /// Appends `value`.
@@ -50,7 +50,7 @@ pub fn unzigzag(value: u64) -> i64 {
     ((value >> 1) as i64) ^ -((value & 1) as i64)
 }
 
-/// A place in a byte slice from which values are read, never past its end.
+/// A read position in a byte slice. All reads are bounds-checked.
 #[derive(Clone, Copy, Debug)]
 pub struct Cursor<'a> {
     bytes: &'a [u8],
@@ -138,7 +138,7 @@ impl<'a> Cursor<'a> {
     #[inline]
     pub fn text(&mut self) -> Result<&'a str, Corrupt> {
         let bytes = self.text_bytes()?;
-        // Most are short and ASCII, which is much faster to check.
+        // Most strings are short and ASCII, which is much faster to validate than general UTF-8.
         if is_ascii(bytes) {
             // SAFETY: ASCII is valid UTF-8.
             return Ok(unsafe { std::str::from_utf8_unchecked(bytes) });

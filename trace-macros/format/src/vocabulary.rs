@@ -359,11 +359,11 @@ pub trait Typed<'a>: Default {
     /// The kind.
     const KIND: Kind;
 
-    /// Sets the field with this number (see [`Kind::fields`]) to an integer, or to none if that is not of its type.
+    /// Sets the field with this index in [`Kind::fields`] to an integer, or to `None` if the field has another type.
     #[doc(hidden)]
     fn set_number(&mut self, field: u8, number: u64);
 
-    /// The same with any value.
+    /// As [`Typed::set_number`], for a value of any type.
     #[doc(hidden)]
     fn set(&mut self, field: u8, value: ValueRef<'a>);
 }

@@ -15,7 +15,7 @@ pub(crate) fn kept() -> usize {
     NOW.load(Relaxed)
 }
 
-/// The most bytes that `work` holds beyond what was held before, and its result.
+/// Runs `work`. Returns its peak additional memory use in bytes, and its result.
 pub(crate) fn peak<R>(work: impl FnOnce() -> R) -> (usize, R) {
     let before = kept();
     PEAK.store(before, Relaxed);
@@ -23,7 +23,7 @@ pub(crate) fn peak<R>(work: impl FnOnce() -> R) -> (usize, R) {
     (PEAK.load(Relaxed).saturating_sub(before), result)
 }
 
-/// The system's allocator, counted.
+/// A wrapper of the system allocator that counts the allocated bytes.
 struct Counting;
 
 fn took(size: usize) {

@@ -9,7 +9,7 @@ use peerscope_format::wire::{CHUNK_HEAD, ChunkHead, ChunkRole, FILE_HEAD, FileHe
 pub(crate) struct Random(u64);
 
 impl Random {
-    /// The numbers of `seed`.
+    /// Creates a generator from `seed`.
     pub(crate) fn new(seed: u64) -> Self {
         // Adjacent seeds must give unrelated sequences, and the state must not be 0.
         Random((seed.wrapping_add(1)).wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
@@ -22,7 +22,7 @@ impl Random {
         self.0.wrapping_mul(0x2545_f491_4f6c_dd1d)
     }
 
-    /// A number below `end`; 0 if that is 0.
+    /// Returns a number below `end`, or 0 if `end` is 0.
     pub(crate) fn below(&mut self, end: usize) -> usize {
         ((u128::from(self.next()) * end as u128) >> 64) as usize
     }
@@ -33,7 +33,7 @@ impl Random {
     }
 }
 
-/// Bytes that mean something somewhere: ends of ranges, and of varints.
+/// Byte sequences that are likely to hit edge cases: the limits of integer ranges and of varints.
 const TELLING: &[&[u8]] = &[
     &[0],
     &[1],
@@ -47,7 +47,7 @@ const TELLING: &[&[u8]] = &[
     &[0, 0, 0, 0x80],
 ];
 
-/// A trace file in its wire form, damaged.
+/// Returns a damaged copy of a native trace file.
 pub(crate) fn file(whole: &[u8], other: &[u8], chunk_size: usize, random: &mut Random) -> Vec<u8> {
     let mut file = fewer_chunks(whole, chunk_size, random);
     if random.one_in(8) {
@@ -64,7 +64,7 @@ pub(crate) fn file(whole: &[u8], other: &[u8], chunk_size: usize, random: &mut R
     for _ in 0..=random.below(6) {
         let Some(&start) = chunks.get(random.below(chunks.len())) else { break };
         match random.below(12) {
-            // Anywhere, heads included.
+            // Damage any part of the file, including the headers.
             0 => damage(&mut file, 0, random),
             1 => reword_head(&mut file, start, random),
             2 => {
@@ -87,10 +87,10 @@ pub(crate) fn file(whole: &[u8], other: &[u8], chunk_size: usize, random: &mut R
     file
 }
 
-/// A trace in JSON Lines, damaged.
+/// Returns a damaged copy of a JSON Lines trace.
 pub(crate) fn text(whole: &[u8], random: &mut Random) -> Vec<u8> {
     let header = whole.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1);
-    // Some lines from somewhere, behind the header.
+    // Keep the header, and some lines from a random position.
     let start = header + random.below(whole.len() - header);
     let end = (start + 200 + random.below(20_000)).min(whole.len());
     let mut text = whole[..header].to_vec();
@@ -122,7 +122,7 @@ fn damage(bytes: &mut [u8], first: usize, random: &mut Random) {
             bytes[at..at + len].copy_from_slice(&telling[..len]);
         }
         _ => {
-            // A piece from elsewhere, most often of the length of a record or a field.
+            // Copy a piece from elsewhere in the input, usually about as long as a record or a field.
             let from = first + random.below(room);
             let len = random.below(60).min(bytes.len() - at.max(from));
             bytes.copy_within(from..from + len, at);
@@ -130,7 +130,7 @@ fn damage(bytes: &mut [u8], first: usize, random: &mut Random) {
     }
 }
 
-/// The head of the file and some of its chunks, so that many executions fit into a second.
+/// Keeps the file header and only some of the chunks, so that each execution is fast.
 fn fewer_chunks(whole: &[u8], chunk_size: usize, random: &mut Random) -> Vec<u8> {
     let mut file = whole[..FILE_HEAD.min(whole.len())].to_vec();
     let chunks = whole.get(FILE_HEAD..).unwrap_or_default().chunks(chunk_size);
@@ -152,7 +152,7 @@ fn swap_chunk(file: &mut [u8], other: &[u8], (to, from): (usize, usize), chunk_s
     }
 }
 
-/// Where chunks with a head begin.
+/// Returns the offsets of the chunks that have a header.
 fn chunks(file: &[u8], chunk_size: usize) -> Vec<usize> {
     let starts = (FILE_HEAD..file.len().saturating_sub(CHUNK_HEAD)).step_by(chunk_size);
     starts.filter(|start| file[*start] != 0).collect()
@@ -163,7 +163,7 @@ fn committed(file: &[u8], start: usize) -> usize {
     u32::from_le_bytes([file[at], file[at + 1], file[at + 2], file[at + 3]]) as usize
 }
 
-/// Says that the oldest events were overwritten, up to a time that may be any.
+/// Changes the file header to claim that a ring overwrote the oldest events, up to a random time.
 fn claim_ring(file: &mut [u8], random: &mut Random) {
     let Ok(mut head) = FileHead::decode(file) else { return };
     let number = |random: &mut Random| random.next() >> random.below(64);

@@ -39,7 +39,7 @@ const MEMORY_FIXED: usize = 16 << 20;
 /// The memory allowed per byte of input. The shortest records take three bytes, while an event takes dozens in the
 /// model, and as many again in the ordering and the detectors.
 const MEMORY_TIMES: usize = 200;
-/// No input of the corpus' size takes so long, on any machine.
+/// The time limit per input. No input of the size of those in the corpus should take this long on any machine.
 const TIME: Duration = Duration::from_secs(20);
 
 struct Arguments {
@@ -57,7 +57,7 @@ struct Whole {
     chunk_size: usize,
 }
 
-/// What was done so far.
+/// The statistics of the run so far.
 #[derive(Default)]
 struct Tally {
     executions: u64,
@@ -98,7 +98,7 @@ fn arguments() -> Result<Arguments, Box<dyn Error>> {
     Ok(arguments)
 }
 
-/// The form of a trace by its name.
+/// Returns the format of a trace, judging by its file name.
 fn form(path: &Path) -> &'static str {
     if path.extension().is_some_and(|extension| extension == "jsonl") { "jsonl" } else { "pscope" }
 }
@@ -114,7 +114,7 @@ fn whole(path: &Path) -> Result<Whole, Box<dyn Error>> {
     Ok(Whole { text: survive::to_json(&image), file, chunk_size: head.chunk_size as usize })
 }
 
-/// Whether everything survived.
+/// Runs the fuzzer, and returns whether all inputs passed.
 fn run(arguments: &Arguments) -> Result<bool, Box<dyn Error>> {
     if arguments.as_they_are {
         return as_they_are(&arguments.traces);
@@ -140,7 +140,7 @@ fn run(arguments: &Arguments) -> Result<bool, Box<dyn Error>> {
     Ok(true)
 }
 
-/// Whether the traces survive without further damage. All are tried, whatever becomes of the first.
+/// Checks the traces without damaging them, and returns whether all passed. It continues after a failure.
 fn as_they_are(traces: &[PathBuf]) -> Result<bool, Box<dyn Error>> {
     let mut tally = Tally::default();
     let mut all = true;
@@ -154,7 +154,7 @@ fn as_they_are(traces: &[PathBuf]) -> Result<bool, Box<dyn Error>> {
     Ok(all)
 }
 
-/// The input that follows from `seed`, and the form that it has.
+/// Generates the input for `seed`, and returns it with its format.
 fn make(corpus: &[Whole], seed: u64) -> (Vec<u8>, &'static str) {
     let mut random = Random::new(seed);
     let whole = &corpus[random.below(corpus.len())];

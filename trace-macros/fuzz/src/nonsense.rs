@@ -8,11 +8,11 @@ use serde_json::{Map, Value, json};
 
 use crate::damage::Random;
 
-/// Ends of ranges, of integers and of what a detector may keep by index.
+/// Boundary values of ranges, of integer types, and of the tables that a detector may index.
 const EXTREMES: &[u64] =
     &[u64::MAX, u64::MAX - 1, 1 << 63, i64::MAX as u64, 1 << 32, u32::MAX as u64, 1 << 31, 65_536, 1_000_000];
 
-/// What texts say whose words mean something, whatever field they stand in.
+/// Strings that have a special meaning in some field. They are used in any field.
 const WORDS: &[&str] = &[
     "follower",
     "candidate",
@@ -89,7 +89,7 @@ const WORDS: &[&str] = &[
 pub(crate) fn invented(random: &mut Random) -> Vec<u8> {
     let kinds: Vec<Kind> = match random.below(4) {
         0 => Kind::ALL.to_vec(),
-        // What belongs together, and something that does not.
+        // Use the kinds of a few topics, and one arbitrary kind.
         _ => {
             let topics: Vec<&str> = (0..=random.below(4)).map(|_| any_kind(random).topic()).collect();
             let of_topics = Kind::ALL.iter().copied().filter(|kind| topics.contains(&kind.topic()));
@@ -106,7 +106,7 @@ pub(crate) fn invented(random: &mut Random) -> Vec<u8> {
     text(&header(random), &events)
 }
 
-/// Some lines of a trace, of which some stand elsewhere, twice or not at all, or say what others say.
+/// Takes some lines of a trace, and moves, duplicates, drops or alters a few of them.
 pub(crate) fn confused(whole: &[u8], random: &mut Random) -> Vec<u8> {
     let lines: Vec<&[u8]> = whole.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()).collect();
     let start = 1 + random.below(lines.len().saturating_sub(1));
@@ -135,7 +135,7 @@ pub(crate) fn confused(whole: &[u8], random: &mut Random) -> Vec<u8> {
     text(lines[0], &events)
 }
 
-/// Changes one field: to what another event says there, or to anything.
+/// Replaces one field's value with that of the same field in `other`, or with a random value.
 fn reword(event: &mut Value, other: &Value, random: &mut Random) {
     let Some(fields) = event.as_object_mut().filter(|fields| !fields.is_empty()) else { return };
     let Some(name) = fields.keys().nth(random.below(fields.len())).cloned() else { return };
@@ -230,7 +230,7 @@ fn extreme(random: &mut Random) -> u64 {
     EXTREMES[random.below(EXTREMES.len())]
 }
 
-/// Any value, lists in lists as deep as `depth`.
+/// Returns a random value that is nested at most `depth` deep.
 fn anything(depth: usize, random: &mut Random) -> Value {
     match random.below(if depth > 0 { 9 } else { 7 }) {
         0 => Value::Null,

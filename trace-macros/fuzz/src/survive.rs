@@ -13,12 +13,12 @@ use peerscope_format::json::{self, LineWriter};
 use peerscope_format::shape::Record;
 use peerscope_format::wire::Image;
 
-/// How far a trace came.
+/// The outcome of reading a trace without a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Survived {
-    /// It was refused whole.
+    /// The reader rejected the whole trace.
     Refused,
-    /// That many events were read and judged.
+    /// This many events were read and analyzed.
     Judged(usize),
 }
 
@@ -41,7 +41,7 @@ pub(crate) fn text(bytes: &[u8]) -> Survived {
     json::read(&mut &bytes[..]).map_or(Survived::Refused, |(image, _)| judge(image))
 }
 
-/// The trace as JSON Lines; each record is looked at in all of its forms.
+/// Converts the trace to JSON Lines, and decodes each record in every supported way.
 pub(crate) fn to_json(image: &Image) -> Vec<u8> {
     let mut writer = LineWriter::new(Vec::new());
     writer.header(&image.header).expect("memory takes all");
@@ -58,7 +58,7 @@ pub(crate) fn to_json(image: &Image) -> Vec<u8> {
     writer.into_inner()
 }
 
-/// Reads it as a run, and says all that can be said of it.
+/// Loads the image as a run, analyzes it, and renders the reports.
 fn judge(image: Image) -> Survived {
     let (trace, problems) = read::from_images([("damaged".to_owned(), image)]);
     let mut out = Vec::new();

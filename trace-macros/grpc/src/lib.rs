@@ -50,7 +50,7 @@ const RPC: &str = "peerscope-rpc";
 /// The id of the peer that calls.
 const FROM: &str = "peerscope-from";
 
-/// The method that a request asks for: the last part of its path.
+/// Returns the method of a request, which is the last segment of its path.
 fn method<B>(request: &tonic::codegen::http::Request<B>) -> String {
     let path = request.uri().path();
     path.rsplit('/').next().unwrap_or(path).to_owned()

@@ -8,7 +8,7 @@ use peerscope_analyzer::read::read;
 use peerscope_analyzer::report::{self, Options, Report};
 use peerscope_analyzer::vocabulary::{Body, Kind};
 
-/// Runs the election with this mistake; what it prints, its trace, and what the trace is judged to show.
+/// Runs the election with this bug, and returns its output, its trace and the analyzer's report.
 fn election(mistake: &str) -> (String, Trace, Report) {
     let folder = tempfile::tempdir().expect("a folder for the trace");
     let path = folder.path().join("votes.pscope");
@@ -25,7 +25,7 @@ fn election(mistake: &str) -> (String, Trace, Report) {
     (String::from_utf8_lossy(&run.stdout).trim_end().to_owned(), trace, report)
 }
 
-/// How the calls ended, in the order of their ends.
+/// Returns the outcomes of the calls, in the order in which they ended.
 fn outcomes(trace: &Trace) -> Vec<&str> {
     let outcome = |body| if let Body::RpcReturn(body) = body { body.outcome } else { None };
     trace.events().filter_map(|event| outcome(event.body())).collect()

@@ -35,7 +35,7 @@ fn order(asked: Ordering) -> Ordering {
     if WEAKENED.get() == Some(here.line()) { Ordering::Relaxed } else { asked }
 }
 
-/// As loom's.
+/// As loom's `fence`, but the ordering can be weakened.
 #[track_caller]
 pub(crate) fn fence(asked: Ordering) {
     match order(asked) {
@@ -46,7 +46,7 @@ pub(crate) fn fence(asked: Ordering) {
 
 macro_rules! atomic {
     ($name:ident, $number:ty) => {
-        /// As loom's.
+        /// As loom's type of the same name, but the orderings can be weakened.
         #[derive(Debug)]
         pub(crate) struct $name(loom::sync::atomic::$name);
 

@@ -10,7 +10,7 @@ use loom::thread;
 use crate::atomics::{AtomicU32, Ordering};
 use crate::protocol;
 
-/// Records in a chunk of the models.
+/// The capacity of a modeled chunk, in records.
 const ROOM: usize = 3;
 
 /// A chunk of the file: each record is one cell, and `committed` counts records.
@@ -36,22 +36,22 @@ impl Chunk {
         })
     }
 
-    /// As `Writer::append`: `written` is what its owner knows of it.
+    /// Models `Writer::append`. `written` is the owner's own count of the chunk's records.
     fn append(&self, written: &mut usize, record: u32) {
-        // SAFETY: loom checks that nobody else has the cell.
+        // SAFETY: loom checks that no other thread accesses the cell.
         self.records[*written].with_mut(|cell| unsafe { *cell = record });
         *written += 1;
         protocol::publish(&self.committed, *written as u32);
     }
 
-    /// As `Reader::committed`: the head, then as many records as it says.
+    /// Models `Reader::committed`: reads the committed count, and then that many records.
     fn read(&self) -> Vec<u32> {
         let committed = self.committed.load(Ordering::Acquire) as usize;
         self.records[..committed].iter().map(Self::record).collect()
     }
 
     fn record(cell: &UnsafeCell<u32>) -> u32 {
-        // SAFETY: loom checks that nobody is writing.
+        // SAFETY: loom checks that no thread is writing.
         cell.with(|cell| unsafe { *cell })
     }
 
@@ -76,7 +76,7 @@ pub(crate) fn append() {
     assert_eq!(chunk.read(), [1, 2, 3]);
 }
 
-/// A thread gives its chunk back to the pool and another goes on in it, if it comes later; a third one reads.
+/// A thread returns its chunk to the pool. A second thread continues the chunk if it finds it there, and a third reads.
 pub(crate) fn hand_over() {
     let chunk = Chunk::new();
     let pool = Arc::new(Mutex::new(None));
@@ -113,7 +113,7 @@ pub(crate) fn seal() {
             protocol::seal(&chunk.crc, &chunk.sealed, Chunk::sum(&[1, 2]));
         })
     };
-    // `committed` and `sealed` share eight bytes, which every copy takes at once; the sum comes behind them.
+    // `committed` and `sealed` share one 8-byte word, so a reader copies both at once. The checksum follows them.
     if chunk.sealed.load(Ordering::Acquire) == 1 {
         let sum = chunk.crc.load(Ordering::Relaxed);
         assert_eq!(sum, Chunk::sum(&chunk.read()));
@@ -121,7 +121,7 @@ pub(crate) fn seal() {
     writer.join().expect("it ends");
 }
 
-/// Two chunks without events are taken one after the other; whoever follows the chain finds their heads.
+/// Two chunks without events are taken in turn. A reader that follows the chain must see their headers.
 pub(crate) fn begin() {
     let chunks = Arc::new([Chunk::new(), Chunk::new()]);
     let newest = Arc::new(AtomicU32::new(0));
@@ -129,7 +129,7 @@ pub(crate) fn begin() {
         let (chunks, newest) = (chunks.clone(), newest.clone());
         thread::spawn(move || {
             for (number, chunk) in (1..).zip(chunks.iter()) {
-                // SAFETY: loom checks that nobody else has the cell.
+                // SAFETY: loom checks that no other thread accesses the cell.
                 chunk.head.with_mut(|head| unsafe { *head = number });
                 protocol::publish(&chunk.mark, 77);
                 protocol::publish(&newest, number);

@@ -9,8 +9,8 @@ use loom::thread;
 use crate::atomics::{AtomicU64, Ordering, fence};
 use crate::protocol;
 
-/// A pin: the state of record `number` is `number`, which is its time; its value tells only whether the number is odd, so that
-/// every second record has the same one.
+/// A modeled pin. The state of record `number` is `number`, which stands for its time. Its value is only the parity of
+/// `number`, so every second record has the same value.
 struct Pin {
     state: AtomicU64,
     value: AtomicU64,
@@ -80,7 +80,7 @@ pub(crate) fn another_owner() {
         })
     };
     let first = pin.look();
-    // The owner stands in the same bytes as the pin, in any order.
+    // The owner is copied by the same `read` call as the pin, in no particular order.
     let whose = owner.load(Ordering::Relaxed);
     let stands_still = pin.look() == first && pin.look() == first;
     if stands_still && first.0 != 0 {

@@ -43,12 +43,12 @@ use crate::measure::Bench;
 #[global_allocator]
 static ALLOCATOR: counting::Counting = counting::Counting;
 
-/// What the command line asks for.
+/// The parsed command line.
 struct Arguments {
     markdown: bool,
     rounds: usize,
     only: String,
-    /// This process is a child: the contender's name and what it may use.
+    /// In a child process, the name of the contender to measure and its settings.
     measure: Option<(String, Bench)>,
 }
 
@@ -74,7 +74,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// How busy the machine has been in the last minute: about 1 is this program alone.
+/// Returns the machine's load average over the last minute. This program alone causes about 1.
 fn load() -> String {
     let text = std::fs::read_to_string("/proc/loadavg").unwrap_or_default();
     text.split_whitespace().next().unwrap_or("unknown").to_owned()
@@ -90,7 +90,7 @@ fn arguments() -> Result<Arguments, Box<dyn std::error::Error>> {
             Long("markdown") => arguments.markdown = true,
             Long("rounds") => arguments.rounds = parser.value()?.parse::<usize>()?.max(1),
             Long("only") => arguments.only = parser.value()?.string()?,
-            // Between a parent and its children: the share of the usual number of events.
+            // Internal: the parent passes its children the fraction of the usual number of events to run.
             Long("share") => share = parser.value()?.parse()?,
             Long("measure") => {
                 let name = parser.value()?.string()?;

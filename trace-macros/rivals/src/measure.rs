@@ -11,15 +11,15 @@ use std::time::Instant;
 
 use crate::counting::allocations;
 
-/// Timed batches a child runs.
+/// The number of timed batches that a child process runs.
 const BATCHES: u64 = 5;
 
-/// What a contender may use.
+/// The settings for measuring one contender.
 #[derive(Debug)]
 pub(crate) struct Bench {
-    /// Where its files go.
+    /// The directory for the contender's files.
     pub(crate) dir: PathBuf,
-    /// The share of the usual number of events: 1 unless system calls are being counted.
+    /// The fraction of the usual number of events to run. It is 1 unless system calls are being counted.
     pub(crate) share: f64,
 }
 
@@ -35,14 +35,14 @@ impl Bench {
         self.run_beside(usual, event, None::<fn(u64)>)
     }
 
-    /// As [`Bench::run`], with batches of a base in between.
+    /// As [`Bench::run`], alternating with batches of `base`, the baseline to compare with.
     pub(crate) fn run_with_base(&self, usual: u64, event: impl FnMut(u64), base: impl FnMut(u64)) -> Outcome {
         self.run_beside(usual, event, Some(base))
     }
 
     fn run_beside(&self, usual: u64, mut event: impl FnMut(u64), mut base: Option<impl FnMut(u64)>) -> Outcome {
         let batch = self.scaled(usual);
-        // Every call site, thread-local buffer and table has been used once after this.
+        // The warm-up uses every call site, thread-local buffer and table at least once.
         let warm_up = batch / 5 + 1;
         time(0..warm_up, &mut event);
         let mut outcome = Outcome { events: warm_up, ..Outcome::default() };
@@ -61,8 +61,8 @@ impl Bench {
         outcome
     }
 
-    /// Times each event of several batches by itself: [`Outcome::tail`] says how long the slowest took, two readings of the
-    /// clock included.
+    /// Times each event of several batches individually. [`Outcome::tail`] has the percentiles, which include two clock
+    /// readings.
     pub(crate) fn run_tail(&self, usual: u64, mut event: impl FnMut(u64)) -> Outcome {
         let events = self.scaled(usual);
         let warm_up = events / 5 + 1;
@@ -85,8 +85,8 @@ impl Bench {
         }
     }
 
-    /// Times two threads that emit at once ([`Outcome::ns`]: time over all events) and one (the base) in turns. `thread` is
-    /// called on each thread and makes what the thread calls for each event.
+    /// Alternately times two threads that emit concurrently, and one thread as the base. [`Outcome::ns`] is the elapsed
+    /// time divided by the events of both. Each thread calls `thread` to create its event closure.
     pub(crate) fn run_threads<E: FnMut(u64)>(&self, usual: u64, thread: impl Fn() -> E + Sync) -> Outcome {
         let batch = self.scaled(usual);
         let mut outcome = Outcome::default();
@@ -134,8 +134,8 @@ fn time(numbers: std::ops::Range<u64>, event: &mut impl FnMut(u64)) -> f64 {
     start.elapsed().as_nanos() as f64 / events as f64
 }
 
-/// Keeps this thread on one processor: two threads that wake at once are otherwise often put on the same one, and stay
-/// there for as long as a batch takes.
+/// Pins this thread to one processor. Otherwise two threads that wake at the same time often share a processor for a
+/// whole batch.
 fn pin(processor: u64) {
     #[cfg(target_os = "linux")]
     {
@@ -143,7 +143,7 @@ fn pin(processor: u64) {
         let mut set: libc::cpu_set_t = unsafe { std::mem::zeroed() };
         // SAFETY: the set holds more processors than two.
         unsafe { libc::CPU_SET(processor as usize, &mut set) };
-        // SAFETY: the call reads the set, of the size that it is told; where it may not, the thread stays free.
+        // SAFETY: the call only reads the set, whose size is passed correctly. If it fails, the thread stays unpinned.
         unsafe { libc::sched_setaffinity(0, size_of_val(&set), &set) };
     }
     #[cfg(not(target_os = "linux"))]
@@ -171,7 +171,7 @@ pub(crate) fn ticks() -> u64 {
     }
 }
 
-/// How often events took how many ticks: exact counts of the short ones, a list of the few long ones.
+/// A histogram of event durations in ticks: exact counts for short ones, and a list of the few long ones.
 struct Tail {
     short: Vec<u64>,
     long: Vec<u64>,
@@ -209,12 +209,12 @@ impl Tail {
     }
 }
 
-/// What a child has measured; it travels as text, a line a key.
+/// The measurements of a child process. They are passed to the parent as text, with one line per key.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Outcome {
     /// Nanoseconds per event, batch by batch.
     pub(crate) ns: Vec<f64>,
-    /// The same of the base, where there is one.
+    /// The same for the base, if there is one.
     pub(crate) base: Vec<f64>,
     /// p50, p99, p99.9, p99.99 and maximum in ns, where they were measured.
     pub(crate) tail: Vec<f64>,

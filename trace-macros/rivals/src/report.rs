@@ -16,11 +16,11 @@ use crate::measure::Outcome;
 use crate::syscalls;
 use crate::table::Table;
 
-/// A contender's rounds, and the bytes that each left behind.
+/// The outcome of each of a contender's rounds, with the size of the files that it wrote.
 type Rounds = Vec<(Outcome, u64)>;
 
-/// Measures all contenders whose names contain `only`, and with them a group's reference and the floors of their
-/// targets. A table for each group.
+/// Measures all contenders whose names contain `only`, together with their groups' references and the floors of their
+/// targets. Returns one table per group.
 pub(crate) fn run(rounds: usize, only: &str) -> Result<Vec<Table>, Box<dyn Error>> {
     let chosen: Vec<&Contender> = all().filter(|contender| chosen(contender, only)).collect();
     let is_floor = |one: &&Contender| chosen.iter().any(|other| other.floor() == Some(one.name));
@@ -45,7 +45,7 @@ pub(crate) fn run(rounds: usize, only: &str) -> Result<Vec<Table>, Box<dyn Error
     Ok(tables::all(&figures))
 }
 
-/// Says on a terminal what is going on.
+/// Prints progress, if the output is a terminal.
 fn progress(what: &str) {
     if std::io::stderr().is_terminal() {
         eprint!("\r\x1b[K{what}");
@@ -58,7 +58,7 @@ fn chosen(contender: &Contender, only: &str) -> bool {
     fits(contender) || (is_reference && all().any(|other| other.group == contender.group && fits(other)))
 }
 
-/// The first of a group whose rows are compared with each other.
+/// Returns the contender with which the other rows of `group` are compared.
 fn reference(group: Group) -> Option<&'static Contender> {
     all().find(|contender| contender.group == group).filter(|_| group != Group::Primitive)
 }

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use crate::measure::Outcome;
 
-/// The system calls that one more event of this contender takes; `None` if strace is missing or may not trace.
+/// Returns the number of system calls per additional event, or `None` if strace is missing or not permitted.
 pub(crate) fn per_event(name: &str) -> Option<f64> {
     let (short, long) = (count(name, "0.004")?, count(name, "0.02")?);
     let calls = long.0.saturating_sub(short.0) as f64;

@@ -1,12 +1,12 @@
 //! A table of strings for the benchmark's results, which is printed as aligned plain text or as Markdown.
 
-/// Rows under named columns. Numbers stand to the right: all but the first column and that of targets.
+/// A table with named columns. All columns are right-aligned, except for the first and that of the targets.
 pub(crate) struct Table {
     columns: &'static [&'static str],
     rows: Vec<Vec<String>>,
 }
 
-/// What the column is called that says which targets there are, and whether they are met.
+/// The name of the column that lists the targets and whether they are met.
 pub(crate) const TARGET: &str = "target";
 
 impl Table {
@@ -25,7 +25,7 @@ impl Table {
         self.rows.is_empty()
     }
 
-    /// Aligned with spaces.
+    /// Formats the table as text, aligned with spaces.
     pub(crate) fn text(&self) -> String {
         let head: Vec<String> = self.columns.iter().map(ToString::to_string).collect();
         let width = |column: usize| {
@@ -44,7 +44,7 @@ impl Table {
         [&head].into_iter().chain(&self.rows).map(line).collect()
     }
 
-    /// As markdown.
+    /// Formats the table as Markdown.
     pub(crate) fn markdown(&self) -> String {
         let rule = |column| if self.is_number(column) { "---:" } else { "---" };
         let rules: Vec<&str> = (0..self.columns.len()).map(rule).collect();

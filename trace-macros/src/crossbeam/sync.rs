@@ -20,7 +20,7 @@ pub struct WaitGroup {
 struct Count(AtomicU64);
 
 impl Count {
-    /// One more change.
+    /// The amount to add to count one change.
     const CHANGE: u64 = 1 << 32;
 
     /// Adds to both halves at once, and returns their new values.

@@ -39,7 +39,7 @@ struct LogRecord<'a> {
     place: Place<'a>,
 }
 
-/// Where in the program a record was made.
+/// The source location of a log record.
 #[derive(Clone, Copy)]
 enum Place<'a> {
     /// A fixed call site whose topic is its module's path. It gets its own shape.
@@ -92,7 +92,8 @@ impl LogRecord<'_> {
         let level = self.level as u64;
         match self.place {
             Place::Site { file, module, line } => {
-                // Two modules of one file have different addresses, and so have two crates' files of one name and line.
+                // Include the module's address, which distinguishes two modules in one file, and files of the same name
+                // in two crates.
                 let module = module.as_ptr() as u64;
                 (file.as_ptr() as usize, module.rotate_left(32) ^ u64::from(line) << 3 ^ level)
             }
@@ -136,7 +137,7 @@ const MAX_VALUES: usize = 16 << 10;
 const CUT: &str = "[cut: the event is too large]";
 
 impl KeyValues {
-    /// Collects into the thread's buffer, or into a new one where that is in use further up the stack.
+    /// Collects into the thread's buffer, or into a new one if a caller further up the stack is using it.
     fn with(collect: impl FnOnce(&mut KeyValues), run: impl FnOnce(&KeyValues)) {
         thread_local! {
             static KEPT: RefCell<KeyValues> = RefCell::default();

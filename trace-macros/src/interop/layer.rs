@@ -317,7 +317,7 @@ where
             record.record(&mut Named(values));
             if let Some(fields) = span.extensions_mut().get_mut::<SpanFields>() {
                 if fields.0.len() + values.encoded.len() > MAX_VALUES {
-                    // Prefer the latest values to the earlier ones.
+                    // If the values do not all fit, keep the latest ones.
                     fields.0.clear();
                     fields.1 = 0;
                 }
@@ -369,7 +369,7 @@ thread_local! {
     static HOSTS: RefCell<Vec<Hosted>> = const { RefCell::new(Vec::new()) };
 }
 
-/// A span's fields: names and values, encoded, and how many they are.
+/// The encoded names and values of a span's fields, and the number of fields.
 struct SpanFields(Vec<u8>, u64);
 
 /// Runs `run` with the scope of a span's peer, else with the current one.
@@ -406,7 +406,7 @@ fn record_numbers(recorder: &Recorder, scope: &Scope, event: &Event<'_>, numbers
 const SHAPES: usize = 64;
 
 thread_local! {
-    // No destructor. By the address of the metadata and the signature of the values.
+    // Cached shape ids, keyed by the metadata's address and the signature of the values. It has no destructor.
     static SHAPE_IDS: [Cell<(usize, u64, u32)>; SHAPES] = const { [const { Cell::new((0, 0, 0)) }; SHAPES] };
 }
 

@@ -2,7 +2,7 @@
 //!
 //! The event is written to the trace first, so no `tracing` filter can remove it from there.
 
-/// Whether a subscriber may want events of this level: one load, and false where none is set.
+/// Whether a subscriber may want events of this level. It costs one load, and is false if no subscriber is set.
 #[cfg(feature = "tracing")]
 #[doc(hidden)]
 #[macro_export]

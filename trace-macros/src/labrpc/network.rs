@@ -77,7 +77,7 @@ impl Recorder {
         drop(test);
         if peer.incarnation() > 0 {
             self.fault("restart", &[server.into()]);
-            // Its new clients start disabled.
+            // The clients of a restarted server start disabled, so it is disconnected at first.
             self.fault("disconnect", &[server.into()]);
         }
         self.state().running.insert(server.into(), peer.clone());

@@ -167,7 +167,7 @@ unsafe impl lock_api::RawRwLockUpgrade for RawRwLock {
     #[track_caller]
     unsafe fn upgrade(&self) {
         let wait = || {
-            // SAFETY: the caller has the lock upgradably.
+            // SAFETY: the caller holds the lock in upgradable mode.
             unsafe { self.inner.upgrade() };
             true
         };
@@ -202,7 +202,7 @@ unsafe impl lock_api::RawRwLockUpgradeTimed for RawRwLock {
 
     #[track_caller]
     unsafe fn try_upgrade_for(&self, timeout: Duration) -> bool {
-        // SAFETY: the caller has the lock upgradably.
+        // SAFETY: the caller holds the lock in upgradable mode.
         let (attempt, wait) =
             (|| unsafe { self.inner.try_upgrade() }, || unsafe { self.inner.try_upgrade_for(timeout) });
         let _at_most = AtMost::from(timeout);

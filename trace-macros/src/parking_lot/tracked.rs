@@ -108,7 +108,7 @@ impl Tracked {
         condition.wait(self.seen(), &self.lock, wait, |timed_out| (*timed_out, false));
     }
 
-    /// The operation that the caller has begun; `None` if it is not recorded.
+    /// Starts an operation at the caller's line. Returns `None` if it is not recorded.
     #[inline]
     #[track_caller]
     fn seen(&self) -> Option<Seen> {

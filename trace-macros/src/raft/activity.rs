@@ -11,10 +11,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use crate::recording::context::peer::{Peer, PeerId};
 
-/// By scope number.
+/// The activity of each incarnation, by scope number.
 static ALL: Mutex<BTreeMap<u64, Weak<Activity>>> = Mutex::new(BTreeMap::new());
 
-/// Bounds memory; far more terms than can have requests waiting for the lock.
+/// This bounds memory use. It is far more than the number of terms whose requests can wait for the lock at once.
 const REMEMBERED_REQUESTS: usize = 256;
 
 #[derive(Debug, Default)]

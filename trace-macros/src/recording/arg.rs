@@ -65,13 +65,13 @@ impl Layout {
     note = "use `format!(\"{{value:?}}\")`, or `dprintf!`, which accepts any `Debug` or `Display` value"
 )]
 pub trait Arg: sealed::Sealed {
-    /// How it is written.
+    /// The layout in which the argument is written.
     const LAYOUT: Layout;
-    /// The most bytes that [`Arg::put`] will write.
+    /// An upper bound on the number of bytes that [`Arg::put`] writes.
     fn max_len(&self) -> usize;
-    /// Writes it as [`Arg::LAYOUT`] says.
+    /// Writes the argument in the layout [`Arg::LAYOUT`].
     fn put(&self, sink: &mut impl Sink);
-    /// Writes it in the self-describing form, for lists; at most one byte longer.
+    /// Writes the argument in the self-describing form that lists use. This takes at most one extra byte.
     fn put_any(&self, sink: &mut impl Sink) {
         match Self::LAYOUT {
             Layout::U64 => sink.put(3),
@@ -89,9 +89,9 @@ pub trait Arg: sealed::Sealed {
 pub(crate) use self::sealed::Sealed;
 
 mod sealed {
-    /// Keeps [`super::Args`] to this crate.
+    /// Prevents other crates from implementing [`super::Args`].
     pub trait SealedArgs {}
-    /// Keeps [`super::Arg`] to this crate.
+    /// Prevents other crates from implementing [`super::Arg`].
     pub trait Sealed {}
     macro_rules! sealed {
         ($($ty:ty)*) => { $(impl Sealed for $ty {})* };
@@ -325,7 +325,7 @@ macro_rules! rpc_ids {
         }
     )* };
 }
-// `i32` is what a bare literal is.
+// `i32` is included because it is the default type of an integer literal.
 rpc_ids!(u8 u16 u32 u64 usize i32 i64);
 impl From<&str> for RpcId {
     fn from(id: &str) -> Self {
@@ -386,7 +386,7 @@ impl<D: Arg> Arg for LogEntry<D> {
 
 /// All arguments of an event.
 pub trait Args: sealed::SealedArgs {
-    /// How they are written.
+    /// The layout of each argument.
     const LAYOUTS: &'static [Layout];
     /// A number that differs for different [`Args::LAYOUTS`].
     const SIGNATURE: u64 = {
@@ -398,9 +398,9 @@ pub trait Args: sealed::SealedArgs {
         }
         signature
     };
-    /// The most bytes that [`Args::put`] will write.
+    /// An upper bound on the number of bytes that [`Args::put`] writes.
     fn max_len(&self) -> usize;
-    /// Writes them one after the other.
+    /// Writes the arguments in order.
     fn put(&self, sink: &mut impl Sink);
 }
 

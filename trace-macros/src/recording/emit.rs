@@ -61,7 +61,7 @@ pub fn remember_reply(rpc: impl Into<RpcId>) -> RpcId {
     rpc
 }
 
-/// The RPC whose reply the thread got last, if any.
+/// Returns the RPC that returned last on this thread, if any.
 #[inline]
 pub fn last_reply() -> Option<RpcId> {
     belongings::with(|own| own.last_reply.borrow().clone()).flatten()

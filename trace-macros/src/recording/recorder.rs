@@ -422,7 +422,7 @@ impl Recorder {
         }
     }
 
-    /// This moment, in the trace's ticks.
+    /// Returns the current time, in the trace's ticks.
     pub(crate) fn now(&self) -> u64 {
         self.clock.ticks()
     }
@@ -443,7 +443,7 @@ impl Recorder {
         id(&[kept, end].concat())
     }
 
-    /// Whether the trace keeps its latest events only.
+    /// Whether the trace is a ring buffer, which keeps only its latest events.
     pub(crate) fn is_ring(&self) -> bool {
         self.objects.is_some()
     }
@@ -455,7 +455,7 @@ impl Recorder {
         self.definitions.shape(&self.target(), key, signature, || site.shape(layouts, called))
     }
 
-    /// The shape that `make` describes, remembered under `key`.
+    /// Returns the id of the shape that is cached under `key`. On first use, `make` builds the shape.
     #[cfg(any(feature = "tracing", feature = "log", feature = "slog"))]
     pub(crate) fn foreign_shape(
         &self,

@@ -16,7 +16,7 @@ use crate::recording::arg::Layout;
 use crate::recording::context::scope::Scope;
 use crate::recording::site::{Pinning, Site};
 
-/// How large a trace may grow unless [`Builder::size_limit`] says otherwise, in bytes.
+/// The default of [`Builder::size_limit`], in bytes.
 pub const DEFAULT_SIZE_LIMIT: u64 = 1 << 30;
 
 /// The environment variable that names the trace file. It is ignored without the `record` feature.
@@ -38,7 +38,7 @@ pub const RUN_VARIABLE: &str = "PEERSCOPE_RUN";
 /// Uninhabited, because this build has no recorder.
 pub(crate) enum Recorder {}
 
-/// Whether events are recorded: not in this build.
+/// Returns `false`, because this build records no events.
 #[inline]
 pub const fn is_recording() -> bool {
     false

@@ -85,7 +85,7 @@ impl Pinning {
     }
 }
 
-/// A place in the program that emits events; a `static` in the expansion of a macro.
+/// A call site that emits events. Each macro call expands to one `static` of this type.
 #[derive(Debug)]
 pub struct Site {
     /// The arguments' signature (high half) and the id of their shape (low half), once it has one; or [`EXCLUDED`].
@@ -96,7 +96,7 @@ pub struct Site {
     /// events.
     line: Option<&'static str>,
     level: &'static str,
-    /// The topic, where it is not the kind's own.
+    /// The topic, if it differs from the default topic of the kind.
     topic: Option<&'static str>,
     /// A DPrintf template.
     template: Option<&'static str>,
@@ -109,10 +109,10 @@ pub struct Site {
 }
 
 impl Site {
-    /// The site of a macro that emits `kind` with these fields.
+    /// Creates the site of a macro that emits `kind` with these fields.
     ///
     /// # Panics
-    /// When it is built, thus at compile time, if `kind` has no field of one of these names.
+    /// If `kind` has no field with one of these names. Sites are statics, so this is a compile-time error.
     pub const fn event(kind: Kind, line: &'static str, level: &'static str, names: &'static [&'static str]) -> Self {
         check_names(kind, names);
         Site {
@@ -395,7 +395,8 @@ impl Site {
         }
     }
 
-    /// The shape of this site's records; `called`: the line of a caller is their last value, and not the site's own.
+    /// Builds the shape of this site's records. With `called`, their last value is the caller's line, which replaces
+    /// the site's own.
     pub(crate) fn shape(&self, layouts: &[Layout], called: bool) -> Shape {
         let mut all = Vec::new();
         match self.template {
@@ -465,8 +466,8 @@ const fn check_names(kind: Kind, names: &[&str]) {
     }
 }
 
-/// The template with `{name:?}` as `{name}` wherever the value was formatted while the program ran, so that a reader
-/// does not format the text again. Templates arrive with every place named (see `peerscope-dprintf`).
+/// Rewrites `{name:?}` to `{name}` for each value that was already formatted at run time, so that a reader does not
+/// format it again. Every placeholder in `template` has a name (see `peerscope-dprintf`).
 fn without_done_formats(template: &str, names: &[&str], layouts: &[Layout]) -> String {
     let mut out = String::new();
     let mut rest = template;

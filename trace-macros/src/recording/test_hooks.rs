@@ -11,7 +11,7 @@ pub fn now() -> Option<u64> {
     started().map(|recorder| recorder.now())
 }
 
-/// The id in the trace of what this thread runs now.
+/// Returns the trace id of the task that this thread is running.
 pub fn current_task() -> u64 {
     task::current_id()
 }

@@ -32,7 +32,7 @@ impl Id {
         let process = match RPC_PREFIX.load(Ordering::Relaxed) {
             0 => {
                 let drawn = 1 + RandomState::new().build_hasher().finish() % (PROCESSES - 1);
-                // Another thread may have been quicker.
+                // If another thread has set the prefix first, use its value.
                 RPC_PREFIX.compare_exchange(0, drawn, Ordering::Relaxed, Ordering::Relaxed).err().unwrap_or(drawn)
             }
             known => known,

@@ -54,7 +54,7 @@ fn bounded<T>(name: Name, bound: usize) -> (SyncSender<T>, Receiver<T>) {
 
 /// As [`std::sync::mpsc::Sender`].
 pub struct Sender<T> {
-    // First, so that it has recorded the close before the receiver can see it.
+    // Declared first, so that its drop records the close before the receiver can observe it.
     end: SendingEnd,
     inner: std_mpsc::Sender<Item<T>>,
 }
@@ -74,7 +74,7 @@ impl<T> Sender<T> {
     }
 }
 
-/// Records how a sending ended.
+/// Records the outcome of a send.
 fn ended<T>(
     end: &SendingEnd,
     seen: Option<Seen>,
@@ -104,7 +104,7 @@ impl<T> Clone for Sender<T> {
 
 /// As [`std::sync::mpsc::SyncSender`].
 pub struct SyncSender<T> {
-    // As above.
+    // Declared first, as in `Sender`.
     end: SendingEnd,
     inner: std_mpsc::SyncSender<Item<T>>,
 }
@@ -174,7 +174,7 @@ impl<T> Clone for SyncSender<T> {
 
 /// As [`std::sync::mpsc::Receiver`].
 pub struct Receiver<T> {
-    // First, so that it has recorded the close before a sender can see it.
+    // Declared first, so that its drop records the close before a sender can observe it.
     end: ReceivingEnd,
     inner: std_mpsc::Receiver<Item<T>>,
 }

@@ -98,7 +98,7 @@ crate::forward::lock_traits!(Mutex => inner);
 /// As [`std::sync::MutexGuard`]. The release is recorded before the lock is free, with the line that acquired it.
 #[must_use = "if unused the Mutex will immediately unlock"]
 pub struct MutexGuard<'a, T: ?Sized> {
-    // First, so that it has recorded the release before the lock is free.
+    // Declared first, so that its drop records the release before the lock is free.
     held: Alone<'a>,
     inner: std::sync::MutexGuard<'a, T>,
 }

@@ -123,7 +123,7 @@ crate::forward::lock_traits!(RwLock => inner);
 /// As [`std::sync::RwLockReadGuard`]. The release is recorded before the lock is free, with the line that acquired it.
 #[must_use = "if unused the RwLock will immediately unlock"]
 pub struct RwLockReadGuard<'a, T: ?Sized> {
-    // First, so that it has recorded the release before the lock is free.
+    // Declared first, so that its drop records the release before the lock is free.
     _held: Together<'a>,
     inner: std::sync::RwLockReadGuard<'a, T>,
 }
@@ -131,7 +131,7 @@ pub struct RwLockReadGuard<'a, T: ?Sized> {
 /// As [`std::sync::RwLockWriteGuard`]. The release is recorded before the lock is free, with the line that acquired it.
 #[must_use = "if unused the RwLock will immediately unlock"]
 pub struct RwLockWriteGuard<'a, T: ?Sized> {
-    // As above.
+    // Declared first, as in `RwLockReadGuard`.
     held: Alone<'a>,
     inner: std::sync::RwLockWriteGuard<'a, T>,
 }
@@ -154,7 +154,7 @@ impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
     pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
         let RwLockWriteGuard { held, inner } = guard;
         let lock = held.into_lock();
-        // Recorded while nobody else can read yet.
+        // Record the downgrade while the lock is still exclusive.
         lock.change_mode(Seen::here(), (Mode::Exclusive, Mode::Shared));
         RwLockReadGuard::new(lock, std::sync::RwLockWriteGuard::downgrade(inner))
     }

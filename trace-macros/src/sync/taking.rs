@@ -5,13 +5,13 @@
 
 use std::sync::{LockResult, PoisonError, TryLockError, TryLockResult};
 
-/// The guard of a lock, poisoned or not.
+/// Returns the guard, whether or not the lock is poisoned.
 #[inline(always)]
 pub(super) fn held<G>(result: LockResult<G>) -> G {
     result.unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The guard of a lock, poisoned or not, if the attempt took it.
+/// Returns the guard if the attempt acquired the lock, whether or not it is poisoned.
 #[inline(always)]
 pub(super) fn held_at_once<G>(result: TryLockResult<G>) -> Option<G> {
     match result {

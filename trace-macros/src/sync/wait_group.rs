@@ -34,7 +34,7 @@ struct Count {
     now: i64,
     /// The number of times that the count has reached zero. Waiters continue then, even if it has risen again since.
     zeros: u64,
-    /// How often it has changed.
+    /// The number of changes to the count.
     changes: u64,
 }
 

@@ -18,7 +18,7 @@ use crate::tracking::seen::Seen;
 /// The recording part of a thread's join handle.
 #[derive(Debug)]
 pub(crate) struct Child {
-    /// 0 if nothing was recorded when it was spawned.
+    /// The thread's task id, or 0 if recording was off at the spawn.
     id: u64,
     /// For a scoped thread, its scope's list of threads.
     siblings: Option<Arc<Children>>,

@@ -30,7 +30,7 @@ pub(super) struct Registered {
     children: Arc<Children>,
 }
 
-/// Nothing panics under these locks.
+/// Locks `mutex`, ignoring poisoning. No code panics under these locks.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -51,7 +51,7 @@ impl Children {
             .and_then(|(_, children)| children.clone().downcast().ok())
     }
 
-    /// `child` is about to be spawned.
+    /// Notes that `child` is about to be spawned.
     pub(super) fn begins(&self, child: u64) {
         lock(&self.lists).running.push(child);
     }
@@ -68,14 +68,14 @@ impl Children {
         self.one_ended.notify_all();
     }
 
-    /// `child` is not to be waited for.
+    /// Removes `child`, so that the scope does not wait for it.
     pub(super) fn forget(&self, child: u64) {
         let mut lists = lock(&self.lists);
         lists.running.retain(|other| *other != child);
         lists.ended.retain(|other| *other != child);
     }
 
-    /// Waits for one thread after the other, those included that are spawned meanwhile; each wait is recorded.
+    /// Waits for each thread in turn, including threads that are spawned meanwhile, and records each wait.
     pub(crate) fn join_all(&self, seen: Option<Seen>) {
         let Some(seen) = seen else { return };
         let Children { lists, one_ended } = self;

@@ -125,7 +125,7 @@ fn begin(seen: Option<Seen>) -> u64 {
     static NEW: Site = Site::primitive(Kind::SemNew, &["sem", "name", "permits"]);
     static WAIT: Site = Site::primitive(Kind::SemWait, &["sem", "n", "alone", "for"]);
     thread_local! {
-        // No destructor, so that it can be used until the thread's very last moment.
+        // This has no destructor, so it stays usable while the thread is being torn down.
         static PERMIT: Cell<u64> = const { Cell::new(0) };
     }
     let Some(seen) = seen else { return 0 };

@@ -97,7 +97,7 @@ impl<F> Blocking<F> {
 
 impl<F> Drop for Blocking<F> {
     fn drop(&mut self) {
-        // It panicked, or was never run.
+        // The closure panicked, or never ran.
         self.life.end(false, || self.run = None);
     }
 }

@@ -91,7 +91,7 @@ impl From<Handle> for original::Handle {
     }
 }
 
-/// The runtimes, which are two types with the same methods.
+/// Defines wrappers for tokio's two runtime types, which have the same methods.
 macro_rules! runtimes {
     ($($runtime:ident)*) => { $(
         #[doc = concat!("As [`tokio::runtime::", stringify!($runtime), "`](original::", stringify!($runtime), ").")]
@@ -100,7 +100,7 @@ macro_rules! runtimes {
             #[cfg(feature = "record")]
             _in_census: Option<std::sync::Arc<original::Handle>>,
             inner: original::$runtime,
-            /// Same as in tokio.
+            /// The tracked handle that the `handle` method returns.
             handle: Handle,
         }
 

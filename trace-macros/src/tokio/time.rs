@@ -37,7 +37,7 @@ fn until(deadline: Instant) -> Sleeping {
     Sleeping { after }
 }
 
-/// A task that waits for time to pass.
+/// A sleep in progress.
 #[derive(Debug)]
 struct Sleeping {
     after: Option<Duration>,

@@ -17,7 +17,7 @@ pub(super) fn only_yields() -> bool {
     false
 }
 
-/// What a future may have to wait for.
+/// A stub of the trait that records waits.
 pub(super) trait Wait {
     const POINT: Option<Point> = None;
 
@@ -50,7 +50,7 @@ impl<W> Begun<W> {
 }
 
 pin_project! {
-    /// A future whose result needs its tracked form.
+    /// A future whose output is converted to the tracked type.
     #[must_use = "futures do nothing unless you `.await` or poll them"]
     pub(super) struct Watched<F, W, E> {
         end: Option<(W, E)>,

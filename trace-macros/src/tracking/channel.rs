@@ -38,7 +38,7 @@ use crate::tracking::seen::Seen;
 #[derive(Clone)]
 pub(crate) struct Item<T> {
     value: T,
-    /// 0 if nothing was recorded when it was sent.
+    /// 0 if the send was not recorded.
     id: u64,
 }
 
@@ -63,9 +63,9 @@ struct Channel {
     flavor: &'static str,
     /// `None` = unbounded.
     capacity: Option<u64>,
-    /// Ids given to items so far.
+    /// The number of item ids assigned so far.
     items: AtomicU64,
-    /// Values received so far; counted even while nothing is recorded, for a recorder that starts later.
+    /// The number of values received. It is counted even while recording is off, because recording may start later.
     received: AtomicU64,
     /// For a channel that allows several receivers: the id + 1 of the only task that has tried to receive, or 0 if none
     /// has.
@@ -74,7 +74,7 @@ struct Channel {
     senders: AtomicUsize,
     receivers: AtomicUsize,
     closed: AtomicBool,
-    /// The [`task::epoch`] in which it was made.
+    /// The [`task::epoch`] in which the channel was created.
     epoch: Option<(u64, u64)>,
     #[cfg(feature = "tokio")]
     last_receiver: LastReceiver,
@@ -170,7 +170,7 @@ impl SendingEnd {
         self.0.closed.store(true, Ordering::Relaxed);
     }
 
-    /// Makes `value` an item, which has an id if its sending is recorded.
+    /// Wraps `value` in an item, which gets an id if the send is recorded.
     #[inline]
     pub(crate) fn item<T>(&self, seen: Option<Seen>, value: T) -> Item<T> {
         let id = seen.map_or(0, |_| self.0.items.fetch_add(1, Ordering::Relaxed) + 1);

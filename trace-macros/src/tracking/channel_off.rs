@@ -5,7 +5,7 @@
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
 
-/// Nothing but the value.
+/// A plain value, because this build needs no item ids.
 #[derive(Clone)]
 pub(crate) struct Item<T>(T);
 

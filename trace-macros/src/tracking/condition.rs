@@ -72,7 +72,7 @@ impl Condition {
     /// Records that the task is about to release `lock` and block.
     fn waits<'a>(&'a self, seen: Option<Seen>, lock: &'a Lock) -> Waiting<'a> {
         static WAIT: Site = Site::primitive(Kind::CondWait, &["cond", "lock", "thread", "alone", "for"]);
-        // Counted even while nothing is recorded, for a recorder that starts later.
+        // Count the waiter even while recording is off, because recording may start later.
         self.waiting.fetch_add(1, Ordering::Relaxed);
         if let Some(seen) = seen {
             let (id, lock) = (self.id(seen), lock.id(seen));

@@ -32,5 +32,5 @@ impl Condition {
     }
 }
 
-/// Counts nothing.
+/// A zero-sized stub.
 pub(crate) struct Notifying;

@@ -19,7 +19,7 @@ use crate::tracking::seen::Seen;
 #[derive(Debug)]
 pub(crate) struct Group {
     identity: Identity,
-    /// Its count when it is made.
+    /// The initial count.
     n: i64,
 }
 
@@ -85,7 +85,8 @@ impl Group {
 pub(crate) struct Parties {
     group: Group,
     n: i64,
-    /// Arrivals so far, of all rounds; counted even while nothing is recorded, for a recorder that starts later.
+    /// The number of arrivals in all rounds. It is counted even while recording is off, because recording may start
+    /// later.
     arrived: AtomicU64,
 }
 

@@ -32,7 +32,7 @@ pub(crate) enum Sort {
     Variable,
 }
 
-/// Ids given so far, by [`Sort`].
+/// The number of ids assigned so far, by [`Sort`].
 static GIVEN: [AtomicU64; Sort::Variable as usize + 1] = [const { AtomicU64::new(0) }; Sort::Variable as usize + 1];
 
 impl Sort {
@@ -56,7 +56,7 @@ impl Sort {
     }
 }
 
-/// What an object is called.
+/// The name of an object in reports.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Name {
     /// A name that the program gave it.
@@ -113,23 +113,23 @@ impl Identity {
         Identity::made_at_line(sort, name, Location::caller())
     }
 
-    /// The identity of an object that was made at this line.
+    /// Creates an identity, with `made_at` as the object's origin.
     pub(crate) const fn made_at_line(sort: Sort, name: Name, made_at: &'static Location<'static>) -> Self {
         Identity { id: AtomicU64::new(0), text: AtomicU32::new(0), sort, name, made_at }
     }
 
-    /// What it is called.
+    /// Returns the object's name.
     #[cfg(feature = "tokio")]
     pub(crate) fn name(&self) -> Name {
         self.name
     }
 
-    /// The line that made it.
+    /// Returns the source line that created the object.
     pub(crate) fn made_at(&self) -> &'static Location<'static> {
         self.made_at
     }
 
-    /// The id, 0 if the object was not announced yet.
+    /// Returns the id, or 0 if the object has not been announced yet.
     #[inline]
     pub(crate) fn known(&self) -> u64 {
         self.id.load(Ordering::Relaxed)
@@ -191,7 +191,7 @@ impl Drop for Identity {
     }
 }
 
-/// The name of a type as its user would write it: without the paths of modules.
+/// Returns the name of a type without module paths, as a user would write it.
 pub(crate) fn short_type_name<T: ?Sized>() -> String {
     let mut short = String::new();
     let mut word = 0;

@@ -21,14 +21,14 @@ impl Sort {
     }
 }
 
-/// What an object would be called.
+/// A stub of an object's name.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Name {
     Given(#[expect(dead_code)] &'static str),
     Type(#[expect(dead_code)] fn() -> String),
 }
 
-/// No identity.
+/// A zero-sized stub.
 #[derive(Debug)]
 pub(crate) struct Identity;
 

@@ -28,9 +28,9 @@ use crate::tracking::seen::Seen;
 /// How a lock is held.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
-    /// By one task alone; the only mode of a mutex.
+    /// Held by a single task. This is the only mode of a mutex.
     Exclusive,
-    /// Together with others that share it.
+    /// Held by any number of readers.
     Shared,
     /// Shared with readers, by the only task that may upgrade it to exclusive.
     #[cfg(feature = "parking_lot")]

@@ -8,7 +8,7 @@ use std::panic::Location;
 use crate::tracking::identity::Name;
 use crate::tracking::seen::Seen;
 
-/// How a lock would be held.
+/// The mode in which a lock is held. This build does not record it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
     Exclusive,

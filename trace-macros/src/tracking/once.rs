@@ -139,7 +139,8 @@ impl Drop for Attempt<'_> {
 /// A guard for a running initializer.
 pub(crate) struct Running<'a> {
     end: End,
-    // Held until the end is recorded, and released before others can find it done.
+    // Declared last, so that the end is recorded before the release. Both precede the moment when other tasks can see
+    // the value as initialized.
     _held: Held<'a>,
 }
 

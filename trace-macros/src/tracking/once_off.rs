@@ -53,10 +53,10 @@ impl Initialisation {
     pub(crate) fn passed(&self, _: Option<Seen>) {}
 }
 
-/// Claims nothing.
+/// A zero-sized stub.
 pub(crate) struct Attempt;
 
-/// Records no end.
+/// A zero-sized stub.
 #[cfg(feature = "tokio")]
 pub(crate) struct Running;
 

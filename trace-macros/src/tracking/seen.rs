@@ -78,7 +78,7 @@ impl Line {
         Line(Location::caller())
     }
 
-    /// An operation that began at this line; `None` if nothing is recorded.
+    /// Starts an operation at this line. Returns `None` if recording is off.
     #[inline]
     pub(crate) fn seen(self) -> Option<Seen> {
         Seen::at(self.0)

@@ -259,9 +259,9 @@ impl<F: Future> Future for Main<F> {
 struct Turns {
     polls: u64,
     sleeper: Option<(Arc<Sleeper>, Waker)>,
-    /// It was polled with another waker before.
+    /// Whether the future was polled with a different waker before.
     had_another: bool,
-    /// It has waited under a combinator with wakers of its own.
+    /// Whether the future has waited under a combinator that has its own wakers.
     was_nested: bool,
     /// The thread that stays blocked between its polls, because this is a `block_on` inside another poll.
     blocks: Option<u64>,
@@ -308,7 +308,7 @@ impl Turns {
                     DETAILED.record(recorder, scope, &(wakers, is_nested.then_some(true), direct, self.blocks));
                 }
                 true => NESTED.record(recorder, scope, &(wakers, true)),
-                // The usual count is implied.
+                // A count of one waker is the default, and is not stored.
                 false if wakers == 1 => PEND.record(recorder, scope, &()),
                 false => COUNTED.record(recorder, scope, &(wakers,)),
             });

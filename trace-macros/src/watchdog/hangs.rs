@@ -51,7 +51,8 @@ impl History {
 }
 
 impl Picture {
-    /// The tasks that have waited for `after` ns and can never continue. Without a `history`, those that may be so.
+    /// Returns the tasks that have waited for `after` ns and can never continue. Without a `history`, it returns all
+    /// tasks for which that is possible.
     pub(super) fn hung(&self, after: u64, history: Option<&History>) -> Hung {
         let (mut holders, mut handlers) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
         for (id, task) in &self.tasks {

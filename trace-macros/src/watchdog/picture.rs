@@ -15,10 +15,10 @@ use peerscope_format::wire::{Image, RawRecord};
 /// The maximum number of tasks in a report. The others are only counted.
 const MAX_REPORTED: usize = 30;
 
-/// What is known of all live tasks.
+/// A snapshot of the state of all live tasks.
 #[derive(Debug, Default)]
 pub(super) struct Picture {
-    /// By id.
+    /// The tasks, by id.
     pub(super) tasks: BTreeMap<String, Task>,
     /// Names of locks, by id.
     locks: BTreeMap<String, String>,
@@ -165,7 +165,7 @@ impl Picture {
         text
     }
 
-    /// ``task `ticker` (3) of peer 0``.
+    /// Formats a task for the report, as in ``task `ticker` (3) of peer 0``.
     fn task(&self, id: &str) -> String {
         let task = self.tasks.get(id);
         let name = task.and_then(|task| task.name.as_deref());
@@ -252,7 +252,7 @@ mod tests {
         Task { holds: vec![(lock.into(), since * SECOND, Some("b.rs:2".into()))], ..Task::default() }
     }
 
-    /// At 10 s: the tasks that have been hung for 5 s.
+    /// Returns the tasks that, at 10 s, have been hung for 5 s.
     fn stale(tasks: impl IntoIterator<Item = Task>) -> Vec<String> {
         let tasks = tasks.into_iter().enumerate().map(|(id, task)| (id.to_string(), task)).collect();
         let picture = Picture { tasks, now: 10 * SECOND, ..Picture::default() };

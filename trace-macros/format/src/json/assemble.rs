@@ -26,7 +26,7 @@ const MAX_TEXTS: usize = 1 << 16;
 /// Longer texts are unlikely to repeat.
 const MAX_TEXT: usize = 256;
 
-/// Builds the image. What repeats from line to line (shapes, contexts, texts) costs one look-up.
+/// Builds the image. Shapes, contexts and strings that repeat from line to line cost one lookup each.
 pub(super) struct Assembler {
     builder: ImageBuilder,
     /// The first header, or why it is invalid.
@@ -34,7 +34,7 @@ pub(super) struct Assembler {
     clock: Clock,
     layout: Layout,
     normalized: Line,
-    /// By signature. There is a plan once an event has been stored.
+    /// The checks and the plan for each signature. The plan is created when the first such event is stored.
     plans: Vec<(Option<Checks>, Option<Plan>)>,
     plan_of: HashMap<Box<[u8]>, u32, Folding>,
     contexts: HashMap<Box<[u8]>, (u32, Option<u64>), Folding>,
@@ -206,7 +206,7 @@ fn convert(
     true
 }
 
-/// The text that was scanned to `value`.
+/// Returns the string that is encoded in `value`.
 fn text_of(value: &[u8]) -> &str {
     Cursor::new(value).text().unwrap_or_default()
 }

@@ -50,7 +50,7 @@ pub(super) fn each<I: BufRead>(
             block.scan();
             block.hand_on(&mut take);
             free.push(block);
-            // A thread that panicked sends no more; the scope passes that on.
+            // If the helper panicked, it sends no more blocks, and the scope propagates the panic.
             for mut block in scanned.iter().take(given) {
                 block.hand_on(&mut take);
                 free.push(block);
@@ -151,7 +151,7 @@ mod tests {
     fn lines_come_in_their_order_whoever_scans_them() {
         for count in [0, 1, LINES - 1, LINES, LINES + 1, LINES * SHARE, LINES * SHARE * 3 + 7].map(|count| count as u64)
         {
-            // Every ninth is no event.
+            // Every ninth line is not an event.
             let line = |ts: u64| {
                 if ts.is_multiple_of(9) { format!("{ts}\n") } else { format!("{{\"ts\":{ts},\"kind\":\"a\"}}\n") }
             };

@@ -13,7 +13,7 @@ pub(super) struct RawLine<'a> {
     pub(super) bytes: &'a [u8],
     /// Whether the line was terminated. The last one may be truncated.
     pub(super) ended: bool,
-    /// Whether the line went on for more than [`MAX_LINE`]; then `bytes` is only its beginning.
+    /// Whether the line is longer than [`MAX_LINE`]. If so, `bytes` is only its start.
     pub(super) too_long: bool,
 }
 

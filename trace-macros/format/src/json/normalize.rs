@@ -16,7 +16,7 @@ use crate::varint::Cursor;
 use crate::vocabulary::{FieldInfo, Kind, rules};
 use crate::wire::Strings;
 
-/// What must hold for a line of one signature to be canonical.
+/// The conditions under which a line with a given signature is canonical.
 pub(super) struct Checks {
     requires_peer: bool,
     has_duration: bool,
@@ -113,7 +113,7 @@ fn get<'f>(fields: &'f Fields, name: &str) -> Option<&'f Value> {
     fields.iter().rfind(|(other, _)| other == name).map(|(_, value)| value)
 }
 
-/// Gives `name` to the field that `is_meant`, unless a field already has it.
+/// Renames the field that matches `is_meant` to `name`, unless a field already has that name.
 fn rename(fields: &mut Fields, name: &str, is_meant: impl Fn(&str, &Value) -> bool) {
     if get(fields, name).is_none_or(|value| *value == Value::Null)
         && let Some(at) = fields.iter().rposition(|(other, value)| other != name && is_meant(other, value))

@@ -24,7 +24,7 @@ pub(super) fn scan(text: &str, line: &mut Line) -> Option<()> {
     }
 }
 
-/// The value with which `text` begins, and what follows it.
+/// Parses the value at the start of `text`, and returns it with the remaining text.
 #[inline]
 fn value(text: &str) -> Option<(ValueRef<'_>, &str)> {
     match text.as_bytes().first()? {
@@ -36,7 +36,7 @@ fn value(text: &str) -> Option<(ValueRef<'_>, &str)> {
     }
 }
 
-/// The text in quotes with which `text` begins.
+/// Parses the quoted string at the start of `text`, and returns it with the remaining text.
 #[inline]
 fn quoted(text: &str) -> Option<(&str, &str)> {
     let text = text.strip_prefix('"')?;

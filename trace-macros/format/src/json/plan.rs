@@ -13,7 +13,7 @@ use crate::varint::Cursor;
 use crate::vocabulary::{Common, Kind};
 use crate::wire::{ImageBuilder, Strings};
 
-/// What to do with all lines of one signature.
+/// The steps that convert each line with a given signature to a record.
 pub(super) struct Plan {
     pub(super) kind: Option<Kind>,
     /// The shape of their records.
@@ -31,7 +31,7 @@ pub(super) struct Plan {
 pub(super) enum Step {
     /// Skip it, because the same key occurs again later.
     Skip,
-    /// Take it as it is.
+    /// Copy it unchanged.
     Copy,
     /// Put the text into the string table.
     Intern,
@@ -86,7 +86,7 @@ pub(super) fn element_type(ty: FieldType, name: Option<&str>) -> FieldType {
     match (ty, name) {
         (FieldType::Ids, None) => FieldType::Id,
         (FieldType::IdSets, None) => FieldType::Ids,
-        // An entry is a map; its type has no name of its own.
+        // An entry is a map, but has no `FieldType` of its own.
         (FieldType::Entries, None) => FieldType::Entries,
         (FieldType::Entries, Some("digest")) => FieldType::Id,
         (FieldType::Entries, Some("term")) => FieldType::Term,

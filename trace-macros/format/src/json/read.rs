@@ -64,16 +64,16 @@ pub fn is_trace(begin: &[u8]) -> bool {
     false
 }
 
-/// Why a line must be left out.
+/// The reason why a line is skipped.
 pub(super) type Refusal = (ProblemKind, String);
 
-/// Scans `raw` into `line`, or says why the line must be left out. Other output leaves `line` empty.
+/// Scans `raw` into `line`, or returns why the line must be skipped. Other program output leaves `line` empty.
 pub(super) fn scan(raw: &RawLine<'_>, line: &mut Line) -> Result<(), Refusal> {
     if raw.too_long {
         return Err((ProblemKind::Corrupt, format!("is longer than {} MiB", MAX_LINE >> 20)));
     }
     let torn = |in_the_middle: bool| {
-        // A writer that was killed within a line leaves the beginning of an object and no line end.
+        // A writer that was killed in the middle of a line leaves the start of an object without a line terminator.
         let (has_begun, last) = (raw.bytes.contains(&b'{'), raw.bytes.last());
         !raw.ended && has_begun && (in_the_middle || last != Some(&b'}'))
     };

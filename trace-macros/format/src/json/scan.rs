@@ -31,16 +31,16 @@ pub(super) enum Raw {
     I64,
     F64,
     Text,
-    /// A text that is an id >= 0.
+    /// A string that spells a non-negative numeric id.
     NumberText,
-    /// A text that is an id < 0.
+    /// A string that spells a negative numeric id.
     NegativeText,
     List,
     Map,
 }
 
 impl Raw {
-    /// All of them; their numbers count from 1.
+    /// All variants, in order. Their discriminants start at 1.
     const ALL: [Raw; 11] = {
         use Raw::{BigU64, Bool, F64, I64, List, Map, NegativeText, Null, NumberText, Text, U64};
         [Null, Bool, U64, BigU64, I64, F64, Text, NumberText, NegativeText, List, Map]
@@ -231,7 +231,8 @@ impl Line {
         at
     }
 
-    /// Where the type of the field must be written; a head field of the wrong type becomes an ordinary one.
+    /// Returns the position where the field's type must be written. An envelope field of the wrong type becomes an
+    /// ordinary field.
     fn field(&mut self, key: Key) -> usize {
         match key {
             Key::Field(at) => at,
@@ -320,7 +321,7 @@ impl Line {
     }
 }
 
-/// What a key of an event is.
+/// The role of a key in an event.
 #[derive(Clone, Copy)]
 pub(super) enum Key {
     Ts,

@@ -43,7 +43,7 @@ impl Tally {
 }
 
 impl Troubles {
-    /// The line at `place` had to be left out.
+    /// Reports that the line at `place` was skipped.
     #[cold]
     pub(super) fn line(&mut self, kind: ProblemKind, place: Place, why: String) {
         // Always report a truncated last line, because it shows that the file is incomplete.
@@ -54,7 +54,7 @@ impl Troubles {
         self.lines.push(Problem { kind, offset: place.offset, detail });
     }
 
-    /// The meaning of `field` is unclear. `why` returns a description and a remedy.
+    /// Reports that the meaning of `field` is unclear. `why` returns a description and a remedy.
     pub(super) fn ambiguous(
         &mut self,
         kind: Kind,
@@ -74,12 +74,12 @@ impl Troubles {
         (!self.ambiguous.is_empty()).then(|| Value::Map(entries.collect()))
     }
 
-    /// The fractional `ts` at `place` was read as seconds.
+    /// Reports that the fractional `ts` at `place` was read as seconds.
     pub(super) fn guessed_unit(&mut self, place: Place) {
         Tally::add(&mut self.guessed_unit, place);
     }
 
-    /// One of several runs has no end.
+    /// Reports that one of several runs has no end.
     pub(super) fn truncated_run(&mut self, run: u32) {
         if self.lines.len() < DETAILED_LINES {
             let detail = format!("run {run} of the file has no `process.end`");
@@ -87,12 +87,12 @@ impl Troubles {
         }
     }
 
-    /// The event at `place` has no time.
+    /// Reports that the event at `place` has no time.
     pub(super) fn without_ts(&mut self, place: Place) {
         Tally::add(&mut self.without_ts, place);
     }
 
-    /// The event at `place` has a time before its predecessor's.
+    /// Reports that the event at `place` has an earlier time than its predecessor.
     pub(super) fn backwards(&mut self, place: Place) {
         Tally::add(&mut self.backwards, place);
     }

@@ -279,10 +279,10 @@ fn value(line: &mut Vec<u8>, borrowed: ValueRef<'_>, ty: FieldType, depth: usize
         (ValueRef::Bool(value), _) => write!(line, "{value}"),
         (ValueRef::U64(value), _) => write!(line, "{value}"),
         (ValueRef::I64(value), _) => write!(line, "{value}"),
-        // The shortest digits that are read back as the same bits, and always with a mark of a float.
+        // `{:?}` writes the shortest form that round-trips, and always includes a decimal point or an exponent.
         (ValueRef::F64(value), _) if value.is_finite() => write!(line, "{value:?}"),
         (ValueRef::F64(value), _) => write!(line, "\"{value}\""),
-        // Counts that came as text are read as numbers, so that is what is written.
+        // Readers parse numeric strings in these fields as numbers, so write them as numbers.
         (ValueRef::Text(_), FieldType::Count | FieldType::Term | FieldType::Index | FieldType::Nanos)
             if let Some(count) = u64::from_value(borrowed) =>
         {

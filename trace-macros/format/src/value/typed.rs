@@ -210,7 +210,7 @@ impl<'a> FromValue<'a> for u64 {
     fn from_value(value: ValueRef<'a>) -> Option<Self> {
         match value {
             ValueRef::U64(number) => Some(number),
-            // From emitters that write numbers as strings.
+            // Accept numeric strings, because some emitters write numbers that way.
             ValueRef::Text(text) => match Id::parse(text) {
                 Id::Number(number) => Some(number),
                 _ => None,

@@ -13,17 +13,17 @@ use crate::shape::{Encoding, Field, Shape};
 use crate::value::{MAX_DEPTH, Term, Value};
 use crate::varint::put_u64;
 
-/// A chunk is closed once it holds this much. With its own head and that of its last record, it then fits into 1 MiB.
+/// The payload size at which a chunk is closed. With its header and that of its last record, it then fits in 1 MiB.
 const CHUNK_PAYLOAD: usize = (1 << 20) - CHUNK_HEAD - 64;
 /// A context per task makes the records of a thread pool shorter, but costs every reader a definition per task.
 const MAX_TASK_CONTEXTS: usize = 1024;
-/// A record beyond this cannot be written into any chunk.
+/// The maximum size of a record, in bytes. A larger one fits in no chunk.
 const MAX_RECORD: usize = 8 << 20;
 
 /// The envelope of an event: its time, owner and term.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct EventHead {
-    /// When, in ns since the trace's start.
+    /// The time, in ns since the trace's start.
     pub ts: u64,
     /// The test, peer and task that it belongs to.
     pub context: Context,
@@ -124,8 +124,8 @@ impl ImageBuilder {
         debug_assert_eq!(defined, Ok(()), "ids count up from the first");
     }
 
-    /// Appends an event whose `values` are already encoded as `shape` says. A `ts` before the last event's becomes
-    /// the last event's (times never run backwards in a file); whether that happened is returned.
+    /// Appends an event whose `values` are already encoded for `shape`. Times never decrease in a file, so a `ts`
+    /// before the previous event's is raised to that time. Returns whether that happened.
     ///
     /// # Errors
     /// If the event is too large for any chunk.

@@ -22,7 +22,7 @@ pub mod offset {
     pub const PAYLOAD_CRC: usize = 56;
 }
 
-/// What a chunk carries.
+/// The kind of data in a chunk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChunkRole {
     /// Records of events.
@@ -36,7 +36,7 @@ pub enum ChunkRole {
 /// The head of a chunk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ChunkHead {
-    /// What it carries.
+    /// The kind of data in the chunk.
     pub role: ChunkRole,
     /// Its index in the file, from 0.
     pub number: u32,

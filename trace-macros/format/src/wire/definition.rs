@@ -36,14 +36,14 @@ pub enum Definition {
     Context(u32, Context),
     /// A metadata key and value of the run.
     Meta(String, Value),
-    /// The clock was read: ticks, and ns since the trace's start.
+    /// A clock reading: ticks, and ns since the trace's start.
     Clock(u64, u64),
     /// A record that is kept outside the event chunks: its ticks, and its bytes, preceded by a control record.
     Record(u64, Box<[u8]>),
 }
 
 impl Definition {
-    /// No definition takes fewer bytes.
+    /// The minimum encoded size of a definition, in bytes.
     pub const MIN_LEN: usize = 10;
 
     /// Appends the definition with its length and checksum.
@@ -215,7 +215,7 @@ pub struct Tables {
 /// A record that is stored outside the event chunks.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Kept {
-    /// When, in the file's ticks.
+    /// The time, in the file's ticks.
     pub(super) ticks: u64,
     /// A control record and the record, whose `delta` is 0.
     pub(super) bytes: Box<[u8]>,

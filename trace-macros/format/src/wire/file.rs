@@ -39,7 +39,7 @@ const CHUNK_SIZES: std::ops::RangeInclusive<u32> = 4096..=MAX_CHUNK as u32;
 pub enum Tick {
     /// A nanosecond since the trace's start.
     Nanosecond,
-    /// A tick of a processor's counter; pairs of (ticks, ns) in the file say how long one is.
+    /// A tick of the processor's counter. Pairs of (ticks, ns) in the file determine its length.
     Counter,
 }
 
@@ -50,7 +50,7 @@ pub struct Overwritten {
     pub events: u64,
     /// Their size in bytes.
     pub bytes: u64,
-    /// The time of the latest of them, in ticks: all later events are there.
+    /// The time of the latest overwritten event, in ticks. All later events are still in the file.
     pub until: u64,
 }
 
@@ -193,7 +193,7 @@ fn head_crc(bytes: &[u8], body: usize, body_len: usize) -> u32 {
     hasher.finalize()
 }
 
-/// The longest beginning of `text` that has at most `limit` bytes.
+/// Returns the longest prefix of `text` that has at most `limit` bytes.
 fn cut(text: &str, limit: usize) -> &str {
     &text[..text.floor_char_boundary(limit)]
 }

@@ -13,7 +13,7 @@ use crate::header::TraceHeader;
 /// The contents of a trace file, without the parts that could not be read.
 #[derive(Clone, Debug)]
 pub struct Image {
-    /// Where the trace comes from, `meta` included.
+    /// The trace's origin and metadata.
     pub header: TraceHeader,
     /// The unit of times.
     pub tick: Tick,
@@ -41,9 +41,9 @@ pub struct EventChunk {
 /// A defect that makes a trace incomplete. It is reported with the trace, and does not make reading fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// What sort it is.
+    /// The kind of defect.
     pub kind: ProblemKind,
-    /// Where, in bytes from the start of the file.
+    /// The offset of the defect, in bytes from the start of the file.
     pub offset: u64,
     /// A description of the defect and of what was lost.
     pub detail: String,
@@ -58,7 +58,7 @@ pub enum ProblemKind {
     Corrupt,
     /// The recorder dropped events, and counted them.
     Lost,
-    /// A value is not what the vocabulary says; it was kept as it is.
+    /// A value does not match the vocabulary. It was kept unchanged.
     Unexpected,
     /// The program did not exit normally, or is still running.
     CutOff,
@@ -200,10 +200,11 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// Ticks that are nanoseconds.
+    /// The clock of a trace whose ticks are nanoseconds.
     pub const NANOSECONDS: Clock = Clock { base_ticks: 0, base_ns: 0, rate: 1 << 32 };
 
-    /// Fits a line through the first and the last of `pairs` (ticks, ns): the longest base gives the best rate.
+    /// Fits a line through the first and last of `pairs` (ticks, ns), because the longest interval gives the most
+    /// accurate rate.
     pub fn from_pairs(pairs: &[(u64, u64)]) -> Clock {
         let (Some(&first), Some(&last)) = (pairs.iter().min(), pairs.iter().max()) else {
             return Clock::NANOSECONDS;

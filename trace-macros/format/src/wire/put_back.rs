@@ -14,7 +14,7 @@ use super::{
 use crate::shape::{Encoding, Field, Shape};
 use crate::value::Value;
 
-/// A chunk that is put together here is closed once it holds this much.
+/// The payload size at which a chunk that is built here is closed.
 const PAYLOAD: usize = 1 << 20;
 
 /// Builds event chunks from `kept` and `pins`. If the ring has `lost` events, a `lost` event is inserted before all

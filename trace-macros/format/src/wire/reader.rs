@@ -17,7 +17,7 @@ use crate::header::TraceHeader;
 use crate::varint::Cursor;
 
 impl Image {
-    /// Reads a file as far as it goes; it may be growing meanwhile, or overwrite its oldest events.
+    /// Reads as much of a file as possible. A concurrent writer may append to it, or overwrite its oldest events.
     ///
     /// # Errors
     /// If the file cannot be read at all, or is not a trace.
@@ -35,7 +35,8 @@ impl Image {
         } else {
             Found::default()
         };
-        // Definitions last: a record that was read above may refer to one that was committed since.
+        // Read definitions last, because the records above may refer to definitions that were committed after the read
+        // began.
         others.definitions.iter().try_for_each(|number| reader.definitions(*number))?;
         let (mut kept, mut pins) = (reader.kept(), reader.pins(found));
         events.sort_by_key(|(generation, chunk)| (*generation, chunk.offset));
@@ -292,7 +293,7 @@ impl<'f, F: Read + Seek> Reader<'f, F> {
             }
             // The writer was killed, or is still running, while it appends a chunk. Nothing is in that chunk yet.
             None if ends_in_unused_chunk => {}
-            // A cut through a chunk's contents was reported when that chunk was read.
+            // Truncation inside a chunk's contents was already reported when that chunk was read.
             _ if length < whole && !self.problems.iter().any(|problem| problem.kind == ProblemKind::Truncated) => {
                 let missing = whole - length;
                 let detail = format!("the file is truncated in a chunk; at least {missing} bytes are missing");

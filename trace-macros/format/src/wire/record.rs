@@ -68,7 +68,7 @@ fn encoded(term: Option<Term>) -> u64 {
 /// A record whose values are not decoded yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RawRecord {
-    /// When, in the file's ticks.
+    /// The time, in the file's ticks.
     pub ticks: u64,
     /// Its context, as an id in [`Tables::contexts`]. It is unknown before the chunk's first control record.
     pub context: Option<u32>,
@@ -84,7 +84,7 @@ pub struct RawRecord {
     pub values: Range<usize>,
 }
 
-/// The records of one chunk's payload, in order. After an error it ends.
+/// An iterator over the records in one chunk's payload. It ends after an error.
 pub struct Records<'a> {
     tables: &'a Tables,
     cursor: Cursor<'a>,

@@ -22,13 +22,14 @@ pub const SLOT: usize = 1216;
 pub mod slot_offset {
     /// `more:u32`: the number of the task's holds that found no free pin.
     pub const MORE: usize = 0;
-    /// `task:u64`: whose slot it is. It changes only while all pins are empty.
+    /// `task:u64`: the task that owns the slot. It changes only while all pins are empty.
     pub const TASK: usize = 8;
     /// The task's first record.
     pub const BEGIN: usize = 64;
-    /// What it waits for, [`super::WAITS`] pins; its last record, if it ended while it held something.
+    /// The [`super::WAITS`] pins for the task's waits. If the task ended while holding something, they store its last
+    /// record.
     pub const WAITS: usize = 192;
-    /// What it holds, and the request that it handles: [`super::HOLDS`] pins.
+    /// The [`super::HOLDS`] pins for the task's holds, and for the request that it is handling.
     pub const HOLDS: usize = 704;
 }
 /// How many waits a slot keeps: the cases of one select.
@@ -52,7 +53,7 @@ pub const OWN_TASK: u32 = 1 << 31;
 /// A marker in the state of a full pin, which a damaged empty pin is unlikely to have.
 const FULL: u64 = 0xa5 << 8;
 
-/// The state of a pin of a record of that time, whose values have `len` bytes.
+/// Returns the state word of a full pin, for a record at time `ticks` with `len` bytes of values.
 #[inline]
 pub fn pin_state(len: u8, ticks: u64) -> u64 {
     ticks << 32 | FULL | u64::from(len)
@@ -63,7 +64,7 @@ pub fn pin_state(len: u8, ticks: u64) -> u64 {
 pub(super) struct Found {
     /// Each record with its file offset. The records are not validated yet.
     pub(super) kept: Vec<(u64, Kept)>,
-    /// What cannot be read, with its place.
+    /// The pins that could not be decoded, each with its file offset.
     pub(super) damaged: Vec<(u64, Corrupt)>,
     /// How many holds found no pin.
     pub(super) more: u64,
@@ -170,7 +171,7 @@ pub fn own_task(values: &[u8]) -> Result<(u64, &[u8]), Corrupt> {
     Ok((task, &values[cursor.position()..]))
 }
 
-/// `kept`, if it is one record and nothing else.
+/// Returns `kept` if it contains exactly one valid record.
 pub(super) fn checked(kept: Kept, tables: &Tables) -> Result<Kept, Corrupt> {
     let mut records = Records::new(&kept.bytes, kept.ticks, tables);
     match records.next() {

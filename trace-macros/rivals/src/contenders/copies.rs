@@ -15,7 +15,7 @@ use super::ours::{record, say};
 use super::{Contender, Group};
 use crate::measure::{Bench, ticks};
 
-/// The first is what the others are compared with.
+/// The first contender is the reference for the others.
 pub(super) const ALL: &[Contender] = &[
     Contender {
         name: "2 threads: plain copy, populated by chunks",
@@ -23,7 +23,7 @@ pub(super) const ALL: &[Contender] = &[
         targets: &[],
         writes: true,
         run: |bench| {
-            // Room for all batches: five of one thread and five of two.
+            // Reserve space for all batches: five with one thread, and five with two.
             let mapping = Mapping::create(bench, 20 * USUAL, true)?;
             Ok(bench.run_threads(USUAL, || {
                 let mut copier = mapping.copier();
@@ -80,12 +80,12 @@ pub(super) const ALL: &[Contender] = &[
     },
 ];
 
-/// Events a batch.
+/// The number of events per batch.
 const USUAL: u64 = 500_000;
-/// Bytes of a record: about what ours takes for the same event.
+/// The size of a record in bytes, which is about what Peerscope needs for the same event.
 const RECORD: usize = 12;
 const CHUNK: usize = 32 << 10;
-/// Bytes that a record of another length may have: six numbers.
+/// The maximum size of a variable-length record in bytes: six varints.
 const LONGEST: usize = 64;
 
 /// A preallocated file, mapped as the recorder maps its own, handed out by chunks.
@@ -99,7 +99,7 @@ pub(super) struct Mapping {
 impl Mapping {
     pub(super) fn create(bench: &Bench, events: u64, populate: bool) -> io::Result<Mapping> {
         let file = File::options().read(true).write(true).create_new(true).open(bench.dir.join("copy"))?;
-        // A chunk holds whole records; some more for each thread's last chunk.
+        // A chunk holds only whole records. Add spare chunks, because each thread's last one is partly empty.
         let len = events.div_ceil((CHUNK / RECORD) as u64) * CHUNK as u64 + 64 * CHUNK as u64;
         // SAFETY: a call with an open descriptor and no pointers.
         if unsafe { libc::fallocate(file.as_raw_fd(), 0, 0, len as libc::off_t) } != 0 {
@@ -116,12 +116,12 @@ impl Mapping {
 
 impl Drop for Mapping {
     fn drop(&mut self) {
-        // So that the parent weighs what was used.
+        // Truncate the file, so that the parent process measures only the used part.
         let _ = self.file.set_len(self.used.load(Ordering::Relaxed) * CHUNK as u64);
     }
 }
 
-/// One thread's place in the mapping.
+/// One thread's write position in the mapping.
 pub(super) struct Copier<'m> {
     mapping: &'m Mapping,
     at: usize,
@@ -141,7 +141,7 @@ impl Copier<'_> {
         self.at += RECORD;
     }
 
-    /// Appends what `put` writes, which is at most [`LONGEST`] bytes: it gets the place and says where it has ended.
+    /// Appends at most [`LONGEST`] bytes. `put` gets the start address, writes the bytes, and returns the end address.
     #[inline(always)]
     pub(super) fn append(&mut self, put: impl FnOnce(*mut u8) -> *mut u8) {
         if self.at + LONGEST > self.end {
@@ -158,7 +158,7 @@ impl Copier<'_> {
         (self.at, self.end) = (chunk * CHUNK, (chunk + 1) * CHUNK);
         assert!(self.end <= self.mapping.memory.len(), "the mapping has room for every batch");
         if self.mapping.populate {
-            // On a kernel that does not know it, the faults come later.
+            // If the kernel does not support this advice, the page faults just happen later.
             let _ = self.mapping.memory.advise_range(Advice::PopulateWrite, self.at, CHUNK);
         }
     }

@@ -53,7 +53,7 @@ pub(super) const ALL: &[Contender] = &[
     },
 ];
 
-/// Spans a batch.
+/// The number of spans per batch.
 const USUAL: u64 = 200_000;
 const SPANS_A_ROOT: u64 = 1000;
 
@@ -65,7 +65,7 @@ fn run(bench: &Bench, mut event: impl FnMut(u64)) -> Measured {
     let mut root = None;
     let mut outcome = bench.run(USUAL, |number| {
         if number % SPANS_A_ROOT == 0 || root.is_none() {
-            // The guard goes before its span.
+            // Drop the guard before its span.
             drop(root.take());
             let span = Span::root("root", SpanContext::random());
             root = Some((span.set_local_parent(), span));
@@ -79,7 +79,7 @@ fn run(bench: &Bench, mut event: impl FnMut(u64)) -> Measured {
     Ok(outcome)
 }
 
-/// Writes a line a span.
+/// A reporter that writes one line per span.
 struct Lines {
     out: BufWriter<File>,
     reported: Arc<AtomicU64>,
@@ -89,7 +89,7 @@ impl Reporter for Lines {
     fn report(&mut self, spans: Vec<SpanRecord>) {
         self.reported.fetch_add(spans.len() as u64, Ordering::Relaxed);
         for span in &spans {
-            // A full disk shows in bytes/event.
+            // Ignore errors. A full disk shows up in the bytes per event.
             let _ = self.line(span);
         }
         let _ = self.out.flush();

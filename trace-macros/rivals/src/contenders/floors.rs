@@ -18,9 +18,10 @@ use super::ours::{foreign, nothing};
 use super::{Contender, Group};
 use crate::measure::{integers, ticks};
 
-/// The floor of our own events: set at 10 ns, where ours was to take 20, and a lock with its two events 40.
+/// The *floor* (the minimum possible cost) of Peerscope's own events. It was 10 ns when the targets were set to 20 ns
+/// for an event and 40 ns for a lock with its two events.
 pub(super) const RECORD: &str = "floor: the time and 4 integers, written into a mapped file";
-/// The floor of foreign events: set at 25 to 30 ns, where ours was to take 35.
+/// The floor of `tracing` events. It was 25 to 30 ns when the target was set to 35 ns.
 pub(super) const LAYER: &str = "floor: the same by a Layer on the Registry, for one thread";
 
 pub(super) const ALL: &[Contender] = &[
@@ -61,13 +62,13 @@ pub(super) const ALL: &[Contender] = &[
         targets: &[],
         writes: false,
         run: |bench| {
-            // A Layer that takes nothing away from others needs a filter of its own.
+            // A layer needs a per-layer filter, so that it does not disable events for other layers.
             set_global_default(tracing_subscriber::registry().with(DeafLayer.with_filter(LevelFilter::DEBUG)))?;
             Ok(bench.run_with_base(USUAL, foreign, nothing))
         },
     },
     Contender {
-        // No call site, no task, no peer, no commit, and nothing to read it with: the clock and the bytes.
+        // This writes only the time and the values: no call site, task, peer or commit, and no reader exists.
         name: RECORD,
         group: Group::Event,
         targets: &[],
@@ -97,11 +98,11 @@ pub(super) const ALL: &[Contender] = &[
     },
 ];
 
-/// Events a batch.
+/// The number of events per batch.
 const USUAL: u64 = 2_000_000;
 const WRITTEN: u64 = 500_000;
 
-/// The least that a record can be: the time since the one before, and its values.
+/// A writer of minimal records: the time since the previous record, and the values.
 struct Records<'m> {
     copier: Copier<'m>,
     last: u64,
@@ -117,7 +118,7 @@ impl Records<'_> {
     }
 }
 
-/// Writes a number of at most 10 bytes: where the next one goes.
+/// Writes a varint of at most 10 bytes, and returns the address after it.
 #[inline(always)]
 fn put_varint(mut out: *mut u8, mut number: u64) -> *mut u8 {
     loop {
@@ -137,12 +138,12 @@ thread_local! {
     static RECORDS: Cell<*mut Records<'static>> = const { Cell::new(std::ptr::null_mut()) };
 }
 
-/// The least that a Layer can do that records integers.
+/// A minimal layer that records integers.
 struct Sketch;
 
 impl<S: Subscriber> Layer<S> for Sketch {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        // SAFETY: it is null, or leads to what lives until the run ends, and is used here alone.
+        // SAFETY: the pointer is null, or points to a value that lives until the run ends and is used only here.
         let Some(records) = (unsafe { RECORDS.get().as_mut() }) else { return };
         records.append(|out| {
             let mut integers = Integers(out);
@@ -152,7 +153,7 @@ impl<S: Subscriber> Layer<S> for Sketch {
     }
 }
 
-/// Writes the integers of an event from this place on.
+/// A visitor that writes an event's integers, starting at this address.
 struct Integers(*mut u8);
 
 impl Visit for Integers {
@@ -162,7 +163,7 @@ impl Visit for Integers {
     fn record_debug(&mut self, _: &Field, _: &dyn Debug) {}
 }
 
-/// As [`Deaf`], beside others.
+/// As [`Deaf`], but a layer that can be combined with others.
 struct DeafLayer;
 
 impl<S: Subscriber> Layer<S> for DeafLayer {
@@ -171,7 +172,7 @@ impl<S: Subscriber> Layer<S> for DeafLayer {
     }
 }
 
-/// Wants everything and does nothing with it.
+/// A subscriber that enables every event and discards it.
 struct Deaf;
 
 impl Subscriber for Deaf {

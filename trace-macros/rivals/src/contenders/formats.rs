@@ -17,7 +17,8 @@ use crate::measure::{Bench, integers};
 
 pub(super) const ALL: &[Contender] = &[
     Contender {
-        // No emitter: one thread, no lock, and the caller reads the clock. A kill loses what the buffer holds.
+        // This is only an encoder: one thread, no lock, and the caller reads the clock. A kill loses the buffered
+        // events.
         name: "dial9-trace-format, one thread's encoder, buffered file",
         group: Group::Event,
         targets: &[],
@@ -44,7 +45,7 @@ pub(super) const ALL: &[Contender] = &[
     },
 ];
 
-/// The four integers, as this format wants them.
+/// The four integers, as an event of this format.
 #[derive(TraceEvent)]
 struct Integers {
     #[traceevent(timestamp)]

@@ -11,7 +11,7 @@ pub(super) const ALL: &[Contender] = &[Contender {
     targets: &[],
     writes: false,
     run: |bench| {
-        // The module that tracks in release builds too.
+        // Use the `tracing` module, which tracks locks in release builds too.
         let (tracked, plain) = (tracing_mutex::stdsync::tracing::Mutex::new(0), Mutex::new(0));
         let tracked = |number| *tracked.lock().unwrap_or_else(PoisonError::into_inner) += number;
         Ok(bench

@@ -18,24 +18,24 @@ use crate::measure::{Bench, Outcome, cpu_ns};
 /// What a contender's measuring function yields.
 pub(crate) type Measured = Result<Outcome, Box<dyn Error>>;
 
-/// Rows that belong together. All but primitives are compared with the first of them.
+/// A group of rows in the results. Except for primitives, each row is compared with the first of its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Group {
     /// One event with four integers.
     Event,
-    /// A primitive's operation that finds what it needs.
+    /// An uncontended operation of a synchronization primitive.
     Primitive,
     /// Two threads at once.
     Threads,
-    /// How long the slowest events take.
+    /// The tail latency of events.
     Tail,
 }
 
-/// What the project wants of a row.
+/// A performance target for a row.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Target {
-    /// At most this many times what the floor of this name takes; beyond the base, where there is one. So the project's ns, which were
-    /// set on another machine, keep their meaning on this one.
+    /// At most this multiple of the time of the named floor, after subtracting the base if there is one. A ratio keeps
+    /// targets that were set on another machine meaningful on this one.
     OfFloor(f64, &'static str),
     /// At most this many ns per event beyond the base.
     Net(f64),
@@ -56,13 +56,13 @@ pub(crate) struct Contender {
     pub(crate) name: &'static str,
     pub(crate) group: Group,
     pub(crate) targets: &'static [Target],
-    /// Whether it leaves behind what it was told.
+    /// Whether it writes the events to a file.
     pub(crate) writes: bool,
     pub(crate) run: fn(&Bench) -> Measured,
 }
 
 impl Contender {
-    /// The floor that its targets speak of.
+    /// Returns the floor that the contender's targets refer to.
     pub(crate) fn floor(&self) -> Option<&'static str> {
         self.targets.iter().find_map(|target| match target {
             Target::OfFloor(_, floor) => Some(*floor),

@@ -10,7 +10,7 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use super::{Contender, Group, Target, floors};
 use crate::measure::{Bench, integers};
 
-/// The first is what all others are compared with.
+/// The first contender is the reference for all others.
 pub(super) const EVENTS: &[Contender] = &[
     Contender {
         name: "ours: dprintf!",
@@ -128,7 +128,7 @@ pub(super) const EVENTS: &[Contender] = &[
     },
 ];
 
-/// One thread is the base here.
+/// Here the base is the time with one thread.
 pub(super) const THREADS: &[Contender] = &[Contender {
     name: "2 threads: ours, dprintf!",
     group: Group::Threads,
@@ -140,11 +140,11 @@ pub(super) const THREADS: &[Contender] = &[Contender {
     },
 }];
 
-/// Events a batch.
+/// The number of events per batch.
 const USUAL: u64 = 500_000;
 const OFF: u64 = 5_000_000;
 
-/// Begins to record, in the name of a peer in term 3.
+/// Starts recording, and returns a peer in term 3.
 pub(super) fn record(bench: &Bench) -> std::io::Result<Peer> {
     record_filtered(bench, "")
 }
@@ -158,21 +158,21 @@ fn record_filtered(bench: &Bench, filter: &str) -> std::io::Result<Peer> {
     Ok(peer)
 }
 
-/// The event that everything is about.
+/// Records the event that this benchmark measures.
 #[inline(always)]
 pub(super) fn say(to: &Peer, number: u64) {
     let [peer, term, index, size] = integers(number);
     dprintf!(to, log, "append {peer} {term} {index} {size}");
 }
 
-/// The same as a `tracing` event.
+/// Emits the same event through `tracing`.
 #[inline(always)]
 pub(super) fn foreign(number: u64) {
     let [peer, term, index, size] = integers(number);
     tracing::event!(Level::INFO, peer, term, index, size);
 }
 
-/// What a loop costs that says nothing.
+/// The baseline: a loop body that records nothing.
 #[inline(always)]
 pub(super) fn nothing(number: u64) {
     black_box(number);

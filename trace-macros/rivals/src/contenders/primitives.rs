@@ -8,7 +8,7 @@ use std::task::{Context, Poll, Waker};
 
 use super::{Contender, Group, Target, floors, ours};
 
-/// One operation, written once: `$lib` is the library of the original, or ours in its place.
+/// Defines the rows of one operation from a single body. `$lib` is either the original library or its tracked version.
 macro_rules! operation {
     ($name:literal, $usual:expr, $targets:expr, $original:path, $tracked:path, |$lib:ident| $make:expr) => {{
         fn original() -> impl FnMut(u64) {
@@ -21,7 +21,7 @@ macro_rules! operation {
         }
         operation!(@rows $name, $usual, $targets, tracked(), original())
     }};
-    // What has no original costs all that it takes.
+    // An operation without an original is compared with an empty loop.
     ($name:literal, $usual:expr, $make:expr) => {
         operation!(@rows $name, $usual, [&[], &[]], $make, ours::nothing)
     };
@@ -50,15 +50,15 @@ macro_rules! operation {
 }
 
 const NO_TARGETS: [&[Target]; 2] = [&[], &[]];
-/// What the project wants of a lock.
+/// The performance targets for a lock.
 const LOCK: [&[Target]; 2] =
     [&[Target::Net(1.0), Target::NoAllocation], &[Target::OfFloor(2.3, floors::RECORD), Target::NoAllocation]];
 
-/// How the names of an operation's two forms end.
+/// The suffixes of the names of an operation's two rows.
 pub(crate) const NOT_RECORDED: &str = ", not recorded";
 pub(crate) const RECORDED: &str = ", recorded";
 
-/// Each operation with nothing recorded, and recorded.
+/// Each operation, with recording off and on.
 pub(super) const ALL: &[[Contender; 2]] = &[
     operation!("Mutex: lock, unlock", USUAL, LOCK, std::sync, peerscope::sync, |sync| {
         let mutex = sync::Mutex::new(0);
@@ -162,12 +162,12 @@ pub(super) const ALL: &[[Contender; 2]] = &[
     }),
 ];
 
-/// Operations a batch.
+/// The number of operations per batch.
 const USUAL: u64 = 500_000;
 const TASKS: u64 = 50_000;
 const THREADS: u64 = 3_000;
 
-/// What a future gives that need not wait.
+/// Returns the output of a future that is ready immediately.
 fn at_once<T>(future: impl Future<Output = T>) -> T {
     match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(value) => value,

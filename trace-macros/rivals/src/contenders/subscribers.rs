@@ -65,7 +65,7 @@ pub(super) const ALL: &[Contender] = &[
     },
 ];
 
-/// Events a batch.
+/// The number of events per batch.
 const USUAL: u64 = 50_000;
 
 fn non_blocking(bench: &Bench, lossy: bool) -> Measured {

@@ -9,15 +9,15 @@ use crate::measure::Outcome;
 pub(super) struct Figures {
     pub(super) ns: f64,
     pub(super) min: f64,
-    /// The base's time, where there is one, and what the contender takes beyond it.
+    /// The time of the base, if there is one. `net` is the contender's time beyond it.
     pub(super) base: Option<f64>,
     pub(super) net: Option<f64>,
     net_min: f64,
-    /// How many times the rate of one thread two have.
+    /// The event rate of two threads, as a multiple of that of one.
     pub(super) scale: Option<f64>,
     pub(super) times_ours: f64,
     times_ours_min: f64,
-    /// The floor that its targets speak of: ns, and at its best.
+    /// The median and the best time, in ns, of the floor that the contender's targets refer to.
     floor: Option<(f64, f64)>,
     pub(super) bytes: Option<f64>,
     pub(super) allocations: f64,
@@ -69,10 +69,10 @@ impl Figures {
         }
     }
 
-    /// What a target asks for, and what came out.
+    /// Formats a target, and whether it was met.
     pub(super) fn judge(&self, target: Target) -> String {
         let at_most = |limit: f64, value: Option<f64>| value.map(|value| value <= limit);
-        // Times also at their best, since a busy machine spoils the median.
+        // Also check the best times, because a busy machine distorts the median.
         let (text, met, met_at_best) = match target {
             Target::OfFloor(factor, _) => {
                 let (usual, best) = self.floor.map_or((f64::NAN, f64::NAN), |(ns, min)| {
@@ -103,7 +103,7 @@ fn ns(rounds: &Rounds) -> f64 {
     median(rounds.iter().map(|(outcome, _)| median(outcome.ns.clone())).collect())
 }
 
-/// The least of all batches.
+/// Returns the minimum over all batches.
 fn least(rounds: &Rounds, values: fn(&Outcome) -> &Vec<f64>) -> f64 {
     rounds.iter().flat_map(|(outcome, _)| values(outcome)).copied().fold(f64::INFINITY, f64::min)
 }

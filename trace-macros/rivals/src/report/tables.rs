@@ -6,7 +6,7 @@ use crate::contenders::primitives::{NOT_RECORDED, RECORDED};
 use crate::contenders::{Contender, Group, Target};
 use crate::table::{TARGET, Table};
 
-/// A contender and what came out.
+/// A contender and its results.
 type Row<'a> = (&'a Contender, Figures);
 
 /// All tables that have rows.
@@ -75,7 +75,7 @@ fn primitives(rows: &[&Row<'_>]) -> Table {
     let mut operations: Vec<&str> = rows.iter().map(|(contender, _)| operation(contender.name)).collect();
     operations.dedup();
     for operation in operations {
-        // What has but one form writes nothing, and does always what it does.
+        // An operation with only one row records nothing, so it is shown in the column for recording off.
         let (off, on) = (find(operation, NOT_RECORDED).or(find(operation, "")), find(operation, RECORDED));
         let adds = |row: Option<&&Row<'_>>| or_dash(row.and_then(|(_, figures)| figures.net));
         let allocations = |row: &&Row<'_>| rate(row.1.allocations);
@@ -129,7 +129,7 @@ fn or_dash(value: Option<f64>) -> String {
     value.map_or("-".into(), number)
 }
 
-/// Three digits are more than the noise leaves.
+/// Formats a number with about three digits. Further digits would be noise.
 fn number(value: f64) -> String {
     match value.abs() {
         0.0..10.0 => format!("{value:.2}"),
@@ -138,7 +138,7 @@ fn number(value: f64) -> String {
     }
 }
 
-/// A count per event; 0 only if it is.
+/// Formats a count per event. A small nonzero count is never rounded to 0.
 fn rate(value: f64) -> String {
     match value {
         0.0 => "0".into(),

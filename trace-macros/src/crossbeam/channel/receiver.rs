@@ -16,19 +16,19 @@ use crate::tracking::seen::{Line, Seen};
 /// As [`crossbeam_channel::Receiver`].
 pub struct Receiver<T>(pub(super) Source<T>);
 
-/// Where values come from.
+/// The source of a receiver's values.
 pub(super) enum Source<T> {
-    /// From senders.
+    /// A channel with senders.
     Channel {
-        // First, so that it has recorded the close before senders can see it.
+        // Declared first, so that its drop records the close before senders can observe it.
         end: ReceivingEnd,
         inner: crossbeam_channel::Receiver<Item<T>>,
     },
-    /// From a clock.
+    /// A timer, as created by `after`, `at` or `tick`.
     Timer { timer: Timer, inner: crossbeam_channel::Receiver<T> },
 }
 
-/// Evaluates `$ask` with the original as `$inner`, whatever it carries.
+/// Evaluates `$ask` with the original receiver bound to `$inner`, for either kind of source.
 macro_rules! original {
     ($receiver:expr, $inner:ident => $ask:expr) => {
         match &$receiver.0 {

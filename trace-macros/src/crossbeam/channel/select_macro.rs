@@ -78,7 +78,7 @@ macro_rules! __crossbeam_cases {
         $crate::__crossbeam_cases!(@parse $new [$($cases)* $case] $default $($rest)*)
     };
 
-    // In a match, so that temporaries live as long as the select.
+    // Bind with `match`, so that temporaries live as long as the select.
     (@bind $new:ident $cases:tt $default:tt
         [{$operation:ident $handle:ident $index:ident ($channel:expr) $value:tt $result:tt $body:tt} $($rest:tt)*]
     ) => {
@@ -110,7 +110,7 @@ macro_rules! __crossbeam_cases {
     };
     (@or_default ($attempt:expr) ($default:expr) $cases:tt) => {{
         let attempt = $attempt;
-        // A `match` would move only a part of it.
+        // Avoid `match`, which would move out of only a part of `attempt`.
         if attempt.is_ok() {
             let selected = ::core::result::Result::unwrap(attempt);
             $crate::__crossbeam_cases!(@complete selected $cases)

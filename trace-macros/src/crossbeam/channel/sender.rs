@@ -11,7 +11,7 @@ use crate::tracking::seen::Seen;
 
 /// As [`crossbeam_channel::Sender`].
 pub struct Sender<T> {
-    // First, so that it has recorded the close before receivers can see it.
+    // Declared first, so that its drop records the close before receivers can observe it.
     pub(super) end: SendingEnd,
     pub(super) inner: crossbeam_channel::Sender<Item<T>>,
 }

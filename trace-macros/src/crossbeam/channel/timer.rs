@@ -29,7 +29,7 @@ impl Timer {
         Timer { id: format!("{name}-{number}").into(), name, when }
     }
 
-    /// The time-out of a select.
+    /// Creates the timer for a select's timeout.
     pub(super) fn of_select(timeout: Option<Instant>) -> Self {
         Timer::new("default", timeout)
     }

@@ -119,7 +119,7 @@ fn level(level: log::Level) -> Level {
     }
 }
 
-/// Takes the key-values one by one.
+/// A visitor that collects each key-value pair.
 struct Each<'v>(&'v mut KeyValues);
 
 impl<'kvs> VisitSource<'kvs> for Each<'_> {

@@ -28,7 +28,7 @@ pub(super) struct Numbers {
 const SITES: usize = 64;
 
 thread_local! {
-    // No destructor.
+    // The cached predictions. They have no destructor, so they stay usable while the thread is being torn down.
     static USUAL: [Cell<Numbers>; SITES] =
         const { [const { Cell::new(Numbers { site: 0, signature: 0, shape: 0, count: 0 }) }; SITES] };
 }
@@ -58,7 +58,7 @@ impl Numbers {
     /// Writes what [`Values::put`] would. Returns whether the event matched the prediction.
     #[inline(always)]
     pub(super) fn put(&self, event: &Event<'_>, out: &mut Reserved) -> bool {
-        // No message.
+        // Write an empty message.
         out.put(0);
         let mut writer = Writer { out, signature: 0, left: self.count, failed: false };
         event.record(&mut writer);
@@ -108,7 +108,7 @@ impl Visit for Writer<'_> {
     fn record_str(&mut self, _: &Field, _: &str) {
         self.failed = true;
     }
-    /// Not formatted here: that is the user's code, which may itself log.
+    /// Do not format the value here, because that runs user code, which may itself log.
     fn record_debug(&mut self, _: &Field, _: &dyn fmt::Debug) {
         self.failed = true;
     }

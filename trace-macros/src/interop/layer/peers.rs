@@ -11,7 +11,7 @@ use crate::recording::context::peer::{Peer, PeerId};
 use crate::recording::context::scope::{self, Scope};
 use crate::recording::globals::span_peers;
 
-/// The peer of a span, and of those within it that name none.
+/// The peer of a span. Nested spans that name no peer inherit it.
 #[derive(Clone)]
 pub(super) struct SpanPeer(pub(super) Arc<Scope>);
 
@@ -40,7 +40,7 @@ pub(super) fn scope_of(id: PeerId) -> Arc<Scope> {
     scope
 }
 
-/// Looks for one field.
+/// A visitor that finds one field by name.
 struct Named {
     name: &'static str,
     peer: Option<PeerId>,

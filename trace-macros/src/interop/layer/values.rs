@@ -21,14 +21,14 @@ pub(super) const MAX_VALUES: usize = 16 << 10;
 #[derive(Default)]
 pub(super) struct Values {
     pub(super) message: String,
-    /// One for each field of an event, in their order.
+    /// One value for each field of the event, in field order.
     values: Vec<Value>,
     /// The encoded values that are not numbers. For a span, all values, with their names.
     pub(super) encoded: Vec<u8>,
     pub(super) count: u64,
     /// A number that differs for different fields and layouts.
     pub(super) signature: u64,
-    /// For fields that can only be formatted.
+    /// A buffer for fields that must be formatted.
     text: String,
 }
 
@@ -97,7 +97,7 @@ impl Values {
         self.value(field, Layout::Text, (self.encoded.len() - before) as u64);
     }
 
-    /// Whether there is nothing but numbers.
+    /// Whether all values are numbers.
     #[inline(always)]
     pub(super) fn are_numbers(&self) -> bool {
         self.message.is_empty() && self.encoded.is_empty()
@@ -164,7 +164,7 @@ impl Visit for Values {
 }
 
 impl Values {
-    /// Formats `value` into a buffer that is kept.
+    /// Formats `value` into a reused buffer, and passes the text to `run`.
     fn with_text(&mut self, value: &dyn fmt::Debug, run: impl FnOnce(&mut Values, &str)) {
         let mut text = std::mem::take(&mut self.text);
         text.clear();

@@ -15,7 +15,7 @@ const REMEMBERED: usize = 8;
 type Line = &'static Location<'static>;
 
 thread_local! {
-    // No destructors, so that they can be used until the thread's very last moment.
+    // These have no destructors, so they stay usable while the thread is being torn down.
     static CALLER: Cell<Option<Line>> = const { Cell::new(None) };
     /// The released locks with the lines that had acquired them, most recent first.
     static RELEASED: [Cell<(*const Lock, Option<Line>)>; REMEMBERED] =

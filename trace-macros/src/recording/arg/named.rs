@@ -23,7 +23,7 @@ pub trait Typed: Arg {}
 macro_rules! typed {
     ($($ty:ty)*) => { $(impl Typed for $ty {})* };
 }
-// Not `f32`: its text is shorter than that of the same number as `f64`, which is what a record holds.
+// `f32` is left out. Records store floats as `f64`, and a widened `f32` prints with more digits than the original.
 typed!(u8 i8 u16 i16 u32 i32 u64 i64 usize isize bool f64 str String);
 impl<T: Typed + ?Sized> Typed for &T {}
 
@@ -48,7 +48,7 @@ impl<'a, T: Typed + ?Sized> TypedArg<'a, T> for Named<'a, T> {
 
 /// The fallback methods for all other values.
 pub trait FormattedArg {
-    /// Formats the value as its place in the template asks.
+    /// Formats the value as its placeholder in the template specifies.
     fn peerscope_arg(&self, text: fmt::Arguments<'_>) -> Formatted;
     /// The same, for the copy of the event that goes to `tracing`.
     #[cfg(feature = "tracing")]

@@ -41,7 +41,7 @@ impl Prepared {
 
     /// Appends to the buffer, borrowing it only for the duration of `write`. Returns whether the buffer was available.
     fn extend(write: impl FnOnce(&mut Vec<u8>)) -> bool {
-        // It is in use if an allocator logs while the buffer grows.
+        // The buffer is already borrowed if an allocator logs while the buffer grows.
         let run = |own: &Belongings| {
             let Ok(mut buffer) = own.prepared.try_borrow_mut() else { return false };
             if buffer.capacity() == 0 {
@@ -56,7 +56,7 @@ impl Prepared {
 
     /// Calls `run` with the bytes of the range, which is empty once the thread is being torn down.
     fn with<R>(&self, run: impl FnOnce(&[u8]) -> R) -> R {
-        // Taken out so that `run` may prepare something itself.
+        // Take the buffer out of its cell, so that `run` can prepare another value.
         let buffer = belongings::with(|own| own.prepared.try_borrow_mut().map(|mut place| std::mem::take(&mut *place)));
         let Some(Ok(buffer)) = buffer else { return run(&[]) };
         let result = run(buffer.get(self.start..self.end).unwrap_or_default());
@@ -71,7 +71,7 @@ impl Drop for Prepared {
     }
 }
 
-/// A value that could only be formatted.
+/// A value that has no typed encoding, and is recorded as formatted text.
 pub struct Formatted(Prepared);
 
 impl fmt::Debug for Formatted {
@@ -174,7 +174,8 @@ impl fmt::Write for Append {
         let room = (self.start + MAX_TEXT + 1).saturating_sub(Prepared::len());
         let kept = &text[..text.floor_char_boundary(room)];
         Prepared::extend(|buffer| buffer.extend_from_slice(kept.as_bytes()));
-        // Never an error: a `Display` may unwrap it, since `format!` has none.
+        // Never return an error. A `Display` implementation may unwrap the result, because writing to a `String` cannot
+        // fail.
         Ok(())
     }
 }
@@ -184,7 +185,7 @@ pub struct EntryList {
     /// The first entry, stored inline unless it is long. Most events have only one entry, so a thread that records one
     /// such event needs no buffer.
     first: Short,
-    /// All others.
+    /// The remaining entries.
     rest: Option<Prepared>,
 }
 
@@ -194,7 +195,7 @@ impl fmt::Debug for EntryList {
     }
 }
 
-/// An entry of the usual size.
+/// Inline storage for one encoded entry of the usual size.
 struct Short {
     bytes: [u8; Short::ROOM],
     len: usize,
@@ -221,11 +222,11 @@ impl Sink for Short {
     }
 }
 
-/// An event lists entries up to this many bytes; the rest follows in another event.
+/// The size in bytes at which an event's list of entries is full. The remaining entries go into another event.
 const PIECE: usize = 8 << 10;
 
-/// Walks `entries` once and hands them on in pieces that fit into an event each, with the index of the piece's first
-/// entry. Where there is no entry, there is one empty piece.
+/// Splits `entries` into pieces that each fit in one event, and passes on each piece with the index of its first entry.
+/// It iterates only once. If there are no entries, it produces one empty piece.
 pub fn in_pieces<D: Arg>(
     first: impl TermArg,
     entries: impl IntoIterator<Item = LogEntry<D>>,
@@ -244,7 +245,7 @@ pub fn in_pieces<D: Arg>(
 }
 
 impl EntryList {
-    /// Walks `entries` until a piece is full.
+    /// Takes items from `entries` until the piece is full.
     pub(super) fn new<D: Arg>(entries: impl IntoIterator<Item = LogEntry<D>>) -> Self {
         let mut list = EntryList { first: Short { bytes: [0; Short::ROOM], len: 0 }, rest: None };
         for entry in entries {

@@ -11,11 +11,11 @@ use crate::recording::recorder;
 
 /// The thread-local state that has a destructor.
 pub(crate) struct Belongings {
-    /// The scopes that it has entered and not left.
+    /// The scopes that the thread has entered and not left.
     pub(crate) entered: Stack,
     /// The buffer for arguments that user code has encoded. They stay here until their record is written.
     pub(crate) prepared: RefCell<Vec<u8>>,
-    /// The RPC whose reply it got last.
+    /// The RPC that returned last on this thread.
     pub(crate) last_reply: RefCell<Option<RpcId>>,
 }
 

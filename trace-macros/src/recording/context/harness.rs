@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 /// Whether Cargo built this program as a test: it is called `name-0123456789abcdef` in every build layout.
 pub(crate) fn is_test_program() -> bool {
     const UNKNOWN: u8 = 2;
-    // No lock, which another thread could hold when the process forks.
+    // An atomic rather than a lock, because another thread could hold a lock when the process forks.
     static ANSWER: AtomicU8 = AtomicU8::new(UNKNOWN);
     if ANSWER.load(Ordering::Relaxed) == UNKNOWN {
         let path = std::env::current_exe().unwrap_or_default();

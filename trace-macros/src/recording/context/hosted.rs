@@ -27,7 +27,7 @@ thread_local! {
 #[must_use = "dropping this guard exits the peer's scope"]
 pub struct Hosted {
     turn: Option<task::Turn>,
-    // Dropped after `turn` was given back.
+    // Declared last, so that the scope is left after `turn` has restored the previous task.
     _in: Entered,
 }
 

@@ -171,7 +171,7 @@ macro_rules! numbers {
         fn from(id: $ty) -> Self { PeerId(Value::from(id as i64)) }
     })* };
 }
-// `i32` is what a bare literal is.
+// `i32` is included because it is the default type of an integer literal.
 numbers!(u8 u16 u32 i32 i64);
 macro_rules! references {
     ($($ty:ty)*) => { $(impl From<&$ty> for PeerId {
@@ -273,7 +273,7 @@ pub trait InScope {
     }
 }
 
-/// A scope on its way from a macro to the recorder.
+/// An opaque reference to a scope, which a macro passes to the recorder.
 #[derive(Clone, Copy)]
 pub struct ScopeRef<'a>(&'a Scope);
 

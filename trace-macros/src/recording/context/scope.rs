@@ -28,16 +28,16 @@ pub(crate) struct Scope {
     pub(crate) cluster: Option<Value>,
     pub(crate) peer: Option<Value>,
     pub(crate) incarnation: u64,
-    /// The current term + 1; 0 = unknown.
+    /// The current term plus 1, or 0 if it is unknown.
     term: AtomicU64,
     /// The id of its context in the trace, once it has one.
     context: AtomicU32,
 }
 
-/// No context has this id.
+/// A context id that is never assigned.
 const UNKNOWN: u32 = u32::MAX;
 
-/// The scope of a thread that is in none.
+/// The scope of a thread that has entered no scope.
 static NOWHERE: Scope = Scope {
     number: 0,
     test: None,
@@ -56,20 +56,20 @@ impl Scope {
         Scope { number, test, cluster, peer, incarnation, term, context }
     }
 
-    /// Unique within the process.
+    /// Returns a number that identifies this scope within the process.
     #[inline]
     pub(crate) fn number(&self) -> u64 {
         self.number
     }
 
-    /// The current term + 1; 0 = unknown.
+    /// Returns the current term plus 1, or 0 if it is unknown.
     #[inline]
     pub(crate) fn encoded_term(&self) -> u64 {
         self.term.load(Ordering::Relaxed)
     }
 
     pub(crate) fn set_term(&self, term: u64) {
-        // Terms are a peer's; all threads in no scope share one `Scope`.
+        // Only peers have terms. Other scopes can be shared by unrelated threads.
         if self.peer.is_some() {
             self.term.store(term.saturating_add(1), Ordering::Relaxed);
         }
@@ -240,7 +240,7 @@ pub(crate) fn with_or_nowhere<R>(scope: Option<&Arc<Scope>>, run: impl FnOnce(&S
 #[must_use = "dropping this guard exits the scope"]
 pub struct Entered {
     depth: usize,
-    /// A scope is entered by a thread and must be left by it.
+    /// The guard is not `Send`, because the thread that entered a scope must also leave it.
     not_send: PhantomData<*const ()>,
 }
 
@@ -259,7 +259,7 @@ pub(crate) fn enter(scope: Arc<Scope>) -> Entered {
 
 impl Drop for Entered {
     fn drop(&mut self) {
-        // Scopes that were entered later and are still held (dropped in another order) end with this one.
+        // If guards are dropped out of order, this also leaves the scopes that were entered later.
         belongings::with(|own| own.entered.change(|scopes| scopes.truncate(self.depth.saturating_sub(1))));
     }
 }

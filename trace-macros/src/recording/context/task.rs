@@ -18,7 +18,7 @@ static NEXT: Apart<AtomicU64> = Apart(AtomicU64::new(1));
 static THREADS: AtomicUsize = AtomicUsize::new(0);
 /// The number of helper threads that are not part of the traced program.
 static HELPERS: AtomicUsize = AtomicUsize::new(0);
-/// A thread of a test of `cargo test` has been seen.
+/// Whether a test thread of `cargo test` has been seen.
 static RUNS_TESTS: AtomicBool = AtomicBool::new(false);
 
 /// The state of a live task: a thread, or an async task or hosted peer that a thread is running.
@@ -63,9 +63,9 @@ thread_local! {
     static CURRENT: Cell<*const Task> = const { Cell::new(std::ptr::null()) };
     static ENDS_UNSEEN: Cell<bool> = const { Cell::new(false) };
     static LIMIT: Cell<Option<Limit>> = const { Cell::new(None) };
-    /// The thread runs a test of `cargo test`, so the harness has another thread that only waits for it.
+    /// Whether the thread runs a test of `cargo test`. The harness then has another thread that only waits for it.
     static IS_TEST: Cell<bool> = const { Cell::new(false) };
-    /// The thread belongs to an async runtime.
+    /// Whether the thread belongs to an async runtime.
     static IS_WORKER: Cell<bool> = const { Cell::new(false) };
     /// The task of the hosted peer that the thread is running; see [`Turn`].
     static HOSTED: Cell<Option<&'static Task>> = const { Cell::new(None) };
@@ -83,7 +83,7 @@ enum Blocks {
     Awaited,
 }
 
-/// A new id.
+/// Allocates a task id.
 pub(crate) fn allocate() -> u64 {
     NEXT.fetch_add(1, Ordering::Relaxed)
 }
@@ -122,7 +122,7 @@ pub(crate) fn retire() {
     OWN.with(Task::retire);
 }
 
-/// As [`retire`]; the caller gets the slot of the thread, see [`TaskSlot::leave`].
+/// As [`retire`], but returns the thread's slot to the caller; see [`TaskSlot::leave`].
 #[cfg(feature = "record")]
 pub(crate) fn leave() -> Option<Slot> {
     THREADS.fetch_sub(1, Ordering::Relaxed);
@@ -178,7 +178,7 @@ impl Turn {
 
 impl Drop for Turn {
     fn drop(&mut self) {
-        // Otherwise the guards were dropped out of order, or inside an async task.
+        // Another task is current if the guards were dropped out of order, or inside an async task. Leave it in place.
         if std::ptr::eq(CURRENT.get(), self.task) {
             HOSTED.set(self.before);
             CURRENT.set(own_or(self.before));
@@ -190,7 +190,7 @@ fn own_or(hosted: Option<&'static Task>) -> *const Task {
     hosted.map_or_else(|| OWN.with(std::ptr::from_ref), std::ptr::from_ref)
 }
 
-/// The id of the task that runs.
+/// Returns the id of the current task.
 #[inline]
 pub(crate) fn current_id() -> u64 {
     with_current(Task::id)
@@ -301,7 +301,7 @@ pub(crate) fn look_on() {
     census::enroll(census::Role::Helper);
 }
 
-/// The id of this thread, whatever it runs at the moment.
+/// Returns the task id of the thread itself, even while it runs an async task or a hosted peer.
 #[inline]
 pub(crate) fn thread_id() -> u64 {
     introduce();

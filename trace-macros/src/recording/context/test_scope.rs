@@ -21,12 +21,12 @@ thread_local! {
 
 /// The message of the panic that is unwinding this thread.
 pub(crate) fn panic_message() -> String {
-    // Nested tests each need it.
+    // Put the message back, because each of several nested tests reads it.
     let message = LAST_PANIC.try_with(|last| last.take().inspect(|message| last.set(Some(message.clone()))));
     message.ok().flatten().unwrap_or_else(|| "it panicked".into())
 }
 
-/// How often a test of each name has begun.
+/// The number of times that a test has begun, by name.
 pub(crate) type Runs = BTreeMap<String, u64>;
 
 pub(crate) fn runs() -> MutexGuard<'static, Runs> {

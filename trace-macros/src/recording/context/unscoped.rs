@@ -25,10 +25,10 @@ const NAME_LIMIT: usize = 15;
 static NOT_TESTS: [AtomicU64; 4096] = [const { AtomicU64::new(0) }; 4096];
 static HAS_CANDIDATES: AtomicBool = AtomicBool::new(false);
 
-/// Names by thread id.
+/// The names of the threads that may be running a test, by thread id.
 type Candidates = BTreeMap<u64, String>;
 
-/// The current thread starts a peer outside any test scope.
+/// Notes that the current thread starts a peer outside any test scope.
 pub(crate) fn peer_starts() {
     if !is_recording() || !harness::is_test_program() || std::thread::current().name() == Some("main") {
         return;
@@ -51,7 +51,7 @@ pub(crate) fn peer_starts() {
     });
 }
 
-/// The current thread is not the thread of a test.
+/// Notes that the current thread is not the thread of a test.
 pub(crate) fn exclude_thread() {
     if is_recording() && harness::is_test_program() {
         let thread = thread_id();

@@ -91,7 +91,7 @@ fn without_signals<R>(spawn: impl FnOnce() -> R) -> R {
     unsafe {
         let (mut all, mut before) = (std::mem::zeroed(), std::mem::zeroed());
         libc::sigfillset(&raw mut all);
-        // The recorder handles this one when its file is truncated.
+        // Leave SIGBUS unblocked, because the recorder handles it when its file is truncated.
         libc::sigdelset(&raw mut all, libc::SIGBUS);
         libc::pthread_sigmask(libc::SIG_SETMASK, &raw const all, &raw mut before);
         let result = spawn();

@@ -20,7 +20,7 @@ pub(super) const PROCESS_START: &str = "process_start";
 
 /// A trace file that belongs to this process.
 pub(super) struct Claimed {
-    /// To be written and mapped.
+    /// The handle for writing and mapping.
     pub(super) file: File,
     /// The handle that holds the file lock. It is opened separately from `file`: a mapping keeps its file open, and a
     /// forked child inherits the mappings for its whole life, so it would keep the lock too.

@@ -31,7 +31,7 @@ pub(crate) struct Definitions {
 pub(super) struct Tables {
     texts: HashMap<String, u32>,
     locations: HashMap<*const Location<'static>, u32>,
-    /// By the address of the call site (0: none) and the encodings of its arguments.
+    /// Shape ids, keyed by the address of the call site (0 if there is none) and the signature of its arguments.
     shapes: HashMap<(usize, u64), u32>,
     /// The event kind of each shape, in id order.
     kinds: Vec<Option<Kind>>,
@@ -45,10 +45,10 @@ pub(super) struct Tables {
     next_clock_ns: u64,
 }
 
-// SAFETY: of the pointers, some are only compared, and the others lead into mappings that live as long as the process.
+// SAFETY: some of the pointers are only compared. The others point into mappings that live as long as the process.
 unsafe impl Send for Tables {}
 
-/// Where definitions go.
+/// The destination of definitions.
 pub(crate) struct Target<'r> {
     pub(crate) file: &'r TraceFile,
     pub(crate) clock: &'r RecorderClock,
@@ -65,7 +65,7 @@ impl Definitions {
         self.lines.find_first(location)
     }
 
-    /// The id of a source line, as text `file:line`.
+    /// Interns a source location as the string `file:line`, and returns its id.
     pub(crate) fn location(&self, target: &Target<'_>, location: &'static Location<'static>) -> Option<u32> {
         let key = std::ptr::from_ref(location);
         if let Some(id) = self.lines.find(key) {
@@ -81,7 +81,7 @@ impl Definitions {
         Some(id)
     }
 
-    /// The id of a text.
+    /// Interns a string, and returns its id.
     pub(crate) fn text(&self, target: &Target<'_>, text: &str) -> Option<u32> {
         self.lock().text(target, text)
     }
@@ -121,7 +121,7 @@ impl Definitions {
         Some(id)
     }
 
-    /// Adds a free key/value of the run.
+    /// Adds a metadata key and value to the trace.
     pub(crate) fn meta(&self, target: &Target<'_>, key: &str, value: Value) {
         if self.lock().define(target, &Definition::Meta(key.to_owned(), value)).is_none() {
             target.file.lose(0);
@@ -155,7 +155,7 @@ impl Definitions {
         self.lock().close();
     }
 
-    /// Notes the time, so that a reader can tell the length of a tick.
+    /// Records the current time in both ticks and nanoseconds, so that a reader can compute the length of a tick.
     pub(crate) fn clock_pair(&self, target: &Target<'_>) {
         let (ticks, ns) = target.clock.pair();
         self.lock().define(target, &Definition::Clock(ticks, ns));
@@ -181,7 +181,7 @@ impl Tables {
         Some(id)
     }
 
-    /// Commits a definition; `None` if there is no room for it.
+    /// Commits a definition. Returns `None` if there is no space for it.
     fn define(&mut self, target: &Target<'_>, definition: &Definition) -> Option<()> {
         if !super::is_own() {
             return None;

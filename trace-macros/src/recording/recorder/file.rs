@@ -27,11 +27,11 @@ pub(crate) const CHUNK_SIZE: usize = 32 << 10;
 const TRY_AGAIN: u64 = 4096;
 
 thread_local! {
-    /// This thread is recording the end of the process.
+    /// Whether this thread is recording the end of the process.
     static IS_EXITING: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The file of a recorder. Its mappings live as long as the process: a thread may write until the very end.
+/// The recorder's trace file. Its mappings are never removed, because threads may write until the process is gone.
 #[cfg_attr(not(unix), expect(dead_code, reason = "only a forked child reads some fields"))]
 pub(crate) struct TraceFile {
     path: Mutex<PathBuf>,
@@ -55,8 +55,8 @@ pub(crate) struct TraceFile {
     closed_until: AtomicU64,
 }
 
-// SAFETY: the pointers lead into shared mappings that are never unmapped; chunks are handed out under the lock, each
-// once, and the head's counters are only touched as atomics.
+// SAFETY: the pointers point into shared mappings that are never unmapped. Each chunk is handed out once, under the
+// lock, and the header's counters are only accessed atomically.
 unsafe impl Send for TraceFile {}
 // SAFETY: as above.
 unsafe impl Sync for TraceFile {}
@@ -237,7 +237,7 @@ impl TraceFile {
     fn take_again(&self, oldest: Closed, generation: u64, (base_ticks, base_ns): (u64, u64)) -> Chunk {
         let Closed { chunk, contents } = oldest;
         let overwritten = |place: usize| self.u64_at(OVERWRITTEN_OFFSET + 8 * place);
-        // This comes first. From now on, readers drop all events up to this time, in whichever chunk they are.
+        // Store the time first. From now on, readers drop all events up to this time, in whichever chunk they are.
         overwritten(2).fetch_max(contents.last_ticks, Ordering::Release);
         overwritten(1).fetch_add(contents.len as u64, Ordering::Relaxed);
         overwritten(0).fetch_add(u64::from(contents.records), Ordering::Release);
@@ -331,7 +331,7 @@ impl TraceFile {
         self.lock().reserve_exit_chunks();
     }
 
-    /// Hands out no more chunks and gives the unused rest of the file back. Chunks in use stay usable.
+    /// Stops handing out chunks, and truncates the unused end of the file. Chunks that are in use stay usable.
     pub(crate) fn close(&self) {
         self.complete.store(true, Ordering::Relaxed);
         let mut growing = self.lock();
@@ -378,15 +378,15 @@ pub(crate) struct Chunk {
     start: *mut u8,
 }
 
-// SAFETY: a chunk is a region of a shared mapping that lives as long as the process; it is not cloned, so it has one
-// owner at a time, and handing it over goes through a lock.
+// SAFETY: a chunk is a region of a shared mapping that lives as long as the process. It is never cloned, so it has one
+// owner at a time, and it changes owner only under a lock.
 unsafe impl Send for Chunk {}
 
 impl Chunk {
     /// The capacity for records, in bytes.
     pub(crate) const ROOM: usize = CHUNK_SIZE - CHUNK_HEAD;
 
-    /// Where records begin; [`Chunk::ROOM`] bytes are there.
+    /// Returns the start of the chunk's records, which have [`Chunk::ROOM`] bytes of space.
     pub(crate) fn payload(&self) -> *mut u8 {
         self.start.wrapping_add(CHUNK_HEAD)
     }
@@ -408,8 +408,8 @@ impl Chunk {
 
     #[inline]
     fn u32_at(&self, offset: usize) -> &AtomicU32 {
-        // SAFETY: the chunk's head is mapped for the life of the process, and its fields are aligned to 4 bytes, since
-        // stretches begin at pages and chunks are multiples of pages long.
+        // SAFETY: the chunk's header is mapped for the life of the process. Its fields are aligned to 4 bytes, because
+        // stretches start on page boundaries and the chunk size is a multiple of 4 KiB.
         unsafe { AtomicU32::from_ptr(self.start.add(offset).cast()) }
     }
 }

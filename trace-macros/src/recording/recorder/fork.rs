@@ -37,7 +37,7 @@ use crate::recording::globals::{self, SpanPeers, ThreadScopes};
 /// The metadata key under which a forked child's trace stores the parent's process id.
 const PARENT: &str = "parent";
 
-/// In a forked child that has no file yet: the id of its parent. 0 in all others.
+/// The parent's process id, in a forked child that has no file yet. It is 0 in all other processes.
 static PARENT_ID: AtomicU32 = AtomicU32::new(0);
 
 /// Guards for all locks of this crate, in the usual lock order. Holding them across the fork ensures that none is held
@@ -61,7 +61,7 @@ type OfRecorder = (
 );
 
 thread_local! {
-    // No destructor, so that a thread may fork until its very last moment.
+    // This has no destructor, so a thread can fork even while it is being torn down.
     static LOCKS: Cell<Option<ManuallyDrop<Locks>>> = const { Cell::new(None) };
 }
 
@@ -114,7 +114,7 @@ extern "C" fn after_in_child() {
             STATE.has_begun.store(false, Ordering::Relaxed);
             STATE.now.store(UNDECIDED, Ordering::Relaxed);
         }
-        // Its parent was itself a child that records nothing.
+        // The parent was itself a forked child that records nothing.
         Some(_) => STATE.now.store(OFF, Ordering::Relaxed),
         None => {
             // The interrupted record will resume at the same address, so replace the mappings with private memory.

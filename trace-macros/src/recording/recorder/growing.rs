@@ -12,7 +12,8 @@ use peerscope_format::wire::{FILE_HEAD, FileHead, HEAD_CRC_OFFSET};
 use super::file::{CHUNK_SIZE, Chunk};
 use super::{holes, os};
 
-/// Chunks in the first stretch of the file; each further stretch doubles, up to `LAST_STRETCH`.
+/// The number of chunks in the first *stretch*, a part of the file that is added and mapped at once. Each further
+/// stretch is twice as long, up to `LAST_STRETCH`.
 const FIRST_STRETCH: u32 = 32;
 const LAST_STRETCH: u32 = 2048;
 
@@ -35,7 +36,7 @@ pub(super) struct Growing {
     pub(super) head_crc: u32,
     /// Whether the warning that the file cannot grow has been printed.
     pub(super) has_complained: bool,
-    /// Chunks taken so far, those that were taken again included.
+    /// The number of chunks taken so far, including reused ones.
     taken: u64,
     /// The newest chunk that carries no events.
     pub(super) newest: Option<u32>,
@@ -70,10 +71,10 @@ pub(super) struct Closed {
 /// A summary of an event chunk. It is kept in memory, because other programs can modify the file.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Contents {
-    /// Its committed bytes.
+    /// The number of committed bytes.
     pub(crate) len: usize,
     pub(crate) records: u32,
-    /// The time of the last one.
+    /// The time of the chunk's last event.
     pub(crate) last_ticks: u64,
 }
 
@@ -92,7 +93,7 @@ impl Ring {
 }
 
 impl Growing {
-    /// A file of at most `size_limit` bytes, of which events take about `ring` where that is given.
+    /// Creates the state for a file of at most `size_limit` bytes. With `ring`, events take only about that many bytes.
     pub(super) fn new(size_limit: u64, ring: Option<u64>) -> Self {
         let limit = u32::try_from(size_limit.saturating_sub(FILE_HEAD as u64) / CHUNK_SIZE as u64).unwrap_or(u32::MAX);
         Growing {
@@ -164,7 +165,7 @@ impl Growing {
         self.taken - 1
     }
 
-    /// Where the next chunk goes; `None` if the file is as long as it may be.
+    /// Returns the place for the next chunk, or `None` if the file has reached its limit.
     pub(super) fn place(&mut self, file: &File, is_exiting_thread: bool) -> io::Result<Option<Place>> {
         if let Some(place) = self.spare.pop() {
             return Ok(Some(place));

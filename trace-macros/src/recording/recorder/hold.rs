@@ -32,7 +32,7 @@ pub(crate) struct HoldCell {
     seq: AtomicU64,
     packed: AtomicU64,
     pin: AtomicPtr<u8>,
-    /// Null: there is none.
+    /// Null if the cell is empty.
     caller: AtomicPtr<Location<'static>>,
 }
 

@@ -102,7 +102,7 @@ fn handle() {
         if libc::sigaction(libc::SIGBUS, std::ptr::null(), &raw mut before) != 0 {
             return;
         }
-        // First, so that the handler finds it.
+        // Save the previous handler before installing ours, which forwards signals to it.
         let _ = BEFORE.set(before);
         let mut ours = std::mem::zeroed::<libc::sigaction>();
         ours.sa_sigaction = on_signal as *const () as usize;
@@ -146,8 +146,8 @@ fn forward_signal(signal: libc::c_int, code: libc::c_int, info: *mut libc::sigin
     match before.sa_sigaction {
         libc::SIG_IGN if code <= 0 => {}
         libc::SIG_DFL | libc::SIG_IGN => {
-            // SAFETY: the action is the one that the system gave us. Once this handler returns, the store is tried
-            // again and fails again, or the signal that was sent comes again.
+            // SAFETY: the action is the one that `sigaction` returned. After this handler returns, the faulting store
+            // runs again and faults again, or the re-raised signal is delivered.
             unsafe {
                 libc::sigaction(signal, before, null_mut());
                 if code <= 0 {

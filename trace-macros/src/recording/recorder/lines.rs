@@ -39,7 +39,7 @@ impl Lines {
     #[inline(always)]
     pub(super) fn find_first(&self, line: *const Location<'static>) -> Option<u32> {
         let (known, id) = &self.0[Self::first(line)];
-        // Acquire: as below.
+        // Acquire: see `find`.
         std::ptr::eq(known.load(Ordering::Acquire), line).then(|| id.load(Ordering::Relaxed))
     }
 
@@ -68,7 +68,7 @@ mod tests {
     fn lines_are_found_as_long_as_they_have_places() {
         let lines = Lines::default();
         let here: &'static Location<'static> = Location::caller();
-        // Neighbours in memory, and those that want the same place.
+        // These addresses all map to the same first bucket.
         let all: Vec<_> =
             (0..CHOICES * 2).map(|number| std::ptr::from_ref(here).wrapping_add(number * PLACES)).collect();
         assert!(all.iter().all(|line| lines.find(*line).is_none()));

@@ -76,7 +76,7 @@ impl RecorderClock {
     }
 }
 
-/// The processor's counter of constant rate.
+/// Reads the processor's constant-rate time stamp counter.
 #[cfg(target_arch = "x86_64")]
 #[inline]
 fn counter() -> u64 {
@@ -101,7 +101,8 @@ fn has_invariant_counter() -> bool {
     false
 }
 
-/// Makes `file` at least `len` bytes long with room reserved, so that a later store into its mapping cannot fail.
+/// Extends `file` to at least `len` bytes and reserves the disk space, so that a later store into its mapping cannot
+/// fail.
 pub(crate) fn reserve(file: &File, from: u64, len: u64) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     {
@@ -129,7 +130,7 @@ pub(crate) fn reserve(file: &File, from: u64, len: u64) -> io::Result<()> {
     write_zeros(file, from, len)
 }
 
-/// The length that this process may give a file; beyond it the kernel kills the process (SIGXFSZ).
+/// Returns the process's file size limit. The kernel kills a process that exceeds it (SIGXFSZ).
 pub(crate) fn longest_file() -> u64 {
     #[cfg(unix)]
     {
@@ -142,7 +143,7 @@ pub(crate) fn longest_file() -> u64 {
     u64::MAX
 }
 
-/// The slow way to reserve room, for file systems that cannot.
+/// Reserves disk space by writing zeros. This is the slow fallback for file systems that cannot preallocate.
 fn write_zeros(file: &File, from: u64, len: u64) -> io::Result<()> {
     use std::io::{Seek, SeekFrom, Write};
     let mut file = file;
@@ -157,13 +158,13 @@ fn write_zeros(file: &File, from: u64, len: u64) -> io::Result<()> {
     Ok(())
 }
 
-/// Takes the page faults of a mapped range now, in one go, and not one by one under the program's events.
+/// Takes all page faults of a mapped range now, so that they do not slow down the program's events later.
 ///
-/// The range must lie in a mapping of `file` at `offset`, begin at a page and be unused. It is written with zeros
-/// first: a fault on a page that is not in the page cache makes the kernel read ahead by megabytes, which holds the
-/// thread up for more than a millisecond, though there is nothing to read in a file that is new.
+/// The range must be unused, page-aligned, and in a mapping of `file` at `offset`. It is first written with zeros.
+/// Otherwise a fault on a page outside the page cache makes the kernel read ahead by megabytes, even in a new file.
+/// That blocks the thread for more than a millisecond.
 ///
-/// An error means that the disk is full after all. Not every file system honors a reservation.
+/// An error means that the disk is full despite the reservation, which not every file system honors.
 pub(crate) fn populate(file: &File, offset: u64, start: *mut u8, len: usize) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     {
@@ -186,7 +187,7 @@ pub(crate) fn populate(file: &File, offset: u64, start: *mut u8, len: usize) -> 
                 Err(_) => return Err(io::Error::last_os_error()),
             }
         }
-        // SAFETY: the advice changes no contents; on a kernel that does not know it, the faults come later.
+        // SAFETY: the advice changes no contents. If the kernel does not support it, the page faults just happen later.
         unsafe { libc::madvise(start.cast(), len, libc::MADV_POPULATE_WRITE) };
     }
     #[cfg(not(target_os = "linux"))]
@@ -262,8 +263,8 @@ pub(crate) fn threads() -> Option<std::fs::ReadDir> {
     if cfg!(target_os = "linux") { std::fs::read_dir("/proc/self/task").ok() } else { None }
 }
 
-/// Creates a file that only its owner can read, or everybody if `shared`; an existing one is replaced, never written
-/// into.
+/// Creates a file that only its owner can read, or that all users can read if `shared` is set. An existing file is
+/// never written to.
 pub(crate) fn create_private(path: &Path, shared: bool) -> io::Result<File> {
     let mut options = File::options();
     options.read(true).write(true).create_new(true);
@@ -327,15 +328,15 @@ pub(crate) fn at_exit(hook: fn(Option<i32>)) {
                 hook(Some(status & 0xff));
             }
         }
-        // A plugin that is unloaded would leave `run` dangling: it stays.
-        // SAFETY: `info` is written before it is read; a name that dlopen does not know is refused.
+        // Keep this library loaded. If it is a plugin, unloading it would leave `run` dangling.
+        // SAFETY: `info` is written before it is read, and with `RTLD_NOLOAD`, `dlopen` never loads a new library.
         unsafe {
             let mut info = std::mem::zeroed::<libc::Dl_info>();
             if libc::dladdr(run as *const libc::c_void, &raw mut info) != 0 {
                 libc::dlopen(info.dli_fname, libc::RTLD_LAZY | libc::RTLD_NOLOAD | libc::RTLD_NODELETE);
             }
         }
-        // SAFETY: `run` is a function for the whole life of the process and takes no argument.
+        // SAFETY: `run` stays valid for the life of the process, and does not use the argument pointer.
         unsafe { on_exit(run, std::ptr::null_mut()) };
     }
     #[cfg(all(any(unix, windows), not(all(target_os = "linux", target_env = "gnu"))))]
@@ -345,7 +346,7 @@ pub(crate) fn at_exit(hook: fn(Option<i32>)) {
                 hook(None);
             }
         }
-        // SAFETY: `run` is a function for the whole life of the process.
+        // SAFETY: `run` stays valid for the life of the process.
         unsafe { libc::atexit(run) };
     }
 }
@@ -361,7 +362,7 @@ pub(crate) fn around_forks(before: extern "C" fn(), in_parent: extern "C" fn(), 
             child: Option<extern "C" fn()>,
         ) -> libc::c_int;
     }
-    // SAFETY: these are functions for the whole life of the process. Failure means no memory for the list.
+    // SAFETY: the handlers stay valid for the life of the process. The call fails only if memory runs out.
     unsafe { pthread_atfork(Some(before), Some(in_parent), Some(in_child)) };
 }
 
@@ -381,7 +382,7 @@ pub(crate) fn empty_in_children<T>(page: &'static T) {
 #[cfg(unix)]
 pub(crate) fn let_go(file: &File) {
     use std::os::fd::AsRawFd;
-    // SAFETY: calls with descriptors that are open, and a constant text. If they fail, the file stays open.
+    // SAFETY: the calls take open descriptors and a constant string. If they fail, the file stays open.
     unsafe {
         let nothing = libc::open(c"/dev/null".as_ptr(), libc::O_RDWR | libc::O_CLOEXEC);
         if nothing >= 0 {

@@ -33,7 +33,7 @@ pub(super) fn record_all() {
     }));
 }
 
-/// Must not panic: that would end the process.
+/// Records a panic. It must not panic itself, because that would abort the process.
 fn record(panic: &PanicHookInfo<'_>) {
     static PANIC: Site = Site::log("", "error", PANIC_TOPIC, "panicked: {message}", &["message"]);
     let Some(recorder) = recorder() else { return };

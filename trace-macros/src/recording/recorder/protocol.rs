@@ -27,7 +27,7 @@
 
 use super::atomics::{AtomicU32, AtomicU64, Ordering, fence};
 
-/// Publishes everything that this thread has written, or has taken over under a lock, by storing `value` in `word`.
+/// Stores `value` in `word`, which publishes this thread's earlier writes and those that it has seen through a lock.
 #[inline(always)]
 pub(crate) fn publish(word: &AtomicU32, value: u32) {
     word.store(value, Ordering::Release);

@@ -4,7 +4,7 @@
 
 use peerscope_format::varint::Sink;
 
-/// Mapped memory that is known to be large enough.
+/// A write cursor into memory that is known to be large enough.
 pub(crate) struct Reserved {
     next: *mut u8,
 }

@@ -46,8 +46,8 @@ impl Place {
     }
 }
 
-/// The folder of the workspace in which the user ran `cargo test`, which starts each test program in its own package
-/// instead.
+/// Returns the workspace directory in which the user ran `cargo test`. Cargo starts each test program in its package's
+/// directory instead.
 fn cargo_invoked_in() -> Option<PathBuf> {
     let folder = |variable| std::fs::canonicalize(std::env::var_os(variable)?).ok();
     let (package, shell) = (folder("CARGO_MANIFEST_DIR")?, folder("PWD")?);
@@ -58,18 +58,18 @@ fn cargo_invoked_in() -> Option<PathBuf> {
     (is_moved && package.ancestors().any(contains_shell)).then_some(shell)
 }
 
-/// The file that `pattern` stands for: `%p` becomes the process id, `%n` the program's name, `%%` a percent sign. A
-/// folder, or what ends in a slash, gets a file of this process's own.
+/// Expands `pattern` to a path: `%p` becomes the process id, `%n` the program's name, and `%%` a percent sign. If the
+/// result is a directory or ends in a slash, the process gets its own file in that directory.
 fn trace_file(pattern: &str, folder: &Path) -> PathBuf {
     let path = folder.join(expand(pattern));
     if pattern.ends_with(std::path::is_separator) {
-        // If that fails, creating the file says why.
+        // If this fails, creating the file reports the error.
         let _ = std::fs::create_dir_all(&path);
     }
     in_folder(path)
 }
 
-/// `path`, or the file of this process in it if it is a folder.
+/// Returns `path`, or this process's file inside it if `path` is a directory.
 fn in_folder(path: PathBuf) -> PathBuf {
     if path.is_dir() { path.join(expand(IN_FOLDER)) } else { path }
 }
@@ -117,7 +117,7 @@ pub(super) fn bytes(variable: &str) -> Option<u64> {
     bytes
 }
 
-/// `4096`, `512KiB`, `64MiB`, `2GiB`.
+/// Parses a size such as `4096`, `512KiB`, `64MiB` or `2GiB`.
 fn parse_bytes(text: &str) -> Option<u64> {
     let digits = text.find(|character: char| !character.is_ascii_digit()).unwrap_or(text.len());
     let (number, unit) = text.split_at(digits);

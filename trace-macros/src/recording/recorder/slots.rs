@@ -38,12 +38,12 @@ use crate::recording::site::Pinning;
 /// A record that was just committed.
 pub(super) struct Written {
     pub(super) ticks: u64,
-    /// The term + 1; 0 = unknown.
+    /// The term plus 1, or 0 if it is unknown.
     pub(super) term: u64,
     /// The shape id (high half) and the context id. They are one word, because loading two separate stores as one word
     /// would stall the processor.
     pub(super) shape_and_context: u64,
-    /// Its values.
+    /// The start of the record's encoded values.
     pub(super) values: *const u8,
     pub(super) len: usize,
 }
@@ -51,7 +51,7 @@ pub(super) struct Written {
 /// A task's handle to its slot, which is allocated on first use, and a summary of the slot's contents.
 #[derive(Debug)]
 pub(crate) struct TaskSlot {
-    /// Null if it has none.
+    /// The start of the slot, or null if the task has none.
     start: Cell<*mut u8>,
     /// How many waits are pinned.
     waits: Cell<u8>,
@@ -415,7 +415,7 @@ impl Slots {
         let mut returned = self.lock();
         let all_back = returned.free.len() + returned.held.len() == returned.handed_out;
         if all_back && !returned.held.iter().any(|slot| slot.holds_something(HOLDS as u8)) {
-            // None of them may be handed out again.
+            // Sealed slots must not be handed out again.
             returned.free.clear();
             returned.held.clear();
             let mut left = std::mem::take(&mut returned.handed_out);

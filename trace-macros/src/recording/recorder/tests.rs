@@ -39,7 +39,7 @@ fn no_event_waits_for_a_lock() {
     hear.recv().expect("it has begun");
     let locks = (recorder.definitions.lock(), recorder.pool(), recorder.slots.lock(), recorder.file.lock());
     go_on.send(()).expect("it waits");
-    // Only a test that fails ever meets the deadline.
+    // The timeout expires only if the test fails.
     let has_done_it = hear.recv_timeout(Duration::from_secs(60));
     drop(locks);
     assert_eq!(has_done_it, Ok(()), "an event waits for one of the recorder's locks");

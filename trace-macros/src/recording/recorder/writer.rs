@@ -60,9 +60,9 @@ pub(crate) struct Continued {
 
 struct Writer {
     chunk: Option<Chunk>,
-    /// The thread has had a chunk.
+    /// Whether the thread has ever had a chunk.
     has_begun: bool,
-    /// The thread is being torn down, so no destructor will return its chunk later.
+    /// Whether the thread is being torn down, so that no destructor will return its chunk later.
     orphan: bool,
     /// The next byte and the number of bytes left in the chunk.
     next: *mut u8,
@@ -78,7 +78,7 @@ struct Writer {
     /// The context and the term that they name.
     context: u32,
     term: u64,
-    /// The simulated time in ns, plus one; 0 = none.
+    /// The simulated time in ns plus one, or 0 if there is none.
     simulated: u64,
     /// The scope and task for which `context_id` was looked up.
     scope: u64,
@@ -94,7 +94,7 @@ struct Guarded {
 }
 
 thread_local! {
-    // No destructor, so that it can be used until the thread's very last moment.
+    // This has no destructor, so it stays usable while the thread is being torn down.
     static WRITER: Guarded = const {
         Guarded {
             busy: AtomicBool::new(false),
@@ -237,7 +237,7 @@ impl Writer {
         Some(self.lines[place].1)
     }
 
-    /// Gets a chunk with room for `max_len` bytes of values. Counts the event as lost if there is none.
+    /// Gets a chunk with space for `max_len` bytes of values. Counts the event as lost if there is none.
     #[cold]
     #[inline(never)]
     fn refill(&mut self, recorder: &Recorder, max_len: usize) -> bool {

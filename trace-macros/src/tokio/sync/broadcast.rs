@@ -101,7 +101,7 @@ pub struct Receiver<T> {
     pub(crate) inner: original::Receiver<Item<T>>,
 }
 
-/// A task that wants to receive.
+/// A receive in progress.
 struct Receiving<'a>(&'a ReceivingEnd);
 
 impl Receiving<'_> {

@@ -50,7 +50,7 @@ pub(super) fn check_may_block() {
 /// Blocks on `future`, for the blocking methods that older versions of tokio lack.
 #[track_caller]
 pub(super) fn block_on<F: Future>(future: F) -> F::Output {
-    // Not `thread::park`, whose token belongs to the program.
+    // Wakes the thread through a channel. `thread::park` would consume a token that belongs to the program.
     struct Signal(std::sync::mpsc::Sender<()>);
     impl Wake for Signal {
         fn wake(self: Arc<Self>) {

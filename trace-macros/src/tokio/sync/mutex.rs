@@ -169,7 +169,7 @@ crate::forward::lock_traits!(Mutex => inner);
 /// that drops it, with the line that acquired it.
 #[must_use = "if unused the Mutex will immediately unlock"]
 pub struct MutexGuard<'a, T: ?Sized> {
-    // First, so that it has recorded the release before the lock is free.
+    // Declared first, so that its drop records the release before the lock is free.
     held: Held<'a>,
     inner: original::MutexGuard<'a, T>,
     #[cfg(feature = "record")]
@@ -193,7 +193,7 @@ impl<'a, T: ?Sized> MutexGuard<'a, T> {
 /// As [`tokio::sync::MappedMutexGuard`](original::MappedMutexGuard).
 #[must_use = "if unused the Mutex will immediately unlock"]
 pub struct MappedMutexGuard<'a, T: ?Sized> {
-    // First, as above.
+    // Declared first, as in `MutexGuard`.
     held: Held<'a>,
     inner: original::MappedMutexGuard<'a, T>,
 }

@@ -142,7 +142,7 @@ impl Notify {
 crate::forward::default!(Notify);
 crate::forward::debug!(Notify => inner);
 
-/// A task that is to be notified.
+/// A task's wait for a notification.
 #[derive(Debug)]
 struct Taking<'a>(&'a Notify);
 
@@ -210,7 +210,7 @@ impl OwnedNotified {
     }
 
     fn notified(self: Pin<&mut Self>) -> Pin<&mut Notified<'static>> {
-        // SAFETY: it stays in its place until it is dropped there: nothing moves it out of an `OwnedNotified`.
+        // SAFETY: the inner future is never moved out of an `OwnedNotified`, and is dropped in place.
         unsafe { self.map_unchecked_mut(|this| this.0.guard_mut()) }
     }
 }

@@ -45,7 +45,7 @@ fn made<T>(name: Name) -> (Sender<T>, Receiver<T>) {
 
 /// As [`tokio::sync::oneshot::Sender`](original::Sender).
 pub struct Sender<T> {
-    // First, so that it has recorded the close before the receiver can see it.
+    // Declared first, so that its drop records the close before the receiver can observe it.
     end: SendingEnd,
     inner: original::Sender<Item<T>>,
 }
@@ -103,13 +103,13 @@ crate::forward::debug!(Sender<T> => inner, for T: fmt::Debug);
 /// A wait carries the source line of the `.await`. If you await `&mut receiver`, it carries the line that created the
 /// channel.
 pub struct Receiver<T> {
-    // First, so that it has recorded the close before the sender can see it.
+    // Declared first, so that its drop records the close before the sender can observe it.
     wait: Waiting,
     inner: original::Receiver<Item<T>>,
 }
 
 struct Waiting {
-    /// The wait, while there is one.
+    /// The operation that started the wait, while the receiver is waiting.
     since: Option<Seen>,
     made_at: Line,
     end: ReceivingEnd,

@@ -68,7 +68,7 @@ impl Permits {
         seen.record(&RELEASE, &(self.id(seen), n as i64));
     }
 
-    /// `n` permits, whose acquisition was recorded, are given back.
+    /// Records the release of `n` permits whose acquisition was recorded.
     #[inline]
     fn given_back(&self, seen: Seen, n: usize) {
         seen.record_end(&RELEASE, &(self.id(seen), n as i64));
@@ -77,7 +77,7 @@ impl Permits {
 
 static RELEASE: Site = Site::primitive(Kind::SemRelease, &["sem", "n"]);
 
-/// Permits that are to be taken.
+/// An acquisition of permits that is in progress.
 pub(super) struct Taking<'a> {
     pub(super) permits: &'a Permits,
     pub(super) n: usize,
@@ -103,14 +103,14 @@ pub(super) struct Taken<'a> {
 }
 
 impl<'a> Taken<'a> {
-    /// `n` permits were just taken.
+    /// Creates the state for `n` permits that were just acquired.
     #[inline]
     pub(super) fn new(permits: &'a Permits, n: usize, seen: Option<Seen>) -> Self {
         let seen = seen.filter(|seen| permits.acquired(*seen, n));
         Taken { permits, n, caller: seen.map(|seen| seen.caller) }
     }
 
-    /// They are never given back, which is recorded as a release of none.
+    /// Forgets the permits. This is recorded as a release of 0 permits.
     pub(super) fn forget(mut self) {
         if let Some(seen) = self.caller.and_then(Seen::at) {
             self.permits.given_back(seen, 0);
@@ -118,7 +118,7 @@ impl<'a> Taken<'a> {
         self.n = 0;
     }
 
-    /// Those of `other` are given back with these.
+    /// Adds the permits of `other`, so that all are released together.
     pub(super) fn merge(&mut self, mut other: Self) {
         self.n += std::mem::take(&mut other.n);
     }

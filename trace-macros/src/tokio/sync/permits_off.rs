@@ -33,7 +33,7 @@ impl Permits {
     }
 }
 
-/// Permits that are to be taken.
+/// A stub for an acquisition of permits.
 pub(super) struct Taking<'a> {
     pub(super) permits: &'a Permits,
     pub(super) n: usize,

@@ -277,7 +277,7 @@ crate::forward::debug!(Semaphore => inner);
 /// acquire the permit, with the line that acquired it.
 #[must_use = "if unused the permit is released immediately"]
 pub struct SemaphorePermit<'a> {
-    // First, so that it has recorded the release before others can take the permits.
+    // Declared first, so that its drop records the release before other tasks can acquire the permits.
     taken: Taken<'a>,
     inner: ::tokio::sync::SemaphorePermit<'a>,
     #[cfg(feature = "record")]

@@ -46,7 +46,7 @@ macro_rules! senders {
     ($($sender:ident $weak:ident)*) => { $(
         #[doc = as_original!($sender)]
         pub struct $sender<T> {
-            // First, so that it has recorded the close before the receivers can see it.
+            // Declared first, so that its drop records the close before the receivers can observe it.
             pub(crate) end: SendingEnd,
             pub(crate) inner: original::$sender<Item<T>>,
         }

@@ -103,7 +103,7 @@ impl<T> SetOnce<T> {
 /// The sequence number of the latch's only change.
 const SET: u64 = 1;
 
-/// A task that found it not set.
+/// A task's wait for the value to be set.
 struct Waiting<'a> {
     latch: &'a Group,
     waits: bool,

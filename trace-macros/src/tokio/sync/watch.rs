@@ -51,7 +51,7 @@ fn made<T>(name: Name, first: T) -> Sender<T> {
 
 /// As [`tokio::sync::watch::Sender`](original::Sender).
 pub struct Sender<T> {
-    // First, so that it has recorded the close before the receivers can see it.
+    // Declared first, so that its drop records the close before the receivers can observe it.
     end: SendingEnd,
     lock: ValueLock,
     inner: original::Sender<Item<T>>,
@@ -324,7 +324,7 @@ fn looked_at<'a, T>(end: &ReceivingEnd, last_read: &ReadVersion, seen: Option<Se
 
 /// As [`tokio::sync::watch::Ref`](original::Ref).
 pub struct Ref<'a, T> {
-    // First, so that the release is recorded before the lock is free.
+    // Declared first, so that its drop records the release before the lock is free.
     _held: AssertUnwindSafe<Held<'a>>,
     inner: original::Ref<'a, Item<T>>,
     _request: AssertUnwindSafe<Request<'a>>,

@@ -9,7 +9,7 @@ use crate::tracking::seen::Seen;
 /// A spawned task's id in the trace. It is zero-sized without the `record` feature.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::tokio) struct Child {
-    /// 0 if nothing was recorded when it was spawned.
+    /// The task's id, or 0 if recording was off at the spawn.
     #[cfg(feature = "record")]
     id: u64,
 }
@@ -30,7 +30,7 @@ impl Child {
         return 0;
     }
 
-    /// Whether it is in the trace.
+    /// Whether the task appears in the trace.
     pub(super) fn is_known(self) -> bool {
         self.id() != 0
     }

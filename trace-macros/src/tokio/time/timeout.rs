@@ -35,7 +35,7 @@ pub fn timeout_at<F: IntoFuture>(deadline: Instant, future: F) -> Timeout<F::Int
     Timeout { begun: Begun::new(Seen::here(), timer), inner: ::tokio::time::timeout_at(deadline, future) }
 }
 
-/// Programs number their own timers, mostly from 0.
+/// The first id for timeouts. It avoids the ids that programs give their own timers, which usually count from 0.
 const FIRST_ID: u64 = 1 << 32;
 
 fn next_id() -> u64 {

@@ -87,7 +87,8 @@ impl Channel {
 }
 
 impl SendingEnd {
-    /// The task is about to wait until there is no receiver; `None` if the last one is going at this moment.
+    /// Records that the task is about to wait until all receivers are gone, and returns the latch that it waits on.
+    /// Returns `None` if the channel is closed, or its last receiver is being dropped.
     #[cold]
     pub(crate) fn waits_for_receivers_to_go(&self, seen: Seen) -> Option<Latch> {
         let Channel { identity, receivers, last_receiver, .. } = &*self.0;

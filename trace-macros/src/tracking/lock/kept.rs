@@ -178,7 +178,7 @@ impl Lock {
 pub(crate) struct Alone<'a>(&'a Lock);
 
 impl<'a> Alone<'a> {
-    /// The task has just taken `lock`.
+    /// Creates the guard part for `lock`, which the task has just acquired exclusively.
     #[inline(always)]
     pub(crate) fn new(lock: &'a Lock) -> Self {
         Alone(lock)
@@ -207,7 +207,7 @@ pub(crate) struct Together<'a> {
 }
 
 impl<'a> Together<'a> {
-    /// The task has just taken `lock`.
+    /// Creates the guard part for `lock`, which the task has just acquired in shared mode.
     #[inline(always)]
     pub(crate) fn new(lock: &'a Lock) -> Self {
         Together { lock, place: shared_holds::latest() }

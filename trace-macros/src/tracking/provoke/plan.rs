@@ -117,9 +117,9 @@ pub(super) struct Delay {
 pub(super) struct Plan {
     seed: u64,
     rules: Vec<Rule>,
-    /// By line, point, test and incarnation, so that a count does not depend on the rules.
+    /// Arrival counts, keyed by line, point, test and incarnation, so that a count does not depend on the rules.
     arrivals: HashMap<u64, u64>,
-    /// By rule and test.
+    /// The number of times that each rule has fired, by rule and test.
     fired: HashMap<(u64, u64), u64>,
 }
 

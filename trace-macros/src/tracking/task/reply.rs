@@ -22,7 +22,7 @@ pub(crate) struct Reply {
     pub(crate) is_vote: bool,
 }
 
-/// Spares programs without a Raft transport the thread-local destructor.
+/// Whether a reply was ever set. Without it, programs that use no Raft transport would pay for `CURRENT`'s destructor.
 static IN_USE: AtomicBool = AtomicBool::new(false);
 
 thread_local! {

@@ -30,7 +30,7 @@ struct Open {
     task: u64,
     seen: Seen,
     target: Target,
-    /// Under a combinator such as `FuturesUnordered`, which polls only what was woken.
+    /// Whether the wait is under a combinator such as `FuturesUnordered`, which polls only the futures that were woken.
     is_nested: bool,
     polled: AtomicBool,
     ended: AtomicBool,

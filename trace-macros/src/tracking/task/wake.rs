@@ -45,12 +45,12 @@ impl Sleeper {
         self.awake.store(false, Ordering::Relaxed);
     }
 
-    /// How many of its wakers exist after a poll; at least 1 if it has been woken already.
+    /// Returns the number of wakers that exist after a poll. It is at least 1 if the task has already been woken.
     pub(super) fn wakers(self: &Arc<Self>) -> usize {
-        /// The two that its task keeps.
+        /// The number of references that the task itself keeps.
         const OWN: usize = 2;
         let others = Arc::strong_count(self).saturating_sub(OWN);
-        // A waker that is gone may have woken the task first.
+        // A waker may have woken the task before it was dropped. This fence makes that wakeup visible.
         fence(Ordering::Acquire);
         others.max(usize::from(self.awake.load(Ordering::Relaxed)))
     }
@@ -156,7 +156,7 @@ pub(super) fn is_own(waker: &Waker) -> bool {
     NOTES.get().waker == waker.data().addr()
 }
 
-/// Notes that a tracked future returned `Pending` and keeps `waker` for so many recorded `waits`.
+/// Notes that a tracked future returned `Pending`, and keeps `waker` on behalf of `waits` recorded waits.
 #[inline]
 #[cfg(any(feature = "futures", feature = "tokio"))]
 pub(crate) fn note_pending(waker: &Waker, waits: usize) {
@@ -197,7 +197,7 @@ mod tests {
         let executor = Arc::new(Eager::default());
         let sleeper = Arc::new(Sleeper::new(1, None, executor.clone().into()));
         executor.sleeper.set(Arc::downgrade(&sleeper)).unwrap();
-        // So that no event is recorded.
+        // Mark the task as ended, so that the wakeup records no event.
         sleeper.has_ended();
         Waker::from(sleeper.clone()).wake();
         assert_eq!(executor.references.load(Ordering::Relaxed), 1);

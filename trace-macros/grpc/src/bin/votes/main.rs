@@ -24,7 +24,7 @@ use tonic::{Code, Request, Status};
 
 use service::{VoteReply, VoteRequest, Votes, VotesClient, VotesServer};
 
-/// What a peer knows.
+/// The mutable state of a peer.
 #[derive(Debug, Default)]
 struct State {
     term: u64,
@@ -34,7 +34,7 @@ struct State {
 struct Voter {
     me: Peer,
     state: Mutex<State>,
-    /// It gives no answer in this run.
+    /// Whether this voter never replies.
     is_stuck: bool,
 }
 
@@ -56,7 +56,7 @@ impl Votes for Voter {
     }
 }
 
-/// Starts peer `id`, and says where it listens. It serves until `end` is heard of.
+/// Starts peer `id`, and returns its endpoint. It serves until `end` completes.
 fn serve(id: u64, is_stuck: bool, end: oneshot::Receiver<()>) -> Endpoint {
     let listener = TcpIncoming::bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");
     let address = listener.local_addr().expect("it has an address");
@@ -78,7 +78,7 @@ async fn ask(mut voter: Client, term: u64, deadline: Duration) -> Result<bool, S
     Ok(voter.request_vote(request).await?.into_inner().granted)
 }
 
-/// Asks all voters; gives the number of votes, its own among them.
+/// Requests a vote from each voter. Returns the number of votes, including the candidate's own.
 async fn campaign(me: &Peer, state: &Mutex<State>, voters: [Client; 2], mistake: &str) -> usize {
     let mut guard = state.lock().await;
     guard.term += 1;
@@ -87,15 +87,15 @@ async fn campaign(me: &Peer, state: &Mutex<State>, voters: [Client; 2], mistake:
     term!(me, term);
     role!(me, "candidate");
     vote!(me, 0);
-    // The mistake: the lock is kept while others are asked.
+    // The bug: the lock is held across the RPCs.
     let kept = (mistake == "lock").then_some(guard);
     let patience = Duration::from_secs(60);
-    // Only who never answers is given little time: so it makes no difference how slow the machine is.
+    // Only the voter that never replies gets a short deadline, so the result does not depend on the machine's speed.
     let deadline = if mistake == "late" { Duration::from_millis(50) } else { patience };
     let [first, second] = voters;
     let mut votes = 1;
     if mistake == "left" {
-        // The second never answers, and the first answer is enough.
+        // The second voter never replies, and the first reply is enough.
         select! {
             granted = ask(first, term, patience) => votes += usize::from(granted.expect("it answers")),
             _ = ask(second, term, patience) => unreachable!("it is stuck"),
@@ -115,7 +115,7 @@ async fn campaign(me: &Peer, state: &Mutex<State>, voters: [Client; 2], mistake:
     votes
 }
 
-/// Runs the election with this mistake, or none.
+/// Runs the election with the bug called `mistake`, if any.
 fn elect(mistake: &str) -> usize {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     runtime.block_on(async {

@@ -61,7 +61,7 @@ where
     }
 }
 
-/// What a voter does.
+/// The RPC handlers of a voter.
 pub(crate) trait Votes: Send + Sync + 'static {
     fn request_vote(&self, request: VoteRequest) -> impl Future<Output = Result<VoteReply, Status>> + Send;
 }

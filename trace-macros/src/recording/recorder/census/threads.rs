@@ -15,9 +15,9 @@ pub(crate) use self::system::thread_id;
 /// How a thread appears in the trace.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {
-    /// The trace does not show it.
+    /// The thread does not appear in the trace.
     Untracked,
-    /// It takes no part in the program.
+    /// The thread is not part of the traced program.
     Helper,
     /// The task with this id.
     Task(u64),
@@ -95,7 +95,7 @@ impl Threads {
             match role {
                 Role::Task(task) | Role::Worker(task @ 1..) if is_parked => census.parked.push(task),
                 Role::Untracked if !is_parked => census.untracked += 1,
-                // It may be running a closure that was not spawned through this crate.
+                // A busy worker may be running a closure that was not spawned through this crate.
                 Role::Worker(_) if state == Some(State::Busy) => census.untracked += 1,
                 _ => {}
             }
@@ -141,8 +141,8 @@ mod system {
     pub(super) fn state(call: &str) -> State {
         let mut words = call.split(' ');
         match words.next().and_then(|number| number.parse().ok()) {
-            // The operations of parking_lot, std and `pthread_join`. Not that of `sem_wait`, which a signal handler can
-            // end.
+            // These are the futex operations that parking_lot, std and `pthread_join` use. That of `sem_wait` is
+            // excluded, because a signal handler can end it.
             Some(libc::SYS_futex) => match (words.nth(1), words.nth(1)) {
                 (Some("0x80" | "0x89" | "0x109"), Some("0x0")) => State::Parked,
                 _ => State::Idle,

@@ -3,7 +3,8 @@
 //! The scheduler is found at run time, by symbol name. It gives the recorder its virtual clock and gets a way to read
 //! the current task id, so that the events of both can be merged into one trace.
 
-/// Tells the scheduler how to learn a thread's task, and returns its clock; `None` if the process is not simulated.
+/// Gives the simulator's scheduler a callback that identifies a thread's task, and returns the simulated clock. Returns
+/// `None` if the process is not simulated.
 #[cfg(all(target_os = "linux", target_env = "gnu", not(miri)))]
 pub(super) fn attach() -> Option<extern "C" fn() -> u64> {
     type Attach = extern "C" fn(extern "C" fn() -> u64) -> Option<extern "C" fn() -> u64>;

@@ -42,7 +42,7 @@ struct Place {
 }
 
 impl Objects {
-    /// The most bytes of values that can be pinned, with the task before them.
+    /// The maximum size of the values in a pin, in bytes. The task id before them takes up to 10 more.
     pub(in crate::recording::recorder) const ROOM: usize = LONG_PIN - PIN_HEAD - 10;
 
     /// Creates the state for a ring of `bytes` bytes.
@@ -109,7 +109,7 @@ impl Pinned {
         if place.size == LONG_PIN { self.free_long.push(place) } else { self.free.push(place) }
     }
 
-    /// A free pin for `len` bytes of values.
+    /// Takes a free pin with space for `len` bytes of values.
     fn take(&mut self, recorder: &Recorder, len: usize) -> Option<Place> {
         let is_short = len <= SHORT_PIN - PIN_HEAD;
         if self.free_long.is_empty() && (!is_short || self.free.is_empty()) {

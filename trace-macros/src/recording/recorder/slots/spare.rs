@@ -12,7 +12,7 @@ use super::{Slot, Slots};
 const SPARE: usize = 8;
 
 thread_local! {
-    // No destructor, so that they can be used until the thread's very last moment.
+    // These have no destructors, so they stay usable while the thread is being torn down.
     static KEPT: [Cell<*mut u8>; SPARE] = const { [const { Cell::new(null_mut()) }; SPARE] };
     /// The number of cached slots, which are at the start of `KEPT`.
     static COUNT: Cell<usize> = const { Cell::new(0) };

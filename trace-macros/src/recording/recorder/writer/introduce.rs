@@ -19,7 +19,7 @@ use crate::recording::recorder::reserved::Reserved;
 use crate::recording::recorder::slots::Objects;
 use crate::recording::site::Pinning;
 
-/// The most bytes of a source line's id.
+/// The maximum encoded size of a source line's id, in bytes.
 const LINE: usize = 5;
 
 /// Stores a record that declares an object, so that it survives whatever happens to the event chunks.

@@ -15,7 +15,7 @@ use crate::tracking::channel::{Item, ReceivingEnd};
 use crate::tracking::provoke::Point;
 use crate::tracking::seen::Seen;
 
-/// A task that wants to receive.
+/// A receive in progress.
 #[derive(Clone, Copy)]
 struct Receiving<'a>(&'a ReceivingEnd);
 
@@ -28,7 +28,7 @@ impl Receiving<'_> {
         item.map(|item| self.0.received(seen, item))
     }
 
-    /// Records how an attempt to receive several at once ended, and puts them into `buffer`.
+    /// Records the outcome of a batch receive, and appends the values to `buffer`.
     fn ends_many<T>(self, seen: Option<Seen>, items: Vec<Item<T>>, limit: usize, buffer: &mut Vec<T>) -> usize {
         let received = items.len();
         if let (0, 1.., Some(seen)) = (received, limit, seen) {
@@ -55,7 +55,7 @@ macro_rules! receivers {
     ($($receiver:ident)*) => { $(
         #[doc = as_original!($receiver)]
         pub struct $receiver<T> {
-            // First, so that it has recorded the close before a sender can see it.
+            // Declared first, so that its drop records the close before a sender can observe it.
             pub(super) end: ReceivingEnd,
             pub(super) inner: original::$receiver<Item<T>>,
         }

@@ -38,7 +38,7 @@ impl<E: Borrow<SendingEnd>> Wait for Sending<E> {
 }
 
 impl Sending<&SendingEnd> {
-    /// Records how it ended: `outcome` is what kept the value from being sent.
+    /// Records the end of the send. `outcome` is the reason for a failure, or `None` on success.
     fn ends(self, seen: Option<Seen>, outcome: Option<&str>) {
         match (seen, outcome) {
             (None, _) => {}

@@ -11,7 +11,7 @@ use crate::tracking::seen::Seen;
 /// the task that drops it, with the line that acquired it.
 #[must_use = "if unused the RwLock will immediately unlock"]
 pub struct RwLockReadGuard<'a, T: ?Sized> {
-    // First, so that it has recorded the release before the lock is free.
+    // Declared first, so that its drop records the release before the lock is free.
     pub(super) held: Held<'a>,
     pub(super) inner: original::RwLockReadGuard<'a, T>,
 }
@@ -19,7 +19,7 @@ pub struct RwLockReadGuard<'a, T: ?Sized> {
 /// As [`tokio::sync::RwLockWriteGuard`](original::RwLockWriteGuard); see [`RwLockReadGuard`].
 #[must_use = "if unused the RwLock will immediately unlock"]
 pub struct RwLockWriteGuard<'a, T: ?Sized> {
-    // First, as above.
+    // Declared first, as in `RwLockReadGuard`.
     pub(super) held: Held<'a>,
     pub(super) inner: original::RwLockWriteGuard<'a, T>,
 }
@@ -75,7 +75,7 @@ impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
 /// As [`tokio::sync::RwLockMappedWriteGuard`](original::RwLockMappedWriteGuard); see [`RwLockReadGuard`].
 #[must_use = "if unused the RwLock will immediately unlock"]
 pub struct RwLockMappedWriteGuard<'a, T: ?Sized> {
-    // First, as above.
+    // Declared first, as in `RwLockReadGuard`.
     pub(super) held: Held<'a>,
     pub(super) inner: original::RwLockMappedWriteGuard<'a, T>,
 }
