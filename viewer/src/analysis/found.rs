@@ -16,7 +16,7 @@ use crate::time::timescale::{Span, TimeScale};
 pub struct Found(Arc<Mutex<Vec<EventId>>>);
 
 impl Found {
-    /// These events, in any order.
+    /// Creates a set from `events`, which may be in any order.
     pub fn new(mut events: Vec<EventId>) -> Found {
         events.sort_unstable();
         Found(Arc::new(Mutex::new(events)))
@@ -30,17 +30,17 @@ impl Found {
         before
     }
 
-    /// How many there are.
+    /// The number of events.
     pub fn len(&self) -> usize {
         self.lock().len()
     }
 
-    /// Whether there is none.
+    /// Whether the set is empty.
     pub fn is_empty(&self) -> bool {
         self.lock().is_empty()
     }
 
-    /// Whether `event` is one of them.
+    /// Whether the set contains `event`.
     pub fn has(&self, event: EventId) -> bool {
         self.lock().binary_search(&event).is_ok()
     }
@@ -75,13 +75,13 @@ impl Found {
             let x = scale.x(times.at(all[next]));
             places.push(x);
             let column = ((x - scale.left) / wide).max(0.0).floor();
-            let behind = times.first_since(scale.at(scale.left + (column + 1.0) * wide));
-            next = (next + 1).max(all.partition_point(|event| *event < behind));
+            let next_column = times.first_since(scale.at(scale.left + (column + 1.0) * wide));
+            next = (next + 1).max(all.partition_point(|event| *event < next_column));
         }
         places
     }
 
-    /// Those in `visible`, if they are not more than `most`.
+    /// Returns the events in `visible`, or `None` if there are more than `most`.
     pub fn few(&self, times: Times<'_>, visible: Span, most: usize) -> Option<Vec<EventId>> {
         let all = self.lock();
         let (begin, end) = within(&all, times, visible);
@@ -93,7 +93,7 @@ impl Found {
     }
 }
 
-/// Which of `events` lie in `span`.
+/// The index range of the `events` that lie in `span`.
 fn within(events: &[EventId], times: Times<'_>, span: Span) -> (usize, usize) {
     let place = |at: i64| {
         let first = times.first_since(at);
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn they_are_walked_round_and_round() {
+    fn next_and_previous_wrap_around() {
         let found = found(&[9_001, 1, 3_001, 6_001]);
         let at = |event: u32, forward| found.next(Some(EventId(event)), forward).map(|(hit, number)| (hit.0, number));
         assert_eq!(found.next(None, true), Some((EventId(1), 1)));
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lies_close_together_has_one_place() {
+    fn nearby_events_share_one_position() {
         let lines = (0..1_000).map(|ts| format!("{{\"ts\":{ts},\"kind\":\"log\",\"msg\":\"\"}}\n"));
         let trace = trace_from_jsonl(&lines.collect::<String>());
         let times = Times::new(&trace, 999);
@@ -149,7 +149,7 @@ mod tests {
         assert_eq!(found.places(times, scale(0, 10), 2.0), [100.0, 110.0, 120.0]);
         assert!(found.places(times, scale(600, 700), 2.0).is_empty());
         let all = Found::new((0..1_000).map(EventId).collect());
-        assert_eq!(all.places(times, scale(0, 1_000), 2.0).len(), 50, "as many as there is room for");
+        assert_eq!(all.places(times, scale(0, 1_000), 2.0).len(), 50, "one position per column");
         assert_eq!(found.few(times, Span::new(0, 600), 4), Some([0, 1, 2, 500].map(EventId).to_vec()));
         assert_eq!(found.few(times, Span::new(0, 600), 3), None);
     }

@@ -14,9 +14,9 @@ use crate::data::words::names;
 use crate::time::axis::Times;
 use crate::time::clock::Clock;
 
-/// So many there can be.
+/// The maximum number of bookmarks.
 pub const MOST: usize = 1_000;
-/// Longer notes, and longer words on what was there, are cut, in characters.
+/// The maximum length of a note or an event description, in characters.
 pub const MAX_NOTE: usize = 400;
 /// How many events on each side of a bookmark's time are searched for its event. A file's timestamps can shift when it
 /// is read together with other files.
@@ -25,31 +25,31 @@ const NEAR: usize = 512;
 /// An event or a time that the user has marked.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bookmark {
-    /// When, in ns, by the program's clock.
+    /// The time on the program's clock, in ns.
     pub at: i64,
-    /// What was there, if it is on an event: "peer 2, task 21: vote for=0".
+    /// A description of the bookmarked event, if there is one: "peer 2, task 21: vote for=0".
     pub what: Option<String>,
     /// The user's note, escaped for display, on one line.
     pub note: String,
-    /// That event in the run that is open, if it has it.
+    /// The matching event in the open run, if there is one.
     pub event: Option<EventId>,
 }
 
 impl Bookmark {
-    /// One on `event`, which `trace` has.
+    /// Creates a bookmark on `event`, which must be in `trace`.
     pub fn on(trace: &Trace, event: EventId) -> Bookmark {
         let (at, what) = (Times::new(trace, 0).at(event), Some(what(trace, event)));
         Bookmark { at, what, note: String::new(), event: Some(event) }
     }
 
-    /// One at the moment `at` of the axis.
+    /// Creates a bookmark at the axis position `at`.
     pub fn at(trace: &Trace, scene: &Scene, at: i64) -> Bookmark {
         let on_axis = (scene.times(trace), Times::new(trace, 0));
         let at = if scene.clock() == Clock::Real { scene.moment(trace, at) } else { moved(trace, on_axis, at) };
         Bookmark { at, ..Bookmark::default() }
     }
 
-    /// When it is on the axis.
+    /// The bookmark's position on the scene's axis.
     pub fn on_axis(&self, trace: &Trace, scene: &Scene) -> i64 {
         match self.event.filter(|event| event.index() < trace.len()) {
             Some(event) => scene.times(trace).at(event),
@@ -65,7 +65,7 @@ impl Bookmark {
             let first = times.first_since(self.at).index();
             let is_it = |event: &EventId| what(trace, *event) == *wanted;
             let is_then = |event: &EventId| times.at(*event) == self.at;
-            // Mostly it is where it was.
+            // Usually the event's timestamp is unchanged.
             let then = (first..trace.len()).map(EventId::from_index).take_while(is_then).find(is_it);
             then.or_else(|| {
                 let near = first.saturating_sub(NEAR)..trace.len().min(first.saturating_add(NEAR));
@@ -86,7 +86,7 @@ impl Bookmark {
     }
 }
 
-/// The moment `at` of one clock on another: that of the first event since then.
+/// Converts `at` from one clock to another, using the first event at or after it.
 fn moved(trace: &Trace, (from, to): (Times<'_>, Times<'_>), at: i64) -> i64 {
     let Some(latest) = trace.len().checked_sub(1) else { return at };
     to.at(EventId::from_index(from.first_since(at).index().min(latest)))
@@ -101,12 +101,12 @@ fn what(trace: &Trace, event: EventId) -> String {
     let who: Vec<String> = peer.into_iter().chain(task).collect();
     let who = if who.is_empty() { String::new() } else { format!("{}: ", who.join(", ")) };
     let fields = event.record().fields().map(|(name, _, value)| format!(" {name}={value}"));
-    let mut said = format!("{who}{}", event.kind_name());
+    let mut description = format!("{who}{}", event.kind_name());
     for field in fields {
-        if said.len() > 4 * MAX_NOTE {
+        if description.len() > 4 * MAX_NOTE {
             break;
         }
-        said.push_str(&field);
+        description.push_str(&field);
     }
-    names::safe(&said, MAX_NOTE)
+    names::safe(&description, MAX_NOTE)
 }

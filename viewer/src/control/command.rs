@@ -19,17 +19,17 @@ use crate::time::timescale::Span;
 pub enum Command {
     /// Ask for files and open them.
     AskForFiles,
-    /// Ask where to save a picture of the window.
+    /// Ask where to save a screenshot of the window.
     SavePicture,
     /// Open files or folders as one run.
     Open(Vec<PathBuf>),
-    /// Read the open files again; or those that were asked for last, if they could not be opened.
+    /// Reload the open files, or retry the last files that could not be opened.
     Reload,
     /// Close the window.
     Quit,
-    /// Show less time; in the middle, or at the selected event if that is visible.
+    /// Zoom in around the selected event if it is visible, and otherwise around the center.
     ZoomIn,
-    /// Show more time.
+    /// Zoom out.
     ZoomOut,
     /// Zoom by `factor`, keeping the time `at` at the same position on the screen.
     ZoomAt {
@@ -38,15 +38,15 @@ pub enum Command {
         /// More than 1 shows more time, less than 1 less.
         factor: f64,
     },
-    /// Show this time.
+    /// Show this time range.
     Show(Span),
     /// Show earlier time.
     PanLeft,
     /// Show later time.
     PanRight,
-    /// Shift the visible time by so many ns.
+    /// Shift the visible range by this many ns.
     PanBy(i64),
-    /// Scroll the lanes by so many points; more than 0 is down.
+    /// Scroll the lanes by this many points. Positive values scroll down.
     ScrollBy(f64),
     /// Scroll the lanes up.
     ScrollUp,
@@ -68,7 +68,7 @@ pub enum Command {
     /// Select a clicked event without moving the view. The arrow keys then move along `lane`, an index into the scene's
     /// lanes. A click on empty space deselects the event, but keeps the selected finding.
     Click {
-        /// What is there.
+        /// The clicked event, or `None` for empty space.
         event: Option<EventId>,
         /// The lane on which it was reached, if that is known.
         lane: Option<usize>,
@@ -78,59 +78,59 @@ pub enum Command {
     CameFrom,
     /// Select the first event of another task that depends on the selected event.
     LedTo,
-    /// Select the event that is next in the selected one's lane.
+    /// Select the next event on the selected lane.
     NextOnLane,
-    /// Select the event before in the selected one's lane.
+    /// Select the previous event on the selected lane.
     PreviousOnLane,
     /// Select the next event of the trace.
     NextEvent,
-    /// Select the event before in the trace.
+    /// Select the previous event of the trace.
     PreviousEvent,
     /// Select the nearest event on the lane below.
     LaneBelow,
     /// Select the nearest event on the lane above.
     LaneAbove,
-    /// Select a finding (a place in the report) and frame its witnesses.
+    /// Select a finding by its index in the report, and zoom to its witnesses.
     SelectFinding(usize),
     /// Select the next finding.
     NextFinding,
-    /// Select the finding before.
+    /// Select the previous finding.
     PreviousFinding,
-    /// Group the findings by something else.
+    /// Switch to the next way of grouping findings.
     NextGrouping,
-    /// Group the findings by this.
+    /// Group the findings by this property.
     GroupFindings(Grouping),
-    /// Show only the heading of a group of findings, or all of it again; by its title.
+    /// Collapse or expand the group of findings with this title.
     ToggleFindingGroup(String),
     /// Show only the lanes of the selected finding, or all again.
     ToggleAlone,
     /// Select the next witness of the selected finding.
     NextWitness,
-    /// Select the witness before.
+    /// Select the previous witness.
     PreviousWitness,
-    /// Show this moment (ns) in the middle.
+    /// Center the view on this time, in ns.
     GoTo(i64),
-    /// Show this moment (ns) in the middle, and mark it until something is selected.
+    /// Center the view on this time, in ns, and mark it until something is selected.
     Mark(i64),
-    /// Select no event any more; if none is selected, no finding either.
+    /// Clear the marked range, or else the selected event, or else the selected finding and the search matches.
     ClearSelection,
-    /// Back to what was visible and selected before.
+    /// Return to the previous view and selection.
     Back,
     /// Undo [`Command::Back`].
     Forward,
-    /// Mark this time, or none.
+    /// Mark this time range for measuring, or clear the range.
     Measure(Option<Span>),
     /// Mark the time between the selected event and the one that was selected before it.
     MeasureSince,
-    /// Put a bookmark on the selected event, or the time that is pointed at, and ask for its note.
+    /// Bookmark the selected event, or else the time under the pointer, and ask for a note.
     Bookmark,
     /// Put a bookmark on this moment (ns).
     BookmarkAt(i64),
     /// Go to the next bookmark.
     NextBookmark,
-    /// Go to the bookmark before.
+    /// Go to the previous bookmark.
     PreviousBookmark,
-    /// Go to a bookmark (its place among all).
+    /// Go to the bookmark with this index.
     GoToBookmark(usize),
     /// Let the user write the note of a bookmark.
     EditNote(usize),
@@ -148,35 +148,35 @@ pub enum Command {
     HideRest,
     /// Show all lanes again, whatever hid them.
     ShowAllLanes,
-    /// Let the user type lane filter.
+    /// Open the input field of the lane filter.
     AskForLanes,
     /// Show only the lanes whose names contain all these words. A word with a leading minus excludes lanes.
     FilterLanes(String),
     /// Move a group (an index into the scene's groups) above another one, or to the bottom.
     PutGroup {
-        /// What is moved.
+        /// The group to move.
         group: usize,
         /// The group to place it above; `None` for the bottom.
         before: Option<usize>,
     },
-    /// Move a group over the next one that is seen.
+    /// Move a group past the adjacent visible group.
     MoveGroup {
-        /// What is moved.
+        /// The group to move.
         group: usize,
-        /// Down, not up.
+        /// Whether to move it down rather than up.
         down: bool,
     },
     /// Move the selected event's group up.
     MoveUp,
     /// Move the selected event's group down.
     MoveDown,
-    /// Show only the heading of a group (a place in the scene), or all of it again.
+    /// Collapse or expand the group with this index in the scene.
     ToggleGroup(usize),
     /// Fold or unfold the tasks that this lane summarizes.
     ToggleSite(usize),
     /// Show one test, at its first error or warning, or all tests.
     PickTest(Option<TestId>),
-    /// Only headings, or all groups again.
+    /// Collapse or expand all groups.
     ToggleAllGroups,
     /// Show or hide the findings.
     ToggleFindings,
@@ -194,7 +194,7 @@ pub enum Command {
     NextChange,
     /// Selects the previous one.
     PreviousChange,
-    /// Show or hide how long calls, waits and holds last.
+    /// Show or hide the statistics on the durations of calls, waits and holds.
     ToggleStatistics,
     /// Choose which calls, waits and holds the statistics count.
     Count(Counted),
@@ -210,33 +210,33 @@ pub enum Command {
     NextAxis,
     /// Show or hide the edges between tasks: spawns, wakeups and handoffs.
     ToggleEdges,
-    /// Light, dark, as the system says.
+    /// Switch to the next theme: light, dark, or the system's.
     NextTheme,
     /// Show or hide the legend.
     ToggleLegend,
     /// Show or hide the search bar.
     ToggleSearch,
-    /// Select the next event that was found.
+    /// Select the next search match.
     NextHit,
-    /// Select the one before.
+    /// Select the previous search match.
     PreviousHit,
-    /// Mark these events wherever they are seen.
+    /// Highlight these events.
     ShowFound(Found),
     /// Copy what is selected as text.
     Copy,
-    /// Open the line of the program that wrote the selected event in an editor.
+    /// Open the source line that recorded the selected event in an editor.
     OpenSource,
     /// Show or hide the command palette.
     TogglePalette,
-    /// Show or hide the keys.
+    /// Show or hide the list of keyboard shortcuts.
     ToggleHelp,
 }
 
-/// A command that has a name, and so a place in menus and help; most have keys.
+/// A command that appears in the menus and the help, with its name and shortcuts.
 pub struct Named {
-    /// What it is called where commands are written: `zoom-in`.
+    /// The machine-readable name, such as `zoom-in`.
     pub name: &'static str,
-    /// What menus and help say: "Zoom in".
+    /// The title in menus and the help, such as "Zoom in".
     pub title: &'static str,
     /// The command.
     pub command: Command,
@@ -253,7 +253,7 @@ const fn with(modifiers: Modifiers, key: Key) -> KeyboardShortcut {
 }
 
 /// Ctrl and Shift, or Cmd and Shift.
-const BOTH: Modifiers = Modifiers::COMMAND.plus(Modifiers::SHIFT);
+const COMMAND_SHIFT: Modifiers = Modifiers::COMMAND.plus(Modifiers::SHIFT);
 
 macro_rules! named {
     ($($name:literal $title:literal $command:ident [$($keys:expr),*])+) => {
@@ -295,11 +295,11 @@ pub const NAMED: &[Named] = named! {
     "back" "Go back" Back
         [key(Key::Backspace), with(Modifiers::COMMAND, Key::Z), with(Modifiers::ALT, Key::ArrowLeft)]
     "forward" "Go forward" Forward
-        [with(Modifiers::SHIFT, Key::Backspace), with(Modifiers::COMMAND, Key::Y), with(BOTH, Key::Z),
+        [with(Modifiers::SHIFT, Key::Backspace), with(Modifiers::COMMAND, Key::Y), with(COMMAND_SHIFT, Key::Z),
         with(Modifiers::ALT, Key::ArrowRight)]
     "bookmark" "Bookmark…" Bookmark [key(Key::M)]
     "next-bookmark" "Next bookmark" NextBookmark [with(Modifiers::SHIFT, Key::M)]
-    "previous-bookmark" "Previous bookmark" PreviousBookmark [with(BOTH, Key::M)]
+    "previous-bookmark" "Previous bookmark" PreviousBookmark [with(COMMAND_SHIFT, Key::M)]
     "clear-selection" "Clear selection" ClearSelection [key(Key::Escape)]
     "hide-lane" "Hide the lane" HideSelected [key(Key::X)]
     "hide-other-lanes" "Hide all other lanes" HideRest [with(Modifiers::ALT, Key::X)]
@@ -398,7 +398,7 @@ mod tests {
         assert_eq!(first("pan-left"), "A Shift+←");
         assert_eq!(first("open"), "Ctrl+O");
         assert_eq!(first("forward"), "Shift+Backspace Ctrl+Y Ctrl+Shift+Z Alt+→");
-        // Each is another one, and none is named as in a program.
+        // All shortcut labels are distinct, and none uses a key's Rust identifier.
         let all: Vec<String> = NAMED.iter().flat_map(|named| named.keys).map(|key| sign(key, false)).collect();
         assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), all.len());
         for odd in ["Questionmark", "Period", "Comma", "Plus", "Minus", "Equals", "Left", "PageUp", "Bracket", "Slash"]
@@ -409,7 +409,7 @@ mod tests {
 
     #[test]
     fn every_command_without_an_argument_has_a_name() {
-        // Debug writes an argument in brackets: these are the commands that have none.
+        // Compare the enum's unit variants, read from this file, with the `Debug` names of the named commands.
         let source = include_str!("command.rs");
         let body = source.split("pub enum Command {").nth(1).and_then(|rest| rest.split("\n}\n").next());
         let variants = body.expect("the enum is in this file").lines().map(str::trim);

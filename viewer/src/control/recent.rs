@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use crate::control::state::Settings;
 use crate::data::words::names;
 
-/// So many are remembered.
-const MOST: usize = 10;
-/// Longer names and folders are cut, in characters.
+/// The maximum number of entries.
+const MAX_ENTRIES: usize = 10;
+/// The maximum displayed length of a name and of a folder, in characters.
 const MAX_NAME: usize = 60;
 const MAX_FOLDER: usize = 80;
 
@@ -17,15 +17,15 @@ const MAX_FOLDER: usize = 80;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Recent {
-    /// Their whole paths.
+    /// The absolute paths.
     pub paths: Vec<String>,
-    /// Whether one of them was not there when that was last looked at.
+    /// Whether any of the paths was missing at the last check.
     #[serde(skip)]
     pub is_gone: bool,
 }
 
 impl Recent {
-    /// What they are called: "run.pscope and 2 more".
+    /// The display name, such as "run.pscope and 2 more".
     pub fn name(&self) -> String {
         let first = self.paths.first().map(Path::new);
         let name = first.and_then(|first| first.file_name().or(Some(first.as_os_str())));
@@ -33,14 +33,14 @@ impl Recent {
         if self.paths.len() > 1 { format!("{name} and {} more", self.paths.len() - 1) } else { name }
     }
 
-    /// Where they are, or that they are there no more.
+    /// The folder of the first path, prefixed with "missing: " if any path is gone.
     pub fn place(&self) -> String {
         let folder = self.paths.first().and_then(|first| Path::new(first).parent());
         let folder = names::safe(&folder.unwrap_or(Path::new("")).to_string_lossy(), MAX_FOLDER);
         if self.is_gone { format!("missing: {folder}") } else { folder }
     }
 
-    /// As they are opened.
+    /// The paths to open.
     pub fn files(&self) -> Vec<PathBuf> {
         self.paths.iter().map(PathBuf::from).collect()
     }
@@ -55,7 +55,7 @@ impl Settings {
         let Some(paths) = paths.filter(|paths| !paths.is_empty()) else { return };
         self.recent.retain(|other| other.paths != paths);
         self.recent.insert(0, Recent { paths, is_gone: false });
-        self.recent.truncate(MOST);
+        self.recent.truncate(MAX_ENTRIES);
     }
 
     /// Updates which recent entries are missing on disk, from the results in `looked`.
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_opened_last_stands_first_and_once() {
+    fn latest_entry_comes_first_without_duplicates() {
         let mut settings = Settings::default();
         let all = (0..12).chain([5]).map(|place| format!("{place}.pscope"));
         all.for_each(|name| settings.remember(&[PathBuf::from("/runs").join(name)]));
@@ -82,14 +82,14 @@ mod tests {
             settings.recent[..2].iter().map(|one| Recent { is_gone: true, ..one.clone() }).collect();
         settings.remember(&["here.pscope", "/there.pscope"].map(PathBuf::from));
         let files = settings.recent[0].files();
-        assert!(files.iter().all(|path| path.is_absolute()), "wherever the next window is opened from");
+        assert!(files.iter().all(|path| path.is_absolute()), "paths must work from any working directory");
         settings.has_looked(&looked);
         let gone = settings.recent.iter().map(|one| one.is_gone).take(4).collect::<Vec<bool>>();
-        assert_eq!(gone, [false, true, true, false], "what came in between has not moved it");
+        assert_eq!(gone, [false, true, true, false], "results are matched by path, not by position");
     }
 
     #[test]
-    fn names_are_short_and_harmless() {
+    fn names_are_clipped_and_escaped() {
         let recent =
             |paths: &[&str], is_gone| Recent { paths: paths.iter().map(|path| (*path).into()).collect(), is_gone };
         let several = recent(&["/runs/a\u{202e}b.pscope", "/runs/c.pscope"], false);
@@ -101,7 +101,7 @@ mod tests {
 
     #[cfg(unix)]
     #[test]
-    fn a_name_that_is_no_text_is_not_remembered() {
+    fn non_unicode_path_is_not_remembered() {
         use std::os::unix::ffi::OsStringExt;
         let mut settings = Settings::default();
         settings.remember(&[PathBuf::from(std::ffi::OsString::from_vec(vec![b'a', 0xff]))]);

@@ -46,10 +46,10 @@ use crate::render::layout::{Folded, Layout};
 use crate::time::axis::Axis;
 use crate::time::timescale::Span;
 
-/// Light, dark, or as the system says.
+/// The color theme.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Theme {
-    /// As the system says.
+    /// Follow the system's preference.
     #[default]
     System,
     /// Light.
@@ -80,13 +80,13 @@ pub struct Settings {
     pub arrows: bool,
     /// Whether the arrows include routine heartbeats.
     pub heartbeats: bool,
-    /// What was opened last, the latest first.
+    /// The recently opened traces, most recent first.
     pub recent: Vec<Recent>,
     /// Whether everything outside the selected event's causal past is dimmed.
     pub past: bool,
     /// Whether the edges between tasks (spawns, wakeups and handoffs) are shown.
     pub edges: bool,
-    /// By what findings are grouped.
+    /// The property by which findings are grouped.
     pub grouping: Grouping,
 }
 
@@ -113,7 +113,7 @@ impl Default for Settings {
 /// The view state: what is visible, selected and open.
 #[derive(Clone, Debug)]
 pub struct State {
-    /// What is remembered.
+    /// The settings that are saved between sessions.
     pub settings: Settings,
     /// The visible time.
     pub view: Span,
@@ -126,30 +126,30 @@ pub struct State {
     /// The index of the lane on which the event was selected. The arrow keys move along it. The event alone does not
     /// determine it, because a lock event appears on both its task's lane and the lock's.
     pub lane: Option<usize>,
-    /// The selected finding, as a place in the report.
+    /// The index of the selected finding in the report.
     pub finding: Option<usize>,
-    /// Groups of findings of which only the heading is shown, by their titles.
+    /// The titles of the collapsed groups of findings.
     pub folded_findings: Arc<BTreeSet<String>>,
-    /// The moment (ns) that was asked for and is marked.
+    /// The marked position on the axis, in ns.
     pub moment: Option<i64>,
-    /// The time that is marked, to be measured and looked at on its own.
+    /// The range that the user marked for measuring or zooming.
     pub range: Option<Span>,
     /// For a range measured between two events: its extent on the axis, and its extent in clock time. On the causal
     /// axis, the second cannot be derived from the first.
     pub between: Option<(Span, Span)>,
-    /// What the user marked, in the order of time; `None` until it has been read.
+    /// The bookmarks in time order, or `None` until they have been loaded.
     pub bookmarks: Option<Arc<Vec<Bookmark>>>,
     /// The bookmark whose note is being written.
     pub noting: Option<Noting>,
-    /// The events that were looked for, and are marked.
+    /// The highlighted events, such as search matches.
     pub found: Found,
     /// Which calls, waits and holds are counted.
     pub counted: Counted,
     /// The collapsed groups.
     pub collapsed: Folded,
-    /// Which lanes are hidden, and in what order groups stand.
+    /// The hidden lanes and the order of the groups.
     pub arranged: Arrangement,
-    /// The rows that follow from that.
+    /// The rows that result from the folding and the arrangement.
     pub layout: Layout,
     /// Whether only the lanes of the selected finding are shown.
     pub alone: bool,
@@ -161,24 +161,24 @@ pub struct State {
     pub palette: bool,
     /// Whether the user has opened or closed the cluster state; until then, the selected finding decides.
     pub cluster: Option<bool>,
-    /// Whether the keys are shown.
+    /// Whether the list of keyboard shortcuts is shown.
     pub help: bool,
     /// Whether the legend is shown.
     pub legend: bool,
     /// The pointer's position at the last key press, in points. No tooltip is shown until the pointer moves away.
     pub resting: Option<(f32, f32)>,
-    /// Whether the user went anywhere, or selected something, since the run was opened.
+    /// Whether the user has navigated or selected anything since the run was opened.
     pub touched: bool,
     /// Whether the source pane is shown. It is remembered separately, because fields cannot be added to [`Settings`].
     pub(crate) shows_source: bool,
     stepped: Option<Stepped>,
-    /// Whether the time was marked later than anything was selected.
+    /// Whether the range was marked more recently than anything was selected.
     is_range_last: bool,
     folding: Folding,
     history: History,
     /// The steps taken with [`Command::CameFrom`], as pairs of origin and destination, so that they can be retraced.
     trail: Vec<(EventId, EventId)>,
-    /// What the time axis of `view` shows.
+    /// The axis that `view` refers to.
     axis: Axis,
     /// The view to restore once the scene for its axis is ready, after history navigation to another axis.
     coming: Option<Around>,
@@ -191,32 +191,32 @@ pub struct State {
 pub enum Effect {
     /// Ask for files.
     AskForFiles,
-    /// Ask where to save a picture of the window.
+    /// Ask where to save a screenshot of the window.
     SavePicture,
-    /// Open these.
+    /// Open these files or folders.
     Open(Vec<PathBuf>),
-    /// Read again what is open, or what could not be opened.
+    /// Reload the open files, or retry those that could not be opened.
     Reload,
-    /// Show or hide the line in which one searches.
+    /// Show or hide the search bar.
     ToggleSearch,
-    /// Go to the next event that was found, or to the one before.
+    /// Go to the next or previous search match.
     Hit {
-        /// The next.
+        /// Whether to go to the next match rather than the previous one.
         forward: bool,
     },
-    /// Go along with the end of the run, or no longer.
+    /// Start or stop following the end of a growing trace.
     Follow,
-    /// Let the user type lane filter.
+    /// Open the input field of the lane filter.
     AskForLanes,
-    /// Put a bookmark on the time that is pointed at.
+    /// Bookmark the time under the pointer.
     BookmarkTime,
-    /// Keep the bookmarks, which have changed.
+    /// Save the bookmarks, which have changed.
     KeepBookmarks,
-    /// Tell the user why nothing happens.
+    /// Show a message that explains why the command had no effect.
     Say(&'static str),
-    /// Show the run on the next axis that it has.
+    /// Switch to the next axis that is available for the run.
     NextAxis,
-    /// Show it on this one.
+    /// Switch to this axis.
     DrawOn(Axis),
     /// Copy what is selected.
     Copy,
@@ -340,7 +340,7 @@ impl State {
             Command::NextGrouping => self.group_findings(self.settings.grouping.next()),
             Command::GroupFindings(by) => self.group_findings(*by),
             Command::ToggleFindingGroup(group) => self.toggle_findings_of(group),
-            // One lies over all else, so the other makes room.
+            // Only one overlay is open at a time.
             Command::ToggleHelp => (self.help, self.legend, self.palette) = (!self.help, false, false),
             Command::ToggleLegend => (self.help, self.legend, self.palette) = (false, !self.legend, false),
             Command::TogglePalette => (self.help, self.legend, self.palette) = (false, false, !self.palette),
@@ -365,10 +365,10 @@ impl State {
                 self.went(loaded);
                 return effect;
             }
-            of_a_run => {
+            run_command => {
                 if let Some(loaded) = loaded {
                     self.touched = true;
-                    let effect = self.navigate(of_a_run, loaded);
+                    let effect = self.navigate(run_command, loaded);
                     self.went(loaded);
                     return effect;
                 }

@@ -25,14 +25,14 @@ use self::leaf::Leaf;
 use self::walk::Walk;
 use crate::time::timescale::Span;
 
-/// Blocks of a leaf.
+/// The number of blocks per leaf.
 const LEAF: usize = 16;
-/// Children of a node above. The fewer, the less is looked at that is smaller than a cell.
+/// The number of children per inner node. A small value makes a traversal visit fewer nodes shorter than a cell.
 const FAN_OUT: usize = 4;
-/// Nodes of the uppermost level, at most.
+/// The maximum number of nodes in the top level.
 const TOP: usize = 16;
 
-/// One block, or a run of blocks that are too small to be drawn each.
+/// One block, or a run of blocks that are too small to draw individually.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Piece {
     /// Its first block.
@@ -45,7 +45,7 @@ pub struct Piece {
     pub end: i64,
     /// The longest of its blocks; the first, if several are.
     pub longest: u32,
-    /// How long its blocks are together, in ns; more than `end - begin` where they overlap.
+    /// The total duration of its blocks, in ns. It can exceed `end - begin` if they overlap.
     pub busy: i64,
     /// The worst severity of any finding that cites one of its blocks.
     pub worst: Option<Severity>,
@@ -65,14 +65,14 @@ impl Piece {
 /// A level of detail: which blocks are merged, and on which grid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Grain {
-    /// Shorter blocks are folded, in ns; `i64::MAX` folds all.
+    /// Blocks shorter than this many ns are merged. `i64::MAX` merges all blocks.
     pub smallest: i64,
     /// The base-2 logarithm of a grid cell's length in ns; at most 63.
     pub cell: u32,
 }
 
 impl Grain {
-    /// Folds what is shorter than `smallest` ns into cells that are at least as long.
+    /// Creates a grain that merges blocks shorter than `smallest` ns, in cells of at least that length.
     pub fn new(smallest: i64) -> Grain {
         let smallest = smallest.max(1);
         Grain { smallest, cell: (smallest as u64).next_power_of_two().trailing_zeros() }
@@ -85,7 +85,7 @@ impl Grain {
         Grain { smallest: 1 << grain.smallest.ilog2(), ..grain }
     }
 
-    /// `visible`, widened to tiles of whole cells, each an eighth to a quarter as long as it.
+    /// Widens `visible` to tile boundaries. A tile is an eighth to a quarter of `visible`, and at least one cell.
     pub fn tiled(self, visible: Span) -> Span {
         let tile = self.cell.max(visible.length().ilog2().saturating_sub(2)).min(62);
         let edge = |tiles: i64| i64::try_from(i128::from(tiles) << tile).unwrap_or(i64::MAX);
@@ -103,7 +103,7 @@ impl Grain {
         1_i64.checked_shl(self.cell).filter(|length| *length > 0).unwrap_or(i64::MAX)
     }
 
-    /// `visible`, widened to whole cells, and by two to the left: what folds and reaches into it begins there.
+    /// Widens `visible` to whole cells, plus two on the left, where a merged piece that reaches into view can start.
     fn widen(self, visible: Span) -> Span {
         let edge = |cell: i128| {
             let at = cell << self.cell.min(63);
@@ -121,7 +121,7 @@ struct Node {
     last_begin: i64,
     end: i64,
     busy: i64,
-    /// How long `longest` is.
+    /// The duration of the block `longest`, in ns.
     length: i64,
     longest: u32,
     worst: Option<Severity>,
@@ -132,19 +132,19 @@ struct Node {
 #[derive(Debug, Default)]
 pub struct Fold {
     len: usize,
-    /// None for few blocks.
+    /// Empty if all blocks fit in one leaf.
     leaves: Vec<Leaf>,
-    /// Above the leaves, upwards; the last has 16 nodes at most.
+    /// The inner levels, from the bottom up. The last has at most [`TOP`] nodes.
     levels: Vec<Vec<Node>>,
-    /// By block: those that have a severity. Few: witnesses of findings.
+    /// The severities of the few blocks that findings cite, by block index.
     marks: BTreeMap<u32, Severity>,
-    /// By block; empty if all are 0.
+    /// The grade of each block. Empty if all are 0.
     grades: Vec<u8>,
 }
 
 impl Fold {
-    /// The index of `len` blocks; `times` gives begin and end of each, in ns. Begins need not be sorted strictly: clocks of
-    /// tasks may disagree by a little.
+    /// Builds the index of `len` blocks. `times` returns a block's start and end, in ns. Start times may be slightly
+    /// out of order, because the clocks of tasks can disagree.
     pub fn new(len: usize, times: impl Fn(usize) -> (i64, i64)) -> Fold {
         let block = |index| Node::of_block(index as u32, times(index));
         let leaf = |first: usize| (first..len.min(first + LEAF)).map(block).reduce(Node::with);
@@ -183,12 +183,12 @@ impl Fold {
         self
     }
 
-    /// How many blocks it indexes.
+    /// The number of indexed blocks.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether it indexes none.
+    /// Whether the index has no blocks.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
@@ -219,7 +219,7 @@ impl Fold {
         level.checked_sub(1).map_or(self.leaves.len(), |above| self.levels[above].len())
     }
 
-    /// That node; `None` if only its blocks tell what it has.
+    /// Returns the node at `place` in `level`, or `None` for a leaf whose times do not fit its compact encoding.
     #[inline]
     fn node(&self, level: usize, place: usize) -> Option<Node> {
         match level.checked_sub(1) {
@@ -228,7 +228,7 @@ impl Fold {
         }
     }
 
-    /// What is known of one block.
+    /// Returns the summary of a single block.
     fn block(&self, index: usize, times: (i64, i64)) -> Node {
         let worst = if self.marks.is_empty() { None } else { self.severity(index) };
         Node { worst, grade: self.grade(index), ..Node::of_block(index as u32, times) }
@@ -262,10 +262,10 @@ impl Fold {
 
     /// Calls `each` with the pieces that touch `visible`, in the order of the blocks, until it breaks.
     ///
-    /// A piece is a block that is not shorter than `grain.smallest`, or a run of shorter ones, with no such block between
-    /// them, that begin in one cell (blocks of a node that lie close together: of which the first does). Where begins are
-    /// not sorted, a block that begins before its predecessor counts to its predecessor's cell: so there are never more
-    /// pieces than cells and long blocks. Cells that are visible in part are folded whole.
+    /// A piece is either one block of at least `grain.smallest` ns, or a run of consecutive shorter blocks that start
+    /// in the same cell. The blocks of a node that spans at most one cell's length all count as starting in the first
+    /// block's cell. A block that starts before its predecessor is assigned to the predecessor's cell, so unsorted
+    /// start times add no pieces. Partly visible cells are merged whole.
     pub fn try_pieces(
         &self,
         visible: Span,
@@ -289,7 +289,7 @@ impl Node {
         Node { begin, last_begin: begin, end, busy: length, length, longest: index, worst: None, grade: 0 }
     }
 
-    /// Both together; `other` stands behind.
+    /// Combines two summaries. The blocks of `other` come after those of `self`.
     fn with(self, other: Node) -> Node {
         let is_longer = other.length > self.length;
         Node {

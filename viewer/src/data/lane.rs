@@ -30,14 +30,14 @@ pub struct Block {
     /// The event that ended it. Equals `begin` for a single event, and is `None` if the block is still open at the end
     /// of the trace.
     pub end: Option<EventId>,
-    /// What it shows.
+    /// The kind of block.
     pub look: Look,
     /// The number of simultaneous waiters, values or holds, saturating at 255. It is 1 for other blocks.
     pub depth: u8,
 }
 
 impl Block {
-    /// A block that `begin` began and `end` ended.
+    /// Creates a block from the event `begin` to the event `end`.
     pub fn new(begin: EventId, end: Option<EventId>, look: Look) -> Block {
         Block { begin, end, look, depth: 1 }
     }
@@ -51,8 +51,8 @@ impl Block {
 /// Where a track lies in its lane's row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Place {
-    /// The upper part of the row, at full height: the lane's main thing. Several tracks may share it; later ones are drawn
-    /// over earlier ones.
+    /// The upper part of the row, for the lane's main content. Several tracks may share it; later ones are drawn over
+    /// earlier ones.
     Main,
     /// A thin strip below; 0 is the uppermost.
     Strip(u8),
@@ -65,27 +65,27 @@ pub enum Place {
 /// A sequence of blocks that are drawn on one line. It is stored in columns, with a level-of-detail index.
 #[derive(Debug)]
 pub struct Track {
-    /// Where in its lane.
+    /// The track's position in its lane.
     pub place: Place,
     begins: Vec<EventId>,
     ends: Ends,
-    /// Only one if all look alike.
+    /// The look of each block, or a single entry if all are equal.
     looks: Vec<Look>,
-    /// Empty if all are 1, or if they are grades of the index.
+    /// The depth of each block. Empty if all are 1, or if the depths are stored as grades in `fold`.
     depths: Vec<u8>,
-    /// The greatest depth, if blocks are as high as they are deep; else 0.
+    /// The greatest depth if block heights are proportional to depth, otherwise 0.
     deepest: u8,
-    /// By block: the index of a log up to which it says that the peer is. Empty for all but [`Place::Levels`].
+    /// The log index that each block plots. Empty unless the track is at [`Place::Levels`].
     levels: Vec<u32>,
     fold: Fold,
-    /// By block of a role: the event that said its term, or [`UNSAID`]. Empty if no block has a term of its own.
+    /// For each role block, the event that recorded its term, or [`NO_TERM`]. Empty for other tracks.
     terms: Vec<u32>,
-    /// Whether blocks overlap: strips of holds that are nested too deeply, lives that hostile clocks make.
+    /// Whether any blocks overlap, as happens with deeply nested holds or with inconsistent clocks.
     overlaps: bool,
 }
 
-/// Nobody said the term.
-const UNSAID: u32 = u32::MAX;
+/// Marks a block whose term was not recorded.
+const NO_TERM: u32 = u32::MAX;
 
 /// The priority of a role when blocks that are too small to draw are merged.
 fn weight(look: Look) -> u8 {
@@ -99,7 +99,7 @@ fn weight(look: Look) -> u8 {
 }
 
 impl Track {
-    /// A track of `blocks`, which stand in the order of their begins.
+    /// Creates a track from `blocks`, which must be sorted by their first events.
     pub fn new(place: Place, times: Times<'_>, blocks: &[Block]) -> Track {
         let depths = if blocks.iter().all(|block| block.depth == 1) {
             Vec::new()
@@ -126,9 +126,9 @@ impl Track {
 
     /// Adds the event that recorded each role block's term. When blocks are merged, the role with the highest priority
     /// represents them, so a microsecond as leader is not hidden by the follower blocks around it.
-    pub fn with_terms(mut self, said: Vec<Option<EventId>>) -> Track {
-        self.terms = said.into_iter().map(|said| said.map_or(UNSAID, |event| event.0)).collect();
-        self.terms.resize(self.len(), UNSAID);
+    pub fn with_terms(mut self, recorded_by: Vec<Option<EventId>>) -> Track {
+        self.terms = recorded_by.into_iter().map(|recorded_by| recorded_by.map_or(NO_TERM, |event| event.0)).collect();
+        self.terms.resize(self.len(), NO_TERM);
         let grades = (0..self.len()).map(|index| weight(self.look(index))).collect();
         self.fold = self.fold.graded(grades);
         self
@@ -146,21 +146,21 @@ impl Track {
     /// Adds a log index for each block, which sets its height. A block whose index is lower than that of the adjoining
     /// block before it gets a grade, so that a decrease is visible at every zoom level.
     pub fn with_levels(mut self, levels: Vec<u32>) -> Track {
-        let falls =
+        let decreases =
             |(index, pair): (usize, &[u32])| pair[1] < pair[0] && self.end(index) == Some(self.begins[index + 1]);
-        let grades = iter::once(0).chain(levels.windows(2).enumerate().map(|pair| u8::from(falls(pair)))).collect();
+        let grades = iter::once(0).chain(levels.windows(2).enumerate().map(|pair| u8::from(decreases(pair)))).collect();
         self.fold = self.fold.graded(grades);
         self.levels = levels;
         self.levels.shrink_to_fit();
         self
     }
 
-    /// The index up to which the block at `index` says that the peer is, if it is about that.
+    /// The log index that the block at `index` plots, if this track plots one.
     pub fn level(&self, index: usize) -> Option<u32> {
         self.levels.get(index).copied()
     }
 
-    /// The last index that was known at that time, in ns.
+    /// The latest log index known at time `at`, in ns.
     pub fn level_at(&self, times: Times<'_>, at: i64) -> Option<u32> {
         let known = partition(self.levels.len(), |index| times.at(self.begins[index]) <= at);
         known.checked_sub(1).map(|last| self.levels[last])
@@ -169,13 +169,13 @@ impl Track {
     /// Returns the lowest and highest log index in `visible`, from a sample of its blocks that includes the first and
     /// the last.
     pub fn levels_in(&self, times: Times<'_>, visible: Span) -> Option<(u32, u32)> {
-        const LOOKED_AT: usize = 16;
+        const MAX_EXAMINED: usize = 16;
         let since = |at: i64| partition(self.levels.len(), |index| times.at(self.begins[index]) < at);
-        let (next, behind) = (since(visible.begin), since(visible.end));
-        // What began before may go on.
+        let (next, past_end) = (since(visible.begin), since(visible.end));
+        // A block that began before `visible` may extend into it.
         let lasts = next.checked_sub(1).filter(|last| self.times(times, *last).1 > visible.begin);
-        let some = (next..behind).step_by((behind.saturating_sub(next) / LOOKED_AT).max(1));
-        let last = behind.checked_sub(1).filter(|last| *last >= next);
+        let some = (next..past_end).step_by((past_end.saturating_sub(next) / MAX_EXAMINED).max(1));
+        let last = past_end.checked_sub(1).filter(|last| *last >= next);
         let seen = lasts.into_iter().chain(some).chain(last).map(|index| self.levels[index]);
         seen.fold(None, |range, level| {
             let (low, high) = range.unwrap_or((level, level));
@@ -183,7 +183,7 @@ impl Track {
         })
     }
 
-    /// How many at once `piece` shows, of which `block` is the one that stands for all; and its share of the height.
+    /// Returns the depth of `piece` and the fraction of the track's height that it fills. `block` represents the piece.
     pub fn depth(&self, piece: Piece, block: Block) -> (u8, f32) {
         match (self.deepest, block.look) {
             (1.., Look::Stored | Look::Tasks) => (piece.grade, f32::from(piece.grade) / f32::from(self.deepest)),
@@ -193,26 +193,26 @@ impl Track {
 
     /// The term of the role at `index`.
     pub fn term(&self, trace: &Trace, index: usize) -> Option<Term> {
-        let said = *self.terms.get(index)?;
-        if said == UNSAID { None } else { trace.event(EventId(said)).term() }
+        let recorded_by = *self.terms.get(index)?;
+        if recorded_by == NO_TERM { None } else { trace.event(EventId(recorded_by)).term() }
     }
 
-    /// The block that stands for all of `piece`: the first of the highest grade if it has a look of its own, else the
-    /// longest.
+    /// Returns the index of the block that represents `piece`. This is the first block whose role has the piece's
+    /// grade, if one is among the first 64, and otherwise the longest block.
     pub fn standing_for(&self, piece: Piece) -> usize {
-        const LOOKED_AT: usize = 64;
+        const MAX_EXAMINED: usize = 64;
         let first = piece.first as usize;
-        let mut few = first..(first + (piece.count as usize).min(LOOKED_AT)).min(self.len());
+        let mut few = first..(first + (piece.count as usize).min(MAX_EXAMINED)).min(self.len());
         let weightiest = few.find(|index| piece.grade > 0 && weight(self.look(*index)) == piece.grade);
         weightiest.unwrap_or(piece.longest as usize)
     }
 
-    /// How many blocks it has.
+    /// The number of blocks.
     pub fn len(&self) -> usize {
         self.begins.len()
     }
 
-    /// Whether it has none.
+    /// Whether the track has no blocks.
     pub fn is_empty(&self) -> bool {
         self.begins.is_empty()
     }
@@ -220,7 +220,7 @@ impl Track {
     /// The block at `index`.
     ///
     /// # Panics
-    /// If there is none.
+    /// Panics if `index` is out of bounds.
     pub fn block(&self, index: usize) -> Block {
         Block {
             begin: self.begins[index],
@@ -238,7 +238,7 @@ impl Track {
         if let [look] = self.looks[..] { look } else { self.looks[index] }
     }
 
-    /// From when to when the block at `index` was, in ns.
+    /// The start and end time of the block at `index`, in ns.
     #[inline]
     pub fn times(&self, times: Times<'_>, index: usize) -> (i64, i64) {
         let begin = times.at(self.begins[index]);
@@ -252,7 +252,7 @@ impl Track {
         self.ends.get(index, self.begins[index])
     }
 
-    /// The index that folds its blocks.
+    /// The level-of-detail index of the blocks.
     pub fn fold(&self) -> &Fold {
         &self.fold
     }
@@ -264,7 +264,7 @@ impl Track {
             let first = self.begins.partition_point(|begin| begin < event);
             let own = self.begins[first..].iter().take_while(|begin| *begin == event).count();
             (first..first + own).for_each(|index| self.fold.mark(index, *severity));
-            // What `event` ended began before it: just before, unless blocks overlap.
+            // Unless blocks overlap, only the immediately preceding block can end at `event`.
             let before = first.checked_sub(1).filter(|_| !self.overlaps);
             if let Some(index) = before.filter(|index| self.end(*index) == Some(*event)) {
                 self.fold.mark(index, *severity);
@@ -286,7 +286,7 @@ pub enum Subject {
     Test(Option<TestId>),
     /// A peer's role and term, and its Raft events, such as votes and log changes.
     Role(PeerId),
-    /// Tasks that follow each other, named by the first.
+    /// Successive tasks, identified by the first.
     Tasks(TaskId),
     /// The summary of the overlapping tasks of one spawn site.
     Site {
@@ -297,9 +297,9 @@ pub enum Subject {
     Untasked(Option<PeerId>),
     /// A lock.
     Lock(LockId),
-    /// Channels that follow each other, named by the first.
+    /// Successive channels, identified by the first.
     Channel(ChannelId),
-    /// Shared variables that follow each other, named by the first.
+    /// Successive shared variables, identified by the first.
     Variable(VariableId),
     /// The operations of clients that are active one after another, named by the first.
     Client(ClientId),
@@ -308,7 +308,7 @@ pub enum Subject {
 /// One row of the timeline.
 #[derive(Debug)]
 pub struct Lane {
-    /// What it is about.
+    /// What the lane shows.
     pub subject: Subject,
     /// The label to the left of the row.
     pub label: String,
@@ -325,7 +325,7 @@ impl Lane {
             return None;
         }
         let of_role = |track: &Track| {
-            // A role of which nothing more is known begins where what is unknown begins.
+            // Two blocks begin at the same event if a role is unknown right after it starts, so compare the ends too.
             let first = track.begins.partition_point(|begin| *begin < block.begin);
             let own = (first..track.terms.len()).take_while(|index| track.begins[*index] == block.begin);
             own.into_iter().find(|index| track.end(*index) == block.end).map(|index| track.term(trace, index))

@@ -33,11 +33,11 @@ use crate::time::axis::Times;
 /// The owner of a group of lanes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Whose {
-    /// The tests'.
+    /// The lanes of the tests.
     Tests,
-    /// A peer's.
+    /// The lanes of one peer.
     Peer(PeerId),
-    /// Those of tasks and locks that belong to no peer.
+    /// The lanes of tasks and locks that belong to no peer.
     Nobody,
 }
 
@@ -69,7 +69,7 @@ pub const BUILDERS: &[Builder] = &[
 /// The builders for an outline, the preview that is shown while a large trace loads.
 pub const OF_OUTLINES: &[Builder] = &[phases::lanes, roles::lanes, unread::lanes];
 
-/// The lanes of all groups, group by group: each is built on whichever of `threads` threads is free.
+/// Builds the lanes of each group on up to `threads` threads, and returns them in the order of `groups`.
 pub(crate) fn build(
     material: &Material<'_, '_>,
     groups: &[Whose],
@@ -82,7 +82,7 @@ pub(crate) fn build(
         while let Some((place, whose)) = groups.iter().copied().enumerate().nth(next.fetch_add(1, Ordering::Relaxed)) {
             let mut lanes = Vec::new();
             builders.iter().for_each(|build| build(material, whose, &mut lanes));
-            // There may be as many lanes as tasks: what they were grown in has room for several more tracks each.
+            // There can be as many lanes as tasks, so release their spare capacity.
             for lane in &mut lanes {
                 lane.tracks.shrink_to_fit();
                 lane.label.shrink_to_fit();
@@ -107,7 +107,7 @@ pub(crate) fn build(
     done.into_iter().map(|(_, lanes)| lanes).collect()
 }
 
-/// Appends a track of `blocks`, unless there are none; brings them into the order of their begins and leaves none.
+/// Sorts `blocks` by first event and moves them into a new track. Does nothing if there are none.
 fn push_track(tracks: &mut Vec<Track>, place: Place, times: Times<'_>, blocks: &mut Vec<Block>) {
     if blocks.is_empty() {
         return;
@@ -119,8 +119,8 @@ fn push_track(tracks: &mut Vec<Track>, place: Place, times: Times<'_>, blocks: &
     blocks.clear();
 }
 
-/// A name of a trace, fit for a label.
+/// Escapes and shortens a name from a trace for use in a label.
 pub(crate) fn shown(name: &str) -> String {
-    // What is cut away need not be escaped first, and a hostile name may be megabytes long.
+    // Clip before escaping too, because a name in a malformed trace can be megabytes long.
     clip(&escape(&clip(name, 64)), 64).into_owned()
 }

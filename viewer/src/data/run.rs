@@ -13,7 +13,7 @@ use peerscope_analyzer::values::Replay;
 
 use crate::time::axis::{Idle, Times};
 
-/// What was read.
+/// The result of reading the trace files.
 #[derive(Debug)]
 struct Read {
     trace: Trace,
@@ -87,13 +87,13 @@ impl Run {
         }
     }
 
-    /// Gives `use_facts` the facts.
+    /// Calls `use_facts` with the facts.
     pub fn facts<R>(&self, use_facts: impl FnOnce(&Facts<'_>) -> R) -> R {
         self.cell.with_dependent(|_, facts| use_facts(facts))
     }
 }
 
-/// The window's thread and that of a load share a run.
+/// The UI thread and the loading thread share a run, so it must be `Send` and `Sync`.
 const _: () = {
     const fn shared<T: Send + Sync>() {}
     shared::<Run>();

@@ -45,18 +45,18 @@ use crate::time::axis::{Axis, Places, Times};
 use crate::time::quiet::{Quiet, lively};
 use crate::time::timescale::Span;
 
-/// Lanes that belong together: those of a peer, or those of none.
+/// The lanes of one peer, of the tests, or of everything without a peer.
 #[derive(Debug)]
 pub struct Group {
-    /// What stands above them: "peer 0".
+    /// The heading, such as "peer 0".
     pub label: String,
     /// The label without the test.
     pub name: String,
     /// The test that the peer runs in.
     pub test: Option<TestId>,
-    /// Whose they are.
+    /// The peer that owns the lanes.
     pub peer: Option<PeerId>,
-    /// Places in [`Scene::lanes`].
+    /// Indexes into [`Scene::lanes`].
     pub lanes: Range<usize>,
 }
 
@@ -74,22 +74,22 @@ pub enum Message {
 pub struct Leg {
     /// The event that sent it.
     pub from: EventId,
-    /// The event that received it; `None` if it never came.
+    /// The event that received it, or `None` if it never arrived.
     pub to: Option<EventId>,
-    /// What travels.
+    /// The message's id.
     pub message: Message,
     /// Whether it is a reply.
     pub is_reply: bool,
-    /// What became of it.
+    /// The outcome of its delivery.
     pub fate: Fate,
 }
 
 /// All legs from one peer to another, in the order in which they were sent.
 #[derive(Debug)]
 pub struct Route {
-    /// Who sends.
+    /// The sender.
     pub from: Option<PeerId>,
-    /// Who is sent to.
+    /// The recipient.
     pub to: Option<PeerId>,
     /// The messages.
     pub legs: Legs,
@@ -98,18 +98,18 @@ pub struct Route {
     pub fold: Fold,
 }
 
-/// A time in which events are missing.
+/// A period in which events are missing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Missing {
-    /// Whose events; `None`: everybody's.
+    /// The affected peer, or `None` if the gap is not specific to a peer.
     pub peer: Option<PeerId>,
-    /// The one lane that it concerns, as a place in [`Scene::lanes`], if it is a task's that belongs to no peer.
+    /// The index in [`Scene::lanes`] of the only affected lane, if the gap concerns a task without a peer.
     pub lane: Option<usize>,
-    /// Whether it is known that they are missing there; else they may be missing anywhere in `span`.
+    /// Whether the gap's position is known. If not, events may be missing anywhere in `span`.
     pub is_placed: bool,
-    /// From when to when, in ns. It may begin where the trace ends: then what follows is missing.
+    /// The period, in ns. It starts at the end of the trace if the rest of the run is missing.
     pub span: Span,
-    /// What is known of it.
+    /// The explanation shown to the user.
     pub why: String,
 }
 
@@ -119,19 +119,19 @@ pub const ACTIVITY_COLUMNS: usize = 2048;
 /// The timeline of a run, as plain data.
 #[derive(Debug)]
 pub struct Scene {
-    /// The groups, in the order in which they are shown; together they have all lanes.
+    /// The groups in display order. Together they contain all lanes.
     pub groups: Vec<Group>,
     /// The lanes, group by group.
     pub lanes: Vec<Lane>,
     /// The messages.
     pub routes: Vec<Route>,
-    /// By route: a copy without its routine heartbeats, if it has any.
+    /// For each route, a copy without its routine heartbeats, if it has any.
     filtered_routes: Vec<Option<Route>>,
     /// When each peer was down or unreachable.
     pub outages: BTreeMap<PeerId, Outages>,
     /// The edges between tasks other than messages: spawns, joins, wakeups and handoffs.
     pub ties: Ties,
-    /// What is missing.
+    /// The gaps in the trace.
     pub missing: Vec<Missing>,
     /// From the first event to the last, on the time axis.
     pub span: Span,
@@ -142,11 +142,11 @@ pub struct Scene {
     pub lively: Span,
     /// The witnesses of all findings, once there is a report.
     pub marks: Marks,
-    /// By column of `lively`, of which there are [`ACTIVITY_COLUMNS`] (or as many as the outline has): how many events there were;
-    /// the last one has those that came later, too.
+    /// The number of events in each of the [`ACTIVITY_COLUMNS`] equal slices of `lively`. The last slice includes all
+    /// later events. An outline may have another number of slices.
     pub activity: Vec<u32>,
-    /// Stretches without any event, in the order of time; those that are very short beside the trace are left out.
-    /// None on an axis that is not to scale.
+    /// The periods without events, in time order, except those that are very short relative to the trace. Empty on an
+    /// axis that is not to scale.
     pub quiet: Vec<Span>,
     /// The lanes that summarize spawn sites, in ascending order.
     pub sites: Vec<usize>,
@@ -182,9 +182,9 @@ impl Scene {
         let times = times.on(places.as_ref(), span.end);
         let threads = threads(trace);
         let (whose, built, shared, (routes, ties, (lively, activity, quiet))) = thread::scope(|scope| {
-            // What is no lane needs nothing of what lanes are made of.
+            // This work does not need the `Material`, so it can run in parallel with building the lanes.
             let others = move || match density {
-                // An outline knows nothing of messages, and not when it is quiet.
+                // An outline has no messages and no quiet periods.
                 Some(density) => (Vec::new(), Ties::default(), (span, density.to_vec(), Vec::new())),
                 None => {
                     let activity = activity(times, trace.len(), span);
@@ -238,7 +238,7 @@ impl Scene {
         }
     }
 
-    /// Enters the witnesses of the report's findings: their marks, and the severities of their blocks.
+    /// Adds a mark for each witness of the report's findings, and sets the severity of its blocks.
     pub fn mark(&mut self, trace: &Trace, report: &Report) {
         let findings = report.findings.iter();
         let witnesses =
@@ -247,7 +247,7 @@ impl Scene {
             .filter(|(event, _)| (*event as usize) < trace.len())
             .map(|(event, severity)| (EventId(event), severity))
             .collect();
-        // The worst severity is the least: it stands first and stays.
+        // The worst severity sorts first, so `dedup_by_key` keeps it.
         witnesses.sort_unstable();
         witnesses.dedup_by_key(|(event, _)| *event);
         let mut marks = Vec::with_capacity(witnesses.len());
@@ -292,12 +292,12 @@ impl Scene {
         self.version
     }
 
-    /// The lanes that show how far a peer is with its log: places in `lanes`.
+    /// The indexes of the lanes that plot a peer's log progress.
     pub fn with_levels(&self) -> &[usize] {
         &self.with_levels
     }
 
-    /// The lane on which `event` stands: a place in `lanes`.
+    /// The index of the lane that `event` belongs on.
     pub fn lane_of(&self, trace: &Trace, event: EventId) -> Option<usize> {
         match shelf(trace.event(event)) {
             Shelf::Test(test) => self.index.test(test),
@@ -308,7 +308,7 @@ impl Scene {
         }
     }
 
-    /// The lanes on which `event` is seen: its own, and that of the lock, channel or variable that it is about.
+    /// The lanes that show `event`: its own, and that of the lock, channel or variable that it operates on.
     pub fn lanes_of(&self, trace: &Trace, event: EventId) -> Vec<usize> {
         let of_thing = index::thing_of(trace.event(event)).and_then(|thing| self.index.thing(thing));
         let mut lanes: Vec<usize> = self.lane_of(trace, event).into_iter().chain(of_thing).collect();
@@ -341,7 +341,7 @@ impl Scene {
         self.index.lock(lock)
     }
 
-    /// The lane of the peer's role; `None` if it wrote nothing of the sort.
+    /// The peer's role lane, or `None` if it recorded no Raft events.
     pub fn lane_of_role(&self, peer: PeerId) -> Option<usize> {
         self.index.role(peer)
     }
@@ -352,20 +352,20 @@ fn new_version() -> u64 {
     LAST.fetch_add(1, Ordering::Relaxed) + 1
 }
 
-/// On how many threads it pays to build the lanes.
+/// The number of threads worth using to build the lanes.
 fn threads(trace: &Trace) -> usize {
     const WORTH_A_THREAD: usize = 100_000;
     let cores = thread::available_parallelism().map_or(1, |cores| cores.get());
     cores.min(1 + trace.len() / WORTH_A_THREAD).min(4)
 }
 
-/// From the first event to the last.
+/// The time range from the first event to the last.
 fn span(trace: &Trace, times: Times<'_>) -> Span {
     let (begin, end) = times.all().fold((i64::MAX, i64::MIN), |(begin, end), at| (begin.min(at), end.max(at)));
     if trace.is_empty() { Span::new(0, 1) } else { Span::new(begin, end) }
 }
 
-/// What is shown as the whole, how many events there are in each column of it, and when there are none at all.
+/// Returns the range that "fit" shows, the event count of each of its columns, and the periods without events.
 fn activity(times: Times<'_>, events: usize, span: Span) -> (Span, Vec<u32>, Vec<Span>) {
     let mut quiet = Quiet::new(span);
     let counts = counts(times.all().inspect(|at| quiet.event(*at)), span);
@@ -385,11 +385,11 @@ fn counts(times: impl Iterator<Item = i64>, span: Span) -> Vec<u32> {
     counts
 }
 
-/// What stands above a group's lanes.
+/// The heading of a group.
 fn label(trace: &Trace, whose: Whose, test: Option<TestId>) -> String {
     let Whose::Peer(peer) = whose else {
-        let nobodys = if trace.peers().is_empty() { "tasks and locks" } else { "no peer" };
-        return if whose == Whose::Tests { "tests" } else { nobodys }.to_owned();
+        let without_peer = if trace.peers().is_empty() { "tasks and locks" } else { "no peer" };
+        return if whose == Whose::Tests { "tests" } else { without_peer }.to_owned();
     };
     let scope = trace.peers().scope(peer);
     let mut label = format!("peer {}", shown(&trace.peers().name(peer)));

@@ -11,25 +11,25 @@ use peerscope_analyzer::order::Steps;
 pub use self::idle::Idle;
 use crate::time::clock::{Clock, Simulated};
 
-/// What the time axis shows.
+/// The kind of time axis.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Axis {
     /// The time in which the program ran.
     #[default]
     Real,
-    /// That which a simulator gave it.
+    /// The virtual time of a simulator.
     Simulated,
-    /// Real time, but where nothing happens for long there is a break.
+    /// Real time, with each long idle period replaced by a short break.
     Compressed,
     /// Causal order: each event is placed after all events that happen before it, in equal steps.
     Causal,
 }
 
 impl Axis {
-    /// All, in the order in which a key goes round.
+    /// All axes, in the order in which the shortcut cycles through them.
     pub const ALL: [Axis; 4] = [Axis::Real, Axis::Simulated, Axis::Compressed, Axis::Causal];
 
-    /// What the command line calls it.
+    /// The name on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Axis::Real => "real",
@@ -39,7 +39,7 @@ impl Axis {
         }
     }
 
-    /// What stands beside it: if it is not to scale it says so.
+    /// The caption next to the axis.
     pub fn words(self) -> &'static str {
         match self {
             Axis::Real => "real time",
@@ -49,17 +49,17 @@ impl Axis {
         }
     }
 
-    /// The same where there is no room for so many words.
+    /// A shorter caption, for narrow windows.
     pub fn brief(self) -> &'static str {
         if self.is_adjusted() { "not to scale" } else { self.words() }
     }
 
-    /// Whether equal distances are not equal times.
+    /// Whether the axis is not to scale, so that equal distances can be different durations.
     pub fn is_adjusted(self) -> bool {
         matches!(self, Axis::Compressed | Axis::Causal)
     }
 
-    /// Whose time words speak of beside it.
+    /// The clock that labels use on this axis.
     pub fn clock(self) -> Clock {
         if self == Axis::Simulated { Clock::Simulated } else { Clock::Real }
     }
@@ -80,11 +80,11 @@ pub const STEP: i64 = 1_000;
 /// The positions of events on an axis other than real time.
 #[derive(Debug)]
 pub enum Places {
-    /// By the clock of a simulator.
+    /// Positions in simulated time.
     Simulated(Simulated),
-    /// By a clock that stands still where the program does.
+    /// Positions in real time, with idle periods skipped.
     Compressed(Idle),
-    /// By what they know of.
+    /// Positions in happens-before order.
     Causal(Steps),
 }
 
@@ -99,7 +99,7 @@ impl Places {
         }
     }
 
-    /// The axis on which they are.
+    /// The axis that these positions are on.
     pub fn axis(&self) -> Axis {
         match self {
             Places::Simulated(_) => Axis::Simulated,
@@ -108,7 +108,7 @@ impl Places {
         }
     }
 
-    /// Where `event` stands; `real` says when it was, in ns.
+    /// The position of `event`. `real` returns its real time, in ns.
     #[inline]
     pub fn of(&self, event: EventId, real: impl FnOnce() -> i64) -> i64 {
         match self {
@@ -125,27 +125,27 @@ pub struct Times<'t> {
     trace: &'t Trace,
     end: i64,
     places: Option<&'t Places>,
-    /// By event: [`Times::at`]. Usually empty.
+    /// A cache of [`Times::at`] for every event. Usually empty.
     table: &'t [i64],
 }
 
 impl<'t> Times<'t> {
-    /// The times of `trace`; `end` is when it ends, in ns: the latest time of any event.
+    /// Creates the real-time mapping for `trace`. `end` is the latest time of any event, in ns.
     pub fn new(trace: &'t Trace, end: i64) -> Self {
         Times { trace, end, places: None, table: &[] }
     }
 
-    /// The same on an axis that does not show real time; `end` is a place on that, too.
+    /// Switches to the axis of `places`, or to real time for `None`. `end` is the trace's end on that axis.
     pub fn on(self, places: Option<&'t Places>, end: i64) -> Self {
         Times { places, end, table: &[], ..self }
     }
 
-    /// The same, read from a `table` of [`Times::all`], which is faster.
+    /// Reads positions from `table`, a cached result of [`Times::all`], which is faster.
     pub(crate) fn with_table(self, table: &'t [i64]) -> Self {
         Times { table, ..self }
     }
 
-    /// When `event` was, in ns.
+    /// The position of `event`, in ns.
     #[inline]
     pub fn at(&self, event: EventId) -> i64 {
         if let Some(at) = self.table.get(event.0 as usize) {
@@ -161,7 +161,7 @@ impl<'t> Times<'t> {
         EventId(partition(self.trace.len(), |event| self.at(EventId(event as u32)) < at) as u32)
     }
 
-    /// When each event was, in the trace's order.
+    /// The positions of all events, in trace order.
     pub fn all(self) -> impl Iterator<Item = i64> {
         let at = move |(event, ts)| match self.places {
             None => ns(ts),
@@ -170,7 +170,7 @@ impl<'t> Times<'t> {
         self.trace.times().enumerate().map(at)
     }
 
-    /// When what `end` ended was over: the trace's end if nothing ended it.
+    /// The position of the event `end`, or of the trace's end if it is `None`.
     #[inline]
     pub fn end(&self, end: Option<EventId>) -> i64 {
         end.map_or(self.end, |event| self.at(event))
@@ -181,7 +181,7 @@ fn ns(time: u64) -> i64 {
     i64::try_from(time).unwrap_or(i64::MAX)
 }
 
-/// The first of `count` places that is not `before`.
+/// Returns the first index below `count` for which `before` is false, or `count`. This is a binary search.
 pub(crate) fn partition(count: usize, before: impl Fn(usize) -> bool) -> usize {
     let (mut low, mut high) = (0, count);
     while low < high {

@@ -13,18 +13,18 @@ use crate::time::timescale::Span;
 pub struct Simulated(Vec<i64>);
 
 impl Simulated {
-    /// That of `trace`, if it has any.
+    /// Collects the simulated times of `trace`. Returns `None` if it has none.
     pub fn new(trace: &Trace) -> Option<Simulated> {
-        let told = || trace.events().map(|event| event.sim().map(|ns| i64::try_from(ns).unwrap_or(i64::MAX)));
-        let mut now = if trace.is_simulated() { told().find_map(|ns| ns)? } else { return None };
-        let times = told().map(|ns| {
+        let recorded = || trace.events().map(|event| event.sim().map(|ns| i64::try_from(ns).unwrap_or(i64::MAX)));
+        let mut now = if trace.is_simulated() { recorded().find_map(|ns| ns)? } else { return None };
+        let times = recorded().map(|ns| {
             now = ns.unwrap_or(now);
             now
         });
         Some(Simulated(times.collect()))
     }
 
-    /// When `event` was, in ns.
+    /// The simulated time of `event`, in ns.
     #[inline]
     pub fn at(&self, event: EventId) -> i64 {
         self.0[event.index()]
@@ -49,8 +49,8 @@ pub fn moved(trace: &Trace, (old, new): (Times<'_>, Times<'_>), view: Span) -> S
     }
     let shown = old.at(last).saturating_sub(old.at(first)).max(1) as f64;
     let part = |ns: i64| (ns.max(0) as f64 / shown * to.saturating_sub(from) as f64) as i64;
-    let (room, behind) = (old.at(first).saturating_sub(view.begin), view.end.saturating_sub(old.at(last)));
-    Span::new(from.saturating_sub(part(room)), to.saturating_add(part(behind)))
+    let (left_margin, right_margin) = (old.at(first).saturating_sub(view.begin), view.end.saturating_sub(old.at(last)));
+    Span::new(from.saturating_sub(part(left_margin)), to.saturating_add(part(right_margin)))
 }
 
 #[cfg(test)]
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
     use crate::time::axis::Places;
 
-    /// An event each 100 ns, with these simulated times in ms; 0 = none.
+    /// A trace with one event every 100 ns and these simulated times in ms, where 0 means none.
     fn simulated(times: &[u64]) -> Trace {
         let line = |(place, ms): (usize, &u64)| {
             let sim = if *ms == 0 { String::new() } else { format!(",\"sim\":{}", ms * 1_000_000) };
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_simulated_time_stands_with_the_event_before() {
+    fn event_without_simulated_time_takes_that_of_its_predecessor() {
         let times = |trace: &Trace| Simulated::new(trace).map(|simulated| simulated.0);
         let ms = |ms: [i64; 6]| Some(ms.map(|ms| ms * 1_000_000).to_vec());
         assert_eq!(times(&simulated(&[0, 5, 0, 0, 7, 9])), ms([5, 5, 5, 5, 7, 9]));
@@ -79,22 +79,22 @@ mod tests {
     }
 
     #[test]
-    fn what_was_in_sight_is_in_sight_on_the_other_clock_and_where_it_was() {
+    fn switching_clocks_keeps_the_same_events_in_view() {
         let trace = simulated(&[1, 1, 2, 4, 4, 8, 16, 16]);
         let table = Simulated::new(&trace).map(Places::Simulated).expect("it has simulated times");
         let (real, other) = (Times::new(&trace, 700), Times::new(&trace, 700).on(Some(&table), 16_000_000));
         let to = |begin, end| moved(&trace, (real, other), Span::new(begin, end));
         let back = |span| moved(&trace, (other, real), span);
-        // Events 2 to 5: 200 to 500 ns, 2 to 8 ms; a sixth of that before the first, a third behind the last.
+        // Events 2 to 5 span 200 to 500 ns, or 2 to 8 ms. The margins are a sixth of that before and a third after.
         let there = to(150, 600);
         assert_eq!(there, Span::new(1_000_000, 10_000_000));
         let again = back(there);
         assert!(again.begin <= 150 && 600 <= again.end, "{again:?}");
-        // All in sight happened at one moment: those beside it are shown, too.
+        // All visible events have the same simulated time, so their neighbors are included.
         let moment = to(290, 410);
         assert!(moment.contains(2_000_000) && moment.contains(8_000_000), "{moment:?}");
         assert!(!moment.contains(1_000_000) && !moment.contains(16_000_000), "{moment:?}");
-        // Where no event is in sight, the next one is.
+        // If no event is visible, the new view shows the next one.
         assert!(to(210, 290).contains(4_000_000));
         assert!(to(5_000, 6_000).contains(16_000_000));
         let empty = simulated(&[]);

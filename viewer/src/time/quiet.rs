@@ -3,31 +3,30 @@
 
 use crate::time::timescale::Span;
 
-/// Shorter stretches than this part of the trace are not kept: no view is so narrow that one of them matters, and there are
-/// no more stretches than this.
+/// Periods shorter than the trace's length divided by this are ignored, which also bounds their number.
 const PARTS: i64 = 1 << 16;
 
-/// Finds the stretches without events; times come in nearly any order, since clocks differ.
+/// Collects the periods without events. Times may arrive out of order, because clocks differ.
 #[derive(Debug)]
 pub(crate) struct Quiet {
     least: i64,
     latest: Option<i64>,
-    /// In the order of time, none touches another.
+    /// The periods in time order. They do not overlap.
     found: Vec<Span>,
 }
 
 impl Quiet {
-    /// For a trace that lasts `whole`.
+    /// Creates a collector for a trace that covers `whole`.
     pub(crate) fn new(whole: Span) -> Quiet {
         Quiet::longer_than((whole.length() / PARTS).max(2))
     }
 
-    /// That keeps stretches of at least so many ns.
+    /// Creates a collector that keeps periods of at least `least` ns.
     pub(crate) fn longer_than(least: i64) -> Quiet {
         Quiet { least, latest: None, found: Vec::new() }
     }
 
-    /// Takes in that there is an event at `at` ns.
+    /// Adds an event at `at` ns.
     #[inline]
     pub(crate) fn event(&mut self, at: i64) {
         match self.latest {
@@ -38,7 +37,7 @@ impl Quiet {
         self.latest = self.latest.max(Some(at));
     }
 
-    /// The stretches, from an event to the next.
+    /// Returns the periods, each from one event to the next.
     pub(crate) fn finish(self) -> Vec<Span> {
         self.found
     }
@@ -50,7 +49,7 @@ impl Quiet {
         }
     }
 
-    /// An event that comes late in the order, but lies earlier: a stretch around it is two.
+    /// Splits the period that contains `at`, the time of an event that arrived out of order.
     fn split(&mut self, at: i64) {
         let place = self.found.partition_point(|quiet| quiet.end <= at);
         let Some(around) = self.found.get(place).copied().filter(|quiet| quiet.begin < at) else { return };
@@ -60,11 +59,11 @@ impl Quiet {
     }
 }
 
-/// A silence that lasts so many times as long as all the rest of a trace hides that rest.
+/// An idle period this many times as long as the rest of the trace makes the rest too small to see.
 const HIDES: i64 = 20;
-/// It is the end of a hang if at most one of so many events comes after it.
+/// The idle period counts as a hang if at most one in this many events comes after it.
 const FEW: usize = 8;
-/// Of the silence so much is shown, as a part of what went before.
+/// The visible part of the idle period is the time before it divided by this.
 const SHOWN: i64 = 5;
 
 /// Returns the part of `whole` to show by default. That is all of it, unless the program hung: the long silence until
@@ -85,16 +84,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_a_hang_the_silence_until_somebody_ended_it_is_not_worth_seeing() {
+    fn default_view_omits_the_idle_period_of_a_hang() {
         let whole = Span::new(100, 10_000);
         let shown = |quiet: Span, later: usize| {
             let span = lively(whole, &[Span::new(150, 190), quiet], 80, |_| later);
             (span.begin, span.end)
         };
-        assert_eq!(shown(Span::new(300, 9_900), 2), (100, 340), "it begins, and goes on out of sight");
-        assert_eq!(shown(Span::new(300, 9_900), 11), (100, 10_000), "work went on after it");
-        assert_eq!(shown(Span::new(300, 9_000), 2), (100, 10_000), "it is not so long that it hides the rest");
-        assert_eq!(shown(Span::new(100, 9_900), 2), (100, 10_000), "nothing went before");
+        assert_eq!(shown(Span::new(300, 9_900), 2), (100, 340), "only the start of the idle period is shown");
+        assert_eq!(shown(Span::new(300, 9_900), 11), (100, 10_000), "work continued after the idle period");
+        assert_eq!(shown(Span::new(300, 9_000), 2), (100, 10_000), "the idle period is too short to hide the rest");
+        assert_eq!(shown(Span::new(100, 9_900), 2), (100, 10_000), "nothing precedes the idle period");
         assert_eq!(lively(whole, &[], 80, |_| 0).end, 10_000);
     }
 
@@ -105,15 +104,15 @@ mod tests {
     }
 
     #[test]
-    fn what_lies_between_two_events_is_quiet() {
+    fn gaps_between_events_are_quiet() {
         assert_eq!(quiet(100, &[0, 1, 40, 40, 100]), [(1, 40), (40, 100)]);
         assert_eq!(quiet(100, &[]), []);
         assert_eq!(quiet(1 << 20, &[0, 15, 40, 1 << 20]), [(15, 40), (40, 1 << 20)], "a 65,536th part is 16");
     }
 
     #[test]
-    fn an_event_that_the_order_puts_later_breaks_the_quiet_all_the_same() {
+    fn out_of_order_event_splits_a_quiet_period() {
         assert_eq!(quiet(100, &[0, 100, 60, 30, 61]), [(0, 30), (30, 60), (61, 100)]);
-        assert_eq!(quiet(100, &[50, 100, 20, 10]), [(50, 100)], "before the first nothing is known to be quiet");
+        assert_eq!(quiet(100, &[50, 100, 20, 10]), [(50, 100)], "time before the first event is not a quiet period");
     }
 }

@@ -32,15 +32,15 @@ impl Span {
         self.begin <= at && at < self.end
     }
 
-    /// `factor` times as long, with the moment `at` in the same place on the screen.
+    /// Scales the length by `factor`, keeping the time `at` at the same screen position.
     pub fn zoomed(self, at: i64, factor: f64) -> Span {
         let factor = if factor.is_finite() { factor.clamp(1e-6, 1e6) } else { 1.0 };
-        // The distance is scaled, not the moment: a float does not hold a moment to the ns.
+        // Scale the distance rather than the timestamp, which a float cannot hold to the nanosecond.
         let scaled = |edge: i64| at.saturating_add(nearest((i128::from(edge) - i128::from(at)) as f64 * factor));
         Span::new(scaled(self.begin), scaled(self.end))
     }
 
-    /// Later by so many ns (earlier, if less than 0), as long as before.
+    /// Shifts the range by `by` ns, keeping its length.
     pub fn panned(self, by: i64) -> Span {
         let latest = i128::from(i64::MAX) - i128::from(self.length());
         let begin = (i128::from(self.begin) + i128::from(by)).clamp(i128::from(i64::MIN), latest) as i64;
@@ -64,7 +64,7 @@ impl Span {
         Span::new(begin, begin.saturating_add(length))
     }
 
-    /// It with `share` of its length more at either side, at least [`SHORTEST_VIEW`] in all.
+    /// Adds `share` of the length on each side, and widens the result to at least [`SHORTEST_VIEW`].
     pub fn with_margin(self, share: f64) -> Span {
         let margin = nearest(self.length() as f64 * share.clamp(0.0, 10.0));
         let lacking = (SHORTEST_VIEW - self.length()).max(0);
@@ -72,12 +72,12 @@ impl Span {
         Span::new(self.begin.saturating_sub(margin), self.end.saturating_add(margin))
     }
 
-    /// The view that shows a whole trace, with a little room beside it.
+    /// Adds the small margin that is used to show a whole trace.
     pub fn fit(self) -> Span {
         self.with_margin(0.02)
     }
 
-    /// The view that frames a part of a trace, with its surroundings in sight.
+    /// Adds the larger margin that is used to show part of a trace in context.
     pub fn framed(self) -> Span {
         self.with_margin(0.25)
     }
@@ -92,7 +92,7 @@ impl Span {
 /// A linear mapping between a time range and a horizontal range of the screen.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TimeScale {
-    /// What it shows.
+    /// The visible time range.
     pub visible: Span,
     /// The strip's left edge, in points.
     pub left: f32,
@@ -101,31 +101,31 @@ pub struct TimeScale {
 }
 
 impl TimeScale {
-    /// Where `at` is, in points. What is far outside the strip is somewhere outside: two widths off at most.
+    /// The x coordinate of `at`, in points, clamped to at most two strip widths outside the strip.
     pub fn x(&self, at: i64) -> f32 {
         let distance = at.abs_diff(self.visible.begin) as f64;
         let share = if at < self.visible.begin { -distance } else { distance } / self.visible.length() as f64;
         self.left + (share.clamp(-2.0, 3.0) * f64::from(self.width)) as f32
     }
 
-    /// When it is at `x`, in ns.
+    /// The time at the coordinate `x`, in ns.
     pub fn at(&self, x: f32) -> i64 {
         let share = f64::from(x - self.left) / f64::from(self.width);
         self.visible.begin.saturating_add((share * self.visible.length() as f64).round() as i64)
     }
 
-    /// How many ns a point is wide.
+    /// The number of ns per point.
     pub fn ns_per_point(&self) -> f64 {
         self.visible.length() as f64 / f64::from(self.width)
     }
 
-    /// How many ns so many points are wide, at least 1.
+    /// Converts a width in points to ns, rounding up to at least 1.
     pub fn ns(&self, points: f32) -> i64 {
         nearest((f64::from(points) * self.ns_per_point()).ceil()).max(1)
     }
 
-    /// How many ns lie between two places so many points apart: less than 0 if the second is left of the first. Never 0,
-    /// unless `points` is: what moves by less than a ns still moves.
+    /// Converts a signed distance in points to ns. A nonzero distance gives at least 1 ns, so that every drag moves the
+    /// view.
     pub fn distance(&self, points: f32) -> i64 {
         let ns = f64::from(points) * self.ns_per_point();
         if points > 0.0 {
@@ -143,18 +143,18 @@ impl TimeScale {
     }
 }
 
-/// The nearest ns; far beyond what fits, the last that does.
+/// Rounds to the nearest ns, saturating on overflow.
 fn nearest(ns: f64) -> i64 {
-    // `as` saturates, and makes 0 of what is no number.
+    // `as` saturates, and converts NaN to 0.
     ns.round() as i64
 }
 
-/// A line of the time axis.
+/// A tick mark on the time axis.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Tick {
-    /// Where, in points.
+    /// The x coordinate, in points.
     pub x: f32,
-    /// What stands there; empty for a lesser line.
+    /// The label. Empty for a minor tick.
     pub label: String,
 }
 

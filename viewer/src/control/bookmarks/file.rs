@@ -22,35 +22,35 @@ use toml::de::{DeTable, DeValue};
 use super::{Bookmark, MAX_NOTE, MOST};
 use crate::data::words::names;
 
-/// What the name of such a file ends in.
-const ENDS: &str = ".marks.toml";
-/// The largest that is read, in bytes.
+/// The suffix of a bookmarks file's name.
+const SUFFIX: &str = ".marks.toml";
+/// The maximum file size, in bytes.
 const MAX_BYTES: u64 = 1 << 20;
-/// What stands above all.
+/// The comment at the top of the file.
 const HEAD: &str = "# peerscope-viewer bookmarks: time (ns), event and note. The viewer does not preserve comments.\n";
 
 /// The file for the bookmarks of these traces.
 ///
 /// # Errors
-/// If the first of them has no name, and none can be found for it.
+/// Fails if `traces` is empty, or if its first path cannot be resolved to one with a file name.
 pub fn of(traces: &[PathBuf]) -> io::Result<PathBuf> {
     let first = traces.first().ok_or_else(|| io::Error::other("there is no trace"))?;
-    // `.` and `..` have none of their own.
+    // `.` and `..` have no file name until they are resolved.
     let first = if first.file_name().is_some() { std::path::absolute(first)? } else { fs::canonicalize(first)? };
     let mut name =
         first.file_name().ok_or_else(|| io::Error::other("the folder has no name; open its files instead"))?.to_owned();
-    name.push(ENDS);
+    name.push(SUFFIX);
     Ok(first.with_file_name(name))
 }
 
 /// The bookmarks in `file`; none if there is no such file.
 ///
 /// # Errors
-/// If it cannot be read, is larger than a MiB, or is none of the viewer's: with the line.
+/// Fails if the file cannot be read, is larger than 1 MiB, or is malformed. A syntax error includes the line number.
 pub fn read(file: &Path) -> io::Result<Vec<Bookmark>> {
     match fs::metadata(file) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        // A pipe might never end.
+        // Reading a pipe could block forever.
         Ok(there) if !there.is_file() => return Err(io::Error::other("not a regular file; move it away")),
         _ => {}
     }
@@ -125,15 +125,15 @@ fn text(bookmarks: &[Bookmark]) -> String {
     let mut text = HEAD.to_owned();
     for bookmark in bookmarks {
         text.push_str(&format!("\n[[bookmark]]\nat = {}\n", bookmark.at));
-        let said = bookmark.what.iter().map(|what| ("what", what));
-        for (key, value) in said.chain([("note", &bookmark.note)]) {
+        let what = bookmark.what.iter().map(|what| ("what", what));
+        for (key, value) in what.chain([("note", &bookmark.note)]) {
             text.push_str(&format!("{key} = {}\n", quoted(value)));
         }
     }
     text
 }
 
-/// As a string of TOML. What is harmless on the screen has no control characters; from elsewhere it may.
+/// Quotes `text` as a TOML string. Control characters are escaped, in case the text was not sanitized for display.
 fn quoted(text: &str) -> String {
     let mut quoted = String::from('"');
     for character in text.chars() {
@@ -147,7 +147,7 @@ fn quoted(text: &str) -> String {
     quoted
 }
 
-/// The bookmarks in `text`, or what is wrong with it.
+/// Parses the bookmarks in `text`, or returns an error message.
 fn parse(text: &str) -> Result<Vec<Bookmark>, String> {
     let wrong = |place: usize, why: &str| {
         let line = text.as_bytes()[..place.min(text.len())].iter().filter(|byte| **byte == b'\n').count() + 1;
@@ -172,6 +172,6 @@ fn bookmark(value: &Spanned<DeValue<'_>>) -> Option<Bookmark> {
     let table = value.get_ref().as_table()?;
     let at = table.get("at")?.get_ref().as_integer()?;
     let at = i64::from_str_radix(at.as_str(), at.radix()).ok()?;
-    let said = |key: &str| Some(names::safe(table.get(key)?.get_ref().as_str()?, MAX_NOTE));
-    Some(Bookmark { at, what: said("what"), note: said("note").unwrap_or_default(), event: None })
+    let string = |key: &str| Some(names::safe(table.get(key)?.get_ref().as_str()?, MAX_NOTE));
+    Some(Bookmark { at, what: string("what"), note: string("note").unwrap_or_default(), event: None })
 }

@@ -25,7 +25,7 @@ pub(super) struct Around {
     pub(super) axis: Axis,
     pub(super) view: Span,
     pub(super) moment: Option<i64>,
-    /// The time that is marked.
+    /// The marked range.
     pub(super) range: Option<Span>,
 }
 
@@ -43,21 +43,21 @@ impl State {
         self.lane = None;
         self.finding = None;
         self.stepped = None;
-        // They are looked for in the new trace by whoever keeps them.
+        // The owner of the bookmarks locates them in the new trace. Until then, only drop ids that are out of range.
         for bookmark in self.bookmarks.iter_mut().flat_map(Arc::make_mut) {
             bookmark.event = bookmark.event.filter(|event| event.index() < new.len());
         }
         self.trail.clear();
         (self.axis, self.coming) = (loaded.scene.axis(), None);
         self.around.clear();
-        // Events and peers may have other numbers now.
+        // Events and peers may have different indexes now.
         self.found = self.found.moved(|event| again(old, new, event));
         self.counted.peer = self.counted.peer.and_then(|peer| groups.peer(peer, &before.scene, &loaded.scene));
         self.move_folding(&groups, loaded);
         self.arranged = arranged(&self.arranged);
         let is_other = before.scene.axis() != loaded.scene.axis();
         let is_placed = !is_other && loaded.scene.idle().is_none();
-        // Other stretches may be left out by now: the same times stay in sight and marked, not the same places.
+        // The skipped idle periods may have changed, so preserve clock times rather than axis positions.
         let place = |at: i64| if is_placed { at } else { placed(before, loaded, at) };
         let span = |span: Span| Span::new(place(span.begin), place(span.end));
         (self.moment, self.range) = (self.moment.map(place), self.range.map(span));
@@ -69,8 +69,8 @@ impl State {
         self.lay_out(loaded);
         let scroll = anchor.and_then(|anchor| self.anchored(&anchor, before, loaded));
         self.set_scroll(scroll.unwrap_or(self.scroll));
-        // Findings that stand in the way back are others in another report; an outline had none. Of a run that grows, which is
-        // read many times a minute, the way stays without them.
+        // History entries refer to findings by index, which a new report invalidates. The history is kept, without
+        // findings, only after an outline (which had none) and for a live trace (which reloads often).
         self.history = if before.is_outline() || self.live {
             let event = |event: Option<EventId>| event.and_then(|event| again(old, new, event));
             let moved = |place: Place| {
@@ -116,7 +116,7 @@ impl State {
             self.around.push(there);
         }
         Around { axis: self.axis, view: self.view, moment: self.moment, range: self.range } = there;
-        // Which tasks share a lane is a matter of time.
+        // The assignment of tasks to lanes depends on the axis.
         self.lane = None;
         let groups = Groups::new(before, &loaded.scene);
         self.move_folding(&groups, loaded);
@@ -135,18 +135,18 @@ impl State {
     }
 }
 
-/// Where on the axis of `now` stands what stood at `at` on that of `before`, another reading of the run.
+/// Converts the axis position `at` from `before` to `now`, a reload of the same run.
 fn placed(before: &Loaded, now: &Loaded, at: i64) -> i64 {
     let (old, new) = (before.run.trace(), now.run.trace());
     if before.scene.clock() == now.scene.clock() {
         return now.scene.place(new, before.scene.moment(old, at));
     }
-    // Mostly events keep their numbers.
+    // Events usually keep their indexes.
     let Some(latest) = new.len().checked_sub(1) else { return at };
     now.scene.times(new).at(EventId::from_index(before.scene.times(old).first_since(at).index().min(latest)))
 }
 
-/// The same place on the axis of the scene that is shown now.
+/// Converts `here` from the axis of `before` to the axis of the current scene.
 fn moved(here: Around, before: &Scene, loaded: &Loaded) -> Around {
     let (trace, now) = (loaded.run.trace(), &loaded.scene);
     let times = (before.times(trace), now.times(trace));
@@ -168,9 +168,9 @@ fn moved(here: Around, before: &Scene, loaded: &Loaded) -> Around {
 /// Maps the groups of one scene to those of its replacement.
 struct Groups<'a> {
     scenes: (&'a Scene, &'a Scene),
-    /// The last arrangement that was asked for, and what is made of it: most places on the way back have the same one.
+    /// Caches the last arrangement and its mapping, because most history entries share one.
     arranged: RefCell<(Arrangement, Arrangement)>,
-    /// By place before: the place now.
+    /// The new index of each old group.
     now: Vec<Option<usize>>,
 }
 
@@ -231,7 +231,7 @@ impl<'a> Groups<'a> {
         hidden
     }
 
-    /// What is new stands behind what it follows in the scene.
+    /// Maps a group order to the new scene. A new group goes after the group that precedes it in the scene.
     fn order(&self, before: &[usize]) -> Vec<usize> {
         if before.is_empty() {
             return Vec::new();
@@ -251,7 +251,7 @@ impl<'a> Groups<'a> {
     }
 }
 
-/// The lanes with their names, and how many of the same name come before each.
+/// Yields each lane with a key: its name, and its ordinal among the lanes of that name.
 fn named(scene: &Scene, lanes: Range<usize>) -> impl Iterator<Item = ((&str, usize), usize)> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     lanes.filter_map(|lane| Some((scene.lanes.get(lane)?.label.as_str(), lane))).map(move |(name, lane)| {
@@ -263,14 +263,14 @@ fn named(scene: &Scene, lanes: Range<usize>) -> impl Iterator<Item = ((&str, usi
     })
 }
 
-/// So many events around its time are looked at: the trace's order is nearly that of times.
+/// How many events on each side of a timestamp are searched, because trace order is only close to time order.
 const NEAR: usize = 4096;
 
 /// Finds the event of `new` that has the same timestamp and content as `event` of `old`.
 pub(super) fn again(old: &Trace, new: &Trace, event: EventId) -> Option<EventId> {
-    let wanted = (event.index() < old.len()).then(|| told(old, event))?;
-    let is_it = |other: &EventId| new.event(*other).ts() == old.event(event).ts() && told(new, *other) == wanted;
-    // Mostly it has kept its number.
+    let wanted = (event.index() < old.len()).then(|| identity(old, event))?;
+    let is_it = |other: &EventId| new.event(*other).ts() == old.event(event).ts() && identity(new, *other) == wanted;
+    // Usually the event has kept its index.
     let same = Some(event).filter(|event| event.index() < new.len()).filter(is_it);
     same.or_else(|| {
         let first = Times::new(new, 0).first_since(Times::new(old, 0).at(event)).index();
@@ -279,8 +279,9 @@ pub(super) fn again(old: &Trace, new: &Trace, event: EventId) -> Option<EventId>
     })
 }
 
-/// What tells events of one moment apart. Peers and tasks have the ids that the program gave them, not those of the trace.
-fn told(trace: &Trace, event: EventId) -> (Option<String>, Option<String>, String) {
+/// A key that distinguishes events with the same timestamp. It uses the peer and task ids that the program recorded,
+/// not their indexes in the trace.
+fn identity(trace: &Trace, event: EventId) -> (Option<String>, Option<String>, String) {
     let event = trace.event(event);
     let peer = event.peer().map(|peer| trace.peers().id(peer).to_string());
     let task = event.task().map(|task| trace.tasks().id(task).to_string());

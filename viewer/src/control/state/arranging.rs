@@ -44,7 +44,7 @@ impl State {
         }
     }
 
-    /// The lanes for which a row stands, if it is that of a group all of the group's.
+    /// The lanes that `row` represents: all lanes of a group, or one lane and those that it summarizes.
     fn lanes_under(&self, loaded: &Loaded, row: RowOf) -> Lanes {
         match row {
             RowOf::Group(group) => loaded.scene.groups[group].lanes.clone().collect(),
@@ -56,7 +56,7 @@ impl State {
         let gone = self.lanes_under(loaded, row);
         let hidden = self.arranged.hidden.iter().chain(gone.iter()).collect();
         self.arranged.hidden = std::sync::Arc::new(hidden);
-        // Who hides what is selected goes on with something that is seen.
+        // Hiding the selected event's lane clears the selection.
         if self.current(loaded).is_some_and(|(_, lane)| gone.contains(lane)) {
             (self.event, self.lane) = (None, None);
         }
@@ -72,7 +72,7 @@ impl State {
         }
     }
 
-    /// What stands for the selected event: its lane, or its group if that is folded. None if it is not seen.
+    /// The row of the selected event: its lane, or its group if that is collapsed. `None` if it is hidden.
     fn selected_row(&self, loaded: &Loaded) -> Option<RowOf> {
         let (_, lane) = self.current(loaded)?;
         self.layout.row_of_lane(lane).map(|row| row.of)
@@ -89,7 +89,7 @@ impl State {
         (self.event, self.lane) = next.unzip();
     }
 
-    /// Moves a group over the next one that is seen.
+    /// Moves a group past the adjacent visible group.
     fn move_group(&mut self, loaded: &Loaded, group: usize, down: bool) {
         let headings = self.layout.rows().iter().filter_map(|row| match row.of {
             RowOf::Group(group) => Some(group),
@@ -104,7 +104,7 @@ impl State {
         }
     }
 
-    /// Puts a group before another one, or behind all, and keeps it in sight.
+    /// Moves a group above `before`, or to the bottom, and keeps it in view.
     fn put(&mut self, loaded: &Loaded, group: usize, before: Option<usize>) {
         if before == Some(group) {
             return;

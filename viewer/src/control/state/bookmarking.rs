@@ -14,7 +14,7 @@ use crate::data::words::names;
 /// The bookmark whose note is being written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Noting {
-    /// Its place among all.
+    /// The bookmark's index.
     pub place: usize,
     /// Whether the bookmark was just added. If so, canceling the note also removes the bookmark.
     pub is_new: bool,
@@ -23,7 +23,7 @@ pub struct Noting {
 impl State {
     /// Replaces the bookmarks with `all`, which must be in time order and already located in the open run.
     pub fn has_bookmarks(&mut self, all: Vec<Bookmark>) {
-        // Whoever writes a note goes on with it.
+        // If a note is being edited, keep editing the same bookmark.
         let noted = self.noting.and_then(|noting| Some((noting, self.bookmarks.as_ref()?.get(noting.place)?)));
         let place = |old: &Bookmark| all.iter().position(|new| new.is_stored_as(old));
         self.noting = noted.and_then(|(noting, old)| Some(Noting { place: place(old)?, ..noting }));
@@ -72,7 +72,7 @@ impl State {
             return self.set_bookmark(Bookmark::on(trace, event));
         }
         let Some(at) = self.moment.filter(|at| self.view.contains(*at)) else { return Some(Effect::BookmarkTime) };
-        // One that is seen there is meant: where the axis is not to scale, its time may be another.
+        // Compare axis positions, because on an axis that is not to scale, the bookmark's clock time may differ.
         let is_there = |old: &Bookmark| old.event.is_none() && old.on_axis(trace, &loaded.scene) == at;
         let there = self.bookmarks.iter().flat_map(|all| all.iter()).position(is_there);
         if let Some(place) = there {
@@ -82,10 +82,10 @@ impl State {
         self.set_bookmark(Bookmark::at(trace, &loaded.scene, at))
     }
 
-    /// Sets it and asks for its note; if there is one at this place already, its note is asked for.
+    /// Adds the bookmark and starts editing its note. If it already exists, edits the existing one.
     fn set_bookmark(&mut self, new: Bookmark) -> Option<Effect> {
         let all = Arc::make_mut(self.bookmarks.as_mut()?);
-        // In a trace that has changed its event may be at another time.
+        // If the trace has changed, the same event may have another timestamp.
         let is_on_event = |old: &Bookmark| old.event.is_some() && old.event == new.event;
         let is_same = |old: &Bookmark| is_on_event(old) || (old.at, &old.what) == (new.at, &new.what);
         if let Some(place) = all.iter().position(is_same) {
@@ -101,7 +101,7 @@ impl State {
         Some(Effect::KeepBookmarks)
     }
 
-    /// Goes to the next one in time, or to the one before; behind the last comes the first again.
+    /// Goes to the next or previous bookmark in time, wrapping around.
     fn step_to_bookmark(&mut self, loaded: &Loaded, forward: bool) {
         let (trace, all) = (loaded.run.trace(), self.bookmarks.iter().flat_map(|all| all.iter()));
         let on_axis = |(place, bookmark): (usize, &Bookmark)| (bookmark.on_axis(trace, &loaded.scene), place);
@@ -112,12 +112,12 @@ impl State {
             None => self.event.is_none() && self.moment == Some(*at),
         };
         let now = self.anchor(loaded);
-        // Several may be at one place: they are passed together.
-        let (behind, before) = match (order.iter().position(is_here), order.iter().rposition(is_here)) {
+        // Bookmarks at the same position count as one step.
+        let (after, before) = match (order.iter().position(is_here), order.iter().rposition(is_here)) {
             (Some(first), Some(last)) => (last + 1, first),
             _ => (order.partition_point(|(at, _)| *at < now), order.partition_point(|(at, _)| *at <= now)),
         };
-        let next = if forward { order.get(behind).or(order.first()) } else { order[..before].last().or(order.last()) };
+        let next = if forward { order.get(after).or(order.first()) } else { order[..before].last().or(order.last()) };
         if let Some((_, place)) = next.copied() {
             self.go_to_bookmark(loaded, place);
         }

@@ -20,7 +20,7 @@ pub fn told(report: &Report) -> Vec<Told> {
     report.groups().iter().map(|group| Told { finding: group.shown, depth: group.depth }).collect()
 }
 
-/// Which finding led to which, as places in the report; looked up once for each report.
+/// The cause-and-effect links between findings, as indexes into the report. It is built once per report.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Chains {
     causes: Vec<Vec<usize>>,
@@ -61,17 +61,17 @@ impl Chains {
         self.group(place).map_or(place, |group| group.shown)
     }
 
-    /// What led to the finding at `place`.
+    /// The direct causes of the finding at `place`.
     pub fn causes(&self, place: usize) -> &[usize] {
         self.causes.get(place).map_or(&[], Vec::as_slice)
     }
 
-    /// What the finding at `place` led to.
+    /// The direct effects of the finding at `place`.
     pub fn effects(&self, place: usize) -> &[usize] {
         self.effects.get(place).map_or(&[], Vec::as_slice)
     }
 
-    /// What the finding at `place` led to, and what that led to in turn, in the order of the report.
+    /// The direct and indirect effects of the finding at `place`, in report order.
     pub fn descendants(&self, place: usize) -> BTreeSet<usize> {
         let mut found = BTreeSet::new();
         let mut open = self.effects(place).to_vec();
@@ -91,7 +91,7 @@ pub(crate) mod tests {
 
     use super::*;
 
-    /// A finding of which nothing is known but that.
+    /// A finding with only an id, a severity and causes.
     pub(crate) fn finding(id: &str, severity: Severity, causes: &[&str]) -> FindingNote {
         FindingNote {
             id: id.into(),
@@ -120,7 +120,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn chains_go_both_ways_and_end_even_in_a_circle() {
+    fn chains_link_both_ways_and_terminate_on_cycles() {
         use Severity::Error;
         let findings = vec![
             finding("a/1", Error, &["c/1", "a/1"]),
@@ -136,7 +136,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn what_follows_stands_below_its_cause_and_loud_families_first() {
+    fn effects_follow_their_cause_and_severe_trees_come_first() {
         use Severity::{Error, Info, Warning};
         let findings = vec![
             finding("hint/1", Info, &[]),
@@ -150,7 +150,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn circles_and_unknown_causes_lose_no_finding() {
+    fn cycles_and_unknown_causes_lose_no_finding() {
         use Severity::Error;
         let findings = vec![
             finding("a/1", Error, &["b/1"]),

@@ -18,10 +18,10 @@ use crate::render::layout::{HEADING, Layout, RowOf, RowPlace, Shown};
 
 /// At most this many witnesses pin their lanes.
 const MOST_WITNESSES: usize = 100;
-/// The clients of a collapsed group that are pinned while no finding is selected.
+/// The maximum number of client lanes that are pinned in a collapsed group while no finding is selected.
 const CLIENTS: usize = 8;
 
-/// What is folded.
+/// The state that determines which groups and sites are folded.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Folding {
     /// The height that all lanes would need, in points.
@@ -90,7 +90,8 @@ impl State {
         }
     }
 
-    /// By importance: the visited lane, the witnesses, their locks, channels and variables, and the next consequence.
+    /// The pinned lanes by priority: the visited lane, the witnesses' lanes, those of their locks, channels and
+    /// variables, and those of the finding's first effect.
     fn pinned(&self, loaded: &Loaded) -> Vec<usize> {
         let (scene, trace) = (&loaded.scene, loaded.run.trace());
         let mut lanes = Vec::from_iter(self.folding.visited);

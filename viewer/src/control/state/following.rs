@@ -12,16 +12,16 @@ use crate::data::scene::Scene;
 use crate::render::layout::RowOf;
 use crate::time::timescale::Span;
 
-/// Where the end stands when one goes to it, as a part of the visible time.
+/// The position of the trace's end after jumping to it, as a fraction of the view's width.
 const END: f64 = 0.92;
 
 impl State {
-    /// Goes along with the end of whatever is shown, or no longer.
+    /// Sets whether the trace is still being written, and follows its end if so.
     pub fn set_live(&mut self, is_live: bool) {
         (self.live, self.at_end) = (is_live, is_live);
     }
 
-    /// Goes to the end of a run that grows and along with it, or stays where one is.
+    /// Starts or stops following the end of a growing trace. Starting brings the end into view.
     pub fn toggle_follow(&mut self, loaded: &Loaded) {
         (self.live, self.at_end) = (true, !self.at_end);
         let end = loaded.scene.span.end;
@@ -60,13 +60,13 @@ impl State {
         // No event belongs to a summary, but its first member starts with the same one.
         let members = before.scene.members(lane);
         let what = before.scene.lanes.get(members.min().unwrap_or(lane))?;
-        // The first thing on a lane stays on it, whatever comes behind.
+        // A lane keeps its first block when more events are appended.
         let track = what.tracks.iter().find(|track| !track.is_empty())?;
         let subject = std::mem::discriminant(&what.subject);
         Some(Anchor { first: track.block(0).begin, subject, is_heading, below: self.scroll - row.top })
     }
 
-    /// How far to scroll so that the row of `anchor` stands where it stood.
+    /// The scroll offset that puts the row of `anchor` back at its previous screen position.
     pub(super) fn anchored(&self, anchor: &Anchor, before: &Loaded, loaded: &Loaded) -> Option<f64> {
         let (old, new) = (before.run.trace(), loaded.run.trace());
         let lanes = loaded.scene.lanes_of(new, again(old, new, anchor.first)?);
@@ -84,6 +84,6 @@ pub(super) struct Anchor {
     first: EventId,
     subject: std::mem::Discriminant<crate::data::lane::Subject>,
     is_heading: bool,
-    /// How far its upper edge is above that of the strip, in points.
+    /// How far the row's top edge is above the top of the strip, in points.
     below: f64,
 }

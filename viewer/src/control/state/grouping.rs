@@ -29,11 +29,11 @@ pub enum Grouping {
 }
 
 impl Grouping {
-    /// All, in the order in which the key goes round.
+    /// All groupings, in the order in which the shortcut cycles through them.
     pub const ALL: [Grouping; 5] =
         [Grouping::Cause, Grouping::Detector, Grouping::Severity, Grouping::Phase, Grouping::Peer];
 
-    /// What it is called: "by detector".
+    /// The display name, such as "by detector".
     pub fn name(self) -> &'static str {
         match self {
             Grouping::Cause => "by cause",
@@ -44,13 +44,13 @@ impl Grouping {
         }
     }
 
-    /// The one that follows it.
+    /// The next grouping, wrapping around.
     pub fn next(self) -> Grouping {
         let place = Grouping::ALL.iter().position(|other| *other == self).unwrap_or(0);
         Grouping::ALL[(place + 1) % Grouping::ALL.len()]
     }
 
-    /// The words above those that `finding` belongs to.
+    /// The heading of the group that `finding` belongs to.
     fn title(self, finding: &FindingNote) -> String {
         let of_test = || finding.test.as_ref().map_or_else(String::new, |test| format!(" · {test}"));
         match self {
@@ -67,10 +67,10 @@ impl Grouping {
     }
 }
 
-/// Findings that stand below one heading.
+/// The findings under one heading.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FindingGroup {
-    /// The heading, as the trace has it; empty if there is none.
+    /// The heading, not escaped for display. Empty if the group has none.
     pub title: String,
     /// The worst severity in the group.
     pub worst: Severity,
@@ -81,7 +81,7 @@ pub struct FindingGroup {
 /// A line of the list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Line {
-    /// The heading of a group, by its place.
+    /// The heading of the group with this index.
     Heading(usize),
     /// A finding.
     Finding(Told),
@@ -106,7 +106,7 @@ pub(super) fn groups(report: &Report, told: &[Told], by: Grouping) -> Vec<Findin
         let (first, group) = &mut groups[group];
         *first = finding.ts.min(*first);
         group.worst = group.worst.min(finding.severity);
-        // Its cause may stand below another heading.
+        // Do not indent it, because its cause may be in another group.
         group.members.push(Told { finding: place, depth: 0 });
     }
     match by {
@@ -116,7 +116,7 @@ pub(super) fn groups(report: &Report, told: &[Told], by: Grouping) -> Vec<Findin
     groups.into_iter().map(|(_, group)| group).collect()
 }
 
-/// The lines of a list of `groups`, of which those whose titles are `folded` have but their heading.
+/// Returns the lines of the findings list. A group whose title is in `folded` gets only its heading.
 pub fn lines(groups: &[FindingGroup], folded: &BTreeSet<String>) -> Vec<Line> {
     let mut lines = Vec::new();
     for (place, group) in groups.iter().enumerate() {
@@ -131,7 +131,7 @@ pub fn lines(groups: &[FindingGroup], folded: &BTreeSet<String>) -> Vec<Line> {
 }
 
 impl State {
-    /// Groups the findings by that.
+    /// Changes the grouping, which also expands all groups.
     pub(super) fn group_findings(&mut self, by: Grouping) {
         if self.settings.grouping != by {
             self.settings.grouping = by;
@@ -139,7 +139,7 @@ impl State {
         }
     }
 
-    /// Shows but the heading of a group of findings, or all of it again.
+    /// Collapses or expands the group of findings with this title.
     pub(super) fn toggle_findings_of(&mut self, title: &str) {
         let folded = Arc::make_mut(&mut self.folded_findings);
         if !folded.remove(title) {
@@ -147,7 +147,7 @@ impl State {
         }
     }
 
-    /// Shows all of the group in which `finding` stands: what is selected can be seen.
+    /// Expands the group that contains `finding`, so that the selection is visible.
     pub(super) fn unfold_finding(&mut self, loaded: &Loaded, finding: usize) {
         if self.folded_findings.is_empty() {
             return;
@@ -196,10 +196,10 @@ mod tests {
         (state, loaded)
     }
 
-    /// The list as it is read: headings with their counts, and the ids of findings.
+    /// The list as text: headings with their counts, and the ids of findings.
     fn list(state: &State, loaded: &Loaded) -> Vec<String> {
         let groups = loaded.finding_groups(state.settings.grouping);
-        let findings = &loaded.report.as_ref().expect("it is judged").findings;
+        let findings = &loaded.report.as_ref().expect("the run has a report").findings;
         let line = |line: Line| match line {
             Line::Heading(group) => format!("{} ({})", groups[group].title, groups[group].members.len()),
             Line::Finding(told) => format!("{}{}", "  ".repeat(told.depth), findings[told.finding].id),
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn the_key_goes_round_and_each_finding_is_in_every_list_once() {
+    fn shortcut_cycles_groupings_and_each_lists_every_finding_once() {
         let (mut state, loaded) = opened();
         let first = list(&state, &loaded);
         assert_eq!(first, ["stale-reply-acted-on/1", "  two-leaders-in-term/1", "self-deadlock/1"]);
@@ -225,14 +225,14 @@ mod tests {
     }
 
     #[test]
-    fn keys_follow_the_list_and_pass_over_what_is_folded() {
+    fn keys_follow_the_list_and_skip_collapsed_groups() {
         let (mut state, loaded) = opened();
         state.apply(&Command::GroupFindings(Grouping::Detector), Some(&loaded));
         let headings = ["stale-reply-acted-on (1)", "two-leaders-in-term (1)", "self-deadlock (1)"].map(str::to_owned);
         assert_eq!(list(&state, &loaded).into_iter().step_by(2).collect::<Vec<_>>(), headings);
         state.apply(&Command::ToggleFindingGroup("two-leaders-in-term".into()), Some(&loaded));
         assert_eq!(list(&state, &loaded).len(), 5);
-        let findings = &loaded.report.as_ref().expect("it is judged").findings;
+        let findings = &loaded.report.as_ref().expect("the run has a report").findings;
         let mut walk = |command: &Command| {
             state.apply(command, Some(&loaded));
             (findings[state.finding.expect("one is selected")].detector, state.folded_findings.len())
@@ -241,11 +241,11 @@ mod tests {
         assert_eq!(walk(&Command::NextFinding), ("self-deadlock", 1));
         assert_eq!(walk(&Command::NextFinding), ("stale-reply-acted-on", 1));
         assert_eq!(walk(&Command::PreviousFinding), ("self-deadlock", 1));
-        // Whoever comes to a folded one by another way sees it.
+        // Selecting a finding directly expands its group.
         let hidden =
             findings.iter().position(|finding| finding.detector == "two-leaders-in-term").expect("it is found");
         assert_eq!(walk(&Command::SelectFinding(hidden)), ("two-leaders-in-term", 0));
-        // If all is folded, the keys show something all the same.
+        // If all groups are collapsed, the keys expand one.
         for title in ["stale-reply-acted-on", "two-leaders-in-term", "self-deadlock"] {
             state.apply(&Command::ToggleFindingGroup(title.into()), Some(&loaded));
         }

@@ -24,21 +24,21 @@ pub struct Loaded {
     pub paths: Vec<PathBuf>,
     /// The trace and its facts.
     pub run: Arc<Run>,
-    /// What can be shown of it.
+    /// The timeline of the run.
     pub scene: Scene,
     /// The detectors' report; `None` until the check has finished.
     pub report: Option<Report>,
     pub(super) told: Vec<Told>,
     pub(super) chains: Chains,
-    /// The findings by [`Grouping`]; made when it is first asked for.
+    /// The groups of findings for each [`Grouping`], computed on first use.
     pub(super) groups: [OnceLock<Vec<FindingGroup>>; Grouping::ALL.len()],
     pub(super) failed: Vec<EventId>,
     tests: Vec<TestResult>,
     pub(super) gave_up: bool,
     pub(super) is_simulated: bool,
-    /// What happened before the selected event, or before the one that was selected just now.
+    /// The causal past of the selected event. It may briefly still be that of the previous selection.
     pub past: Option<Past>,
-    /// If this is but the outline of a run: how many events the whole has.
+    /// The full run's event count, if this is only an outline.
     pub(super) outline_of: Option<usize>,
     /// The source files, under the working directory.
     pub(crate) sources: Sources,
@@ -71,7 +71,7 @@ impl Loaded {
         }
     }
 
-    /// Whether it can be shown on that axis.
+    /// Whether the run can be shown on `axis`.
     pub fn has(&self, axis: Axis) -> bool {
         match axis {
             Axis::Real => true,
@@ -86,17 +86,17 @@ impl Loaded {
         self.run.trace().sources().iter().any(|source| source.header.meta("simulated").is_some())
     }
 
-    /// The outline of a run that has so many events: what it does not show is not known yet.
+    /// Creates the outline of a run that has `events` events and is still loading.
     pub fn outline(paths: Vec<PathBuf>, run: Arc<Run>, scene: Scene, events: usize) -> Loaded {
         Loaded { outline_of: Some(events), ..Loaded::new(paths, run, scene) }
     }
 
-    /// Whether this is but an outline, and the whole is still being read.
+    /// Whether this is only an outline, and the full run is still loading.
     pub fn is_outline(&self) -> bool {
         self.outline_of.is_some()
     }
 
-    /// How many events the run has, also if this is but its outline.
+    /// The number of events in the full run, even if this is only its outline.
     pub fn events(&self) -> usize {
         self.outline_of.unwrap_or_else(|| self.run.trace().len())
     }
@@ -119,7 +119,7 @@ impl Loaded {
         self.report = Some(report);
     }
 
-    /// Which finding led to which; nothing while there is no report.
+    /// The cause-and-effect links between findings. Empty until there is a report.
     pub fn chains(&self) -> &Chains {
         &self.chains
     }
@@ -129,7 +129,7 @@ impl Loaded {
         self.gave_up = true;
     }
 
-    /// Whether the check came to no end.
+    /// Whether the check failed.
     pub fn is_given_up(&self) -> bool {
         self.gave_up
     }
@@ -148,7 +148,7 @@ impl Loaded {
         &self.tests
     }
 
-    /// The ends of tests that failed, in the order of the trace.
+    /// The end events of the failed tests, in trace order.
     pub fn failed(&self) -> &[EventId] {
         &self.failed
     }
@@ -158,14 +158,14 @@ impl Loaded {
         &self.told
     }
 
-    /// The findings in groups; none while the check goes on.
+    /// The findings grouped by `by`. Empty until the check has finished.
     pub fn finding_groups(&self, by: Grouping) -> &[FindingGroup] {
         let Some(report) = &self.report else { return &[] };
         self.groups[by as usize].get_or_init(|| grouping::groups(report, &self.told, by))
     }
 }
 
-/// The events by which tests failed; lanes of tests show them.
+/// Collects the end events of the failed tests from their lanes.
 fn failed(trace: &Trace, scene: &Scene) -> Vec<EventId> {
     let lanes = scene.lanes.iter().filter(|lane| matches!(lane.subject, Subject::Test(_)));
     let tracks = lanes.flat_map(|lane| &lane.tracks);

@@ -16,11 +16,11 @@ use crate::render::arrangement::Arrangement;
 use crate::time::axis::{Axis, Times};
 use crate::time::timescale::Span;
 
-/// How many times as much time a step of zooming out shows.
+/// The factor by which one zoom step changes the visible range.
 const ZOOM_STEP: f64 = 1.5;
-/// Which share of the visible time, or of the strip's height, a step of panning or scrolling goes.
+/// The fraction of the visible range that one pan step moves. A scroll step moves twice this fraction of the strip.
 const STEP: f64 = 0.25;
-/// How many places one can go back to.
+/// The maximum number of history entries.
 const HISTORY: usize = 200;
 
 /// A history entry: the view and the selection.
@@ -61,13 +61,13 @@ pub(super) enum Step {
     /// A step that always gets its own history entry.
     #[default]
     Large,
-    /// A small one through time or over the lanes.
+    /// A pan, zoom or scroll step.
     Drift,
-    /// From an event to one beside it.
+    /// A step from an event to a neighboring one.
     Walk,
-    /// A letter more, or less, of lane filter.
+    /// An edit of the lane filter.
     Typed,
-    /// A time that is being marked.
+    /// A change of the marked range.
     Marked,
 }
 
@@ -93,7 +93,7 @@ impl Step {
             | Command::PreviousChange
             | Command::LaneBelow
             | Command::LaneAbove => Step::Walk,
-            // Who clears the field may want back what stood there.
+            // Clearing the filter gets its own history entry, so that it can be undone.
             Command::FilterLanes(text) if !text.is_empty() => Step::Typed,
             Command::Measure(_) => Step::Marked,
             _ => Step::Large,
@@ -182,7 +182,7 @@ impl State {
         }
     }
 
-    /// What is visible and selected.
+    /// The current view and selection, as a history entry.
     pub(super) fn place(&self) -> Place {
         let (event, lane, finding) = (self.event, self.lane, self.finding);
         let here = Around { axis: self.axis, view: self.view, moment: self.moment, range: self.range };
@@ -231,7 +231,7 @@ impl State {
         history.last = Step::Large;
         (self.alone, self.finding) = (there.alone, there.finding);
         let is_here = there.axis == self.axis;
-        // Whoever turns back on the way to another axis stays where he is.
+        // If a switch to another axis is still pending, the effect is needed even for the current axis, to cancel it.
         let is_drawn = is_here && self.coming.is_none();
         let Place { axis, view, range, .. } = there;
         self.coming = (!is_here).then_some(Around { axis, view, moment: self.moment, range });
@@ -249,11 +249,11 @@ impl State {
     }
 
     fn zoom(&mut self, loaded: &Loaded, at: i64, factor: f64) {
-        // What a broken mouse says is no reason to lose the view.
+        // Ignore invalid factors from a faulty input device.
         if !(factor.is_finite() && factor > 0.0) {
             return;
         }
-        // A step that would lead beyond a limit leads to it, around the same moment: the view does not drift.
+        // Shorten a step that would exceed a zoom limit, and keep its anchor, so that the view does not drift.
         let zoomed = self.view.zoomed(at, factor);
         let possible = valid(&loaded.scene, zoomed).length() as f64;
         if possible == zoomed.length() as f64 {
@@ -263,7 +263,7 @@ impl State {
         }
     }
 
-    /// What zooming by keys keeps in its place: the selected event if it is visible, else the middle.
+    /// The fixed point of keyboard zooming: the selected event if it is visible, otherwise the center.
     pub(super) fn anchor(&self, loaded: &Loaded) -> i64 {
         let selected = self.event.map(|event| loaded.scene.times(loaded.run.trace()).at(event));
         selected.filter(|at| self.view.contains(*at)).unwrap_or_else(|| middle(self.view))
@@ -281,17 +281,17 @@ impl State {
         (f64::from(self.strip.1) * STEP * 2.0).max(24.0)
     }
 
-    /// Shows `at` in the middle.
+    /// Centers the view on `at`.
     pub(super) fn center(&mut self, loaded: &Loaded, at: i64) {
         self.set_view(loaded, self.view.centered(at));
     }
 
-    /// Shows `span`, or what of it can be shown.
+    /// Shows `span`, clamped to the limits of the view.
     pub(super) fn set_view(&mut self, loaded: &Loaded, span: Span) {
         self.view = valid(&loaded.scene, span);
     }
 
-    /// Scrolls to `scroll`, or as far as there are rows.
+    /// Sets the scroll offset, clamped to the height of the rows.
     pub(super) fn set_scroll(&mut self, scroll: f64) {
         let last = (self.layout.height() - f64::from(self.strip.1)).max(0.0);
         if scroll.is_finite() {
@@ -302,7 +302,7 @@ impl State {
     }
 }
 
-/// The whole trace, with a little room around it; without the silence in which a hang ended.
+/// The view of the whole trace with a small margin, excluding the idle period at the end of a hang.
 pub(super) fn whole(scene: &Scene) -> Span {
     scene.lively.fit()
 }
@@ -312,7 +312,7 @@ pub(super) fn middle(span: Span) -> i64 {
     span.begin.saturating_add(span.length() / 2)
 }
 
-/// What of `span` can be shown: neither too short nor too long, and with some of the trace in sight.
+/// Clamps `span` so that it is neither too short nor too long, and overlaps the trace.
 pub(super) fn valid(scene: &Scene, span: Span) -> Span {
     span.clamped(scene.span)
 }

@@ -17,19 +17,19 @@ use crate::render::layout::{RowOf, RowPlace};
 use crate::time::axis::Times;
 use crate::time::timescale::Span;
 
-/// Witnesses are framed with at least so much time (ns), so that one sees what was around them.
+/// The minimum length of the view around witnesses, in ns, so that their context is visible.
 const MIN_FRAME: i64 = 20_000;
-/// The same under `--simulate`, where computing takes almost no time and a whole interleaving fits into a microsecond.
+/// The minimum under `--simulate`, where computing takes almost no time and a whole interleaving fits in a microsecond.
 const MIN_SIMULATED_FRAME: i64 = 200;
-/// So much of a marked time is shown before and behind it.
+/// The margin on each side of a marked range, as a fraction of its length.
 const RANGE_MARGIN: f64 = 0.03;
-/// So much of the frame lies before the first and behind the last witness.
+/// The margin before the first and after the last witness, as a fraction of their time range.
 const FRAME_MARGIN: f64 = 0.15;
-/// A cause is framed with all that it led to, unless that makes the frame more than so many times as long.
+/// A cause is shown with all its effects, unless that lengthens the view by more than this factor.
 const CHAIN_FRAME: i64 = 20;
-/// Behind a last witness whose block never ends there is more room: the block is to be seen going on.
+/// The larger right margin that is used if a witness's block never ends, to show that it continues.
 const ENDLESS_MARGIN: f64 = 0.5;
-/// So many blocks before a place in a track are asked for their ends; only queues and readers overlap at all.
+/// How many nearby blocks of a track are searched for an event. Few are enough, because blocks rarely overlap.
 const NEAR: usize = 8;
 
 impl State {
@@ -64,7 +64,7 @@ impl State {
                 }
                 (self.event, self.lane, self.folding.visited) = (None, None, None);
             }
-            // The rest is carried out elsewhere, and selects nothing.
+            // Other commands are handled elsewhere and do not select anything.
             _ => {}
         }
     }
@@ -86,7 +86,7 @@ impl State {
         }
     }
 
-    /// Selects what was clicked. The user sees it, so nothing moves.
+    /// Selects the clicked event. It is already visible, so the view does not move.
     fn click(&mut self, loaded: &Loaded, event: Option<EventId>, lane: Option<usize>) {
         let trace = loaded.run.trace();
         match event {
@@ -99,7 +99,7 @@ impl State {
         }
     }
 
-    /// The lane of the selection.
+    /// The selected event and its lane.
     pub(super) fn current(&self, loaded: &Loaded) -> Option<(EventId, usize)> {
         let event = self.event?;
         let lane = self.lane.or_else(|| loaded.scene.lane_of(loaded.run.trace(), event))?;
@@ -133,7 +133,7 @@ impl State {
         self.went(loaded);
     }
 
-    /// Selects the event of another task from which it came, and remembers the step.
+    /// Selects the event of another task that the selected event depends on, and records the step.
     fn follow_back(&mut self, loaded: &Loaded) {
         let before = self.event;
         self.follow(loaded, |trace, event| trace.learned_from(event));
@@ -161,7 +161,7 @@ impl State {
 
     /// Selects the event of another task to which `way` leads.
     fn follow(&mut self, loaded: &Loaded, way: impl Fn(&Trace, EventId) -> Option<(EventId, EventId)>) {
-        // Those of an outline are not all that there were.
+        // An outline has only some of the events, so its causal links are incomplete.
         let Some(event) = self.event.filter(|_| !loaded.is_outline()) else { return };
         if let Some((_, other)) = way(loaded.run.trace(), event) {
             self.select(loaded, other, None);
@@ -185,7 +185,7 @@ impl State {
     }
 
     fn step_to_lane(&mut self, loaded: &Loaded, below: bool) {
-        // From a lane that is not seen no other one is above or below.
+        // A hidden lane has no neighbors above or below.
         if self.current(loaded).is_none_or(|(_, lane)| self.layout.row_of_lane(lane).is_none()) {
             return self.select_first(loaded);
         }
@@ -194,7 +194,7 @@ impl State {
         }
     }
 
-    /// What is nearest to the selected event in time, on the next lane that has anything.
+    /// Returns the event nearest in time to the selected one, on the next non-empty lane below or above, and that lane.
     pub(super) fn beside(&self, loaded: &Loaded, below: bool) -> Option<(EventId, usize)> {
         let (event, lane) = self.current(loaded)?;
         let (rows, row) = (self.layout.rows(), self.layout.row_of_lane(lane)?);
@@ -203,7 +203,7 @@ impl State {
         let at = times.at(event);
         let nearest = |row: &RowPlace| {
             self.lane_of_row(loaded, row).filter(|other| *other != lane).and_then(|other| {
-                // Of two that are equally near, the earlier one.
+                // On a tie, prefer the earlier event.
                 let near =
                     around(&loaded.scene.lanes[other], event).min_by_key(|near| (times.at(*near).abs_diff(at), *near));
                 near.map(|near| (near, other))
@@ -216,8 +216,8 @@ impl State {
         }
     }
 
-    /// Where keys begin: at the first witness of the selected finding; else at the earliest visible event of the uppermost
-    /// visible lane that has one.
+    /// Selects the starting point for keyboard navigation: the selected finding's first witness, or else the earliest
+    /// visible event on the topmost visible lane that has one.
     pub(super) fn select_first(&mut self, loaded: &Loaded) {
         if let Some(witness) = self.finding.and_then(|finding| witnesses(loaded, finding).first().copied()) {
             return self.select(loaded, witness, None);
@@ -289,13 +289,13 @@ impl State {
             .zip(&lanes)
             .filter_map(|(witness, lane)| block_of(loaded.scene.lanes.get((*lane)?)?, *witness))
             .any(|(_, end)| end.is_none());
-        let behind = if endless { ENDLESS_MARGIN } else { FRAME_MARGIN };
-        self.set_view(loaded, widened(span, FRAME_MARGIN, behind, min_frame(loaded, own)));
+        let after = if endless { ENDLESS_MARGIN } else { FRAME_MARGIN };
+        self.set_view(loaded, widened(span, FRAME_MARGIN, after, min_frame(loaded, own)));
         self.arranged.test = test_of_finding(loaded, finding).filter(|_| loaded.tests().len() > 1);
         self.reveal_witnesses(loaded);
     }
 
-    /// Frames what was chosen last: a time, an event, a finding.
+    /// Zooms to whichever was chosen last: the marked range, the event or the finding.
     fn frame_selection(&mut self, loaded: &Loaded) {
         if let Some(range) = self.range.filter(|_| self.is_range_last) {
             return self.set_view(loaded, range.with_margin(RANGE_MARGIN));
@@ -313,7 +313,7 @@ impl State {
                 let span = Span::new(times.at(begin), times.end(end));
                 self.set_view(loaded, widened(span, FRAME_MARGIN, FRAME_MARGIN, 0));
             }
-            // A mere event has no length that could be framed.
+            // A single event has no duration to zoom to.
             None => self.center(loaded, times.at(event)),
         }
         self.reveal_lane(loaded, lane);
@@ -333,7 +333,7 @@ pub(super) fn witnesses(loaded: &Loaded, finding: usize) -> Vec<EventId> {
     events.filter(|event| event.index() < known).collect()
 }
 
-/// From the first of `events` to the last.
+/// The time range that covers `events`.
 fn spanned(times: Times<'_>, events: &[EventId]) -> Option<Span> {
     let moments = events.iter().map(|event| times.at(*event));
     Some(Span::new(moments.clone().min()?, moments.max()?))
@@ -357,33 +357,32 @@ fn with_effects(loaded: &Loaded, finding: usize, own: Span) -> Span {
         });
         blocks.filter(|block| block.look.should_end()).map(|block| times.end(block.end)).max()
     };
-    // A little of what comes behind the chain is seen as well.
+    // The view also includes a margin after the chain.
     let frame = widened(chain, FRAME_MARGIN, FRAME_MARGIN, 0);
     let seen_until = witnesses(loaded, finding).iter().filter_map(lasts).fold(own.end, i64::max).min(frame.end);
     let most = (seen_until - own.begin).max(min_frame(loaded, own)).saturating_mul(CHAIN_FRAME);
     if chain.length() <= most { chain } else { own }
 }
 
-/// The lanes on which the witnesses of a finding stand.
+/// The lanes of a finding's witnesses.
 pub(super) fn lanes_of_witnesses(loaded: &Loaded, finding: usize) -> Vec<usize> {
     let trace = loaded.run.trace();
     witnesses(loaded, finding).into_iter().filter_map(|witness| loaded.scene.lane_of(trace, witness)).collect()
 }
 
-/// The events of the lane's blocks that are nearest to `event` in the trace's order, some before it and some behind it;
-/// costs a search per track, however many blocks there are.
+/// Yields the events of the lane's blocks around `event` in trace order. It takes two binary searches per track.
 fn around(lane: &Lane, event: EventId) -> impl Iterator<Item = EventId> {
     lane.tracks.iter().flat_map(move |track| {
         let place = first_block(track, |begin| begin < event);
-        let behind = first_block(track, |begin| begin <= event);
-        (place.saturating_sub(NEAR)..(behind + 1).min(track.len())).flat_map(|index| {
+        let after = first_block(track, |begin| begin <= event);
+        (place.saturating_sub(NEAR)..(after + 1).min(track.len())).flat_map(|index| {
             let block = track.block(index);
             [Some(block.begin), block.end].into_iter().flatten()
         })
     })
 }
 
-/// The first block of `track` whose begin is not `before`.
+/// The index of the first block of `track` for whose first event `before` returns false.
 fn first_block(track: &Track, before: impl Fn(EventId) -> bool) -> usize {
     let (mut low, mut high) = (0, track.len());
     while low < high {
@@ -403,7 +402,7 @@ fn first_of(track: &Track, times: Times<'_>, view: Span) -> Option<EventId> {
     view.contains(times.at(event)).then_some(event)
 }
 
-/// The longest block of `lane` that `event` began or ended: its two events.
+/// The first and last event of the longest block of `lane` that `event` began or ended.
 fn block_of(lane: &Lane, event: EventId) -> Option<(EventId, Option<EventId>)> {
     let near = lane.tracks.iter().flat_map(|track| {
         let place = first_block(track, |begin| begin < event);
@@ -417,10 +416,10 @@ fn block_of(lane: &Lane, event: EventId) -> Option<(EventId, Option<EventId>)> {
     })
 }
 
-/// `span` with so many of its lengths before and behind it, and at least so many ns in all.
-fn widened(span: Span, before: f64, behind: f64, at_least: i64) -> Span {
+/// Widens `span` by the fractions `before` and `after` of its length, and to at least `at_least` ns.
+fn widened(span: Span, before: f64, after: f64, at_least: i64) -> Span {
     let share = |share: f64| (span.length() as f64 * share) as i64;
-    let (begin, end) = (span.begin.saturating_sub(share(before)), span.end.saturating_add(share(behind)));
+    let (begin, end) = (span.begin.saturating_sub(share(before)), span.end.saturating_add(share(after)));
     let short = at_least.saturating_sub(end.saturating_sub(begin)).max(0);
     Span::new(begin.saturating_sub(short / 2), end.saturating_add(short - short / 2))
 }

@@ -12,16 +12,16 @@ const ENOUGH: usize = 48;
 /// The part of a [`Fold`] that touches a span, as a few nodes.
 pub(crate) struct Estimate {
     visible: Span,
-    /// In the order of the blocks, with how many blocks each has.
+    /// The nodes in block order, each with its number of blocks.
     parts: Vec<(Option<Node>, u64)>,
-    /// How many blocks would be looked at if all were.
+    /// The total number of blocks in those nodes.
     blocks: u64,
 }
 
 impl Estimate {
-    /// The nodes of `fold` that touch `visible`, so deep that they are some dozens if the tree has as many.
+    /// Collects the nodes of `fold` that overlap `visible`, descending until there are [`ENOUGH`] or they are leaves.
     pub(crate) fn new(fold: &Fold, visible: Span) -> Estimate {
-        // A leaf of which nothing is known may touch it.
+        // A leaf without a summary may overlap the span.
         let touches = |level: usize, place: &usize| {
             fold.node(level, *place).is_none_or(|node| node.begin < visible.end && node.end >= visible.begin)
         };
@@ -45,12 +45,12 @@ impl Estimate {
         Estimate { visible, parts, blocks }
     }
 
-    /// At most so many blocks touch the span.
+    /// An upper bound on the number of blocks that overlap the span.
     pub(crate) fn blocks(&self) -> u64 {
         self.blocks
     }
 
-    /// At most so many pieces come of [`Fold::try_pieces`] at this grain.
+    /// An upper bound on the number of pieces that [`Fold::try_pieces`] yields at this grain.
     pub(crate) fn pieces(&self, grain: Grain) -> u64 {
         if self.parts.is_empty() {
             return self.blocks;
@@ -61,7 +61,7 @@ impl Estimate {
         let mut latest = i64::MIN;
         let pieces = self.parts.iter().map(|(node, blocks)| {
             let Some(node) = node else { return *blocks };
-            // What begins before the view and is short reaches into it from the cell before; what is long, from anywhere.
+            // Short blocks reach into the view only from nearby cells. Long blocks can start anywhere before it.
             let begin = if folds_all { node.begin } else { node.begin.max(wide.begin) };
             let first = grain.cell_of(begin).max(latest.saturating_add(1));
             let last = grain.cell_of(node.last_begin).min(end);
@@ -69,11 +69,11 @@ impl Estimate {
             latest = latest.max(last);
             let long = match node.busy {
                 _ if node.length < grain.smallest => 0,
-                // More than can be said.
+                // The total duration has saturated.
                 i64::MAX => *blocks,
                 busy => busy.max(0) as u64 / grain.smallest.max(1) as u64,
             };
-            // A long block stands alone, and parts the run around it.
+            // A long block is a piece of its own, and also splits the surrounding run in two.
             cells.saturating_add(long.saturating_mul(2)).min(*blocks)
         });
         pieces.fold(0_u64, u64::saturating_add)

@@ -11,23 +11,23 @@ use super::{LEAF, Node};
 /// they are sparse.
 const FAR: u32 = u32::MAX;
 
-/// What a leaf keeps of its blocks.
+/// The packed summary of a leaf's blocks.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Leaf {
-    /// In two halves, so that a leaf has no gaps.
+    /// Split into two halves to avoid alignment padding.
     begin: [u32; 2],
     last_begin: u32,
     end: u32,
     busy: u32,
     length: u32,
-    /// Among its own blocks.
+    /// The index of the longest block within this leaf.
     longest: u8,
     pub(super) worst: Option<Severity>,
     pub(super) grade: u8,
 }
 
 impl Leaf {
-    /// The same as `node`, which stands for 16 blocks at most.
+    /// Packs `node`, which summarizes at most 16 blocks.
     pub(super) fn new(node: &Node) -> Leaf {
         let after = |at: i64| distance(at.saturating_sub(node.begin));
         let begin = node.begin as u64;
@@ -43,7 +43,7 @@ impl Leaf {
         }
     }
 
-    /// The leaf at `place` as a node, if it can be told without its blocks.
+    /// Unpacks the leaf at index `place`. Returns `None` if an offset did not fit, so the blocks must be read.
     pub(super) fn node(&self, place: usize) -> Option<Node> {
         if self.end == FAR || self.busy == FAR {
             return None;

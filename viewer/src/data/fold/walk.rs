@@ -10,7 +10,7 @@ use crate::time::timescale::Span;
 
 #[cfg(test)]
 thread_local! {
-    /// How many nodes and blocks were looked at: what a walk costs, without a clock.
+    /// Counts the visited nodes and blocks, so that tests can measure a traversal's cost without a clock.
     pub(super) static VISITS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
@@ -21,11 +21,11 @@ struct Run {
     sum: Node,
 }
 
-/// A walk, and the run that it has not yet given out.
+/// The state of a traversal, including the run that it has not yielded yet.
 pub(super) struct Walk<'f, T, E> {
     fold: &'f Fold,
     visible: Span,
-    /// `visible` in whole cells.
+    /// `visible`, widened to whole cells.
     wide: Span,
     grain: Grain,
     times: T,
@@ -46,7 +46,7 @@ impl<'f, T: Fn(usize) -> (i64, i64), E: FnMut(Piece) -> ControlFlow<()>> Walk<'f
             Some(top) => self.nodes(top, 0..self.fold.nodes(top))?,
             None => self.blocks(0..self.fold.len)?,
         }
-        self.give_run()
+        self.emit_run()
     }
 
     fn nodes(&mut self, level: usize, range: Range<usize>) -> ControlFlow<()> {
@@ -83,14 +83,14 @@ impl<'f, T: Fn(usize) -> (i64, i64), E: FnMut(Piece) -> ControlFlow<()>> Walk<'f
             if node.length < self.grain.smallest {
                 self.fold_in(node, self.grain.cell_of(node.begin), index, 1)?;
             } else {
-                self.give_run()?;
-                self.give(&Run { first: index, count: 1, sum: node })?;
+                self.emit_run()?;
+                self.emit(&Run { first: index, count: 1, sum: node })?;
             }
         }
         ControlFlow::Continue(())
     }
 
-    /// The cell of all blocks of the node, if all are visible, short, and of one run.
+    /// Returns the cell into which the whole node can be merged, if all its blocks are visible, short and in one run.
     fn cell_of(&self, node: &Node) -> Option<i64> {
         let is_whole = self.wide.begin <= node.begin && node.last_begin < self.wide.end;
         if !is_whole || node.length >= self.grain.smallest {
@@ -100,14 +100,14 @@ impl<'f, T: Fn(usize) -> (i64, i64), E: FnMut(Piece) -> ControlFlow<()>> Walk<'f
         if last <= self.cell || first == last {
             return Some(last);
         }
-        // Blocks that lie close together are not parted where a cell ends, which saves the walk down to them.
+        // Do not split closely spaced blocks at a cell boundary. This avoids descending to them.
         (node.end.saturating_sub(node.begin) <= self.grain.close()).then_some(first)
     }
 
-    /// Adds blocks that are short and of one cell.
+    /// Adds short blocks of one cell to the current run, or starts a new run if the cell is a later one.
     fn fold_in(&mut self, node: Node, cell: i64, first: usize, count: usize) -> ControlFlow<()> {
         if cell > self.cell {
-            self.give_run()?;
+            self.emit_run()?;
             self.cell = cell;
         }
         self.run = Some(match self.run.take() {
@@ -117,16 +117,16 @@ impl<'f, T: Fn(usize) -> (i64, i64), E: FnMut(Piece) -> ControlFlow<()>> Walk<'f
         ControlFlow::Continue(())
     }
 
-    fn give_run(&mut self) -> ControlFlow<()> {
+    fn emit_run(&mut self) -> ControlFlow<()> {
         match self.run.take() {
-            Some(run) => self.give(&run),
+            Some(run) => self.emit(&run),
             None => ControlFlow::Continue(()),
         }
     }
 
-    fn give(&mut self, run: &Run) -> ControlFlow<()> {
+    fn emit(&mut self, run: &Run) -> ControlFlow<()> {
         let Node { begin, last_begin, end, busy, longest, worst, grade, .. } = run.sum;
-        // The last of a run may be a mere event in the view's first ns.
+        // The last block of a run may be an instantaneous event in the view's first ns.
         if !touches(begin, end, self.visible) && !touches(last_begin, end, self.visible) {
             return ControlFlow::Continue(());
         }
@@ -135,7 +135,7 @@ impl<'f, T: Fn(usize) -> (i64, i64), E: FnMut(Piece) -> ControlFlow<()>> Walk<'f
     }
 }
 
-/// Whether something that lasts from `begin` to `end`, perhaps no time at all, can be seen in `span`.
+/// Whether the interval from `begin` to `end`, which may be empty, is visible in `span`.
 pub(super) fn touches(begin: i64, end: i64, span: Span) -> bool {
     begin < span.end && (end > span.begin || begin >= span.begin)
 }

@@ -5,9 +5,9 @@
 
 use peerscope_analyzer::model::EventId;
 
-/// Goes on where the trace ends.
+/// The end of a block that is still open when the trace ends.
 const OPEN: u32 = u32::MAX;
-/// As a step: it is in the list.
+/// An offset that means that the end is stored in the `far` list.
 const FAR: u8 = u8::MAX;
 
 /// The end event of each block, if it has one, in the most compact of three encodings.
@@ -22,7 +22,7 @@ pub(super) enum Ends {
 }
 
 impl Ends {
-    /// Those of blocks, of which each is given as its first and its last event.
+    /// Encodes the ends of `blocks`, each given as its first and last event.
     pub(super) fn new(blocks: impl ExactSizeIterator<Item = (EventId, Option<EventId>)> + Clone) -> Ends {
         if blocks.clone().all(|(begin, end)| end == Some(begin)) {
             return Ends::Same;
@@ -33,7 +33,7 @@ impl Ends {
         };
         let value = |end: Option<EventId>| end.map_or(OPEN, |end| end.0);
         let is_far = |block: &(EventId, Option<EventId>)| step(*block) == FAR;
-        // An entry of the list is 8 bytes, a step 1, and one in a column of all 4.
+        // A `far` entry takes 8 bytes and an offset 1, against 4 bytes per block if all ends are stored in full.
         if blocks.clone().filter(is_far).count() * 8 > blocks.len() * 3 {
             return Ends::Far(blocks.map(|(_, end)| value(end)).collect());
         }
@@ -42,7 +42,7 @@ impl Ends {
         Ends::Near { steps: blocks.map(step).collect(), far }
     }
 
-    /// What ended the block at `index`, which `begin` began.
+    /// Returns the end event of the block at `index`, whose first event is `begin`.
     #[inline]
     pub(super) fn get(&self, index: usize, begin: EventId) -> Option<EventId> {
         let end = match self {
@@ -56,7 +56,7 @@ impl Ends {
         Some(end).filter(|end| *end != OPEN).map(EventId)
     }
 
-    /// Whether blocks end themselves.
+    /// Whether every block is a single event.
     pub(super) fn are_same(&self) -> bool {
         matches!(self, Ends::Same)
     }
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_end_is_what_it_was_near_or_far_or_open() {
+    fn near_far_and_open_ends_round_trip() {
         let near = |at: u32| (EventId(at * 300), Some(EventId(at * 300 + at % 255)));
         let mut blocks: Vec<_> = (0..1_000).map(near).collect();
         assert!(matches!(Ends::new(blocks.iter().copied()), Ends::Near { far, .. } if far.is_empty()));

@@ -1,25 +1,25 @@
 //! Defines [`Look`], the kinds of blocks on the timeline: Raft roles, waits, lock holds, single events and others. A
 //! block's kind determines its color and pattern.
 
-/// What a block shows; [`crate::render::colors`] has a row for each.
+/// The kind of a block. [`crate::render::colors`] defines a style for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Look {
-    /// A peer follows.
+    /// A peer is a follower.
     Follower,
-    /// A peer seeks to be elected.
+    /// A peer is a candidate.
     Candidate,
-    /// A peer leads.
+    /// A peer is the leader.
     Leader,
-    /// A peer asks whether it would be elected.
+    /// A peer is a pre-candidate: it checks whether it could win an election.
     PreCandidate,
-    /// A peer learns and has no vote.
+    /// A peer is a learner, a non-voting member.
     Learner,
-    /// A peer has a role that the vocabulary does not know.
+    /// A peer's role is unknown, or is none of the above.
     OtherRole,
     /// A peer is not running.
     Down,
-    /// A task lives.
+    /// A task is alive.
     Alive,
     /// Tasks of one spawn site are alive; `Block::depth` and the height show how many.
     Tasks,
@@ -35,17 +35,17 @@ pub enum Look {
     Sleeps,
     /// A task waits for something else: a condition, a channel, a group, permits.
     WaitsForOther,
-    /// A lock is held, and nobody waits for it.
+    /// A lock is held, and no task waits for it.
     Held,
     /// A lock is held while others wait for it.
     HeldContended,
-    /// A lock is held to read by several.
+    /// A lock is held in shared (read) mode.
     HeldShared,
-    /// A lock that excludes all others is had by several at once: a fault of the lock, or of the trace.
+    /// Several tasks hold an exclusive lock at once, which is a bug in the lock or in the trace.
     HeldByTwo,
-    /// Tasks wait for a lock; `Block::depth` says how many.
+    /// Tasks wait for a lock. `Block::depth` is their number.
     Queue,
-    /// Values are in a channel; `Block::depth` says how many, and so does its height.
+    /// Values are buffered in a channel. `Block::depth` and the height show how many.
     Stored,
     /// Tasks wait to send on a channel.
     WaitToSend,
@@ -53,17 +53,17 @@ pub enum Look {
     WaitToReceive,
     /// A shared variable has a value.
     Value,
-    /// A client's operation on the system under test, from its call to its answer.
+    /// A client's operation on the system under test, from its call to its response.
     Operation,
-    /// The same of one that failed, or of which nobody knows whether it was done.
+    /// A client's operation that failed, or whose outcome is unknown.
     OperationUnclear,
-    /// A part of a test.
+    /// A phase of a test.
     Phase,
-    /// The part of a test in which it failed; also its failed end, as an event without length.
+    /// The phase in which a test failed, or the event that ended a failed test.
     Failed,
-    /// A test's fault that lasts (a partition); also one that does not, as an event without length.
+    /// An injected fault: an interval if it lasts, as a partition does, and otherwise a single event.
     Fault,
-    /// It is not known what was here: events were lost.
+    /// A period whose content is unknown because events were lost.
     Missing,
     /// An event: a vote.
     Vote,
@@ -83,22 +83,22 @@ pub enum Look {
     Write,
     /// Any other event.
     Other,
-    /// A peer's log reaches up to an index, which gives the height.
+    /// A peer's last log index, plotted as height.
     LogLength,
-    /// A peer has committed up to an index, which gives the height.
+    /// A peer's commit index, plotted as height.
     Committed,
-    /// A peer has applied up to an index, which gives the height.
+    /// A peer's applied index, plotted as height.
     Applied,
 }
 
 impl Look {
-    /// Whether a peer has a role here.
+    /// Whether this is a Raft role.
     pub(crate) fn is_role(self) -> bool {
         use Look::{Candidate, Follower, Leader, Learner, OtherRole, PreCandidate};
         matches!(self, Follower | Candidate | Leader | PreCandidate | Learner | OtherRole)
     }
 
-    /// Whether it is one of the lines that tell how far a peer is with its log.
+    /// Whether this is one of the step lines that plot a peer's log progress.
     pub(crate) fn is_level(self) -> bool {
         matches!(self, Look::LogLength | Look::Committed | Look::Applied)
     }

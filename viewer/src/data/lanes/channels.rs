@@ -17,10 +17,10 @@ use super::{Whose, push_track, shown};
 use crate::data::lane::{Block, Lane, Look, Place, Subject, Track};
 use crate::data::words::names;
 
-/// What they are called.
+/// The noun used in labels.
 const SORT: &str = "channel";
 
-/// The channels, each with the events that are about it.
+/// Collects the channels and their events.
 pub(super) fn things(trace: &Trace) -> Things<ChannelId> {
     use Kind::{ChanClose, ChanNew, ChanReceived, ChanRecv, ChanSend, ChanSent};
     let kinds = [ChanNew, ChanSend, ChanSent, ChanRecv, ChanReceived, ChanClose];
@@ -28,7 +28,7 @@ pub(super) fn things(trace: &Trace) -> Things<ChannelId> {
     Things::new(trace, trace.tables().channels.len(), &kinds, names::channel_of, life)
 }
 
-/// The lanes of the channels that belong to the peer, or to nobody, and were ever used.
+/// Appends the lanes of the group's channels. Unused channels get no lane.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     if whose == Whose::Tests {
         return;
@@ -51,12 +51,12 @@ fn life(trace: &Trace, channel: ChannelId, events: &[EventId]) -> Option<Life> {
     is_used.then(|| Life { name, until: end_of(trace, events).unwrap_or(NEVER) })
 }
 
-/// What is known of how a channel was made: that stands before all else.
+/// Returns the channel's creation event, which is its first event if it was recorded.
 fn made<'t>(trace: &'t Trace, events: &[EventId]) -> Option<ChanNew<'t>> {
     trace.event(*events.first()?).typed()
 }
 
-/// Grows the tracks of channels that follow each other.
+/// Builds the tracks of one lane from its successive channels.
 #[derive(Default)]
 struct Walk {
     stored: Vec<Block>,
@@ -65,7 +65,7 @@ struct Walk {
     points: Vec<Block>,
     sent: usize,
     received: usize,
-    /// Why it is not known how many values are in one of them.
+    /// The reason why the queue length of one of the channels is unknown.
     unknown: Option<&'static str>,
 }
 
@@ -79,7 +79,7 @@ impl Walk {
             Some(ChanNew { flavor: Some("watch" | "broadcast"), .. }) => {
                 self.unknown = self.unknown.or(Some("every receiver gets every value"));
             }
-            // There each value goes from hand to hand, and is nowhere in between.
+            // An unbuffered channel hands each value over directly and never stores one.
             Some(ChanNew { capacity: Some(0), .. }) => {}
             Some(made) => {
                 has_depths = true;
@@ -90,7 +90,7 @@ impl Walk {
                 lost.into_iter().for_each(|lost| self.unknown_from(lost, end, "events are missing"));
             }
         }
-        self.passes(trace, events, has_depths);
+        self.count_transfers(trace, events, has_depths);
         let mut steps = Vec::new();
         for (sends, look, blocks) in
             [(true, Look::WaitToSend, &mut self.senders), (false, Look::WaitToReceive, &mut self.receivers)]
@@ -106,8 +106,8 @@ impl Walk {
         self.unknown = self.unknown.or(Some(why));
     }
 
-    /// Counts what was sent and received, and marks that the channel was closed; also each value, unless depths show it.
-    fn passes(&mut self, trace: &Trace, events: &[EventId], has_depths: bool) {
+    /// Counts sends and receives, and marks where the channel was closed. Also marks each receive, unless `has_depths`.
+    fn count_transfers(&mut self, trace: &Trace, events: &[EventId], has_depths: bool) {
         for event in events.iter().map(|event| trace.event(*event)) {
             match event.body() {
                 Body::ChanSent(body) if is_ok(body.outcome) => self.sent += 1,
@@ -121,9 +121,9 @@ impl Walk {
         }
     }
 
-    /// How many values are in a channel that keeps `capacity`, or any number, until `end`.
+    /// Appends blocks for the number of buffered values up to `end`. `capacity` is `None` for an unbounded channel.
     fn depths(&mut self, trace: &Trace, events: &[EventId], capacity: Option<u64>, end: Option<EventId>) {
-        // A value without a name was sent when nothing was recorded, if others have one.
+        // If sends carry item ids, a value received without one was sent while recording was off.
         let mut sends = events.iter().filter_map(|event| match trace.event(*event).body() {
             Body::ChanSent(body) if is_ok(body.outcome) => Some(body.item.is_some()),
             _ => None,
@@ -137,7 +137,7 @@ impl Walk {
                 Body::ChanReceived(body) if is_ok(body.outcome) && (body.item.is_some() || !have_names) => -1,
                 _ => continue,
             };
-            // Either end may be written first: for that moment there are none, or one too many.
+            // A send and its receive can be recorded in either order, so the count can briefly be out of range.
             let now = inside.clamp(0, most) as u8;
             if now == depth {
                 continue;
@@ -155,7 +155,7 @@ impl Walk {
         }
     }
 
-    /// A sentence on the lane.
+    /// The tooltip of the lane's label.
     fn about(&self, material: &Material<'_, '_>, row: &[ChannelId]) -> String {
         let (trace, events) = (material.trace, material.channels.events(row[0]));
         let made = made(trace, events);
@@ -180,7 +180,7 @@ impl Walk {
         let mut tracks = Vec::new();
         push_track(&mut tracks, Place::Main, material.times, &mut self.stored);
         tracks = tracks.into_iter().map(Track::with_heights).collect();
-        // Where no value ever rests, who waits has the room.
+        // If the channel never buffers a value, the waiting tasks take the main part of the row.
         let places = [Place::Main, Place::Strip(0), Place::Strip(1)].into_iter().skip(tracks.len());
         let waits = [self.senders, self.receivers].into_iter().filter(|blocks| !blocks.is_empty());
         for (place, mut blocks) in places.zip(waits) {
@@ -195,9 +195,9 @@ fn is_ok(outcome: Option<&str>) -> bool {
     matches!(outcome, None | Some("ok"))
 }
 
-/// Where a channel ends that is closed, and so what is in it: nobody comes for that any more.
+/// Returns the last event of a closed channel, where its blocks end. Returns `None` if it was never closed.
 fn end_of(trace: &Trace, events: &[EventId]) -> Option<EventId> {
-    // After its close there is little more than what found it closed.
+    // Search backwards, because few events follow a close.
     let is_close = |event: &EventId| trace.event(*event).kind() == Some(Kind::ChanClose);
     events.last().copied().filter(|_| events.iter().rev().any(is_close))
 }

@@ -14,7 +14,7 @@ use peerscope_analyzer::vocabulary::Kind;
 
 use crate::data::words::names::lock_of;
 
-/// Whether the trace ends before the program did, or may: what is open at its end may have ended.
+/// Whether the trace may end before the program did, so that intervals still open at its end may have finished.
 pub fn stops_early(problems: &[Problem]) -> bool {
     let is_early =
         |kind: ProblemKind| matches!(kind, ProblemKind::CutOff | ProblemKind::Truncated | ProblemKind::Corrupt);
@@ -24,12 +24,12 @@ pub fn stops_early(problems: &[Problem]) -> bool {
 /// Records which files are missing events at unknown positions.
 #[derive(Debug)]
 pub struct Known {
-    /// By file.
+    /// For each file, whether it is missing events.
     lacks: Vec<bool>,
 }
 
 impl Known {
-    /// What is known of the run that `facts` are about.
+    /// Determines from `facts` which files are missing events.
     pub fn new(facts: &Facts<'_>) -> Known {
         let mut lacks: Vec<bool> = facts.trace().sources().iter().map(|source| source.lost_events > 0).collect();
         let damage = |problem: &&Problem| matches!(problem.kind, ProblemKind::Truncated | ProblemKind::Corrupt);
@@ -49,7 +49,7 @@ impl Known {
         self.lacks[event.source().index()]
     }
 
-    /// `hold`, with [`Hold::lost`] where it is no longer known to go on.
+    /// Returns `hold` with [`Hold::lost`] set to the event after which it is uncertain, if any.
     pub fn hold(&self, trace: &Trace, hold: Hold) -> Hold {
         if self.is_whole() {
             return hold;
@@ -63,7 +63,7 @@ impl Known {
         Hold { lost: earlier(trace, hold.lost, known), ..hold }
     }
 
-    /// `wait`, with [`Wait::lost`] where it is no longer known to go on.
+    /// Returns `wait` with [`Wait::lost`] set to the event after which it is uncertain, if any.
     pub fn wait(&self, trace: &Trace, wait: Wait) -> Wait {
         if self.is_whole() {
             return wait;
@@ -85,7 +85,7 @@ pub fn release_behind(trace: &Trace, hold: &Hold) -> Option<EventId> {
     let is_grant = |end: &EventId| *end > hold.acquire && trace.event(*end).kind() == Some(Kind::LockAcquire);
     let grant = hold.release.filter(is_grant).filter(|_| hold.lost.is_none())?;
     let later = trace.line_events(hold.line?).after(grant);
-    // What the task does next with the lock; if it takes it again, the release is another's.
+    // Find the task's next operation on the lock. If that is an acquire, any later release ends another hold.
     let is_of_lock = |event: &EventId| {
         let event = trace.event(*event);
         matches!(event.kind(), Some(Kind::LockRelease | Kind::LockAcquire)) && lock_of(event) == Some(hold.lock)
@@ -103,7 +103,7 @@ pub fn last_word_of_peer(trace: &Trace, peer: PeerId, begin: EventId, end: Optio
     events.into_iter().find(|event| trace.event(*event).peer() == Some(peer))
 }
 
-/// The last of `own` events before `end`, if there is an end.
+/// The last event in `own` before `end`, or the last of all if `end` is `None`.
 fn last_before(own: EventList<'_>, end: Option<EventId>) -> Option<EventId> {
     end.map_or(own, |end| own.before(end)).last()
 }
@@ -115,14 +115,14 @@ pub(super) fn last_word(last: Option<EventId>, begin: EventId, end: Option<Event
     (Some(last) != end).then_some(last)
 }
 
-/// The earlier of where a `lost` event has its place and of what is known without one. A loss without a place stands in the
-/// facts at the trace's last event: that is later than what is known.
+/// Returns the earlier of `placed` and `known`. `placed` counts only if it is a `lost` event, because the facts assign
+/// a loss at an unknown position to the trace's last event.
 fn earlier(trace: &Trace, placed: Option<EventId>, known: Option<EventId>) -> Option<EventId> {
     let placed = placed.filter(|lost| trace.event(*lost).kind() == Some(Kind::Lost));
     placed.into_iter().chain(known).min()
 }
 
-/// Whether an event of this kind is what ends such a wait, and not merely a sign that it is over.
+/// Whether an event of this kind ends such a wait directly, rather than only implying that it has ended.
 fn ends(on: WaitOn, kind: Option<Kind>) -> bool {
     let Some(kind) = kind else { return false };
     match on {
@@ -134,7 +134,7 @@ fn ends(on: WaitOn, kind: Option<Kind>) -> bool {
         WaitOn::Group(_) => kind == Kind::GroupPass,
         WaitOn::Semaphore(_) => kind == Kind::SemAcquire,
         WaitOn::Poll => kind == Kind::TaskPoll,
-        // A case of a select ends with whichever came first.
+        // All cases of a select end when the first one completes.
         WaitOn::Channel { .. } | WaitOn::Timer(_) => {
             matches!(kind, Kind::ChanSent | Kind::ChanReceived | Kind::TimerFire | Kind::TimerStop)
         }

@@ -7,7 +7,7 @@ use peerscope_analyzer::vocabulary::{Body, Kind};
 use super::material::Material;
 use crate::data::lane::{Block, Look, Place, Track};
 
-/// Appends the lines of the peer, unless its log was always empty.
+/// Appends the peer's step lines, unless its log was always empty.
 pub(super) fn tracks(material: &Material<'_, '_>, peer: PeerId, tracks: &mut Vec<Track>) {
     let lines = [log(material, peer)].into_iter().chain(indexes(material, peer));
     let lines: Vec<Line> = lines.filter(|line| !line.blocks.is_empty()).collect();
@@ -21,7 +21,7 @@ pub(super) fn tracks(material: &Material<'_, '_>, peer: PeerId, tracks: &mut Vec
     }
 }
 
-/// A line that steps.
+/// A step line under construction.
 struct Line {
     look: Look,
     blocks: Vec<Block>,
@@ -33,7 +33,7 @@ impl Line {
         Line { look, blocks: Vec::new(), levels: Vec::new() }
     }
 
-    /// It is at `index` from `event` on.
+    /// Sets the line's value to `index` from `event` on.
     fn step(&mut self, event: EventId, index: u64) {
         let level = u32::try_from(index).unwrap_or(u32::MAX);
         if self.now() == Some(level) {
@@ -44,19 +44,19 @@ impl Line {
         self.levels.push(level);
     }
 
-    /// Nobody knows where it is from `event` on.
+    /// Makes the line's value unknown from `event` on.
     fn end(&mut self, event: EventId) {
         let open = self.blocks.last_mut().filter(|last| last.end.is_none());
         open.into_iter().for_each(|last| last.end = Some(event.max(last.begin)));
     }
 
-    /// Where it is, if that is known.
+    /// The line's current value, if it is known.
     fn now(&self) -> Option<u32> {
         self.blocks.last().filter(|last| last.end.is_none()).and(self.levels.last().copied())
     }
 }
 
-/// Up to where the log reaches; it stays while the peer is down.
+/// Builds the line of the last log index, which keeps its value while the peer is down.
 fn log(material: &Material<'_, '_>, peer: PeerId) -> Line {
     let mut line = Line::new(Look::LogLength);
     let first = material.role_events(peer).first().copied();
@@ -70,18 +70,18 @@ fn log(material: &Material<'_, '_>, peer: PeerId) -> Line {
     line
 }
 
-/// Up to where it is committed and applied, which a peer forgets when it stops.
+/// Builds the lines of the commit index and the applied index. Both are lost when the peer stops.
 fn indexes(material: &Material<'_, '_>, peer: PeerId) -> [Line; 2] {
     let (mut applied, mut committed) = (Line::new(Look::Applied), Line::new(Look::Committed));
     let mut incarnation = 0;
     for event in material.role_events(peer).iter().map(|event| material.trace.event(*event)) {
-        // What an older incarnation still writes is not where the peer is.
+        // Late events of an older incarnation do not describe the peer's current state.
         if event.head().says_incarnation && event.incarnation() < incarnation {
             continue;
         }
-        let is_reborn = event.incarnation() > incarnation;
+        let has_restarted = event.incarnation() > incarnation;
         incarnation = incarnation.max(event.incarnation());
-        if is_reborn || matches!(event.kind(), Some(Kind::PeerStart | Kind::PeerStop)) {
+        if has_restarted || matches!(event.kind(), Some(Kind::PeerStart | Kind::PeerStop)) {
             applied.end(event.id());
             committed.end(event.id());
         }
@@ -101,7 +101,7 @@ fn step(event: Event<'_>, applied: &mut Line, committed: &mut Line) {
         Body::Apply(body) => body.index.into_iter().for_each(|index| applied.step(id, index.0)),
         Body::Snapshot(body) if body.how == Some("installed") => {
             let Some(last) = body.last_index else { return };
-            // Who is farther already stays there.
+            // Installing a snapshot never lowers an index.
             for line in [applied, committed] {
                 line.step(id, last.0.max(line.now().unwrap_or(0).into()));
             }
@@ -110,7 +110,7 @@ fn step(event: Event<'_>, applied: &mut Line, committed: &mut Line) {
     }
 }
 
-/// Where events are missing that may have been about the peer.
+/// The gaps in the trace that may hide events of one peer.
 struct Losses<'m, 'f, 't> {
     material: &'m Material<'f, 't>,
     peer: PeerId,
@@ -123,7 +123,7 @@ impl<'m, 'f, 't> Losses<'m, 'f, 't> {
         Losses { material, peer, own: material.turns(peer).iter().copied().filter(is_loss).collect() }
     }
 
-    /// Ends the block at the first of them, or where nobody knows any more whether it went on.
+    /// Ends `block` at the first gap within it, or at the last event up to which it is known.
     fn cut(&self, block: &mut Block) {
         let own = self.own.get(self.own.partition_point(|lost| *lost <= block.begin)).copied();
         let of_file = self.material.file_loss_after(self.material.trace.event(block.begin));

@@ -7,10 +7,10 @@ use peerscope_analyzer::model::{EventId, LockId, Trace};
 use super::known::release_behind;
 use super::material::{Material, NEVER};
 use super::{Whose, push_track, shown};
+use crate::data::label_and_tooltip::names;
 use crate::data::lane::{Block, Lane, Look, Place, Subject};
-use crate::data::words::names;
 
-/// The lanes of the locks that belong to the peer, or to nobody.
+/// Appends the lanes of the group's locks.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     if whose == Whose::Tests {
         return;
@@ -22,12 +22,12 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
         push_track(&mut tracks, Place::Main, material.times, &mut blocks);
         queue(material.waits_for_lock(*lock), Look::Queue, &mut steps, &mut blocks);
         push_track(&mut tracks, Place::Strip(0), material.times, &mut blocks);
-        let (label, about) = words(material, *lock);
+        let (label, about) = label_and_tooltip(material, *lock);
         lanes.push(Lane { subject: Subject::Lock(*lock), label, about, tracks });
     }
 }
 
-fn words(material: &Material<'_, '_>, lock: LockId) -> (String, String) {
+fn label_and_tooltip(material: &Material<'_, '_>, lock: LockId) -> (String, String) {
     let trace = material.trace;
     let label = names::lock(material.facts, lock);
     let taken = material.holds_of_lock(lock).count();
@@ -49,7 +49,7 @@ fn words(material: &Material<'_, '_>, lock: LockId) -> (String, String) {
     (label, about)
 }
 
-/// How a hold looks.
+/// The kind of block for a hold.
 pub(super) fn hold_look(hold: &Hold, contended: bool) -> Look {
     match hold.mode {
         _ if contended => Look::HeldContended,
@@ -65,36 +65,36 @@ pub(super) fn hold_blocks(trace: &Trace, hold: &Hold, contended: bool, blocks: &
     if let Some(lost) = hold.lost {
         blocks.push(Block::new(lost, hold.release, Look::Missing));
     }
-    let behind = release_behind(trace, hold);
-    if let (Some(grant), Some(release)) = (hold.release, behind) {
+    let overdue = release_behind(trace, hold);
+    if let (Some(grant), Some(release)) = (hold.release, overdue) {
         blocks.push(Block::new(grant, Some(release), Look::HeldByTwo));
     }
-    behind.or(hold.release)
+    overdue.or(hold.release)
 }
 
 /// The change in the number of active holds or waits at one event, for [`sweep`].
 pub(super) struct Step {
     at: EventId,
-    /// Of holds or waits that are known to go on.
+    /// The change in holds or waits that are known to be active.
     known: i32,
-    /// Of those that are contended.
+    /// The change in contended holds.
     contended: i32,
-    /// Of those that are shared.
+    /// The change in shared holds.
     shared: i32,
-    /// Of those that go on though a grant should have excluded them.
-    behind: i32,
-    /// Of those of which it is not known whether they still go on.
+    /// The change in holds that continue after the lock was granted to another task.
+    overdue: i32,
+    /// The change in holds or waits that may or may not still be active.
     unknown: i32,
 }
 
 impl Step {
-    /// At which nothing changes.
+    /// A step that changes nothing.
     fn none(at: EventId) -> Step {
-        Step { at, known: 0, contended: 0, shared: 0, behind: 0, unknown: 0 }
+        Step { at, known: 0, contended: 0, shared: 0, overdue: 0, unknown: 0 }
     }
 }
 
-/// Who holds the lock: each hold by itself, unless they overlap.
+/// Appends one block per hold of `lock`. If any holds overlap, the blocks show the number of holders instead.
 fn holds(material: &Material<'_, '_>, lock: LockId, steps: &mut Vec<Step>, blocks: &mut Vec<Block>) {
     let mut last_end = EventId(0);
     let mut overlap = false;
@@ -117,7 +117,7 @@ fn holds(material: &Material<'_, '_>, lock: LockId, steps: &mut Vec<Step>, block
             ..Step::none(at)
         });
         if let (Some(grant), Some(release)) = (hold.release, release_behind(material.trace, &hold)) {
-            span(steps, grant, Some(release), |at, sign| Step { known: sign, behind: sign, ..Step::none(at) });
+            span(steps, grant, Some(release), |at, sign| Step { known: sign, overdue: sign, ..Step::none(at) });
         }
         if let Some(lost) = hold.lost {
             span(steps, lost, hold.release, unknown);
@@ -125,14 +125,14 @@ fn holds(material: &Material<'_, '_>, lock: LockId, steps: &mut Vec<Step>, block
     }
     sweep(steps, blocks, |now| match now {
         Step { known: 0, .. } => Look::Missing,
-        Step { known: 2.., behind: 1.., .. } => Look::HeldByTwo,
+        Step { known: 2.., overdue: 1.., .. } => Look::HeldByTwo,
         Step { contended: 1.., .. } => Look::HeldContended,
         Step { known, shared, .. } if shared == known => Look::HeldShared,
         _ => Look::Held,
     });
 }
 
-/// How many wait at once, as blocks of that look.
+/// Appends blocks of kind `look` whose depth is the number of simultaneous waits.
 pub(super) fn queue(waits: impl Iterator<Item = Wait>, look: Look, steps: &mut Vec<Step>, blocks: &mut Vec<Block>) {
     steps.clear();
     for wait in waits {
@@ -145,7 +145,7 @@ pub(super) fn queue(waits: impl Iterator<Item = Wait>, look: Look, steps: &mut V
     sweep(steps, blocks, |now| if now.known > 0 { look } else { Look::Missing });
 }
 
-/// How many of `spans` overlap at each moment, as blocks of that look.
+/// Returns blocks of kind `look` whose depth is the number of overlapping `spans`.
 pub(super) fn overlap(spans: impl Iterator<Item = Block>, look: Look) -> Vec<Block> {
     let (mut steps, mut blocks) = (Vec::new(), Vec::new());
     spans.for_each(|one| span(&mut steps, one.begin, one.end, |at, sign| Step { known: sign, ..Step::none(at) }));
@@ -174,7 +174,7 @@ fn sweep(steps: &mut [Step], blocks: &mut Vec<Block>, look: impl Fn(&Step) -> Lo
             now.known += step.known;
             now.contended += step.contended;
             now.shared += step.shared;
-            now.behind += step.behind;
+            now.overdue += step.overdue;
             now.unknown += step.unknown;
         }
         if let Some(last) = blocks[first..].last_mut() {

@@ -20,7 +20,7 @@ use super::shelf::{Shelf, shelf};
 use super::tasks::point_look;
 use super::things::Things;
 use super::{Whose, channels, operations, variables};
-use crate::data::words::names;
+use crate::data::peer_events::names;
 use crate::time::axis::Times;
 
 /// An id after all real events. It stands for the end of anything that is still open when the trace ends.
@@ -32,17 +32,17 @@ pub struct Material<'f, 't> {
     pub facts: &'f Facts<'t>,
     /// The trace.
     pub trace: &'t Trace,
-    /// When its events were.
+    /// The times of the trace's events.
     pub times: Times<'f>,
-    /// What of it is known to go on.
+    /// Which files are missing events.
     known: Known,
     owners: Owners,
-    /// All holds and waits. The facts keep them packed, and here each is looked at several times.
+    /// All holds and waits, unpacked from the facts because each is read several times.
     holds: Vec<Hold>,
     waits: Vec<Wait>,
-    /// By peer: all its events; empty if nothing is missing.
-    words: Grouped<EventId>,
-    /// By test, the one that has no name first.
+    /// All events of each peer. Empty if no events are missing.
+    peer_events: Grouped<EventId>,
+    /// The events of each test. Group 0 has the events that name no test.
     tests: Grouped<EventId>,
     /// By peer.
     roles: Grouped<EventId>,
@@ -55,7 +55,7 @@ pub struct Material<'f, 't> {
     untasked_holds: Grouped<u32>,
     jobs: Grouped<Job>,
     locks: Grouped<LockId>,
-    /// By job, by lock: places in the lists of all holds and waits.
+    /// Indexes into `holds` and `waits`, grouped by job.
     job_holds: Grouped<u32>,
     job_waits: Grouped<u32>,
     /// By job.
@@ -65,19 +65,19 @@ pub struct Material<'f, 't> {
     lock_waits: Grouped<u32>,
     /// The channels.
     pub channels: Things<ChannelId>,
-    /// By channel: places in the list of all waits.
+    /// Indexes into `waits`, grouped by channel.
     channel_waits: Grouped<u32>,
     /// The shared variables.
     pub variables: Things<VariableId>,
     /// The clients of the system under test.
     pub clients: Things<ClientId>,
-    /// By lock: the event that made it.
+    /// The creation event of each lock.
     made: Vec<Option<EventId>>,
-    /// By hold: whether somebody waited for the lock meanwhile.
+    /// For each hold, whether a task waited for the lock during it.
     contended: Vec<bool>,
 }
 
-/// By job: its polls, and their ends.
+/// Groups the `TaskPoll` and `TaskPend` events by job.
 fn polls(trace: &Trace, owners: &Owners) -> Grouped<EventId> {
     let mut polled = vec![None; trace.tasks().len()];
     let found = trace.events_of(&[Kind::TaskPoll, Kind::TaskPend]).filter_map(|event| {
@@ -105,7 +105,7 @@ pub struct Shared {
     pub owners: Owners,
 }
 
-/// The number of a group: 0 = nobody's, else that after the peer's.
+/// The index of a peer's group: 0 for no peer, otherwise the peer's index plus 1.
 pub(super) fn group(peer: Option<PeerId>) -> usize {
     peer.map_or(0, |peer| peer.index() + 1)
 }
@@ -160,7 +160,7 @@ impl<'f, 't> Material<'f, 't> {
             lock_holds,
             lock_waits,
             made: shelves.made,
-            words: if known.is_whole() { Grouped::default() } else { words(trace) },
+            peer_events: if known.is_whole() { Grouped::default() } else { peer_events(trace) },
             known,
             owners,
             holds,
@@ -180,7 +180,7 @@ impl<'f, 't> Material<'f, 't> {
         std::iter::once(Whose::Tests).chain(peers).chain([Whose::Nobody]).collect()
     }
 
-    /// Which things share lanes.
+    /// Returns which channels, variables and clients share lanes.
     pub fn shared(self) -> Shared {
         Shared {
             channels: self.channels.namesakes(),
@@ -195,7 +195,7 @@ impl<'f, 't> Material<'f, 't> {
         self.made[lock.index()]
     }
 
-    /// The tests that have events of their own, first those events that name none.
+    /// The tests that have events, with those events. The events that name no test come first.
     pub fn tests(&self) -> impl Iterator<Item = (Option<TestId>, &[EventId])> {
         let tests = std::iter::once(None).chain(self.trace.tests().ids().map(Some));
         let all = tests.enumerate().map(|(place, test)| (test, self.tests.of(place)));
@@ -212,7 +212,7 @@ impl<'f, 't> Material<'f, 't> {
         self.turns.of(peer.index())
     }
 
-    /// The first event after `event` that says that events of its whole file are missing.
+    /// The first `lost` event after `event` that applies to its whole file.
     pub fn file_loss_after(&self, event: Event<'_>) -> Option<EventId> {
         let losses = self.file_losses.of(event.source().index());
         losses.get(losses.partition_point(|lost| *lost <= event.id())).copied()
@@ -222,9 +222,9 @@ impl<'f, 't> Material<'f, 't> {
     /// peer's last event before `end`, or its last event of all if `end` is `None`.
     pub fn known_until(&self, peer: PeerId, begin: EventId, end: Option<EventId>) -> Option<EventId> {
         let may_lack = self.known.may_lack(self.trace.event(begin));
-        let words = self.words.of(peer.index());
-        let before = end.map_or(words.len(), |end| words.partition_point(|event| *event < end));
-        let last = before.checked_sub(1).map(|last| words[last]);
+        let peer_events = self.peer_events.of(peer.index());
+        let before = end.map_or(peer_events.len(), |end| peer_events.partition_point(|event| *event < end));
+        let last = before.checked_sub(1).map(|last| peer_events[last]);
         may_lack.then(|| known::last_word(last, begin, end)).flatten()
     }
 
@@ -266,27 +266,27 @@ impl<'f, 't> Material<'f, 't> {
         self.holds(self.lock_holds.of(lock.index()))
     }
 
-    /// The events of `job` for which no block and no arrow stands, in the trace's order.
+    /// The events of `job` that no interval or arrow represents, in trace order.
     pub fn points_of_job(&self, job: Job) -> &[EventId] {
         self.points.of(job.id)
     }
 
-    /// When `job` was polled and when it was pending again, if it is an async one.
+    /// The events at which `job` was polled or returned `Pending`. Empty unless it is async.
     pub fn polls_of_job(&self, job: Job) -> &[EventId] {
         self.polls.of(job.id)
     }
 
-    /// What `job` waited for, in the order of the begins.
+    /// The waits of `job`, in order of their start.
     pub fn waits_of_job(&self, job: Job) -> impl Iterator<Item = Wait> {
         self.waits(self.job_waits.of(job.id))
     }
 
-    /// Who waited for `lock`, in the order of the begins.
+    /// The waits for `lock`, in order of their start.
     pub fn waits_for_lock(&self, lock: LockId) -> impl Iterator<Item = Wait> {
         self.waits(self.lock_waits.of(lock.index()))
     }
 
-    /// Who waited to send on `channel`, or to receive from it, in the order of the begins.
+    /// The waits to send on or receive from `channel`, in order of their start.
     pub fn waits_on_channel(&self, channel: ChannelId) -> impl Iterator<Item = Wait> {
         self.waits(self.channel_waits.of(channel.index()))
     }
@@ -300,8 +300,8 @@ impl<'f, 't> Material<'f, 't> {
         if self.known.may_lack(event) { Some(event.id()) } else { next }
     }
 
-    /// The last event of `job`, or the one that ended the last of what it held, whichever is later; [`NEVER`] if the task
-    /// or something of its goes on where the trace ends.
+    /// Returns the event up to which `job` occupies its lane: its last event, or the end of its last hold or wait if
+    /// that is later. Returns [`NEVER`] if the task, a hold or a wait is still open when the trace ends.
     pub fn until(&self, job: Job) -> EventId {
         let releases = self.job_holds.of(job.id).iter().map(|hold| self.holds[*hold as usize].release);
         let wakeups = self.job_waits.of(job.id).iter().map(|wait| self.waits[*wait as usize].end);
@@ -323,13 +323,13 @@ fn grouped<T>(count: usize, all: &[T], group_of: impl Fn(&T) -> Option<usize>) -
     Grouped::new(count, || all.iter().zip(0_u32..).filter_map(|(item, place)| Some((group_of(item)?, place))))
 }
 
-/// By peer: its events.
-fn words(trace: &Trace) -> Grouped<EventId> {
+/// Groups all events by peer.
+fn peer_events(trace: &Trace) -> Grouped<EventId> {
     let events = || trace.events().filter_map(|event| Some((event.peer()?.index(), event.id())));
     Grouped::new(trace.peers().len(), events)
 }
 
-/// What a peer's last event said at its head.
+/// A peer's term and incarnation as of its latest event.
 #[derive(Clone, Copy, Default)]
 struct Head {
     term: Option<Term>,
@@ -337,7 +337,7 @@ struct Head {
 }
 
 impl Head {
-    /// Takes in the peer's next event; whether its role or term may be another after it.
+    /// Updates the state from the peer's next event. Returns whether its role or term may have changed.
     #[inline]
     fn turns(&mut self, event: Event<'_>) -> bool {
         let head = Head { term: event.term().or(self.term), incarnation: event.incarnation() };
@@ -347,12 +347,12 @@ impl Head {
     }
 }
 
-/// Whether a `lost` event says that anything is missing.
-fn says_lost(event: Event<'_>) -> bool {
+/// Whether a `lost` event reports any missing events.
+fn reports_loss(event: Event<'_>) -> bool {
     !matches!(event.body(), Body::Lost(body) if body.events == Some(0))
 }
 
-/// Events by where they belong; of those of tasks only the points.
+/// Events sorted by the lane that they belong on. Of a task's events, only those drawn as points are kept.
 struct Shelves {
     tests: Vec<(usize, EventId)>,
     roles: Vec<(usize, EventId)>,
@@ -381,7 +381,7 @@ impl Shelves {
         };
         let mut last = vec![Head::default(); trace.peers().len()];
         for event in trace.events() {
-            let lost = event.kind() == Some(Kind::Lost) && says_lost(event);
+            let lost = event.kind() == Some(Kind::Lost) && reports_loss(event);
             if lost {
                 shelves.losses.push((event.source().index(), event.id()));
             }
@@ -398,11 +398,11 @@ impl Shelves {
                 Shelf::Test(test) => shelves.tests.push((test.map_or(0, |test| test.index() + 1), event.id())),
                 Shelf::Role(peer) => shelves.roles.push((peer.index(), event.id())),
                 Shelf::Untasked(peer) => shelves.untasked.push((group(peer), event.id())),
-                // Most events of tasks have blocks or arrows. Here they pass by in their order; by task they lie far apart.
+                // Most task events have intervals or arrows. Collect the rest now, while access is sequential.
                 Shelf::Task(_) if point_look(event.kind()).is_some() => {
                     shelves.points.push(event.id());
                 }
-                // Those of clients are sorted with the clients.
+                // Client events are collected in `operations::things`.
                 Shelf::Task(_) | Shelf::Client(_) => {}
             }
             if event.kind() == Some(Kind::LockNew)

@@ -10,25 +10,25 @@ use super::{Whose, push_track};
 use crate::data::lane::{Block, Lane, Look, Place, Subject};
 use crate::data::words::names;
 
-/// What they are called.
+/// The noun used in labels.
 const SORT: &str = "client";
 
 /// Up to this many clients get a lane each. With more, clients that do not overlap in time share lanes.
-const MOST_ALONE: usize = 32;
+const MAX_UNSHARED: usize = 32;
 
 /// The clients, each with its calls and returns.
 pub(super) fn things(trace: &Trace) -> Things<ClientId> {
     let table = &trace.tables().clients;
     let life = |client, events: &[EventId]| {
         let last = *events.last()?;
-        let may_share = table.len() > MOST_ALONE && trace.event(last).kind() == Some(Kind::OpReturn);
+        let may_share = table.len() > MAX_UNSHARED && trace.event(last).kind() == Some(Kind::OpReturn);
         let name = names::thing(SORT, table, client);
         Some(Life { name, until: if may_share { last } else { NEVER } })
     };
     Things::new(trace, table.len(), &[Kind::OpCall, Kind::OpReturn], names::client_of, life)
 }
 
-/// The lanes of the clients that belong to the peer, or to nobody.
+/// Appends the lanes of the group's clients.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     if whose == Whose::Tests {
         return;
@@ -46,23 +46,23 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
             1 => format!("Client {}", name_of(SORT, table, row[0])),
             several => format!("{several} successive clients"),
         };
-        let ill = if unanswered == 0 { String::new() } else { format!(", {unanswered} of them unsuccessful") };
-        let about = format!("{who}: {}{ill}.", names::count(count, "operation"));
+        let failures = if unanswered == 0 { String::new() } else { format!(", {unanswered} of them unsuccessful") };
+        let about = format!("{who}: {}{failures}.", names::count(count, "operation"));
         lanes.push(Lane { subject: Subject::Client(row[0]), label, about, tracks });
     }
 }
 
-/// Appends the operations of a client, which does one after the other.
+/// Appends the operations of one client, which are sequential.
 fn operations(trace: &Trace, events: &[EventId], blocks: &mut Vec<Block>) {
     let mut call: Option<EventId> = None;
     for event in events.iter().map(|event| trace.event(*event)) {
-        let answer = event.typed::<OpReturn<'_>>();
-        let is_done = answer.is_some_and(|answer| matches!(answer.outcome, None | Some("ok")));
+        let response = event.typed::<OpReturn<'_>>();
+        let is_done = response.is_some_and(|response| matches!(response.outcome, None | Some("ok")));
         let look = if is_done { Look::Operation } else { Look::OperationUnclear };
-        // Of an answer without a call it is not known when that was. Whoever calls again has given up the answer.
-        let begin = call.take().or(answer.map(|_| event.id()));
+        // A response without a call has no known start. A new call abandons the previous operation.
+        let begin = call.take().or(response.map(|_| event.id()));
         blocks.extend(begin.map(|begin| Block::new(begin, Some(event.id()), look)));
-        call = answer.is_none().then_some(event.id());
+        call = response.is_none().then_some(event.id());
     }
     blocks.extend(call.map(|begin| Block::new(begin, None, Look::Operation)));
 }

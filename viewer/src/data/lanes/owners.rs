@@ -33,7 +33,7 @@ pub struct Job {
 #[derive(Debug)]
 pub struct Owners {
     locks: Vec<Option<PeerId>>,
-    /// By task: whether it is split.
+    /// For each task, whether it is split into several jobs.
     is_shared: Vec<bool>,
     /// The jobs of split tasks for peers. Any other job has the index of its task.
     split: BTreeMap<(TaskId, PeerId), usize>,

@@ -22,7 +22,7 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     if whose != Whose::Tests {
         return;
     }
-    // That the program ended is told by where the trace ends; it alone is not worth a lane.
+    // The end of the trace already shows that the program ended, so that event alone gets no lane.
     let ends = |event: &EventId| material.trace.event(*event).kind() == Some(Kind::ProcessEnd);
     for (test, events) in material.tests().filter(|(test, events)| test.is_some() || !events.iter().all(ends)) {
         let mut walk = Walk::default();
@@ -36,12 +36,12 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
         let brief = walk.done.iter().filter(|(_, end)| end.is_none());
         walk.points.extend(brief.map(|(begin, _)| Block::point(*begin, Look::Fault)));
         push_track(&mut tracks, Place::Points, material.times, &mut walk.points);
-        let (label, about) = words(material, test);
+        let (label, about) = label_and_tooltip(material, test);
         lanes.push(Lane { subject: Subject::Test(test), label, about, tracks });
     }
 }
 
-fn words(material: &Material<'_, '_>, test: Option<TestId>) -> (String, String) {
+fn label_and_tooltip(material: &Material<'_, '_>, test: Option<TestId>) -> (String, String) {
     let Some(test) = test else { return ("run".to_owned(), "Phases and faults outside any test.".to_owned()) };
     let name = shown(&material.trace.tests().name(test));
     let about = format!("Phases of test “{name}”, and the faults that it injects.");
@@ -54,28 +54,29 @@ const OPEN_FAULTS: usize = 64;
 /// How many strips of faults a test has at most.
 const STRIPS: usize = 4;
 
-/// A fault that goes on.
+/// A fault that is still in effect.
 struct Open<'t> {
     begin: EventId,
     what: &'t str,
-    /// Those of whom it is not taken back yet.
+    /// The peers for which it has not been undone yet.
     peers: Vec<Id<'t>>,
-    /// Whether it goes on even if nothing takes it back.
+    /// Whether it is drawn as an interval even if nothing undoes it.
     lasts: bool,
 }
 
-/// Whether that verdict is one of a failed test.
+/// Whether `verdict` means that the test failed.
 fn is_failure(verdict: Option<&str>) -> bool {
     verdict.is_some_and(|verdict| verdict.eq_ignore_ascii_case("fail") || verdict.eq_ignore_ascii_case("failed"))
 }
 
-/// Grows the blocks of one test.
+/// Builds the blocks of one test.
 #[derive(Default)]
 struct Walk<'t> {
     phases: Vec<Block>,
     points: Vec<Block>,
     open: Vec<Open<'t>>,
-    /// Faults that began at the first event and ended at the second, [`NEVER`] = never; `None` = they did not last.
+    /// The first and last event of each fault. The end is [`NEVER`] if it stays open, and `None` if it is
+    /// instantaneous.
     done: Vec<(EventId, Option<EventId>)>,
 }
 
@@ -90,7 +91,7 @@ impl<'t> Walk<'t> {
                 let failed = matches!(event.body(), Body::TestEnd(body) if is_failure(body.verdict));
                 if failed {
                     self.points.push(Block::point(event.id(), Look::Failed));
-                    // It is open: this event ends it.
+                    // The phase that is still open is the one that failed.
                     let phase = self.phases.last_mut().filter(|phase| phase.end.is_none());
                     phase.into_iter().for_each(|phase| phase.look = Look::Failed);
                 }
@@ -121,18 +122,19 @@ impl<'t> Walk<'t> {
             "partition" => &["partition"],
             _ => &[],
         };
-        let took_back = self.take_back(ends, &peers, what == "partition", event.id());
+        let undid_any = self.undo(ends, &peers, what == "partition", event.id());
         let lasts = matches!(what, "partition" | "disconnect" | "crash");
         let may_last = lasts || (matches!(what, "delay" | "drop" | "reorder" | "pause") && body.detail.is_none());
         if may_last && self.open.len() < OPEN_FAULTS {
             self.open.push(Open { begin: event.id(), what, peers, lasts });
-        } else if !took_back {
+        } else if !undid_any {
             self.points.push(Block::point(event.id(), Look::Fault));
         }
     }
 
-    /// Ends the faults called one of `ends` of these peers (of all, if none is named or `all`); whether there was any.
-    fn take_back(&mut self, ends: &[&str], peers: &[Id<'t>], all: bool, at: EventId) -> bool {
+    /// Ends the open faults of the kinds in `ends` for `peers`, or for all peers if `peers` is empty or `all` is set.
+    /// Returns whether any fault was affected.
+    fn undo(&mut self, ends: &[&str], peers: &[Id<'t>], all: bool, at: EventId) -> bool {
         let mut any = false;
         let done = &mut self.done;
         self.open.retain_mut(|fault| {
@@ -140,13 +142,13 @@ impl<'t> Walk<'t> {
                 return true;
             }
             let before = fault.peers.len();
-            let everybody = all || peers.is_empty() || fault.peers.is_empty();
-            if everybody {
+            let all_peers = all || peers.is_empty() || fault.peers.is_empty();
+            if all_peers {
                 fault.peers.clear();
             } else {
                 fault.peers.retain(|peer| !peers.contains(peer));
             }
-            any |= everybody || fault.peers.len() < before;
+            any |= all_peers || fault.peers.len() < before;
             if fault.peers.is_empty() {
                 done.push((fault.begin, Some(at)));
             }
@@ -156,7 +158,7 @@ impl<'t> Walk<'t> {
     }
 }
 
-/// The blocks of faults that lasted, those that overlap below each other.
+/// Distributes the lasting faults over strips, so that overlapping ones are stacked.
 fn strips(done: &mut [(EventId, Option<EventId>)]) -> Vec<Vec<Block>> {
     done.sort_unstable();
     let mut strips: Vec<(Vec<Block>, EventId)> = Vec::new();

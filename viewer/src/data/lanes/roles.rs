@@ -10,7 +10,7 @@ use super::material::{Material, NEVER};
 use super::{Whose, levels, push_track, shown};
 use crate::data::lane::{Block, Lane, Look, Place, Subject, Track};
 
-/// The lane of the peer's role, if it wrote anything of the sort.
+/// Appends the peer's role lane, if it recorded any Raft events.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     let Whose::Peer(peer) = whose else { return };
     let events = material.role_events(peer);
@@ -33,7 +33,7 @@ fn about(material: &Material<'_, '_>, peer: PeerId) -> String {
     format!("Role and term of peer {name}; below, its log progress, log events and votes.")
 }
 
-/// How an event looks for which no block stands.
+/// The kind of mark for an event on the role lane, or `None` if it gets no mark.
 fn point_look(kind: Kind) -> Option<Look> {
     Some(match kind {
         Kind::Vote => Look::Vote,
@@ -43,7 +43,7 @@ fn point_look(kind: Kind) -> Option<Look> {
     })
 }
 
-/// How a role of that name looks.
+/// The kind of block for the role with this name.
 fn role_look(role: &str) -> Look {
     match role {
         "follower" => Look::Follower,
@@ -63,15 +63,15 @@ struct Band<'m, 'f, 't> {
     peer: PeerId,
     material: &'m Material<'f, 't>,
     blocks: Vec<Block>,
-    /// By block: the event that said its term.
-    said: Vec<Option<EventId>>,
-    /// The role that goes on.
+    /// For each block, the event that recorded its term.
+    term_event: Vec<Option<EventId>>,
+    /// The current role.
     role: Option<&'f Role>,
-    /// The first loss of the whole file that may hide the end of what the last block shows.
+    /// The first file-wide `lost` event that may hide the end of the last block.
     lost: Option<EventId>,
-    /// The term as last known, and who said so.
+    /// The last known term, and the event that recorded it.
     term: Option<(Term, EventId)>,
-    /// The youngest incarnation seen; what an older one still writes is not what the peer is.
+    /// The newest incarnation seen. Late events of older ones are ignored.
     incarnation: u64,
 }
 
@@ -81,7 +81,7 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
             peer,
             material,
             blocks: Vec::new(),
-            said: Vec::new(),
+            term_event: Vec::new(),
             role: None,
             lost: None,
             term: None,
@@ -91,19 +91,19 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
 
     fn event(&mut self, event: Event<'_>) {
         self.until(event.id());
-        // An event that does not say which incarnation wrote it may be of any.
+        // An event that records no incarnation may belong to any, so it is not ignored.
         if event.head().says_incarnation && event.incarnation() < self.incarnation {
             return;
         }
-        let (kind, reborn) = (event.kind(), event.incarnation() > self.incarnation);
+        let (kind, has_restarted) = (event.kind(), event.incarnation() > self.incarnation);
         self.incarnation = self.incarnation.max(event.incarnation());
-        let begins_life = reborn || kind == Some(Kind::PeerStart);
-        if begins_life {
+        let begins_incarnation = has_restarted || kind == Some(Kind::PeerStart);
+        if begins_incarnation {
             self.term = None;
         }
         // A killed incarnation may still be running, but it has no role in the cluster.
         let is_down = self.blocks.last().is_some_and(|block| block.look == Look::Down);
-        if is_down && !begins_life && kind == Some(Kind::Role) && event.head().says_incarnation {
+        if is_down && !begins_incarnation && kind == Some(Kind::Role) && event.head().says_incarnation {
             return;
         }
         let before = self.term;
@@ -114,12 +114,12 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
             Some(Kind::Role) if let Some(role) = self.role_of(event.id()) => {
                 self.begin(event, role_look(&role.role), Some(role));
             }
-            _ if begins_life => self.begin(event, Look::OtherRole, None),
+            _ if begins_incarnation => self.begin(event, Look::OtherRole, None),
             _ => self.other_event(event, before),
         }
     }
 
-    /// What ended between the last event and `event`: the role, or what is known of it.
+    /// Ends the current role if it ended, or became unknown, before `event`.
     fn until(&mut self, event: EventId) {
         let end = self.role.and_then(|role| role.end);
         let Some(first) = end.into_iter().chain(self.lost).min().filter(|first| *first < event) else { return };
@@ -142,31 +142,31 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
         }
     }
 
-    /// An event that names no role: it may end one, and it may say that the term has changed.
+    /// Handles an event that names no role. It may still end the current role or change the term.
     fn other_event(&mut self, event: Event<'_>, before: Option<(Term, EventId)>) {
         let look = match self.blocks.last().map(|block| block.look) {
             None => return self.begin(event, Look::OtherRole, None),
-            // Whatever a task that outlives its peer writes, the peer is down.
+            // A task that outlives its peer may still record events, but the peer stays down.
             Some(Look::Down) => {
                 self.term = before;
                 return;
             }
             Some(look) => look,
         };
-        // Roles of an incarnation that is not said end with another's events as well.
+        // A role recorded without an incarnation can also be ended by an event of another incarnation.
         let led = self.role.filter(|_| look == Look::Leader).and_then(|role| role.term);
         let deposed = led.zip(event.term()).is_some_and(|(led, now)| now > led);
         if deposed || self.role.is_some_and(|role| role.end == Some(event.id())) {
             self.begin(event, Look::OtherRole, None);
         } else if self.term != before {
-            // A role that nobody says is known to go on is not known in a later term.
+            // A role that is not known to have continued is unknown in the new term.
             let (look, role) =
-                if self.doubt(Some(event)).is_some() { (Look::OtherRole, None) } else { (look, self.role) };
+                if self.uncertain_from(Some(event)).is_some() { (Look::OtherRole, None) } else { (look, self.role) };
             self.begin(event, look, role);
         }
     }
 
-    /// Events are missing: whatever the peer was, it may be something else by now.
+    /// Handles a `lost` event, after which the peer's role and term are unknown.
     fn lose(&mut self, lost: Event<'_>) {
         self.term = None;
         let is_known = self.blocks.last().is_some_and(|block| block.look != Look::OtherRole || self.role.is_some());
@@ -182,45 +182,45 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
 
     /// Returns the event from which the last block is uncertain, or `None` if it is known to last until `end`, where
     /// the next block starts.
-    fn doubt(&self, end: Option<Event<'_>>) -> Option<EventId> {
-        let (last, said) = (self.blocks.last()?, self.said.last()?);
-        let is_known = last.look != Look::OtherRole || self.role.is_some() || said.is_some();
-        // Lives are counted: between this one and the next there was none.
-        let goes_on = |start: Event<'_>| {
+    fn uncertain_from(&self, end: Option<Event<'_>>) -> Option<EventId> {
+        let (last, term_event) = (self.blocks.last()?, self.term_event.last()?);
+        let is_known = last.look != Look::OtherRole || self.role.is_some() || term_event.is_some();
+        // Incarnations are numbered, so consecutive numbers prove that the peer was down in between.
+        let is_next_incarnation = |start: Event<'_>| {
             let stop = self.material.trace.event(last.begin);
             start.kind() == Some(Kind::PeerStart) && stop.incarnation().checked_add(1) == Some(start.incarnation())
         };
-        if !is_known || (last.look == Look::Down && end.is_some_and(goes_on)) {
+        if !is_known || (last.look == Look::Down && end.is_some_and(is_next_incarnation)) {
             return None;
         }
         self.material.known_until(self.peer, last.begin, end.map(|end| end.id()))
     }
 
     fn begin(&mut self, event: Event<'_>, look: Look, role: Option<&'f Role>) {
-        if let Some(unknown) = self.doubt(Some(event)) {
+        if let Some(unknown) = self.uncertain_from(Some(event)) {
             self.push(unknown, Look::OtherRole, None);
         }
-        self.push(event.id(), look, self.term.map(|(_, said)| said));
+        self.push(event.id(), look, self.term.map(|(_, term_event)| term_event));
         self.role = role;
-        // Of what is not known, nothing more can be lost.
+        // A loss cannot affect a role that is already unknown.
         let is_known = look != Look::OtherRole || role.is_some();
         self.lost = if is_known { self.material.file_loss_after(event) } else { None };
     }
 
-    fn push(&mut self, begin: EventId, look: Look, said: Option<EventId>) {
+    fn push(&mut self, begin: EventId, look: Look, term_event: Option<EventId>) {
         if let Some(last) = self.blocks.last_mut() {
             last.end = Some(begin);
         }
         self.blocks.push(Block::new(begin, None, look));
-        self.said.push(said);
+        self.term_event.push(term_event);
     }
 
     fn finish(mut self) -> Option<Track> {
         self.until(NEVER);
-        if let Some(unknown) = self.doubt(None) {
+        if let Some(unknown) = self.uncertain_from(None) {
             self.push(unknown, Look::OtherRole, None);
         }
-        let Band { blocks, said, material, .. } = self;
-        (!blocks.is_empty()).then(|| Track::new(Place::Main, material.times, &blocks).with_terms(said))
+        let Band { blocks, term_event, material, .. } = self;
+        (!blocks.is_empty()).then(|| Track::new(Place::Main, material.times, &blocks).with_terms(term_event))
     }
 }

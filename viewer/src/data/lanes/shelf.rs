@@ -10,13 +10,13 @@ use crate::data::words::names::client_of;
 /// Where an event belongs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Shelf {
-    /// With its test, or with what names none where there are several.
+    /// On its test's lane. `None` if it names no test and the trace does not have exactly one.
     Test(Option<TestId>),
     /// On its peer's role lane.
     Role(PeerId),
-    /// With the client that asks something of the system under test, whichever task does it.
+    /// On the lane of the client that performs the operation, whichever task recorded it.
     Client(ClientId),
-    /// With its task.
+    /// On its task's lane.
     Task(TaskId),
     /// On the lane for events without a task, of its peer or of no peer.
     Untasked(Option<PeerId>),
@@ -43,7 +43,7 @@ pub(crate) fn is_of_test(event: Event<'_>, kind: Kind) -> bool {
     }
 }
 
-/// The test that an event names, else the only one that there is.
+/// The test that `event` names, or else the trace's only test.
 fn test_of(event: Event<'_>) -> Option<TestId> {
     let tests = event.trace().tests();
     event.test().or_else(|| tests.ids().next().filter(|_| tests.len() == 1))

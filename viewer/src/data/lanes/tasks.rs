@@ -22,7 +22,7 @@ use crate::data::lane::{Block, Lane, Look, Place, Subject, Track};
 /// A site with no more tasks than this has no summary.
 const FEW: usize = 4;
 
-/// The lanes of the tasks that work for the peer, or for none, site by site.
+/// Appends the lanes of the group's tasks, ordered by spawn site.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     if whose == Whose::Tests {
         return;
@@ -36,7 +36,7 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     }
 }
 
-/// The lane that stands for the next `lanes` lanes: how many of their tasks are alive, and what they record.
+/// Builds the summary of the next `lanes` lanes, which shows how many of their tasks are alive, and their events.
 fn summary(material: &Material<'_, '_>, site: &Site, lanes: usize) -> Lane {
     let mut blocks = overlap(site.jobs.iter().map(|job| alive(material, *job)), Look::Tasks);
     let mut tracks = Vec::new();
@@ -77,12 +77,12 @@ fn waits_at_end(material: &Material<'_, '_>, job: Job) -> bool {
     material.trace.lifetime(job.task).end.is_none() && material.waits_of_job(job).any(|wait| wait.is_open())
 }
 
-/// Appends when `job` ran, if it is an async one: from each poll until it was pending again, or over.
+/// Appends a block for each poll of an async `job`, which lasts until it returns `Pending` or ends.
 fn polls(material: &Material<'_, '_>, job: Job, blocks: &mut Vec<Block>) {
     let events = material.polls_of_job(job);
     let over = alive(material, job).end;
     for (place, event) in events.iter().enumerate() {
-        // If it is not told when it was pending, it was so before the next poll.
+        // If `Pending` was not recorded, the poll lasts until the next one.
         let end = events.get(place + 1).copied().or(over);
         if material.trace.event(*event).kind() == Some(Kind::TaskPoll) && end != Some(*event) {
             blocks.push(Block::new(*event, end, Look::Polled));
@@ -90,7 +90,7 @@ fn polls(material: &Material<'_, '_>, job: Job, blocks: &mut Vec<Block>) {
     }
 }
 
-/// Appends what `job` waited for. The cases of a select end together: the first stands for all.
+/// Appends the waits of `job`. The cases of a select end together, so only the first is drawn.
 fn waits(material: &Material<'_, '_>, job: Job, blocks: &mut Vec<Block>) {
     let mut last_end = None;
     for wait in material.waits_of_job(job) {
@@ -117,13 +117,13 @@ fn wait_look(on: WaitOn) -> Look {
     }
 }
 
-/// Appends the events of `job` for which no block and no arrow stands.
+/// Appends a mark for each event of `job` that no interval or arrow represents.
 fn points(material: &Material<'_, '_>, job: Job, blocks: &mut Vec<Block>) {
     let point = |id: &EventId| Some(Block::point(*id, point_look(material.trace.event(*id).kind())?));
     blocks.extend(material.points_of_job(job).iter().filter_map(point));
 }
 
-/// How an event of a task looks, unless a block or an arrow stands for it.
+/// The kind of mark for a task's event, or `None` if an interval or an arrow represents it.
 pub(super) fn point_look(kind: Option<Kind>) -> Option<Look> {
     use Kind::{
         Apply, ChanRecv, ChanSend, Commit, CondWait, Config, GroupWait, Invariant, LockAcquire, LockDowngrade, LockNew,
@@ -153,18 +153,18 @@ pub(super) fn point_look(kind: Option<Kind>) -> Option<Look> {
     })
 }
 
-/// How many strips a lane has at most; holds that are nested deeper lie over each other in the last.
+/// The maximum number of strips per lane. Holds that are nested more deeply overlap in the last strip.
 const STRIPS: usize = 6;
 
-/// Grows the strips of holds, by how deep they are nested.
+/// Distributes lock holds over strips by nesting depth.
 #[derive(Default)]
 pub(super) struct Strips {
-    /// By strip: its blocks, and the event up to which they go on.
+    /// The blocks of each strip, and the event up to which the strip is occupied.
     strips: Vec<(Vec<Block>, EventId)>,
 }
 
 impl Strips {
-    /// Adds a hold; they come in the order of their acquires.
+    /// Adds a hold. Holds must be added in order of acquisition.
     pub(super) fn add(&mut self, material: &Material<'_, '_>, hold: &Hold, contended: bool) {
         let free = self.strips.iter().position(|(_, end)| *end <= hold.acquire);
         let place = free.unwrap_or(self.strips.len()).min(STRIPS - 1);

@@ -15,22 +15,22 @@ use super::shown;
 use super::tasks::names::{form, stem};
 use crate::data::words::names;
 
-/// The things of one sort, and their lanes.
+/// All channels, all variables or all clients, with their lanes.
 #[derive(Debug)]
 pub struct Things<I> {
-    /// By thing: the events that are about it.
+    /// The events of each thing.
     events: Grouped<EventId>,
-    /// By lane: the things that share it.
+    /// The things on each lane.
     rows: Vec<Vec<I>>,
-    /// By group: places in `rows`.
+    /// Indexes into `rows`, by group.
     owned: Grouped<u32>,
 }
 
 /// The name and lifetime that decide which lane a thing gets.
 pub(super) struct Life {
-    /// Its name: those that differ in numbers alone may share a lane.
+    /// Things whose names differ only in numbers may share a lane.
     pub(super) name: String,
-    /// Up to where its lane is its own; [`super::material::NEVER`] if nobody else may have it.
+    /// The event up to which it occupies its lane, or [`super::material::NEVER`] if it never frees the lane.
     pub(super) until: EventId,
 }
 
@@ -71,7 +71,7 @@ impl<I: Dense> Things<I> {
         self.events.of(thing.index())
     }
 
-    /// By thing: the one that names its lane, which is the first on it; `None` if it has no lane.
+    /// For each thing, the first thing on its lane, which names the lane. `None` if it has no lane.
     pub fn namesakes(&self) -> Vec<Option<I>> {
         let mut namesakes = vec![None; self.events.len()];
         for row in &self.rows {
@@ -84,7 +84,7 @@ impl<I: Dense> Things<I> {
 /// The peer that wrote more than half of `events`.
 fn owner(trace: &Trace, events: &[EventId]) -> Option<PeerId> {
     let peers = events.iter().map(|event| trace.event(*event).peer());
-    // Whoever outnumbers all others together outlasts them.
+    // This is the Boyer-Moore majority vote.
     let (mut candidate, mut lead) = (None, 0_usize);
     for peer in peers.clone() {
         match lead {
@@ -97,7 +97,7 @@ fn owner(trace: &Trace, events: &[EventId]) -> Option<PeerId> {
     candidate.filter(|_| own > events.len() / 2)
 }
 
-/// A thing in time, and the group that it belongs to.
+/// A thing with its lifetime and its group.
 struct Span<I> {
     whose: usize,
     thing: I,
@@ -105,10 +105,10 @@ struct Span<I> {
     life: Life,
 }
 
-/// Lane by lane, whose it is and what is on it; in the order in which they begin: things of one form that follow each other
-/// share one.
+/// Assigns things to lanes, and returns each lane's group and things in order of first event. Successive things with
+/// similar names share a lane.
 fn rows<I: Dense>(mut spans: Vec<Span<I>>) -> Vec<(usize, Vec<I>)> {
-    /// The lanes of one form: those in use, by when they are free again, and those that are free.
+    /// The lanes for one name pattern: occupied ones ordered by when they become free, and free ones.
     #[derive(Default)]
     struct Form {
         used: BinaryHeap<Reverse<(EventId, usize)>>,
@@ -147,14 +147,14 @@ pub(super) fn labels<I: Dense, S: Copy + Eq + Hash>(sort: &str, table: &Table<I,
     let labels: Vec<String> = lanes.iter().map(label).collect();
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     labels.iter().for_each(|label| *counts.entry(label).or_default() += 1);
-    let told_apart = labels.iter().zip(lanes).map(|(label, lane)| match counts.get(label.as_str()) {
+    let distinct = labels.iter().zip(lanes).map(|(label, lane)| match counts.get(label.as_str()) {
         Some(2..) => format!("{label} ({})", shown(&table.id(lane[0]).to_string())),
         _ => label.clone(),
     });
-    told_apart.collect()
+    distinct.collect()
 }
 
-/// "work", or "3" if it has no name but a number.
+/// The name of `thing` without the `sort` prefix: "work", or "3" if it has only a number.
 pub(super) fn name_of<I: Dense, S: Copy + Eq + Hash>(sort: &str, table: &Table<I, S>, thing: I) -> String {
     let name = names::thing(sort, table, thing);
     name.strip_prefix(&format!("{sort} ")).map_or(name.clone(), str::to_owned)
@@ -168,7 +168,7 @@ mod tests {
     use crate::data::lanes::material::NEVER;
 
     #[test]
-    fn things_of_one_form_that_follow_each_other_share_a_lane() {
+    fn successive_things_with_similar_names_share_a_lane() {
         let span = |(id, whose, name, begin, until): (u32, usize, &str, u32, EventId)| Span {
             whose,
             thing: ChannelId(id),
@@ -189,7 +189,7 @@ mod tests {
         assert_eq!(
             ids.collect::<Vec<_>>(),
             [(1, vec![0, 3, 5]), (1, vec![1, 4]), (1, vec![2]), (2, vec![6])],
-            "but not with those of another peer"
+            "things of different peers do not share a lane"
         );
     }
 }

@@ -5,7 +5,7 @@ use super::Whose;
 use super::material::Material;
 use crate::data::lane::{Lane, Subject};
 
-/// The row that stands for the tasks and locks of the peer, or of nobody, if there may be any.
+/// Appends the placeholder row, if the group may have tasks or locks.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     let peer = whose.peer();
     if whose == Whose::Tests || (material.jobs(peer).is_empty() && material.untasked(peer).is_empty()) {

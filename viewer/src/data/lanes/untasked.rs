@@ -8,7 +8,7 @@ use super::tasks::{Strips, point_look};
 use super::{Whose, push_track};
 use crate::data::lane::{Block, Lane, Look, Place, Subject};
 
-/// The lane of the peer's, or nobody's, events that name no task, if there are any.
+/// Appends the lane of the group's events without a task, if there are any.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     if whose == Whose::Tests {
         return;
@@ -22,9 +22,9 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     material.untasked_holds(whose.peer()).for_each(|(hold, contended)| strips.add(material, &hold, contended));
     strips.finish(material, &mut tracks);
     let look = |kind: Option<Kind>| match kind {
-        // Holds stand for these.
+        // These are drawn as holds.
         Some(Kind::LockAcquire | Kind::LockRelease) => None,
-        // No block stands for anything else: without a task there is none that lives or waits.
+        // Without a task there are no lifetime or wait blocks, so every other event gets a mark.
         other => Some(point_look(other).unwrap_or(Look::Other)),
     };
     let point = |id| Some(Block::point(id, look(material.trace.event(id).kind())?));

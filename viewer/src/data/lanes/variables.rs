@@ -13,19 +13,19 @@ use super::{Whose, push_track};
 use crate::data::lane::{Block, Lane, Look, Place, Subject};
 use crate::data::words::names;
 
-/// What they are called.
+/// The noun used in labels.
 const SORT: &str = "variable";
 
 /// The variables, each with its accesses.
 pub(super) fn things(trace: &Trace) -> Things<VariableId> {
     let table = &trace.tables().variables;
-    // Nobody says when a variable is gone: after its last access another may have its lane.
+    // Traces do not record when a variable is dropped, so its lane is free after its last access.
     let life =
         |variable, events: &[EventId]| Some(Life { name: names::thing(SORT, table, variable), until: *events.last()? });
     Things::new(trace, table.len(), &[Kind::VarRead, Kind::VarWrite], names::variable_of, life)
 }
 
-/// The lanes of the variables that belong to the peer, or to nobody.
+/// Appends the lanes of the group's variables.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     if whose == Whose::Tests {
         return;
@@ -43,7 +43,7 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     }
 }
 
-/// Appends each access, and each value from its write to the next one; the last to the last access.
+/// Appends a mark for each access, and a block for each value. A value lasts until the next write or the last access.
 fn accesses(material: &Material<'_, '_>, variable: VariableId, values: &mut Vec<Block>, points: &mut Vec<Block>) {
     let events = material.variables.events(variable);
     let mut writes: Vec<(EventId, bool)> = Vec::new();
@@ -53,14 +53,14 @@ fn accesses(material: &Material<'_, '_>, variable: VariableId, values: &mut Vec<
         writes.extend(write.map(|write| (event.id(), write.value.is_some())));
     }
     let ends = writes.iter().skip(1).map(|(next, _)| *next).chain(events.last().copied());
-    for ((begin, _), end) in writes.iter().zip(ends).filter(|((_, says_value), _)| *says_value) {
-        // Where events are missing, nobody knows what was written.
+    for ((begin, _), end) in writes.iter().zip(ends).filter(|((_, has_value), _)| *has_value) {
+        // The value is unknown after a gap in the trace.
         let end = material.unknown_after(*begin).map_or(end, |lost| lost.min(end));
         values.extend((end > *begin).then(|| Block::new(*begin, Some(end), Look::Value)));
     }
 }
 
-/// A sentence on the lane.
+/// The tooltip of the lane's label.
 fn about(material: &Material<'_, '_>, row: &[VariableId]) -> String {
     let trace = material.trace;
     let accesses = || row.iter().flat_map(|variable| material.variables.events(*variable)).map(|it| trace.event(*it));

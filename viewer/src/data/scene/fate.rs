@@ -13,9 +13,9 @@ use peerscope_analyzer::value::Term;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Fate {
-    /// It arrived, and in time.
+    /// It arrived in time.
     Arrived,
-    /// The trace cannot tell: several calls had the same id.
+    /// The outcome is unknown, because several calls had the same id.
     Unknown,
     /// A reply that was sent in time but not accepted, because the caller already had one or gave up anyway.
     NotTaken,
@@ -30,11 +30,11 @@ pub enum Fate {
 }
 
 impl Fate {
-    /// All, the worst last.
+    /// All outcomes, from best to worst.
     pub const ALL: [Fate; 7] =
         [Fate::Arrived, Fate::Unknown, Fate::NotTaken, Fate::StaleTerm, Fate::Late, Fate::Dropped, Fate::Unanswered];
 
-    /// Whether something went wrong with it.
+    /// Whether the delivery went wrong.
     pub fn is_wrong(self) -> bool {
         !matches!(self, Fate::Arrived | Fate::Unknown)
     }
@@ -50,21 +50,21 @@ pub fn answered_at(rpc: &Rpc<'_>) -> Option<EventId> {
     rpc.return_.filter(|_| rpc.outcome.is_some_and(|outcome| !matches!(outcome, "timeout" | "dropped")))
 }
 
-/// The reply that the caller took.
+/// The reply that the caller accepted.
 pub fn taken(rpc: &Rpc<'_>) -> Option<EventId> {
     let came = answered_at(rpc).filter(|_| !rpc.ambiguous)?;
     rpc.replies.iter().copied().find(|reply| *reply < came)
 }
 
-/// The term in which the caller asked and the later one in which it had the answer, if it had one and they differ. Where
-/// the request carries no term, the caller's own counts.
+/// Returns the caller's term at the request and at the reply, if the second is higher. The request's term is the one in
+/// the message, or else the sender's own.
 pub fn stale_terms(trace: &Trace, rpc: &Rpc<'_>) -> Option<(Term, Term)> {
     let now = trace.event(answered_at(rpc).filter(|_| !rpc.ambiguous)?).term()?;
-    let asked = rpc.msg_term.or_else(|| trace.event(rpc.send?).term())?;
-    (now > asked).then_some((asked, now))
+    let request_term = rpc.msg_term.or_else(|| trace.event(rpc.send?).term())?;
+    (now > request_term).then_some((request_term, now))
 }
 
-/// What became of a request, of which `recv` is the receipt, if there is one.
+/// Classifies a request. `recv` is the event that received it, if any.
 pub fn of_request(rpc: &Rpc<'_>, recv: Option<EventId>) -> Fate {
     match rpc.outcome {
         _ if rpc.ambiguous => Fate::Unknown,
@@ -75,7 +75,7 @@ pub fn of_request(rpc: &Rpc<'_>, recv: Option<EventId>) -> Fate {
     }
 }
 
-/// What became of the answer `reply`, and the event that took it.
+/// Returns the event that accepted `reply`, if any, and the reply's outcome.
 pub fn of_reply(trace: &Trace, rpc: &Rpc<'_>, reply: EventId) -> (Option<EventId>, Fate) {
     if rpc.ambiguous {
         return (None, Fate::Unknown);
@@ -93,7 +93,7 @@ pub fn of_reply(trace: &Trace, rpc: &Rpc<'_>, reply: EventId) -> (Option<EventId
     (None, fate)
 }
 
-/// What became of the answer that the caller took, whether or not its sending is in the trace.
+/// Classifies the reply that the caller accepted, whether or not its send was recorded.
 pub fn of_answer(trace: &Trace, rpc: &Rpc<'_>) -> Fate {
     if stale_terms(trace, rpc).is_some() { Fate::StaleTerm } else { Fate::Arrived }
 }

@@ -9,7 +9,7 @@ use crate::data::words::names;
 
 const NONE: u32 = u32::MAX;
 
-/// By id: a place in the scene's lanes.
+/// Tables that map ids to indexes into the scene's lanes.
 #[derive(Debug)]
 pub(super) struct Index {
     owners: Owners,
@@ -19,14 +19,14 @@ pub(super) struct Index {
     variables: Vec<u32>,
     clients: Vec<u32>,
     roles: Vec<u32>,
-    /// First that of nobody, then those of peers.
+    /// Entry 0 is for events without a peer. The peers follow.
     untasked: Vec<u32>,
-    /// First that of events that name no test.
+    /// Entry 0 is for events that name no test. The tests follow.
     tests: Vec<u32>,
 }
 
 impl Index {
-    /// That of `lanes`; `shared` tells which things are on a lane that is named after another one.
+    /// Indexes `lanes`. `shared` maps each thing to the one that names its lane.
     pub(super) fn new(trace: &Trace, lanes: &[Lane], shared: Shared) -> Index {
         let none = |count: usize| vec![NONE; count];
         let mut index = Index {
@@ -51,7 +51,7 @@ impl Index {
                 Subject::Client(client) => index.clients[client.index()] = place,
                 Subject::Site { .. } => {}
                 Subject::Tasks(_) => {
-                    // The first track has a block for each task that shares the lane, which its first event begins.
+                    // The first track has one block for each task on the lane, which begins at the task's first event.
                     let lives =
                         lane.tracks.first().into_iter().flat_map(|track| (0..track.len()).map(|at| track.block(at)));
                     for job in lives.filter_map(|life| index.owners.job(trace.event(life.begin))) {
@@ -98,7 +98,8 @@ impl Index {
     }
 }
 
-/// The places of things of which only those are in `places` that name a lane; `names` has the one that names the lane of each.
+/// Returns the lane of every thing. `places` has lanes only for the things that name one, and `names` maps each thing
+/// to the one that names its lane.
 fn spread<I: Dense>(places: &[u32], names: &[Option<I>]) -> Vec<u32> {
     names.iter().map(|name| name.map_or(NONE, |name| places[name.index()])).collect()
 }
@@ -107,7 +108,7 @@ fn get(places: &[u32], at: usize) -> Option<usize> {
     places.get(at).filter(|place| **place != NONE).map(|place| *place as usize)
 }
 
-/// What has a lane of its own that an event is about, beside who wrote it: a lock, a channel, a variable.
+/// The lock, channel or variable that `event` operates on.
 pub(super) fn thing_of(event: Event<'_>) -> Option<Subject> {
     let topic = event.kind()?.topic();
     match topic {

@@ -15,13 +15,13 @@ use crate::time::axis::Times;
 pub struct Mark {
     /// The event.
     pub event: EventId,
-    /// Its lane, as a place in [`super::Scene::lanes`].
+    /// The index of its lane in [`super::Scene::lanes`].
     pub lane: u32,
     /// The worst severity of the findings that cite it.
     pub severity: Severity,
 }
 
-/// Marks of one row and one severity: when each is, in ns, and of which event; sorted.
+/// The marks of one row and one severity, as sorted pairs of time (ns) and event.
 type Line = Vec<(i64, EventId)>;
 
 /// All marks.
@@ -33,7 +33,7 @@ pub struct Marks {
 }
 
 impl Marks {
-    /// Those of `all`, which name each event once, of lanes that stand in `groups`.
+    /// Indexes `all` by lane and by group. Each event must appear at most once.
     pub fn new(mut all: Vec<Mark>, groups: &[Group], times: Times<'_>) -> Marks {
         all.sort_unstable_by_key(|mark| mark.event);
         let mut marks = Marks::default();
@@ -43,7 +43,7 @@ impl Marks {
             let group = groups.partition_point(|group| group.lanes.end <= lane);
             marks.groups.entry((group, mark.severity)).or_default().push(entry);
         }
-        // The trace's order is nearly that of times, but clocks disagree.
+        // Trace order is close to time order, but clocks can disagree.
         marks.lanes.values_mut().chain(marks.groups.values_mut()).for_each(|line| line.sort_unstable());
         Marks { all, ..marks }
     }
@@ -60,7 +60,7 @@ impl Marks {
         self.lanes.extend(lines);
     }
 
-    /// All, in the trace's order.
+    /// All marks, in trace order.
     pub fn all(&self) -> &[Mark] {
         &self.all
     }
@@ -71,12 +71,12 @@ impl Marks {
         Some(self.all[place])
     }
 
-    /// Those on a lane: when each is, in ns, and of which event; in the order of time.
+    /// The marks of one severity on `lane`, as pairs of time (ns) and event, in time order.
     pub fn on_lane(&self, lane: usize, severity: Severity) -> &[(i64, EventId)] {
         self.lanes.get(&(lane, severity)).map_or(&[], Vec::as_slice)
     }
 
-    /// Those on the lanes of a group, likewise.
+    /// Like [`Marks::on_lane`], for all lanes of `group`.
     pub fn in_group(&self, group: usize, severity: Severity) -> &[(i64, EventId)] {
         self.groups.get(&(group, severity)).map_or(&[], Vec::as_slice)
     }

@@ -13,17 +13,17 @@ use crate::data::lanes::shown;
 use crate::time::axis::Times;
 use crate::time::timescale::Span;
 
-/// What of `span` is missing, and what behind it.
+/// Returns the gaps within `span` and after it.
 pub(super) fn missing(facts: &Facts<'_>, times: Times<'_>, span: Span, index: &Index) -> Vec<Missing> {
-    let mut missing = if facts.coverage().lost { told(facts.trace(), times, span, index) } else { Vec::new() };
-    missing.extend(somewhere(facts, span));
-    missing.extend(behind(facts, span));
+    let mut missing = if facts.coverage().lost { reported_gaps(facts.trace(), times, span, index) } else { Vec::new() };
+    missing.extend(unplaced_gap(facts, span));
+    missing.extend(gap_at_end(facts, span));
     missing
 }
 
 /// Returns the gaps that `lost` events report. A gap starts at the previous event of the same peer, or else of the same
 /// task, or else of the same file. If there is no such event, it starts with the run.
-fn told(trace: &Trace, times: Times<'_>, span: Span, index: &Index) -> Vec<Missing> {
+fn reported_gaps(trace: &Trace, times: Times<'_>, span: Span, index: &Index) -> Vec<Missing> {
     let mut of_peer = vec![None; trace.peers().len()];
     let mut of_file = vec![None; trace.sources().len()];
     let mut found = Vec::new();
@@ -63,7 +63,7 @@ fn why(event: Event<'_>) -> Option<String> {
 
 /// Returns a gap of unknown position if a file is damaged or full. The missing events may be from any time and any
 /// task, because a file stores each task's events in separate chunks.
-fn somewhere(facts: &Facts<'_>, span: Span) -> Option<Missing> {
+fn unplaced_gap(facts: &Facts<'_>, span: Span) -> Option<Missing> {
     let mut why = words(facts, |kind| match kind {
         ProblemKind::Truncated => Some("the file is truncated: events may be missing anywhere"),
         ProblemKind::Corrupt => Some("the file is damaged: events may be missing anywhere"),
@@ -77,8 +77,8 @@ fn somewhere(facts: &Facts<'_>, span: Span) -> Option<Missing> {
     is_any.then(|| Missing { peer: None, lane: None, is_placed: false, span, why: why.join("; ") })
 }
 
-/// What may be missing where the trace ends.
-fn behind(facts: &Facts<'_>, span: Span) -> Option<Missing> {
+/// Returns a gap after the last event if the trace ends early.
+fn gap_at_end(facts: &Facts<'_>, span: Span) -> Option<Missing> {
     let why = words(facts, |kind| match kind {
         ProblemKind::CutOff => Some("the program was killed, or is still running"),
         ProblemKind::Truncated => Some("the file is truncated"),
@@ -89,7 +89,7 @@ fn behind(facts: &Facts<'_>, span: Span) -> Option<Missing> {
     (!why.is_empty()).then(|| Missing { peer: None, lane: None, is_placed: true, span, why: why.join("; ") })
 }
 
-/// What `of_kind` says of the problems that reading met, each thing once a file.
+/// Describes the read problems with `of_kind`, listing each description once per file.
 fn words(facts: &Facts<'_>, of_kind: impl Fn(ProblemKind) -> Option<&'static str>) -> Vec<String> {
     let several = facts.trace().sources().len() > 1;
     let mut why: Vec<String> = Vec::new();
@@ -99,7 +99,7 @@ fn words(facts: &Facts<'_>, of_kind: impl Fn(ProblemKind) -> Option<&'static str
             Some(source) => format!("{}: {words}", shown(&facts.trace().source(*source).name)),
             None => words.to_owned(),
         };
-        // A file may be damaged in a thousand places, of several sorts in all.
+        // Limit the list, because there can be thousands of problems.
         if why.len() < 8 && !why.contains(&words) {
             why.push(words);
         }

@@ -9,11 +9,11 @@ use peerscope_analyzer::model::Trace;
 use super::{Fate, Scene};
 use crate::data::lane::{Block, Lane, Look, Place};
 
-/// All groups, lanes, tracks and messages, a line each.
+/// Prints all groups, lanes, tracks and routes, one per line.
 pub(super) fn render(facts: &Facts<'_>, scene: &Scene) -> String {
     let mut text = String::new();
     for group in &scene.groups {
-        writeln!(text, "== {}", group.label).expect("a string takes all");
+        writeln!(text, "== {}", group.label).expect("writing to a String cannot fail");
         for lane in &scene.lanes[group.lanes.clone()] {
             text.push_str(&render_lane(facts.trace(), lane));
         }
@@ -22,7 +22,7 @@ pub(super) fn render(facts: &Facts<'_>, scene: &Scene) -> String {
     text
 }
 
-/// A lane: its label, and a line for each track.
+/// Prints a lane's label, and one line for each track.
 pub(super) fn render_lane(trace: &Trace, lane: &Lane) -> String {
     let mut text = format!("{}\n", lane.label);
     for track in &lane.tracks {
@@ -37,20 +37,20 @@ pub(super) fn render_lane(trace: &Trace, lane: &Lane) -> String {
             None => render_block(trace, lane, track.block(at)),
         };
         let blocks: Vec<String> = (0..track.len()).map(block).collect();
-        writeln!(text, "  {place}: {}", blocks.join(" | ")).expect("a string takes all");
+        writeln!(text, "  {place}: {}", blocks.join(" | ")).expect("writing to a String cannot fail");
     }
     text
 }
 
-/// A block: how it looks, the term for roles, the depth where it counts, from which event to which (`..` = open).
+/// Prints a block's kind, its term, its depth unless that is 1, and its first and last event (`..` if it is open).
 fn render_block(trace: &Trace, lane: &Lane, block: Block) -> String {
     let mut text = format!("{:?}", block.look);
     let has_term = block.look != Look::Down && !block.look.is_level();
     if let Some(term) = lane.term(trace, block).filter(|_| has_term) {
-        write!(text, " t{}", term.0).expect("a string takes all");
+        write!(text, " t{}", term.0).expect("writing to a String cannot fail");
     }
     if block.depth != 1 {
-        write!(text, " x{}", block.depth).expect("a string takes all");
+        write!(text, " x{}", block.depth).expect("writing to a String cannot fail");
     }
     let begin = block.begin.0;
     match block.end {
@@ -58,11 +58,11 @@ fn render_block(trace: &Trace, lane: &Lane, block: Block) -> String {
         Some(end) => write!(text, " {begin}-{}", end.0),
         None => write!(text, " {begin}.."),
     }
-    .expect("a string takes all");
+    .expect("writing to a String cannot fail");
     text
 }
 
-/// The messages, route by route.
+/// Prints the messages, one route per line.
 pub(super) fn render_routes(trace: &Trace, scene: &Scene) -> String {
     let mut text = String::new();
     for route in &scene.routes {
@@ -74,7 +74,7 @@ pub(super) fn render_routes(trace: &Trace, scene: &Scene) -> String {
             format!("{back}{}>{to}{fate}", leg.from.0)
         });
         let legs = legs.collect::<Vec<_>>().join(" | ");
-        writeln!(text, "{} -> {}: {legs}", name(route.from), name(route.to)).expect("a string takes all");
+        writeln!(text, "{} -> {}: {legs}", name(route.from), name(route.to)).expect("writing to a String cannot fail");
     }
     text
 }

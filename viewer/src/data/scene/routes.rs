@@ -15,7 +15,7 @@ use crate::time::axis::Times;
 
 type Ends = (Option<PeerId>, Option<PeerId>);
 
-/// All messages, by who sends and who is sent to.
+/// Collects all messages, grouped by sender and recipient.
 pub(super) fn routes(facts: &Facts<'_>, times: Times<'_>) -> Vec<Route> {
     let trace = facts.trace();
     let mut legs = Collected::default();
@@ -37,7 +37,7 @@ pub(super) fn message_of(event: Event<'_>) -> Option<Message> {
     rpc_of(event).map(Message::Rpc).or_else(|| Some(Message::OneWay(trip(event.trace(), event)?.message)))
 }
 
-/// Legs, by who sends and who is sent to, in any order.
+/// Unsorted legs, grouped by sender and recipient.
 #[derive(Default)]
 struct Collected {
     by_ends: BTreeMap<Ends, Vec<Leg>>,
@@ -74,12 +74,14 @@ fn rpc_legs(trace: &Trace, rpc: Rpc<'_>, legs: &mut Collected) {
         let (to, fate) = fate::of_reply(trace, &rpc, *answer);
         reply(*answer, to, fate);
     }
-    if let Some(came) = rpc.return_.filter(|_| rpc.replies.is_empty() && rpc.outcome == Some("ok") && !rpc.ambiguous) {
-        reply(came, Some(came), fate::of_answer(trace, &rpc));
+    if let Some(returned) =
+        rpc.return_.filter(|_| rpc.replies.is_empty() && rpc.outcome == Some("ok") && !rpc.ambiguous)
+    {
+        reply(returned, Some(returned), fate::of_answer(trace, &rpc));
     }
 }
 
-/// What an event says of a one-way message.
+/// A send, receive or drop event of a one-way message.
 struct Trip {
     message: MessageId,
     event: EventId,
@@ -87,7 +89,7 @@ struct Trip {
     ends: Ends,
 }
 
-/// The ways of one-way messages.
+/// Adds the legs of all one-way messages.
 fn one_way(trace: &Trace, legs: &mut Collected) {
     if trace.tables().messages.is_empty() {
         return;
@@ -100,7 +102,7 @@ fn one_way(trace: &Trace, legs: &mut Collected) {
         let mut push = |ends: Ends, from: EventId, to: Option<EventId>, fate: Fate| {
             legs.push(ends, Leg { from, to, message, is_reply: false, fate });
         };
-        // Copies have fates of their own: one may be lost and another arrive.
+        // Each duplicate has its own outcome: one may be lost while another arrives.
         for trip in trips.iter().filter(|trip| trip.kind != Kind::MsgSend) {
             let from = send.map_or(trip.event, |send| send.event);
             let sent = send.map_or((None, None), |send| send.ends);
@@ -134,7 +136,7 @@ fn trip(trace: &Trace, event: Event<'_>) -> Option<Trip> {
     Some(Trip { message, event: event.id(), kind, ends })
 }
 
-/// Gives the legs that one of `witnesses`, sorted by event, sent or received its severity.
+/// Sets the severity of each leg that a witness sent or received. `witnesses` must be sorted by event.
 pub(super) fn mark<'r>(
     trace: &Trace,
     routes: impl IntoIterator<Item = &'r mut Route>,
@@ -146,7 +148,7 @@ pub(super) fn mark<'r>(
     };
     let witnesses: Vec<_> = witnesses.iter().copied().filter(|(event, _)| of_message(*event)).collect();
     for Route { from, to, legs, fold } in routes {
-        // A peer's own events alone say who it is; messages may say it of others.
+        // An event that records its peer can match only the routes to or from that peer.
         let at_an_end = |event: EventId| {
             let peer = trace.event(event).peer();
             peer.is_none() || peer == *from || peer == *to

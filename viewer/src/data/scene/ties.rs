@@ -23,14 +23,14 @@ pub struct Tie {
 /// All ties of a run.
 #[derive(Debug, Default)]
 pub struct Ties {
-    /// In the order of what came of them.
+    /// Sorted by `to`.
     ties: Vec<Tie>,
-    /// Places in `ties`, in the order of what was done.
+    /// Indexes into `ties`, sorted by `from`.
     by_from: Vec<u32>,
 }
 
 impl Ties {
-    /// Those of the run that `facts` are about.
+    /// Collects the ties of the run from `facts`.
     pub(super) fn new(facts: &Facts<'_>) -> Ties {
         let trace = facts.trace();
         let all = trace.follows_from(EventId(0)).map(|(from, to)| Tie { from, to });
@@ -42,31 +42,31 @@ impl Ties {
         Ties { ties, by_from }
     }
 
-    /// How many there are.
+    /// The number of ties.
     pub fn len(&self) -> usize {
         self.ties.len()
     }
 
-    /// Whether there are none.
+    /// Whether there are no ties.
     pub fn is_empty(&self) -> bool {
         self.ties.is_empty()
     }
 
-    /// Those of which an end is visible, unless that may be more than `most`.
+    /// Returns the ties with at least one end in `visible`, or `None` if there may be more than `most`.
     pub fn within(&self, times: Times<'_>, visible: Span, most: usize) -> Option<Vec<Tie>> {
-        let (first, behind) = (times.first_since(visible.begin), times.first_since(visible.end.saturating_add(1)));
-        let (to, from) = (self.to(first..behind), self.from(first..behind));
+        let (first, past_end) = (times.first_since(visible.begin), times.first_since(visible.end.saturating_add(1)));
+        let (to, from) = (self.to(first..past_end), self.from(first..past_end));
         if to.len() + from.len() > most {
             return None;
         }
-        // Of those that begin here, what ends here as well stands in the other list.
-        let leaves = from.map(|place| self.ties[self.by_from[place] as usize]).filter(|tie| tie.to >= behind);
+        // Ties that both start and end in view are already in `to`.
+        let leaves = from.map(|place| self.ties[self.by_from[place] as usize]).filter(|tie| tie.to >= past_end);
         Some(self.ties[to].iter().copied().chain(leaves).collect())
     }
 
-    /// Those of `event`: what it followed from, and some of what came of it.
+    /// The ties that end or start at `event`, up to 64 of each.
     pub fn of(&self, event: EventId) -> impl Iterator<Item = Tie> {
-        /// A notify may wake thousands.
+        /// One notify can wake thousands of tasks.
         const MOST: usize = 64;
         let own = event..EventId(event.0.saturating_add(1));
         let from = self.from(own.clone()).take(MOST).map(|place| self.ties[self.by_from[place] as usize]);

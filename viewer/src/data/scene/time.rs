@@ -36,7 +36,7 @@ impl Scene {
     pub fn moment(&self, trace: &Trace, place: i64) -> i64 {
         match &self.places {
             Some(Places::Compressed(idle)) => idle.moment(place),
-            Some(Places::Causal(_)) => same(trace, self.times(trace), self.clock_times(trace), place),
+            Some(Places::Causal(_)) => convert(trace, self.times(trace), self.clock_times(trace), place),
             Some(Places::Simulated(_)) | None => place,
         }
     }
@@ -45,7 +45,7 @@ impl Scene {
     pub fn place(&self, trace: &Trace, moment: i64) -> i64 {
         match &self.places {
             Some(Places::Compressed(idle)) => idle.place(moment),
-            Some(Places::Causal(_)) => same(trace, self.clock_times(trace), self.times(trace), moment),
+            Some(Places::Causal(_)) => convert(trace, self.clock_times(trace), self.times(trace), moment),
             Some(Places::Simulated(_)) | None => moment,
         }
     }
@@ -58,12 +58,12 @@ impl Scene {
                 let around = idle.within(Span::new(place, place.saturating_add(1))).first();
                 around.map_or(place, |one| one.at.saturating_add(idle.width()))
             }
-            Some(Places::Causal(_)) => same(trace, self.times(trace), self.times(trace), place),
+            Some(Places::Causal(_)) => convert(trace, self.times(trace), self.times(trace), place),
             Some(Places::Simulated(_)) | None => place,
         }
     }
 
-    /// What the axis leaves out, if it does.
+    /// The skipped idle periods, if the axis is compressed.
     pub fn idle(&self) -> Option<&Idle> {
         match &self.places {
             Some(Places::Compressed(idle)) => Some(idle),
@@ -72,8 +72,8 @@ impl Scene {
     }
 }
 
-/// When the first event since `at` is by other times; behind the last event, when that is.
-fn same(trace: &Trace, times: Times<'_>, others: Times<'_>, at: i64) -> i64 {
+/// Converts `at` from `times` to `others`, using the first event at or after `at`, or else the last event.
+fn convert(trace: &Trace, times: Times<'_>, others: Times<'_>, at: i64) -> i64 {
     let Some(last) = trace.len().checked_sub(1) else { return at };
     others.at(EventId::from_index(times.first_since(at).index().min(last)))
 }

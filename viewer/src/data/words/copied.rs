@@ -7,7 +7,7 @@ use super::names::{author, name};
 use super::{event_fields, event_text, on_clock};
 use crate::time::clock::Clock;
 
-/// An event with all that it says: which and when, who did what, and a line for each field.
+/// Formats an event's id, kind and time, its author and description, and one line for each field.
 pub fn event_as_text(facts: &Facts<'_>, clock: Clock, event: EventId) -> String {
     let written = facts.trace().event(event);
     let kind = name(written.kind_name());
@@ -26,7 +26,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_is_copied_with_all_that_it_says() {
+    fn copied_event_includes_all_fields() {
         let line = r#"{"ts":2000,"peer":1,"task":2,"term":3,"kind":"vote","for":0,"src":"src/raft.rs:7"}"#;
         let trace = trace_from_jsonl(line);
         let text = event_as_text(&Facts::new(&trace, &[]), Clock::Real, EventId(0));

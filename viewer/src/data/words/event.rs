@@ -8,20 +8,19 @@ use peerscope_analyzer::vocabulary::{Common, Kind};
 use super::duration;
 use super::names::{self, lock_of, name, safe};
 
-/// Values are shown whole up to so many characters.
+/// Longer values are truncated to this many characters.
 const MAX_VALUE: usize = 4000;
-/// So many fields of a map are shown each in its own row.
+/// The maximum number of rows for the fields of an event, and for the entries of one map.
 const MAX_FIELDS: usize = 64;
 
-/// All that is known of an event: names and values, in the order in which they are shown. First whose it is, then its own
-/// fields as they were written.
+/// Returns an event's fields as names and values in display order: first its context, then its own fields as recorded.
 pub fn event_fields(facts: &Facts<'_>, event: EventId) -> Vec<(String, String)> {
     let mut fields = event_head(facts.trace(), event);
     fields.extend(own_fields(facts, event));
     fields
 }
 
-/// Whose an event is: test, cluster, peer, incarnation, task, term; only what is known.
+/// Returns the known parts of an event's context: test, cluster, peer, incarnation, task, term and file.
 pub fn event_head(trace: &Trace, event: EventId) -> Vec<(String, String)> {
     let event = trace.event(event);
     let mut head = Vec::new();
@@ -29,7 +28,7 @@ pub fn event_head(trace: &Trace, event: EventId) -> Vec<(String, String)> {
     put("test", event.test().map(|test| name(&trace.tests().name(test))));
     put("cluster", event.cluster().map(|cluster| name(&trace.clusters().name(cluster))));
     put("peer", event.peer().map(|peer| name(&trace.peers().name(peer))));
-    // Nearly every peer lives once; only a later life is worth a row.
+    // Most peers never restart, so incarnation 0 gets no row.
     put("incarnation", Some(event.incarnation()).filter(|number| *number > 0).map(|number| number.to_string()));
     put("task", event.task().map(|task| names::task(trace, task)));
     put("term", event.term().map(|term| term.to_string()));
@@ -39,7 +38,7 @@ pub fn event_head(trace: &Trace, event: EventId) -> Vec<(String, String)> {
     head
 }
 
-/// The event's own fields; locks and tasks by their names, times explained in brackets.
+/// Returns the event's own fields, with locks and tasks resolved to names and durations also shown with a unit.
 pub(crate) fn own_fields(facts: &Facts<'_>, event: EventId) -> Vec<(String, String)> {
     let event = facts.trace().event(event);
     let kind = event.kind().map_or(&[][..], Kind::fields);
@@ -49,7 +48,7 @@ pub(crate) fn own_fields(facts: &Facts<'_>, event: EventId) -> Vec<(String, Stri
         let common = Common::ALL.iter().map(|(_, info)| info).find(|info| info.name == field);
         let ty = own.or(common).map(|info| info.ty);
         match value {
-            // A typed field that is null is absent; where any value may stand, null is one.
+            // A null in a typed field means that it is absent. In an untyped field, null is a value.
             ValueRef::Null if ty.is_some_and(|ty| ty != FieldType::Any) => {}
             ValueRef::Map(map) => {
                 let entries = map.iter().take(MAX_FIELDS);
@@ -63,7 +62,7 @@ pub(crate) fn own_fields(facts: &Facts<'_>, event: EventId) -> Vec<(String, Stri
     rows
 }
 
-/// A value as it was written; a lock and a task by the name that they have everywhere; a time in words as well.
+/// Formats a value as recorded. Locks and tasks get their display names, and durations get a unit in parentheses.
 fn shown_value(facts: &Facts<'_>, event: Event<'_>, field: &str, ty: Option<FieldType>, value: ValueRef<'_>) -> String {
     let text = value.to_string();
     let trace = facts.trace();

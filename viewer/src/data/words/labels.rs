@@ -11,10 +11,10 @@ use super::{duration, levels, things};
 use super::{event_text, fault};
 use crate::data::lane::{Block, Lane, Look, Subject};
 
-/// A label has at most so many characters.
+/// The maximum length of a label, in characters.
 const MAX_LABEL: usize = 120;
 
-/// What stands where the trace does not say which role a peer has.
+/// The label for a role that the trace does not record.
 pub(super) const UNKNOWN_ROLE: &str = "role unknown";
 
 /// Returns the labels of a block, longest first, such as "leader · term 2", "leader 2", "leader" and "L". The first
@@ -57,7 +57,7 @@ pub fn block_labels(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String>
             vec!["queue length unknown".into(), "unknown".into(), "?".into()]
         }
         Look::Missing => vec!["events are missing".into(), "missing".into(), "?".into()],
-        // The bar of a task's life has its name before it, in the lane's heading.
+        // The lane's label already names the task.
         Look::Alive => Vec::new(),
         Look::Tasks if block.depth == 1 => vec!["1 task".into()],
         Look::Tasks => vec![format!("{}{} tasks", block.depth, over(block.depth))],
@@ -78,7 +78,7 @@ pub fn block_labels(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String>
     labels
 }
 
-/// What a part of a test is called.
+/// The name of a test phase.
 fn phase(facts: &Facts<'_>, event: Event<'_>) -> String {
     match event.body() {
         Body::TestPhase(body) => body.name.unwrap_or("phase").to_owned(),
@@ -87,7 +87,7 @@ fn phase(facts: &Facts<'_>, event: Event<'_>) -> String {
     }
 }
 
-/// That a test failed, and why: its last part, or its end.
+/// The labels for a failed test's last phase or end event, including the reason if one was recorded.
 fn failed(facts: &Facts<'_>, event: Event<'_>, block: Block) -> Vec<String> {
     let end = block.end.map_or(event, |end| facts.trace().event(end));
     let why = match end.body() {
@@ -102,7 +102,7 @@ fn failed(facts: &Facts<'_>, event: Event<'_>, block: Block) -> Vec<String> {
     vec![format!("{phase} · {failed}"), failed, format!("{phase} · failed"), "failed".into()]
 }
 
-/// 255 stands for so many or more.
+/// Returns "+" for a depth that has saturated at 255.
 pub(super) fn over(depth: u8) -> &'static str {
     if depth == u8::MAX { "+" } else { "" }
 }
@@ -117,7 +117,7 @@ fn role(event: Event<'_>, look: Look, term: Option<Term>) -> Vec<String> {
     }
 }
 
-/// The role in one letter. A role of the program's own has none that anybody would know.
+/// The role's one-letter abbreviation. Empty for roles that have no well-known one.
 fn initial(look: Look) -> String {
     let letter = match look {
         Look::Follower => "F",
@@ -175,11 +175,11 @@ fn wait_labels(facts: &Facts<'_>, wait: &Wait) -> Vec<String> {
     }
 }
 
-/// What a wait is for, with the other cases of its select: "waits to receive from a, or to receive from b".
+/// Describes a wait, including the other cases of its select: "waits to receive from a, or to receive from b".
 pub(crate) fn waits_for_any(facts: &Facts<'_>, wait: &Wait) -> String {
     const MOST_CASES: usize = 4;
     let later = facts.trace().task_events(wait.task).after(wait.begin);
-    // Cases begin one after the other and end together.
+    // The cases of a select begin consecutively and end together.
     let cases = later.iter().map_while(|event| facts.waits().began_at(event));
     let mut cases: Vec<Wait> =
         cases.take_while(|case| case.end == wait.end && case.lost == wait.lost).take(MOST_CASES + 1).collect();
@@ -193,7 +193,7 @@ pub(crate) fn waits_for_any(facts: &Facts<'_>, wait: &Wait) -> String {
     if many { format!("{words}, or more") } else { words }
 }
 
-/// "waits for Mutex<State> (1)", "sleeps 10 ms".
+/// Describes the target of a wait: "waits for Mutex<State> (1)", "sleeps 10 ms".
 pub(super) fn waits_for(facts: &Facts<'_>, on: WaitOn) -> String {
     let (trace, tables) = (facts.trace(), facts.trace().tables());
     match on {
@@ -260,7 +260,7 @@ pub(super) fn lock_of_block(facts: &Facts<'_>, lane: &Lane, block: Block) -> Opt
     }
 }
 
-/// What stands beside the mark of a single event: "vote → 1", "commit 5", the line that the program wrote.
+/// The labels next to the mark of a single event, such as "vote → 1", "commit 5" or a log message.
 fn point(facts: &Facts<'_>, event: Event<'_>) -> Vec<String> {
     let id = |id: Option<Id<'_>>| id.map_or_else(|| "?".into(), |id| name(&id.to_string()));
     let short = match event.body() {
@@ -290,7 +290,7 @@ fn point(facts: &Facts<'_>, event: Event<'_>) -> Vec<String> {
             None => "snapshot".into(),
         },
         Body::Persist(_) => "persist".into(),
-        // As everybody's code calls it.
+        // Use the names that are customary in Raft implementations.
         Body::Progress(body) => match (body.matched, body.next) {
             (Some(matched), _) => format!("match[{}]={matched}", id(body.of)),
             (None, Some(next)) => format!("next[{}]={next}", id(body.of)),

@@ -11,7 +11,7 @@ use super::stories::lasted;
 use crate::data::lane::{Block, Look};
 use crate::time::axis::Times;
 
-/// "its log has 7 entries", "committed up to 5", "applied up to 5".
+/// Describes a block's log index: "its last log index is 7", "committed up to 5" or "applied up to 5".
 pub(super) fn reached(facts: &Facts<'_>, block: Block) -> String {
     let event = facts.trace().event(block.begin);
     let index = match event.body() {
@@ -38,7 +38,7 @@ fn length(facts: &Facts<'_>, peer: PeerId, event: EventId) -> Option<u64> {
     log.end().map(|(last, _)| last).or_else(|| Some(log.reaches()?.index))
 }
 
-/// How far the peer was, for how long, and what brought it there.
+/// The tooltip of a step line: the index, how long it held, and the events that changed it.
 pub(super) fn story(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
     let event = facts.trace().event(block.begin);
     let peer = event.peer().map_or_else(|| "a peer".into(), |peer| names::peer(facts.trace(), peer));

@@ -9,10 +9,10 @@ use super::names::{self, author, count, name};
 use crate::data::scene::{Fate, Leg, Message, fate};
 use crate::time::axis::Times;
 
-/// So many of the receipts, answers and uses of one RPC are told.
+/// The maximum number of receipts, of replies and of uses that are listed for one RPC.
 const MAX_COPIES: usize = 4;
 
-/// So begins the line on how long an RPC took its caller.
+/// The prefix of the line that gives an RPC's duration for its caller.
 pub(super) const TOOK: &str = "took ";
 
 /// Returns the lines of an arrow's tooltip.
@@ -34,8 +34,7 @@ pub fn leg_story(facts: &Facts<'_>, times: Times<'_>, leg: Leg) -> Vec<String> {
     lines
 }
 
-/// Where a message leads of which only the other end is visible: "→ handler (12) of peer 2, 12 ms later". `there` is its end
-/// that is not.
+/// Describes the off-screen end of a message, the event `there`: "→ handler (12) of peer 2, 12 ms later".
 pub fn leg_exit(facts: &Facts<'_>, times: Times<'_>, leg: Leg, there: EventId) -> String {
     let trace = facts.trace();
     let (sign, here) = if leg.to == Some(there) { ("→", leg.from) } else { ("←", leg.to.unwrap_or(leg.from)) };
@@ -44,8 +43,8 @@ pub fn leg_exit(facts: &Facts<'_>, times: Times<'_>, leg: Leg, there: EventId) -
     format!("{sign} {}, {} {when}", author(trace, there), duration(far.saturating_abs()))
 }
 
-/// Where a message leads whose other end, `there`, is on a hidden lane: "→ peer 2", and how many more do at this place. One
-/// that stays within a peer leads to another task of it.
+/// Describes the end of a message, `there`, that is on a hidden lane: "→ peer 2". If the message `stays` within one
+/// peer, the task is named too. `more` counts further messages at the same position.
 pub fn leg_cut(trace: &Trace, there: EventId, is_sender: bool, stays: bool, more: u32) -> String {
     let who = match trace.event(there).peer() {
         Some(peer) if !stays => names::peer(trace, peer),
@@ -55,7 +54,7 @@ pub fn leg_cut(trace: &Trace, there: EventId, is_sender: bool, stays: bool, more
     format!("{} {who}{more}", if is_sender { "←" } else { "→" })
 }
 
-/// What a one-way message is: a few lines.
+/// The tooltip of a one-way message.
 fn one_way_story(trace: &Trace, times: Times<'_>, leg: Leg, id: MessageId) -> Vec<String> {
     let sender = trace.event(leg.from);
     let method =
@@ -74,11 +73,11 @@ fn one_way_story(trace: &Trace, times: Times<'_>, leg: Leg, id: MessageId) -> Ve
     ]
 }
 
-/// When a message arrived, and who took it.
+/// Describes when a message arrived and which task received it.
 fn arrival(trace: &Trace, times: Times<'_>, leg: Leg) -> String {
     let Some(to) = leg.to else { return "its arrival is not in the trace".into() };
     let took = times.at(to).saturating_sub(times.at(leg.from));
-    // Clocks of two machines may disagree by more than a message takes.
+    // The clock skew between two machines can exceed a message's latency.
     let took = if took < 0 { "before it was sent (clock skew)".into() } else { format!("after {}", duration(took)) };
     format!("arrived {took}, received by {}", author(trace, to))
 }
@@ -87,7 +86,7 @@ fn who(trace: &Trace, peer: Option<PeerId>) -> String {
     peer.map_or_else(|| "?".into(), |peer| names::peer(trace, peer))
 }
 
-/// What became of a message, as a sentence.
+/// Describes the outcome of one request or reply.
 fn leg_fate(trace: &Trace, rpc: &Rpc<'_>, leg: Leg) -> String {
     match leg.fate {
         Fate::Arrived if leg.to.is_none() => "its receipt was not recorded, but its reply was".into(),
@@ -109,7 +108,7 @@ fn leg_fate(trace: &Trace, rpc: &Rpc<'_>, leg: Leg) -> String {
     }
 }
 
-/// What became of an RPC as a whole, as a sentence.
+/// Describes the outcome of a whole RPC.
 pub fn rpc_fate(facts: &Facts<'_>, id: RpcId) -> String {
     let (trace, rpc) = (facts.trace(), facts.rpcs().get(id));
     if rpc.ambiguous {
@@ -117,9 +116,9 @@ pub fn rpc_fate(facts: &Facts<'_>, id: RpcId) -> String {
     }
     let acted_on = !rpc.used.is_empty();
     match (rpc.return_, rpc.outcome) {
-        _ if let Some((asked, now)) = fate::stale_terms(trace, &rpc) => {
+        _ if let Some((request_term, now)) = fate::stale_terms(trace, &rpc) => {
             let used = if acted_on { ", and was acted on" } else { "" };
-            format!("sent in term {asked}, but the caller was in term {now} when the reply arrived: stale{used}")
+            format!("sent in term {request_term}, but the caller was in term {now} when the reply arrived: stale{used}")
         }
         (Some(_), Some("error")) => "returned an error".into(),
         (Some(_), Some("ok") | None) if acted_on => "reply received in time, and acted on".into(),
@@ -138,7 +137,7 @@ pub fn rpc_fate(facts: &Facts<'_>, id: RpcId) -> String {
     }
 }
 
-/// An RPC as one object: title, fate, what it cost, its id.
+/// Summarizes an RPC: its title, outcome, durations and id.
 pub fn rpc_lines(facts: &Facts<'_>, times: Times<'_>, id: RpcId) -> Vec<String> {
     let (trace, rpc) = (facts.trace(), facts.rpcs().get(id));
     let mut lines =
@@ -162,7 +161,7 @@ pub fn rpc_of_event(facts: &Facts<'_>, event: EventId) -> Option<RpcId> {
     names::rpc_of(facts.trace().event(event))
 }
 
-/// The events of an RPC in the order of the trace, each with what it is to it.
+/// The events of an RPC in trace order, each with the name of its step.
 pub fn rpc_steps(facts: &Facts<'_>, id: RpcId) -> Vec<(&'static str, EventId)> {
     let rpc = facts.rpcs().get(id);
     let few = |what: &'static str, events: &[EventId]| {

@@ -13,10 +13,10 @@ use super::stories::{hold_ended_by, role_begun_by, wait_ended_by};
 use crate::data::scene::Tie;
 use crate::time::axis::Times;
 
-/// So many holders of one lock are named.
+/// The maximum number of holds that are listed for one lock or task.
 const MAX_HOLDERS: usize = 4;
-/// The next to take a lock is sought among so many holds, the role before among so many roles.
-const MAX_LOOK: usize = 2_000;
+/// How many holds are searched for a lock's next holder, and how many roles for a peer's previous role.
+const MAX_SEARCHED: usize = 2_000;
 
 /// Returns the events related to `event`, each with a label for the relation, such as "its release". The list has no
 /// duplicates and excludes `event` itself.
@@ -47,11 +47,11 @@ pub fn related(facts: &Facts<'_>, event: EventId) -> Vec<(String, EventId)> {
     found
 }
 
-/// What one task did for another, and what came of it after which time.
+/// The tooltip of a tie: its cause, its effect, and the delay between them.
 pub fn tie_story(facts: &Facts<'_>, times: Times<'_>, tie: Tie) -> Vec<String> {
-    let told = |event: EventId| format!("{} {}", author(facts.trace(), event), event_text(facts, event));
+    let describe = |event: EventId| format!("{} {}", author(facts.trace(), event), event_text(facts, event));
     let after = duration(times.at(tie.to).saturating_sub(times.at(tie.from)).max(0));
-    vec![told(tie.from), format!("{after} later, {}", told(tie.to))]
+    vec![describe(tie.from), format!("{after} later, {}", describe(tie.to))]
 }
 
 fn locks(facts: &Facts<'_>, event: EventId, found: &mut Vec<(String, EventId)>) {
@@ -73,9 +73,9 @@ fn locks(facts: &Facts<'_>, event: EventId, found: &mut Vec<(String, EventId)>) 
     }
 }
 
-/// The next hold of the lock after `hold`, if it comes soon.
+/// The acquire of the lock's next hold after `release`, if it is among the next [`MAX_SEARCHED`] holds.
 fn next_hold(facts: &Facts<'_>, hold: &Hold, release: EventId) -> Option<EventId> {
-    let next = facts.holds().after(release).take(MAX_LOOK).find(|other| other.lock == hold.lock);
+    let next = facts.holds().after(release).take(MAX_SEARCHED).find(|other| other.lock == hold.lock);
     next.map(|next| next.acquire)
 }
 
@@ -125,7 +125,7 @@ fn roles(facts: &Facts<'_>, event: EventId, found: &mut Vec<(String, EventId)>) 
     let Some(peer) = facts.trace().event(event).peer() else { return };
     let roles = facts.roles().all();
     let before = roles.partition_point(|role| role.begin < event);
-    let last = roles[..before].iter().rev().take(MAX_LOOK).find(|role| role.peer == peer);
+    let last = roles[..before].iter().rev().take(MAX_SEARCHED).find(|role| role.peer == peer);
     if let Some(role) = last.filter(|role| role.end == Some(event)) {
         found.push(("the role that this ends".into(), role.begin));
     }

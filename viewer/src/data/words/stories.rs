@@ -15,11 +15,11 @@ use crate::data::lane::{Block, Lane, Look, Subject};
 use crate::data::lanes::known::{Known, last_word_of_peer, release_behind, stops_early};
 use crate::time::axis::Times;
 
-/// So many names are listed before it is only said how many more there are.
+/// How many names are listed before the rest are only counted.
 pub(super) const MAX_NAMED: usize = 4;
-/// So many holds are looked at to find who waited for one: those who waited follow soon.
+/// How many later holds are searched for a hold's waiters, which usually acquire the lock soon after it.
 const MAX_LOOK_AHEAD: usize = 2_000;
-/// Chains of waits are told so far.
+/// The maximum number of waits that are described in one chain.
 const MAX_CHAIN: usize = 6;
 
 /// Returns the lines of a block's tooltip. The first is the title. Another gives the duration, or states that the block
@@ -30,7 +30,7 @@ pub fn block_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Bloc
         Look::Follower | Look::Candidate | Look::Leader | Look::PreCandidate | Look::Learner | Look::OtherRole => {
             let word = role_word(trace.event(block.begin), block.look);
             let term = lane.term(trace, block);
-            role_story(facts, times, &word, term, (block.begin, block.end), is_last_word(facts, term, block))
+            role_story(facts, times, &word, term, (block.begin, block.end), ends_at_gap(facts, term, block))
         }
         Look::Alive => match (lane.subject, trace.event(block.begin).task()) {
             (_, Some(task)) | (Subject::Tasks(task), None) => task_story(facts, times, task),
@@ -66,7 +66,7 @@ fn titled(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec
     vec![title.unwrap_or_else(|| event_text(facts, block.begin)), lasted(facts, times, block.begin, block.end)]
 }
 
-/// The stories of what `event` began or ended: a wait, a hold, a role, a task.
+/// Describes each wait, hold, role and task that `event` began or ended.
 pub fn event_stories(facts: &Facts<'_>, times: Times<'_>, event: EventId) -> Vec<Vec<String>> {
     let trace = facts.trace();
     let mut stories = Vec::new();
@@ -87,7 +87,7 @@ pub fn event_stories(facts: &Facts<'_>, times: Times<'_>, event: EventId) -> Vec
     stories
 }
 
-/// The wait that `event` ended: that of its task's event before, or the call whose `rpc.return` it is.
+/// The wait that `event` ended. It began at the task's previous event, or at the send of the RPC that returns here.
 pub(super) fn wait_ended_by(facts: &Facts<'_>, event: EventId) -> Option<Wait> {
     let before = facts.trace().previous_in_line(event);
     let call = names::rpc_of(facts.trace().event(event)).and_then(|rpc| facts.rpcs().get(rpc).send);
@@ -102,14 +102,14 @@ pub(super) fn hold_ended_by(facts: &Facts<'_>, event: EventId) -> Option<Hold> {
     facts.holds().holders_at(lock, before).find(|hold| hold.release == Some(event))
 }
 
-/// The role that `event` began: its name, and what ended it.
+/// The name and the end event of the role that `event` began.
 pub(super) fn role_begun_by(facts: &Facts<'_>, event: EventId) -> Option<(String, Option<EventId>)> {
     let roles = facts.roles().all();
     let role = &roles[roles.binary_search_by_key(&event, |role| role.begin).ok()?];
     Some((names::name(&role.role), role.end))
 }
 
-/// "lasted 1.2 ms", or that it never ended: as far as the trace goes, if that was cut off.
+/// Describes a duration, such as "lasted 1.2 ms", or states that the interval is still open when the trace ends.
 pub(super) fn lasted(facts: &Facts<'_>, times: Times<'_>, begin: EventId, end: Option<EventId>) -> String {
     let length = duration(times.end(end).saturating_sub(times.at(begin)).max(0));
     match end {
@@ -123,7 +123,7 @@ pub(super) fn lasted(facts: &Facts<'_>, times: Times<'_>, begin: EventId, end: O
     }
 }
 
-/// Whether what such an event begins may well go on as long as the program does: a role, a task.
+/// Whether an event of this kind begins something that can normally outlast the trace, such as a role or a task.
 fn may_last(kind: Option<Kind>) -> bool {
     matches!(
         kind,
@@ -131,7 +131,7 @@ fn may_last(kind: Option<Kind>) -> bool {
     )
 }
 
-/// As far as it is known that something went on: "known for 1.2 ms; then events are missing".
+/// Describes an interval that is known only up to `last`: "known for 1.2 ms; then events are missing".
 fn known_for(times: Times<'_>, begin: EventId, last: EventId) -> String {
     match times.at(last).saturating_sub(times.at(begin)) {
         ..=0 => "duration unknown: events are missing after its start".into(),
@@ -139,8 +139,8 @@ fn known_for(times: Times<'_>, begin: EventId, last: EventId) -> String {
     }
 }
 
-/// Whether the block of a role ends with the last that is known of it: events are missing, and that one ends no role.
-fn is_last_word(facts: &Facts<'_>, term: Option<Term>, block: Block) -> bool {
+/// Whether a role block ends only because events are missing, rather than at an event that ends the role.
+fn ends_at_gap(facts: &Facts<'_>, term: Option<Term>, block: Block) -> bool {
     let Some(end) = block.end.map(|end| facts.trace().event(end)) else { return false };
     let ends =
         matches!(end.kind(), Some(Kind::Role | Kind::TermChange | Kind::PeerStart | Kind::PeerStop | Kind::Lost));
@@ -152,14 +152,14 @@ fn at_source(trace: &Trace, what: &str, event: EventId) -> Option<String> {
     Some(format!("{what} at {}", names::name(trace.event(event).src()?)))
 }
 
-/// A role, its term, how it began and ended; `is_last_word` if the end is merely the last that is known of it.
+/// Describes a role: its term, and how it began and ended. If `ends_at_gap`, `end` is only its last known event.
 fn role_story(
     facts: &Facts<'_>,
     times: Times<'_>,
     word: &str,
     term: Option<Term>,
     (begin, end): (EventId, Option<EventId>),
-    is_last_word: bool,
+    ends_at_gap: bool,
 ) -> Vec<String> {
     let trace = facts.trace();
     let event = trace.event(begin);
@@ -167,7 +167,7 @@ fn role_story(
     let term = term.map_or_else(String::new, |term| format!(" in term {term}"));
     let is = if word == UNKNOWN_ROLE { format!("the role of {who} is not known") } else { format!("{who} is {word}") };
     let mut lines = vec![format!("{is}{term}")];
-    if let Some(last) = end.filter(|_| is_last_word) {
+    if let Some(last) = end.filter(|_| ends_at_gap) {
         lines.push(known_for(times, begin, last));
         lines.push(format!("began: {}", event_text(facts, begin)));
         lines.push(format!("last known: {}", event_text(facts, last)));
@@ -202,7 +202,7 @@ fn task_story(facts: &Facts<'_>, times: Times<'_>, id: TaskId) -> Vec<String> {
     lines
 }
 
-/// The hold that a block shows, also if the block is only a part of it.
+/// The hold that `block` shows, even if the block covers only part of it.
 fn hold_of_block(facts: &Facts<'_>, lane: &Lane, block: Block) -> Option<Hold> {
     if let Some(hold) = facts.holds().began_at(block.begin) {
         return Some(hold);
@@ -211,7 +211,7 @@ fn hold_of_block(facts: &Facts<'_>, lane: &Lane, block: Block) -> Option<Hold> {
     facts.holds().holders_at(lock, block.begin).next()
 }
 
-/// A hold: who holds, how long, who waited meanwhile, where it was taken and released.
+/// Describes a hold: its holder, its duration, its waiters, and where the lock was acquired and released.
 fn hold_story(facts: &Facts<'_>, times: Times<'_>, hold: &Hold) -> Vec<String> {
     let trace = facts.trace();
     let hold = &Known::new(facts).hold(trace, *hold);
@@ -241,12 +241,12 @@ fn hold_story(facts: &Facts<'_>, times: Times<'_>, hold: &Hold) -> Vec<String> {
 
 /// Describes a period in which several tasks hold an exclusive lock at once.
 fn clash_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
-    /// So many holds before are looked at, and so many holders told in full.
-    const MOST_HOLDS: usize = 1_000;
-    const MOST_TOLD: usize = 2;
+    /// How many earlier holds are searched, and how many holders are described in full.
+    const MAX_HOLDS: usize = 1_000;
+    const MAX_DESCRIBED: usize = 2;
     let trace = facts.trace();
     let Some(lock) = lock_of_block(facts, lane, block) else { return titled(facts, times, lane, block) };
-    let before = facts.holds().of_lock(lock).rev().filter(|hold| hold.acquire <= block.begin).take(MOST_HOLDS);
+    let before = facts.holds().of_lock(lock).rev().filter(|hold| hold.acquire <= block.begin).take(MAX_HOLDS);
     let has_it = |hold: &Hold| release_behind(trace, hold).or(hold.release).is_none_or(|release| release > block.begin);
     let mut holds: Vec<Hold> = before.filter(has_it).collect();
     holds.reverse();
@@ -255,7 +255,7 @@ fn clash_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -
         format!("{} is held by {} at once", names::lock(facts, lock), enumerate(&names, MAX_NAMED)),
         lasted(facts, times, block.begin, block.end),
     ];
-    for hold in holds.iter().take(MOST_TOLD) {
+    for hold in holds.iter().take(MAX_DESCRIBED) {
         lines.extend(hold_story(facts, times, hold));
     }
     lines
@@ -267,7 +267,7 @@ fn released(trace: &Trace, hold: &Hold, release: EventId) -> Option<String> {
     Some(if by == hold.task { line } else { format!("{line} by {}", author(trace, release)) })
 }
 
-/// What there is to say of a hold of which no release is known but the grant to another, which excludes it.
+/// Describes a hold whose end is inferred from `grant`, at which another task acquired the lock.
 fn overtaken(facts: &Facts<'_>, hold: &Hold, grant: EventId) -> Vec<String> {
     let trace = facts.trace();
     let mut lines = vec![format!("released no later than when {} acquired the lock", author(trace, grant))];
@@ -278,14 +278,14 @@ fn overtaken(facts: &Facts<'_>, hold: &Hold, grant: EventId) -> Vec<String> {
     lines
 }
 
-/// Who waited for the lock while it was held: those who took it later and had begun to wait before, and those who still
-/// wait at the trace's end.
+/// Lists the tasks that waited for the lock during `hold`. They either acquired it later, or are still waiting when the
+/// trace ends.
 fn waiters(facts: &Facts<'_>, hold: &Hold) -> Option<String> {
     let trace = facts.trace();
     let mut waiting: Vec<TaskId> = Vec::new();
     let over = |event: EventId| hold.release.is_some_and(|release| event > release);
     let later = facts.holds().after(hold.acquire);
-    // Where the hold outlasts what is looked at, not all need have been seen.
+    // If the hold outlasts the searched range, some waiters may have been missed.
     let last = later.get(MAX_LOOK_AHEAD).filter(|last| !over(last.acquire));
     for other in later.take(MAX_LOOK_AHEAD).filter(|other| other.lock == hold.lock) {
         if let (Some(wait), Some(task)) = (other.wait, other.task)
@@ -298,7 +298,7 @@ fn waiters(facts: &Facts<'_>, hold: &Hold) -> Option<String> {
     waiting.extend(stuck.filter(|wait| wait.on == WaitOn::Lock(hold.lock) && !over(wait.begin)).map(|wait| wait.task));
     waiting.sort_unstable();
     waiting.dedup();
-    // Names are looked up only for those that are told.
+    // Look up names only for the tasks that are listed.
     let mut names: Vec<_> = waiting.iter().take(MAX_NAMED).map(|task| names::task(trace, *task)).collect();
     names.resize(waiting.len(), String::new());
     let more = if last.is_some() { ", and possibly others later" } else { "" };
@@ -309,7 +309,7 @@ fn queue_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -
     let trace = facts.trace();
     let Some(lock) = lock_of_block(facts, lane, block) else { return titled(facts, times, lane, block) };
     let tasks = if block.depth == 1 { "1 task waits" } else { &format!("{} tasks wait", block.depth) };
-    // What ends a wait for a lock is about the lock, unless it is merely the last that is known of who waits.
+    // A lock wait normally ends at an event on that lock. Any other end may be just the waiter's last known event.
     let is_other = |end: &EventId| names::lock_of(trace.event(*end)) != Some(lock);
     let last = block.end.filter(|end| is_other(end) && Known::new(facts).may_lack(trace.event(*end)));
     let lasted =
@@ -324,7 +324,7 @@ fn queue_story(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -
     lines
 }
 
-/// Who held the lock right after `event`, and since when.
+/// Describes which tasks held the lock right after `event`, and for how long they had held it.
 fn held_by(facts: &Facts<'_>, times: Times<'_>, lock: LockId, event: EventId, waits: Option<TaskId>) -> Option<String> {
     let trace = facts.trace();
     let holds: Vec<_> = facts.holds().holders_at(lock, event).take(64).collect();
@@ -338,7 +338,7 @@ fn held_by(facts: &Facts<'_>, times: Times<'_>, lock: LockId, event: EventId, wa
     Some(format!("held then by {}, for {since} already", enumerate(&names, MAX_NAMED)))
 }
 
-/// A wait: for what, who held it then, and if it never ended, what the chain of waits ends in.
+/// Describes a wait: its target, the holder at the time, and the chain of waits if it never ended.
 fn wait_story(facts: &Facts<'_>, times: Times<'_>, wait: &Wait) -> Vec<String> {
     let trace = facts.trace();
     let mut lines = vec![format!("{} {}", author(trace, wait.begin), waits_for_any(facts, wait))];
@@ -351,7 +351,7 @@ fn wait_story(facts: &Facts<'_>, times: Times<'_>, wait: &Wait) -> Vec<String> {
         lines.extend(held_by(facts, times, lock, wait.begin, Some(wait.task)));
     }
     if let WaitOn::Rpc(rpc) = wait.on {
-        // How long it took its caller is how long the wait lasted, and is said above.
+        // Skip the RPC's duration, which equals the wait's duration above.
         lines.extend(rpc_lines(facts, times, rpc).into_iter().skip(1).filter(|line| !line.starts_with(TOOK)));
     }
     if wait.is_open() {
@@ -396,7 +396,7 @@ pub(super) fn chain_of(facts: &Facts<'_>, task: TaskId) -> Option<String> {
     Some(text)
 }
 
-/// ", held by task 2 of peer 0": whom the wait is for.
+/// Names the task that blocks a wait: ", held by task 2 of peer 0".
 fn via(facts: &Facts<'_>, stuck: &Stuck) -> String {
     let trace = facts.trace();
     match stuck.via.or(stuck.blockers.first().copied()) {
@@ -408,7 +408,7 @@ fn via(facts: &Facts<'_>, stuck: &Stuck) -> String {
     }
 }
 
-/// What the chain ends in.
+/// Describes the root of a chain of waits.
 fn root(facts: &Facts<'_>, root: Root, is_hung: bool) -> String {
     let trace = facts.trace();
     match root {

@@ -13,22 +13,22 @@ use super::stories::{MAX_NAMED, lasted};
 use crate::data::lane::{Block, Look};
 use crate::time::axis::Times;
 
-/// So many waits are looked at to find those that wait on a channel: they begin soon before each other.
+/// How many earlier waits are searched for a channel's current waiters, which usually began recently.
 const MAX_LOOK_BACK: usize = 20_000;
 
-/// "3 values".
+/// Formats a count of values: "3 values".
 pub(super) fn values(depth: u8) -> String {
     if depth == u8::MAX { format!("{depth}{} values", over(depth)) } else { count(depth.into(), "value") }
 }
 
-/// "1 task waits to send", "3 tasks wait to receive".
+/// Formats a count of waiters: "1 task waits to send", "3 tasks wait to receive".
 pub(super) fn waits(block: Block) -> String {
     let who =
         if block.depth == 1 { "1 task waits" } else { &format!("{}{} tasks wait", block.depth, over(block.depth)) };
     format!("{who} to {}", if block.look == Look::WaitToSend { "send" } else { "receive" })
 }
 
-/// How many values are in a channel, or who waits at one of its ends.
+/// The tooltip of a channel block: the number of buffered values, or the tasks that wait to send or receive.
 pub(super) fn channel_story(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
     let trace = facts.trace();
     let channel = channel_of(trace.event(block.begin));
@@ -41,25 +41,26 @@ pub(super) fn channel_story(facts: &Facts<'_>, times: Times<'_>, block: Block) -
     };
     let mut lines = vec![title, lasted(facts, times, block.begin, block.end)];
     if let Some(channel) = channel.filter(|_| block.look != Look::Stored) {
-        lines.extend(who_waits(facts, channel, block.look == Look::WaitToSend, block.begin));
+        lines.extend(waiting_tasks(facts, channel, block.look == Look::WaitToSend, block.begin));
     }
-    let told = |what: &str, event: EventId| format!("{what}: {} {}", author(trace, event), event_text(facts, event));
-    lines.push(told("began", block.begin));
-    lines.extend(block.end.filter(|end| *end != block.begin).map(|end| told("ended", end)));
+    let describe =
+        |what: &str, event: EventId| format!("{what}: {} {}", author(trace, event), event_text(facts, event));
+    lines.push(describe("began", block.begin));
+    lines.extend(block.end.filter(|end| *end != block.begin).map(|end| describe("ended", end)));
     lines
 }
 
-/// "by producer (3) and producer (4)": who waits at that end of the channel right after `event`.
-fn who_waits(facts: &Facts<'_>, channel: ChannelId, sends: bool, event: EventId) -> Option<String> {
-    let looked_at = facts.waits().begun_by(event).rev().take(MAX_LOOK_BACK);
-    let own = looked_at.filter(|wait| wait.on == WaitOn::Channel { channel, sends } && wait.covers(event));
+/// Lists the tasks that wait at one end of the channel right after `event`: "producer (3) and producer (4)".
+fn waiting_tasks(facts: &Facts<'_>, channel: ChannelId, sends: bool, event: EventId) -> Option<String> {
+    let recent = facts.waits().begun_by(event).rev().take(MAX_LOOK_BACK);
+    let own = recent.filter(|wait| wait.on == WaitOn::Channel { channel, sends } && wait.covers(event));
     let mut tasks: Vec<_> = own.take(64).map(|wait| wait.task).collect();
     tasks.reverse();
     let tasks: Vec<String> = tasks.into_iter().map(|task| names::task(facts.trace(), task)).collect();
     (!tasks.is_empty()).then(|| enumerate(&tasks, MAX_NAMED))
 }
 
-/// What a variable holds from a write on: "3".
+/// The value that `write` stored, such as "3".
 pub(super) fn value(write: Event<'_>) -> String {
     match write.body() {
         Body::VarWrite(body) => body.value.map_or_else(String::new, |value| name(&value.to_string())),
@@ -67,7 +68,7 @@ pub(super) fn value(write: Event<'_>) -> String {
     }
 }
 
-/// What a variable holds, since when, and who wrote it.
+/// The tooltip of a variable's value: the value, how long it lasted, and the task that wrote it.
 pub(super) fn value_story(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
     let write = facts.trace().event(block.begin);
     let variables = &facts.trace().tables().variables;
@@ -78,33 +79,33 @@ pub(super) fn value_story(facts: &Facts<'_>, times: Times<'_>, block: Block) -> 
     lines
 }
 
-/// An operation in one line, longest first: "get x → 1", "get x", "get".
+/// The labels of a client operation, longest first: "get x → 1", "get x", "get".
 pub(super) fn operation(facts: &Facts<'_>, block: Block) -> Vec<String> {
     let trace = facts.trace();
     let call = trace.event(block.begin).typed::<OpCall<'_>>();
-    let answer = block.end.and_then(|end| trace.event(end).typed::<OpReturn<'_>>());
-    // To these there is always an answer, be it that there is nothing.
-    let asks = call.is_some_and(|call| matches!(call.op, Some("get" | "read" | "dequeue")));
-    let answered = match answer {
-        Some(answer) => answered(&answer, asks),
+    let response = block.end.and_then(|end| trace.event(end).typed::<OpReturn<'_>>());
+    // A read always has a result, even if that is "nothing".
+    let is_read = call.is_some_and(|call| matches!(call.op, Some("get" | "read" | "dequeue")));
+    let result_text = match response {
+        Some(response) => result_text(&response, is_read),
         None if block.end.is_some() => " · no response".into(),
         None => String::new(),
     };
-    let Some(call) = call else { return vec![format!("?{answered}"), "?".into()] };
-    vec![format!("{}{answered}", asked(&call)), asked(&call), call.op.map_or_else(String::new, name)]
+    let Some(call) = call else { return vec![format!("?{result_text}"), "?".into()] };
+    vec![format!("{}{result_text}", asked(&call)), asked(&call), call.op.map_or_else(String::new, name)]
 }
 
-/// " → 1"; nothing if all is well and there was nothing to tell, unless the client `asks` for something.
-fn answered(answer: &OpReturn<'_>, asks: bool) -> String {
-    match (answer.outcome, answer.result) {
-        (None | Some("ok"), None | Some(ValueRef::Null)) => if asks { " → nothing" } else { "" }.into(),
+/// Formats a response, such as " → 1". A success without a result gives an empty string, unless `is_read`.
+fn result_text(response: &OpReturn<'_>, is_read: bool) -> String {
+    match (response.outcome, response.result) {
+        (None | Some("ok"), None | Some(ValueRef::Null)) => if is_read { " → nothing" } else { "" }.into(),
         (None | Some("ok"), Some(result)) => format!(" → {}", name(&result.to_string())),
         (Some("unknown"), _) => " · outcome unknown".into(),
         (Some(other), _) => format!(" · {}", name(other)),
     }
 }
 
-/// What a client asked, what it was told, by whom, and after which time.
+/// The tooltip of a client operation: the call and its result, the duration, the server and the calling task.
 pub(super) fn operation_story(facts: &Facts<'_>, times: Times<'_>, block: Block) -> Vec<String> {
     let trace = facts.trace();
     let title = operation(facts, block).into_iter().next().unwrap_or_default();

@@ -2,19 +2,19 @@
 
 use crate::time::clock::Clock;
 
-/// A length of time with a unit that suits it: "35 ns", "1.204 ms", "12.3 s", "2 m 03 s"; to the thousandth, as reports
-/// say it. What does not fit is cut off, not rounded, so that 999.9999 µs never read as 1000 µs.
+/// Formats a duration as reports do, with up to three decimals: "35 ns", "1.204 ms", "12.3 s", "2 m 03 s". Further
+/// digits are truncated, not rounded, so that 999.9999 µs never appears as 1000 µs.
 pub fn duration(ns: i64) -> String {
     let sign = if ns < 0 { "-" } else { "" };
     format!("{sign}{}", peerscope_analyzer::report::duration::format(ns.unsigned_abs()))
 }
 
-/// A moment as reports say it, to the µs: "0.802 ms".
+/// Formats a timestamp as reports do, to the microsecond: "0.802 ms".
 fn at_moment(ns: u64) -> String {
     moment(i64::try_from(ns).unwrap_or(i64::MAX), 1_000.0)
 }
 
-/// The moment of a finding or an event as the axis of that `clock` says it: in real time `ts`, simulated `sim`.
+/// Formats the time of a finding or an event on `clock`: `ts` for real time, and `sim` for simulated time.
 pub fn on_clock(clock: Clock, ts: u64, sim: Option<u64>) -> String {
     match clock {
         Clock::Real => at_moment(ts),
@@ -28,7 +28,7 @@ pub fn on_clock(clock: Clock, ts: u64, sim: Option<u64>) -> String {
 pub fn moment(ns: i64, ns_per_point: f64) -> String {
     let sign = if ns < 0 { "-" } else { "" };
     let ns = ns.unsigned_abs();
-    // How many digits behind the point of a second; 9 shows each ns.
+    // The number of decimal places of a second. Nine resolves nanoseconds.
     let digits = (9.0 - ns_per_point.max(1.0).log10().floor()).clamp(0.0, 9.0) as usize;
     let (unit, name, digits) = if digits <= 2 && ns >= 1_000_000_000 {
         (1_000_000_000, "s", digits)
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lengths_have_the_unit_that_suits_them() {
+    fn durations_use_a_suitable_unit() {
         let cases = [
             (0, "0 ns"),
             (35, "35 ns"),
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn moments_have_the_digits_that_the_view_can_show() {
+    fn timestamp_precision_matches_the_zoom_level() {
         let cases = [
             (1_204_331, 1.0, "1.204331 ms"),
             (1_204_331, 900.0, "1.2043 ms"),

@@ -8,19 +8,19 @@ use super::Times;
 use crate::time::quiet::Quiet;
 use crate::time::timescale::Span;
 
-/// A stretch that is left out.
+/// An idle period that the axis skips.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Break {
-    /// From when to when nothing happened, in ns of real time.
+    /// The period in real time, in ns.
     pub real: Span,
-    /// Where it begins on the axis; it is [`Idle::width`] long there.
+    /// Its start on the axis, where it is [`Idle::width`] long.
     pub at: i64,
 }
 
 /// The idle periods that the compressed axis skips.
 #[derive(Clone, Debug)]
 pub struct Idle {
-    /// In the order of time; there is at least one.
+    /// The breaks in time order. There is at least one.
     breaks: Vec<Break>,
     width: i64,
 }
@@ -34,13 +34,13 @@ const FEWEST: f64 = 3.0;
 const LONG: f64 = 10.0;
 /// Compression is used only if it skips at least one part in this many of the total time.
 const WORTH: i64 = 3;
-/// A break is one part in so many of what is left of the time, at most; and all together are no more than one in
-/// [`ALL_BREAKS`].
+/// A break's width is at most the busy time divided by this. The total width of all breaks is at most the busy time
+/// divided by [`ALL_BREAKS`].
 const ONE_BREAK: i64 = 30;
 const ALL_BREAKS: i64 = 3;
 
 impl Idle {
-    /// What `times` leave out; `None` if nothing is idle for long.
+    /// Finds the idle periods in `times`. Returns `None` if none is long enough to skip.
     pub fn new(times: Times<'_>) -> Option<Idle> {
         let least = Pauses::new(times.all()).limit()?;
         let mut quiet = Quiet::longer_than(least);
@@ -71,7 +71,7 @@ impl Idle {
         self.width
     }
 
-    /// Where `moment`, in ns of real time, stands on the axis.
+    /// Converts a real time, in ns, to an axis position.
     #[inline]
     pub fn place(&self, moment: i64) -> i64 {
         let next = self.breaks.partition_point(|one| one.real.begin <= moment);
@@ -83,18 +83,18 @@ impl Idle {
         at.saturating_add(part as i64)
     }
 
-    /// The moment that stands at `place` of the axis.
+    /// Converts an axis position to a real time, in ns.
     pub fn moment(&self, place: i64) -> i64 {
         let next = self.breaks.partition_point(|one| one.at <= place);
         let Some(Break { real, at }) = next.checked_sub(1).map(|last| self.breaks[last]) else { return place };
-        let behind = place.saturating_sub(at);
-        if behind >= self.width {
-            return real.end.saturating_add(behind - self.width);
+        let offset = place.saturating_sub(at);
+        if offset >= self.width {
+            return real.end.saturating_add(offset - self.width);
         }
-        real.begin.saturating_add((i128::from(behind) * i128::from(real.length()) / i128::from(self.width)) as i64)
+        real.begin.saturating_add((i128::from(offset) * i128::from(real.length()) / i128::from(self.width)) as i64)
     }
 
-    /// The breaks of which a part lies in `visible`, from left to right.
+    /// The breaks that overlap `visible`, from left to right.
     pub fn within(&self, visible: Span) -> &[Break] {
         let first = self.breaks.partition_point(|one| one.at.saturating_add(self.width) <= visible.begin);
         let end = self.breaks.partition_point(|one| one.at < visible.end);
@@ -114,7 +114,7 @@ impl Pauses {
         let mut pauses = Pauses { of: [(0, 0); 64], events: 0 };
         let mut latest = None;
         for at in times {
-            // Where clocks disagree the trace's order is not quite that of times.
+            // With clock skew, trace order differs slightly from time order.
             if let Some(pause) = latest.map(|latest| at.saturating_sub(latest)).filter(|pause| *pause > 0) {
                 let (count, sum) = &mut pauses.of[pause.ilog2() as usize];
                 (*count, *sum) = (*count + 1, sum.saturating_add(pause));
@@ -125,7 +125,7 @@ impl Pauses {
         pauses
     }
 
-    /// The length from which on pauses are left out.
+    /// Chooses the minimum length of a skipped pause. Returns `None` if compression is not worthwhile.
     fn limit(&self) -> Option<i64> {
         let all = self.of.iter().fold(0_i64, |sum, (_, length)| sum.saturating_add(*length));
         let pauses = self.of.iter().map(|(count, _)| count).sum::<u64>();
@@ -161,34 +161,34 @@ mod tests {
         Idle::new(Times::new(&at(times), 0))
     }
 
-    /// From when to when nothing is shown, in µs.
+    /// The skipped periods, in µs.
     fn left_out(times: impl IntoIterator<Item = i64>) -> Vec<(i64, i64)> {
         let breaks = idle(times).map(|idle| idle.breaks).unwrap_or_default();
         breaks.iter().map(|one| (one.real.begin / 1_000, one.real.end / 1_000)).collect()
     }
 
     #[test]
-    fn a_hang_is_left_out_and_the_work_before_it_is_not() {
+    fn hang_is_skipped_but_the_work_before_it_is_not() {
         let work = [0, 10, 25, 30, 55, 60, 80];
         let hung = work.map(|us| us * 1_000).into_iter().chain([5_000_000_000]);
         assert_eq!(left_out(hung), [(80, 5_000_000)]);
-        assert_eq!(left_out(work.map(|us| us * 1_000)), [], "it never rests");
+        assert_eq!(left_out(work.map(|us| us * 1_000)), [], "the program is never idle");
         assert_eq!(left_out([]), []);
         assert_eq!(left_out([7, 7, 7]), []);
     }
 
     #[test]
-    fn bursts_come_near_each_other_and_stay_whole() {
+    fn gaps_between_bursts_are_skipped_and_bursts_stay_whole() {
         // Ten heartbeats, 100 ms apart; each is 40 events in 0.4 ms.
         let beats = (0..10).flat_map(|beat| (0..40).map(move |event| beat * 100_000_000 + event * 10_000));
         let between: Vec<_> = (0..9).map(|beat| (beat * 100_000 + 390, (beat + 1) * 100_000)).collect();
         assert_eq!(left_out(beats), between);
         let steady = (0..1_000).map(|event| event * 100_000_000);
-        assert_eq!(left_out(steady), [], "all is as far apart as all else");
+        assert_eq!(left_out(steady), [], "evenly spaced events have no idle periods");
     }
 
     #[test]
-    fn moments_and_places_lead_to_each_other() {
+    fn times_and_positions_convert_both_ways() {
         let idle = idle([0, 300, 600, 900, 50_000, 50_300, 50_600]).expect("a pause");
         let (begin, width) = (900, idle.width());
         assert_eq!(width, 50, "a thirtieth of 1,500 ns");

@@ -38,7 +38,8 @@ pub(super) fn contended(
     contended
 }
 
-/// Whether a wait goes on right after the acquire (that of the taker himself has just ended), or begins before the end.
+/// Whether a wait is active right after the acquire, or begins before the hold ends. The holder's own wait ends at the
+/// acquire, so it does not count.
 fn is_contended(hold: &Hold, begins: &[EventId], ends: &[EventId]) -> bool {
     let end = hold.lost.or(hold.release).unwrap_or(NEVER);
     let begun = begins.partition_point(|begin| *begin <= hold.acquire);

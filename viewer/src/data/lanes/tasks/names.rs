@@ -64,7 +64,7 @@ pub(super) fn sites(material: &Material<'_, '_>, jobs: &[Job]) -> Vec<Site> {
     sites
 }
 
-/// What names of one form have in common, without their numbers: "append" of "append …->…".
+/// The prefix that similar names share, up to the first number: "append" for "append 0->1".
 pub(in crate::data::lanes) fn stem(name: &str) -> String {
     let form = form(name);
     let words = form.split('…').next().unwrap_or_default().trim();
@@ -100,7 +100,7 @@ pub(super) fn words(material: &Material<'_, '_>, site: &Site, jobs: &[Job], how:
     }
 }
 
-/// How a task ended, if it says so and it is not well.
+/// The tooltip suffix for a task that ended with an outcome other than `ok`. Empty for any other task.
 fn how_it_ended(material: &Material<'_, '_>, task: TaskId) -> String {
     let end = material.trace.lifetime(task).end;
     match end.map(|end| material.trace.event(end).body()) {

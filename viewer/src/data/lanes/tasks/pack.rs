@@ -9,7 +9,7 @@ use peerscope_analyzer::model::EventId;
 use crate::data::lanes::material::{Material, NEVER};
 use crate::data::lanes::owners::Job;
 
-/// A task in time.
+/// The interval in which a job occupies its lane, in trace order and in clock time.
 struct Life {
     begin: EventId,
     begin_ns: i64,
@@ -17,20 +17,20 @@ struct Life {
     until_ns: i64,
 }
 
-/// The lanes of tasks of one sort, by when they are free again.
+/// The lanes of one spawn site, ordered by when they become free.
 #[derive(Default)]
-struct Sort {
-    /// In use, by the clock.
+struct LanePool {
+    /// Lanes that are still occupied in clock time.
     by_ns: BinaryHeap<Reverse<(i64, EventId, usize)>>,
-    /// Free by the clock, in use in the trace's order.
+    /// Lanes that are free in clock time, but still occupied in trace order.
     by_event: BinaryHeap<Reverse<(EventId, i64, usize)>>,
-    /// Free, with the time since when.
+    /// Free lanes, each with the time at which it became free.
     free: BTreeSet<(usize, i64)>,
 }
 
-impl Sort {
-    /// The first lane that is free for `life`. Lives come in the order of their begins; where clocks say otherwise, a lane
-    /// that was free for the one may not be so for the next.
+impl LanePool {
+    /// Takes the first free lane for `life`. Calls come in trace order, so with clock skew a lane that was free for the
+    /// previous job may not be free for this one.
     fn take(&mut self, life: &Life) -> Option<usize> {
         while let Some(Reverse((ns, event, lane))) = self.by_ns.peek().copied().filter(|top| top.0.0 <= life.begin_ns) {
             self.by_ns.pop();
@@ -50,19 +50,19 @@ impl Sort {
 /// held, has ended both in the trace's order and by the clock. A job that never ends has a lane of its own.
 pub(super) fn pack(material: &Material<'_, '_>, jobs: &[Job]) -> Vec<Vec<Job>> {
     let mut lanes: Vec<Vec<Job>> = Vec::new();
-    let mut sort = Sort::default();
+    let mut pool = LanePool::default();
     for job in jobs {
         let life = life(material, *job);
         if life.until == NEVER {
             lanes.push(vec![*job]);
             continue;
         }
-        let lane = sort.take(&life).unwrap_or_else(|| {
+        let lane = pool.take(&life).unwrap_or_else(|| {
             lanes.push(Vec::new());
             lanes.len() - 1
         });
         lanes[lane].push(*job);
-        sort.by_ns.push(Reverse((life.until_ns, life.until, lane)));
+        pool.by_ns.push(Reverse((life.until_ns, life.until, lane)));
     }
     lanes
 }
