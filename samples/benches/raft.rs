@@ -42,7 +42,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
 }
 
-/// Nanoseconds of processor time for each command.
+/// Runs the clusters, and returns the processor time per command in ns.
 fn agree() -> Result<f64, String> {
     let mut begin = 0;
     for seed in 0..=CLUSTERS {
@@ -90,7 +90,7 @@ fn processor_ns() -> u64 {
 fn compare(pairs: usize) -> Result<(), Box<dyn Error>> {
     let (mut plain, mut recorded, mut more) = (Vec::new(), Vec::new(), Vec::new());
     for pair in 0..pairs {
-        // In turns, so that neither always finds the machine as the other has left it.
+        // Alternate the order, so that neither variant always runs right after the other.
         let first = pair % 2 == 0;
         let (one, other) = (measure(first)?, measure(!first)?);
         let (with, without) = if first { (one, other) } else { (other, one) };
@@ -112,7 +112,7 @@ fn compare(pairs: usize) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// What a process of its own says.
+/// Runs the benchmark in a child process, and returns its result.
 fn measure(is_recorded: bool) -> Result<f64, Box<dyn Error>> {
     let folder = tempfile::tempdir()?;
     let mut command = Command::new(std::env::current_exe()?);
@@ -138,11 +138,11 @@ fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
 }
 
-/// Half of the 95 % interval of the mean, by Student's distribution.
+/// Returns the half-width of the mean's 95% confidence interval, by Student's t-distribution.
 fn half_interval(values: &[f64]) -> f64 {
     let (mean, free) = (mean(values), values.len() as f64 - 1.0);
     let variance = values.iter().map(|value| (value - mean).powi(2)).sum::<f64>() / free;
-    // The quantile, expanded around that of the normal distribution; right to 1 % from 5 values on.
+    // A series expansion of the t quantile around the normal one. It is accurate to 1% for 5 or more values.
     let quantile = 1.96 + 2.372 / free + 2.82 / free.powi(2);
     quantile * (variance / values.len() as f64).sqrt()
 }

@@ -60,7 +60,7 @@ pub enum Category {
 }
 
 impl Category {
-    /// Those of the literature.
+    /// The categories from the literature, which are all except `Luck`.
     pub const ALL: [Category; 11] = [
         DoubleLock,
         AbBa,
@@ -80,7 +80,7 @@ impl Category {
         !matches!(self, DataRace | Captured | Misuse | Luck)
     }
 
-    /// Its name for people.
+    /// Returns the name to display.
     pub fn name(self) -> &'static str {
         match self {
             DoubleLock => "double lock",
@@ -106,7 +106,7 @@ pub struct Kernel {
     pub name: &'static str,
     /// The project, and the number of the issue or pull request. For [`LUCK`], why the correct twin is safe.
     pub source: &'static str,
-    /// What sort of mistake it is.
+    /// The kind of bug.
     pub category: Category,
     /// The detectors that must report the root causes among the buggy variant's errors and warnings, and no others. The
     /// fixed variant must be clean.
@@ -141,7 +141,7 @@ const fn kernel(
     Kernel { name, source, category, expect, run }
 }
 
-// What is found in several of them.
+// Expected findings that several kernels share.
 const CIRCLE: &[&str] = &["deadlock-cycle"];
 const HELD_LOCK: &[&str] = &["lock-held-across-wait"];
 const KEPT_LOCK: &[&str] = &["lock-never-released"];

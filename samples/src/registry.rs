@@ -19,7 +19,7 @@ pub struct Sample {
     pub name: &'static str,
     /// Its time in the lecture, as minutes and seconds, or its section or figure in the Raft paper.
     pub lecture: &'static str,
-    /// What it is about, in one line.
+    /// A one-line description.
     pub summary: &'static str,
     /// Its variants; the first one is the default.
     pub variants: &'static [Variant],
@@ -28,7 +28,7 @@ pub struct Sample {
 /// One way to run a [`Sample`].
 #[derive(Debug)]
 pub struct Variant {
-    /// `buggy`, `fixed`, or what else there is.
+    /// `buggy`, `fixed`, or the name of another variant.
     pub name: &'static str,
     /// Runs the program with a seed. An error means that its own test failed; after "hung: ...", threads are stuck.
     pub run: fn(u64) -> Result<(), String>,
@@ -40,12 +40,12 @@ pub struct Variant {
 }
 
 impl Variant {
-    /// The repaired program: nothing is to be found in it.
+    /// Creates the fixed variant, which must have no findings.
     const fn right(run: fn(u64) -> Result<(), String>) -> Variant {
         Variant { name: "fixed", run, expect: &[], also: &[] }
     }
 
-    /// One with a mistake, and what must be found.
+    /// Creates a buggy variant, with its expected findings.
     const fn wrong(
         name: &'static str,
         run: fn(u64) -> Result<(), String>,

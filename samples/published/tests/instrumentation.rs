@@ -7,10 +7,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// What stands in for the originals: who swaps a `use` line changes nothing else.
+/// The drop-in modules. Using them changes only `use` lines, so they do not count as instrumentation.
 const STAND_INS: [&str; 3] = ["sync", "thread", "tokio"];
 
-/// The source without its `use` lines, and what those take from us.
+/// Returns the lines of `source` without its `use` lines, and the names that those import from Peerscope.
 fn without_imports(source: &str) -> (Vec<&str>, Vec<&str>) {
     let (mut lines, mut names) = (Vec::new(), Vec::new());
     let mut rest = source;
@@ -29,13 +29,13 @@ fn without_imports(source: &str) -> (Vec<&str>, Vec<&str>) {
     (lines, names)
 }
 
-/// The lines of `source` that are there for the trace.
+/// Returns the lines of `source` that exist only for tracing.
 fn instrumentation(source: &str) -> Vec<&str> {
     let (lines, names) = without_imports(source);
     let is_marked = |line: &str| {
         line.split_inclusive(|letter: char| !letter.is_alphanumeric() && letter != '_').any(|word| {
             let name = word.trim_end_matches(|letter: char| !letter.is_alphanumeric() && letter != '_');
-            // Macros and modules may have the names of functions.
+            // A macro or module may share its name with an unrelated function, so require `!` or `::`.
             let is_named =
                 names.contains(&name) && (name.starts_with(char::is_uppercase) || word.ends_with(['!', ':']));
             is_named || ["Tracked", "layer", "peer", "peerscope"].contains(&name) || name.starts_with("trace")

@@ -7,7 +7,7 @@ use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::read::read;
 use peerscope_analyzer::report::{self, FindingNote, Options, Report};
 
-/// Runs a program, and judges what it recorded.
+/// Runs a program, and analyzes its trace.
 fn judge(program: &str, mistake: Option<&str>) -> Report {
     let folder = tempfile::tempdir().expect("a folder for the trace");
     let path = folder.path().join("run.pscope");
@@ -35,7 +35,7 @@ fn is_clean(program: &str) {
     assert_eq!(report.findings.iter().filter(matters).count(), 0, "{:#?}", report.findings);
 }
 
-/// With its mistake, `root` is what went wrong first, and `also` what came of it.
+/// Asserts that, with this bug, `root` names the root causes and `also` their consequences.
 #[track_caller]
 fn goes_wrong(program: &str, mistake: &str, root: &str, also: &[&str]) {
     let report = judge(program, Some(mistake));

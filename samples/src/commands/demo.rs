@@ -15,13 +15,13 @@ pub(crate) fn demo(folder: &Path) -> Result<(), String> {
     record(&path)?;
     let told = tell(&path);
     match told {
-        // A reader that has seen enough and closed the pipe is no error.
+        // A closed pipe is not an error: the reader has stopped early, as `head` does.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         other => other.map_err(|error| format!("{}: {error}", path.display())),
     }
 }
 
-/// Runs the sample in a process of its own, so that the trace is that of a program that has ended.
+/// Runs the sample in a child process, so that the trace includes the program's exit.
 fn record(path: &Path) -> Result<(), String> {
     let program = std::env::current_exe().map_err(|error| format!("cannot locate the current executable: {error}"))?;
     let run = Command::new(program).args(["run", SAMPLE, "-o"]).arg(path).output();
@@ -61,12 +61,12 @@ fn tell(path: &Path) -> io::Result<()> {
     out.flush()
 }
 
-/// How this user starts `peerscope`: through cargo, if that is how this program was started.
+/// Returns the command that starts `peerscope`. It uses cargo if this program was started by cargo.
 fn peerscope_command() -> &'static str {
     if through_cargo() { "cargo run --release --bin peerscope -- " } else { "peerscope " }
 }
 
-/// Cargo builds the window only when it is asked for by name; an installed `peerscope` finds it beside itself.
+/// Returns the command that starts the viewer. Cargo builds the viewer only if it is selected with `-p`.
 fn viewer_command() -> &'static str {
     if through_cargo() { "cargo run --release -p peerscope-viewer -- " } else { "peerscope view " }
 }

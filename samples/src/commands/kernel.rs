@@ -12,13 +12,13 @@ use peerscope_samples::kernels::{self, KERNELS, Kernel, LUCK};
 
 use super::run::Options;
 
-/// A kernel as it was written, and repaired; `unpromised` is another name for `buggy`.
+/// A kernel's variants: with its bug, and fixed. `unpromised` is another name for `buggy`.
 const VARIANTS: [&str; 3] = ["buggy", "fixed", "unpromised"];
 
 /// Records the named kernel, or lists all kernels.
 pub(crate) fn kernel(name: Option<&str>, options: &Options) -> Result<(), String> {
     let Some(name) = name else {
-        // A reader that has seen enough and closed the pipe is no error.
+        // A closed pipe is not an error: the reader has stopped early, as `head` does.
         let _ = std::io::stdout().write_all(list().as_bytes());
         return Ok(());
     };
@@ -53,7 +53,7 @@ fn choose(name: &str, options: &Options) -> Result<(&'static Kernel, &'static st
         .ok_or_else(|| format!("unknown variant {wanted:?}: expected one of {}", VARIANTS.join(", ")))
 }
 
-/// Runs the kernel in a process of its own, and says whether it hung.
+/// Runs the kernel in a child process, and returns whether it hung.
 fn record(kernel: &Kernel, variant: &str, path: &Path) -> Result<bool, String> {
     let program = std::env::current_exe().map_err(|error| format!("cannot locate the current executable: {error}"))?;
     let mut run = Command::new(program);
@@ -69,9 +69,9 @@ fn record(kernel: &Kernel, variant: &str, path: &Path) -> Result<bool, String> {
     if hangs || panicked || status.success() { Ok(hangs) } else { Err(format!("{} failed: {status}", kernel.name)) }
 }
 
-/// Waits until the process exits or all its threads are blocked for good. Returns whether it hangs.
+/// Waits until the process exits or all its threads are blocked forever. Returns whether it hangs.
 fn until_still(child: &mut Child, trace: &Path) -> std::io::Result<bool> {
-    /// How often it is looked. What is seen decides, not how long it takes.
+    /// The polling interval. The result depends on the threads' states, not on elapsed time.
     const PACE: Duration = Duration::from_millis(1);
     if !cfg!(target_os = "linux") {
         child.kill()?;
@@ -80,7 +80,7 @@ fn until_still(child: &mut Child, trace: &Path) -> std::io::Result<bool> {
     let mut before = None;
     while child.try_wait()?.is_none() {
         let now = all_asleep(child.id());
-        // Its main thread only waits for the others, and alone it is about to end.
+        // The main thread only waits for the others, so if it is the only thread left, it is about to exit.
         if now == before && now.as_ref().is_some_and(|threads| threads.len() > 1) && has_final_census(trace) {
             return Ok(true);
         }
@@ -98,6 +98,6 @@ pub(crate) fn play(name: &str, options: &Options) -> Result<(), String> {
         builder.start().map_err(|error| error.to_string())?;
     }
     let ended = kernel.run(variant != "fixed");
-    // By its mistake a thread may fall; repaired, none does.
+    // The bug may make a thread panic. In the fixed variant, a panic is an error.
     if variant == "fixed" { ended } else { Ok(()) }
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 pub(crate) fn list(as_json: bool) -> Result<(), String> {
     let text = if as_json { format!("{}\n", to_json()) } else { to_text() };
-    // A reader that has seen enough and closed the pipe is no error.
+    // A closed pipe is not an error: the reader has stopped early, as `head` does.
     let _ = std::io::stdout().write_all(text.as_bytes());
     Ok(())
 }

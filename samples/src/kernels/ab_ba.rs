@@ -13,7 +13,7 @@ fn start_taking(name: &str, [first, second]: [&'static Mutex<u32>; 2]) {
     });
 }
 
-/// A lease is looked up in the cache of names, and released from it.
+/// A lookup locks the name cache and then the lease. Releasing the lease locks them in the opposite order.
 pub(super) fn cockroach_7504(mistake: bool) {
     let (names, lease) = (shared(Mutex::named("name cache", 0)), shared(Mutex::named("lease", 0)));
     let _names = names.lock().unwrap();
@@ -27,7 +27,7 @@ pub(super) fn cockroach_10214(mistake: bool) {
     let queued = heartbeats.lock().unwrap();
     start_taking("tick", [raft, heartbeats]);
     if !mistake {
-        drop(queued); // the mistake: keeps the queue while it tells the replica
+        drop(queued); // the fix: release the queue before locking the replica
     }
     *raft.lock().unwrap() += 1;
 }
@@ -40,7 +40,7 @@ pub(super) fn hugo_3251(mistake: bool) {
     start("fetch again", move || {
         let map = urls.write().unwrap();
         if !mistake {
-            drop(map); // the mistake: waits with the map in its hands
+            drop(map); // the fix: release the map before waiting for the URL
         }
         *url.lock().unwrap() += 1;
     });
@@ -55,7 +55,7 @@ pub(super) fn kubernetes_13135(mistake: bool) {
     start("add event", move || {
         let event = cache.lock().unwrap();
         if !mistake {
-            drop(event); // the mistake: the callback runs under the cache's lock
+            drop(event); // the fix: release the cache's lock before the callback
         }
         *cacher.lock().unwrap() += 1;
     });
@@ -72,8 +72,8 @@ pub(super) fn kubernetes_30872(mistake: bool) {
     *queue.lock().unwrap() += 1;
 }
 
-/// To delete a device takes a while; so the lock of the whole set is released meanwhile, and taken again, but that of the
-/// device is kept all the time.
+/// Deleting a device is slow, so the task releases the lock of the device set and later acquires it again. It holds the
+/// device's own lock the whole time.
 pub(super) fn moby_4951(mistake: bool) {
     let (devices, device) = (shared(Mutex::named("devices", 0)), shared(Mutex::named("device", 0)));
     let set = devices.lock().unwrap();
@@ -83,7 +83,7 @@ pub(super) fn moby_4951(mistake: bool) {
     *devices.lock().unwrap() += 1;
 }
 
-/// The chain's best block and its best ancient block have a lock each: read in one order, and written in the other.
+/// The best block and the best ancient block each have a lock. Readers and writers take them in opposite orders.
 pub(super) fn parity_9952(mistake: bool) {
     let (block, ancient) = (shared(RwLock::named("best block", 9)), shared(RwLock::named("best ancient block", 3)));
     let best = block.read().unwrap();

@@ -16,7 +16,7 @@ pub(super) fn cockroach_10790(mistake: bool) {
     for answer in answers {
         if mistake {
             select_biased! {
-                recv(cancelled.receiver) -> _ => return, // the mistake: no answer, though one is waited for
+                recv(cancelled.receiver) -> _ => return, // the mistake: skips a reply that is awaited
                 send(answer.sender(), "ok") -> _ => {}
             }
         } else {
@@ -32,7 +32,7 @@ pub(super) fn cockroach_13197(mistake: bool) {
     let roll_back = || over.close();
     begin();
     if !mistake {
-        roll_back(); // the mistake: the transaction is forgotten
+        roll_back(); // the fix: end the transaction
     }
 }
 
@@ -48,7 +48,7 @@ pub(super) fn cockroach_13755(mistake: bool) {
     let closed = rows.0;
     start("await close", || closed.take(1));
     if mistake {
-        mem::forget(rows); // the mistake: nobody closes them
+        mem::forget(rows); // the mistake: the rows are never closed
     }
 }
 
@@ -62,17 +62,17 @@ pub(super) fn grpc_862(mistake: bool) {
         }
     });
     if !mistake {
-        closed.close(); // the mistake: an error is returned, and the connection left alone
+        closed.close(); // the fix: close the connection before returning the error
     }
 }
 
-/// A loop resets a timer. If it has fired already, its channel must be emptied, unless that was done.
+/// A loop resets a timer. It must drain the channel of a timer that has fired, but only if that was not done already.
 pub(super) fn istio_18454(mistake: bool) {
     let (reset, fired) = (channel("reset", 1), channel::<()>("fired", 1));
     start("timer's loop", move || {
         while reset.receive().is_some() {
             if mistake {
-                fired.receive(); // the mistake: there is nothing left in it
+                fired.receive(); // the mistake: blocks on a channel that is already drained
             } else {
                 let _ = fired.receiver.try_recv();
             }
@@ -89,7 +89,7 @@ pub(super) fn kubernetes_25331(mistake: bool) {
         let error = errors.receive();
         cancelled.close();
         if mistake {
-            return results.send(error); // the mistake: though it knows that all is over
+            return results.send(error); // the mistake: sends even after the cancellation
         }
         select_biased! {
             recv(cancelled.receiver) -> _ => {}
@@ -106,7 +106,7 @@ pub(super) fn moby_33781(mistake: bool) {
     stop.close();
     select_biased! {
         recv(stop.receiver) -> _ => if !mistake {
-            results.receive(); // the mistake: leaves the probe with its result
+            results.receive(); // the fix: receive the result, so that the probe can end
         },
         recv(results.receiver) -> _ => {}
     }

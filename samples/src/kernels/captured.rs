@@ -11,17 +11,17 @@ fn for_each(name: &'static str, values: [u32; 3], mistake: bool) {
     for value in values {
         variable.set(value);
         start("round", move || {
-            let _own = if mistake { variable.get() } else { value }; // the mistake: the next round changes it
+            let _own = if mistake { variable.get() } else { value }; // the mistake: the next iteration changes it
         });
     }
 }
 
-/// The checks of a table are validated by a thread each.
+/// Each check constraint of a table is validated by its own thread.
 pub(super) fn cockroach_35501(mistake: bool) {
     for_each("check", [1, 2, 3], mistake);
 }
 
-/// Requests are written to a connection, each by a thread.
+/// Each request is written to a connection by its own thread.
 pub(super) fn moby_22941(mistake: bool) {
     for_each("request", [1, 2, 3], mistake);
 }

@@ -18,7 +18,7 @@ pub(super) fn cockroach_24808(mistake: bool) {
     suggestions.send("left from before");
     let start_compactor = || start("compactor", || while suggestions.receive().is_some() {});
     if !mistake {
-        start_compactor(); // the mistake: it starts only after the next line
+        start_compactor(); // the fix: start the compactor before the next send
     }
     suggestions.send("at the start");
     if mistake {
@@ -27,12 +27,12 @@ pub(super) fn cockroach_24808(mistake: bool) {
     suggestions.close();
 }
 
-/// A queue processes a replica until the store quiesces, and nobody tells it to.
+/// A queue processes a replica until the store quiesces, but the store is never told to quiesce.
 pub(super) fn cockroach_25456(mistake: bool) {
     let quiesce = channel::<()>("quiesce", 0);
     let stop = || quiesce.close();
     if !mistake {
-        stop(); // the mistake: it stands only at the end of the test
+        stop(); // the fix: stop before waiting, not only at the end of the test
     }
     quiesce.receive();
     stop();
@@ -45,19 +45,19 @@ pub(super) fn cockroach_35073(mistake: bool) {
     start("pusher", || rows.send(2));
     start("outbox", move || {
         if !mistake {
-            rows.receiver.try_iter().take(2).for_each(drop); // the mistake: does not make room when it ends
+            rows.receiver.try_iter().take(2).for_each(drop); // the fix: drain the buffer before ending
         }
     });
     rows.send(3);
 }
 
-/// A flow is cancelled: each of its streams is told, also the one whose buffer is full and has no reader.
+/// A canceled flow notifies each of its streams, including one whose buffer is full and has no reader.
 pub(super) fn cockroach_35931(mistake: bool) {
     let streams = [channel("left", 1), channel("right", 1)];
     streams[0].send("row");
     for stream in streams {
         if mistake {
-            stream.send("cancelled"); // the mistake: waits for a reader that may never have come
+            stream.send("cancelled"); // the mistake: blocks if the buffer is full and has no reader
         } else {
             let _ = stream.sender().try_send("cancelled");
         }
@@ -70,7 +70,7 @@ pub(super) fn cockroach_18101(mistake: bool) {
     start("scatter", move || {
         for span in 0..4 {
             if mistake {
-                ready.send(span); // the mistake: does not hear that all was cancelled
+                ready.send(span); // the mistake: ignores the cancellation
             } else {
                 select! {
                     send(ready.sender(), span) -> _ => {}
@@ -96,7 +96,7 @@ pub(super) fn etcd_6857(mistake: bool) {
     stop.close();
     done.receive();
     if mistake {
-        status.send("how are you?"); // the mistake: does not look whether anybody is there
+        status.send("how are you?"); // the mistake: does not check whether the node has stopped
     } else {
         select! {
             send(status.sender(), "how are you?") -> _ => {}
@@ -105,23 +105,23 @@ pub(super) fn etcd_6857(mistake: bool) {
     }
 }
 
-/// A stream is closed while somebody reads from it.
+/// A stream is closed while a task is reading from it.
 pub(super) fn grpc_1275(mistake: bool) {
     let received = channel::<u8>("received data", 0);
     start("reader", || received.take(1));
     if !mistake {
-        received.close(); // the mistake: who closes the stream does not tell its reader
+        received.close(); // the fix: notify the reader when the stream closes
     }
 }
 
-/// A connection waits until the balancer's addresses have been looked at once. The balancer is closed, and has none.
+/// A connection waits until the balancer's addresses have been read once. The balancer is closed before it has any.
 pub(super) fn grpc_1424(mistake: bool) {
     let (addresses, looked) = (channel::<u32>("addresses", 0), channel::<()>("looked", 0));
     start("dial", move || {
         start("watch balancer", move || {
             while addresses.receive().is_some() {}
             if !mistake {
-                looked.close(); // the mistake: ends without a word
+                looked.close(); // the fix: notify the dialer before ending
             }
         });
         looked.receive();
@@ -129,7 +129,7 @@ pub(super) fn grpc_1424(mistake: bool) {
     addresses.close();
 }
 
-/// A benchmark calls again and again until it is told to stop, and then does not wait for the last call.
+/// A benchmark makes calls until it is told to stop, and then does not wait for the last call.
 pub(super) fn grpc_660(mistake: bool) {
     let (stop, done) = (channel::<()>("stop", 0), channel("done", if mistake { 0 } else { 1 })); // the mistake: no room
     start("stopper", || stop.close());
@@ -142,7 +142,7 @@ pub(super) fn grpc_660(mistake: bool) {
     }
 }
 
-/// An agent has been stopped when the proxy that it supervises tells that it has ended.
+/// A proxy reports its exit to the agent that supervises it, but the agent has already been stopped.
 pub(super) fn istio_17860(mistake: bool) {
     let (exits, cancelled) = (channel("exits", 0), channel::<()>("cancelled", 0));
     start("agent", || {
@@ -165,7 +165,7 @@ pub(super) fn istio_17860(mistake: bool) {
 
 /// A request has a timeout. After it expires, no task receives the request's result.
 pub(super) fn kubernetes_5316(mistake: bool) {
-    let room = if mistake { 0 } else { 1 }; // the mistake: room for none
+    let room = if mistake { 0 } else { 1 }; // the mistake: the channels are unbuffered
     let (answered, failed, time_is_up) =
         (channel("answered", room), channel("failed", room), channel::<()>("time is up", 0));
     time_is_up.close();
@@ -177,13 +177,13 @@ pub(super) fn kubernetes_5316(mistake: bool) {
     start("request", || if time_is_up.receive().is_none() { failed.send("late") } else { answered.send("in time") });
 }
 
-/// A watcher first hands out the events that were there before it; its user stops it without taking them.
+/// A watcher first sends the events from before its start. Its user stops it without receiving them.
 pub(super) fn kubernetes_38669(mistake: bool) {
     let (input, results) = (channel::<u32>("input", 0), channel("results", 0));
     start("watcher", move || {
         for event in [1, 2] {
             if mistake {
-                results.send(event); // the mistake: does not hear that it was stopped
+                results.send(event); // the mistake: ignores the request to stop
             } else {
                 select! {
                     send(results.sender(), event) -> _ => {}
@@ -201,18 +201,18 @@ pub(super) fn kubernetes_70277(mistake: bool) {
     let wait_for = |holds: bool| {
         start("poller", || done.take(1));
         if holds && !mistake {
-            done.close(); // the mistake: returns and leaves the poller behind
+            done.close(); // the fix: stop the poller before returning
         }
     };
     wait_for(true);
     done.receive();
 }
 
-/// A test takes the progress of a transfer until one of its assertions fails.
+/// A test receives the progress of a transfer, and stops receiving when one of its assertions fails.
 pub(super) fn moby_21233(mistake: bool) {
     let (progress, ended) = (channel("progress", 0), channel::<()>("ended", 0));
     start("test's reader", move || {
-        let wanted = if mistake { 1 } else { usize::MAX }; // the mistake: gives up, and takes no more
+        let wanted = if mistake { 1 } else { usize::MAX }; // the mistake: stops receiving early
         progress.receiver.iter().take(wanted).for_each(drop);
     });
     start("transfer", || {
@@ -223,10 +223,10 @@ pub(super) fn moby_21233(mistake: bool) {
     progress.close();
 }
 
-/// A function returns a channel from which its error can be received; it sends the error before.
+/// A function returns a channel for its error, but sends the error before it returns.
 pub(super) fn moby_33293(mistake: bool) {
     let wait = || {
-        let errors = channel("errors", if mistake { 0 } else { 1 }); // the mistake: nobody can receive yet
+        let errors = channel("errors", if mistake { 0 } else { 1 }); // the mistake: unbuffered, with no receiver yet
         errors.send("no such container");
         errors
     };
@@ -236,14 +236,14 @@ pub(super) fn moby_33293(mistake: bool) {
 /// A function runs work in the background and returns a channel for the result, which some callers never read.
 pub(super) fn moby_4395(mistake: bool) {
     let in_background = |work: fn() -> u32| {
-        let result = channel("result", if mistake { 0 } else { 1 }); // the mistake: waits for somebody who wants it
+        let result = channel("result", if mistake { 0 } else { 1 }); // the mistake: the channel is unbuffered
         start("work", move || result.send(work()));
         result
     };
     in_background(|| 6 * 7);
 }
 
-/// A message leads its handler to close the connection, which waits until all handlers have returned.
+/// A message handler closes the connection, and closing waits until all handlers have returned.
 pub(super) fn syncthing_5795(mistake: bool) {
     let (inbox, returned) = (channel("inbox", 0), channel::<()>("returned", 0));
     start("dispatcher", move || {

@@ -19,7 +19,7 @@ pub(super) fn etcd_6873(mistake: bool) {
     updates.send("update");
     updates.close();
     if !mistake {
-        drop(broadcasts); // the mistake: keeps what the other needs
+        drop(broadcasts); // the fix: release the lock before waiting
     }
     done.receive();
 }
@@ -36,25 +36,25 @@ pub(super) fn etcd_7443(mistake: bool) {
     });
     start("close", || drop(pinned.lock().unwrap()));
     if !mistake {
-        drop(balancer); // the mistake: keeps the lock until there is room
+        drop(balancer); // the fix: release the lock before sends that may block
     }
     (0..3).for_each(|address| addresses.send(address));
     addresses.close();
 }
 
-/// Tokens are assigned under a lock and noted by a keeper, which deletes the old ones under the same lock.
+/// New tokens are sent to a keeper task under a lock. The keeper takes the same lock to delete old tokens.
 pub(super) fn etcd_7492(mistake: bool) {
     let (added, tokens) = (channel("added tokens", 1), shared(Mutex::named("tokens", 3)));
     let assign = move || {
         let assigned = tokens.lock().unwrap();
         if !mistake {
-            drop(assigned); // the mistake: notes it under the lock
+            drop(assigned); // the fix: release the lock before sending
         }
         added.send("token");
     };
     assign();
     start("authenticate", assign);
-    // The keeper's time to delete tokens has come.
+    // The keeper's timer fires, so it deletes the old tokens.
     *tokens.lock().unwrap() = 0;
     added.take(2);
 }
@@ -65,7 +65,7 @@ pub(super) fn etcd_7902(mistake: bool) {
     start("follower", move || {
         let release = round.lock().unwrap();
         if !mistake {
-            drop(release); // the mistake: the leader needs the lock
+            drop(release); // the fix: release the lock, which the leader needs
         }
         next.receive();
     });
@@ -80,7 +80,7 @@ pub(super) fn grpc_1353(mistake: bool) {
         for address in 0..2 {
             let watch = balancer.lock().unwrap();
             if !mistake {
-                drop(watch); // the mistake: keeps it until somebody has received
+                drop(watch); // the fix: release the lock before sending
             }
             addresses.send(address);
         }
@@ -91,14 +91,14 @@ pub(super) fn grpc_1353(mistake: bool) {
     addresses.receive();
 }
 
-/// Where there is no stream, the task that keeps a connection alive waits to be woken by the next one.
+/// While a connection has no streams, its keepalive task waits to be woken by the next one.
 pub(super) fn grpc_1460(mistake: bool) {
     let (awaken, streams) = (channel("awaken", 0), shared(Mutex::named("client", 0)));
     start("keep alive", move || {
         let client = streams.lock().unwrap();
         if *client == 0 {
             if !mistake {
-                drop(client); // the mistake: no stream can come while it has the lock
+                drop(client); // the fix: release the lock, which a new stream needs
             }
             awaken.receive();
         }
@@ -116,7 +116,7 @@ pub(super) fn istio_16224(mistake: bool) {
         called.send("configuration changed");
     });
     if !mistake {
-        called.receive(); // the mistake: comes after the lock
+        called.receive(); // the fix: receive before taking the lock
     }
     *handled.lock().unwrap() += 1;
     if mistake {
@@ -124,7 +124,7 @@ pub(super) fn istio_16224(mistake: bool) {
     }
 }
 
-/// A breaker lets one request through at a time; each waits for a lock that the test releases, in an order of its own.
+/// A breaker admits one request at a time. Each waits for a lock, and the test releases those in a fixed order.
 pub(super) fn serving_2137(mistake: bool) {
     let (active, accepted) = (channel("active requests", 1), channel("accepted", 1));
     let (first, second) = (shared(Mutex::named("first request", 0)), shared(Mutex::named("second request", 0)));
@@ -141,7 +141,7 @@ pub(super) fn serving_2137(mistake: bool) {
     });
     drop(hold_first);
     if !mistake {
-        drop(hold_second); // the mistake: the second has come first, and is still held
+        drop(hold_second); // the fix: also release the second request, which got in first
     }
     accepted.receive();
 }
@@ -153,7 +153,7 @@ pub(super) fn kubernetes_1321(mistake: bool) {
     start("distribute", move || {
         let _all = watchers.lock().unwrap();
         if mistake {
-            return results.send("event"); // the mistake: nothing but a receiver ends this
+            return results.send("event"); // the mistake: the send ignores `stopped`
         }
         select! {
             send(results.sender(), "event") -> _ => {}
@@ -165,7 +165,7 @@ pub(super) fn kubernetes_1321(mistake: bool) {
     results.close();
 }
 
-/// Each frame resets an idle timer under a lock. When the connection closes, nobody takes the resets any more.
+/// Each frame sends an idle timer reset under a lock. After the connection closes, no task receives the resets.
 pub(super) fn kubernetes_6632(mistake: bool) {
     let (resets, frames) = (channel("resets", 0), shared(Mutex::named("write lock", 0)));
     start("write frame", || {
@@ -173,19 +173,19 @@ pub(super) fn kubernetes_6632(mistake: bool) {
         resets.send("busy");
     });
     if !mistake {
-        start("drain", || while resets.receive().is_some() {}); // the mistake: nobody does
+        start("drain", || while resets.receive().is_some() {}); // the fix: keep receiving the resets
     }
     *frames.lock().unwrap() += 1;
     resets.close();
 }
 
-/// The status of a pod is set and announced under a lock, which is taken again for each one that is announced.
+/// A pod's status is set and sent under a lock. The receiver takes the same lock for each status.
 pub(super) fn kubernetes_10182(mistake: bool) {
     let (announced, statuses) = (channel("statuses", 0), shared(RwLock::named("pod statuses", 0)));
     let set_status = move || {
         let status = statuses.write().unwrap();
         if !mistake {
-            drop(status); // the mistake: announces it with the lock in its hands
+            drop(status); // the fix: release the lock before sending
         }
         announced.send("running");
     };
@@ -204,7 +204,7 @@ pub(super) fn kubernetes_26980(mistake: bool) {
     start("pop", move || {
         let notifications = pending.lock().unwrap();
         if !mistake {
-            drop(notifications); // the mistake: keeps the lock as long as it lives
+            drop(notifications); // the fix: release the lock before waiting
         }
         stop.receive();
     });
@@ -223,7 +223,7 @@ pub(super) fn moby_28462(mistake: bool) {
         let mut container = state.lock().unwrap();
         *container = "paused";
         if mistake {
-            stop.send(()); // the mistake: waits until the monitor has heard it
+            stop.send(()); // the mistake: blocks on the send while holding the lock
         } else {
             stop.close();
         }

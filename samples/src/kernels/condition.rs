@@ -10,7 +10,7 @@ pub(super) fn moby_29733(mistake: bool) {
     *is_active.lock().unwrap() = false;
     start("use", || drop(changed.wait_while(is_active.lock().unwrap(), |active| !*active).unwrap()));
     if !mistake {
-        *is_active.lock().unwrap() = true; // the mistake: nobody does
+        *is_active.lock().unwrap() = true; // the fix: activate the plugin again
         changed.notify_all();
     }
 }
@@ -24,7 +24,7 @@ pub(super) fn moby_30408(mistake: bool) {
     }
     let (plugin, changed) = (shared(Mutex::named("plugin", Plugin::default())), shared(Condvar::named("activated")));
     start("use", move || {
-        // The mistake: no look at the error.
+        // The mistake: the condition ignores the error.
         let is_open = |it: &mut Plugin| it.manifest.is_none() && (mistake || it.error.is_none());
         drop(changed.wait_while(plugin.lock().unwrap(), is_open).unwrap());
     });
@@ -32,7 +32,7 @@ pub(super) fn moby_30408(mistake: bool) {
     changed.notify_all();
 }
 
-/// A service waits for work in a thread of its own. To end it, it notifies that thread, which may not wait yet.
+/// A service waits for work on its own thread. To stop, it notifies that thread, which may not be waiting yet.
 pub(super) fn kubernetes_11298(mistake: bool) {
     let (aborted, changed) = (shared(Mutex::named("notifier", false)), shared(Condvar::named("changed")));
     let woken = channel::<()>("woken", 0);
@@ -40,7 +40,7 @@ pub(super) fn kubernetes_11298(mistake: bool) {
     start("wait", move || {
         let service = aborted.lock().unwrap();
         if mistake || !*service {
-            drop(changed.wait(service).unwrap()); // the mistake: does not look whether it has been told already
+            drop(changed.wait(service).unwrap()); // the mistake: does not check the flag before waiting
         }
         woken.close();
     });
@@ -60,7 +60,7 @@ pub(super) fn moby_27782(mistake: bool) {
         removed.notify_all();
     });
     if !mistake {
-        events.receive(); // the mistake: takes no events any more
+        events.receive(); // the fix: keep receiving events
     }
     drop(removed.wait_while(is_watched.lock().unwrap(), |watched| *watched).unwrap());
 }

@@ -9,7 +9,7 @@ use peerscope::sync::{Mutex, MutexGuard, Once, RwLock, Shared, WaitGroup};
 
 use super::stage::{channel, shared, start};
 
-/// A plain variable, and the lock that is there for it.
+/// A plain variable, and the lock that should protect it.
 struct Guarded<T> {
     lock: Mutex<()>,
     value: Shared<T>,
@@ -27,7 +27,7 @@ impl<T> Guarded<T> {
     }
 }
 
-/// A test shortens the interval at which watches report, when one has begun already.
+/// A test shortens the report interval of watches after one has already started.
 pub(super) fn etcd_4876(mistake: bool) {
     let interval = shared(Shared::named("report interval", 10));
     if !mistake {
@@ -37,11 +37,11 @@ pub(super) fn etcd_4876(mistake: bool) {
         interval.get();
     });
     if mistake {
-        interval.set(3); // the mistake: the watch reads it whenever it likes
+        interval.set(3); // the mistake: races with the watch's read
     }
 }
 
-/// A test lowers the rate at which leases are revoked. The lessor of the test before it still runs.
+/// A test lowers the rate at which leases are revoked, while the previous test's lessor is still running.
 pub(super) fn etcd_8194(mistake: bool) {
     let (rate, lessor) = (shared(Shared::named("revoke rate", 1000)), shared(WaitGroup::named("lessor")));
     lessor.add(1);
@@ -50,7 +50,7 @@ pub(super) fn etcd_8194(mistake: bool) {
         lessor.done();
     });
     if !mistake {
-        lessor.wait(); // the mistake: nobody waits for its end
+        lessor.wait(); // the fix: wait for the lessor to end
     }
     rate.set(10);
 }
@@ -69,7 +69,7 @@ pub(super) fn etcd_9446(mistake: bool) {
     });
 }
 
-/// A test changes the shortest time that connections are given, and puts it back at its end. One of them is still about to connect.
+/// A test restores the minimum connect timeout when it ends, while one of its connections is still connecting.
 pub(super) fn grpc_1748(mistake: bool) {
     let (time_out, connections) =
         (shared(Shared::named("connect time-out", 1)), shared(WaitGroup::named("connections")));
@@ -79,7 +79,7 @@ pub(super) fn grpc_1748(mistake: bool) {
         connections.done();
     });
     if !mistake {
-        connections.wait(); // the mistake: puts it back at once
+        connections.wait(); // the fix: wait for the connection before restoring the timeout
     }
     time_out.set(20);
 }
@@ -99,7 +99,7 @@ pub(super) fn grpc_3090(mistake: bool) {
 pub(super) fn istio_16742(mistake: bool) {
     let (clients, labels) = (shared(RwLock::named("clients", ())), shared(Shared::named("labels", "old")));
     start("push routes", move || {
-        let _held = (!mistake).then(|| clients.read().unwrap()); // the mistake: they belong to no lock
+        let _held = (!mistake).then(|| clients.read().unwrap()); // the mistake: reads without a lock
         labels.get();
     });
     let reads = mistake.then(|| clients.read().unwrap());
@@ -108,10 +108,10 @@ pub(super) fn istio_16742(mistake: bool) {
     drop((reads, writes));
 }
 
-/// A cache calls back for each entry that has expired. A test has them counted, and looks at the count meanwhile.
+/// A cache calls back for each expired entry. A test counts the callbacks, and reads the count concurrently.
 pub(super) fn istio_8144(mistake: bool) {
     let count = guarded("callbacks", 0);
-    let lock = move || (!mistake).then(|| count.lock()); // the mistake: a plain count
+    let lock = move || (!mistake).then(|| count.lock()); // the mistake: the count has no lock
     start("evict", move || {
         let _held = lock();
         count.value.update(|count| count + 1);
@@ -128,14 +128,14 @@ pub(super) fn istio_8214(mistake: bool) {
         let held = writes.lock();
         writes.value.update(|writes| writes + 1);
         drop(held);
-        let _held = (!mistake).then(|| writes.lock()); // the mistake: protected is only the writing
+        let _held = (!mistake).then(|| writes.lock()); // the mistake: only the write is protected
         writes.value.get();
     };
     start("first check", check);
     start("second check", check);
 }
 
-/// A test asks whether its handler was called, and has not waited for that.
+/// A test checks whether its handler was called, without waiting for the call.
 pub(super) fn kubernetes_49404(mistake: bool) {
     let (called, answered) = (shared(Shared::named("called", false)), channel::<()>("answered", 0));
     start("handler", || {
@@ -143,16 +143,16 @@ pub(super) fn kubernetes_49404(mistake: bool) {
         answered.close();
     });
     if !mistake {
-        answered.receive(); // the mistake: looks at once
+        answered.receive(); // the fix: wait for the handler first
     }
     called.get();
 }
 
-/// An event is handed to the watchers in a buffer, which is first emptied.
+/// Dispatches an event to the watchers through a shared buffer, which it first clears.
 fn dispatch(buffer: &'static Guarded<u32>, mistake: bool) {
     let held = buffer.lock();
     buffer.value.set(0);
-    let _held = (!mistake).then_some(held); // the mistake: gives the lock back, and goes on to read
+    let _held = (!mistake).then_some(held); // the mistake: releases the lock before the read
     buffer.value.get();
 }
 
@@ -164,7 +164,7 @@ pub(super) fn kubernetes_77796(mistake: bool) {
     }
 }
 
-/// Here a test waits for each of its events to be dispatched; but the cache's own thread dispatches as well.
+/// A test waits for each of its own events to be dispatched, but the cache's thread dispatches events too.
 pub(super) fn kubernetes_89164(mistake: bool) {
     let buffer = guarded("watcher buffer", 2);
     start("cache", move || dispatch(buffer, mistake));
@@ -178,11 +178,11 @@ pub(super) fn kubernetes_79631(mistake: bool) {
         let _held = queue.lock();
         queue.value.set(Vec::new());
     });
-    let _held = (!mistake).then(|| queue.lock()); // the mistake: it is the queue's owner who has the lock
+    let _held = (!mistake).then(|| queue.lock()); // the mistake: reads without the queue's lock
     queue.value.with(|pods| pods.contains(&"pod"));
 }
 
-/// The same queue, of which a test wants to know the length.
+/// A thread removes expired entries from the same queue, while a test reads its length.
 pub(super) fn kubernetes_88331(mistake: bool) {
     let queue = guarded("backoff queue", vec!["pod", "other pod"]);
     start("flush", || {
@@ -192,40 +192,40 @@ pub(super) fn kubernetes_88331(mistake: bool) {
             pods
         });
     });
-    let _held = (!mistake).then(|| queue.lock()); // the mistake: as above
+    let _held = (!mistake).then(|| queue.lock()); // the mistake: reads without the queue's lock
     queue.value.with(Vec::len);
 }
 
-/// Two clients take over the same credentials, and each stores what is to be done when these change.
+/// Two clients share the same credentials, and each stores its callback for their rotation.
 pub(super) fn kubernetes_80284(mistake: bool) {
     let on_rotate = guarded("on rotate", "nothing");
     for client in ["close first", "close second"] {
         start("update transport", move || {
-            let _held = (!mistake).then(|| on_rotate.lock()); // the mistake: one field for all, and no lock
+            let _held = (!mistake).then(|| on_rotate.lock()); // the mistake: writes a shared field with no lock
             on_rotate.value.set(client);
         });
     }
 }
 
-/// A plugin of a scheduler counts how often it was asked, which is done for several nodes at once.
+/// A scheduler plugin counts its calls, but it is called for several nodes in parallel.
 pub(super) fn kubernetes_81091(mistake: bool) {
     let calls = guarded("filter calls", 0);
     for _node in 0..2 {
         start("check node", move || {
-            let _held = (!mistake).then(|| calls.lock()); // the mistake: a plain count
+            let _held = (!mistake).then(|| calls.lock()); // the mistake: the count has no lock
             calls.value.update(|calls| calls + 1);
         });
     }
 }
 
-/// A test makes a pod older than it is, while a thread looks for old ones.
+/// A test backdates a pod's timestamp, while a thread scans for old pods.
 pub(super) fn kubernetes_81148(mistake: bool) {
     let added = guarded("timestamp", 60);
     start("flush", || {
         let _held = added.lock();
         added.value.get();
     });
-    let _held = (!mistake).then(|| added.lock()); // the mistake: reaches into the queue past its lock
+    let _held = (!mistake).then(|| added.lock()); // the mistake: writes without the queue's lock
     added.value.set(0);
 }
 
@@ -236,7 +236,7 @@ pub(super) fn kubernetes_82239(mistake: bool) {
         volume.get();
     });
     if mistake {
-        volume.set(3); // the mistake: it is not the test's any more
+        volume.set(3); // the mistake: modifies a volume that the controller now uses
     } else {
         Shared::named("copy", volume.get()).set(3);
     }
@@ -253,7 +253,7 @@ pub(super) fn kubernetes_82550(mistake: bool) {
     for _image in 0..2 {
         start("pull", move || {
             if mistake {
-                make(); // the mistake: each finds none
+                make(); // the mistake: the check and the write are not synchronized
             } else {
                 made.call_once(make);
             }
@@ -262,7 +262,7 @@ pub(super) fn kubernetes_82550(mistake: bool) {
     }
 }
 
-/// A test tells a fake client how to react, when the controller that asks it runs already.
+/// A test configures a fake client's reactions after the controller that uses the client has started.
 pub(super) fn serving_3148(mistake: bool) {
     let reactions = shared(Shared::named("reactions", 0));
     if !mistake {
@@ -272,7 +272,7 @@ pub(super) fn serving_3148(mistake: bool) {
         reactions.get();
     });
     if mistake {
-        reactions.set(1); // the mistake: too late
+        reactions.set(1); // the mistake: races with the controller's read
     }
 }
 
@@ -289,6 +289,6 @@ pub(super) fn serving_6472(mistake: bool) {
         pending.update(|pending| pending - i32::from(probe.is_some()));
     });
     if mistake {
-        count(); // the mistake: the worker has it already
+        count(); // the mistake: the worker may already have taken the item
     }
 }

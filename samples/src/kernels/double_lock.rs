@@ -6,13 +6,13 @@ use peerscope::sync::{Mutex, Once, RwLock};
 
 use super::stage::{shared, start};
 
-/// Two loops take the lock at the begin of a round and release it at its end. A `break` in between leaves it locked.
+/// Two loops lock at the start of an iteration and unlock at its end. A `break` in between leaves the lock held.
 pub(super) fn cockroach_584(mistake: bool) {
     let closed = Mutex::named("gossip", true);
     for _loop in ["bootstrap", "manage"] {
         let gossip = closed.lock().unwrap();
         if *gossip && mistake {
-            mem::forget(gossip); // the mistake: the way out of the loop leads past the unlock
+            mem::forget(gossip); // the mistake: the `break` skips the unlock
         }
     }
 }
@@ -24,7 +24,7 @@ pub(super) fn cockroach_9935(mistake: bool) {
     let mut entries = log.lock().unwrap();
     entries.push("an entry");
     if !mistake {
-        drop(entries); // the mistake: `exit` takes the lock as well
+        drop(entries); // the fix: release the lock, because `exit` takes it too
     }
     exit("cannot create the file");
 }
@@ -37,7 +37,7 @@ pub(super) fn cockroach_16167(mistake: bool) {
     let statement = condition.read().unwrap();
     start("update", || *config.write().unwrap() += 1);
     if !mistake {
-        drop(statement); // the mistake: it still reads
+        drop(statement); // the fix: release the first read lock before taking the second
     }
     drop(config.read().unwrap());
 }
@@ -48,7 +48,7 @@ pub(super) fn etcd_5509(mistake: bool) {
     start("get", move || {
         let connection = client.read().unwrap();
         if connection.is_none() && mistake {
-            mem::forget(connection); // the mistake: returns an error past the unlock
+            mem::forget(connection); // the mistake: the error return skips the unlock
         }
     });
     *client.write().unwrap() = Some(1);
@@ -59,7 +59,7 @@ pub(super) fn etcd_6708(mistake: bool) {
     let endpoints = RwLock::named("endpoints", vec![1, 2]);
     let leader = || endpoints.read().unwrap().first().copied();
     if mistake {
-        endpoints.write().unwrap().extend(leader()); // the mistake: asks while it holds the lock
+        endpoints.write().unwrap().extend(leader()); // the mistake: read-locks while holding the write lock
     } else {
         let leader = leader();
         endpoints.write().unwrap().extend(leader);
@@ -77,7 +77,7 @@ pub(super) fn etcd_10492(mistake: bool) {
     let mut leases = lessor.leases.lock().unwrap();
     *leases += 1;
     if !mistake {
-        drop(leases); // the mistake: the callback takes the lock, too
+        drop(leases); // the fix: release the lock, because the callback takes it too
     }
     (lessor.checkpoint)(&lessor);
 }
@@ -88,14 +88,14 @@ pub(super) fn grpc_3017(mistake: bool) {
     start("timer", move || {
         let mut cached = is_used.lock().unwrap();
         if *cached && mistake {
-            return mem::forget(cached); // the mistake: an early return past the unlock
+            return mem::forget(cached); // the mistake: an early return skips the unlock
         }
         *cached = false;
     });
     *is_used.lock().unwrap() = true;
 }
 
-/// A server is told to stop twice; the first time it keeps its lock.
+/// A server is told to stop twice, and the first call never releases its lock.
 pub(super) fn grpc_795(mistake: bool) {
     let is_draining = shared(Mutex::named("server", false));
     let stop = || {
@@ -117,7 +117,7 @@ pub(super) fn hugo_5379(mistake: bool) {
     let count_words = move |takes_lock: bool| counted.call_once(|| drop(takes_lock.then(|| content.lock().unwrap())));
     start("render short codes", move || {
         let _content = content.lock().unwrap();
-        count_words(mistake); // the mistake: counts as somebody who does not have the lock
+        count_words(mistake); // the mistake: takes the lock that this task already holds
     });
     count_words(true);
 }
@@ -128,14 +128,14 @@ pub(super) fn moby_17176(mistake: bool) {
     let clean_up = || {
         let devices = deleted.lock().unwrap();
         if *devices == 0 && mistake {
-            mem::forget(devices); // the mistake: an early return past the unlock
+            mem::forget(devices); // the mistake: an early return skips the unlock
         }
     };
     clean_up();
     start("delete device", || *deleted.lock().unwrap() += 1);
 }
 
-/// Disks are added to a virtual machine under its lock; left-over ones are removed first, under its lock.
+/// A task holds a virtual machine's lock to add disks, and calls a cleanup function that takes the same lock.
 pub(super) fn moby_36114(mistake: bool) {
     let disks = shared(Mutex::named("service VM", vec!["left over"]));
     let remove_all = move || disks.lock().unwrap().clear();
@@ -145,13 +145,13 @@ pub(super) fn moby_36114(mistake: bool) {
         }
         let mut machine = disks.lock().unwrap();
         if mistake {
-            remove_all(); // the mistake: what it calls expects the lock to be free
+            remove_all(); // the mistake: the callee takes the same lock
         }
         machine.push("new");
     });
 }
 
-/// A proxy tries again if it cannot connect, and takes its lock again.
+/// A proxy retries after a failed connection without unlocking, and takes its lock again.
 pub(super) fn moby_7559(mistake: bool) {
     let connections = shared(Mutex::named("connections", 0));
     start("proxy", move || {
@@ -160,7 +160,7 @@ pub(super) fn moby_7559(mistake: bool) {
             if is_reachable {
                 *tracked += 1;
             } else if mistake {
-                mem::forget(tracked); // the mistake: `continue` leads past the unlock
+                mem::forget(tracked); // the mistake: `continue` skips the unlock
             }
         }
     });
@@ -173,7 +173,7 @@ pub(super) fn syncthing_4829(mistake: bool) {
     let mut mapping = addresses.write().unwrap();
     mapping.clear();
     if !mistake {
-        drop(mapping); // the mistake: tells them before it has released the lock
+        drop(mapping); // the fix: release the lock before notifying
     }
     notify();
 }
@@ -185,7 +185,7 @@ pub(super) fn tikv_match(mistake: bool) {
     let reconnected = |members| *client.write().unwrap() = members;
     if mistake {
         match connect(*client.read().unwrap()) {
-            Ok(members) => reconnected(members), // the mistake: the guard above is still there
+            Ok(members) => reconnected(members), // the mistake: the read guard is still alive
             Err(why) => panic!("{why}"),
         }
     } else {

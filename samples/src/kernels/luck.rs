@@ -13,7 +13,7 @@ use super::{Kernel, kernel};
 const ORDER: &[&str] = &["lock-order-inversion"];
 const RACE: &[&str] = &["data-race"];
 
-/// All of them.
+/// The kernels whose runs succeed only by luck, each with a safe twin.
 #[rustfmt::skip]
 pub const LUCK: &[Kernel] = &[
     kernel("luck-transfers", "a lock around both", Luck, locks::transfers, ORDER),

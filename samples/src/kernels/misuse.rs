@@ -5,7 +5,7 @@ use peerscope::sync::{Mutex, Shared, WaitGroup};
 
 use super::stage::{shared, start};
 
-/// A node makes its channels when its own thread begins. The server that is to stop it may look for them before.
+/// A node creates its channels when its thread starts. The server that stops it may read them before that.
 pub(super) fn etcd_3077(mistake: bool) {
     let stopped = shared(Shared::named("stopped", None));
     if !mistake {
@@ -13,20 +13,20 @@ pub(super) fn etcd_3077(mistake: bool) {
     }
     start("node", move || {
         if mistake {
-            stopped.set(Some("a channel")); // the mistake: who made the node has it already
+            stopped.set(Some("a channel")); // the mistake: races with the creator's read
         }
     });
     stopped.get();
 }
 
-/// To stop a source, its channel is closed and forgotten. The source still looks at it.
+/// Stopping a source closes its channel and clears the field, which the source still reads.
 pub(super) fn istio_8967(mistake: bool) {
     let done = shared(Shared::named("done", Some("a channel")));
     start("source", || {
         done.get();
     });
     if mistake {
-        done.set(None); // the mistake: to close it is enough
+        done.set(None); // the mistake: clears the field while the source reads it
     }
 }
 
@@ -39,7 +39,7 @@ pub(super) fn grpc_1687(mistake: bool) {
         drop(stream);
         let late = writes.send("data");
         if mistake {
-            late.unwrap(); // the mistake: does not remember what it has written
+            late.unwrap(); // the mistake: assumes that the stream is still open
         }
     });
 }
@@ -51,7 +51,7 @@ pub(super) fn serving_3068(mistake: bool) {
         for job in 0..5 {
             let given = work.send(job);
             if mistake {
-                given.unwrap(); // the mistake: the pool is not asked whether it is open
+                given.unwrap(); // the mistake: assumes that the pool is still open
             }
         }
     };
@@ -66,24 +66,24 @@ pub(super) fn serving_5865(mistake: bool) {
         start("watcher", move || drop(watched));
         let told = news.send("an update");
         if mistake {
-            told.unwrap(); // the mistake: takes the watcher for alive
+            told.unwrap(); // the mistake: assumes that the watcher still runs
         }
     });
 }
 
-/// A connection is closed, and has no balancer any more. A resolver has news for it.
+/// A closed connection no longer has a balancer, but a resolver still sends it an update.
 pub(super) fn grpc_2371(mistake: bool) {
     let balancer = shared(Mutex::named("connection", Some("balancer")));
     *balancer.lock().unwrap() = None;
     start("resolver", move || {
         let found = *balancer.lock().unwrap();
         if mistake {
-            found.unwrap(); // the mistake: does not expect that
+            found.unwrap(); // the mistake: assumes that there is a balancer
         }
     });
 }
 
-/// A server that is told to stop waits for its workers. One is just being started, and is counted when it runs.
+/// A stopping server waits for its workers, but a new worker adds itself to the wait group only once it runs.
 pub(super) fn cockroach_4407(mistake: bool) {
     let workers = shared(WaitGroup::named("workers"));
     if !mistake {
@@ -91,14 +91,14 @@ pub(super) fn cockroach_4407(mistake: bool) {
     }
     start("gossip", move || {
         if mistake {
-            workers.add(1); // the mistake: nobody may wait for it any more
+            workers.add(1); // the mistake: `wait` may already have returned
         }
         workers.done();
     });
     workers.wait();
 }
 
-/// A test waits for three deletions, and hears of four.
+/// A test waits for three deletions, but four are reported.
 pub(super) fn kubernetes_13058(mistake: bool) {
     let deletions = shared(WaitGroup::named("deletions"));
     deletions.add(3);
@@ -114,7 +114,7 @@ pub(super) fn moby_18412(mistake: bool) {
         copied.done();
     });
     if !mistake {
-        copied.wait(); // the mistake: waits only for the command
+        copied.wait(); // the fix: wait for the copy too, not only for the command
     }
     output.get();
 }
@@ -128,7 +128,7 @@ pub(super) fn serving_4908(mistake: bool) {
         watcher.done();
     });
     if !mistake {
-        watcher.wait(); // the mistake: nobody waits for it
+        watcher.wait(); // the fix: wait for the watcher before the test ends
     }
     is_over.set(true);
 }

@@ -6,7 +6,7 @@ use peerscope::sync::{Condvar, Mutex, RwLock};
 
 use super::stage::{shared, start};
 
-/// A scan reads the store, and asks each replica for its state, which reads the store.
+/// A scan read-locks the store and queries each replica's state, which read-locks the store again.
 pub(super) fn cockroach_3710(mistake: bool) {
     let (store, queue) = (shared(RwLock::named("store", 2)), Mutex::named("raft log queue", Vec::new()));
     let raft_status = || *store.read().unwrap();
@@ -14,7 +14,7 @@ pub(super) fn cockroach_3710(mistake: bool) {
     start("process raft", || *store.write().unwrap() += 1);
     let known = *replicas;
     if !mistake {
-        drop(replicas); // the mistake: reads during the whole scan
+        drop(replicas); // the fix: do not hold the read lock during the scan
     }
     let mut queue = queue.lock().unwrap();
     queue.extend((0..known).map(|_| raft_status()));
@@ -32,7 +32,7 @@ pub(super) fn cockroach_6181(mistake: bool) {
     let found = cache.0.read().unwrap();
     start("other lookup", || *cache.0.write().unwrap() += 1);
     if !mistake {
-        drop(found); // the mistake: `{cache}` reads the cache once more
+        drop(found); // the fix: release the lock, because `{cache}` read-locks it again
     }
     assert!(format!("looked up in {cache}").ends_with("ranges"));
 }
@@ -45,7 +45,7 @@ pub(super) fn kubernetes_58107(mistake: bool) {
     start("worker", move || {
         let working = controller.read().unwrap();
         if !mistake {
-            drop(working); // the mistake: keeps the lock while there is nothing to do
+            drop(working); // the fix: release the lock before waiting for work
         }
         drop(filled.wait_while(queue.lock().unwrap(), |jobs| *jobs == 0).unwrap());
     });
@@ -55,7 +55,7 @@ pub(super) fn kubernetes_58107(mistake: bool) {
     filled.notify_one();
 }
 
-/// A function that reads the state calls another one that does.
+/// A function holds the state's read lock, and calls another function that read-locks it.
 pub(super) fn kubernetes_62464(mistake: bool) {
     let assigned = shared(RwLock::named("CPU sets", None));
     let of_container = || *assigned.read().unwrap();
@@ -63,7 +63,7 @@ pub(super) fn kubernetes_62464(mistake: bool) {
     start("remove container", || *assigned.write().unwrap() = Some(3));
     let default = 7;
     if !mistake {
-        drop(state); // the mistake: what it calls reads the lock again
+        drop(state); // the fix: release the lock, because the callee read-locks it again
     }
     assert!(of_container().unwrap_or(default) > 0);
 }

@@ -32,12 +32,12 @@ pub(super) fn start(name: &str, work: impl FnOnce() + Send + 'static) -> Sleeper
     sleeper
 }
 
-/// Runs `play` on a thread of its own, as a test of Go runs on one, and waits for the end of all that it has started.
+/// Runs `play` on its own thread, as Go runs a test, and waits for all threads that it started.
 ///
 /// # Errors
-/// If a thread panicked: no kernel should.
+/// If a thread panicked.
 pub(super) fn run(play: impl FnOnce() + Send + 'static) -> Result<(), String> {
-    // Not through `thread`: the thread that waits here shall say nothing, as it takes no part.
+    // Spawn without tracking, so that the waiting thread, which is not part of the kernel, records no events.
     let test = std::thread::Builder::new().name("test".to_owned()).spawn(play);
     let mut next = Some(test.map_err(|error| error.to_string())?);
     while let Some(thread) = next {
@@ -47,7 +47,7 @@ pub(super) fn run(play: impl FnOnce() + Send + 'static) -> Result<(), String> {
     Ok(())
 }
 
-/// Something that all threads share, for as long as the process lives.
+/// Leaks `value`, so that all threads can share it.
 pub(super) fn shared<T>(value: T) -> &'static T {
     Box::leak(Box::new(value))
 }
@@ -56,7 +56,7 @@ pub(super) fn shared<T>(value: T) -> &'static T {
 /// channel behaves like this when both of its ends live in one struct.
 pub(super) struct Channel<T: 'static> {
     sender: Mutex<Option<Sender<T>>>,
-    /// What a `select!` receives from.
+    /// The receiver, for use in a `select!`.
     pub(super) receiver: Receiver<T>,
 }
 
@@ -68,7 +68,7 @@ pub(super) fn channel<T>(name: &'static str, capacity: usize) -> &'static Channe
 }
 
 impl<T> Channel<T> {
-    /// What a `select!` sends by.
+    /// Returns a sender, for use in a `select!`.
     pub(super) fn sender(&self) -> Sender<T> {
         let sender = self.sender.lock().unwrap_or_else(PoisonError::into_inner);
         sender.clone().expect("nobody sends on a closed channel")
@@ -85,7 +85,7 @@ impl<T> Channel<T> {
         self.receiver.recv().ok()
     }
 
-    /// Receives so many values, or until the channel is closed.
+    /// Receives `count` values, or fewer if the channel is closed.
     #[track_caller]
     pub(super) fn take(&self, count: usize) {
         for _ in 0..count {

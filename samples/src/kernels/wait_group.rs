@@ -5,20 +5,20 @@ use peerscope::sync::WaitGroup;
 
 use super::stage::{channel, shared, start};
 
-/// All plugins are started in a loop, and waited for at its end.
+/// A loop starts all plugins, and the task then waits for them.
 pub(super) fn moby_25384(mistake: bool) {
     let plugins = shared(WaitGroup::named("plugins"));
     plugins.add(2);
     for _plugin in 0..2 {
         start("plugin", || plugins.done());
         if mistake {
-            plugins.wait(); // the mistake: within the loop, for those that are yet to start
+            plugins.wait(); // the mistake: also waits for plugins that have not started
         }
     }
     plugins.wait();
 }
 
-/// To stop, workers are first given time to finish their tasks, and then told to end. This one's task lasts until then.
+/// Shutdown waits for the workers' tasks, and then tells the workers to stop. This task ends only after that signal.
 pub(super) fn cockroach_1055(mistake: bool) {
     let (stop, tasks, workers) =
         (channel::<()>("stop", 0), shared(WaitGroup::named("tasks")), shared(WaitGroup::named("workers")));
@@ -26,7 +26,7 @@ pub(super) fn cockroach_1055(mistake: bool) {
     workers.add(1);
     start("worker", move || {
         if !mistake {
-            tasks.done(); // the mistake: not before it was told to end
+            tasks.done(); // the fix: finish the task before waiting for `stop`
         }
         stop.receive();
         if mistake {
@@ -56,7 +56,7 @@ pub(super) fn cockroach_1462(mistake: bool) {
     });
     reader.until_asleep();
     if mistake {
-        events.send("intercepted"); // the mistake: does not hear that it shall stop
+        events.send("intercepted"); // the mistake: the send ignores `stop`
     } else {
         select! {
             send(events.sender(), "intercepted") -> _ => {}

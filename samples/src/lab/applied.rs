@@ -26,22 +26,22 @@ pub struct Applied {
 struct Record {
     /// The command of each index as the first peer applied it; index 1 is the first element.
     chosen: Vec<String>,
-    /// How far each peer has got since it was last started.
+    /// The last index that each peer has applied since its latest start.
     up_to: Vec<u64>,
-    /// The state after each index of which there was a snapshot.
+    /// The state at each index where a snapshot was taken.
     states: BTreeMap<u64, String>,
-    /// The first thing that went wrong, if any did.
+    /// The first violation, if there was one.
     disagreement: Option<String>,
 }
 
 impl Applied {
-    /// A record for so many peers, none of which has applied anything.
+    /// Creates an empty record for this number of peers.
     pub fn new(peers: usize) -> Applied {
         let record = Record { chosen: Vec::new(), up_to: vec![0; peers], states: BTreeMap::new(), disagreement: None };
         Applied { record: Arc::new(Mutex::new(record)) }
     }
 
-    /// The state machine of a peer that starts, around an empty store.
+    /// Returns the state machine for a starting peer. It wraps `store`, which must be empty.
     pub fn state_machine(&self, peer: usize, store: Arc<Store>) -> Box<dyn StateMachine> {
         self.record.lock().unwrap().up_to[peer] = 0;
         Box::new(CheckedStateMachine { peer, store, record: Arc::clone(&self.record) })
@@ -60,8 +60,8 @@ impl Applied {
         record.chosen.iter().any(|chosen| chosen == command)
     }
 
-    /// An error if two peers ever applied different commands at one index, or came to different states, or one of them left an index
-    /// out or went back.
+    /// Returns an error if two peers applied different commands at one index or reached different states, or if a peer
+    /// skipped an index or went backwards.
     pub fn check(&self) -> Result<(), String> {
         match &self.record.lock().unwrap().disagreement {
             Some(disagreement) => Err(disagreement.clone()),
@@ -70,7 +70,7 @@ impl Applied {
     }
 }
 
-/// A peer's store, and a comparison of all that happens to it with what happened to the others'.
+/// A peer's store, with checks that compare each change with those of the other peers.
 struct CheckedStateMachine {
     peer: usize,
     store: Arc<Store>,
@@ -120,7 +120,7 @@ impl StateMachine for CheckedStateMachine {
 }
 
 impl Record {
-    /// Only the first thing that goes wrong is told: the others may follow from it.
+    /// Keeps only the first violation, because later ones may be its consequences.
     fn disagree(&mut self, what: String) {
         self.disagreement.get_or_insert(what);
     }

@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 /// on the machine's speed.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// How often a condition is looked at.
+/// The interval at which a condition is polled.
 const POLL: Duration = Duration::from_millis(2);
 
 /// The peers, their disks and their network.
@@ -31,14 +31,14 @@ pub struct Cluster {
     connected: Vec<bool>,
     applied: Applied,
     servers: Servers,
-    /// Who was seen to lead each term.
+    /// The observed leader of each term.
     leaders: BTreeMap<u64, usize>,
     starts: u64,
     last_fault: Option<String>,
 }
 
 impl Cluster {
-    /// Starts so many peers.
+    /// Starts a cluster of `size` peers.
     pub fn new(size: usize, config: Config, seed: u64) -> Cluster {
         let mut cluster = Cluster {
             network: Network::new(size, seed, config.rpc_timeout),
@@ -64,14 +64,14 @@ impl Cluster {
         (0..self.peers.len()).collect()
     }
 
-    /// The numbers of all peers but some.
+    /// The numbers of all peers except those in `some`.
     pub fn all_but(&self, some: &[usize]) -> Vec<usize> {
         let mut peers = self.all();
         peers.retain(|peer| !some.contains(peer));
         peers
     }
 
-    /// The network, for its gates.
+    /// Returns the network, so that a scenario can hold messages at gates.
     pub fn network(&self) -> &Arc<Network> {
         &self.network
     }
@@ -81,12 +81,12 @@ impl Cluster {
         &self.applied
     }
 
-    /// The key/value servers of the running peers, for clients. They reach a peer that is cut off from the others as well.
+    /// The key/value servers of the running peers. Clients can reach them even during a partition.
     pub fn servers(&self) -> &Servers {
         &self.servers
     }
 
-    /// The last thing that was done to the peers or their network, for error messages.
+    /// The last fault that was injected, for error messages.
     pub fn last_fault(&self) -> Option<&str> {
         self.last_fault.as_deref()
     }
@@ -97,7 +97,7 @@ impl Cluster {
         self.stop(peer, "crashed");
     }
 
-    /// Starts a peer again with what its disk holds.
+    /// Restarts a peer from the state on its disk.
     pub fn restart(&mut self, peer: usize) {
         self.fault("restart", &[peer]);
         self.boot(peer);
@@ -117,13 +117,13 @@ impl Cluster {
         self.network.set_connected(peer, true);
     }
 
-    /// Cuts some peers off from the others. They still reach each other.
+    /// Partitions these peers from the others. They can still reach each other.
     pub fn partition(&mut self, some: &[usize]) {
         self.fault("partition", some);
         self.network.set_parts(|peer| usize::from(some.contains(&peer)));
     }
 
-    /// Makes the network whole again.
+    /// Ends the partition.
     pub fn heal(&mut self) {
         self.fault("heal", &self.all());
         self.network.set_parts(|_| 0);
@@ -141,7 +141,7 @@ impl Cluster {
         self.network.set_weather(Weather::FAIR);
     }
 
-    /// Makes each message take a while, always the same.
+    /// Delays each message by the same fixed time.
     pub fn make_slow(&mut self) {
         self.fault("delay", &self.all());
         self.network.set_weather(Weather::SLOW);
@@ -153,12 +153,12 @@ impl Cluster {
         self.peer(peer).fire_timer();
     }
 
-    /// When a peer's timer is due, if nothing puts it off.
+    /// Returns when a peer's timer will fire, unless it is reset.
     pub fn timer_of(&self, peer: usize) -> Instant {
         self.peer(peer).timer()
     }
 
-    /// With manual timers: waits until all threads of a peer have ended, so that all answers it got are dealt with.
+    /// With manual timers, waits until all of a peer's threads have ended, so that it has processed all replies.
     pub fn settle(&self, peer: usize) {
         self.peer(peer).join();
     }
@@ -200,14 +200,14 @@ impl Cluster {
         Ok(latest_leader)
     }
 
-    /// Waits until some peers have a leader.
+    /// Waits until the peers in `among` have a leader.
     pub fn wait_for_leader(&mut self, among: &[usize]) -> Result<usize, String> {
         let what = format!("peers {among:?} elect a leader");
         self.eventually(&what, |cluster| cluster.check_leaders(among))
     }
 
-    /// Waits until some peers, all of them, have applied a command, and returns its index. Gives the command to each
-    /// new leader among them, so that it can be in the log more than once.
+    /// Waits until all peers in `among` have applied a command, and returns its index. It submits the command to each
+    /// new leader among them, so the command can be in the log more than once.
     pub fn agree(&mut self, command: &str, among: &[usize]) -> Result<u64, String> {
         let what = format!("peers {among:?} agree on {command:?}");
         let mut accepted: Option<(usize, u64, u64)> = None;
@@ -265,14 +265,14 @@ impl Cluster {
         }
     }
 
-    /// Everything that is done to the peers or their network passes here.
+    /// Records a fault. Every change to the peers or their network calls this.
     fn fault(&mut self, what: &str, peers: &[usize]) {
         self.last_fault = Some(format!("{what} {peers:?}"));
         peerscope::fault!(Current, what, peers);
     }
 
     fn boot(&mut self, peer: usize) {
-        // Two incarnations of a peer must not wait for the same random times, nor must two peers.
+        // Give each start its own seed, so that no two peers or incarnations have the same election timeouts.
         self.starts += 1;
         let store = Arc::new(Store::new(self.config.mistake));
         let raft = Raft::make(

@@ -7,33 +7,33 @@ use std::time::Duration;
 /// What triggers elections and heartbeats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Timers {
-    /// Each peer's ticker does, by the clock.
+    /// Each peer's ticker thread triggers them, by the real clock.
     Automatic,
-    /// The scenario does. There is no ticker, hence no heartbeat either but the one that follows an election or a
-    /// command.
+    /// The scenario triggers them. There is no ticker, so a leader sends heartbeats on its own only after an election
+    /// or a command.
     Manual,
 }
 
 /// How a peer and its network are set up.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Who fires the election timers.
+    /// What fires the election timers.
     pub timers: Timers,
-    /// How often a ticker looks whether its timer is due.
+    /// How often a ticker checks whether its timer is due.
     pub tick: Duration,
-    /// How long a leader lets its followers wait for a sign of life.
+    /// The interval between a leader's heartbeats.
     pub heartbeat: Duration,
     /// A follower that hears nothing for a random time within this range starts an election.
     pub election: Range<Duration>,
-    /// How many entries a leader sends in one message at most.
+    /// The maximum number of entries that a leader sends in one message.
     pub most_entries: usize,
-    /// When the log has more applied entries than so many, a snapshot takes their place.
+    /// The number of applied entries in the log beyond which a snapshot replaces them.
     pub most_applied: u64,
-    /// When a caller gives up a call. `None`: it waits for as long as an answer is possible.
+    /// The timeout of an RPC. With `None`, the caller waits for as long as a reply is possible.
     pub rpc_timeout: Option<Duration>,
     /// How long a server lets its client wait for a command to be committed.
     pub answer_within: Duration,
-    /// The mistake that all peers make.
+    /// The bug that all peers have.
     pub mistake: Mistake,
 }
 

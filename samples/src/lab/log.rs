@@ -5,20 +5,20 @@ use super::rpc::Entry;
 /// The entries of one peer after its last snapshot.
 #[derive(Clone, Debug)]
 pub struct Log {
-    /// Up to which index the snapshot reaches; 0 if there is none.
+    /// The last index in the snapshot, or 0 if there is none.
     start: u64,
     /// The first one is a sentinel with the term of the entry at `start`, so that each real entry has one before it.
     entries: Vec<Entry>,
 }
 
 impl Log {
-    /// A log of these entries, which follow a snapshot up to `start`, whose last entry was of `term`.
+    /// Creates a log whose `entries` follow a snapshot that ends with the entry at index `start` and `term`.
     pub fn new(start: u64, term: u64, entries: Vec<Entry>) -> Log {
         let sentinel = Entry { term, command: String::new() };
         Log { start, entries: [vec![sentinel], entries].concat() }
     }
 
-    /// Up to which index a snapshot has taken the place of the entries; 0 if none has.
+    /// Returns the last index in the snapshot, or 0 if there is none.
     pub fn start(&self) -> u64 {
         self.start
     }
@@ -43,7 +43,7 @@ impl Log {
         self.get(index).map(|entry| entry.term)
     }
 
-    /// Whether the log has this entry. What lies within the snapshot was committed, and is the same everywhere.
+    /// Whether the log has this entry. Entries in the snapshot always match, because they are committed.
     pub fn has(&self, index: u64, term: u64) -> bool {
         index < self.start || self.term_of(index) == Some(term)
     }
@@ -63,7 +63,7 @@ impl Log {
         self.entries.truncate((from - self.start) as usize);
     }
 
-    /// Removes all entries up to `last`, whose place a snapshot has taken.
+    /// Removes all entries up to `last`, because a snapshot has replaced them.
     pub fn compact(&mut self, last: u64) {
         *self = Log::new(last, self.term_of(last).unwrap(), self.from(last + 1));
     }

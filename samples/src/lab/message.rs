@@ -14,11 +14,11 @@ pub enum Leg {
 /// One message of a call. The reply has the same caller, callee and term as its request.
 #[derive(Clone, Copy, Debug)]
 pub struct Message {
-    /// The call, which no other call of this network shares.
+    /// The id of the call, which is unique in this network.
     pub rpc: u64,
-    /// Who calls.
+    /// The peer that sent the request.
     pub caller: usize,
-    /// Who is called.
+    /// The peer that handles the request.
     pub callee: usize,
     /// Which way the message goes.
     pub leg: Leg,
@@ -32,7 +32,7 @@ pub struct Message {
     pub callee_incarnation: u64,
 }
 
-/// How far a message has come.
+/// The progress of a message through the network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
     /// The caller has sent the request.
@@ -43,22 +43,22 @@ pub enum Stage {
     Delayed,
     /// The handler has started.
     Delivered,
-    /// The handler has answered.
+    /// The handler has replied.
     Answered,
     /// The network has lost the message.
     Lost,
-    /// The caller has the answer, or knows that there is none.
+    /// The caller has the reply, or knows that there is none.
     Returned,
 }
 
-/// Why a call has no answer.
+/// Why a call has no reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loss {
     /// The network dropped the message.
     Dropped,
-    /// One of the two is not connected, or in another part of the network.
+    /// The caller or the callee is disconnected, or a partition separates them.
     Unreachable,
-    /// One of the two has crashed since the request was sent.
+    /// The caller or the callee has crashed since the request was sent.
     Crashed,
     /// The caller gave up.
     TimedOut,

@@ -3,25 +3,25 @@
 /// A bug to switch on. Each is read in one place, marked "the mistake:". Times refer to lecture 5 of MIT 6.824 (2020).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mistake {
-    /// Nothing: this peer follows the paper.
+    /// No bug: the peer follows the paper.
     None,
-    /// 53:41. A vote is counted without asking whether the election it belongs to is still going on.
+    /// 53:41. A vote is counted without checking whether its election is still in progress.
     StaleVotes,
-    /// 57:32. The vote counter asks whether the peer is still a candidate, but not whether it is so in the same term.
+    /// 57:32. The vote counter checks that the peer is still a candidate, but not that the term is the same.
     StaleVotesStateOnly,
-    /// 46:24. The peer's lock is taken before a RequestVote call and held until the answer is there.
+    /// 46:24. The peer's lock is taken before a RequestVote call and held until the reply arrives.
     LockAcrossRpc,
     /// 59:34. The election calls a function that takes the lock which the election already holds.
     Relock,
-    /// 68:51. The votes so far are read before the lock is taken that protects them.
+    /// 68:51. The vote count is read before the lock that protects it is taken.
     VotesUnlocked,
     /// Figure 2, persistent state. A vote is given without being written to the disk.
     VoteNotPersisted,
     /// Section 5.2. Every RequestVote resets the election timer, even one that is refused.
     TimerResetByAnyRequest,
-    /// Section 5.4.1. A vote is given without a look at the candidate's log.
+    /// Section 5.4.1. A vote is granted without checking the candidate's log.
     LogNotCompared,
-    /// Figure 8. A leader commits an entry of an older term since a majority has it.
+    /// Figure 8. A leader commits an entry of an older term because a majority has it.
     OlderTermCounted,
     /// Figure 2, AppendEntries, step 3. The log is truncated after the new entries, even without a conflict.
     LogCutBehindNewEntries,

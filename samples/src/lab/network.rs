@@ -54,7 +54,7 @@ struct State {
     weather: Weather,
     endpoints: Vec<Endpoint>,
     gates: Vec<ClosedGate>,
-    /// The answer, if it is there, to each call whose caller still waits.
+    /// The reply to each call whose caller is still waiting, or `None` if it has not arrived.
     answers: HashMap<u64, Option<Reply>>,
     /// Everything that has happened so far, for scenarios that wait for it.
     history: Vec<(Stage, Message)>,
@@ -62,7 +62,7 @@ struct State {
 
 #[derive(Default)]
 struct Endpoint {
-    /// Counts the starts of the peer. A message of an earlier start is never delivered.
+    /// The number of the peer's starts. A message for an earlier incarnation is never delivered.
     incarnation: u64,
     service: Option<Arc<dyn Service>>,
     /// The peer in the trace.
@@ -85,7 +85,7 @@ pub struct Client {
 }
 
 impl Client {
-    /// Whose access this is.
+    /// Returns the peer that this client belongs to.
     pub fn peer(&self) -> usize {
         self.peer
     }
@@ -113,7 +113,7 @@ pub struct Gate {
 }
 
 impl Gate {
-    /// Lets all messages go.
+    /// Releases all held messages.
     pub fn open(self) {
         drop(self);
     }
@@ -128,7 +128,7 @@ impl Drop for Gate {
 }
 
 impl Network {
-    /// A network for so many peers, none of which is there yet.
+    /// Creates a network for this number of peers, none of which has started.
     pub fn new(peers: usize, seed: u64, rpc_timeout: Option<Duration>) -> Arc<Network> {
         let state = State {
             random: Random::new(seed),
@@ -155,7 +155,7 @@ impl Network {
         state.endpoints[peer].traced = Peer::running(peer);
     }
 
-    /// Ends the incarnation of a peer: whatever is on its way from or to it is lost. Waits for its handlers.
+    /// Ends a peer's incarnation, and waits for its handlers. Messages in flight from or to it are lost.
     pub fn remove(&self, peer: usize) {
         let mut state = self.state.lock().unwrap();
         let endpoint = &mut state.endpoints[peer];
@@ -169,7 +169,7 @@ impl Network {
         }
     }
 
-    /// Changes what happens to the messages that are sent from now on.
+    /// Sets the loss rate and the delays for messages that are sent from now on.
     pub fn set_weather(&self, weather: Weather) {
         self.state.lock().unwrap().weather = weather;
     }
@@ -179,7 +179,7 @@ impl Network {
         self.state.lock().unwrap().endpoints[peer].disconnected = !connected;
     }
 
-    /// Puts each peer into a part of the network; messages arrive only within a part.
+    /// Assigns each peer to a partition. Messages arrive only within a partition.
     pub fn set_parts(&self, part_of: impl Fn(usize) -> usize) {
         let mut state = self.state.lock().unwrap();
         for (peer, endpoint) in state.endpoints.iter_mut().enumerate() {
@@ -202,7 +202,7 @@ impl Network {
         self.hold(move |message| rule(message) && *first.lock().unwrap().get_or_insert(message.rpc) == message.rpc)
     }
 
-    /// Blocks until a matching message has come to this stage; if it has done so already, returns at once.
+    /// Blocks until a matching message has reached this stage. Returns at once if one already has.
     pub fn wait_until(&self, stage: Stage, rule: impl Fn(&Message) -> bool) -> Result<(), String> {
         let deadline = Instant::now() + PATIENCE;
         let mut state = self.state.lock().unwrap();
@@ -235,7 +235,7 @@ impl Network {
         true
     }
 
-    /// The caller sends its request.
+    /// Registers and records a new request.
     fn send(&self, client: &Client, callee: usize, request: &Request, line: Line) -> Message {
         let mut state = self.state.lock().unwrap();
         let message = Message {
@@ -254,7 +254,7 @@ impl Network {
         message
     }
 
-    /// Brings the request to its handler and the reply back.
+    /// Delivers the request to its handler, and the reply to the caller.
     fn carry(
         self: &Arc<Self>,
         message: &mut Message,
@@ -269,7 +269,7 @@ impl Network {
         Ok(reply)
     }
 
-    /// Waits until the message is where it should go: the network may lose it, delay it or hold it at a gate.
+    /// Waits until the message reaches its destination. The network may lose it, delay it or hold it at a gate.
     fn travel(&self, message: Message, deadline: Option<Instant>) -> Result<(), Loss> {
         let mut state = self.state.lock().unwrap();
         let weather = state.weather.clone();
@@ -295,7 +295,7 @@ impl Network {
         }
     }
 
-    /// Starts the handler on a thread of its own: the network's, not one that the caller spawns.
+    /// Starts the handler on a new thread. The thread belongs to the network, and is not a child of the caller.
     fn deliver(self: &Arc<Self>, message: Message, request: Request) -> Result<(), Loss> {
         let mut state = self.state.lock().unwrap();
         let endpoint = &mut state.endpoints[message.callee];
@@ -305,7 +305,7 @@ impl Network {
         let handler = thread::Builder::new()
             .name(format!("handler {} {:?}", message.callee, message.method))
             .spawn(move || {
-                // The thread works for the peer that is called.
+                // Attribute the thread's events to the callee.
                 let _in = callee.map(|callee| callee.enter());
                 network.run_handler(message, &*service, request);
             })
@@ -325,7 +325,7 @@ impl Network {
         };
         record::reply(message, &reply);
         let mut state = self.state.lock().unwrap();
-        // The answer to a caller that has given up already is forgotten.
+        // Discard the reply if the caller has already given up.
         if let Some(answer) = state.answers.get_mut(&message.rpc) {
             *answer = Some(reply);
         }
@@ -343,7 +343,7 @@ impl Network {
         }
     }
 
-    /// The message is lost. Its caller cannot know that: it waits until it has to give up.
+    /// Loses the message. The caller cannot know that, so it waits until its deadline.
     fn lose(&self, message: Message, loss: Loss, deadline: Option<Instant>) {
         if loss == Loss::TimedOut {
             return;
@@ -361,7 +361,7 @@ impl Network {
         }
     }
 
-    /// The caller has the outcome.
+    /// Ends the call, and returns its reply to the caller.
     fn finish(&self, message: Message, outcome: Result<Reply, Loss>, line: Line) -> Option<Reply> {
         let mut state = self.state.lock().unwrap();
         state.answers.remove(&message.rpc);
@@ -386,7 +386,7 @@ impl Network {
 }
 
 impl State {
-    /// Whether the call can still come to anything.
+    /// Returns an error if the call can no longer succeed.
     fn check(&self, message: Message, deadline: Option<Instant>) -> Result<(), Loss> {
         let callee = &self.endpoints[message.callee];
         if self.caller_has_crashed(message) || callee.incarnation != message.callee_incarnation {
@@ -417,7 +417,7 @@ impl State {
     }
 }
 
-/// The numbers of calls and gates; unique in the process, since several networks may be recorded into one trace.
+/// Allocates an id for a call or gate. Ids are unique in the process, because several networks may share a trace.
 fn next_id() -> u64 {
     static LAST: AtomicU64 = AtomicU64::new(0);
     LAST.fetch_add(1, Ordering::Relaxed) + 1

@@ -28,7 +28,7 @@ impl Persister {
         *self.disk.lock().unwrap() = durable;
     }
 
-    /// What is on the disk; that of a new peer is empty.
+    /// Returns the state on the disk, which is empty for a new peer.
     pub fn load(&self) -> Durable {
         self.disk.lock().unwrap().clone()
     }

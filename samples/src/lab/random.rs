@@ -15,7 +15,7 @@ impl Random {
         Random { state: seed }
     }
 
-    /// Any number.
+    /// Returns the next random number.
     pub fn number(&mut self) -> u64 {
         self.state = self.state.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let mut mixed = self.state;
@@ -29,7 +29,7 @@ impl Random {
         (self.number() % end as u64) as usize
     }
 
-    /// True in `percent` of a hundred cases.
+    /// Returns `true` with a probability of `percent` percent.
     pub fn chance(&mut self, percent: u64) -> bool {
         self.number() % 100 < percent
     }

@@ -5,10 +5,10 @@ use super::rpc::{Reply, Request};
 use peerscope::{Current, rpc_reply, rpc_return, rpc_send};
 use std::panic::Location;
 
-/// A line of the program.
+/// A source location.
 pub(super) type Line = &'static Location<'static>;
 
-/// The caller sends its request.
+/// Records that the caller sends its request.
 pub(super) fn request(Message { rpc, method, callee, term, .. }: Message, request: &Request, line: Line) {
     let caller = Current.called_from(line);
     match request {
@@ -27,7 +27,7 @@ pub(super) fn request(Message { rpc, method, callee, term, .. }: Message, reques
     }
 }
 
-/// The handler answers.
+/// Records the handler's reply.
 pub(super) fn reply(message: Message, reply: &Reply) {
     match reply {
         Reply::RequestVote(reply) => {
@@ -40,7 +40,7 @@ pub(super) fn reply(message: Message, reply: &Reply) {
     }
 }
 
-/// The caller has the outcome.
+/// Records the outcome of the call, at the caller.
 pub(super) fn outcome(message: Message, outcome: &Result<Reply, Loss>, line: Line) {
     let caller = Current.called_from(line);
     match outcome {

@@ -5,7 +5,7 @@
 pub struct Entry {
     /// The term in which a leader accepted the command.
     pub term: u64,
-    /// What the state machine is to do.
+    /// The command for the state machine.
     pub command: String,
 }
 
@@ -14,7 +14,7 @@ pub struct Entry {
 pub struct RequestVoteArgs {
     /// The term of the election.
     pub term: u64,
-    /// Who wants the vote.
+    /// The candidate that requests the vote.
     pub candidate: usize,
     /// The index of the candidate's last entry.
     pub last_log_index: u64,
@@ -22,7 +22,7 @@ pub struct RequestVoteArgs {
     pub last_log_term: u64,
 }
 
-/// The answer to a [`RequestVoteArgs`].
+/// The reply to a [`RequestVoteArgs`].
 #[derive(Clone, Debug)]
 pub struct RequestVoteReply {
     /// The voter's current term.
@@ -42,67 +42,67 @@ pub struct AppendEntriesArgs {
     pub prev_log_term: u64,
     /// The new entries.
     pub entries: Vec<Entry>,
-    /// How far the leader has committed.
+    /// The leader's commit index.
     pub leader_commit: u64,
 }
 
-/// The answer to an [`AppendEntriesArgs`].
+/// The reply to an [`AppendEntriesArgs`].
 #[derive(Clone, Debug)]
 pub struct AppendEntriesReply {
     /// The follower's current term.
     pub term: u64,
     /// Whether the follower has the entry before the new ones, and hence now the new ones.
     pub success: bool,
-    /// Where the leader had better try next, if not.
+    /// After a failure, the index from which the leader should retry.
     pub retry_from: u64,
 }
 
-/// The state of a state machine after all commands up to an index. The default one is that before the first command.
+/// The state of a state machine after all commands up to an index. The default is the initial state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Snapshot {
     /// The index of the last command that is in it.
     pub last_index: u64,
     /// The term of that command's entry.
     pub last_term: u64,
-    /// The state, in words that only the state machine knows.
+    /// The serialized state, which only the state machine can interpret.
     pub state: String,
 }
 
-/// A leader sends a snapshot in the place of entries that it has no longer.
+/// A leader sends a snapshot instead of entries that it has discarded.
 #[derive(Clone, Debug)]
 pub struct InstallSnapshotArgs {
     /// The leader's term.
     pub term: u64,
-    /// All that the entries had done.
+    /// The snapshot to install.
     pub snapshot: Snapshot,
 }
 
-/// The answer to an [`InstallSnapshotArgs`].
+/// The reply to an [`InstallSnapshotArgs`].
 #[derive(Clone, Debug)]
 pub struct InstallSnapshotReply {
     /// The follower's current term.
     pub term: u64,
 }
 
-/// What a peer can ask of another one.
+/// A request from one peer to another.
 #[derive(Clone, Debug)]
 pub enum Request {
     /// A candidate asks for a vote.
     RequestVote(RequestVoteArgs),
     /// A leader replicates its log.
     AppendEntries(AppendEntriesArgs),
-    /// A leader replicates what its log has no longer.
+    /// A leader sends a snapshot of the entries that it has discarded.
     InstallSnapshot(InstallSnapshotArgs),
 }
 
-/// The answer to the [`Request`] of the same name.
+/// The reply to the [`Request`] of the same name.
 #[derive(Clone, Debug)]
 pub enum Reply {
     /// Whether the vote was given.
     RequestVote(RequestVoteReply),
-    /// Whether the entries were taken.
+    /// Whether the entries were accepted.
     AppendEntries(AppendEntriesReply),
-    /// That the snapshot was taken, or not needed.
+    /// The snapshot was installed, or was not needed.
     InstallSnapshot(InstallSnapshotReply),
 }
 

@@ -9,13 +9,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// After how long a client gives up for good. No working service needs a hundredth of it.
+/// How long a client retries before it gives up. A working service needs less than a hundredth of it.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// How long a client waits when nobody leads.
+/// How long a client pauses before it retries, if it found no leader.
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// What answers clients in the name of one peer.
+/// The key/value server that handles client requests at one peer.
 pub struct Server {
     raft: Arc<Raft>,
     store: Arc<Store>,
@@ -23,14 +23,14 @@ pub struct Server {
 }
 
 impl Server {
-    /// A server beside this peer, whose state machine the store is.
+    /// Creates the server for the peer `raft`, whose state machine is `store`.
     pub fn new(raft: Arc<Raft>, store: Arc<Store>, config: Config) -> Server {
         Server { raft, store, config }
     }
 
     /// Executes a request. `None` means that this peer is not the leader, or that the request may be executed later.
     pub fn serve(&self, request: &Request) -> Option<String> {
-        // the mistake: another may lead by now, and have changed what this peer remembers. What is read goes through the log as well.
+        // the mistake: a new leader may have changed the value, so reads must go through the log too.
         if self.config.mistake == Mistake::ReadFromMemory && !request.command.contains('=') {
             let (_, is_leader) = self.raft.get_state();
             return is_leader.then(|| self.store.look(&request.command));
@@ -39,7 +39,7 @@ impl Server {
         match self.config.timers {
             Timers::Automatic => self.store.wait_for(request, self.config.answer_within),
             Timers::Manual => {
-                // Whatever can come of it without a further event has come when the peer's threads have ended.
+                // With manual timers, the request makes no more progress once the peer's threads have ended.
                 self.raft.join();
                 self.store.wait_for(request, Duration::ZERO)
             }
@@ -47,24 +47,24 @@ impl Server {
     }
 }
 
-/// The servers that clients can reach: those that run.
+/// The running servers, which clients can reach.
 #[derive(Clone)]
 pub struct Servers {
     running: Arc<Mutex<Vec<Option<Arc<Server>>>>>,
 }
 
 impl Servers {
-    /// Room for so many, none of which runs.
+    /// Creates the table for `size` peers, with no server running.
     pub fn new(size: usize) -> Servers {
         Servers { running: Arc::new(Mutex::new((0..size).map(|_| None).collect())) }
     }
 
-    /// From now on this one runs beside the peer, or none does.
+    /// Sets or removes the server of a peer.
     pub fn set(&self, peer: usize, server: Option<Server>) {
         self.running.lock().unwrap()[peer] = server.map(Arc::new);
     }
 
-    /// Asks the server of one peer.
+    /// Sends a request to the server of one peer.
     pub fn ask(&self, peer: usize, request: &Request) -> Option<String> {
         let server = self.running.lock().unwrap()[peer].clone()?;
         server.serve(request)
@@ -79,18 +79,18 @@ impl Servers {
 pub struct Client {
     id: u64,
     requests: u64,
-    /// Who answered last.
+    /// The server that replied last.
     leader: usize,
 }
 
 impl Client {
-    /// A client that nobody knows yet.
+    /// Creates a client with a new id.
     pub fn new() -> Client {
         static LAST: AtomicU64 = AtomicU64::new(0);
         Client { id: LAST.fetch_add(1, Ordering::Relaxed) + 1, requests: 0, leader: 0 }
     }
 
-    /// Has a command done, whoever leads. The answer is what a read finds.
+    /// Executes a command, trying each server until one replies. For a read, the result is the value.
     pub fn call(&mut self, servers: &Servers, command: &str) -> Result<String, String> {
         let request = self.begin(command);
         let deadline = Instant::now() + PATIENCE;
@@ -108,7 +108,7 @@ impl Client {
         Err(format!("client {} got no response to {command:?}", self.id))
     }
 
-    /// The client wants something: the request that it will send, perhaps several times.
+    /// Records the start of an operation, and returns its request. The client may send that several times.
     pub fn begin(&mut self, command: &str) -> Request {
         self.requests += 1;
         let client = self.id;
@@ -122,7 +122,7 @@ impl Client {
         Request { client, number: self.requests, command: command.to_owned() }
     }
 
-    /// The client has its answer.
+    /// Records the end of an operation, with its response.
     pub fn end(&self, request: &Request, server: usize, answer: &str) {
         let result = (!request.command.contains('=')).then_some(answer);
         event!(Current, OpReturn { "client": self.id, "outcome": "ok", "result": result, "server": server });

@@ -10,18 +10,18 @@ use std::fmt;
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
-/// What a client asks for.
+/// A client's request.
 #[derive(Clone, Debug)]
 pub struct Request {
-    /// Who asks.
+    /// The client's id.
     pub client: u64,
     /// The client's sequence number for this request. A retry keeps the same number.
     pub number: u64,
-    /// What is to be done.
+    /// The command to execute.
     pub command: String,
 }
 
-/// As it stands in the log: `3/7 x=1`, if it is the seventh request of client 3.
+/// Formats the request as a log entry: `3/7 x=1` is the seventh request of client 3.
 impl fmt::Display for Request {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}/{} {}", self.client, self.number, self.command)
@@ -46,7 +46,7 @@ pub struct Store {
 #[derive(Default)]
 struct Contents {
     values: BTreeMap<String, String>,
-    /// By client: the number of its last request, and what came of it.
+    /// The number and result of each client's last request.
     sessions: BTreeMap<u64, (u64, String)>,
 }
 
@@ -56,14 +56,14 @@ impl Store {
         Store { contents: Mutex::default(), changed: Condvar::new(), mistake }
     }
 
-    /// Does what an entry of the log says.
+    /// Executes the command in a log entry.
     pub fn execute(&self, entry: &str) {
         let mut contents = self.contents.lock().unwrap();
         let Some(request) = Request::from_log(entry) else {
             contents.execute(entry);
             return;
         };
-        // the mistake: the request may stand in the log twice, since its client has heard of no answer.
+        // the mistake: a client that got no response retries, so a request may be in the log twice.
         let is_done = contents.sessions.get(&request.client).is_some_and(|(last, _)| *last >= request.number);
         if is_done && self.mistake != Mistake::RequestDoneTwice {
             return;
@@ -78,7 +78,7 @@ impl Store {
         self.contents.lock().unwrap().values.get(key).cloned().unwrap_or_default()
     }
 
-    /// What came of a request. `None` if it has not been done after so long a time.
+    /// Waits for the result of a request. Returns `None` if it is not executed within `patience`.
     pub fn wait_for(&self, request: &Request, patience: Duration) -> Option<String> {
         let deadline = Instant::now() + patience;
         let mut contents = self.contents.lock().unwrap();
@@ -96,13 +96,13 @@ impl Store {
         }
     }
 
-    /// All that the store knows, in one text.
+    /// Serializes the store's whole state.
     pub fn snapshot(&self) -> String {
         let contents = self.contents.lock().unwrap();
         serde_json::to_string(&(&contents.values, &contents.sessions)).expect("maps of texts are JSON")
     }
 
-    /// Forgets everything, and knows what a snapshot says.
+    /// Replaces the store's state with a snapshot.
     pub fn restore(&self, snapshot: &str) {
         let (values, sessions) = serde_json::from_str(snapshot).expect("a store has written it");
         *self.contents.lock().unwrap() = Contents { values, sessions };
@@ -111,7 +111,7 @@ impl Store {
 }
 
 impl Contents {
-    /// The answer is what a read finds, and empty for all else.
+    /// Executes a command. The result is the value for a read, and empty otherwise.
     fn execute(&mut self, command: &str) -> String {
         if let Some((key, more)) = command.split_once("+=") {
             self.values.entry(key.to_owned()).or_default().push_str(more);

@@ -17,7 +17,7 @@ pub fn tell(
     tell_with(peers, Config::manual(mistake), seed, story)
 }
 
-/// As [`tell`], with peers of a certain kind.
+/// As [`tell`], with a custom configuration of the peers.
 pub fn tell_with(
     peers: usize,
     config: Config,
@@ -37,13 +37,13 @@ pub fn stand(cluster: &Cluster, peer: usize) -> bool {
     cluster.state_of(peer).1
 }
 
-/// A peer stands for election and wins this term.
+/// Makes a peer start an election, and returns an error unless it wins this term.
 pub fn elect(cluster: &Cluster, peer: usize, term: u64) -> Result<(), String> {
     stand(cluster, peer);
     expect_leader(cluster, peer, term)
 }
 
-/// An error unless the peer leads this term.
+/// Returns an error unless the peer is the leader of this term.
 pub fn expect_leader(cluster: &Cluster, peer: usize, term: u64) -> Result<(), String> {
     match cluster.state_of(peer) == (term, true) {
         true => Ok(()),
@@ -51,13 +51,13 @@ pub fn expect_leader(cluster: &Cluster, peer: usize, term: u64) -> Result<(), St
     }
 }
 
-/// A client gives a command to the leader, and all who hear of it have answered.
+/// Submits a command to the leader, and waits until all reachable followers have replied.
 pub fn command(cluster: &Cluster, leader: usize, command: &str) {
     cluster.start(leader, command);
     cluster.settle(leader);
 }
 
-/// A leader sends what its followers lack, or how far it has committed, and all who hear of it have answered.
+/// Makes a leader send its missing entries and commit index, and waits until all reachable followers have replied.
 pub fn heartbeat(cluster: &Cluster, leader: usize) {
     cluster.fire_timer(leader);
     cluster.settle(leader);

@@ -9,10 +9,10 @@ use super::random::Random;
 use super::service::{Client, Servers};
 use peerscope::thread;
 
-/// So many commands that the oldest of them are in a snapshot afterwards.
+/// Enough commands that the oldest of them end up in a snapshot.
 const MORE_THAN_A_LOG_KEEPS: usize = 6;
 
-/// How many clients there are, what each of them writes, and how often the leader is cut off meanwhile.
+/// The number of clients, of writes per client, and of times that the leader is replaced meanwhile.
 const CLIENTS: usize = 3;
 const WRITES: usize = 4;
 const DISTURBANCES: usize = 3;
@@ -26,7 +26,7 @@ pub struct Tester {
 }
 
 impl Tester {
-    /// Starts a cluster whose peers make this mistake.
+    /// Starts a cluster whose peers have this bug.
     pub fn new(peers: usize, mistake: Mistake, seed: u64) -> Tester {
         Tester {
             cluster: Cluster::new(peers, Config::automatic(mistake), seed),
@@ -36,7 +36,7 @@ impl Tester {
         }
     }
 
-    /// Goes through all phases, and stops the cluster. An error says in which phase what went wrong.
+    /// Runs all phases, and stops the cluster. An error names the phase that failed, and the reason.
     pub fn run(mut self) -> Result<(), String> {
         let result = self.run_phases();
         let phase = &self.phase;
@@ -107,8 +107,8 @@ impl Tester {
         self.agree_on(1, &all)
     }
 
-    /// What was agreed on before must be there afterwards: [`Applied`](super::applied::Applied) sees to that, since the
-    /// new incarnations apply everything anew.
+    /// Crashes and restarts all peers. [`Applied`](super::applied::Applied) checks that committed commands survive,
+    /// because the new incarnations apply them all again.
     fn crash_everybody(&mut self) -> Result<(), String> {
         let all = self.cluster.all();
         self.phase("crash and restart all peers".into());
@@ -125,7 +125,7 @@ impl Tester {
         }
     }
 
-    /// What the follower lacks when it is back, no log has any longer.
+    /// Keeps a follower away until the entries that it lacks exist only in snapshots.
     fn miss_a_snapshot(&mut self) -> Result<(), String> {
         let all = self.cluster.all();
         let leader = self.cluster.wait_for_leader(&all)?;
@@ -160,7 +160,7 @@ impl Tester {
         Ok(())
     }
 
-    /// The old leader and less than half of the others go on without knowing that their commands are in vain.
+    /// Partitions the leader into a minority, where its commands cannot commit, and then heals the network.
     fn split_and_heal(&mut self) -> Result<(), String> {
         let all = self.cluster.all();
         let old_leader = self.cluster.wait_for_leader(&all)?;
@@ -187,8 +187,8 @@ impl Tester {
         }
     }
 
-    /// Clients work while messages are lost and leaders come and go. They look themselves whether what they have written is there
-    /// once; whether all answers together make sense, the trace shows.
+    /// Runs clients while messages are lost and leaders change. Each client checks that its writes appear exactly once.
+    /// The analyzer checks the whole history for linearizability.
     fn serve_clients(&mut self) -> Result<(), String> {
         self.phase("clients of an unreliable cluster".into());
         self.cluster.make_unreliable();
@@ -204,7 +204,7 @@ impl Tester {
         disturbed.and(worked.into_iter().collect())
     }
 
-    /// The leader crashes, or its cable is pulled. It is back as soon as there is another one.
+    /// Crashes or disconnects the leader, and brings it back once there is a new one.
     fn replace_the_leader(&mut self) -> Result<(), String> {
         let leader = self.cluster.wait_for_leader(&self.cluster.all())?;
         let others = self.cluster.all_but(&[leader]);
@@ -230,7 +230,7 @@ impl Tester {
     }
 }
 
-/// A client's work: all write at the end of one text, and read it.
+/// Runs one client. All clients append to the same key, and read it.
 fn write_and_read(servers: &Servers, number: usize) -> Result<(), String> {
     let mut client = Client::new();
     for write in 1..=WRITES {

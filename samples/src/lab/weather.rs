@@ -8,13 +8,13 @@ use std::time::Duration;
 /// The loss rate and the delays of the network.
 #[derive(Clone, Debug)]
 pub struct Weather {
-    /// So many percent of the requests, and again of the replies, are lost.
+    /// The percentage of requests, and of replies, that are lost.
     pub lost_percent: u64,
-    /// Each message takes at least and at most so long.
+    /// The range of a message's delay.
     pub delay: Range<Duration>,
-    /// So many percent of the replies take much longer, and are overtaken by others.
+    /// The percentage of replies that take much longer, and are overtaken by others.
     pub late_percent: u64,
-    /// Up to how long those take.
+    /// The maximum delay of those replies.
     pub late_delay: Duration,
 }
 

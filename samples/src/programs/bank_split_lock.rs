@@ -14,7 +14,7 @@ struct Bank {
     lock: Mutex<()>,
     alice: Shared<u32>,
     bob: Shared<u32>,
-    /// Lets the audit come at the worst moment. It is no part of the program, and orders nothing in the trace.
+    /// Makes the audit run at the worst moment. It is untracked, so it orders nothing in the trace.
     moment: Barrier,
 }
 
@@ -27,7 +27,7 @@ impl Bank {
     fn transfer(&self, mistake: bool) {
         let mut held = self.lock();
         self.alice.update(|coins| coins - 1);
-        // the mistake: each account is changed under the lock, but not both under one hold of it.
+        // the mistake: each account is changed under the lock, but the lock is released in between.
         if mistake {
             drop(held);
             self.moment.wait();
@@ -38,7 +38,7 @@ impl Bank {
         drop(held);
     }
 
-    /// Whether all coins are there.
+    /// Whether the total balance is unchanged.
     fn audit(&self) -> bool {
         let _held = self.lock();
         let (alice, bob) = (self.alice.get(), self.bob.get());
@@ -46,7 +46,7 @@ impl Bank {
     }
 }
 
-/// Runs the story.
+/// Runs the scenario.
 pub fn run(mistake: bool) -> Result<(), String> {
     let bank = Arc::new(Bank {
         lock: Mutex::named("bank", ()),

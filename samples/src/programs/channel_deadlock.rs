@@ -8,16 +8,16 @@ use peerscope::sync::mpsc;
 use peerscope::thread;
 use std::time::Duration;
 
-/// How long the main thread waits for the other before it says that it hangs. No working one needs a hundredth of it.
+/// How long the main thread waits before it reports a hang. A working run needs less than a hundredth of it.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// Sends and receives; `alone` is the mistake.
+/// Sends and receives. `alone` enables the bug.
 pub fn run(alone: bool) -> Result<(), String> {
     let (ended, end) = std::sync::mpsc::channel();
     let thread = thread::Builder::new().name("sender".into()).spawn(move || {
         let (sender, receiver) = mpsc::named_sync_channel("c", 0);
         let receive = move || receiver.recv();
-        // the mistake: nobody receives while this thread sends.
+        // the mistake: no other thread receives while this thread sends.
         if alone {
             let _ = sender.send(true);
             let _ = receive();

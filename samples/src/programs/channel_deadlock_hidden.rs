@@ -8,7 +8,7 @@ use peerscope::thread;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Sends and receives beside a thread that never sleeps; `alone` is the mistake.
+/// Sends and receives while another thread spins. `alone` enables the bug.
 pub fn run(alone: bool) -> Result<(), String> {
     let stop = Arc::new(AtomicBool::new(false));
     let seen = Arc::clone(&stop);
@@ -19,7 +19,7 @@ pub fn run(alone: bool) -> Result<(), String> {
     };
     let busy = thread::Builder::new().name("busy".into()).spawn(spin).unwrap();
     let verdict = super::channel_deadlock::run(alone);
-    // In the lecture it spins for ever; here the program has to end.
+    // In the lecture the thread spins forever, but this program has to end.
     stop.store(true, Ordering::Relaxed);
     busy.join().unwrap();
     verdict

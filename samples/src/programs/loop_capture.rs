@@ -12,10 +12,10 @@ use peerscope::{Peer, reply_used, role, rpc, term, thread, vote};
 
 const PEERS: u64 = 4;
 
-/// A request on its way, and where the answer goes. The network is not recorded.
+/// A request in flight, and the channel for its reply. The network is not recorded.
 type Request = (rpc::Id, mpsc::Sender<()>);
 
-/// Asks for the votes; `captures` is the mistake.
+/// Requests the votes. `captures` enables the bug.
 pub fn run(captures: bool) -> Result<(), String> {
     let candidate = Peer::builder(0).members(0..PEERS).start();
     term!(candidate, 1);
@@ -49,7 +49,7 @@ pub fn run(captures: bool) -> Result<(), String> {
     if *votes == each { Ok(()) } else { Err(format!("the votes are those of {votes:?}")) }
 }
 
-/// A peer that votes for whoever asks, until nobody can any more.
+/// Starts a peer that grants every vote request, until its channel closes.
 fn voter(id: u64) -> (mpsc::Sender<Request>, thread::JoinHandle<()>) {
     let (network, requests) = mpsc::channel::<Request>();
     let voter = thread::spawn(move || {

@@ -14,7 +14,7 @@ const TASKS: u32 = 100;
 struct Counter {
     lock: Mutex<()>,
     count: Shared<u32>,
-    /// Where two meet that have both read. It is no part of the program, and orders nothing in the trace.
+    /// Makes two tasks both read before either writes. It is untracked, so it orders nothing in the trace.
     pair: Barrier,
 }
 
@@ -32,7 +32,7 @@ impl Counter {
     }
 }
 
-/// Runs the story.
+/// Runs the scenario.
 pub fn run(mistake: bool) -> Result<(), String> {
     let counter =
         Arc::new(Counter { lock: Mutex::named("mu", ()), count: Shared::named("count", 0), pair: Barrier::new(2) });

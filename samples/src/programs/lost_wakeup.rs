@@ -14,7 +14,7 @@ struct Election {
     lock: Mutex<()>,
     ended: Condvar,
     is_over: Shared<bool>,
-    /// Both make the unlucky moment happen. They are no part of the program, and order nothing in the trace.
+    /// These two fields force the bad interleaving. They are untracked, so they order nothing in the trace.
     has_looked: mpsc::Sender<()>,
     moment: Barrier,
 }
@@ -25,11 +25,11 @@ impl Election {
     }
 
     fn await_end(&self, mistake: bool) {
-        let mut held = (!mistake).then(|| self.lock()); // the mistake: it looks without the lock
+        let mut held = (!mistake).then(|| self.lock()); // the mistake: checks without the lock
         while !self.is_over.get() {
             let _ = self.has_looked.send(());
             let guard = held.take().unwrap_or_else(|| {
-                // The election has ended meanwhile.
+                // Wait until the election has ended.
                 self.moment.wait();
                 let guard = self.lock();
                 self.moment.wait();
@@ -46,7 +46,7 @@ impl Election {
     }
 }
 
-/// Runs the story. After an error "hung: ..." the task still waits, as it would in any such program.
+/// Runs the scenario. After an error "hung: ...", the task is still blocked.
 pub fn run(mistake: bool) -> Result<(), String> {
     let (has_looked, looked) = mpsc::channel();
     let election = Arc::new(Election {
@@ -64,7 +64,7 @@ pub fn run(mistake: bool) -> Result<(), String> {
     election.end(mistake);
     if mistake {
         election.moment.wait();
-        // It has the lock, and gives it up when it waits.
+        // After this barrier the task holds the lock, and releases it only by waiting.
         election.moment.wait();
         drop(election.lock());
         return Err("hung: the election is over, and a task still waits for its end".to_owned());

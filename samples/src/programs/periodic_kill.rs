@@ -11,16 +11,16 @@ use std::time::Duration;
 /// How long it sleeps between its ticks. (1 s in the lecture.)
 const PERIOD: Duration = Duration::from_millis(10);
 
-/// How often it has to tick after its death until the program believes that it never ends.
+/// The number of ticks after the kill from which the program concludes that the thread never ends.
 const TICKS: usize = 4;
 
-/// Kills the peer; `deaf` is the mistake.
+/// Kills the peer. `deaf` enables the bug.
 pub fn run(deaf: bool) -> Result<(), String> {
     let peer = Peer::new(0);
     term!(peer, 1);
     role!(peer, "follower");
     let killed = Arc::new(Mutex::named("killed", false));
-    // Tells this function of each tick; no part of the story, and not recorded.
+    // This untracked channel reports each tick to this function.
     let (sender, ticks) = mpsc::channel();
     let periodic = {
         let _in = peer.enter();
@@ -32,7 +32,7 @@ pub fn run(deaf: bool) -> Result<(), String> {
                     return;
                 }
                 thread::sleep(PERIOD);
-                // the mistake: it does not look whether the peer was killed.
+                // the mistake: the loop does not check whether the peer was killed.
                 if !deaf && *killed.lock().unwrap() {
                     return;
                 }
@@ -45,7 +45,7 @@ pub fn run(deaf: bool) -> Result<(), String> {
     *killed.lock().unwrap() = true;
     peer.stop("killed");
     if deaf {
-        // What it said before it was killed does not count.
+        // Discard the ticks from before the kill.
         while ticks.try_recv().is_ok() {}
         if (0..TICKS).all(|_| ticks.recv().is_ok()) {
             return Err("peer 0 was killed, and still ticks".into());

@@ -11,7 +11,7 @@ use crate::lab::mistake::Mistake;
 use crate::lab::story::{command, elect, heartbeat, tell};
 use peerscope::{Current, phase};
 
-/// The story of the new leader, with three peers that make this mistake.
+/// Runs the scenario in which a new leader is elected, with three peers that have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         phase!(Current, "all apply entry 1");
@@ -27,7 +27,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     })
 }
 
-/// The story of the peer that learns of two entries at once.
+/// Runs the scenario in which a peer commits two entries at once.
 pub fn run_with_two_at_once(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         phase!(Current, "peers 0 and 1 apply two entries in turn while peer 2 is disconnected");

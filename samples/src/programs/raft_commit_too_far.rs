@@ -10,7 +10,7 @@ use crate::lab::mistake::Mistake;
 use crate::lab::story::{command, elect, heartbeat, tell_with};
 use peerscope::{Current, phase};
 
-/// Runs the story with three peers that make this mistake.
+/// Runs the scenario with three peers that have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     let config = Config { most_entries: 1, ..Config::manual(mistake) };
     tell_with(3, config, seed, |cluster| {

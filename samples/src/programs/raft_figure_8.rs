@@ -10,7 +10,7 @@ use crate::lab::mistake::Mistake;
 use crate::lab::story::{command, elect, heartbeat, tell};
 use peerscope::{Current, phase};
 
-/// Runs the story with five peers that make this mistake.
+/// Runs the scenario with five peers that have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(5, mistake, seed, |cluster| {
         phase!(Current, "peer 0 leads term 1, and its entry reaches peer 1 only");
@@ -31,7 +31,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
 
         phase!(Current, "peer 4 leads, and its old entry reaches all but peer 0");
         only(cluster, &[1, 2, 3, 4]);
-        // It takes itself for the leader of term 2 until it hears of term 3.
+        // Peer 4 believes that it is the leader of term 2, until it learns of term 3.
         heartbeat(cluster, 4);
         elect(cluster, 4, 4)?;
         command(cluster, 4, "x=3");
@@ -39,7 +39,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     })
 }
 
-/// These peers reach each other, and nobody else does.
+/// Connects these peers to each other, and disconnects all others.
 fn only(cluster: &mut Cluster, some: &[usize]) {
     for peer in cluster.all() {
         match some.contains(&peer) {

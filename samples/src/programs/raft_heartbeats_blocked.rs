@@ -11,10 +11,10 @@ use crate::lab::mistake::Mistake;
 use crate::lab::rpc::Method;
 use peerscope::{Current, phase};
 
-/// What the leader sends to peer 0 meanwhile.
+/// The commands that the leader replicates to peer 0 meanwhile.
 const COMMANDS: [&str; 4] = ["x=1", "x=2", "x=3", "x=4"];
 
-/// Runs the story with three peers that make this mistake.
+/// Runs the scenario with three peers that have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     let mut cluster = Cluster::new(3, Config::manual(mistake), seed);
     let verdict = story(&mut cluster);

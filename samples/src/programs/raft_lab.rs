@@ -9,8 +9,8 @@
 use crate::lab::mistake::Mistake;
 use crate::lab::tester::Tester;
 
-/// Runs all phases. With [`Mistake::Relock`] or [`Mistake::LockAcrossRpc`] it may hang for ever, as it did in the
-/// lecture; the scenarios about those mistakes do not.
+/// Runs all phases. With [`Mistake::Relock`] or [`Mistake::LockAcrossRpc`] it may hang forever, as it did in the
+/// lecture. The scenarios for those bugs always return.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     Tester::new(5, mistake, seed).run()
 }

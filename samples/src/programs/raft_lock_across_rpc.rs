@@ -12,15 +12,15 @@ use crate::lab::mistake::Mistake;
 use crate::lab::rpc::Method;
 use peerscope::{Current, phase};
 
-/// Runs the story with three peers that make this mistake. After an error "hung: ..." the stuck threads are still
-/// there, as they would be in any such program.
+/// Runs the scenario with three peers that have this bug. After an error "hung: ...", the deadlocked threads are still
+/// blocked.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     let mut cluster = Cluster::new(3, Config::manual(mistake), seed);
     let network = cluster.network().clone();
     cluster.disconnect(2);
 
     phase!(Current, "peers 0 and 1 request each other's votes");
-    // Both requests are under way, hence both locks taken if they are taken at all, before either can be handled.
+    // Hold both requests until both are sent. With the bug, each peer then holds its lock before any handler runs.
     let requests = network.hold(is_request_between_0_and_1);
     cluster.fire_timer(0);
     cluster.fire_timer(1);

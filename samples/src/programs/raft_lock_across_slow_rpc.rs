@@ -11,7 +11,7 @@ use crate::lab::rpc::Method;
 use crate::lab::story::{expect_leader, is, tell};
 use peerscope::{Current, phase};
 
-/// Runs the story with three peers that make this mistake.
+/// Runs the scenario with three peers that have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         cluster.make_slow();

@@ -9,7 +9,7 @@ use crate::lab::mistake::Mistake;
 use crate::lab::story::{command, elect, stand, tell};
 use peerscope::{Current, phase};
 
-/// Runs the story with three peers that make this mistake.
+/// Runs the scenario with three peers that have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         phase!(Current, "peers 0 and 1 commit an entry that peer 2 lacks");

@@ -13,7 +13,7 @@ use crate::lab::rpc::Method;
 use crate::lab::story::{command, elect, is, tell};
 use peerscope::{Current, phase};
 
-/// The story of the answers that are older than entry 2, with three peers that make this mistake.
+/// Runs the scenario in which replies to requests from before entry 2 arrive late. The three peers have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         let network = cluster.network().clone();
@@ -40,7 +40,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     })
 }
 
-/// The story of the answer that is overtaken.
+/// Runs the scenario in which a later reply overtakes an earlier one.
 pub fn run_with_overtaken_answer(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         let network = cluster.network().clone();

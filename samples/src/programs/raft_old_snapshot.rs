@@ -12,7 +12,7 @@ use crate::lab::rpc::Method;
 use crate::lab::story::{command, elect, heartbeat, is, tell_with};
 use peerscope::{Current, phase};
 
-/// Runs the story with three peers that make this mistake.
+/// Runs the scenario with three peers that have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     let config = Config { most_applied: 1, ..Config::manual(mistake) };
     tell_with(3, config, seed, |cluster| {

@@ -11,7 +11,7 @@ use crate::lab::mistake::Mistake;
 use crate::lab::rpc::Method;
 use peerscope::{Current, phase};
 
-/// Runs the story with three peers that make this mistake.
+/// Runs the scenario with three peers that have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     let cluster = Cluster::new(3, Config::manual(mistake), seed);
     let verdict = elect(&cluster);

@@ -11,8 +11,8 @@ use crate::lab::message::Stage;
 use crate::lab::mistake::Mistake;
 use peerscope::{Current, phase};
 
-/// Runs the story with three peers that make this mistake. After an error "hung: ..." the stuck thread is still there,
-/// as it would be in any such program.
+/// Runs the scenario with three peers that have this bug. After an error "hung: ...", the deadlocked thread is still
+/// blocked.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     let mut cluster = Cluster::new(3, Config::manual(mistake), seed);
     phase!(Current, "the election timer of peer 0 fires");

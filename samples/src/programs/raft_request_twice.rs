@@ -9,7 +9,7 @@ use crate::lab::service::Client;
 use crate::lab::story::{elect, tell};
 use peerscope::{Current, phase};
 
-/// Runs the story with three peers that make this mistake.
+/// Runs the scenario with three peers that have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         let mut client = Client::new();

@@ -15,7 +15,7 @@ use crate::lab::rpc::Method;
 use crate::lab::story::{expect_leader, is, tell};
 use peerscope::{Current, phase};
 
-/// The lecture's story, with three peers that make this mistake.
+/// Runs the lecture's scenario, with three peers that have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         let network = cluster.network().clone();
@@ -34,7 +34,7 @@ pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     })
 }
 
-/// The story of the candidate that is one again: its election of term 2 reaches nobody, while peer 1 wins that term.
+/// Runs the scenario in which peer 0 is a candidate again in term 2, but reaches no peer, while peer 1 wins that term.
 pub fn run_with_second_election(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         let network = cluster.network().clone();
@@ -55,7 +55,7 @@ pub fn run_with_second_election(mistake: Mistake, seed: u64) -> Result<(), Strin
         expect_leader(cluster, 1, 2)?;
 
         phase!(Current, "the votes of term 1 arrive at peer 0");
-        // Peer 0 deals with the late votes before it learns that its term has a leader already.
+        // Peer 0 processes the late votes before it learns that its term already has a leader.
         late_votes.open();
         second_election.open();
         cluster.settle(0);
@@ -65,7 +65,7 @@ pub fn run_with_second_election(mistake: Mistake, seed: u64) -> Result<(), Strin
     })
 }
 
-/// Peers 1 and 2 grant their votes of term 1 to peer 0, which does not get to know it yet.
+/// Peers 1 and 2 grant their votes of term 1 to peer 0, but their replies are delayed.
 fn start_first_election(cluster: &Cluster) -> Result<(), String> {
     phase!(Current, "peer 0 starts the election of term 1; its votes are delayed");
     cluster.fire_timer(0);

@@ -9,10 +9,10 @@ use crate::lab::mistake::Mistake;
 use crate::lab::story::{command, elect, stand, tell};
 use peerscope::{Current, phase};
 
-/// How often peer 2 tries before the story gives up.
+/// The number of elections that peer 2 starts before the scenario gives up.
 const ELECTIONS: usize = 5;
 
-/// Runs the story with three peers that make this mistake.
+/// Runs the scenario with three peers that have this bug.
 pub fn run(mistake: Mistake, seed: u64) -> Result<(), String> {
     tell(3, mistake, seed, |cluster| {
         phase!(Current, "peers 0 and 1 have an entry that peer 2 lacks");

@@ -16,14 +16,14 @@ struct Results {
     are_there: Shared<bool>,
 }
 
-/// Runs the story. After an error "hung: ..." a task still waits, as it would in any such program.
+/// Runs the scenario. After an error "hung: ...", one task is still blocked.
 pub fn run(mistake: bool) -> Result<(), String> {
     let results = Arc::new(Results {
         lock: Mutex::named("results", ()),
         came: Condvar::named("came"),
         are_there: Shared::named("are_there", false),
     });
-    // Who has come to wait, and who has gone on. They are no part of the program, and order nothing in the trace.
+    // These untracked channels report which tasks wait and which continue. They order nothing in the trace.
     let (waits, waiting) = mpsc::channel();
     let (goes_on, gone_on) = mpsc::channel();
     let readers = [0, 1].map(|reader| {
@@ -40,12 +40,12 @@ pub fn run(mistake: bool) -> Result<(), String> {
     });
     let sleepers = [0, 1].map(|_| waiting.recv().expect("each of them waits"));
     {
-        // Free only when the last of them is about to sleep. Who does not yet, a notify would keep awake by mere luck.
+        // Wait until both tasks are really blocked. One that is not could see a notification by luck.
         let _held = results.lock.lock().expect("nobody panics");
         sleepers.iter().for_each(Sleeper::until_asleep);
         results.are_there.set(true);
         if mistake {
-            results.came.notify_one(); // the mistake: two wait
+            results.came.notify_one(); // the mistake: wakes only one of the two waiters
         } else {
             results.came.notify_all();
         }

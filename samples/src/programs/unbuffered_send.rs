@@ -7,7 +7,7 @@ use peerscope::sync::mpsc;
 use peerscope::thread;
 use std::time::Duration;
 
-/// How long the receiver has something else to do. (1 s in the lecture.)
+/// How long the receiver is busy before it receives. (1 s in the lecture.)
 const ELSEWHERE: Duration = Duration::from_millis(100);
 
 /// Hands a value over.

@@ -29,10 +29,10 @@ impl Flag {
     }
 }
 
-/// Runs the story.
+/// Runs the scenario.
 pub fn run(mistake: bool) -> Result<(), String> {
     let flag = Arc::new(Flag { lock: Mutex::named("mu", ()), done: Shared::named("done", false) });
-    // Tells this function of the first tick; no part of the program, and not recorded.
+    // This untracked channel reports the first tick to this function.
     let (sender, ticks) = mpsc::channel();
     let periodic = {
         let flag = flag.clone();

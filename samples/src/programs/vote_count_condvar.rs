@@ -17,7 +17,7 @@ struct Votes {
     answered: u64,
 }
 
-/// Asks ten peers for their votes; the `seed` says who grants it.
+/// Asks ten peers for their votes. `seed` determines which of them grant it.
 pub fn run(seed: u64) -> Result<(), String> {
     let votes = Arc::new((Mutex::named("votes", Votes::default()), Condvar::named("answered")));
     let grants = move |peer: u64| !(peer * 7 + seed).is_multiple_of(3);

@@ -8,7 +8,7 @@ use super::votes::{Votes, result};
 
 /// Counts the votes.
 pub fn run(mistake: bool) -> Result<(), String> {
-    let takes_lock = !mistake; // the mistake: whoever enters an answer takes no lock
+    let takes_lock = !mistake; // the mistake: the voters count their replies without the lock
     let (votes, voters) = Votes::ask(takes_lock);
     votes.arrive();
     result(&votes, voters)

@@ -8,13 +8,13 @@ use super::votes::{Votes, result};
 use peerscope::thread;
 use std::time::Duration;
 
-/// The magic constant.
+/// The arbitrary interval between two checks.
 const NAP: Duration = Duration::from_millis(50);
 
-/// After how many looks the answers arrive.
+/// The number of checks after which the replies arrive.
 const LOOKS: u32 = 4;
 
-/// Counts the votes; `naps` is the mistake.
+/// Counts the votes. `naps` enables the bug.
 pub fn run(naps: bool) -> Result<(), String> {
     let (votes, voters) = Votes::ask(true);
     if naps {
@@ -29,7 +29,7 @@ pub fn run(naps: bool) -> Result<(), String> {
             if looks == LOOKS {
                 votes.arrive();
             }
-            // the mistake: how long it takes to decide a vote, no constant knows.
+            // the mistake: polling with a fixed sleep, although the time that a vote takes is unknown.
             thread::sleep(NAP);
         }
     } else {

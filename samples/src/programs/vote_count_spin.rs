@@ -7,15 +7,15 @@
 
 use super::votes::{Votes, result};
 
-/// After how many looks the answers arrive.
+/// The number of checks after which the replies arrive.
 const LOOKS: u32 = 200;
 
-/// Counts the votes; `spins` is the mistake.
+/// Counts the votes. `spins` enables the bug.
 pub fn run(spins: bool) -> Result<(), String> {
     let (votes, voters) = Votes::ask(true);
     if spins {
         let mut looks = 0;
-        // the mistake: nothing in this loop waits.
+        // the mistake: this loop busy-waits.
         loop {
             let held = votes.lock.lock().unwrap();
             if votes.are_decided() {

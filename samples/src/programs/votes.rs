@@ -8,14 +8,14 @@ use std::sync::{Arc, Barrier};
 const VOTERS: u32 = 10;
 const MAJORITY: u32 = 5;
 
-/// The votes so far. As in the lecture's Go, the lock stands beside the variables that it protects.
+/// The votes so far. As in the lecture's Go code, the lock is next to the variables that it protects.
 pub(super) struct Votes {
     pub(super) lock: Mutex<()>,
     /// Notified at each vote.
     pub(super) changed: Condvar,
     count: Shared<u32>,
     finished: Shared<u32>,
-    /// Where the answers are until the program lets them arrive; not recorded, as the network would not be.
+    /// Holds back the replies until the program lets them arrive. Like a real network, it is not recorded.
     network: Barrier,
 }
 
@@ -39,7 +39,7 @@ impl Votes {
         (votes, voters)
     }
 
-    /// Lets the answers arrive.
+    /// Lets the replies arrive.
     pub(super) fn arrive(&self) {
         self.network.wait();
     }
@@ -55,13 +55,13 @@ impl Votes {
         self.changed.notify_all();
     }
 
-    /// Whether there is a majority, or none can come any more. The caller holds the lock.
+    /// Whether there is a majority, or all voters have replied. The caller holds the lock.
     pub(super) fn are_decided(&self) -> bool {
         self.count.get() >= MAJORITY || self.finished.get() == VOTERS
     }
 }
 
-/// Waits for the voters, and says whether the vote was won.
+/// Waits for the voters, and returns whether the vote was won.
 pub(super) fn result(votes: &Votes, voters: Vec<thread::JoinHandle<()>>) -> Result<(), String> {
     for voter in voters {
         voter.join().unwrap();

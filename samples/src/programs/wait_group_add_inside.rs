@@ -10,12 +10,12 @@ use peerscope::thread;
 
 const PEERS: usize = 3;
 
-/// Asks all peers; with the `mistake`, they come too late to be waited for.
+/// Asks all peers. With `mistake`, each task adds itself to the wait group too late.
 pub fn run(mistake: bool) -> Result<(), String> {
     let answers = Arc::new(Mutex::named("answers", 0));
     let group = Arc::new(WaitGroup::named("peers"));
-    // Keeps the tasks at their start until nobody waits for them any more, as a busy machine might. It is no part of
-    // the program, and orders nothing in the trace.
+    // Delays the tasks' start until `wait` has returned, as a busy machine might. It is untracked, so it orders nothing
+    // in the trace.
     let busy = Arc::new(Barrier::new(PEERS + 1));
     let peers: Vec<_> = (0..PEERS)
         .map(|_| {
@@ -26,7 +26,7 @@ pub fn run(mistake: bool) -> Result<(), String> {
             thread::spawn(move || {
                 if mistake {
                     busy.wait();
-                    group.add(1); // the mistake: it may have been waited for already
+                    group.add(1); // the mistake: `wait` may already have returned
                 }
                 *answers.lock().expect("nobody panics") += 1;
                 group.done();

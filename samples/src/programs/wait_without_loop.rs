@@ -19,14 +19,14 @@ struct Election {
 }
 
 impl Election {
-    /// With how many votes the candidate takes itself for elected. Says to `waits` that it is about to wait.
+    /// Waits for a majority, and returns the vote count that it saw. It signals `waits` before each wait.
     fn await_votes(&self, mistake: bool, waits: &mpsc::Sender<()>) -> u32 {
         let mut held = self.lock.lock().unwrap_or_else(PoisonError::into_inner);
         while self.votes.get() < MAJORITY {
             let _ = waits.send(());
             held = self.answered.wait(held).unwrap_or_else(PoisonError::into_inner);
             if mistake {
-                break; // the mistake: one look for all, as `if` has it
+                break; // the mistake: the condition is not checked again, as with `if`
             }
         }
         let votes = self.votes.get();
@@ -34,7 +34,7 @@ impl Election {
         votes
     }
 
-    /// A peer answers; everybody who waits is told, whatever it says.
+    /// Counts a peer's reply, and notifies all waiters even if the vote was refused.
     fn answer(&self, grants: bool) {
         let _held = self.lock.lock().unwrap_or_else(PoisonError::into_inner);
         let counted = if grants { &self.votes } else { &self.refusals };
@@ -43,7 +43,7 @@ impl Election {
     }
 }
 
-/// Runs the story.
+/// Runs the scenario.
 pub fn run(mistake: bool) -> Result<(), String> {
     let election = Arc::new(Election {
         lock: Mutex::named("election", ()),
@@ -51,13 +51,13 @@ pub fn run(mistake: bool) -> Result<(), String> {
         votes: Shared::named("votes", 0),
         refusals: Shared::named("refusals", 0),
     });
-    // It is no part of the program, and orders nothing in the trace.
+    // This channel is untracked, so it orders nothing in the trace.
     let (waits, waiting) = mpsc::channel();
     let candidate = {
         let election = election.clone();
         thread::spawn(move || election.await_votes(mistake, &waits))
     };
-    // The lock is free for an answer only when the candidate waits.
+    // The candidate holds the lock until it waits, so the reply below is counted only after that.
     waiting.recv().map_err(|_| "the candidate does not wait")?;
     election.answer(false);
     if !mistake {

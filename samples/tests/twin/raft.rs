@@ -26,7 +26,7 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Instant;
 
-/// What a peer is in its current term.
+/// A peer's role in its current term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// It listens to a leader.
@@ -54,16 +54,16 @@ struct State {
     role: Role,
     current_term: u64,
     voted_for: Option<usize>,
-    /// What has taken the place of the log's beginning.
+    /// The snapshot that replaces the start of the log.
     snapshot: Snapshot,
     log: Log,
     commit_index: u64,
     last_applied: u64,
-    /// As a leader: the index that each peer is to be sent next.
+    /// For a leader, the index of the next entry to send to each peer.
     next_index: Vec<u64>,
-    /// As a leader: how far each peer's log is known to be the same.
+    /// For a leader, the highest index that is known to be replicated on each peer.
     match_index: Vec<u64>,
-    /// When the ticker must act: a leader sends heartbeats then, everybody else starts an election.
+    /// When the timer fires. A leader then sends heartbeats, and any other peer starts an election.
     timer: Instant,
     killed: bool,
     threads: Vec<thread::JoinHandle<()>>,
@@ -74,7 +74,7 @@ struct State {
 }
 
 impl Raft {
-    /// Starts a peer with what its disk holds. The seed decides on its election timeouts.
+    /// Starts a peer from the state on its disk. The seed determines its election timeouts.
     pub fn make(
         client: Client,
         peers: usize,
@@ -115,8 +115,8 @@ impl Raft {
         raft
     }
 
-    /// Asks the peer to replicate a command. Only a leader accepts it, and answers with the index that the command
-    /// will have if it is ever committed, and its own term.
+    /// Asks the peer to replicate a command. Only a leader accepts it, and returns the index that the command will have
+    /// if it is ever committed, and the current term.
     pub fn start(self: &Arc<Self>, command: &str) -> Option<(u64, u64)> {
         let mut state = self.state.lock().unwrap();
         if state.killed || state.role != Role::Leader {
@@ -135,7 +135,7 @@ impl Raft {
         (state.current_term, state.role == Role::Leader)
     }
 
-    /// When the ticker will act, if nothing puts that off.
+    /// Returns when the timer will fire, unless it is reset.
     pub fn timer(&self) -> Instant {
         self.state.lock().unwrap().timer
     }
@@ -158,7 +158,7 @@ impl Raft {
         }
     }
 
-    /// Does what is due when the timer fires, now, and on a thread of its own as the ticker would.
+    /// Fires the timer now. As with the ticker, the resulting work runs on its own thread.
     pub fn fire_timer(self: &Arc<Self>) {
         let mut state = self.state.lock().unwrap();
         self.spawn(&mut state, format!("timer {}", self.me), Raft::act_on_timer);
@@ -234,7 +234,7 @@ impl State {
         });
     }
 
-    /// The wait is random, so that not all peers stand for election at once.
+    /// The timeout is random, so that the peers do not all start an election at once.
     fn reset_election_timer(&mut self) {
         let wait = self.random.duration(self.config.election.clone());
         self.timer = Instant::now() + wait;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 impl Raft {
-    /// Sends each follower what it lacks, or a heartbeat if that is nothing, each on a thread of its own.
+    /// Sends each follower the entries that it lacks, or else a heartbeat. Each call runs on its own thread.
     pub(super) fn replicate(self: &Arc<Self>, state: &mut State) {
         state.timer = Instant::now() + self.config.heartbeat;
         for peer in state.others() {
@@ -16,7 +16,7 @@ impl Raft {
         }
     }
 
-    /// Sends one follower what brings its log up to `last_sent` and, when a majority has that, commits it.
+    /// Sends one follower its entries up to `last_sent`, and commits them once a majority has them.
     fn send(&self, peer: usize, request: Request, last_sent: u64) {
         let term = request.term();
         let (their_term, retry_from) = match self.client.call(peer, request) {
@@ -35,8 +35,8 @@ impl Raft {
         if let Some(retry_from) = retry_from {
             state.next_index[peer] = retry_from.max(state.match_index[peer] + 1);
         } else {
-            // the mistake: the answer is as old as its question. It neither tells of entries that have come into the log since,
-            // nor takes back what a later answer has told us already.
+            // the mistake: a reply acknowledges only the entries in its own request. It does not cover entries that
+            // were appended since, and must not undo the effect of a later reply.
             state.match_index[peer] = match self.config.mistake {
                 Mistake::MatchOfOwnLog => state.log.last_index(),
                 Mistake::MatchOfLastAnswer => last_sent,
@@ -59,7 +59,7 @@ impl Raft {
         }
         let last_new = args.prev_log_index + args.entries.len() as u64;
         state.take_over(args.prev_log_index + 1, args.entries);
-        // the mistake: entries behind the new ones may still differ from the leader's. They are not meant by its commit index.
+        // the mistake: entries after the new ones may differ from the leader's, so its commit index does not apply.
         let last_safe = match self.config.mistake {
             Mistake::CommitToEndOfLog => state.log.last_index(),
             _ => last_new,
@@ -86,7 +86,7 @@ impl State {
     /// because a delayed message must not truncate what a later message has added.
     fn take_over(&mut self, first: u64, mut entries: Vec<Entry>) {
         let mut known = self.log.count_known(first, &entries);
-        // the mistake: what stands behind the new entries is cut off, though a later message may have brought it.
+        // the mistake: the entries after the new ones are truncated, though a later message may have added them.
         if self.config.mistake == Mistake::LogCutBehindNewEntries {
             known = 0;
         }
@@ -101,13 +101,13 @@ impl State {
         self.persist();
     }
 
-    /// Moves the commit index forward, never back, and applies what is committed now.
+    /// Advances the commit index, which never decreases, and applies the newly committed entries.
     pub(super) fn commit(&mut self, index: u64) {
         if index <= self.commit_index {
             return;
         }
         self.commit_index = index;
-        // the mistake: more than one entry can be committed at once, and each has a command.
+        // the mistake: several entries can be committed at once, and each must be applied.
         if self.config.mistake == Mistake::OnlyNewestApplied {
             self.last_applied = index - 1;
         }
@@ -125,20 +125,20 @@ impl State {
         self.last_applied = index;
     }
 
-    /// Only entries of the leader's own term are committed by counting; earlier ones go with them (Figure 8).
+    /// Commits by counting replicas, but only an entry of the current term. Earlier entries commit with it (Figure 8).
     fn commit_what_a_majority_has(&mut self) {
         let mut known = self.match_index.clone();
         known[self.me] = self.log.last_index();
         known.sort_unstable_by(|one, other| other.cmp(one));
         let index = known[self.majority() - 1];
-        // the mistake: a majority that has an entry of an older term may still elect somebody who lacks it.
+        // the mistake: a majority that has an entry of an older term may still elect a peer that lacks it.
         if self.config.mistake == Mistake::OlderTermCounted || self.log.term_of(index) == Some(self.current_term) {
             self.commit(index);
         }
     }
 
-    /// What the peer is to be sent next, and up to which index it brings the peer's log: a few entries, as messages have a
-    /// limit, or a snapshot if the log has those entries no longer.
+    /// Returns the next request for `peer`, and the last index that it covers. The request has a limited number of
+    /// entries, or a snapshot if the log no longer has those entries.
     fn next_for(&self, peer: usize) -> (Request, u64) {
         let (term, next) = (self.current_term, self.next_index[peer]);
         if next <= self.log.start() {

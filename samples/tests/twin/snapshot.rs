@@ -17,7 +17,7 @@ impl Raft {
 }
 
 impl State {
-    /// Puts a snapshot in the place of all that is applied.
+    /// Replaces the applied entries with a snapshot.
     pub(super) fn take_snapshot(&mut self) {
         let last_index = self.last_applied;
         let last_term = self.log.term_of(last_index).unwrap();
@@ -28,12 +28,12 @@ impl State {
 
     fn install_snapshot(&mut self, snapshot: Snapshot) {
         let Snapshot { last_index, last_term, .. } = snapshot;
-        // the mistake: it may have been long on its way, and would take back what has been done since.
+        // the mistake: a delayed snapshot would roll back what has been committed since.
         if last_index <= self.commit_index && self.config.mistake != Mistake::OldSnapshotInstalled {
             return;
         }
         if self.log.term_of(last_index) == Some(last_term) {
-            // The log has all of it, and perhaps more that must not be lost.
+            // The log already has the snapshot's entries, and may have later ones that must be kept.
             self.commit(last_index);
             return;
         }

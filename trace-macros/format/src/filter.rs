@@ -265,7 +265,7 @@ impl<'a> Part<'a> {
 mod tests {
     use super::*;
 
-    /// Returns whether `filter` accepts each of `events`. An event is a topic and a level; `vote@2` is one of peer 2.
+    /// Returns whether `filter` accepts each of `events`. An event is `topic`, `topic=level` or `topic@peer`.
     fn passes(filter: &str, events: &[&str]) -> Vec<bool> {
         let (filter, troubles) = Filter::parse(filter);
         assert_eq!(troubles, [""; 0]);

@@ -24,7 +24,7 @@ use peerscope::{Current, Observed, Peer, event, fault, rpc};
 
 const REPLICAS: usize = 3;
 
-/// What the replicas agree on: a number to be added. The crate adds entries of its own, which change nothing.
+/// A replicated command: a number to add. The crate also appends no-op entries of its own.
 #[derive(Clone, Debug)]
 struct Add(i64);
 
@@ -35,7 +35,7 @@ impl StateMachineTransition for Add {
     }
 }
 
-/// A message on its way.
+/// A message in flight.
 struct Letter {
     id: rpc::Id,
     from: usize,
@@ -45,13 +45,13 @@ struct Letter {
 /// A notification from a replica, which the supervisor waits for.
 #[derive(Debug, PartialEq)]
 enum News {
-    /// This replica has called the election of this term.
+    /// This replica has started the election of this term.
     Calls(usize, usize),
-    /// This replica gives or refuses its vote.
+    /// This replica has granted or refused its vote.
     Answers(usize),
-    /// This replica leads.
+    /// This replica has become the leader.
     Leads(usize),
-    /// This replica's sum is now this.
+    /// This replica's sum has changed to this value.
     Sum(usize, i64),
 }
 
@@ -60,7 +60,7 @@ enum News {
 struct Network {
     doors: [Option<(Sender<Letter>, Sender<()>)>; REPLICAS],
     cut_off: Option<usize>,
-    /// Votes that are late. While there are any, requests for those of later terms are lost.
+    /// The delayed votes. While this is `Some`, votes are held here, and vote requests of later terms are lost.
     held: Option<Vec<(usize, Letter)>>,
 }
 
@@ -86,7 +86,7 @@ impl Network {
         }
     }
 
-    /// What was late arrives.
+    /// Delivers the delayed votes.
     fn release(&mut self) {
         let held = self.held.as_mut().map(std::mem::take).unwrap_or_default();
         held.into_iter().for_each(|(to, letter)| self.deliver(to, letter));
@@ -140,7 +140,7 @@ impl Cluster<Add, ()> for Node {
     }
 }
 
-/// What a message gives away of its sender.
+/// Records what a message reveals about its sender's state.
 fn trace(peer: &mut Observed, me: usize, to: usize, text: &Message<Add, ()>) {
     peer.term(traced(text).1);
     match text {
@@ -153,7 +153,7 @@ fn trace(peer: &mut Observed, me: usize, to: usize, text: &Message<Add, ()>) {
     }
 }
 
-/// What a message is called, and its sender's term.
+/// Returns a message's name and its sender's term.
 fn traced(text: &Message<Add, ()>) -> (&'static str, usize) {
     match text {
         Message::AppendEntryRequest { term, .. } => ("AppendEntry", *term),
@@ -165,12 +165,12 @@ fn traced(text: &Message<Add, ()>) -> (&'static str, usize) {
     }
 }
 
-/// What a replica does with the entries that are agreed on.
+/// A replica's state machine, which applies the committed entries.
 struct Machine {
     peer: Peer,
     me: usize,
     news: Sender<News>,
-    /// What clients want added.
+    /// The commands that clients have submitted.
     wanted: Vec<Add>,
     applied: u64,
     sum: i64,
@@ -205,12 +205,12 @@ impl StateMachine<Add, ()> for Machine {
 #[derive(Clone, Copy, PartialEq)]
 enum Start {
     Calls,
-    /// And again, if it does not win soon.
+    /// Starts an election, and starts another if it does not win soon.
     CallsOften,
     AwaitsMail,
 }
 
-/// A replica that runs.
+/// A running replica.
 struct Running {
     peer: Peer,
     node: Arc<Mutex<Node>>,
@@ -256,7 +256,7 @@ impl Running {
         Running { peer, node, machine, mail_bell, client_bell, thread }
     }
 
-    /// A client wants this added.
+    /// Submits a client's command to add `number`.
     fn add(&self, number: i64) {
         locked(&self.machine).wanted.push(Add(number));
         self.client_bell.send(()).expect("it runs");
@@ -295,7 +295,7 @@ fn wait_for(hears: &Receiver<News>, wanted: &[News]) {
     }
 }
 
-/// A replica crashes, and another one comes. With the mistake, the first is started again.
+/// One replica crashes, and another starts. With the bug, the crashed one is restarted too.
 fn go_on_without_one(
     network: &Mutex<Network>,
     hears: &Receiver<News>,
@@ -333,7 +333,7 @@ fn go_on_without_one(
     [zero, two].into_iter().chain(one).collect()
 }
 
-/// The votes of term 1 arrive when their candidate has called the next election.
+/// Delays the votes of term 1 until their candidate has started the next election.
 fn count_late_votes(
     network: &Mutex<Network>,
     hears: &Receiver<News>,

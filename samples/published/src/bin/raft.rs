@@ -20,10 +20,10 @@ use slog::{Drain, Logger};
 
 const NODES: [u64; 3] = [1, 2, 3];
 
-/// Messages on their way, each with the id that the trace knows it by.
+/// The messages in flight, each with its id in the trace.
 type Mail = VecDeque<(rpc::Id, Message)>;
 
-/// A node that has power.
+/// A running node.
 struct Node {
     peer: Observed,
     disk: MemStorage,
@@ -32,7 +32,7 @@ struct Node {
 }
 
 impl Node {
-    /// Starts a node with what its disk holds.
+    /// Starts a node from the state on its disk.
     fn start(id: u64, disk: &MemStorage) -> Node {
         let peer = Peer::builder(id).members(NODES).start();
         let _in = peer.enter_as_host();
@@ -107,7 +107,7 @@ impl Node {
     fn apply(&mut self, entries: Vec<Entry>) {
         for entry in entries {
             apply!(self.peer, entry.index, entry.term, text(&entry));
-            // A new leader begins with an entry that says nothing.
+            // A new leader first appends an empty entry.
             self.words.extend((!entry.data.is_empty()).then(|| text(&entry).to_owned()));
         }
     }
@@ -157,19 +157,19 @@ fn stored(disk: &MemStorage) -> Vec<Entry> {
 
 /// The nodes, their disks, and the network between them.
 struct Cluster {
-    /// Those that have power.
+    /// The running nodes.
     nodes: BTreeMap<u64, Node>,
     disks: BTreeMap<u64, MemStorage>,
     mail: Mail,
-    /// Whom no message leaves or reaches.
+    /// The node that is partitioned from all others.
     cut_off: Option<u64>,
-    /// Whose power fails as soon as it promises something.
+    /// The node that loses power as soon as it sends or persists a vote or an acknowledgment.
     failing: Option<u64>,
     answers_first: bool,
 }
 
 impl Cluster {
-    /// Has one node do something.
+    /// Runs `act` on one node, and processes its output.
     fn act(&mut self, id: u64, act: impl FnOnce(&mut Node)) {
         let Some(node) = self.nodes.get_mut(&id) else { return };
         let _in = node.peer.peer().enter_as_host();
@@ -181,7 +181,7 @@ impl Cluster {
         }
     }
 
-    /// The same, and then all that follows from it.
+    /// As `act`, and then delivers messages until none is left.
     fn at(&mut self, id: u64, act: impl FnOnce(&mut Node)) {
         self.act(id, act);
         while let Some((letter, message)) = self.mail.pop_front() {
@@ -198,7 +198,7 @@ impl Cluster {
         }
     }
 
-    /// All have a heartbeat's time.
+    /// Advances each node's clock by one heartbeat interval.
     fn tick(&mut self) {
         NODES.into_iter().for_each(|id| self.at(id, |node| _ = node.raft.tick()));
     }
@@ -245,7 +245,7 @@ fn main() {
     }
     cluster.at(3, |node| node.raft.propose(Vec::new(), "right".into()).expect("it leads"));
     cluster.cut_off(None);
-    // A heartbeat tells node 1 who leads, unless it thinks that it does so itself.
+    // A heartbeat announces the leader to node 1, unless that node believes that it is the leader.
     cluster.tick();
     cluster.at(1, |node| node.raft.propose(Vec::new(), "left".into()).expect("it knows who leads"));
     (0..3).for_each(|_| cluster.tick());

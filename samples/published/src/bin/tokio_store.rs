@@ -21,19 +21,19 @@ use tokio::net::{TcpListener, TcpStream, ToSocketAddrs};
 use tokio::sync::{broadcast, mpsc};
 use tokio::task::{JoinSet, LocalSet, spawn_local};
 
-/// What all connections share.
+/// The state that all connections share.
 #[derive(Default)]
 struct Store {
     texts: HashMap<String, String>,
     topics: HashMap<String, Vec<mpsc::Sender<String>>>,
 }
 
-/// What the task of a connection knows.
+/// The state of one connection's task.
 struct Connection {
     store: Arc<Mutex<Store>>,
-    /// To be handed to the topics that its client subscribes to.
+    /// The sender that is registered with each topic that the client subscribes to.
     door: mpsc::Sender<String>,
-    /// As with Redis, a subscriber does nothing else: so no two of them ever wait for each other's channels.
+    /// As in Redis, a subscriber does nothing else, so two subscribers never wait for each other's channels.
     subscribes: bool,
     /// The bug: a publisher holds the lock while it sends.
     keeps_lock: bool,
@@ -63,21 +63,21 @@ impl Connection {
         }
     }
 
-    /// Sends to all subscribers of a topic, and gives how many there are.
+    /// Sends `text` to all subscribers of a topic, and returns their number.
     async fn publish(&self, topic: &str, text: &str) -> usize {
         let store = self.store();
         let subscribers = store.topics.get(topic).cloned().unwrap_or_default();
-        // Without the mistake, the lock is released here.
+        // Without the bug, the lock is released here.
         let _kept = self.keeps_lock.then_some(store);
         for subscriber in &subscribers {
-            // Who has gone wants nothing.
+            // Ignore subscribers that have disconnected.
             let _ = subscriber.send(text.to_owned()).await;
         }
         subscribers.len()
     }
 }
 
-/// Serves one client until it leaves, or until all is over.
+/// Serves one client until it disconnects or the server shuts down.
 async fn serve(
     stream: TcpStream,
     store: Arc<Mutex<Store>>,
@@ -101,7 +101,7 @@ async fn serve(
     }
 }
 
-/// Accepts clients until all is over, and waits for their tasks.
+/// Accepts clients until the server shuts down, and then waits for their tasks.
 async fn listen(listener: TcpListener, keeps_lock: bool, end: broadcast::Sender<()>) -> io::Result<()> {
     let store = Arc::new(Mutex::new(Store::default()));
     let mut ends = end.subscribe();
@@ -129,7 +129,7 @@ impl Client {
         Ok(Client(BufReader::new(reads).lines(), writes))
     }
 
-    /// Sends all commands at once, and gives the next lines that come, one for each.
+    /// Sends all commands at once, and returns one line of response for each.
     async fn ask(&mut self, commands: &[&str]) -> io::Result<Vec<String>> {
         self.1.write_all((commands.join("\n") + "\n").as_bytes()).await?;
         self.read(commands.len()).await

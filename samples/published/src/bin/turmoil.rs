@@ -54,7 +54,7 @@ struct Client {
 }
 
 impl Client {
-    /// Asks the store until there is an answer.
+    /// Sends a request to the store, and retries until it gets a response.
     async fn ask(&mut self, op: &str, key: &str, text: Option<&str>) -> io::Result<String> {
         event!(Current, OpCall { "client": 1, "model": "kv", "op": op, "key": key, "args": text });
         self.requests += 1;
@@ -74,7 +74,7 @@ impl Client {
 async fn client() -> turmoil::Result {
     let mut client = Client { socket: UdpSocket::bind(EVERYWHERE).await?, requests: 0 };
     client.ask("append", "greeting", Some("good")).await?;
-    // The next request arrives, and its answer is lost.
+    // The next request arrives, but its response is lost.
     turmoil::partition_oneway("store", "client");
     client.ask("append", "greeting", Some("bye")).await?;
     println!("the store says {:?}", client.ask("get", "greeting", None).await?);

@@ -19,18 +19,18 @@ fn take([first, second]: [Lock; 2]) {
     *second.lock().unwrap() += 1;
 }
 
-/// Money goes there, and back.
+/// Two transfers lock the same two accounts in opposite orders.
 pub(super) fn transfers(mistake: bool) {
     let [bank, one, other] = locks(["bank", "account 1", "account 2"]);
     for (name, accounts) in [("there", [one, other]), ("back", [other, one])] {
         start(name, move || {
-            let _bank = (!mistake).then(|| bank.lock().unwrap()); // the mistake: nothing around both
+            let _bank = (!mistake).then(|| bank.lock().unwrap()); // the mistake: no outer lock
             take(accounts);
         });
     }
 }
 
-/// Three philosophers eat, each with the forks at his left and at his right.
+/// Three dining philosophers each take two forks.
 pub(super) fn philosophers(mistake: bool) {
     let [one, two, three] = locks(["fork 1", "fork 2", "fork 3"]);
     let last = if mistake { [three, one] } else { [one, three] }; // the mistake: all take the left one first
@@ -43,7 +43,7 @@ pub(super) fn philosophers(mistake: bool) {
 pub(super) fn begin(mistake: bool) {
     let [queue, log] = locks(["queue", "log"]);
     if mistake {
-        start("worker", move || take([log, queue])); // the mistake: it may be as fast as we are
+        start("worker", move || take([log, queue])); // the mistake: the worker may overlap with this task
     }
     take([queue, log]);
     if !mistake {
@@ -51,25 +51,25 @@ pub(super) fn begin(mistake: bool) {
     }
 }
 
-/// A worker has done its part before we do ours.
+/// A worker takes two locks, and then the main task takes them in the opposite order.
 pub(super) fn end(mistake: bool) {
     let [queue, log] = locks(["queue", "log"]);
     if mistake {
-        start("worker", move || take([log, queue])); // the mistake: nobody waits for its end
+        start("worker", move || take([log, queue])); // the mistake: the worker is not joined
     } else {
         thread::spawn(move || take([log, queue])).join().unwrap();
     }
     take([queue, log]);
 }
 
-/// Two tasks look at two tables.
+/// Two tasks lock two tables in opposite orders. The safe twin only reads.
 pub(super) fn readers(mistake: bool) {
     let [rates, totals] = ["rates", "totals"].map(|name| shared(RwLock::named(name, 1)));
     for (name, [first, second]) in [("add up", [rates, totals]), ("adjust", [totals, rates])] {
         start(name, move || {
             let first = first.read().unwrap();
             if mistake {
-                *second.write().unwrap() += *first; // the mistake: writes with the other table in hand
+                *second.write().unwrap() += *first; // the mistake: writes while holding the other table
             } else {
                 assert_eq!(*first, *second.read().unwrap());
             }
@@ -77,10 +77,10 @@ pub(super) fn readers(mistake: bool) {
     }
 }
 
-/// Two tasks walk along a list, and have two of its nodes at a time.
+/// Two tasks traverse a list with hand-over-hand locking.
 pub(super) fn list(mistake: bool) {
     let nodes = locks(["node 1", "node 2", "node 3"]);
-    let back = if mistake { [nodes[2], nodes[1], nodes[0]] } else { nodes }; // the mistake: from its end
+    let back = if mistake { [nodes[2], nodes[1], nodes[0]] } else { nodes }; // the mistake: opposite order
     for (name, nodes) in [("insert", nodes), ("remove", back)] {
         start(name, move || {
             let mut hand = nodes[0].lock().unwrap();
@@ -92,7 +92,7 @@ pub(super) fn list(mistake: bool) {
     }
 }
 
-/// A task does one thing, and then another.
+/// Two locks are taken in both orders. In the safe twin, a single task does both.
 pub(super) fn alone(mistake: bool) {
     let [index, store] = locks(["index", "store"]);
     start("insert", move || {
@@ -102,7 +102,7 @@ pub(super) fn alone(mistake: bool) {
         }
     });
     if mistake {
-        start("compact", move || take([store, index])); // the mistake: two tasks do so
+        start("compact", move || take([store, index])); // the mistake: a second task uses the opposite order
     }
 }
 
@@ -117,12 +117,12 @@ pub(super) fn try_second(mistake: bool) {
     });
 }
 
-/// A task waits for a word from another one.
+/// Two tasks take two locks in opposite orders, and a message is meant to order the tasks.
 pub(super) fn message(mistake: bool) {
     let ([disk, cache], flushed) = (locks(["disk", "cache"]), channel("flushed", 1));
     start("flush", move || {
         if mistake {
-            flushed.send(()); // the mistake: says so before it is true
+            flushed.send(()); // the mistake: signals before the flush
         }
         take([cache, disk]);
         if !mistake {
@@ -145,7 +145,7 @@ pub(super) fn token(mistake: bool) {
     });
     start("back", move || {
         if !mistake {
-            room.send(()); // the mistake: forgets it
+            room.send(()); // the fix: take the token here too
         }
         take([right, left]);
         if !mistake {
@@ -166,7 +166,7 @@ pub(super) fn events(mistake: bool) {
         let mut applied = state.lock().unwrap();
         *applied += 1;
         if !mistake {
-            drop(applied); // the mistake: sends with the lock in hand
+            drop(applied); // the fix: release the lock before sending
         }
         events.send(1);
     });
@@ -183,7 +183,7 @@ pub(super) fn notify(mistake: bool) {
             service = changed.wait(service).unwrap();
         }
     });
-    let held = (!mistake).then(|| service.lock().unwrap()); // the mistake: changes what is waited for without the lock
+    let held = (!mistake).then(|| service.lock().unwrap()); // the mistake: sets the flag without the lock
     stop.store(true, Ordering::Release);
     drop(held);
     changed.notify_all();

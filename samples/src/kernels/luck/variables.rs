@@ -17,13 +17,13 @@ fn variable(name: &'static str) -> Variable {
     shared(Shared::named(name, 0))
 }
 
-/// Two tasks write to a log, and one after the other to a variable.
+/// Two tasks take the lock of a log. One writes a variable, and the other reads it.
 pub(super) fn turns(mistake: bool) {
     let (log, leader) = (lock("log"), variable("leader"));
     start("elect", move || {
         let held = (!mistake).then(|| log.lock().unwrap());
         leader.set(1);
-        drop(held.unwrap_or_else(|| log.lock().unwrap())); // the mistake: takes the lock for something else
+        drop(held.unwrap_or_else(|| log.lock().unwrap())); // the mistake: locks only after the write
     });
     start("serve", move || {
         let held = log.lock().unwrap();
@@ -34,14 +34,14 @@ pub(super) fn turns(mistake: bool) {
     });
 }
 
-/// A task changes what is protected, and looks at it.
+/// A task updates a protected variable, and then reads it.
 pub(super) fn early(mistake: bool) {
     let (mu, balance) = (lock("mu"), variable("balance"));
     let deposit = move |amount: u32| {
         let held = mu.lock().unwrap();
         balance.update(|balance| balance + amount);
         if mistake {
-            drop(held); // the mistake: lets go too early
+            drop(held); // the mistake: releases the lock before the read
         }
         assert!(balance.get() >= amount);
     };
@@ -60,7 +60,7 @@ pub(super) fn lazy(mistake: bool) {
                 let _making = making.lock().unwrap();
                 if !is_there() {
                     table.set(1);
-                    flag.set(true); // the mistake: a plain flag promises nothing about the table
+                    flag.set(true); // the mistake: a plain flag does not publish the table
                     is_made.store(true, Ordering::Release);
                 }
             }
@@ -69,25 +69,25 @@ pub(super) fn lazy(mistake: bool) {
     }
 }
 
-/// Each of two tasks computes one half, and then looks at the other's.
+/// Each of two tasks computes one half, and then reads the other half.
 pub(super) fn halves(mistake: bool) {
     let (halves, both) = (["left", "right"].map(variable), shared(Barrier::named("both", 2)));
     for (name, [own, other]) in [("left", halves), ("right", [halves[1], halves[0]])] {
         start(name, move || {
             own.set(1);
             if !mistake {
-                both.wait(); // the mistake: the other one may not be there yet
+                both.wait(); // the fix: wait until the other half is computed
             }
             other.get();
         });
     }
 }
 
-/// A task computes something for another one.
+/// A task computes a result that another task reads.
 pub(super) fn result(mistake: bool) {
     let sum = variable("sum");
     if mistake {
-        start("add up", move || sum.set(5050)); // the mistake: looks at the sum when it likes
+        start("add up", move || sum.set(5050)); // the mistake: the thread is not joined before the read
     } else {
         thread::spawn(move || sum.set(5050)).join().unwrap();
     }
@@ -99,7 +99,7 @@ pub(super) fn shared_lock(mistake: bool) {
     let (table, uses) = (shared(RwLock::named("table", ())), variable("uses"));
     for name in ["first", "second"] {
         start(name, move || {
-            let reads = mistake.then(|| table.read().unwrap()); // the mistake: counting is no reading
+            let reads = mistake.then(|| table.read().unwrap()); // the mistake: writes under a read lock
             let writes = (!mistake).then(|| table.write().unwrap());
             uses.update(|uses| uses + 1);
             drop((reads, writes));
@@ -107,14 +107,14 @@ pub(super) fn shared_lock(mistake: bool) {
     }
 }
 
-/// A buffer is filled, and given away.
+/// A task fills a buffer, and hands it over to another task.
 pub(super) fn given(mistake: bool) {
     let (buffer, full) = (variable("buffer"), channel("full", 1));
     start("fill", move || {
         buffer.set(1);
         full.send(());
         if mistake {
-            buffer.set(0); // the mistake: it belongs to somebody else now
+            buffer.set(0); // the mistake: writes after handing the buffer over
         }
     });
     start("drain", move || {

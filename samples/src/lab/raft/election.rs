@@ -13,7 +13,7 @@ impl Raft {
         if state.killed || state.role == Role::Leader {
             return;
         }
-        // the mistake: the lock is ours already, so a function that takes it waits for ourselves.
+        // the mistake: this thread already holds the lock, so calling a function that takes it deadlocks.
         if self.config.mistake == Mistake::Relock {
             self.convert_to_candidate();
         } else {
@@ -40,7 +40,7 @@ impl Raft {
     /// Asks one peer for its vote and, with a majority of the votes, becomes the leader.
     fn ask_for_vote(self: &Arc<Self>, peer: usize, args: RequestVoteArgs) {
         let term = args.term;
-        // the mistake: while we wait for an answer with the lock held, nobody can answer those that ask us.
+        // the mistake: holding the lock during the call blocks this peer's own RPC handlers.
         let lock_across_rpc = self.config.mistake == Mistake::LockAcrossRpc;
         let held = lock_across_rpc.then(|| self.state.lock().unwrap());
         let reply = self.client.call(peer, Request::RequestVote(args));
@@ -48,14 +48,14 @@ impl Raft {
         let Some(Reply::RequestVote(reply)) = reply else {
             return;
         };
-        // the mistake: the votes are state as well, and the other answers come at the same time.
+        // the mistake: the vote count is read without the lock, while other replies may be updating it.
         let unlocked = (self.config.mistake == Mistake::VotesUnlocked).then(|| self.votes.get());
         let mut state = self.state.lock().unwrap();
         if reply.term > state.current_term {
             state.become_follower(reply.term);
             return;
         }
-        // the mistake: a vote belongs to one term, but both of our role and our term may have changed meanwhile.
+        // the mistake: a vote is valid for one term, but the role and the term may have changed during the call.
         let still_this_election = match self.config.mistake {
             Mistake::StaleVotes => true,
             Mistake::StaleVotesStateOnly => state.role == Role::Candidate,
@@ -79,11 +79,11 @@ impl Raft {
         if args.term > state.current_term {
             state.become_follower(args.term);
         }
-        // the mistake: a candidate that cannot win puts off the election of those that could.
+        // the mistake: a candidate that cannot win delays the election of peers that could.
         if self.config.mistake == Mistake::TimerResetByAnyRequest {
             state.reset_election_timer();
         }
-        // the mistake: whoever lacks what a majority has may be elected by that majority, and take it away.
+        // the mistake: a candidate that lacks committed entries can be elected, and then overwrite them.
         let is_up_to_date = self.config.mistake == Mistake::LogNotCompared
             || (args.last_log_term, args.last_log_index) >= (state.log.last_term(), state.log.last_index());
         let granted = args.term == state.current_term
@@ -91,7 +91,7 @@ impl Raft {
             && is_up_to_date;
         if granted {
             state.give_vote(args.candidate);
-            // the mistake: a vote that is not on the disk is forgotten in a crash, and given again.
+            // the mistake: a vote that is not persisted is forgotten in a crash, and can be granted again.
             if self.config.mistake != Mistake::VoteNotPersisted {
                 state.persist();
             }
@@ -129,13 +129,13 @@ impl State {
         let next = self.log.last_index() + 1;
         self.next_index.fill(next);
         self.match_index.fill(0);
-        // the mistake: what leaders count anew is what they know of others, not what they have applied themselves.
+        // the mistake: a new leader must reset only `nextIndex` and `matchIndex`, not `lastApplied`.
         if self.config.mistake == Mistake::AppliedAnew {
             self.last_applied = 0;
         }
     }
 
-    /// Enters a term. The vote belongs to the term: there is a new one in a new term, but never a second one.
+    /// Advances to `term` if it is newer. That clears the vote, because a peer votes at most once per term.
     fn set_term(&mut self, term: u64) {
         if term > self.current_term {
             self.current_term = term;

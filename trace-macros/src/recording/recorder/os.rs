@@ -263,8 +263,8 @@ pub(crate) fn threads() -> Option<std::fs::ReadDir> {
     if cfg!(target_os = "linux") { std::fs::read_dir("/proc/self/task").ok() } else { None }
 }
 
-/// Creates a file that only its owner can read, or that all users can read if `shared` is set. An existing file is
-/// never written to.
+/// Creates a file that only its owner can read, or that all users can read if `shared` is set. Fails if the file
+/// already exists.
 pub(crate) fn create_private(path: &Path, shared: bool) -> io::Result<File> {
     let mut options = File::options();
     options.read(true).write(true).create_new(true);

@@ -31,14 +31,14 @@ use crate::store::{Log, Words};
 use crate::tracked::Tracked;
 
 openraft::declare_raft_types!(
-    /// Words go in, and how many there are comes out.
+    /// A command is a word, and its result is the number of words so far.
     pub Types: D = String, R = String, AsyncRuntime = Tracked
 );
 
-/// Who answers at which address.
+/// The node at each address.
 type Hosts = Arc<Mutex<BTreeMap<String, (Peer, Raft<Types>)>>>;
 
-/// A node's way to the others.
+/// A node's access to the other nodes.
 #[derive(Clone)]
 struct Network {
     peer: Peer,
@@ -46,7 +46,7 @@ struct Network {
     hosts: Hosts,
 }
 
-/// Its way to one of them.
+/// A node's connection to one other node.
 struct Connection {
     network: Network,
     to: u64,
@@ -62,7 +62,7 @@ impl RaftNetworkFactory<Types> for Network {
 }
 
 impl Connection {
-    /// Runs `act` on the node that answers at this address, and records it as an RPC.
+    /// Runs `act` on the node at this connection's address, and records it as an RPC.
     async fn ask<T, E, F>(&self, name: &'static str, act: impl FnOnce(Raft<Types>) -> F) -> Answer<T, E>
     where
         T: Send + 'static,
@@ -112,7 +112,7 @@ impl RaftNetwork<Types> for Connection {
     }
 }
 
-/// All that there is of a node.
+/// The handles to one node.
 struct Node {
     host: (Peer, Raft<Types>),
     raft: Raft<Types>,
@@ -126,7 +126,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let layer = PeerscopeLayer::builder().peer_field("id").build();
     tracing_subscriber::registry().with(layer).init();
 
-    // Here the larger of two leaders of one term goes before the other.
+    // In openraft, a term can have several leaders. The one with the higher id supersedes the others.
     peerscope::meta("leader-id", "term,peer");
 
     let mut addresses = [(1, "a"), (2, "b"), (3, "c"), (4, "d"), (5, "e")];
@@ -136,7 +136,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         let peer = Peer::builder(me).members(1..=5).start();
         let words = Words::new(peer.clone());
         let network = Network { peer: peer.clone(), me, hosts: hosts.clone() };
-        // Elections are called by hand.
+        // The program triggers elections itself.
         let config = Arc::new(Config { enable_tick: false, ..Config::default() });
         let raft = Raft::new(me, config, network, Log::new(me, peer.clone()), words.clone());
         let raft = peer.instrument(raft).await?;

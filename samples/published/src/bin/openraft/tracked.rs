@@ -6,7 +6,7 @@ use std::time::Duration;
 use openraft::{AsyncRuntime, TokioRuntime};
 use peerscope::tokio;
 
-/// It has no state of its own.
+/// The tracked async runtime for openraft. It has no state of its own.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Tracked;
 
