@@ -4,7 +4,7 @@
 
 use similar::{ChangeTag, TextDiff};
 
-/// Each file of the Raft: its twin, and as it is.
+/// Each file of the Raft implementation: the uninstrumented twin, and the instrumented version.
 const FILES: [(&str, &str); 4] = [
     (include_str!("twin/raft.rs"), include_str!("../src/lab/raft.rs")),
     (include_str!("twin/election.rs"), include_str!("../src/lab/raft/election.rs")),
@@ -12,10 +12,10 @@ const FILES: [(&str, &str); 4] = [
     (include_str!("twin/snapshot.rs"), include_str!("../src/lab/raft/snapshot.rs")),
 ];
 
-/// What the design allows.
+/// The design goal for the size of the instrumentation.
 const MOST_CHANGED_LINES: usize = 25;
 
-/// Added and removed lines, all but `use` lines; blank ones do not count.
+/// Returns the added and removed lines, except for `use` lines and blank lines.
 fn changed_lines((twin, instrumented): (&str, &str)) -> Vec<String> {
     let diff = TextDiff::from_lines(twin, instrumented);
     let changes = diff.iter_all_changes().filter(|change| change.tag() != ChangeTag::Equal);
@@ -30,7 +30,7 @@ fn a_raft_is_instrumented_in_at_most_25_changed_lines() {
     assert!(changed.len() <= MOST_CHANGED_LINES, "{} lines", changed.len());
 }
 
-/// The diff counts for something only if the twin is the same program: without any trace of us, and built as it stands.
+/// The diff is meaningful only if the twin does not mention Peerscope. The module below checks that it compiles.
 #[test]
 fn the_twin_knows_nothing_of_us() {
     assert!(FILES.iter().all(|(twin, _)| !twin.contains("peerscope")));

@@ -12,7 +12,7 @@ fn a_raft_without_mistakes_goes_through_all_phases() -> Result<(), String> {
     checked.finish(Tester::new(5, Mistake::None, 1).run())
 }
 
-/// One after the other in one process: what the one has left behind is not held against the next.
+/// The samples run in sequence in one process. Leftovers from one must not cause findings in the next.
 #[test]
 fn repaired_programs_are_right_in_all_they_do() {
     for sample in SAMPLES {

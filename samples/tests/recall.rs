@@ -31,16 +31,16 @@ fn record(folder: &Path, kernel: &Kernel, variant: &str) -> PathBuf {
     path
 }
 
-/// What is said of one run.
+/// The analyzer's results for one run.
 struct Judged {
-    /// The tasks that still waited, and those of which a finding that matters says that they are stuck.
+    /// The tasks that were still waiting, and those that an error or warning reports as stuck.
     hang: BTreeSet<TaskId>,
     named: BTreeSet<TaskId>,
     /// Whether `check` exits 1.
     has_error: bool,
-    /// The detectors of findings that matter and have no cause.
+    /// The detectors of the errors and warnings that are root causes.
     roots: BTreeSet<&'static str>,
-    /// All findings, whatever they are worth, and gaps.
+    /// All findings of any severity, and the coverage gaps.
     said: Vec<String>,
 }
 
@@ -62,7 +62,7 @@ fn judge(path: &Path, thresholds: &Thresholds) -> Judged {
 }
 
 impl Judged {
-    /// Whether all that hang are named, and nobody else; where nobody does, whether the cause is.
+    /// Whether exactly the hung tasks are reported. For a kernel that does not hang, whether the cause is.
     fn is_found(&self, kernel: &Kernel) -> bool {
         match kernel.category.hangs() {
             true => self.has_error && !self.hang.is_empty() && self.named == self.hang,
@@ -94,7 +94,7 @@ fn every_kernel_is_found_and_none_when_repaired() {
     assert!(wrong.is_empty(), "{} wrong verdicts:\n{}", wrong.len(), wrong.join("\n"));
 }
 
-/// What goes well by luck is found in a run in which it does; what must go well, and looks the same, is not.
+/// A bug is predicted from a run that succeeds by luck, and nothing is reported for its safe twin.
 #[test]
 fn luck_is_told_from_order() {
     let folder = tempfile::tempdir().expect("a folder for traces");

@@ -31,7 +31,7 @@ fn variants() -> impl Iterator<Item = (&'static Sample, &'static Variant)> {
     SAMPLES.iter().flat_map(|sample| sample.variants.iter().map(move |variant| (sample, variant)))
 }
 
-/// What `check` says of the trace at `path`, which it calls `name`.
+/// Returns the report of `check` for the trace at `path`, which is shown as `name`.
 fn judge(path: &Path, name: &str) -> (Report, String) {
     let (trace, problems) = read(&[path.to_owned()]).expect("it is a trace");
     let mut report = report::check(&trace, &problems, &Options::default());
@@ -41,7 +41,7 @@ fn judge(path: &Path, name: &str) -> (Report, String) {
     (report, String::from_utf8(text).expect("UTF-8"))
 }
 
-/// Leaves out of the header what says where and when the run was.
+/// Removes the machine and the time of the run from the trace's header.
 fn forget_the_machine(path: &Path) {
     let text = fs::read_to_string(path).expect("the trace is readable");
     let (header, events) = text.split_once('\n').expect("it has a header");
@@ -84,7 +84,7 @@ fn each_sample_with_findings_is_told_as_it_was_read() {
     assert!(changed.is_empty(), "{}\n(PEERSCOPE_REPORTS=update writes them anew, to be read)", changed.join("\n"));
 }
 
-/// A correct run leaves nothing to tell: no more than what was looked at, and the verdict.
+/// The report of a correct run has only what was checked, and the verdict.
 #[test]
 fn of_a_correct_run_it_is_said_what_was_looked_at() {
     let folder = tempfile::tempdir().expect("a folder for traces");

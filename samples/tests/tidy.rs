@@ -11,7 +11,7 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace is above its member")
 }
 
-/// All Rust sources of the workspace and beside it, with their texts; build output and this file left out.
+/// Returns the paths and contents of all Rust sources in the repository, except build output and this file.
 fn sources() -> Vec<(String, String)> {
     let mut found = Vec::new();
     let mut folders: Vec<PathBuf> =
@@ -38,7 +38,7 @@ fn code(text: &str) -> impl Iterator<Item = (usize, &str)> {
     lines.filter(|(_, line)| !line.starts_with("//"))
 }
 
-/// Says where one of `words` stands in the code of a file below `folder`.
+/// Returns the places where the code of a file under `folder` contains one of `words`.
 fn uses(folder: &str, but: &[&str], words: &[&str]) -> Vec<String> {
     let mut found = Vec::new();
     let sources = sources();
@@ -189,7 +189,7 @@ fn the_model_knows_neither_files_nor_screens() {
     assert_eq!(uses("analyzer/src/model", &[], &banned), NOWHERE);
 }
 
-/// The viewer's files whose concern is something else: tests may name colours and set up any state.
+/// The viewer's tests are exempt: they may name colours and set up any state.
 const VIEWER_TESTS: &str = "viewer/tests/";
 
 fn is_test_of_viewer(line: &str) -> bool {
@@ -204,7 +204,7 @@ fn viewer_uses(but: &[&str], words: &[&str]) -> Vec<String> {
 
 #[test]
 fn one_file_of_the_viewer_names_colours() {
-    // Who writes pictures into files takes the colours that others named.
+    // The image exporters only convert colours that are defined elsewhere.
     let but = ["viewer/src/render/colors", "viewer/src/export/raster", "viewer/src/export/svg"];
     let named = ["Color32::", "Rgba::", "Hsva::", "hex_color!", "from_rgb"];
     assert_eq!(viewer_uses(&but, &named), NOWHERE);
@@ -212,7 +212,7 @@ fn one_file_of_the_viewer_names_colours() {
 
 #[test]
 fn one_file_of_the_viewer_turns_time_into_pixels() {
-    // Whoever divides by a span, or makes points of its ends, does what `TimeScale` is for.
+    // Code that divides by a time span, or converts its ends to pixels, duplicates `TimeScale`.
     let but = ["viewer/src/time/timescale", "viewer/benches/"];
     let by_hand = ["/ self.visible.length()", "visible.begin as f", "visible.end as f", ".begin as f32", "ts() as f32"];
     assert_eq!(viewer_uses(&but, &by_hand), NOWHERE);
@@ -234,7 +234,7 @@ fn the_state_of_the_viewer_changes_by_commands() {
 
 #[test]
 fn the_viewer_judges_without_a_clock() {
-    // A bench has one, and what waits for another thread or program.
+    // Benchmarks may read the clock, and so may code that waits for another thread or program.
     let but = ["viewer/benches/", "viewer/src/ui/app/following.rs", "viewer/src/input/load", "viewer/src/ui/window.rs"];
     assert_eq!(viewer_uses(&but, &["Instant::now", "SystemTime"]), NOWHERE);
 }
@@ -274,7 +274,7 @@ fn nobody_builds_a_window_unasked() {
 
 #[test]
 fn every_module_says_what_it_is() {
-    // What is included into a module cannot bear its documentation; it says so itself.
+    // A file for `include!` cannot have a module doc, so it starts with an "Included" comment instead.
     let says = |text: &str| text.starts_with("//!") || text.starts_with("// Included ");
     let silent = |(name, text): (String, String)| (!says(text.trim_start())).then_some(name);
     let twin = "samples/tests/twin/";
@@ -298,7 +298,7 @@ fn nothing_is_left_for_later() {
     // CI runs these.
     let reasons = ["needs a display; .ci/run gives it one", "needs `chromium` on PATH; .ci/run installs it"];
     let in_ci = |line: &String| {
-        // A fixture has one for the simulator to report.
+        // A fixture has an ignored test for the simulator to report.
         ["analyzer/tests/simulate.rs:", "samples/flaky/"].iter().any(|path| line.starts_with(path))
             && line.contains("#[ignore = ")
             || reasons.iter().any(|reason| line.contains(reason))

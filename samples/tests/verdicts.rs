@@ -19,7 +19,7 @@ fn record(folder: &Path, sample: &str, variant: &str, seed: u64) -> PathBuf {
     run(folder, sample, variant, seed).0
 }
 
-/// As [`record`], with what the program says of its run.
+/// As [`record`], and also returns the program's output.
 fn run(folder: &Path, sample: &str, variant: &str, seed: u64) -> (PathBuf, String) {
     let path = folder.join(format!("{sample}.{variant}.{seed}.pscope"));
     let run = Command::new(PROGRAM)
@@ -72,7 +72,7 @@ fn every_variant_has_exactly_its_findings() {
     }
 }
 
-/// The lecture's story, as its user must read it: both elections, and the vote in between.
+/// The report of the lecture's bug must show both elections, and the vote in between.
 #[test]
 fn the_two_leaders_are_proved_with_both_elections_and_the_vote_in_between() {
     let folder = tempfile::tempdir().expect("a folder for traces");
@@ -100,7 +100,7 @@ fn seeds() -> Range<u64> {
     ends.unwrap_or_else(|| panic!("RAFT_SEEDS is {wish:?}, and not like 100..200"))
 }
 
-/// Under faults, with each seed in another way. All seeds run, so that one learns how often something goes wrong.
+/// Each seed injects different faults. All seeds run even after a failure, to show the failure rate.
 #[test]
 fn the_correct_raft_is_clean_under_faults() {
     let folder = tempfile::tempdir().expect("a folder for traces");

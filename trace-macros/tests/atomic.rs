@@ -50,7 +50,7 @@ fn who_spins_says_once_what_it_reads() {
         spinner.join().expect("it ends well");
     });
     let mut reads: Vec<_> = trace.story(trace.children()[0], &["var"]).into_iter().map(|(says, _)| says).collect();
-    // Whether it comes before the other has written is their own business.
+    // A read may or may not precede the other thread's write, so ignore those that saw `false`.
     reads.retain(|line| !line.contains("value=false"));
     assert_eq!(reads.len(), 1, "{reads:?}");
     assert!(reads[0].ends_with("value=true atomic=acquire"), "{reads:?}");

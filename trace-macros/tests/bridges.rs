@@ -17,7 +17,7 @@ use peerscope::{LogBridge, Peer, SlogDrain, dprintf};
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Common;
 
-/// Each line as `LEVEL TOPIC PEER: what it says`.
+/// Formats each log line as `LEVEL TOPIC PEER: message`.
 fn told(trace: &Trace) -> Vec<String> {
     let lines = trace.of_topic("log").into_iter();
     let text = |event: &common::Event<'_>, common| event.text(common).unwrap_or("-").to_owned();
@@ -106,7 +106,7 @@ fn the_other_logger_gets_what_it_wants_whatever_the_filter_says() {
     assert_eq!(told(&stage.record()), ["warn raft::log //: log msg=two args={}"]);
 }
 
-/// With `tracing-log` behind the bridge, every record comes by two ways.
+/// With `tracing-log` after the bridge, every record arrives by two routes.
 #[cfg(feature = "tracing")]
 #[test]
 fn nothing_is_recorded_twice_beside_tracing_log() {

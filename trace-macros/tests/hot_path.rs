@@ -25,7 +25,7 @@ use common::{eventually, recorded};
 #[global_allocator]
 static ALLOCATOR: counting::Counting = counting::Counting;
 
-/// A peer, and what it shares with others.
+/// A peer, and the shared objects that it uses.
 struct Workload {
     peer: Peer,
     mutex: Mutex<u64>,
@@ -39,7 +39,7 @@ impl Workload {
         Workload { peer: Peer::new(1), mutex: Mutex::new(0), members: RwLock::new([0, 1, 2]) }
     }
 
-    /// All of it takes about 200 bytes.
+    /// Records each kind of event once, which takes about 200 bytes.
     fn do_all(&self) {
         let Workload { peer, mutex, members } = self;
         let mut term = mutex.lock().expect("nobody panics");
@@ -81,7 +81,7 @@ fn no_event_is_a_system_call() {
     assert_eq!(trace.count(Kind::Role), TIMES + 2);
 }
 
-/// From here on, any system call ends the thread. (The kernel's strict mode would take the processor's clock away as well.)
+/// Makes any later system call kill the thread. Seccomp's strict mode would also disable the time stamp counter.
 fn give_up_the_system() {
     let end = libc::sock_filter {
         code: (libc::BPF_RET | libc::BPF_K) as u16,
@@ -90,7 +90,7 @@ fn give_up_the_system() {
         k: libc::SECCOMP_RET_KILL_THREAD,
     };
     let always = libc::sock_fprog { len: 1, filter: std::ptr::from_ref(&end).cast_mut() };
-    // SAFETY: the calls read the one instruction, and change nothing but what this thread may do.
+    // SAFETY: the calls only read the one-instruction filter, and restrict what this thread may do.
     let is_done = unsafe {
         libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0
             && libc::prctl(libc::PR_SET_SECCOMP, libc::SECCOMP_MODE_FILTER, &always) == 0
@@ -109,7 +109,7 @@ fn survives_without_the_system(workload: &'static Workload, run: impl FnOnce() +
         give_up_the_system();
         run();
         own.1.store(true, Ordering::Release);
-        // It can neither end nor sleep any more without a system call; the end of the process takes it along.
+        // The thread cannot exit or sleep without a system call, so it spins until the process exits.
         loop {
             std::hint::spin_loop();
         }

@@ -10,7 +10,7 @@ use peerscope::{
     reply_used, restored, role, rpc_recv, rpc_reply, rpc_return, rpc_send, term, vote,
 };
 
-/// Some work, and much talk about it.
+/// Does some work, with many logging macros around it.
 #[inline(never)]
 fn talks(peer: &Peer, state: &mut u64) {
     dprintf!(peer, vote, "unmistakable-template {state}", other = *state + 1);
@@ -36,7 +36,7 @@ fn talks(peer: &Peer, state: &mut u64) {
     *state = state.wrapping_mul(3).wrapping_add(1);
 }
 
-/// The same work.
+/// Does the same work without the macros.
 #[inline(never)]
 fn is_silent(_peer: &Peer, state: &mut u64) {
     *state = state.wrapping_mul(3).wrapping_add(1);
@@ -49,7 +49,7 @@ type Work = fn(&Peer, &mut u64);
 fn code(work: Work) -> Vec<u8> {
     const RETURN: u8 = 0xc3;
     let start = work as *const u8;
-    // SAFETY: code is readable, and is read no further than to the end of the function.
+    // SAFETY: code is readable, and the reads stop at the end of the function.
     (0..)
         .map(|at| unsafe { *start.add(at) })
         .scan(false, |ended, byte| (!std::mem::replace(ended, byte == RETURN)).then_some(byte))
@@ -75,7 +75,7 @@ fn no_word_of_it_stands_in_the_program() {
     talks(&peer, &mut state);
     is_silent(&peer, &mut state);
     let program = std::fs::read(std::env::current_exe().expect("its path")).expect("it can be read");
-    // Put together here, lest it be the search that is found.
+    // Build the needle at run time, so that the search does not find its own literal.
     let needle = ["unmistak", "able-"].map(std::hint::black_box).concat();
     let found = program.windows(needle.len()).filter(|window| *window == needle.as_bytes()).count();
     assert_eq!(found > 0, cfg!(any(feature = "record", feature = "tracing")), "found {found} times");

@@ -22,7 +22,7 @@ use peerscope::{Current, Peer, dprintf, reply_used, rpc, rpc_send};
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
 
-/// The events of RPCs and messages with their peer, and in the place of ids the order in which they came up: `rpc=a`.
+/// Formats the RPC and message events with their peer. Ids become letters in order of appearance: `rpc=a`.
 fn lines(trace: &Trace) -> Vec<String> {
     let mut known: Vec<String> = Vec::new();
     let events = trace.events().into_iter();
@@ -50,7 +50,7 @@ fn the_example_over_a_channel() {
         channel::main();
     });
     let mut lines = lines(&trace);
-    // Which candidate comes first, the threads decide; each call has its four events and one use.
+    // The order of the candidates depends on scheduling. Each call has its four events and one use.
     for (kind, count) in [("rpc.send", 2), ("rpc.recv", 2), ("rpc.reply", 2), ("rpc.return", 2), ("reply.used", 2)] {
         assert_eq!(lines.iter().filter(|line| line.contains(kind)).count(), count, "{kind} in {lines:#?}");
     }

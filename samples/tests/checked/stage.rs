@@ -12,7 +12,7 @@ use peerscope_analyzer::read::read;
 use peerscope_analyzer::report::{self, Options};
 use tempfile::TempDir;
 
-/// The variable by which a process knows that it is to run the suites.
+/// The environment variable that tells a child process to run the suites.
 pub(crate) const PLAYS: &str = "PEERSCOPE_TEST_PLAYS";
 
 /// A build folder, with this test program in it.
@@ -21,11 +21,11 @@ pub(crate) struct Stage {
     environment: Vec<(String, PathBuf)>,
 }
 
-/// What came of a run.
+/// The result of a run.
 pub(crate) struct Ended {
     stage: Stage,
     status: ExitStatus,
-    /// All that was printed.
+    /// The run's output.
     pub(crate) text: String,
     /// The names of the traces that it left.
     pub(crate) files: Vec<String>,
@@ -38,7 +38,7 @@ impl Stage {
         fs::create_dir_all(folder.path().join("debug/deps")).expect("a folder");
         let stage = Stage { folder, environment: Vec::new() };
         let own = std::env::current_exe().expect("the path of this binary");
-        // Other file systems want a copy.
+        // Fall back to a copy if the folder is on another file system.
         let linked = fs::hard_link(&own, stage.program());
         linked.or_else(|_| fs::copy(&own, stage.program()).map(drop)).expect("it can be copied");
         stage
@@ -78,7 +78,7 @@ impl Ended {
         self.status.success() && !self.text.contains("0 passed")
     }
 
-    /// The harness has come to its end, and says that something failed.
+    /// Whether the harness ran to its end and reported a failure.
     pub(crate) fn has_failed_in_order(&self) -> bool {
         self.status.code() == Some(101) && self.text.contains("test result: FAILED")
     }
@@ -95,7 +95,7 @@ impl Ended {
         read(&[self.path(trace)]).expect("it is a trace").0
     }
 
-    /// What `peerscope check` finds in a trace, of severity error and caused by nothing else.
+    /// Returns the root errors that `peerscope check` finds in a trace.
     pub(crate) fn errors_in(&self, trace: &str) -> Vec<String> {
         let (trace, problems) = read(&[self.path(trace)]).expect("it is a trace");
         let findings = report::check(&trace, &problems, &Options::default()).findings;
@@ -110,7 +110,7 @@ impl fmt::Display for Ended {
     }
 }
 
-/// Where the line of `suite` stands that ends in `// line: MARK`.
+/// Returns the location of the line in `suite` that ends with `// line: MARK`.
 pub(crate) fn marked(suite: &str, mark: &str) -> String {
     let text = include_str!("suites.rs");
     let (module, test) = suite.split_once("::").expect("a module and a test");

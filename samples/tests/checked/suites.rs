@@ -2,12 +2,12 @@
 
 use peerscope::{Peer, role, term};
 
-/// Whether this process is to run them.
+/// Whether this process should run the suites.
 fn plays() -> bool {
     std::env::var_os(crate::stage::PLAYS).is_some()
 }
 
-/// Peers that come to lead, one after the other, each in a term.
+/// Records each peer as the leader of the given term, in order.
 fn lead(terms: &[(u64, u64)]) {
     for (peer, current_term) in terms {
         let peer = Peer::new(*peer);
@@ -50,7 +50,7 @@ mod passes {
         assert_eq!(*balance.lock().expect("nobody panics"), 2);
     }
 
-    /// What still runs when the test is over may be about to do anything: it is held against nobody.
+    /// Tasks that are still running when the test ends are not reported as stuck.
     #[test]
     fn tasks_that_outlive_it() {
         if !super::plays() {
@@ -65,13 +65,13 @@ mod passes {
             thread::spawn(move || {
                 let _held = state.lock().expect("nobody panics");
                 done.send(()).expect("somebody listens");
-                // It has the lock for as long as the process lives, and the other one waits for it.
+                // This thread holds the lock until the process exits, and the other one waits for it.
                 std::thread::park();
             });
         }
         thread::spawn(move || jobs.recv());
         answers.recv().expect("one has the lock");
-        // The other end lives on as well.
+        // Keep the other end of the channel alive too.
         std::mem::forget(work);
     }
 }
@@ -197,7 +197,7 @@ mod at_once {
 
     use peerscope_analyzer::testing::checked;
 
-    /// Each is in the midst of the other.
+    /// Makes the two tests overlap.
     static BOTH: Barrier = Barrier::new(2);
 
     #[test]
@@ -302,7 +302,7 @@ mod tokio {
     }
 }
 
-/// In the module `passes` there is no runtime: here what passes on one.
+/// Passing tests that need a runtime, which the module `passes` does not have.
 mod passes_on_tokio {
     use peerscope::tokio;
     use peerscope_analyzer::testing::checked;
@@ -315,7 +315,7 @@ mod passes_on_tokio {
             let (sender, mut receiver) = mpsc::channel::<u64>(1);
             tokio::spawn(async move { receiver.recv().await });
             sender.send(1).await.expect("somebody listens");
-            // Its end is up to the runtime, which goes after this test.
+            // This task ends only when the runtime is dropped, after the test.
             tokio::spawn(std::future::pending::<()>());
             tokio::task::yield_now().await;
         }

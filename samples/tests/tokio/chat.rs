@@ -23,21 +23,21 @@ pub(crate) const PROGRAMS: &[(&str, fn())] = &[
 ];
 
 const MEMBERS: usize = 6;
-/// What takes so long does not come.
+/// A timeout that never expires in a working run.
 const LONG: Duration = Duration::from_secs(60);
 const SHORT: Duration = Duration::from_millis(2);
 
-/// What a member says, and how it hears that all have got it.
+/// A member's chat line, and the channel that acknowledges it.
 #[derive(Debug)]
 struct Said {
     line: String,
     heard: oneshot::Sender<usize>,
 }
 
-/// What all share.
+/// The state that all members share.
 struct Room {
     history: Mutex<Vec<String>>,
-    /// So many may speak at once.
+    /// Limits how many members can speak at once.
     seats: Semaphore,
     closes: Notify,
 }
@@ -50,7 +50,7 @@ async fn chat() {
     for number in 0..MEMBERS {
         members.spawn(member(number, room.clone(), say.clone()));
     }
-    // Somebody who never says a word is thrown out.
+    // A member that never sends anything is aborted.
     let silent = tokio::spawn(std::future::pending::<()>());
     while let Some(lines) = members.join_next().await {
         assert_eq!(lines.expect("it ends well"), 3);
@@ -62,14 +62,14 @@ async fn chat() {
     drop(say);
 }
 
-/// Writes down what is said until the room closes.
+/// Appends each line to the history until the room closes.
 async fn host(room: Arc<Room>, mut said: mpsc::Receiver<Said>) -> usize {
     loop {
         tokio::select! {
             Some(Said { line, heard }) = said.recv() => {
                 let mut history = room.history.lock().await;
                 history.push(line);
-                // Whoever has given up does not listen.
+                // The sender may have timed out, so ignore a failure.
                 let _ = heard.send(history.len());
             }
             () = room.closes.notified() => break,
@@ -79,7 +79,7 @@ async fn host(room: Arc<Room>, mut said: mpsc::Receiver<Said>) -> usize {
     room.history.lock().await.len()
 }
 
-/// Says three lines, one after the other, and is late before each.
+/// Sends three lines, with a delay before each.
 async fn member(number: usize, room: Arc<Room>, say: mpsc::Sender<Said>) -> usize {
     for line in 0..3 {
         let nothing = timeout(SHORT, std::future::pending::<()>());
@@ -92,7 +92,7 @@ async fn member(number: usize, room: Arc<Room>, say: mpsc::Sender<Said>) -> usiz
     3
 }
 
-/// Bad manners, and no harm: another thread polls the sender.
+/// Blocking a worker is bad style but harmless here, because another thread polls the sender.
 fn blocked_worker() {
     let runtime = Builder::new_multi_thread().worker_threads(2).build().expect("a runtime");
     let (sender, receiver) = peerscope::sync::mpsc::channel();

@@ -9,10 +9,10 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Barrier, Mutex, Semaphore, mpsc};
 use tokio::task::{LocalSet, spawn_local, yield_now};
 
-/// A program with its name, and what must be said of it: how loud, and by which detector.
+/// A program's name, its function, and the severity and detector of its expected finding.
 pub(crate) type Hangs = (&'static str, fn(), (&'static str, &'static str));
 
-/// All of them.
+/// The programs that hang.
 #[rustfmt::skip]
 pub(crate) const PROGRAMS: &[Hangs] = &[
     ("a receive that is not awaited", receive_that_blocks, ("error", "blocking-poll")),
@@ -30,7 +30,7 @@ fn on_one_thread() -> Runtime {
     Builder::new_current_thread().build().expect("a runtime")
 }
 
-/// Beside a thread of which the recorder knows nothing, and which never ends.
+/// Runs `run` next to an untracked thread that never ends.
 fn beside_another(run: fn()) {
     std::thread::spawn(|| {
         loop {
@@ -95,7 +95,7 @@ fn taken_twice() {
     });
 }
 
-/// Who else may send or give a permit, a runtime cannot know: the program says that its tasks are all there are.
+/// Declares that the trace shows all tasks. Otherwise an untracked one might still send or add a permit.
 fn promises_all_tasks() {
     peerscope::meta("tasks", "all");
 }

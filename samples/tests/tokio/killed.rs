@@ -58,7 +58,7 @@ impl Shape {
 fn program(seed: u64) -> (Vec<(Workload, Shape)>, Duration) {
     let mut random = Random::new(seed);
     let all = [threads::WORKLOADS, tasks::WORKLOADS].concat();
-    // Long waits settle doubts, so some runs must be long.
+    // Some findings need a long wait, so some runs must be long.
     let is_long = random.chance(35);
     let lifetime = if is_long { 1_000_000 + random.below(2_000_000) } else { random.below(100_000) };
     let pauses = if is_long { [40, 300, 1_300, 9_000] } else { [1, 3, 20, 9_000] };

@@ -20,10 +20,10 @@ use peerscope_analyzer::report::stuck::StuckReport;
 use peerscope_analyzer::report::{self, FindingNote, Options, Report};
 use peerscope_samples::asleep::all_asleep;
 
-/// The variable that says which program this process plays.
+/// The environment variable that names the program for a child process to run.
 const PLAYS: &str = "PEERSCOPE_TEST_PLAYS";
 
-/// Not a test of its own: where a process that plays a program begins.
+/// Not a real test: the entry point of a child process that runs one of the programs.
 #[test]
 fn plays() {
     if let Ok(name) = std::env::var(PLAYS) {
@@ -49,7 +49,7 @@ fn start(name: &str, path: &Path) -> Child {
     program.spawn().expect("the test binary starts")
 }
 
-/// Records the program called `name` and judges it; whether it `hangs` must be known.
+/// Records the program called `name`, and analyzes its trace. `hangs` is whether it is expected to hang.
 fn judge(name: &str, hangs: bool) -> Report {
     let folder = tempfile::tempdir().expect("a folder for traces");
     let path = folder.path().join("trace.pscope");
@@ -64,7 +64,7 @@ fn judge(name: &str, hangs: bool) -> Report {
     report::check(&trace, &problems, &Options::default())
 }
 
-/// Comes back when nothing in the process can move any more.
+/// Waits until all threads of the process are blocked forever.
 fn until_still(program: &mut Child, name: &str) {
     let mut before = None;
     loop {

@@ -101,7 +101,7 @@ async fn untracked_lock() {
     drop(lock.lock());
 }
 
-/// Correct, and idle forever: only the mark shows that.
+/// A correct program that is idle forever. Only `mark_external` distinguishes it from a hang.
 pub(crate) fn external_channel() {
     let (_signal, signals) = peerscope::sync::mpsc::channel::<()>();
     signals.mark_external();

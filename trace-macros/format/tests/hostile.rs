@@ -61,7 +61,7 @@ fn committed(file: &[u8], page: usize) -> usize {
     u32::from_le_bytes([file[at], file[at + 1], file[at + 2], file[at + 3]]) as usize
 }
 
-/// All that can be got out of `file`; whether anything was said.
+/// Returns the events that can be read from `file`, and whether any problem was reported.
 fn read(file: &[u8]) -> Result<(Vec<Event>, bool), ReadError> {
     let (image, problems) = Image::read(&mut Cursor::new(file))?;
     let (events, errors) = events(&image);
@@ -72,7 +72,7 @@ fn read(file: &[u8]) -> Result<(Vec<Event>, bool), ReadError> {
     Ok((events, lost || !problems.is_empty() || !errors.is_empty()))
 }
 
-/// Reads a file with a whole head that may say anything else, and writes what it says as JSON Lines.
+/// Reads a file that has a valid header and arbitrary contents, and converts it to JSON Lines.
 fn survive(file: &[u8]) {
     read(file).expect("the head is whole");
     #[cfg(feature = "json")]
@@ -87,7 +87,7 @@ fn a_cut_native_file_says_so() {
             assert!(length < FILE_HEAD);
             continue;
         };
-        // A closed file knows how many chunks it has, so that not even a cut between two of them goes unnoticed.
+        // A closed file stores its chunk count, so even truncation between two chunks is detected.
         assert!(said, "{length}: {} events were read", events.len());
     }
 }
@@ -110,7 +110,7 @@ fn a_hole_in_a_closed_file_is_said() {
         let mut file = whole.clone();
         file[page * PAGE..(page + 1) * PAGE].fill(0);
         assert!(read(&file).expect("the head is whole").1, "nothing is said of page {page}, which is empty");
-        // One that is still written may have taken a chunk whose head is not there yet.
+        // A file that is still being written may have a chunk whose header is not there yet.
         file[40..44].fill(0);
         let (_, problems) = Image::read(&mut Cursor::new(&file)).expect("the head is whole");
         assert_eq!(problems, [], "page {page}");
@@ -166,7 +166,7 @@ fn a_time_beyond_all_clocks_is_an_error_and_no_panic() {
     assert_eq!(events.iter().map(|event| event.head.ts).collect::<Vec<_>>(), [u64::MAX, u64::MAX]);
 }
 
-/// Where to write what over a file.
+/// Random positions in a file, and the bytes to write there.
 fn splices() -> impl Strategy<Value = Vec<(prop::sample::Index, Vec<u8>)>> {
     vec((any::<prop::sample::Index>(), vec(any::<u8>(), 1..40)), 1..6)
 }
@@ -224,7 +224,7 @@ mod json {
     use super::*;
     use peerscope_format::json;
 
-    /// However odd the records are, once normalized they are read and written again as the same bytes.
+    /// Asserts that, after normalization, the records round-trip through JSON Lines byte for byte.
     pub(super) fn assert_canonical(image: &Image) {
         let text = common::to_json(&json::read(&mut common::to_json(image).as_bytes()).expect("a header").0);
         let (again, _) = json::read(&mut text.as_bytes()).expect("a header");
@@ -235,7 +235,7 @@ mod json {
         common::to_json(&common::build(&small_trace()))
     }
 
-    /// All that can be got out of `text`; whether anything was said.
+    /// Returns the events that can be read from `text`, and whether any problem was reported.
     fn read(text: &[u8]) -> Result<(Vec<Event>, bool), ReadError> {
         let (image, problems) = json::read(&mut { text })?;
         let (events, errors) = events(&image);

@@ -11,8 +11,8 @@ use peerscope_format::wire::{Problem, ProblemKind};
 
 const HEADER: &str = "{\"peerscope\":1,\"unit\":\"ns\"}\n";
 
-/// Reads a header and `lines`, and compares their canonical form and the problems (without their offsets) with what is
-/// expected. The only place that calls the reader, but for what has no header.
+/// Reads a header and `lines`, and checks their canonical form and the problems, without offsets. All tests call the
+/// reader through this, except those for input without a header.
 fn check(lines: &str, canonical: &[&str], problems: &[&str]) {
     check_bytes(lines.as_bytes(), canonical, problems);
 }
@@ -26,7 +26,7 @@ fn check_bytes(lines: &[u8], canonical: &[&str], problems: &[&str]) {
     assert_eq!(found, problems);
 }
 
-/// What is said of an input without a usable header.
+/// Returns the error message for an input without a usable header.
 fn refusal(input: &[u8]) -> String {
     read(&mut { input }).expect_err("no header").to_string()
 }
@@ -150,7 +150,7 @@ fn a_wrong_type_is_kept_and_counted_once_for_each_field() {
         "{\"ts\":1,\"kind\":\"commit\",\"index\":1.5}\n{\"ts\":1,\"kind\":\"commit\",\"index\":null}\n{\"ts\":1,\"kind\":\"role\",\"role\":7,\"peer\":[1],\"term\":-1}\n",
         &[
             r#"{"ts":1,"kind":"commit","index":1.5}"#,
-            // A typed field that is null is absent, and no more than that.
+            // Null in a typed field means absent, and is not a problem.
             r#"{"ts":1,"kind":"commit"}"#,
             r#"{"ts":1,"kind":"role","role":7,"peer":[1],"term":-1}"#,
         ],
@@ -222,7 +222,7 @@ fn deep_nesting_ends_the_line_and_not_the_stack() {
 fn a_line_without_end_is_left_out() {
     let long = format!("{{\"ts\":1,\"kind\":\"a\",\"x\":\"{}\"}}\n{{\"ts\":2,\"kind\":\"b\"}}\n", "x".repeat(MAX_LINE));
     check(&long, &[r#"{"ts":2,"kind":"b"}"#], &["corrupt: line 2 is longer than 8 MiB; skipped"]);
-    // Floats are longer on the wire than here, so a line that may be read can still be too large to keep.
+    // These floats take more bytes in the native format, so a readable line can still be too large to store.
     let floats = format!("{{\"ts\":1,\"kind\":\"a\",\"x\":[0.5{}]}}", ",0.5".repeat(1_500_000));
     check(&floats, &[], &["corrupt: line 2 cannot be stored: an event is larger than 8 MiB; skipped"]);
 }

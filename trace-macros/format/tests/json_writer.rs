@@ -45,7 +45,7 @@ fn floats_that_json_cannot_say_become_text() {
 
 #[test]
 fn what_is_nested_too_deeply_for_a_reader_is_cut() {
-    // A map whose names stand in the shape adds a level to what the wire allows its values.
+    // A map whose names are in the shape allows one more level of nesting than a value alone.
     let map = Value::Map(vec![("y".into(), nested(32, Value::Null))]);
     let event = Event { head: EventHead::default(), kind: "a".into(), fields: vec![("x".into(), map)] };
     let text = common::to_json(&common::build_encoded(&[event], &[3]));

@@ -15,7 +15,7 @@ use peerscope_format::wire::{
 use self::counting::peak;
 
 fn assert_peak(what: &str, input: usize, factor: usize, peak: usize) {
-    // One chunk or line at its largest may be held beside what the input's size allows.
+    // Allow for one chunk or line of the maximum size, on top of the budget for the input's size.
     let fixed = 40 << 20;
     println!("{what}: {input} bytes of input, {peak} of memory ({:.1} times)", peak as f64 / input as f64);
     assert!(peak <= fixed + factor * input, "{what}: {input} bytes of input, {peak} of memory");

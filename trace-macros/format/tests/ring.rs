@@ -45,7 +45,7 @@ fn file(generations: &[u64], fill: u8) -> Vec<u8> {
     file
 }
 
-/// A file whose heads stay as they were for the first looks at each, and whose events are already others.
+/// A ring that is reused during the read: the first reads of each chunk header are old, but the events are new.
 struct GoesRound {
     first_looks: u32,
     before: Vec<u8>,
@@ -75,7 +75,7 @@ impl Read for GoesRound {
 
 #[test]
 fn however_many_chunks_are_overwritten_amid_the_reading_none_is_called_damaged() {
-    // The generations of a ring of four in every place that it can have come to, and how many chunks it goes on by meanwhile.
+    // Try each rotation of a ring of four chunks, and each number of chunks that are reused during the read.
     for oldest in 0..4_u64 {
         for reused in 0..=4_u64 {
             let before: Vec<u64> = (0..4).map(|place| 10 + (place + 4 - oldest) % 4).collect();
@@ -84,7 +84,7 @@ fn however_many_chunks_are_overwritten_amid_the_reading_none_is_called_damaged()
                 .map(|generation| if generation - 10 < reused { generation + 4 } else { *generation })
                 .collect();
             let (mut after, before) = (file(&now, 1), file(&before, 0));
-            // Those that stay have their own events.
+            // The chunks that were not reused keep their own events.
             for (place, generation) in now.iter().enumerate().filter(|(_, generation)| **generation < 14) {
                 assert!(*generation >= 10 + reused);
                 let chunk = FILE_HEAD + place * CHUNK..FILE_HEAD + (place + 1) * CHUNK;
@@ -102,7 +102,7 @@ fn however_many_chunks_are_overwritten_amid_the_reading_none_is_called_damaged()
 #[test]
 fn what_was_being_taken_at_the_first_look_is_newer_than_it() {
     let (mut before, now) = (file(&[10, 11, 12], 0), file(&[10, 14, 12], 0));
-    // The second chunk has no head at that moment. Its new owner may come from a chunk 13 that was not there either.
+    // The second chunk has no header yet. Its new owner may have used a chunk 13 before, which the scan missed too.
     before[FILE_HEAD + CHUNK..FILE_HEAD + CHUNK + CHUNK_HEAD].fill(0);
     let mut file = GoesRound { first_looks: 1, before, now: Cursor::new(now), looks: HashMap::new() };
     let (image, _) = Image::read(&mut file).expect("it is a trace");

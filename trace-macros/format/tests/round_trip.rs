@@ -51,7 +51,7 @@ proptest! {
             prop_assert_eq!(common::meaning(back), common::meaning(written));
         }
         prop_assert_eq!(&common::to_json(&image), &text);
-        // And from there through the native file.
+        // The result must also survive a round trip through the native format.
         prop_assert_eq!(whole(&through_a_file(&image)), back);
     }
 
@@ -119,7 +119,7 @@ fn the_largest_event_passes_and_a_larger_one_is_refused() {
     assert_eq!(whole(&through_a_file(&builder.finish())).len(), 1);
 }
 
-/// Simulated times of events in turn, as a recorder writes them: at their heads.
+/// Successive simulated times, written in control records as the recorder does.
 #[cfg(feature = "json")]
 #[test]
 fn simulated_times_survive_both_forms() {
@@ -139,7 +139,7 @@ fn simulated_times_survive_both_forms() {
     assert_eq!((problems.as_slice(), common::to_json(&image)), (&[][..], text));
 }
 
-/// What was never written reads as zeros, and zeros are no records.
+/// Unwritten space reads as zeros, which must not decode as records.
 #[test]
 fn zeros_are_damage_and_no_simulated_time() {
     let mut image = build(&[]);

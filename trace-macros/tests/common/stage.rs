@@ -43,7 +43,7 @@ impl Stage {
 
     /// For a test that checks [`Stage::plays`] itself, because its scenario does not end by `exit`.
     pub(crate) fn returning<F>(_of_the_test: &F) -> Self {
-        // `binary::module::test::{{closure}}`: what remains is the test's name as the harness knows it.
+        // The type name is `binary::module::test::{{closure}}`. Its middle part is the test's name in the harness.
         let test = type_name::<F>().strip_suffix("::{{closure}}").and_then(|path| path.split_once("::"));
         let (_, test) = test.expect("the scenario is a closure right in the test");
         let dir = std::env::var_os(PLAYS).is_none().then(|| tempfile::tempdir().expect("a temporary folder"));
@@ -59,13 +59,13 @@ impl Stage {
         std::env::var(PLAYS).is_ok_and(|plays| plays == self.test)
     }
 
-    /// Sets a variable for the processes to come.
+    /// Sets an environment variable for the child processes.
     pub(crate) fn env(mut self, name: &str, value: impl Into<String>) -> Self {
         self.environment.push((name.to_owned(), Some(value.into())));
         self
     }
 
-    /// The environment asks for no trace.
+    /// Removes `PEERSCOPE_TRACE` from the child processes' environment.
     pub(crate) fn untraced(mut self) -> Self {
         self.environment.push(("PEERSCOPE_TRACE".into(), None));
         self
@@ -82,7 +82,7 @@ impl Stage {
         self.path.join(name)
     }
 
-    /// Where a process records unless told otherwise.
+    /// Returns the default path of a child process's trace.
     pub(crate) fn trace_file(&self) -> PathBuf {
         self.path("trace.pscope")
     }
@@ -95,7 +95,7 @@ impl Stage {
         files
     }
 
-    /// Starts a process; [`tell`] and [`hear`] are its side of the conversation.
+    /// Starts a child process. The scenario talks to the returned handle with [`tell`] and [`hear`].
     pub(crate) fn start(&self) -> Actor {
         self.start_with(&[])
     }
@@ -172,7 +172,7 @@ impl Actor {
         writeln!(stdin, "{line}").expect("the actor listens");
     }
 
-    /// Waits for the next line that the scenario [`tell`]s.
+    /// Waits for the next line that the scenario sends with [`tell`].
     pub(crate) fn heard(&mut self) -> String {
         loop {
             let mut line = String::new();
@@ -184,7 +184,7 @@ impl Actor {
         }
     }
 
-    /// `kill -9`.
+    /// Kills the process, as `kill -9` does.
     pub(crate) fn kill(mut self) -> Ended {
         self.child.kill().expect("the actor is still there");
         self.wait()
@@ -208,7 +208,7 @@ impl Drop for Actor {
     }
 }
 
-/// In a scenario: tells the test something.
+/// In a scenario, sends a line to the test.
 pub(crate) fn tell(line: &str) {
     println!("> {line}");
 }

@@ -33,7 +33,7 @@ impl Trace {
         Self::try_of(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
     }
 
-    /// Reads the trace at `path`, which may be growing or may not even have begun.
+    /// Reads the trace at `path`, which may still be growing or may not exist yet.
     pub(crate) fn try_of(path: &Path) -> Result<Self, String> {
         let mut file = File::open(path).map_err(|error| error.to_string())?;
         let (image, problems) = Image::read(&mut file).map_err(|error| error.to_string())?;
@@ -44,7 +44,7 @@ impl Trace {
         Ok(Trace { image, bytes })
     }
 
-    /// Reads what the slots of the trace at `path` keep, and nothing of its other events.
+    /// Reads only the task slots of the trace at `path`.
     pub(crate) fn of_slots(path: &Path) -> Self {
         let mut file = File::open(path).expect("the trace is there");
         let (image, problems) = Image::read_slots(&mut file).expect("it is a trace");
@@ -52,7 +52,7 @@ impl Trace {
         Trace { image, bytes: Vec::new() }
     }
 
-    /// All events; those of one task are in the order of the program, whatever chunks they stand in.
+    /// Returns all events. Those of one task are in program order, whichever chunks they are in.
     pub(crate) fn events(&self) -> Vec<Event<'_>> {
         let tables = &self.image.tables;
         let mut events = Vec::new();
@@ -117,7 +117,7 @@ impl Trace {
         self.events().iter().filter(|event| event.kind() == kind).count()
     }
 
-    /// How often `text` stands in the file.
+    /// Counts the occurrences of `text` in the file.
     pub(crate) fn occurrences(&self, text: &str) -> usize {
         self.bytes.windows(text.len()).filter(|window| *window == text.as_bytes()).count()
     }
@@ -142,8 +142,8 @@ impl<'a> Event<'a> {
         }
     }
 
-    /// Kind and own fields, as `vote for=2`. Every field must be one of the vocabulary's, and of its type; `null` is
-    /// the same as absent and not shown.
+    /// Formats the kind and its own fields, as in `vote for=2`. Every field must be in the vocabulary and have the
+    /// right type. A null field counts as absent, and is not shown.
     pub(crate) fn says(&self) -> String {
         let kind = self.kind();
         let mut line = kind.name().to_owned();
@@ -177,7 +177,7 @@ impl<'a> Event<'a> {
             Some(other) => panic!("{other:?} is no id"),
         };
         let Context { test, cluster, peer, incarnation, .. } = self.context;
-        // Whoever begins no test is in that of `cargo test`, which is the one that asks.
+        // Omit the implicit test that `cargo test` provides, which is the one running this code.
         let own = |test: &Value| matches!(test, Value::Text(name) if Some(&**name) == std::thread::current().name());
         let test = &test.clone().filter(|test| !own(test));
         let incarnation = incarnation.as_ref().map_or(String::new(), |_| format!(".{}", text(incarnation)));
@@ -202,7 +202,7 @@ impl<'a> Event<'a> {
         self.record.common(common)
     }
 
-    /// Whether this is set.
+    /// Whether this common flag is set.
     pub(crate) fn flag(&self, common: Common) -> bool {
         self.record.common(common).unwrap_or(false)
     }

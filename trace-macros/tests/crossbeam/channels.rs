@@ -45,7 +45,7 @@ fn who_must_wait_says_so_before() {
     let trace = recorded(|| {
         let (sender, receiver) = named_bounded("jobs", 0);
         let worker = thread::spawn(move || sender.send(7)); // line: rendezvous
-        // Only now is it received: were the wait recorded afterwards, this would never end.
+        // Receive only once the wait is in the trace. If it were recorded after blocking, this would hang.
         until_recorded(Kind::ChanSend);
         assert_eq!(receiver.recv(), Ok(7));
         assert_eq!(worker.join().expect("it ends well"), Ok(()));
@@ -91,7 +91,7 @@ fn time_outs_are_told_from_full_empty_and_closed() {
 #[test]
 fn who_waits_for_a_clock_alone_sleeps() {
     let trace = recorded(|| {
-        // Long enough for whoever asks for it to come before it fires.
+        // The delay is long enough that the receive starts before the timer fires.
         after(Duration::from_millis(200)).recv().expect("it fires"); // line: sleep
     });
     let sleep = trace.the(Kind::Sleep);

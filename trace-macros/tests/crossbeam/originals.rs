@@ -3,7 +3,7 @@
 //!
 //! Without the `record` feature there is nothing to compare, because the modules re-export the originals.
 
-/// A module that is the program.
+/// Defines a module that runs the test program with these imports.
 macro_rules! program {
     ($name:ident of $channel:path, $sync:path, $thread:path) => {
         mod $name {
@@ -12,7 +12,7 @@ macro_rules! program {
             use $thread as thread;
             include!("program.rs");
 
-            /// All that the program says.
+            /// Returns the program's observations.
             pub(crate) fn run() -> Vec<Vec<String>> {
                 vec![queues(), limits(), clocks(), selects(), selects_by_hand(), groups(), scopes()]
             }

@@ -14,7 +14,7 @@ use thread::{Scope, ScopedJoinHandle};
 const SOON: Duration = Duration::from_millis(1);
 const FOREVER: Duration = Duration::MAX;
 
-/// What happened, in words that can be compared.
+/// Observations as strings, so that two runs can be compared.
 type Seen = Vec<String>;
 
 fn is_shared<T: Send + Sync + UnwindSafe + RefUnwindSafe>() {}
@@ -79,7 +79,7 @@ fn clocks() -> Seen {
     seen
 }
 
-/// Of a send that is not chosen, nobody asks for the value.
+/// The value of a send case that is not selected must not be evaluated.
 fn never_asked() -> &'static str {
     panic!("it is full");
 }

@@ -33,7 +33,7 @@ fn one_that_waits_records_all_cases_and_the_end_of_the_chosen_one() {
     assert_eq!(
         told,
         [
-            // First of all, for a task's next event ends what it had begun.
+            // The declarations come first, because any event between the cases would end the select's waits.
             "chan.new chan=1 name=votes flavor=queue",
             "chan.new chan=2 name=stop capacity=0 flavor=queue",
             "chan.new chan=3 name=log capacity=0 flavor=queue",
@@ -132,7 +132,7 @@ fn a_close_ends_the_select_that_waits() {
     );
 }
 
-/// The line without the one field that no two runs have in common.
+/// Removes the `after` field, which differs from run to run.
 fn without_times(line: &str) -> String {
     line.split(' ').filter(|field| !field.starts_with("after=")).collect::<Vec<_>>().join(" ")
 }

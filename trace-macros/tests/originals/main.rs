@@ -3,7 +3,7 @@
 //! One program that calls every method is compiled against both, and must behave the same. Without the `record`
 //! feature, the tracked types must also be no larger than the originals.
 
-/// A module that is the program, with `sync` and `thread` of this crate: once for each run, since there are statics in it.
+/// Defines a module that runs the test program with a crate's `sync` and `thread`. Each needs its own statics.
 macro_rules! program {
     ($name:ident of $from:ident) => {
         mod $name {
@@ -11,7 +11,7 @@ macro_rules! program {
             include!("atomics.rs");
             include!("program.rs");
 
-            /// All that the program says.
+            /// Returns the program's observations.
             pub(crate) fn run() -> Vec<Vec<String>> {
                 are_shared_as_before();
                 vec![locks(), conditions(), channels(), meetings(), initialisations(), threads(), atomics()]
@@ -49,7 +49,7 @@ fn nothing_is_larger_without_the_feature() {
     assert_eq!(original::sizes(), tracked::sizes());
 }
 
-/// The difference is what the feature costs: if it vanished, the test above would compare nothing.
+/// With the feature the sizes must differ. Otherwise the test above would prove nothing.
 #[cfg(feature = "record")]
 #[test]
 fn with_the_feature_they_know_who_they_are() {

@@ -13,7 +13,7 @@ use thread::{Builder, JoinHandle, Scope, ScopedJoinHandle, Thread, ThreadId};
 const SOON: Duration = Duration::from_millis(1);
 const FOREVER: Duration = Duration::from_secs(1 << 30);
 
-/// What happened, in words that can be compared.
+/// Observations as strings, so that two runs can be compared.
 type Seen = Vec<String>;
 
 fn poison<T: Send + Sync + 'static>(shared: &Arc<T>, hold: impl FnOnce(&T) + Send + 'static) {
@@ -126,7 +126,7 @@ pub(crate) fn channels() -> Seen {
     seen.push(format!("{:?} {:?} {:?}", receiver.recv(), receiver.recv_timeout(FOREVER), receiver.recv()));
     worker.join().expect("it ends well").expect("it was open");
     let (sender, receiver) = mpsc::sync_channel(0);
-    // Kept open here: the worker ends before or after the second look at the channel.
+    // Keep the channel open, so that the result does not depend on when the worker ends.
     let open = sender.clone();
     let worker = thread::spawn(move || sender.send(4));
     seen.push(format!("{:?} {:?}", receiver.recv(), receiver.try_recv()));
@@ -254,7 +254,7 @@ fn is_looked_at<T: Sync>() {}
 
 fn is_moved<T: Send>() {}
 
-/// Whatever may be sent, shared or caught with the originals may be so here.
+/// Checks that the types have the same auto traits as the originals.
 pub(crate) fn are_shared_as_before() {
     is_shared::<(Mutex<u32>, RwLock<u32>, Condvar, Once, OnceLock<u32>)>();
     // On macOS, the original is not `UnwindSafe`.

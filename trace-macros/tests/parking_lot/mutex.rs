@@ -50,7 +50,7 @@ fn a_wait_is_recorded_before_it_blocks() {
             let lock = lock.clone();
             thread::spawn(move || *lock.lock() += 1) // line: waited
         };
-        // The lock is only let go once the wait can be read: were it recorded afterwards, this would never end.
+        // Release the lock only once the wait is in the trace. If it were recorded after blocking, this would hang.
         until_recorded(Kind::LockWait);
         drop(held);
         waiter.join().expect("it ends well");

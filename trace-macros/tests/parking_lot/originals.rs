@@ -3,14 +3,14 @@
 //! One program that calls every method is compiled against both the original and the tracked types, and must behave the
 //! same. Without the `record` feature, the tracked types must also be no larger than the originals.
 
-/// A module that is the program: once for each run, since there are statics in it.
+/// Defines a module that runs the test program with these imports. Each needs its own statics.
 macro_rules! program {
     ($name:ident of $($from:tt)*) => {
         mod $name {
             use $($from)*::*;
             include!("program.rs");
 
-            /// All that the program says.
+            /// Returns the program's observations.
             pub(crate) fn run() -> Vec<Vec<String>> {
                 vec![mutexes(), guards(), rw_locks(), upgrades(), re_entrant(), conditions(), initialisations()]
             }
@@ -47,7 +47,7 @@ fn nothing_is_larger_without_the_feature() {
     assert_eq!(original::sizes(), tracked::sizes());
 }
 
-/// The difference is what the feature costs: if it vanished, the test above would compare nothing. Guards are the originals.
+/// With the feature the locks must be larger, or the test above would prove nothing. Guards keep their size.
 #[cfg(feature = "record")]
 #[test]
 fn with_the_feature_locks_know_who_they_are() {

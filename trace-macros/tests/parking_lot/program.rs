@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 const SOON: Duration = Duration::from_millis(1);
 
-/// What happened, in words that can be compared.
+/// Observations as strings, so that two runs can be compared.
 type Seen = Vec<String>;
 
 pub(crate) fn mutexes() -> Seen {
@@ -59,7 +59,7 @@ pub(crate) fn guards() -> Seen {
     let leaked = Box::leak(Box::new(Mutex::new(3)));
     *MutexGuard::leak(leaked.lock()) += 1;
     seen.push(format!("{}", leaked.is_locked()));
-    // SAFETY: nothing is done with what the guard gave.
+    // SAFETY: the guard was leaked, and no reference from it is used afterwards.
     unsafe { leaked.force_unlock() };
     seen.push(format!("{leaked:?}"));
     seen
@@ -96,7 +96,7 @@ pub(crate) fn rw_locks() -> Seen {
     let mut lock = RwLock::from(2);
     *lock.get_mut() += 1;
     seen.push(format!("{LOCK:?} {:?} {:?}", lock.into_inner(), RwLock::<String>::default()));
-    // More than are recorded.
+    // More holds than the recorder can track.
     let many: Vec<_> = (0..100).map(|_| LOCK.read()).collect();
     seen.push(format!("{} {:?}", many.len(), LOCK.try_write()));
     drop(many);

@@ -30,7 +30,7 @@ fn shared_holds_end_each_by_its_own_number_and_line() {
         "lock.acquire lock=1 seq=1 mode=shared",
         "lock.acquire lock=1 seq=2 mode=shared",
         "lock.acquire lock=1 outcome=busy",
-        // A raw lock is not told which of the holds of one thread ends: the youngest, as guards mostly do.
+        // A raw lock is not told which of a thread's holds ends, so it assumes the newest.
         "lock.release lock=1 seq=2 mode=shared",
         "lock.release lock=1 seq=1 mode=shared",
         "lock.acquire lock=1 seq=3",

@@ -95,7 +95,7 @@ fn which_of_two_notifies_woke_it_nobody_knows() {
         until_recorded(Kind::CondWait);
         let mut items = shared.0.lock().expect("nobody panics");
         items.push(7);
-        // The waiter cannot come back between the two.
+        // The waiter cannot return between the two notifications.
         shared.1.notify_one();
         shared.1.notify_all();
         drop(items);
@@ -220,7 +220,7 @@ fn who_waited_before_the_recording_counts_as_a_waiter() {
             state.0 = true;
             drop(shared.1.wait_while(state, |state| !state.1).expect("nobody panics"));
         });
-        // Once this can be seen under the lock, the other has given it up: it waits.
+        // Once the flag is visible under the lock, the other thread has released the lock to wait.
         while !shared.0.lock().expect("nobody panics").0 {
             std::thread::yield_now();
         }

@@ -59,7 +59,7 @@ fn values_keep_their_types() {
         ("b", Value::I64(i64::MIN)),
         ("c", Value::U64(7)),
         ("d", Value::Bool(true)),
-        // As Rust prints it: the same number as `f64` has a longer text.
+        // An `f32` is recorded as text, because widening it to `f64` would add digits.
         ("e", Value::from("0.5")),
         ("f", Value::F64(f64::MAX)),
         ("g", Value::from("owned")),
@@ -87,7 +87,7 @@ fn a_value_that_has_only_debug_is_recorded_as_its_text() {
     });
     let text = r#"Entry { term: 3, command: Some("x=1") }"#;
     let events = trace.of_topic("log");
-    // The place is plain now: a reader must not format the text once more.
+    // The placeholder has lost its format, so that a reader does not format the text again.
     assert_eq!(events[0].field("msg"), Some("append {entry} at {index:>3}"));
     assert_eq!(events[0].arg("entry"), Some(Value::from(text)));
     assert_eq!(events[0].arg("index"), Some(Value::U64(9)));
@@ -152,7 +152,7 @@ fn a_generic_function_records_each_type_in_its_own_shape() {
             note("seven");
             note(false);
         }
-        // A type of which only `Debug` is known is text, whatever it is.
+        // A value that is only known to implement `Debug` is recorded as text, whatever its type.
         describe(7_u64);
     });
     let values: Vec<_> = trace.of_topic("log").iter().map(|event| event.arg("value")).collect();
@@ -166,7 +166,7 @@ fn a_generic_function_records_each_type_in_its_own_shape() {
 fn a_long_text_is_cut_visibly() {
     let trace = recorded(|| {
         let long = "x".repeat(20_000);
-        // Four bytes each, so that the limit falls on a character's edge only by luck: shifted by one it does not.
+        // Each crab takes four bytes. The leading dash makes the length limit fall inside a character.
         let crabs = format!("-{}", "\u{1f980}".repeat(5_000));
         dprintf!("{long} {crabs} {:?} {just}", Some(&long), just = "y".repeat(4 << 10));
     });
@@ -219,7 +219,7 @@ fn the_template_is_stored_once_and_never_formatted() {
     assert_eq!(log.args.and_then(|args| args.get("granted")).map(|value| value.to_value()), Some(Value::U64(700_007)));
 }
 
-/// `format!` never fails, so a `Display` may well unwrap; a text that is cut must not tell it.
+/// A `Display` may unwrap its writes, because `format!` never fails. So truncation must not return an error.
 #[test]
 fn a_display_that_unwraps_is_cut_and_not_brought_down() {
     struct Long;
@@ -243,7 +243,7 @@ fn raw_names_and_fill_characters_are_taken() {
     assert_eq!(trace.of_topic("log")[0].arg("type"), Some(Value::U64(7)));
 }
 
-/// Names of the macro's own must not catch those of the user.
+/// The macro's internal names must not shadow the user's.
 #[test]
 fn a_constant_of_the_users_means_what_it_says() {
     let trace = recorded(|| {
@@ -254,7 +254,7 @@ fn a_constant_of_the_users_means_what_it_says() {
     assert_eq!(trace.the(peerscope_format::vocabulary::Kind::Vote).says(), "vote for=2");
 }
 
-/// One value may be shown in several ways; a negative number in hexadecimal has the width of its type.
+/// One value may be formatted in several ways. A negative hexadecimal number has the width of its type.
 #[test]
 fn every_way_to_show_a_value_is_kept() {
     #[derive(Debug)]

@@ -10,7 +10,7 @@ use peerscope_format::vocabulary::Kind;
 use crate::common::stage::{Ended, hear, tell};
 use crate::common::{Stage, Trace};
 
-/// Of each talker; more than the first stretch of a file holds.
+/// The number of lines per thread. They need more than the first stretch of the file.
 const LINES: u64 = 150_000;
 
 fn talk() {
@@ -19,7 +19,7 @@ fn talk() {
     talkers.into_iter().for_each(|talker| talker.join().expect("it ends well"));
 }
 
-/// From now on, and for threads that begin later, the system answers this call with this error.
+/// Makes this system call fail with `error`, for this thread and the threads that it spawns later.
 fn refuse(call: libc::c_long, error: i32) {
     let step = |code: u32, jt, jf, k| libc::sock_filter { code: code as u16, jt, jf, k };
     let mut steps = [
@@ -37,11 +37,11 @@ fn refuse(call: libc::c_long, error: i32) {
     }
 }
 
-/// All that was emitted by `talk` is there or counted, and much is there.
+/// Asserts that every event of `talk` is in the trace or counted as lost, and that many are in the trace.
 fn assert_counted(trace: &Trace) {
     let lost = trace.image.lost_events;
     let found = trace.events().len() as u64;
-    // Of each talker: spawn, begin, lines, end, join, joined; of the scenario begin and end, and the process's end.
+    // Per thread: spawn, begin, its lines, end, join, joined. Then the scenario's begin and end, and the process's end.
     assert_eq!(found + lost, 2 * (LINES + 5) + 3, "{lost} lost");
     assert!(lost > 0 && found > 5_000, "{lost} lost, {found} there");
 }
@@ -69,7 +69,7 @@ fn out_of_disk_when_the_file_must_grow() {
         let stage = Stage::new(|| {
             assert!(peerscope::is_recording());
             let call = std::env::var("CALL").expect("which call fails").parse().expect("a number");
-            // The first stretch is there; with the other call, half of what was promised.
+            // The first stretch already exists. For `pwritev`, fill part of it before the failures start.
             if call == libc::SYS_pwritev {
                 (0..5_000).for_each(|_| dprintf!("early"));
             }
@@ -91,7 +91,7 @@ fn out_of_disk_when_the_file_must_grow() {
 fn out_of_address_space() {
     let stage = Stage::new(|| {
         assert!(peerscope::is_recording());
-        // The threads' stacks come first.
+        // Allocate the threads' stacks before limiting the address space.
         thread::spawn(|| ()).join().expect("it ends well");
         let pages = fs::read_to_string("/proc/self/statm").expect("a system with /proc");
         let pages: u64 = pages.split(' ').next().and_then(|pages| pages.parse().ok()).expect("a number");
@@ -99,8 +99,8 @@ fn out_of_address_space() {
         let limit = libc::rlimit { rlim_cur: room, rlim_max: room };
         // SAFETY: the pointer leads to a valid `rlimit`.
         assert_eq!(unsafe { libc::setrlimit(libc::RLIMIT_AS, &raw const limit) }, 0);
-        // What the recorder would need is taken.
-        // SAFETY: memory that nobody uses.
+        // Use up the address space that the recorder would need.
+        // SAFETY: these are new mappings that nothing uses.
         let taken = (0..64).filter(|_| unsafe {
             let (access, sort) = (libc::PROT_NONE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
             libc::mmap(std::ptr::null_mut(), 1 << 20, access, sort, -1, 0) != libc::MAP_FAILED
@@ -113,7 +113,7 @@ fn out_of_address_space() {
     assert!(trace.image.lost_events > 10_000 && trace.count(Kind::Log) > 5_000);
 }
 
-/// A disk that is full for a while: what comes then is lost and counted, and what comes later is there.
+/// Events are lost and counted while the disk is full, and are recorded again afterwards.
 #[test]
 fn out_of_disk_for_a_while() {
     let stage = Stage::new(|| {
@@ -172,26 +172,26 @@ fn a_file_in_whose_place_somebody_puts_another_stays_that_one() {
     assert_eq!(fs::read_to_string(stage.trace_file()).expect("a text"), thesis);
 }
 
-/// What a store into a mapping of the program's own does whose file is gone.
+/// Causes a SIGBUS, by storing into a mapping of the program's own file beyond its end.
 fn fault(path: PathBuf) {
     let file = fs::File::options().read(true).write(true).create_new(true).open(path).expect("a file");
     file.set_len(4096).expect("a page");
     let map = memmap2::MmapOptions::new().len(4096).map_raw(&file).expect("a mapping");
     file.set_len(0).expect("it is cut");
-    // SAFETY: the mapping is there, and this is about what happens if the file is not.
+    // SAFETY: the mapping is valid. The fault from its missing file contents is intended.
     unsafe { map.as_mut_ptr().write_volatile(1) };
 }
 
 #[test]
 fn the_programs_own_faults_are_its_own() {
     extern "C" fn handler(_: i32) {
-        // SAFETY: it ends the process, as a handler may.
+        // SAFETY: `_exit` is async-signal-safe.
         unsafe { libc::_exit(42) };
     }
     let mut stage = Stage::new(|| {
         let deed = std::env::var("DEED").expect("what to do");
         if deed.starts_with("handled") {
-            // SAFETY: the handler does only what one may do.
+            // SAFETY: the handler is async-signal-safe.
             unsafe { libc::signal(libc::SIGBUS, handler as *const () as usize) };
         }
         dprintf!("the recorder begins");

@@ -16,7 +16,7 @@ fn mode(path: &Path) -> u32 {
     fs::metadata(path).expect("the trace is there").permissions().mode() & 0o777
 }
 
-/// The user's own mask must not be what makes a test pass.
+/// Clears the umask, so that the user's own mask cannot make a test pass.
 fn without_umask() {
     // SAFETY: it only changes a number of this process.
     unsafe { libc::umask(0) };
@@ -174,7 +174,7 @@ fn processes_that_begin_at_the_same_moment_do_not_lose_a_trace() {
     }
 }
 
-/// Runs a program whose trace cannot be written: it must run on, and say why in one line.
+/// Runs a program whose trace cannot be written. It must continue, and print the reason in one line.
 fn complaint(stage: &Stage) -> String {
     let Ended { status, stderr, .. } = stage.run();
     assert_eq!(status.code(), Some(0), "the program runs on: {stderr}");
@@ -183,7 +183,7 @@ fn complaint(stage: &Stage) -> String {
     lines[0].to_owned()
 }
 
-/// A program that would record, and notices nothing.
+/// A program that emits events, and must work even if they cannot be recorded.
 fn works_unrecorded() -> bool {
     for round in 0..3 {
         dprintf!("round {round}");

@@ -13,7 +13,7 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::common::{Trace, recorded};
 
-/// Some of everything that we write ourselves, and a foreign event.
+/// Emits each sort of Peerscope event, and one `tracing` event.
 fn work_as(id: u64) {
     let peer = Peer::new(id);
     let _in = peer.enter();
@@ -52,7 +52,7 @@ fn assert_recorded(trace: &Trace, count: usize) {
     assert_eq!(lines, expected);
 }
 
-/// Own events alone, or the foreign one as well.
+/// The number of expected lines without the `tracing` event, and with it.
 const OWN_ALONE: usize = OWN.len() - 1;
 const WITH_FOREIGN: usize = OWN.len();
 

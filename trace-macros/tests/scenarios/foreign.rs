@@ -99,7 +99,7 @@ fn a_foreign_debug_that_logs_leaves_both_events_whole() {
     );
 }
 
-/// What has only numbers is written in a way of its own, which expects the same of the next event of that call site.
+/// Numeric events take a fast path, which predicts that the call site's next event has the same types.
 #[test]
 fn a_foreign_call_site_may_say_other_sorts_of_values_each_time() {
     struct Chatty;
@@ -204,7 +204,7 @@ fn spans_are_entered_and_left_with_their_fields() {
     assert!(ids[0].is_some() && ids.iter().all(|id| *id == ids[0]), "it is one span: {ids:?}");
 }
 
-/// A user's layer: keeps what reaches it, each value under the type by which it came.
+/// A user's layer, which stores each value that it receives together with its type.
 #[derive(Clone, Default)]
 struct Seen(Arc<Mutex<Vec<BTreeMap<String, String>>>>);
 
@@ -267,7 +267,7 @@ fn our_events_are_mirrored_with_typed_fields() {
         ];
         assert_eq!(lines, expected);
     });
-    // Our Layer saw the mirror as well, and let it pass: nothing is recorded twice.
+    // Peerscope's layer saw the mirrored events too, and ignored them, so nothing is recorded twice.
     assert_eq!(trace.lines().len(), 1 + 8);
 }
 
@@ -329,18 +329,18 @@ fn a_global_filter_holds_for_foreign_events() {
     );
 }
 
-/// Polls a future once and leaves it where it is.
+/// Polls a future once, and returns whether it is ready.
 fn poll_once(future: std::pin::Pin<&mut impl Future<Output = ()>>) -> bool {
     future.poll(&mut std::task::Context::from_waker(std::task::Waker::noop())).is_ready()
 }
 
-/// A future that gives the thread back once.
+/// A future that yields once.
 async fn yield_once() {
     let mut yielded = false;
     std::future::poll_fn(|_| if std::mem::replace(&mut yielded, true) { Poll::Ready(()) } else { Poll::Pending }).await;
 }
 
-/// Whose each foreign event is: its message and its peer.
+/// Returns the message and the peer of each `tracing` event.
 fn owners(trace: &Trace) -> Vec<String> {
     let logs = trace.of_topic("log").into_iter();
     logs.map(|event| format!("{} {}", event.field::<&str>("msg").unwrap_or("-"), event.whose())).collect()
@@ -407,7 +407,7 @@ fn a_span_keeps_its_peer_on_any_thread_and_between_polls() {
     assert_eq!(owners(&trace), ["on a thread //1.0", "before //1.0", "before //2.0", "after //2.0", "after //1.0"]);
 }
 
-/// A handle of ours and a span of theirs speak of one peer: its incarnation and term are the handle's.
+/// A span with the id of a running `Peer` refers to that peer, and gets its incarnation and term.
 #[test]
 fn a_span_means_the_peer_that_runs_under_its_id() {
     let trace = recorded(|| {
@@ -421,7 +421,7 @@ fn a_span_means_the_peer_that_runs_under_its_id() {
     assert_eq!(trace.the(Kind::Log).term, Some(4));
 }
 
-/// The span of the peer may itself be left out, by level of its topic; its events still know it.
+/// The filter may exclude the span that names the peer. Its events are still attributed to that peer.
 #[test]
 fn a_span_that_is_not_recorded_names_the_peer_all_the_same() {
     let stage = Stage::new(|| {

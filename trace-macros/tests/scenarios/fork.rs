@@ -15,9 +15,9 @@ use peerscope_format::vocabulary::Kind;
 use crate::common::stage::tell;
 use crate::common::{Event, Stage, Trace, eventually};
 
-/// Runs `child` in a forked child that ends by `exit`, and returns its id when it has ended well.
+/// Runs `child` in a forked process that ends with `exit`. Asserts that it succeeds, and returns its id.
 fn forked(child: impl FnOnce()) -> u32 {
-    // SAFETY: what the child needs of this program works after a fork: that is what is tested.
+    // SAFETY: the child uses only code that must work after a fork, which is what these tests check.
     forked_by(|| unsafe { libc::fork() }, child)
 }
 
@@ -26,8 +26,8 @@ fn forked_by(fork: impl FnOnce() -> libc::pid_t, child: impl FnOnce()) -> u32 {
     assert!(id >= 0, "it forks");
     if id == 0 {
         let ends_well = std::panic::catch_unwind(std::panic::AssertUnwindSafe(child)).is_ok();
-        // Not by way of the standard library, which takes a lock of its own that a thread may have held at the fork.
-        // SAFETY: it runs what was registered for the end of the process, and comes back never.
+        // Avoid `std::process::exit`, which takes a lock that another thread may have held at the fork.
+        // SAFETY: this runs the exit handlers, and never returns.
         unsafe { libc::exit(if ends_well { 0 } else { 9 }) }
     }
     let mut status = 0;
@@ -42,7 +42,7 @@ fn trace_of(stage: &Stage, id: u32) -> Trace {
     Trace::of(&stage.path(&format!("trace.{id}.pscope")))
 }
 
-/// What the scenario told, as the ids of processes.
+/// Returns the process ids that the scenario sent to the test.
 fn ids(stage: &Stage) -> Vec<u32> {
     let mut actor = stage.start();
     let told = actor.heard();
@@ -152,7 +152,7 @@ fn a_child_that_says_nothing_leaves_no_file_and_lets_its_parents_go() {
     let stage = Stage::new(|| {
         dprintf!("parent");
         forked(|| ());
-        // Such a child is what a program with `pre_exec` runs in until it calls exec.
+        // With `pre_exec`, `Command` forks, and the child runs until it calls `exec`.
         let mut command = Command::new("true");
         // SAFETY: it does nothing.
         unsafe { command.pre_exec(|| Ok(())) };
@@ -175,7 +175,7 @@ fn a_child_that_says_nothing_leaves_no_file_and_lets_its_parents_go() {
     assert_eq!(stage.files(), [stage.trace_file()]);
 }
 
-/// Threads that are not in the child may have held any lock, and may have been anywhere in their files.
+/// The parent's other threads do not exist in the child. They may have held any lock, or been in mid-record.
 #[test]
 fn a_process_may_fork_while_its_threads_record() {
     const FORKS: usize = 100;
@@ -187,7 +187,7 @@ fn a_process_may_fork_while_its_threads_record() {
                 thread::spawn(move || {
                     let mut said = 0_u64;
                     while !done.load(Ordering::Relaxed) {
-                        // What is new each time needs the locks of the tables.
+                        // Defining a new peer and lock each time takes the locks of the recorder's tables.
                         let _in = Peer::builder(said).cluster(talker).start().enter();
                         let own = Mutex::named("own", ());
                         let _both = (own.lock(), locks.lock());
@@ -255,17 +255,17 @@ fn a_lock_that_a_thread_held_at_the_fork_is_held_in_the_child_for_ever() {
     );
 }
 
-/// What began before the fork ends in both processes, each in its own file.
+/// A task that began before the fork ends in both processes, each in its own file.
 #[test]
 fn a_thread_that_forks_ends_twice() {
     let stage = Stage::new(|| {
         let thread = thread::spawn(|| {
-            // SAFETY: the child goes on with what works after a fork.
+            // SAFETY: the child uses only code that works after a fork.
             let child = unsafe { libc::fork() };
             dprintf!("goes on");
             child
         });
-        // Only the parent has the thread that waits here; in the child the last thread ends, and so does the process.
+        // Only the parent has this joining thread. In the child, the process ends with its only thread.
         let child = thread.join().expect("it ends well");
         let mut status = 0;
         // SAFETY: `status` outlives the call.
@@ -287,7 +287,7 @@ fn a_thread_that_forks_ends_twice() {
 fn a_child_by_a_bare_system_call_notices_and_records_nothing() {
     let stage = Stage::new(|| {
         dprintf!("parent");
-        // SAFETY: as `fork`, past the C library.
+        // SAFETY: as for `fork`. The raw system call bypasses the C library's fork handlers.
         let clone = || unsafe { libc::syscall(libc::SYS_clone, libc::SIGCHLD, 0, 0, 0, 0) as libc::pid_t };
         forked_by(clone, || {
             assert!(!peerscope::is_recording());

@@ -86,7 +86,7 @@ fn round_after_round_nobody_passes_before_all_have_come() {
             _ => {}
         }
     }
-    // Which of two records came first is not said by the counts; within a round each count comes once.
+    // Records may be in another order than their counts, but each count occurs once per round.
     for round in missing.chunks_mut(PARTIES as usize) {
         round.sort_unstable();
         assert_eq!(round, (0..PARTIES).collect::<Vec<_>>());
@@ -138,7 +138,7 @@ fn a_count_below_zero_is_recorded_before_it_panics() {
         let broken = group.clone();
         let message = thread::spawn(move || broken.done()).join().expect_err("one too many");
         assert_eq!(message.downcast_ref(), Some(&"negative WaitGroup counter"));
-        // As in Go, the group is not good for much afterwards, but nobody waits for ever.
+        // As in Go, the group is unusable afterwards, but a wait does not hang.
         group.wait();
     });
     let lines = ["group.new group=1 name=WaitGroup n=0", "group.done group=1 now=-1 seq=1", "group.pass group=1 seq=1"];

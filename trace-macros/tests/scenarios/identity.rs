@@ -15,7 +15,7 @@ fn a_second_peer_of_the_same_id_is_its_restart() {
         let second = Peer::new(1);
         assert_eq!((first.incarnation(), second.incarnation()), (0, 1));
         term!(second, 6);
-        // A zombie of the first incarnation is still told apart, with its own term.
+        // A leftover handle of the first incarnation stays distinct, with its own term.
         event!(first, Commit { "index": 9 });
         event!(second, Commit { "index": 10 });
         // The same id in another cluster is another peer, and so it is in another test.
@@ -82,7 +82,7 @@ fn a_thread_works_for_whom_it_entered_last() {
         }
         dprintf!("one again");
         let in_two = two.enter();
-        // Left in the wrong order: what was entered within ends with it.
+        // Dropping the outer guard first also leaves the scopes that were entered inside it.
         drop(in_one);
         dprintf!("nobody again");
         let _in_one = one.enter();
@@ -164,7 +164,7 @@ fn tests_that_run_at_once_do_not_mix() {
         lines += 1;
     }
     assert_eq!(lines, 3 * 2 * 100);
-    // All that tasks do which were spawned within a test belongs to it: locks, their own beginning and end.
+    // All events of tasks spawned in a test belong to it, including locks and their own begin and end.
     let all = trace.events();
     let nowhere: Vec<_> = all.iter().filter(|event| event.context.test.is_none()).collect();
     assert!(
@@ -175,7 +175,7 @@ fn tests_that_run_at_once_do_not_mix() {
     assert!(nowhere.len() <= 9, "four untracked tasks begin and end, and so does the process");
 }
 
-/// `cargo test` runs each test on a thread that bears its name: nobody has to begin a test for that.
+/// `cargo test` names each test's thread after the test, so no explicit `Test::begin` is needed.
 #[test]
 fn tests_of_cargo_test_are_kept_apart_by_the_names_of_their_threads() {
     let trace = recorded(|| {
@@ -194,7 +194,7 @@ fn tests_of_cargo_test_are_kept_apart_by_the_names_of_their_threads() {
     assert_eq!(how, ["peer.start how=fresh"; 2], "the second test's peer is no restart of the first one's");
 }
 
-/// A transport's own lines say nothing to whoever uses it.
+/// A transport's own source lines are of no use to its callers.
 #[test]
 fn what_a_library_records_stands_at_its_callers_line() {
     #[track_caller]
@@ -256,7 +256,7 @@ fn peers_that_share_a_thread_are_tasks_of_their_own() {
             for peer in &peers {
                 let _in = peer.enter_as_host(); // line: turn
                 dprintf!("one step");
-                // Within another's turn, and within that of a thread.
+                // Enter a host inside another host's turn, and spawn a thread there.
                 let _other = peers[0].enter_as_host();
                 thread::spawn(|| dprintf!("beside it")).join().expect("the thread ends well");
             }

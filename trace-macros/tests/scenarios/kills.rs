@@ -16,8 +16,8 @@ use crate::common::{Stage, Trace, eventually};
 
 const TALKERS: usize = 4;
 
-/// A page that test and scenario share: how many lines each talker has recorded, how many it may record by now (so that a test that
-/// gets no time meanwhile need not read millions of them), and how it shall end. It outlives the process that writes it.
+/// A page that the test shares with the scenario, and that outlives it. It has each thread's line count, the number of
+/// lines allowed so far (which bounds the trace if the test stalls), and how the process should end.
 struct Page(MmapRaw);
 
 impl Page {
@@ -42,14 +42,14 @@ impl Page {
         self.number(TALKERS)
     }
 
-    /// In how many lines of all talkers the process ends itself, by which [`Way`].
+    /// The total line count at which the process ends itself, and the [`Way`] in which it does.
     fn end(&self) -> [&AtomicU64; 2] {
         [self.number(TALKERS + 1), self.number(TALKERS + 2)]
     }
 
     fn number(&self, place: usize) -> &AtomicU64 {
-        // SAFETY: the page is mapped as long as `self` lives, the first places lie within it and are aligned to 8 bytes,
-        // and all who share the page use them as atomics.
+        // SAFETY: the page is mapped as long as `self` lives. The words are inside it and aligned to 8 bytes, and both
+        // processes access them only atomically.
         unsafe { AtomicU64::from_ptr(self.0.as_mut_ptr().cast::<u64>().add(place)) }
     }
 
@@ -70,7 +70,7 @@ enum Way {
     Exits,
 }
 
-/// What goes with line `number`: a text whose length changes, so that records end at all sorts of places.
+/// Returns the payload of line `number`. Its length varies, so that records end at many different offsets.
 fn filler(number: u64) -> &'static str {
     &"xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"[..(number % 61) as usize]
 }
@@ -94,7 +94,7 @@ fn talk_for_ever(page: &Path) {
     talkers.into_iter().for_each(|talker| talker.join().expect("it never ends"));
 }
 
-/// As [`talk_for_ever`], until the page says that this is the end.
+/// As [`talk_for_ever`], until the page tells the process to end.
 fn talk_until_the_end(path: &Path) {
     let page = Page::open(path);
     let [moment, way] = page.end().map(|number| number.load(Ordering::Relaxed));
@@ -111,7 +111,7 @@ fn talk_until_the_end(path: &Path) {
     talk_for_ever(path);
 }
 
-/// The numbers of the lines of each talker that are in the trace: each must be whole, and none missing between two others.
+/// Returns the range of each thread's line numbers in the trace. Asserts that all lines are intact, with no gaps.
 fn lines(trace: &Trace) -> [std::ops::Range<u64>; TALKERS] {
     let mut found: [Option<std::ops::Range<u64>>; TALKERS] = [const { None }; TALKERS];
     for event in trace.of_topic("log") {
@@ -128,8 +128,8 @@ fn lines(trace: &Trace) -> [std::ops::Range<u64>; TALKERS] {
     found.map(|lines| lines.unwrap_or(0..0))
 }
 
-/// Asserts that every announced line is in the trace, in order and whole, and at most one a talker beyond. A ring may have
-/// overwritten the first ones, which it counts.
+/// Asserts that every announced line is in the trace, intact and in order, with at most one more per thread. A ring may
+/// have overwritten the first lines, and then counts them.
 fn assert_all_is_there(trace: &Trace, announced: [u64; TALKERS], is_ring: bool) {
     let found = lines(trace);
     let lost = trace.events().into_iter().find(|event| event.kind() == Kind::Lost).map(|lost| match lost.body() {
@@ -139,7 +139,7 @@ fn assert_all_is_there(trace: &Trace, announced: [u64; TALKERS], is_ring: bool) 
     assert!(is_ring || lost.is_none(), "a file with room loses nothing");
     let mut missing = 0;
     for (lines, announced) in found.iter().zip(announced) {
-        // Who spoke last long ago may be overwritten whole.
+        // The ring may have overwritten all lines of a thread that has not run for a while.
         let end = if lines.is_empty() && lost.is_some() { announced } else { lines.end };
         assert!((announced..=announced + 1).contains(&end), "lines {lines:?} are there, {announced} were announced");
         missing += if lines.is_empty() { announced } else { lines.start };
@@ -154,17 +154,17 @@ fn scrambled(seed: u64) -> u64 {
     (mixed ^ (mixed >> 29)).wrapping_mul(0xbf58_476d_1ce4_e5b9) >> 32
 }
 
-/// Plays on `stage` how a process ends at the moment and in the way that belong to `seed`, and looks what it has left.
+/// Ends a process at the moment and in the way that `seed` selects, and checks its trace.
 fn die(stage: &Stage, seed: u64) {
     let way = [Way::Killed, Way::Killed, Way::Aborts, Way::Killed, Way::Exits][(seed % 5) as usize];
     let is_ring = seed.is_multiple_of(3);
-    // From the first line, while tables and file are being set up, to some ten thousand, over many chunks.
+    // The moment ranges from the first line, during setup, to over ten thousand lines in many chunks.
     let moment = scrambled(seed) % (1 << (seed % 15));
     let page = Page::make(&stage.path("page"), moment + 2_000);
     for (place, number) in page.end().into_iter().zip([moment, way as u64]) {
         place.store(number, Ordering::Relaxed);
     }
-    // What an earlier process left is not to be taken for this one's.
+    // Remove the previous process's trace, so that it is not mistaken for this one's.
     let _ = fs::remove_file(stage.trace_file());
     let environment: &[(&str, &str)] = if is_ring { &[("PEERSCOPE_RING", "256KiB")] } else { &[] };
     let actor = stage.start_with(environment);
@@ -177,13 +177,13 @@ fn die(stage: &Stage, seed: u64) {
     assert_eq!(status.code(), (way == Way::Exits).then_some(3), "seed {seed}: {stderr}");
     let announced = page.all_announced();
     match Trace::try_of(&stage.trace_file()) {
-        // While a process ends by itself, its threads go on. What they say then comes after the trace, and is no loss.
+        // Threads keep running during an exit. Their events after the end of the trace do not count as lost.
         Ok(trace) if way == Way::Exits => {
             let found: u64 = lines(&trace).map(|lines| lines.end - lines.start).iter().sum();
             let lost = trace.events().iter().filter_map(|event| event.field::<u64>("events")).sum::<u64>();
             let counted = (found, trace.image.lost_events, lost);
             assert!(found + trace.image.lost_events + lost >= moment, "seed {seed}: {counted:?} of {moment}");
-            // An end that began before the recorder did, it does not hear of.
+            // The recorder misses an exit that began before recording did.
             assert!(trace.count(Kind::ProcessEnd) == 1 || moment == 0, "seed {seed}");
         }
         Ok(trace) => {
@@ -194,7 +194,7 @@ fn die(stage: &Stage, seed: u64) {
     }
 }
 
-/// Two processes die at a time, since one waits half of its life.
+/// Runs two processes at a time, because each spends half of its time waiting.
 fn all_die(stages: &[Stage], seeds: u64) {
     let next = AtomicU64::new(0);
     std::thread::scope(|scope| {
@@ -227,7 +227,7 @@ fn a_trace_can_be_read_while_it_is_written() {
     let page = Page::make(&stage.path("page"), 0);
     let actor = stage.start();
     for round in 1..=50 {
-        // They go on while we read.
+        // The threads keep recording during the read.
         page.allowed().store(round * 1_000, Ordering::Relaxed);
         eventually("more lines", || (page.total() >= round * 1_000).then_some(()));
         let before: u64 = page.total();

@@ -12,7 +12,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 
 use crate::common::{Event, Stage, Trace, marked, recorded, until_recorded, until_recorded_times};
 
-/// What the events say, and the marks of the lines that they name.
+/// Returns the channel events of `task` as text, with their source lines.
 fn told(trace: &Trace, task: u64) -> Vec<(String, String)> {
     trace.story(task, &["chan"])
 }

@@ -51,7 +51,7 @@ fn a_wait_is_recorded_before_it_blocks() {
             let lock = lock.clone();
             thread::spawn(move || *lock.lock().expect("nobody panics") += 1) // line: waited
         };
-        // The lock is only let go once the wait can be read: were it recorded afterwards, this would never end.
+        // Release the lock only once the wait is in the trace. If it were recorded after blocking, this would hang.
         until_recorded(Kind::LockWait);
         drop(held);
         waiter.join().expect("it ends well");
@@ -69,7 +69,7 @@ fn a_wait_is_recorded_before_it_blocks() {
         of_holder,
         ["lock.new lock=1 name=state data=true", "lock.acquire lock=1 seq=1", "lock.release lock=1 seq=1"]
     );
-    // The wait lies within the hold: the release came when it could be read.
+    // The wait must precede the release, which happened only after the wait was in the trace.
     let release = trace.of_topic("lock").into_iter().find(|event| event.kind() == Kind::LockRelease);
     assert!(release.is_some_and(|release| release.ticks >= trace.the(Kind::LockWait).ticks));
 }
@@ -167,7 +167,7 @@ fn a_lock_taken_twice_by_one_thread_shows_hold_and_wait() {
     });
     let actor = stage.start();
     let path = stage.trace_file();
-    // It waits for ever; so we look on while it does, and then kill it.
+    // The scenario deadlocks, so read its trace while it waits, and then kill it.
     eventually("the wait", || {
         let trace = Trace::try_of(&path).ok()?;
         (trace.count(Kind::LockWait) > 0).then_some(())

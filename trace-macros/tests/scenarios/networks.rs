@@ -13,7 +13,7 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::common::{Stage, Trace, recorded};
 
-/// What the network says of a message between these two.
+/// Emits the simulated network's `tracing` event for a message between two addresses.
 macro_rules! say {
     ($from:expr, $to:expr, $content:literal, $message:literal) => {{
         let (src, dst): (SocketAddr, SocketAddr) = ($from.parse().expect("one"), $to.parse().expect("one"));
@@ -37,7 +37,7 @@ fn begin() {
 const A: &str = "10.0.0.1:7";
 const B: &str = "10.0.0.2:9";
 
-/// All but log lines, with messages numbered as they were sent.
+/// Formats all events except log lines. Messages are numbered in the order in which they were sent.
 fn told(trace: &Trace) -> Vec<String> {
     let events = trace.events();
     let sent: Vec<u64> = trace.of_topic("msg").iter().filter_map(|event| event.field("msg")).collect();
@@ -84,7 +84,7 @@ fn what_a_network_tells_of_its_messages_are_messages() {
     assert!(trace.of_topic("msg")[0].src().starts_with(file!()));
 }
 
-/// Which one of them arrives first, nobody knows; that the first was sent before that, is certain.
+/// It is unknown which of the equal messages arrives first, but the first one was certainly sent by then.
 #[test]
 fn equal_messages_arrive_in_the_order_in_which_they_left() {
     let trace = recorded(|| {

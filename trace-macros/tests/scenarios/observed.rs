@@ -9,7 +9,7 @@ use crate::common::{marked, recorded};
 fn what_is_seen_again_is_said_once() {
     let trace = recorded(|| {
         let mut node = Observed::follower(Peer::new(1), 0); // line: start
-        // Each line is one look at the peer: its term, its role, its vote, its commit index.
+        // Each row is one observation of the peer: its term, role, vote and commit index.
         for (term, role, vote, commit) in [
             (0, "follower", None, 0),
             (1, "follower", Some(2), 0),

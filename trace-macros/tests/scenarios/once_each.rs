@@ -10,7 +10,7 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::common::{Stage, recorded};
 
-/// Counts how often something was asked for.
+/// Counts how often an argument was evaluated.
 #[derive(Default)]
 struct Asked(Cell<u64>);
 
@@ -20,13 +20,13 @@ impl Asked {
         value
     }
 
-    /// How often since this was last called.
+    /// Returns the count since the previous call.
     fn times(&self) -> u64 {
         self.0.take()
     }
 }
 
-/// Calls every macro, and says how often each evaluated its arguments, the peer included, and how many it has.
+/// Calls every macro. Returns its name, its number of argument evaluations (including the peer), and of arguments.
 fn evaluations() -> Vec<(&'static str, u64, u64)> {
     let (peer, test, asked) = (Peer::new(0), Test::begin("asked"), Asked::default());
     let mut all = Vec::new();
@@ -62,7 +62,7 @@ fn evaluations() -> Vec<(&'static str, u64, u64)> {
     all
 }
 
-/// Its `Debug` counts.
+/// A value that counts the calls of its `Debug`.
 struct Counted<'a>(&'a Asked);
 
 impl fmt::Debug for Counted<'_> {
@@ -85,7 +85,7 @@ fn nothing_is_evaluated_while_nothing_is_recorded() {
     let stage = Stage::new(|| {
         assert!(!peerscope::is_recording());
         for (name, times, _) in evaluations() {
-            // Whether an invariant holds is also what the macro returns.
+            // `invariant!` returns its condition, so it always evaluates that.
             assert_eq!(times, u64::from(name == "invariant"), "{name}");
         }
     });
@@ -108,7 +108,7 @@ fn everything_is_evaluated_once_when_recorded_and_mirrored() {
         let sink = tracing_subscriber::fmt::layer().with_writer(std::io::sink);
         tracing_subscriber::registry().with(sink).init();
         for (name, times, expected) in evaluations() {
-            // Who only has `Debug` is formatted for the record, for the field and for the message of the mirror.
+            // A `Debug`-only value is formatted for the record, and for the mirrored event's field and message.
             if name == "Debug" {
                 assert_eq!(times, 3, "{name}");
             } else {

@@ -10,7 +10,7 @@ use peerscope_format::vocabulary::{Common, Kind};
 
 use crate::common::{Event, Stage, Trace, marked, recorded};
 
-/// What a panic with this message looks like.
+/// Returns the expected event for a panic with this message.
 fn panicked(message: &str) -> String {
     format!("log msg=panicked: {{message}} args={{message: \"{message}\"}}")
 }
@@ -54,7 +54,7 @@ fn a_panic_that_is_caught_ends_nothing() {
             dprintf!("goes on {round}");
         }
         assert!(catch_unwind(|| std::panic::panic_any(7)).is_err());
-        // Nobody panics by that: it goes on with a panic that was said.
+        // `resume_unwind` continues an earlier panic, so it records no new one.
         assert!(catch_unwind(|| std::panic::resume_unwind(Box::new("again"))).is_err());
     });
     let goes_on = |round| format!("log msg=goes on {{round}} args={{round: {round}}}");

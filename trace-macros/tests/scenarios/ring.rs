@@ -17,7 +17,7 @@ use crate::common::{Event, Stage, Trace, eventually};
 const RING: u64 = 256 << 10;
 const LINES: u64 = 30_000;
 
-/// The numbers of the lines of the trace by talker, each checked to have none missing from its first on.
+/// Returns the range of each thread's line numbers in the trace, and asserts that it has no gaps.
 fn lines(trace: &Trace) -> Vec<(u64, std::ops::Range<u64>)> {
     let mut all: Vec<(u64, std::ops::Range<u64>)> = Vec::new();
     for event in trace.of_topic("log") {
@@ -53,7 +53,7 @@ fn the_latest_events_are_whole_and_the_others_are_counted() {
     assert!(ended.status.success() && ended.stderr.is_empty(), "{}", ended.stderr);
     let trace = Trace::of(&stage.trace_file());
     let Body::Lost(lost) = trace.the(Kind::Lost).body() else { panic!("a loss") };
-    // Of each talker: spawn, begin, lines, end, join, joined; of the scenario its begin and end, and the process's end.
+    // Per thread: spawn, begin, its lines, end, join, joined. Then the scenario's begin and end, and the process's end.
     let emitted = TALKERS * (LINES + 5) + 3;
     let kept = trace.events().len() as u64 - 1;
     assert_eq!(lost.events.map(|lost| lost + kept), Some(emitted), "{kept} kept");
@@ -65,7 +65,7 @@ fn the_latest_events_are_whole_and_the_others_are_counted() {
     assert!(trace.bytes.len() as u64 <= RING + (160 << 10), "{} bytes", trace.bytes.len());
 }
 
-/// A trace grows with its ring, not with the number of channels that there ever were; and those that it speaks of it can name.
+/// A ring's size does not depend on how many channels ever existed. Those in its events still have names.
 #[test]
 fn what_has_come_and_gone_leaves_nothing() {
     let stage = Stage::new(|| {
@@ -95,7 +95,7 @@ fn what_has_come_and_gone_leaves_nothing() {
     }
 }
 
-/// Names may be long, and whoever introduces objects of the program's own never says when they are gone.
+/// Names may be long, and objects that the program declares itself have no known lifetime.
 #[test]
 fn names_do_not_grow_beside_the_ring() {
     type Answer = Result<Option<Vec<u64>>, Box<dyn std::error::Error + Send + Sync>>;
@@ -125,7 +125,7 @@ fn names_do_not_grow_beside_the_ring() {
     assert_eq!(trace.lines_of("var").pop(), Some(format!("var.write var=1 name=term value={last} version={LINES}")));
 }
 
-/// Somebody has held a lock and somebody has waited for it since long before the oldest event that was kept.
+/// One task has held a lock, and another has waited for it, since long before the ring's oldest event.
 fn stuck_since_before_the_ring(end: impl FnOnce() -> Trace) {
     let trace = end();
     let lost = trace.the(Kind::Lost).field::<u64>("events");
@@ -187,7 +187,7 @@ fn a_ring_can_be_read_while_it_goes_round() {
     let actor = stage.start();
     let (mut rounds, mut before) = (0, 0);
     while rounds < 30 {
-        // Whatever was overwritten amid the reading is left out; what is there has no hole.
+        // Events that were overwritten during the read are left out, and the rest have no gaps.
         let Ok(trace) = Trace::try_of(&stage.trace_file()) else { continue };
         let last = lines(&trace).iter().map(|(_, range)| range.end).max().unwrap_or(0);
         if last > before + 1_000 {

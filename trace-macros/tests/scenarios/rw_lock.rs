@@ -60,7 +60,7 @@ fn a_writer_waits_for_readers_and_a_reader_for_the_writer() {
                     let lock = lock.clone();
                     thread::spawn(move || *lock.read().expect("nobody panics"))
                 };
-                // Two waits are recorded before either lock is let go.
+                // Both waits are recorded before the lock is released.
                 until_recorded_times(Kind::LockWait, 2);
                 *writes = 7;
                 drop(writes);

@@ -16,16 +16,16 @@ use crate::common::Stage;
 
 static HANDLED: AtomicU64 = AtomicU64::new(0);
 
-/// Has `handler` run on `SIGUSR1`.
+/// Installs `handler` for `SIGUSR1`.
 fn handle(handler: extern "C" fn(i32)) {
     // SAFETY: the handler does what the recorder's documentation calls safe.
     assert_ne!(unsafe { libc::signal(libc::SIGUSR1, handler as *const () as usize) }, libc::SIG_ERR);
 }
 
-/// Interrupts whoever runs `work` again and again until it is done.
+/// Runs `work`, and interrupts its thread with signals until it is done.
 fn interrupted(work: impl FnOnce()) {
     let done = Arc::new(AtomicBool::new(false));
-    // SAFETY: it only asks who this is.
+    // SAFETY: the call only returns the current thread's id.
     let target = unsafe { libc::pthread_self() };
     let seen = done.clone();
     let sender = std::thread::spawn(move || {
@@ -35,7 +35,7 @@ fn interrupted(work: impl FnOnce()) {
             }
             // SAFETY: the thread lives until this one has ended.
             unsafe { libc::pthread_kill(target, libc::SIGUSR1) };
-            // Else the thread would come back from one handler into the next, and never go on.
+            // Pause, or the target would go from one handler to the next and never make progress.
             (0..number % 128).for_each(|_| std::hint::spin_loop());
         }
     });
@@ -59,7 +59,7 @@ fn an_event_of_a_handler_is_recorded_or_counted_and_never_tears_another() {
         dprintf!("handled {number}");
     }
     let stage = Stage::new(|| {
-        // Its call site has spoken, so that it allocates nothing from within a handler.
+        // Use the call site once first, so that it does not allocate inside the handler.
         handler(0);
         handle(handler);
         let lock = Mutex::named("state", ());
@@ -68,7 +68,7 @@ fn an_event_of_a_handler_is_recorded_or_counted_and_never_tears_another() {
                 if number % 1_024 == 0 {
                     let (lost, handled) = (lost(), HANDLED.load(Ordering::Relaxed));
                     if handled < lost + RECORDED {
-                        // On a busy machine, whoever sends them has his turn here: between two events.
+                        // On a busy machine, this lets the signaling thread run, but only between two events.
                         std::thread::yield_now();
                     } else if lost > 0 {
                         break;
@@ -105,7 +105,7 @@ fn an_event_of_a_handler_is_recorded_or_counted_and_never_tears_another() {
     assert_eq!(trace.count(Kind::LockAcquire), trace.count(Kind::LockRelease));
 }
 
-/// What asks for one of the recorder's locks must not be interrupted by something that waits for the same one.
+/// A handler must not wait for one of the recorder's locks that the interrupted code holds.
 #[test]
 fn a_handler_does_not_wait_for_whom_it_interrupted() {
     extern "C" fn handler(_: i32) {
@@ -120,7 +120,7 @@ fn a_handler_does_not_wait_for_whom_it_interrupted() {
         handle(handler);
         interrupted(|| {
             for number in 0..20_000_u64 {
-                // Whose events these are must be looked up again each time, by a lock that `meta` takes as well.
+                // Switching peers forces a context lookup each time, under a lock that `meta` takes too.
                 let _in = peers[number as usize % 2].enter();
                 peerscope::meta("number", number);
             }
@@ -129,7 +129,7 @@ fn a_handler_does_not_wait_for_whom_it_interrupted() {
     stage.record();
 }
 
-/// Whoever forks from within a handler may have interrupted the recorder: its child must not write where it wrote.
+/// A handler that forks may have interrupted a record. The child must not finish it in the parent's file.
 #[test]
 fn a_handler_may_fork() {
     const LINES: u64 = 100_000;
@@ -137,7 +137,7 @@ fn a_handler_may_fork() {
         if HANDLED.fetch_add(1, Ordering::Relaxed) >= 200 {
             return;
         }
-        // SAFETY: a child that says something and ends.
+        // SAFETY: the child only records an event and exits.
         unsafe {
             let child = libc::fork();
             if child == 0 {

@@ -55,7 +55,7 @@ fn events_carry_the_time_of_the_simulation_and_none_outside_of_it() {
     assert_eq!(lines(&trace), expected.map(|(line, ms)| (format!("log msg={line}"), ms)));
 }
 
-/// A chunk goes from thread to thread, and so does what was last said in it.
+/// A chunk passes from thread to thread, together with the last simulated time written to it.
 #[test]
 fn a_chunk_that_is_handed_on_keeps_its_time_straight() {
     let trace = recorded(|| {

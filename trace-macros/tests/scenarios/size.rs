@@ -28,8 +28,8 @@ fn beyond_the_size_limit_events_are_counted() {
     assert!(ended.status.success() && ended.stderr.is_empty(), "{}", ended.stderr);
     let trace = Trace::of(&stage.trace_file());
 
-    // Of each talker: spawn, begin, lines, end, join, joined; the same of the late thread, with one peer. Of the main task:
-    // begin, the late line, its end and the process's end.
+    // Per thread: spawn, begin, its lines, end, join, joined. The late thread has the same, with one peer instead of
+    // lines. The main task has its begin, the late line, its end and the process's end.
     let emitted = TALKERS * (LINES + 5) + (1 + 5) + 4;
     assert_eq!(trace.events().len() as u64 + trace.image.lost_events, emitted);
     assert!(trace.image.lost_events > 0 && trace.image.lost_bytes > 0);
@@ -75,7 +75,7 @@ fn a_long_log_becomes_several_events_that_follow_each_other() {
     assert_eq!((next, trace.image.lost_events), (10_007, 0));
 }
 
-/// Nothing that a list announces may wrap around: the recorder trusts it.
+/// A list's maximum length must not overflow, because the recorder relies on it.
 #[test]
 fn a_list_without_end_of_things_without_size_is_counted_as_lost() {
     let trace = recorded(|| {

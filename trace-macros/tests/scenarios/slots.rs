@@ -10,7 +10,7 @@ use peerscope_format::vocabulary::Kind;
 use crate::common::stage::{hear, tell};
 use crate::common::{Event, Stage, Trace, eventually, marked, recorded};
 
-/// What the slots of the scenario say at the moment when it tells so, each with its task; the scenario is killed then.
+/// Returns the scenario's slots at the moment when it signals the test, and then kills it.
 fn slots_of(stage: &Stage) -> Trace {
     let mut actor = stage.start();
     assert_eq!(actor.heard(), "look");
@@ -58,7 +58,7 @@ fn a_deadlock_can_be_read_from_the_slots_alone() {
             thread::Builder::new().name(format!("taker-{number}")).spawn(move || {
                 let _in = Peer::new(number).enter();
                 let _first = first.lock().expect("nobody panics"); // line: first
-                // Both hold one by now.
+                // Wait until both threads hold their first lock.
                 eventually("both holds", || (holds() == 2).then_some(()));
                 drop(second.lock().expect("nobody panics")); // line: second
             })
@@ -88,7 +88,7 @@ fn a_deadlock_can_be_read_from_the_slots_alone() {
     assert!(waits.map(|wait| wait.src().to_owned()).all(|src| src == marked(file!(), "second")));
 }
 
-/// In a scenario: how many holds its slots keep.
+/// In a scenario, returns the number of holds in its slots.
 fn holds() -> usize {
     Trace::of_slots(&peerscope::trace_path().expect("the scenario is recorded")).count(Kind::LockAcquire)
 }
@@ -98,7 +98,7 @@ fn what_is_released_is_no_longer_kept_in_whatever_order() {
     let trace = slots_of(&Stage::new(|| {
         let locks: Vec<_> = (0..20).map(|_| Mutex::new(())).collect();
         let mut guards: Vec<_> = locks.iter().map(|lock| Some(lock.lock().expect("nobody panics"))).collect();
-        // Eight are kept, the others counted; whoever is let go makes room.
+        // A slot stores eight holds and only counts further ones. A release frees a pin.
         guards.iter_mut().skip(2).step_by(2).for_each(|guard| *guard = None);
         let more = Mutex::named("more", ());
         let _more = more.lock().expect("nobody panics");
@@ -110,7 +110,7 @@ fn what_is_released_is_no_longer_kept_in_whatever_order() {
     assert!(trace.count(Kind::LockRelease) == 0 && trace.count(Kind::LockWait) == 0);
 }
 
-/// What is kept beside the beginnings of tasks.
+/// Returns the events in the slots as text, except for `task.begin`.
 fn kept(trace: &Trace) -> Vec<String> {
     trace.events().iter().filter(|event| event.kind() != Kind::TaskBegin).map(Event::says).collect()
 }

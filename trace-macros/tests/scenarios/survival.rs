@@ -20,14 +20,14 @@ fn an_end_by_exit_is_said() {
     assert_eq!(trace.lines_of("process"), ["process.end how=exit 3"], "the status as the system passes it on");
 }
 
-/// A task that nobody waits for runs on while the process ends. What it does then comes after the end of the trace.
+/// A detached task keeps running while the process exits. Its events then come after the end of the trace.
 #[test]
 fn what_is_said_after_the_end_is_no_loss() {
     extern "C" fn speaks_late() {
         dprintf!("too late");
     }
     let stage = Stage::new(|| {
-        // SAFETY: the function is there until the end. It runs after that of the recorder, which comes later.
+        // SAFETY: the function is valid until the exit. It runs after the recorder's hook, which registers later.
         assert_eq!(unsafe { libc::atexit(speaks_late) }, 0);
         dprintf!("before the end");
     });
@@ -78,7 +78,7 @@ fn an_end_by_abort_is_not_said_but_all_before_is() {
     assert_eq!(trace.count(Kind::ProcessEnd), 0);
 }
 
-/// It may end amid a record.
+/// The overflow may happen in the middle of a record.
 #[test]
 fn a_stack_that_overflows_takes_no_event_with_it() {
     fn go_deeper(depth: u64) {
@@ -87,7 +87,7 @@ fn a_stack_that_overflows_takes_no_event_with_it() {
         if depth < u64::MAX {
             go_deeper(depth + 1);
         }
-        // Something is left to do, so that the compiler makes no loop of it.
+        // Use the frame after the call, so that the compiler cannot turn the recursion into a loop.
         std::hint::black_box(&frame);
     }
     let stage = Stage::new(|| go_deeper(0));
@@ -104,7 +104,7 @@ fn a_stack_that_overflows_takes_no_event_with_it() {
 fn an_end_behind_the_library_s_back_is_not_said() {
     let stage = Stage::new(|| {
         dprintf!("before the end");
-        // SAFETY: it ends the process and runs nothing of it.
+        // SAFETY: this ends the process without running any exit handlers.
         unsafe { libc::_exit(0) };
     });
     let trace = stage.record();
@@ -134,7 +134,7 @@ fn a_process_that_says_nothing_says_that_it_ended() {
     assert_eq!(trace.events()[0].whose_task(), None, "the end of the process is no task's deed");
 }
 
-/// A short run fills no chunk; what its threads left behind gets its sum when the process ends.
+/// A short run fills no chunk, so its partial chunks get their checksums when the process ends.
 #[test]
 fn damage_in_the_trace_of_a_process_that_ended_is_noticed_wherever_it_lies() {
     use peerscope_format::wire::{CHUNK_HEAD, ChunkHead, FILE_HEAD, FileHead, Image};

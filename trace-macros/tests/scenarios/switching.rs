@@ -10,7 +10,7 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::common::{Stage, Trace};
 
-/// Two peers do the same, twice, so that call sites are met decided and undecided.
+/// Two peers do the same work twice, so that each call site runs before and after the filter's decision is cached.
 fn work() {
     tracing_subscriber::registry().with(peerscope::layer()).init();
     for round in 0..2_u64 {
@@ -31,8 +31,8 @@ fn work() {
     }
 }
 
-/// What is recorded of [`work`] with this filter: how many events of each topic and peer, as `vote:2+2`; and what is said on
-/// stderr.
+/// Runs [`work`] with this filter. Returns the number of recorded events by topic and peer, as in `vote:2+2`, and the
+/// output on stderr.
 macro_rules! with_filter {
     ($filter:expr) => {{
         let stage = Stage::new(|| {
@@ -142,7 +142,7 @@ fn a_program_has_a_filter_of_its_own_unless_the_environment_says_another() {
     assert_eq!(counts(&Trace::of(&stage.trace_file())), ALL);
 }
 
-/// What is left out costs nothing: once the filter has decided, values are evaluated no more.
+/// Once the filter has excluded a call site, its arguments are no longer evaluated.
 #[test]
 fn what_is_left_out_is_not_evaluated() {
     let stage = Stage::new(|| {
@@ -159,7 +159,7 @@ fn what_is_left_out_is_not_evaluated() {
     assert_eq!(stage.record().lines(), ["peer.start how=fresh"]);
 }
 
-/// A guard may end in another's name than it began.
+/// A guard may be dropped in another peer's scope than it was created in.
 #[test]
 fn a_filter_by_peer_parts_no_hold_from_its_end() {
     let stage = Stage::new(|| {

@@ -8,7 +8,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 
 use crate::common::{Event, Trace, marked, recorded};
 
-/// What task `task` says.
+/// Returns the events of `task` as text.
 fn task_lines(trace: &Trace, task: u64) -> Vec<String> {
     trace.events().iter().filter(|event| event.task() == task).map(Event::says).collect()
 }
@@ -41,7 +41,7 @@ fn a_thread_is_announced_begins_ends_and_is_joined() {
     assert_eq!(task_lines(&trace, 2), ["task.begin name=ticker", "log msg=tick", "task.end how=ok"]);
     assert_eq!(task_lines(&trace, 3), ["task.begin", "task.end how=ok"]);
 
-    // The edges are edges of time as well: announced before it begins, joined after it ended.
+    // Timestamps must agree with causality: the spawn precedes the begin, and the join follows the end.
     let when = |kind: Kind, task: u64| {
         let all = trace.events();
         let found = all
@@ -110,7 +110,7 @@ fn a_thread_inherits_test_peer_and_term() {
             });
             child.join().expect("it ends well");
             term!(peer, 4);
-            // It inherits the peer, not a copy: the current term is the peer's.
+            // The thread shares the peer rather than a copy, so it sees the peer's current term.
             thread::spawn(|| dprintf!("later")).join().expect("it ends well");
         }
         thread::spawn(|| dprintf!("of the test alone")).join().expect("it ends well");
@@ -156,7 +156,7 @@ fn a_thread_that_is_not_ours_is_a_task_when_it_first_speaks() {
         task_lines(&trace, library),
         ["task.begin name=library", "log msg=first word", "log msg=second word", "task.end"]
     );
-    // A scope does not wait for the very last moments of its threads, so the end may be missing.
+    // A scope does not wait for its threads' thread-local destructors, so the end may be missing.
     assert_eq!(task_lines(&trace, scoped)[..2], ["task.begin", "log msg=scoped"]);
     assert_eq!(trace.count(Kind::TaskBegin), 3, "who says nothing is no task");
 }
@@ -175,7 +175,7 @@ fn the_last_words_of_a_thread_are_heard() {
     let trace = recorded(|| {
         for number in 0..20 {
             let speak = move || {
-                // Before and after the recorder's own thread-locals: destructors run in an order that is not ours.
+                // Set `LAST` either before or after the recorder's thread-locals, to vary the destructor order.
                 if number % 2 == 0 {
                     dprintf!("first words");
                 }
@@ -248,7 +248,7 @@ fn time_never_falls_within_a_task() {
         }
         long.into_iter().for_each(|thread| thread.join().expect("it ends well"));
     });
-    // `events` orders by time alone; so the program's order must come out of it, chunk by chunk or not.
+    // `events` sorts by time alone, so that must reproduce program order even across chunks.
     let mut next: BTreeMap<u64, u64> = BTreeMap::new();
     for event in trace.of_topic("log") {
         let expected = next.entry(event.task()).or_default();
@@ -257,8 +257,8 @@ fn time_never_falls_within_a_task() {
     }
     let long_lived = next.values().filter(|lines| **lines == LINES).count();
     assert_eq!((long_lived, next.len()), (3, 53));
-    // As the file has it, each chunk on its own never falls either; deltas cannot be negative, so the sum must be below
-    // the clock's last word.
+    // Times within a chunk cannot decrease, because deltas are unsigned. Their sum must not exceed the last clock
+    // reading.
     let last = trace.image.tables.clock.iter().map(|(ticks, _)| *ticks).max().expect("the clock was read");
     assert!(trace.events().iter().all(|event| event.ticks <= last));
 }

@@ -37,7 +37,7 @@ fn the_end_of_a_scope_waits_for_who_has_not_ended() {
     assert_eq!(whose, ["//3.0"; 2], "it inherits the peer");
 }
 
-/// One thread that is joined, and one that ends only when the wait for it can be read.
+/// Spawns one thread that is joined explicitly, and one that ends only once the wait for it is in the trace.
 fn spawn_two<'scope>(scope: &'scope thread::Scope<'scope, '_>, builder: thread::Builder) {
     let joined = scope.spawn(|| ()); // line: spawned
     joined.join().expect("it ends well"); // line: joined
@@ -131,7 +131,7 @@ fn who_parks_waits_for_a_permit_of_its_own() {
         thread::current().unpark();
         thread::park();
     });
-    // The ids of these semaphores are the threads' own.
+    // The ids of these semaphores are derived from the thread ids.
     let new = trace.events().into_iter().find(|event| event.says().contains("park of worker")).expect("it is named");
     let id = new.field::<u64>("sem").expect("an id");
     let line = |line: &str, mark: &str| (line.replace('#', &id.to_string()), marked(file!(), mark));

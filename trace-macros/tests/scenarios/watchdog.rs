@@ -26,7 +26,7 @@ fn a_deadlock_is_told_with_names_and_places() {
             };
             thread::Builder::new().name(format!("taker-{number}")).spawn(take).expect("a thread");
         }
-        // Else it could tell of one that waits while the other has no time to.
+        // Wait for both, or the watchdog could report before the second thread has started to wait.
         until_recorded_times(Kind::LockWait, 2);
         let watchdog = peerscope::watchdog(Duration::from_millis(20));
         eventually("that is told", || (watchdog.reports() > 0).then_some(()));

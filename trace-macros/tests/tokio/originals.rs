@@ -3,7 +3,7 @@
 //! One program that calls every method is compiled against both tokio and the tracked types, and must behave the same.
 //! Without the `record` feature, the tracked types must also be no larger than the originals.
 
-/// A module that is the program.
+/// Defines a module that runs the test program with this `tokio`.
 macro_rules! program {
     ($name:ident of $from:path) => {
         mod $name {
@@ -13,7 +13,7 @@ macro_rules! program {
             include!("program/locks.rs");
             include!("program/tasks.rs");
 
-            /// All that the program says.
+            /// Returns the program's observations.
             pub(crate) fn run() -> Vec<Vec<String>> {
                 are_shared_as_before();
                 vec![
@@ -64,8 +64,8 @@ fn a_program_does_the_same_while_it_is_recorded() {
     assert!(trace.exists(), "it has recorded");
 }
 
-/// Every primitive, guard and handle is as large as its original; but for guards that keep their lock alive, which have one pointer
-/// more.
+/// Every primitive, guard and handle is as large as its original, except that owned guards have one more
+/// pointer.
 #[cfg(not(feature = "record"))]
 #[test]
 fn nothing_is_larger_without_the_feature() {
@@ -74,7 +74,7 @@ fn nothing_is_larger_without_the_feature() {
     assert_eq!(original::sizes_of_owned().into_iter().map(one_more).collect::<Vec<_>>(), tracked::sizes_of_owned());
 }
 
-/// The difference is what the feature costs: if it vanished, the test above would compare nothing.
+/// With the feature the sizes must differ. Otherwise the test above would prove nothing.
 #[cfg(feature = "record")]
 #[test]
 fn with_the_feature_they_know_who_they_are() {

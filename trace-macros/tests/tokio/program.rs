@@ -19,21 +19,21 @@ use tokio::time::{self, Instant};
 
 const SOON: Duration = Duration::from_millis(1);
 
-/// What happened, in words that can be compared.
+/// Observations as strings, so that two runs can be compared.
 type Seen = Vec<String>;
 
-/// Says what an expression gives, with the expression itself.
+/// Adds each expression and its value to the observations.
 macro_rules! see {
     ($seen:ident: $($value:expr),* $(,)?) => { $( $seen.push(format!("{}: {:?}", stringify!($value), $value)); )* };
 }
 
-/// Runs a program on this thread, in a time that passes when nothing else happens.
+/// Runs `future` on this thread with paused time, which advances whenever the runtime is idle.
 fn run_here<F: Future>(future: F) -> F::Output {
     let runtime = Builder::new_current_thread().enable_all().start_paused(true).build().expect("a runtime");
     runtime.block_on(future)
 }
 
-/// What the first poll of a future gives.
+/// Polls a future once, and returns the result.
 fn first_poll<F: Future>(future: Pin<&mut F>) -> Poll<F::Output> {
     future.poll(&mut Context::from_waker(Waker::noop()))
 }
@@ -41,7 +41,7 @@ fn first_poll<F: Future>(future: Pin<&mut F>) -> Poll<F::Output> {
 fn is_shared<T: Send + Sync>() {}
 fn is_sent<T: Send>() {}
 
-/// Whatever may be sent or shared with the originals may be so here.
+/// Checks that the types have the same auto traits as the originals.
 fn are_shared_as_before() {
     is_shared::<(Mutex<u32>, RwLock<u32>, Semaphore, Notify, Barrier, OnceCell<u32>, SetOnce<u32>)>();
     is_shared::<(MutexGuard<'_, u32>, MappedMutexGuard<'_, u32>, OwnedMutexGuard<u32>, OwnedMappedMutexGuard<u32>)>();
@@ -61,7 +61,7 @@ macro_rules! sizes {
     ($($type:ty),* $(,)?) => { vec![$((stringify!($type), size_of::<$type>())),*] };
 }
 
-/// Of guards that keep the lock alive.
+/// Returns the sizes of the owned guards.
 pub(crate) fn sizes_of_owned() -> Vec<(&'static str, usize)> {
     sizes![
         OwnedMutexGuard<u32>,

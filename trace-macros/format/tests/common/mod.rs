@@ -20,7 +20,7 @@ pub(crate) struct Event {
     pub(crate) fields: Vec<(String, Value)>,
 }
 
-/// All events of `image`; the error is why the reading of a chunk ended early.
+/// Returns all events of `image`, and the errors that ended the reading of a chunk early.
 pub(crate) fn events(image: &Image) -> (Vec<Event>, Vec<Corrupt>) {
     let (mut events, mut errors) = (Vec::new(), Vec::new());
     let clock = image.clock();
@@ -144,8 +144,8 @@ fn encode(value: &Value, choice: u8, builder: &mut ImageBuilder, out: &mut Vec<u
 /// Time, term, context, kind and fields of an event in one form.
 pub(crate) type Meaning = (u64, Option<Term>, Vec<Option<Vec<u8>>>, String, Vec<(String, Vec<u8>)>);
 
-/// What two events have in common if they say the same: ids are ids whether text or number, the order of fields is
-/// free, floats are compared by their bits.
+/// Returns a form in which equivalent events are equal. Numeric and string ids are unified, fields may be in any order,
+/// and floats are compared by their bits.
 pub(crate) fn meaning(event: &Event) -> Meaning {
     let Context { test, cluster, peer, incarnation, task } = &event.head.context;
     let id = |part: &Option<Value>| part.clone().map(|value| canonical(value, FieldType::Id).to_bytes().into_vec());
@@ -181,12 +181,12 @@ fn canonical(value: Value, ty: FieldType) -> Value {
     }
 }
 
-/// One event of every kind, and some of kinds that nobody knows, with arbitrary subsets of fields.
+/// One event of every kind, and some of unknown kinds, with arbitrary subsets of fields.
 pub(crate) fn any_events() -> impl Strategy<Value = Vec<Event>> {
     let known: Vec<_> = Kind::ALL.iter().map(|kind| any_event(Some(*kind))).collect();
     (known, collection::vec(any_event(None), 4)).prop_map(|(mut events, unknown)| {
         events.extend(unknown);
-        // Times never run backwards in a file, so what was arbitrary becomes the distance to the event before.
+        // Times never decrease in a file, so use each arbitrary time as the distance from the previous event.
         let mut now = 0;
         for event in &mut events {
             now += event.head.ts;
@@ -220,7 +220,7 @@ fn any_event(kind: Option<Kind>) -> BoxedStrategy<Event> {
 fn any_head() -> impl Strategy<Value = EventHead> {
     let id = || option::of(any_value(FieldType::Id));
     let inc = option::of(any::<u64>().prop_map(Value::U64));
-    // The last number is no term: the wire writes a term + 1.
+    // `u64::MAX` is not a valid term, because the file stores the term plus 1.
     let term = option::of((0..u64::MAX).prop_map(Term));
     (0..1_u64 << 40, id(), id(), id(), inc, id(), term).prop_map(
         |(ts, test, cluster, peer, incarnation, task, term)| EventHead {

@@ -10,7 +10,7 @@ use peerscope_format::vocabulary::Kind;
 use super::{events_of, recorded_async};
 use crate::common::{Event, Trace, marked, recorded, until_recorded};
 
-/// What task `task` says of channels.
+/// Returns the channel events of `task` as text.
 fn of_channels(trace: &Trace, task: u64) -> Vec<String> {
     events_of(trace, task).into_iter().filter(|line| line.starts_with("chan.")).collect()
 }
@@ -57,7 +57,7 @@ fn who_waits_for_room_or_for_a_value_says_so_first() {
             for job in 0..2 {
                 sender.send(job).await.expect("it is received");
             }
-            // Room alone: a send without an item, and then the item.
+            // A reservation is recorded as a send without an item, followed by the item.
             sender.reserve().await.expect("it is received").send(2);
         });
         for _ in 0..4 {

@@ -11,10 +11,10 @@ use peerscope_format::vocabulary::Kind;
 use super::recorded_async;
 use crate::common::marked;
 
-/// A sender that waits for the end, and what ends it.
+/// A sender's wait for the channel to close, and the action that closes it.
 type Case = (Pin<Box<dyn Future<Output = ()> + Send>>, Box<dyn FnOnce()>);
 
-/// A sender of each sort of channel. One receiver stays, but takes nothing more.
+/// One case for each sort of channel. One receiver stays alive, and only closes its channel.
 fn cases() -> [(&'static str, Case); 6] {
     let (jobs, job) = mpsc::channel::<u8>(1);
     let (orders, mut order) = mpsc::named_unbounded_channel::<u8>("orders");
@@ -82,7 +82,7 @@ fn who_finds_nobody_does_not_wait_and_who_has_enough_gives_up() {
         }
         drop(receiver);
         sender.closed().await;
-        // Who comes now is another one, and the next wait is for him.
+        // A receiver that subscribes now is new, so the next wait is for that one.
         let later = sender.subscribe();
         let waiter = tokio::spawn(async move { sender.closed().await });
         task::yield_now().await;

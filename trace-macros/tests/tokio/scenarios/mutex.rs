@@ -74,10 +74,10 @@ fn who_loses_a_select_gives_up_its_place() {
             _ = lock.lock() => unreachable!("it is held"), // line: lost
             () = tokio::time::sleep(Duration::from_secs(1)) => {}
         }
-        // The one that gave up is not in the queue any more.
+        // The canceled waiter is no longer in the queue.
         drop(held);
         drop(lock.try_lock().expect("it is free"));
-        // One that was never polled did not wait.
+        // A future that was never polled records no wait.
         drop(lock.lock());
     });
     assert_eq!(

@@ -57,7 +57,7 @@ fn a_notify_that_comes_too_early_is_kept_and_one_to_all_is_not() {
         let notify = Arc::new(Notify::named("changed"));
         notify.notify_one();
         notify.notified().await;
-        // To all, but nobody waits: whoever comes now has missed it.
+        // No task is waiting, so a later waiter misses this notification.
         notify.notify_waiters();
         let late = tokio::spawn({
             let notify = notify.clone();

@@ -24,7 +24,7 @@ fn ends(trace: &Trace) -> Vec<(u64, String)> {
     ends
 }
 
-/// A trace grows with its ring, not with the number of tasks that there ever were.
+/// A ring's size does not depend on how many tasks ever existed.
 #[test]
 fn tasks_that_have_come_and_gone_leave_nothing() {
     const TASKS: u64 = 50_000;
@@ -77,7 +77,7 @@ fn a_task_is_announced_polled_woken_ended_and_joined() {
             "task.poll by=1 seq=1",
             "log msg=before",
             "task.pend",
-            // The runtime brings back those that yielded, as nobody's deed but the thread's.
+            // The runtime itself wakes a task that yielded, so the wakeup is attributed to the thread.
             "task.wake by=1",
             "task.poll by=1 seq=2",
             "log msg=behind",
@@ -115,7 +115,7 @@ where
     tokio::spawn(future)
 }
 
-/// Says something when it is dropped.
+/// Logs a line when it is dropped.
 struct LastWords(&'static str);
 
 impl Drop for LastWords {
@@ -135,7 +135,7 @@ fn what_is_aborted_is_dropped_in_its_own_name() {
         task::yield_now().await;
         child.abort();
         assert!(child.await.expect_err("it was aborted").is_cancelled());
-        // One that never began: its captures are dropped all the same.
+        // A task that never started still drops its captures.
         let words = LastWords("of one that never began");
         let never = tokio::spawn(async move { drop(words) });
         never.abort();
@@ -211,7 +211,7 @@ fn what_a_local_task_has_entered_is_its_own() {
         }));
     });
     let mut logs: Vec<_> = trace.of_topic("log").iter().map(|event| (event.task(), event.whose())).collect();
-    // Whom tokio polls first is its own business.
+    // The order in which tokio polls the tasks is unspecified.
     logs.sort();
     let expected = [(1, "//"), (2, "//5.0"), (2, "//5.0"), (3, "//6.0"), (3, "//6.0")];
     assert_eq!(logs, expected.map(|(task, whose)| (task, whose.to_owned())));
@@ -256,7 +256,7 @@ fn a_task_is_the_same_on_every_thread() {
         assert!(rounds.iter().all(|event| event.task() == task), "one task says all rounds of peer {peer}");
         let numbers: Vec<_> = rounds.iter().map(|event| event.arg("round").expect("a round")).collect();
         assert_eq!(numbers, (0..ROUNDS).map(peerscope_format::value::Value::U64).collect::<Vec<_>>());
-        // Its polls are numbered without a gap, whichever thread made them, and each but the last pends.
+        // Its polls are numbered without gaps on any thread, and each but the last returns `Pending`.
         let mine: Vec<_> = events.iter().filter(|event| event.task() == task).collect();
         let polls: Vec<u64> = mine.iter().filter_map(|event| event.field("seq")).collect();
         assert_eq!(polls, (1..=polls.len() as u64).collect::<Vec<_>>());
@@ -355,7 +355,7 @@ fn all_tasks_of_a_set_that_is_shut_down_have_ended_before_it_has() {
 fn a_future_that_another_spawns_is_tracked_if_asked() {
     let trace = recorded(|| {
         let runtime = runtime::Builder::new_current_thread().build().expect("a runtime");
-        // As another library does that knows nothing of this one.
+        // Spawn through tokio's own runtime type, as a library that does not use Peerscope would.
         let original: &::tokio::runtime::Runtime = &runtime;
         let child = original.spawn(task::tracked("ticker", async { dprintf!("tick") })); // line: tracked
         runtime.block_on(child).expect("it ends well");
@@ -447,7 +447,7 @@ fn who_blocks_a_thread_in_the_midst_of_a_poll_says_which() {
             });
             receiver.recv().expect("it is sent");
             other.join().expect("it ends well").expect("it is received");
-            // Whoever has a thread of his own keeps nobody waiting.
+            // A closure on the blocking pool has its own thread, so it blocks no other task.
             task::spawn_blocking(|| thread::sleep(Duration::ZERO)).await.expect("it ends well");
             let lock = Arc::new(tokio::sync::Mutex::new(()));
             let held = lock.clone().lock_owned().await;

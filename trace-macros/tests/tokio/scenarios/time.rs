@@ -10,7 +10,7 @@ use peerscope::tokio::{self, pin, select};
 use super::recorded_async;
 use crate::common::{Trace, marked};
 
-/// What the trace says of time and locks.
+/// Returns the sleep, timer and lock events as text.
 fn waits(trace: &Trace) -> Vec<String> {
     let topics = ["sleep", "timer", "lock"];
     let events = trace.events().into_iter().filter(|event| topics.contains(&event.kind().topic()));
