@@ -50,7 +50,7 @@ pub struct Verdict {
 /// first.
 #[doc(hidden)]
 pub fn run(facts: &Facts<'_>, thresholds: &Thresholds, selected: impl Fn(&Detector) -> bool) -> Verdict {
-    // Nobody stops it, so that there is a verdict.
+    // The run is never stopped, so the result is always `Some`.
     run_unless(facts, thresholds, selected, &|| false).unwrap_or_default()
 }
 

@@ -89,7 +89,7 @@ pub(crate) fn chain(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId) -> Strin
         text.push_str(special_wait(facts, graph, &stuck.wait).unwrap_or(&what));
         text.push_str(&by_whom(stuck, |event| words.author(event)));
     };
-    // The first waits and the last, at which the root hangs.
+    // Describe the first few waits, and the last one, which is at the root of the chain.
     let first = if waits > MAX_HOPS { MAX_HOPS - 1 } else { waits - 1 };
     let mut hop = graph.of(task);
     for _ in 0..first {
@@ -168,7 +168,7 @@ pub(crate) fn is_for_ever(facts: &Facts<'_>, stuck: &Stuck) -> bool {
     facts.outlook(facts.wait_graph(), stuck.wait.task) == Outlook::Hung
 }
 
-/// `fix`, with what to do about a waker that the trace cannot rule out.
+/// Returns `fix`, extended with advice on a possible waker that the trace cannot rule out.
 pub(crate) fn or_mark(facts: &Facts<'_>, stuck: &Stuck, fix: &str) -> String {
     match shows_all(facts, stuck) {
         true => fix.to_owned(),
@@ -184,12 +184,12 @@ pub(crate) fn culprit(facts: &Facts<'_>, wait: &Wait) -> Option<(Object, EventId
     (*culprit != wait.task).then_some((Object::Task(*culprit), wait.begin))
 }
 
-/// What the task of `wait` waits for, where that is no tracked object.
+/// Describes the wait if the task is blocked in a call that is not tracked.
 pub(crate) fn untracked(graph: &WaitGraph, wait: &Wait) -> Option<&'static str> {
     (wait.on == WaitOn::Poll && graph.causes().stalled.contains(&wait.task)).then_some("in an untracked blocking call")
 }
 
-/// What the task of `wait` waits for, where "to be polled" would be wrong.
+/// Describes the wait in the cases where "to be polled" would be misleading.
 pub(crate) fn special_wait(facts: &Facts<'_>, graph: &WaitGraph, wait: &Wait) -> Option<&'static str> {
     untracked(graph, wait).or_else(|| queued_in(facts.trace(), wait).map(|_| "for a thread of the blocking pool"))
 }
@@ -275,7 +275,7 @@ pub(crate) fn kept_from_others<'f>(facts: &'f Facts<'_>) -> BTreeMap<EventId, Ve
     for stuck in graph.stuck().iter().filter(|stuck| stuck.root == Root::Standstill && !is_idle(facts, stuck.wait.task))
     {
         for blocker in &stuck.blockers {
-            // Who waits for somebody in particular is told of elsewhere.
+            // A holder that waits for a specific task is reported by other detectors.
             let sleeps = |holder: &Stuck| {
                 holder.root == Root::Standstill && holder.via.is_none() && holder.wait.on != WaitOn::Poll
             };

@@ -215,7 +215,7 @@ fn verb(one: bool) -> &'static str {
     if one { "records" } else { "record" }
 }
 
-/// How many doubled ids are named.
+/// The maximum number of duplicated ids that are named.
 const MOST_DOUBLED: usize = 3;
 
 fn doubled(facts: &Facts<'_>) -> Option<Gap> {
@@ -224,7 +224,7 @@ fn doubled(facts: &Facts<'_>) -> Option<Gap> {
     if doubled.is_empty() {
         return None;
     }
-    // Only an ambiguous RPC makes anybody look for its other sends.
+    // Only the sends of ambiguous RPCs are collected.
     let mut senders: FxHashMap<RpcId, Vec<EventId>> = FxHashMap::default();
     for event in trace.events_of(&[Kind::RpcSend]) {
         if let Body::RpcSend(body) = event.body()

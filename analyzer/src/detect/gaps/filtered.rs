@@ -31,7 +31,7 @@ pub(crate) fn gaps(facts: &Facts<'_>, kinds: &[Kind]) -> Vec<Gap> {
             gaps.extend(gap(trace, &of_peer, &[peer], text));
         }
     }
-    // The files of one run are recorded with one filter, as a rule.
+    // The files of one run usually share a filter, so remove duplicate gaps.
     let mut said = Vec::new();
     gaps.retain(|gap| {
         !said.contains(&gap.why) && {
@@ -64,7 +64,7 @@ fn peers_in(trace: &Trace, source: SourceId) -> Vec<PeerId> {
 mod tests {
     use crate::test_support::fixture::check_ended;
 
-    /// A leader and a follower, recorded with this filter, are judged so.
+    /// Checks the trace of a leader and a follower, recorded with `filter`, against `verdict`.
     fn recorded_with(filter: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_switched_off_is_a_gap_and_never_clean() {
+    fn filtered_events_are_a_gap_and_never_clean() {
         recorded_with(
             "lock=off",
             "gap self-deadlock: lock events were disabled by PEERSCOPE=lock=off
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_that_leaves_in_what_is_needed_makes_no_gap() {
+    fn a_filter_that_keeps_the_needed_events_makes_no_gap() {
         recorded_with(
             "info",
             "gap self-deadlock: lock events were disabled by PEERSCOPE=info

@@ -4,7 +4,7 @@
 use crate::report::{Options, Report, check};
 use crate::testing::trace_from_jsonl;
 
-/// Task 1 sleeps at two places with a lock in hand, for which task 2 waits.
+/// Task 1 sleeps at two source lines while holding a lock for which task 2 waits.
 fn sleeper(before_the_first: &str) -> Report {
     let trace = trace_from_jsonl(&format!(
         r#"
@@ -36,7 +36,7 @@ fn places(report: &Report) -> Vec<&str> {
 }
 
 #[test]
-fn one_place_of_one_detector_is_silent() {
+fn only_one_line_of_one_detector_is_suppressed() {
     let allow = |detector: &str| {
         format!(r#"{{"ts":15,"task":1,"kind":"allow","detector":"{detector}","why":"it is a slow disk"}}"#)
     };

@@ -50,7 +50,7 @@ fn a_stale_heartbeat_is_not_why_one_voter_votes_twice() {
 }
 
 #[test]
-fn a_fallen_term_causes_what_is_claimed_in_it_again_and_nothing_else() {
+fn a_term_regression_causes_only_the_claims_in_the_repeated_term() {
     let jsonl = |claimed: u32, because: &str| {
         check(&format!(
             r#"
@@ -72,7 +72,7 @@ fn a_fallen_term_causes_what_is_claimed_in_it_again_and_nothing_else() {
 }
 
 #[test]
-fn what_comes_after_the_claim_is_no_cause_however_lines_are_mixed() {
+fn a_later_event_is_never_the_cause_of_a_claim() {
     let lines = [
         r#"{"ts":1,"peer":2,"task":7,"term":3,"kind":"role","role":"leader","src":"a:1"}"#,
         r#"{"ts":1,"peer":2,"task":7,"term":2,"kind":"term","src":"a:2"}"#,

@@ -14,7 +14,7 @@ proptest! {
     #![proptest_config(cases(1_000))]
 
     #[test]
-    fn nothing_has_happened_and_nothing_is_predicted(program in correct_programs(), schedule in schedules()) {
+    fn correct_programs_have_no_observed_or_predicted_bug(program in correct_programs(), schedule in schedules()) {
         let run = run_scheduled(&program, &schedule);
         prop_assert!(run.blocked.is_empty(), "that program can hang:\n{}", run.jsonl);
         let end = format!(r#"{{"ts":{},"task":0,"kind":"process.end","how":"exit 0"}}"#, run.jsonl.lines().count());
@@ -25,7 +25,7 @@ proptest! {
         }
         let is_checked = |detector: &str| verdict.clean.contains(&detector) || verdict.idle.iter().any(|(name, _)| *name == detector);
         for detector in ["data-race", "lock-order-inversion", "deadlock-cycle"] {
-            prop_assert!(is_checked(detector), "{detector} says nothing: {:?}", verdict.gaps);
+            prop_assert!(is_checked(detector), "{detector} has no result: {:?}", verdict.gaps);
         }
     }
 }

@@ -12,9 +12,9 @@ use crate::test_support::program::{cases, programs, run_scheduled, schedules};
 use crate::test_support::raft;
 use crate::testing::trace_and_problems;
 
-/// The verdict on the part of `jsonl` that ends at `end`, be it amid a line. `None` if that has no whole event.
+/// The verdict on the first `end` bytes of `jsonl`, which may end within a line. `None` if they contain no whole event.
 fn cut(jsonl: &str, end: usize) -> Option<Verdict> {
-    // Behind it stands the one event that says that the trace is whole.
+    // Drop the last line, whose event marks the trace as complete.
     let events = &jsonl[..jsonl.trim_end().rfind('\n')?];
     let header = events.find('\n')?;
     let end = header + 1 + end % (events.len() - header);
@@ -30,7 +30,7 @@ proptest! {
     #![proptest_config(cases(200))]
 
     #[test]
-    fn of_a_program(program in programs(), schedule in schedules(), end in any::<prop::sample::Index>()) {
+    fn a_truncated_program_trace_is_never_clean(program in programs(), schedule in schedules(), end in any::<prop::sample::Index>()) {
         let run = run_scheduled(&program, &schedule);
         let jsonl = format!("{}{{\"ts\":99999,\"kind\":\"process.end\",\"how\":\"exit 0\"}}\n", run.jsonl);
         let verdict = cut(&jsonl, end.index(jsonl.len()));
@@ -38,7 +38,7 @@ proptest! {
     }
 
     #[test]
-    fn of_a_raft(seed in any::<u16>(), end in any::<prop::sample::Index>()) {
+    fn a_truncated_raft_trace_is_never_clean(seed in any::<u16>(), end in any::<prop::sample::Index>()) {
         let jsonl = format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{}", raft::run(seed.into(), None).jsonl);
         let verdict = cut(&jsonl, end.index(jsonl.len()));
         prop_assert_eq!(verdict.map(|verdict| claims(&verdict)).unwrap_or_default(), [""; 0], "seed {}", seed);

@@ -17,7 +17,7 @@ use crate::testing::trace_from_jsonl;
 
 const TRACE: &str = include_str!("etcd/trace.jsonl");
 
-/// Who finds something in the trace, each once.
+/// The detectors that report a finding in the trace, without duplicates.
 fn alarms(trace: &str) -> Vec<&'static str> {
     let trace = trace_from_jsonl(trace);
     let verdict = detect_all(&trace, &[]);
@@ -27,7 +27,7 @@ fn alarms(trace: &str) -> Vec<&'static str> {
     found
 }
 
-/// The trace with other words in the place of some that stand in it once.
+/// The trace with each `(from, to)` replacement applied. Each `from` must occur exactly once.
 fn altered(changes: &[(&str, &str)]) -> String {
     changes.iter().fold(TRACE.to_owned(), |trace, (from, to)| {
         assert_eq!(trace.matches(from).count(), 1, "{from}");
@@ -35,7 +35,7 @@ fn altered(changes: &[(&str, &str)]) -> String {
     })
 }
 
-/// The trace with one event more, behind that which holds these words, of the same peer and at the same time.
+/// The trace with one more event, inserted after the line that contains `event`, with the same peer and time.
 fn with(event: &str, more: &str) -> String {
     let line = TRACE.lines().find(|line| line.contains(event)).expect(event);
     let (whose, _) = line.split_once(r#""kind":"#).expect("a kind");
@@ -48,7 +48,7 @@ fn a_real_system_raises_no_alarm() {
 }
 
 #[test]
-fn each_change_by_hand_is_caught() {
+fn each_injected_bug_is_caught() {
     let caught = |detector: &str, trace: &str| {
         let alarms = alarms(trace);
         assert!(alarms.contains(&detector), "{detector}: {alarms:?}");

@@ -11,11 +11,7 @@ fn each_detector_finds_something_in_its_example() {
             let mut words = line.split([' ', ':']);
             matches!(words.next(), Some("error" | "warning" | "info")) && words.next() == Some(detector.name)
         };
-        assert!(
-            detector.explain.trace.lines().any(finds),
-            "{}: its example says of nothing that it finds it",
-            detector.name
-        );
+        assert!(detector.explain.trace.lines().any(finds), "{}: its example expects no finding", detector.name);
         check(detector.explain.trace);
     }
 }

@@ -17,7 +17,7 @@ fn a_member_without_a_trace_may_have_led() {
 }
 
 #[test]
-fn who_states_terms_and_no_role_may_have_led() {
+fn a_peer_that_records_terms_but_no_role_may_have_led() {
     check_ended(
         r#"
         {"ts":3,"peer":1,"task":2,"term":1,"kind":"role","role":"leader"}
@@ -44,7 +44,7 @@ fn lost_events_may_have_recorded_it() {
 }
 
 #[test]
-fn before_the_trace_joined_nothing_is_known() {
+fn nothing_is_known_before_recording_started() {
     check_ended(
         r#"
         {"ts":1,"peer":0,"term":5,"kind":"peer.start","how":"attached"}
@@ -58,7 +58,7 @@ fn before_the_trace_joined_nothing_is_known() {
 }
 
 #[test]
-fn a_strange_word_for_a_role_may_mean_leader() {
+fn an_unknown_role_name_may_mean_leader() {
     check_ended(
         r#"
         {"ts":3,"peer":0,"term":1,"kind":"role","role":"Chief"}
@@ -70,7 +70,7 @@ fn a_strange_word_for_a_role_may_mean_leader() {
 }
 
 #[test]
-fn what_was_read_back_hides_no_real_claim() {
+fn a_restored_role_hides_no_real_claim() {
     check_ended(
         r#"
         {"ts":1,"peer":0,"term":3,"kind":"role","role":"leader","restored":true,"src":"a:1"}
@@ -85,7 +85,7 @@ fn what_was_read_back_hides_no_real_claim() {
 }
 
 #[test]
-fn who_has_nothing_to_look_at_is_idle() {
+fn a_detector_without_relevant_events_is_not_applicable() {
     check_ended(
         r#"
         {"ts":1,"task":1,"kind":"log","msg":"hello"}
@@ -114,7 +114,7 @@ fn locks_of_a_peer_without_tasks_do_not_identify_waiters() {
 }
 
 #[test]
-fn locks_taken_in_nobodys_name_are_seen() {
+fn locks_taken_without_a_peer_are_seen() {
     check_ended(
         r#"
         {"ts":1,"task":"a1","kind":"lock.acquire","lock":"La","seq":1}

@@ -6,7 +6,7 @@ use crate::testing::verdict::check;
 const ALL: &str = r#"{"peerscope":1,"unit":"ns","meta":{"tasks":"all"}}"#;
 
 #[test]
-fn a_ticker_that_waits_with_a_limit_goes_on_by_itself() {
+fn a_ticker_that_waits_with_a_timeout_continues() {
     let ticker = |outcome: &str, verdict: &str| {
         check(&format!(
             r#"{ALL}
@@ -27,7 +27,7 @@ fn a_ticker_that_waits_with_a_limit_goes_on_by_itself() {
         "gap stuck-task: the trace is truncated; later events are unknown
         gap stuck-task: a task waits where the trace is truncated and may yet continue: task 1 waits on condition `changed`, with a timeout",
     );
-    // Without a limit it waits for ever.
+    // Without a timeout, it waits forever.
     ticker(
         "",
         "error stuck-task: task 1 waits on condition `changed`, and no task can end the wait

@@ -42,7 +42,7 @@ fn if_other_tasks_release_such_locks_it_is_only_suspected() {
 }
 
 #[test]
-fn reading_again_behind_a_waiting_writer_waits_for_oneself() {
+fn a_recursive_read_behind_a_waiting_writer_is_a_self_deadlock() {
     let jsonl = |policy: &str, verdict: &str| {
         check(&format!(
             r#"
@@ -72,7 +72,7 @@ fn reading_again_behind_a_waiting_writer_waits_for_oneself() {
     );
 }
 
-/// Peers 0 and 1 of a cluster each, in a circle.
+/// A deadlock cycle between peers that have the same IDs in different clusters.
 const CYCLE: &str = r#"
     {"ts":1,"peer":0,"cluster":"x","task":"a1","kind":"lock.acquire","lock":"La","src":"a:1"}
     {"ts":1,"peer":0,"cluster":"y","task":"b1","kind":"lock.acquire","lock":"Lb","src":"a:1"}
@@ -114,10 +114,10 @@ fn a_cycle_of_calls_that_time_out_may_dissolve_after_the_cut() {
     let (sentence, severity) = title(&format!("{timed_out}{CYCLE}"));
     assert!(sentence.ends_with("(unconfirmed: such calls have timed out before, and the trace is truncated)"));
     assert_eq!(severity, "info");
-    assert_eq!(title(&format!("{timed_out}{CYCLE}\n{END}")).1, "error", "the program ended by itself in it");
+    assert_eq!(title(&format!("{timed_out}{CYCLE}\n{END}")).1, "error", "the program exited while in the cycle");
 }
 
-/// Task 3 wanted to read while somebody wrote; by now task 1 alone has the lock, for reading.
+/// Task 3 requested the read lock while a writer held it. Now only task 1 holds it, for reading.
 const ON_THE_WAY: &str = r#"
     {"ts":1,"task":9,"kind":"lock.acquire","lock":"L","mode":"exclusive","seq":1}
     {"ts":2,"task":3,"kind":"lock.wait","lock":"L","mode":"shared","src":"a:3"}

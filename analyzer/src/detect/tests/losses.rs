@@ -6,18 +6,18 @@
 use crate::testing::verdict::check;
 
 const END: &str = r#"{"ts":9999,"kind":"process.end","how":"exit 0"}"#;
-/// Nobody's, so that it may have been anybody's.
+/// A loss that names no task, so it may have affected any task.
 const LOST: &str = r#"{"ts":50,"kind":"lost","events":9}"#;
 const WHY: &str = "events of unknown peers were lost while recording";
 
-/// Without a loss the story has this finding; with one between its halves, none.
+/// Checks that `begin` followed by `end` gives `finding`, but not if events were lost between the two.
 fn only_if_whole(begin: &str, end: &str, name: &str, finding: &str) {
     check(&format!("{begin}\n{end}\n{END}\n\n{finding}"));
     check(&format!("{begin}\n{LOST}\n{end}\n{END}\n\ngap {name}: {WHY}"));
 }
 
 #[test]
-fn an_answer() {
+fn a_loss_may_hide_a_reply() {
     only_if_whole(
         r#"
         {"ts":1,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"Append","to":1}
@@ -36,7 +36,7 @@ fn an_answer() {
 }
 
 #[test]
-fn an_answer_of_who_panicked() {
+fn a_loss_may_hide_the_reply_of_a_task_that_panicked() {
     let panics = |lost: &str, verdict: &str| {
         check(&format!(
             r#"
@@ -70,7 +70,7 @@ fn an_answer_of_who_panicked() {
 }
 
 #[test]
-fn a_way_to_be_woken() {
+fn a_loss_may_hide_a_wakeup() {
     only_if_whole(
         r#"
         {"ts":1,"task":2,"kind":"task.poll","by":3,"seq":1}
@@ -84,7 +84,7 @@ fn a_way_to_be_woken() {
 }
 
 #[test]
-fn a_poll() {
+fn a_loss_may_hide_a_poll() {
     let others: String = (0..1_000)
         .map(|round| format!("{{\"ts\":{},\"task\":3,\"kind\":\"task.poll\",\"by\":1}}\n", 100 + round))
         .collect();
@@ -117,7 +117,7 @@ fn a_poll() {
 }
 
 #[test]
-fn what_orders_two_tasks() {
+fn a_loss_may_hide_synchronization() {
     only_if_whole(
         r#"{"ts":1,"task":1,"kind":"group.pass","group":"g","seq":0,"src":"main.rs:9"}"#,
         r#"{"ts":60,"task":2,"kind":"group.add","group":"g","n":1,"now":1,"seq":1,"src":"main.rs:4"}"#,
@@ -138,7 +138,7 @@ fn what_orders_two_tasks() {
 }
 
 #[test]
-fn a_change() {
+fn a_loss_may_hide_a_write() {
     only_if_whole(
         r#"
         {"ts":1,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
@@ -163,7 +163,7 @@ fn a_change() {
 }
 
 #[test]
-fn a_leader() {
+fn a_loss_may_hide_a_leader() {
     let votes = |terms: std::ops::Range<u32>| {
         let vote = |term: u32, voter: u32, candidate: u32| {
             let whose = format!(r#""ts":{term},"peer":{voter},"term":{term}"#);
@@ -188,7 +188,7 @@ fn a_leader() {
 }
 
 #[test]
-fn a_task_that_could_help() {
+fn a_loss_may_hide_a_task_that_could_end_a_wait() {
     let waits = |lost: &str, severity: &str, left: &str, gap: &str| {
         check(&format!(
             r#"
@@ -209,7 +209,7 @@ fn a_task_that_could_help() {
 }
 
 #[test]
-fn the_end_of_a_wait() {
+fn a_loss_may_hide_the_end_of_a_wait() {
     let read = |ts: u32| {
         format!(
             r#"

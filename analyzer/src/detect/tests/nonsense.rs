@@ -19,7 +19,7 @@ fn is_checked(jsonl: &str) {
 }
 
 #[test]
-fn who_has_ended_waits_for_a_partner() {
+fn an_ended_task_waits_for_a_partner() {
     is_checked(
         r#"
         {"ts":1,"task":1,"kind":"chan.recv","chan":1}
@@ -58,7 +58,7 @@ fn more_permits_than_can_be_counted() {
 }
 
 #[test]
-fn waits_that_last_longer_than_time() {
+fn wait_durations_that_overflow() {
     let wait = |from: u64, to: u64| {
         format!(
             r#"

@@ -41,7 +41,7 @@ pub(super) const RAFT: &[&str] = &[
 
 pub(super) const END: &str = r#"{"ts":9999,"kind":"process.end","how":"exit 0"}"#;
 
-/// The events as JSON Lines, each with these fields more.
+/// Converts the events to JSON Lines, and adds the fields in `more` to each.
 fn events_with(jsonl: &str, more: &str) -> String {
     let lines = jsonl.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     let event = |(ts, line): (usize, &str)| {
@@ -58,7 +58,7 @@ pub(super) fn events(jsonl: &str) -> String {
     events_with(jsonl, "")
 }
 
-/// Nobody finds anything in these lines, and only these detectors are blind.
+/// Asserts that the Raft detectors find nothing in `lines`, and that exactly those in `blind` have coverage gaps.
 fn quiet(lines: &str, blind: &[&str]) {
     let trace = trace_from_jsonl(&format!("{lines}{END}"));
     let facts = Facts::new(&trace, &[]);
@@ -92,7 +92,7 @@ pub(super) const BEGIN: &str = r#"
     1/1 apply "index":1,"entry_term":1,"digest":"a"
 "#;
 
-/// Peer 0 is cut off and goes on leading term 1, while peer 1 leads term 2; then it comes back.
+/// Peer 0 is partitioned and keeps leading term 1, while peer 1 leads term 2. Peer 0 then reconnects.
 const DEPOSED: &str = r#"
     0/1 log.append "first":2,"entries":[{"term":1,"digest":"b"}]
     1/2 role "role":"candidate"
@@ -265,7 +265,7 @@ const GROWS: &str = r#"
     0/1 role "role":"follower"
 "#;
 
-/// One of those who joined is elected by the new members.
+/// The new members elect one of the peers that joined.
 const AFTER_GROWTH: &str = r#"
     3/2 role "role":"candidate"
     3/2 vote "for":3
@@ -325,7 +325,7 @@ fn peers_that_record_nothing_may_have_done_all_that_is_needed() {
 
 #[test]
 fn a_trace_that_begins_in_mid_life_assumes_nothing() {
-    // A ring keeps the end only: all three have logs, votes and terms from before.
+    // A ring buffer keeps only the end of the run, so all three peers have earlier logs, votes and terms.
     let begin = r#"
         0/7 commit "index":40
         1/7 log.append "first":41,"entries":[{"term":7}]
@@ -425,7 +425,7 @@ fn correct() -> Vec<Vec<String>> {
     runs.iter().map(|run| events(run).lines().map(|line| format!("{line}\n")).collect()).collect()
 }
 
-/// Nobody finds anything in these lines, whatever is missing of them.
+/// Asserts that no detector reports a finding in `lines`, a correct run from which events may be missing.
 fn no_false_alarm(lines: impl Iterator<Item = String>, what: &str) {
     let text = lines.chain([END.into()]).collect::<String>();
     let trace = trace_from_jsonl(&text);
@@ -446,7 +446,8 @@ fn a_correct_run_with_missing_events_has_no_bug() {
             let speaks = |line: &&String| (0..5).all(|peer| silent >> peer & 1 == 0 || !line.contains(&of(peer)));
             no_false_alarm(run.iter().filter(speaks).cloned(), "peers that say nothing");
         }
-        // What is written of a log says what stays there, so that nobody may leave out where it is cut short.
+        // `log.truncate` is not in this list: recorded entries are assumed to stay, so a program must record
+        // truncations.
         for kind in
             ["peer.start", "role", "term", "vote", "log.append", "commit", "apply", "snapshot", "config", "persist"]
         {
@@ -465,7 +466,7 @@ fn of(peer: u32) -> String {
 }
 
 #[test]
-fn what_is_cut_short_is_never_clean() {
+fn a_truncated_trace_is_never_clean() {
     let lost = "{\"ts\":0,\"kind\":\"lost\",\"events\":9}\n";
     for run in correct() {
         for (first, last, kind) in [("", "", ProblemKind::CutOff), (lost, END, ProblemKind::Lost)] {
@@ -479,7 +480,7 @@ fn what_is_cut_short_is_never_clean() {
 }
 
 #[test]
-fn where_a_term_has_several_leaders_the_larger_one_takes_over() {
+fn with_several_leaders_per_term_the_higher_id_wins() {
     let header = r#"{"peerscope":1,"unit":"ns","meta":{"leader-id":"term,peer"}}"#;
     let run = events(
         r#"

@@ -4,7 +4,7 @@
 use crate::test_support::fixture::check_ended;
 
 #[test]
-fn a_newer_term_still_is_news_to_who_moved_on_meanwhile() {
+fn a_reply_with_a_still_newer_term_may_be_used() {
     check_ended(
         r#"
         {"ts":1,"peer":0,"task":1,"term":1,"kind":"role","role":"candidate"}
@@ -37,7 +37,7 @@ fn a_replys_fields_may_be_recorded_where_it_was_sent() {
 }
 
 #[test]
-fn who_has_stepped_down_may_still_learn_of_a_term() {
+fn a_peer_that_stepped_down_may_still_learn_of_a_term() {
     check_ended(
         r#"
         {"ts":1,"peer":0,"task":1,"term":2,"kind":"role","role":"candidate"}
@@ -53,7 +53,7 @@ fn who_has_stepped_down_may_still_learn_of_a_term() {
 }
 
 #[test]
-fn a_term_that_was_reached_before_the_answer_is_no_news_to_its_leader() {
+fn a_leader_may_not_use_a_reply_whose_term_it_had_already_reached() {
     check_ended(
         r#"
         {"ts":1,"peer":0,"task":1,"term":1,"kind":"role","role":"leader"}
@@ -71,7 +71,7 @@ fn a_term_that_was_reached_before_the_answer_is_no_news_to_its_leader() {
 }
 
 #[test]
-fn an_answer_to_an_earlier_life_is_the_stalest_there_is() {
+fn a_reply_to_an_earlier_incarnation_is_stale() {
     check_ended(
         r#"
         {"ts":1,"peer":0,"inc":0,"task":1,"term":1,"kind":"role","role":"candidate"}
@@ -148,7 +148,7 @@ fn recording_of_uses_is_determined_per_program() {
 }
 
 #[test]
-fn an_answer_by_message_bears_the_term_in_which_it_was_given() {
+fn a_one_way_reply_carries_its_senders_term() {
     let counts = |role: &str, term: u32, verdict: &str| {
         check_ended(&format!(
             r#"

@@ -15,7 +15,7 @@ fn evaluate(files: &[&str]) -> Verdict {
     detect_all(&trace, &problems)
 }
 
-/// What is right, and why it may look wrong.
+/// Correct behavior that may look like a bug, with a description of each case.
 const INNOCENT: &[(&str, &str)] = &[
     (
         "what was confirmed before the trace begins",
@@ -228,7 +228,7 @@ const INNOCENT: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn who_looks_guilty_is_not_accused() {
+fn correct_behavior_is_not_reported() {
     for (why, jsonl) in INNOCENT {
         let found = evaluate(&[jsonl]).findings;
         let accused = found.iter().filter(|found| found.finding.severity() != Severity::Info);
@@ -237,7 +237,7 @@ fn who_looks_guilty_is_not_accused() {
     }
 }
 
-/// What is wrong, and who names it first.
+/// Buggy runs, each with the detector that must report it first.
 const GUILTY: &[(&str, &str)] = &[
     (
         "stale-index-from-reply",
@@ -269,14 +269,14 @@ const GUILTY: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn who_is_guilty_is_named_first() {
+fn each_bug_is_reported_first_by_its_detector() {
     for (detector, jsonl) in GUILTY {
         let found = evaluate(&[jsonl]).findings;
         assert_eq!(found.first().map(|found| found.detector), Some(*detector), "{found:?}");
     }
 }
 
-/// What the trace cannot tell, and who must not call it clean.
+/// Runs whose traces are inconclusive, each with the detectors that must not call it clean.
 const UNKNOWN: &[(&str, &[&str])] = &[
     (
         "answer-before-persist",

@@ -16,9 +16,9 @@ use crate::test_support::program::{Program, cases, programs, run_scheduled, sche
 use crate::test_support::raft::{self, Fault};
 use crate::testing::trace_from_jsonl;
 
-/// Which event stands before which in every order: those of one task, and what gives before what takes. So do accesses of one variable
-/// and values of one channel, as their numbers say who was first, and what is nobody's deed (a fault, a client's call), which
-/// only its time puts among the others.
+/// The pairs of events whose order every shuffle must keep: the events of one task, and the two ends of each causal
+/// edge. The accesses to one variable and the values of one channel keep their order too, because they are numbered. So
+/// do events without a task (a fault, a client's call), which only their timestamps place.
 fn fixed(trace: &Trace, events: &[Value]) -> Vec<(usize, usize)> {
     let mut fixed: Vec<_> = trace.edges().iter().map(|edge| (edge.giver.index(), edge.taker.index())).collect();
     let mut last: BTreeMap<String, usize> = BTreeMap::new();
@@ -40,9 +40,10 @@ fn fixed(trace: &Trace, events: &[Value]) -> Vec<(usize, usize)> {
     fixed
 }
 
-/// The story in another order, as `choices` put what is free. Its times are the same, each with another event.
+/// Reorders the unconstrained events of `jsonl` according to `choices`. The timestamps stay in place, so events get new
+/// ones.
 fn reordered(jsonl: &str, choices: &[u8]) -> String {
-    let (header, lines) = jsonl.split_once('\n').expect("a story has a header");
+    let (header, lines) = jsonl.split_once('\n').expect("a trace has a header");
     let events: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     let (mut missing, mut followers) = (vec![0; events.len()], vec![Vec::new(); events.len()]);
     for (before, after) in fixed(&trace_from_jsonl(jsonl), &events) {
@@ -66,18 +67,18 @@ fn reordered(jsonl: &str, choices: &[u8]) -> String {
     shuffled
 }
 
-/// By detector: the classes of what it found, and the lines of the source that prove it.
+/// For each detector: the classes of its findings, and the source lines of their witnesses.
 ///
-/// Races that did not happen are not looked for: that search cuts other runs out of the one there is, and of thousands of such races one
-/// is found in one order only.
+/// Predicted races are switched off. That search derives other interleavings from the recorded order, and about one
+/// such race in thousands is found in only one order.
 fn found(jsonl: &str) -> BTreeMap<&'static str, BTreeSet<String>> {
     let trace = trace_from_jsonl(jsonl);
     let verdict = run_detectors(&Facts::new(&trace, &[]), &Thresholds::default(), |_| true);
     let mut found: BTreeMap<&'static str, BTreeSet<String>> = BTreeMap::new();
     for linked in &verdict.findings {
         let events = linked.finding.witnesses.iter().map(|witness| trace.event(witness.event));
-        // Where several events prove the same it tells one of them, and that may be another one: who waited for the lock longest,
-        // whose turn at which lock kept two accesses apart, who was the last to leave, which way leads into a deadlock.
+        // If several events are equally good evidence, a detector picks one, and the choice may depend on the order.
+        // Examples are the longest waiter, the lock that ordered two accesses, and the path into a deadlock.
         let counts = |kind: &str| match linked.detector {
             "lock-held-across-rpc" => kind != "lock.wait",
             "data-race" => kind.starts_with("var."),
@@ -108,12 +109,12 @@ proptest! {
     #![proptest_config(cases(500))]
 
     #[test]
-    fn of_programs(program in programs(), schedule in schedules(), choices in choices()) {
+    fn shuffling_keeps_the_findings_of_programs(program in programs(), schedule in schedules(), choices in choices()) {
         is_found_in_any_order(&program, &schedule, &choices)?;
     }
 
     #[test]
-    fn of_programs_that_share_variables(program in sharing_programs(), schedule in schedules(), choices in choices()) {
+    fn shuffling_keeps_the_findings_of_programs_with_shared_variables(program in sharing_programs(), schedule in schedules(), choices in choices()) {
         is_found_in_any_order(&program, &schedule, &choices)?;
     }
 }
@@ -122,8 +123,8 @@ proptest! {
     #![proptest_config(cases(40))]
 
     #[test]
-    fn of_rafts_with_a_bug(seed in any::<u16>(), fault in 0..Fault::ALL.len(), choices in choices()) {
-        // All in one task would have one order.
+    fn shuffling_keeps_the_findings_of_buggy_rafts(seed in any::<u16>(), fault in 0..Fault::ALL.len(), choices in choices()) {
+        // Remove the task, because the events of a single task have only one order.
         let events = raft::run(seed.into(), Some(Fault::ALL[fault].0)).jsonl.replace("\"task\":1,", "");
         let jsonl = format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{events}");
         let detectors = |jsonl: &str| found(jsonl).into_keys().collect::<Vec<_>>();

@@ -77,10 +77,10 @@ fn a_term_that_cannot_be_read_is_a_gap() {
     );
 }
 
-/// Many tasks that no order binds must not cost their square. (Counted in events, not in seconds: with a look at every
-/// other task for each this would take minutes.)
+/// Many unordered tasks must not take quadratic time. There is no explicit time limit: comparing every pair of tasks
+/// would take minutes.
 #[test]
-fn many_tasks_of_one_peer_are_looked_at_in_time() {
+fn many_tasks_of_one_peer_are_checked_quickly() {
     let votes: String = (0..100_000)
         .map(|task| format!("{{\"ts\":{task},\"peer\":0,\"task\":{task},\"term\":5,\"kind\":\"vote\",\"for\":1}}\n"))
         .collect();

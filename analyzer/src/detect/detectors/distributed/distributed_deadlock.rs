@@ -198,7 +198,7 @@ mod tests {
     "#;
 
     #[test]
-    fn what_the_rpc_library_writes_after_the_send_hides_nothing() {
+    fn events_of_the_rpc_library_after_the_send_do_not_hide_the_cycle() {
         check(&format!(
             r#"{ELECTIONS}
             {{"ts":32,"peer":0,"task":1,"kind":"span.enter","span":1,"name":"call"}}
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn one_handler_that_needs_no_lock_sets_all_free() {
+    fn a_handler_that_needs_no_lock_breaks_the_cycle() {
         check_ended_in_task(&format!(
             r#"{ELECTIONS}
             {{"ts":40,"peer":1,"task":3,"term":1,"kind":"lock.wait","lock":11}}

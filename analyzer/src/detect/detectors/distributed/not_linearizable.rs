@@ -76,7 +76,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut steps = thresholds.value(&STEPS);
     let bytes = usize::try_from(thresholds.value(&MEMORY)).unwrap_or(usize::MAX).saturating_mul(1 << 20);
     let (mut unknown, mut before, mut held_before) = (Vec::new(), Vec::new(), None);
-    // Small ones first: what they leave is for the others.
+    // Check short histories first, so that the budget they do not use goes to the longer ones.
     objects.sort_by_key(|object| object.operations.len());
     for (object, left) in objects.iter().zip((1..=objects.len() as u64).rev()) {
         let mut budget = Budget { steps: steps / left, bytes };
@@ -191,7 +191,7 @@ mod tests {
     const END: &str = r#"{"ts":999,"kind":"process.end","how":"exit 0"}"#;
 
     #[test]
-    fn who_asks_while_a_write_is_under_way_may_see_either() {
+    fn a_read_concurrent_with_a_write_may_see_either_value() {
         check(&format!(
             r#"
             {{"ts":10,"kind":"op.call","client":1,"model":"register","op":"write","key":"x","args":3}}
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_outcome_may_show_at_any_later_time_and_a_failure_never() {
+    fn an_unknown_outcome_may_take_effect_later_but_a_failure_never_does() {
         let history = |outcome: &str, verdict: &str| {
             check(&format!(
                 r#"
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_that_is_applied_twice_shows() {
+    fn a_request_applied_twice_is_reported() {
         check(&format!(
             r#"
             {{"ts":10,"kind":"op.call","client":1,"model":"kv","op":"append","key":"x","args":"a"}}
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_that_two_have() {
+    fn a_lock_granted_to_two_clients_is_reported() {
         check(&format!(
             r#"
             {{"ts":10,"kind":"op.call","client":1,"model":"lock","op":"lock","key":"m"}}

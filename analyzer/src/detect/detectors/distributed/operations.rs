@@ -49,14 +49,14 @@ pub(crate) struct Operation<'t> {
     pub(crate) result: Option<ValueRef<'t>>,
 }
 
-/// Objects are told apart by test, cluster, sort and key.
+/// A test and a cluster. An object is identified by its scope, its sort and its key.
 type Scope = (Option<TestId>, Option<ClusterId>);
 
 /// An object and all client operations on it.
 #[derive(Debug)]
 pub(crate) struct Object<'t> {
     pub(crate) sort: Sort,
-    /// The key that names it; several if transactions join them. None if it has no name.
+    /// The object's key, or several keys if transactions join them. Empty if the object has no name.
     pub(crate) keys: Vec<String>,
     /// In the order of their calls.
     pub(crate) operations: Vec<Operation<'t>>,
@@ -96,7 +96,7 @@ impl<'t> Operations<'t> {
                 found.unreadable.push(why);
                 continue;
             };
-            // Whatever it did, it may have done to any of them.
+            // An operation that cannot be parsed may have changed any of these objects.
             if let Some(strange) = operations.iter().find(|operation| !search::is_readable(sort, operation)) {
                 let name = strange.asked.op.unwrap_or_default();
                 found.unreadable.push(format!("invalid operation `{name}` for model `{model}`"));
@@ -138,7 +138,7 @@ fn pair(trace: &Trace) -> (Vec<Operation<'_>>, usize) {
                     unpaired += 1;
                     continue;
                 };
-                // Of one that is still open nobody will know any more whether it happened.
+                // If the client's previous operation has not returned, its outcome stays unknown.
                 open.insert(client, operations.len());
                 operations.push(Some(Operation { client, call: event.id(), asked, returned: None, result: None }));
             }
@@ -168,7 +168,7 @@ fn by_key(sort: Sort, operations: Vec<Operation<'_>>) -> Vec<Object<'_>> {
     names.sort();
     names.dedup();
     let place = |key: &String| names.binary_search(&key.as_str()).unwrap_or_default();
-    // By name: another that it is joined with, or itself.
+    // A union-find forest over the key names: each entry is the index of its parent, or its own index.
     let mut joined: Vec<usize> = (0..names.len()).collect();
     for keys in keys.iter().filter(|keys| keys.len() > 1) {
         for key in keys {

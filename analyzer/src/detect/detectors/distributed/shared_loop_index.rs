@@ -114,7 +114,10 @@ fn fan_outs<'t>(trace: &'t Trace, mut take: impl FnMut(&FanOut<'t>)) {
             continue;
         };
         let fan_out = open.entry(parent).or_insert(FanOut { src, spawns: Vec::new(), children: Vec::new() });
-        if fan_out.spawns.last().is_some_and(|last| fan_out.src != src || !in_one_go(trace, parent, *last, event.id()))
+        if fan_out
+            .spawns
+            .last()
+            .is_some_and(|last| fan_out.src != src || !are_adjacent(trace, parent, *last, event.id()))
         {
             take(fan_out);
             fan_out.spawns.clear();
@@ -128,7 +131,7 @@ fn fan_outs<'t>(trace: &'t Trace, mut take: impl FnMut(&FanOut<'t>)) {
 }
 
 /// Whether the two spawns belong to one fan-out: the parent recorded few events between them, and did not wait.
-fn in_one_go(trace: &Trace, parent: TaskId, last: EventId, next: EventId) -> bool {
+fn are_adjacent(trace: &Trace, parent: TaskId, last: EventId, next: EventId) -> bool {
     /// One iteration of a spawning loop records only a few events.
     const MOST: usize = 16;
     if last.0 + 1 == next.0 {
@@ -157,7 +160,7 @@ fn evaluate(
     if requests.len() > 1 && !repeats(1) && !repeats(2) {
         return None;
     }
-    // By line and peer: 4 5 5 5 5.
+    // Group the requests by source line and destination. The bug shows as destinations such as 4 5 5 5 5.
     let mut by_peer: BTreeMap<(Option<&str>, PeerId), Vec<&Request>> = BTreeMap::new();
     for request in &requests {
         by_peer.entry((trace.event(request.event).src(), request.to)).or_default().push(request);
@@ -174,7 +177,7 @@ fn evaluate(
     let left_out: Vec<PeerId> = left_out.collect();
     let is_unknown_peer = !group.is_empty() && !group.contains(to) && facts.coverage().peer(*to).events == 0;
     let shares = same.iter().filter(|request| request.index.is_some()).count() >= least;
-    // One task for each peer, with or without the one who asks.
+    // The loop spawns one task per peer, with or without one for the sender itself.
     let is_for_all = [group.len(), group.len() + 1].contains(&(fan_out.children.len() + 1));
     let class = match (shares || is_unknown_peer, is_for_all && asked.len() == 1 && !left_out.is_empty()) {
         (true, _) => Class::Happened,
@@ -184,7 +187,7 @@ fn evaluate(
     Some(report(facts, fan_out, &Same { to: *to, requests: same, left_out, is_unknown_peer, class }))
 }
 
-/// Variables that the loop changes between the starts, each with the last change.
+/// The variables that the loop writes between its spawns, each with its last write.
 fn changed(trace: &Trace, fan_out: &FanOut<'_>) -> FxHashMap<VariableId, EventId> {
     let (Some(first), Some(last)) = (fan_out.spawns.first(), fan_out.spawns.last()) else {
         return FxHashMap::default();
@@ -209,7 +212,7 @@ fn first_request(trace: &Trace, task: TaskId, changed: &FxHashMap<VariableId, Ev
         match event.body() {
             Body::VarRead(body) => {
                 let variable = body.var.and_then(|id| trace.tables().variables.get(event.source(), id));
-                // Who read it before the loop went on has his own value.
+                // A task that read the variable before the loop's last write may have got its own value.
                 let late = variable.filter(|variable| changed.get(variable).is_some_and(|last| *last < event.id()));
                 reads.extend(late.zip(body.value).map(|(variable, value)| (variable, event.id(), value.to_string())));
             }
@@ -283,8 +286,8 @@ mod tests {
     const END: &str = r#"{"ts":99,"task":1,"kind":"process.end","how":"exit 0"}"#;
     const CLEAN: &str = "clean shared-loop-index";
 
-    /// Task 1 of peer 0, one of four, starts a task for each of `asked`, does `between` after each start, and changes
-    /// `i` for the next; when the loop is over, each does `before` and asks its peer.
+    /// Task 1 of peer 0, in a cluster of four, spawns a task for each peer in `asked`. After each spawn it runs
+    /// `between` and advances `i`. After the loop, each task runs `before` and sends a request to its peer.
     fn fan_out(asked: &[u32], between: &str, before: &str, end: &str, verdict: &str) {
         let mut jsonl = r#"{"ts":1,"peer":0,"task":1,"kind":"peer.start","members":[0,1,2,3]}"#.to_owned();
         let mut emit = |line: String| _ = write!(jsonl, "\n{line}");
@@ -354,21 +357,21 @@ mod tests {
     }
 
     #[test]
-    fn who_asks_on_purpose_is_left_alone() {
-        // One each; one twice; many clients of one leader, who read how many there are.
+    fn intentional_requests_to_one_peer_are_not_reported() {
+        // One request per peer; two to one peer; and many clients of one leader that read the number of peers.
         fan_out(&[1, 2, 3], "", "", END, CLEAN);
         fan_out(&[1, 2, 2], "", "", END, CLEAN);
         fan_out(&[1; 7], "", "7", END, CLEAN);
         // The same line reaches another peer later, so these were retries.
         let other = r#"{"ts":4,"peer":0,"task":10,"kind":"rpc.send","rpc":9,"to":2,"src":"raft.rs:7"}"#;
         fan_out(&[1, 1, 1], "", "", &format!("{other}\n{END}"), CLEAN);
-        // It tries again after a while.
+        // The sender retries after a sleep.
         let sleeps = r#"{"ts":2,"peer":0,"task":1,"kind":"sleep","for":1000}"#;
         fan_out(&[1, 1, 1], sleeps, "", END, CLEAN);
     }
 
     #[test]
-    fn without_tasks_and_requests_there_is_nothing_to_look_at() {
+    fn without_tasks_and_requests_it_is_not_applicable() {
         check(&format!("{END}\n\nidle shared-loop-index: no request is sent"));
     }
 }

@@ -166,10 +166,10 @@ fn report(facts: &Facts<'_>, peer: PeerId, hold: &Hold, wait: &Wait, requests: &
         requests.len()
     );
     let fix = format!("release {lock} before waiting {for_what}");
-    // Where the trace ends in the midst of a call, the answer may have been on its way.
+    // If the trace ends during a call, the reply may still have been in flight.
     let stuck = facts.wait_graph().of(wait.task).filter(|stuck| hold.is_open() && stuck.wait.begin == wait.begin);
-    let for_ever = stuck.is_some_and(|stuck| is_for_ever(facts, stuck));
-    let nature = if for_ever { Nature::Violation } else { Nature::Habit };
+    let is_hung = stuck.is_some_and(|stuck| is_for_ever(facts, stuck));
+    let nature = if is_hung { Nature::Violation } else { Nature::Habit };
     let first = requests[0];
     let mut finding = Finding::new(Class::Happened, nature, first.wait.begin, title, fix);
     finding.witness(hold.acquire, words.taking(facts, hold.acquire));
@@ -190,7 +190,8 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 0 does `first` under its lock; meanwhile so many heartbeats reach it; then come `then` and the end.
+    /// Peer 0 runs `first` while holding its lock, and meanwhile receives `count` heartbeats. The trace ends with
+    /// `then`.
     fn heartbeats(first: &str, count: u32, then: &str, verdict: &str) {
         let heartbeat = |number: u32| {
             let (rpc, task, ts) = (10 + number, 20 + number, 30 + number * 2);
@@ -217,7 +218,7 @@ mod tests {
     const CALLS: &str =
         r#"{"ts":20,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"RequestVote","to":2,"src":"raft.rs:52"}"#;
 
-    /// The answer comes, and the lock is free.
+    /// The reply arrives, and the lock is released.
     const RELEASES: &str = r#"
         {"ts":60,"peer":0,"task":1,"kind":"rpc.return","rpc":1,"from":2}
         {"ts":61,"peer":0,"task":1,"kind":"lock.release","lock":"raft","seq":1}"#;
@@ -232,7 +233,7 @@ mod tests {
                because of lock-held-across-rpc";
 
     #[test]
-    fn all_heartbeats_wait_for_a_strangers_answer() {
+    fn all_heartbeats_wait_while_the_holder_waits_for_a_reply() {
         heartbeats(CALLS, 3, RELEASES, STARVED);
     }
 
@@ -244,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn two_requests_may_meet_with_a_lock_that_is_taken() {
+    fn two_requests_blocked_on_a_lock_are_not_starvation() {
         heartbeats(CALLS, 2, RELEASES, "clean starved-peer");
     }
 
@@ -257,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn after_the_cut_it_may_have_handled_them() {
+    fn a_truncated_trace_may_hide_the_replies() {
         check(
             r#"
             {"ts":10,"peer":0,"task":1,"kind":"rpc.recv","rpc":1,"method":"Append","from":1}
@@ -268,12 +269,12 @@ mod tests {
     }
 
     #[test]
-    fn where_the_trace_ends_in_the_midst_of_a_call_the_answer_may_be_on_its_way() {
+    fn a_reply_may_be_in_flight_when_the_trace_ends() {
         heartbeats(CALLS, 3, "", STARVED);
     }
 
     #[test]
-    fn peers_that_share_a_lock_starve_each_by_itself() {
+    fn peers_that_share_a_lock_are_reported_separately() {
         let request = |peer: u32| {
             format!(
                 r#"

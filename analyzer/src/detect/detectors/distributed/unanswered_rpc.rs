@@ -54,7 +54,7 @@ this, and send it from one place.",
 /// Which tasks reply to the requests of a method: the task that received the request, or others.
 #[derive(Clone, Copy, Default)]
 struct Habit {
-    by_who_took_it: bool,
+    by_receiver: bool,
     by_others: bool,
 }
 
@@ -66,9 +66,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             let habits = habits(facts);
             let stops = facts.stops();
             let killed = |event, end| stops.killed(facts.trace().event(event), end);
-            let answers = |rpc: &Rpc<'_>| habits.get(&rpc.method).is_some_and(|it| it.by_who_took_it && !it.by_others);
+            let answers = |rpc: &Rpc<'_>| habits.get(&rpc.method).is_some_and(|it| it.by_receiver && !it.by_others);
             let lost = lost.iter().filter(|(rpc, (_, recv, end))| {
-                // Nor can anybody answer a caller who is gone.
+                // A caller that was killed cannot be replied to either.
                 answers(rpc) && !killed(*recv, *end) && !rpc.send.is_some_and(|send| killed(send, *end))
             });
             findings.extend(lost.map(|(rpc, (task, recv, end))| report(facts, rpc, *task, *recv, *end)));
@@ -107,14 +107,14 @@ fn habits<'f>(facts: &'f Facts<'_>) -> FxHashMap<Option<&'f str>, Habit> {
     for rpc in facts.rpcs().delivered().filter(|rpc| !rpc.ambiguous && !rpc.recvs.is_empty()) {
         for reply in rpc.replies {
             let task = trace.event(*reply).task();
-            // A handler may refuse by itself, and leave it to others to answer what it takes.
+            // A handler may send rejections itself, and leave the replies to accepted requests to other tasks.
             let refuses = match trace.event(*reply).body() {
                 Body::RpcReply(body) => body.success.or(body.granted) == Some(false),
                 _ => false,
             };
             let is_own = rpc.recvs.iter().any(|recv| trace.event(*recv).task() == task);
             let habit = habits.entry(rpc.method).or_default();
-            habit.by_who_took_it |= is_own && !refuses;
+            habit.by_receiver |= is_own && !refuses;
             habit.by_others |= !is_own;
         }
     }
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_is_why() {
+    fn a_panic_is_named_as_the_cause() {
         after_an_answer(
             &format!(
                 r#"{TAKEN}
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_network_loses_no_handler_can_answer() {
+    fn requests_that_the_network_loses_are_not_reported() {
         let gives_up = r#"{"ts":50,"peer":0,"task":1,"kind":"rpc.return","rpc":2,"outcome":"timeout"}"#;
         after_an_answer(&format!("{gives_up}\n{END}"), "clean unanswered-rpc");
         let answered = r#"
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handler_that_was_cancelled_had_no_way_out() {
+    fn a_cancelled_handler_is_not_reported() {
         let cancelled = r#"
             {"ts":8,"peer":1,"task":3,"kind":"task.end","how":"cancelled"}
             {"ts":9,"peer":0,"task":1,"kind":"rpc.return","rpc":2,"outcome":"timeout"}"#;
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn where_others_answer_such_requests_the_handler_may_end() {
+    fn a_handler_may_end_if_other_tasks_reply_to_its_method() {
         let by_another = r#"
             {"ts":8,"peer":1,"task":3,"kind":"task.end","how":"ok"}
             {"ts":9,"peer":1,"task":4,"kind":"rpc.reply","rpc":2}
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn after_the_cut_the_answer_may_have_come() {
+    fn a_truncated_trace_may_hide_the_reply() {
         after_an_answer(TAKEN, "gap unanswered-rpc: the trace is truncated; later events are unknown");
     }
 
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_forgotten_before_the_peers_were_killed_was_forgotten() {
+    fn a_reply_forgotten_before_the_peers_were_killed_is_reported() {
         let ends = r#"
             {"ts":8,"peer":1,"task":3,"kind":"task.end","how":"ok","src":"raft.rs:99"}
             {"ts":50,"peer":0,"task":9,"kind":"peer.stop","how":"killed"}

@@ -129,7 +129,7 @@ mod tests {
     use crate::testing::verdict::check;
 
     #[test]
-    fn a_joined_task_that_needs_the_lock_of_who_joins_it() {
+    fn a_joined_task_needs_the_lock_of_its_joiner() {
         check(
             r#"
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:1"}
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn after_the_cut_nothing_is_known() {
+    fn a_truncated_trace_is_inconclusive() {
         check(
             r#"
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"a","seq":1}

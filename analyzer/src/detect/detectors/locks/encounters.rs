@@ -31,7 +31,7 @@ pub(crate) struct Encounter {
 impl<'f, 't> Encounters<'f, 't> {
     /// Creates a search with its full budget.
     pub(crate) fn new(facts: &'f Facts<'t>) -> Self {
-        // As many steps as the trace has events; what little trace there is must not be the reason to give up.
+        // The budget is one step per event, with a minimum so that the search does not give up on a short trace.
         const LEAST: usize = 100_000;
         Encounters { facts, reorder: None, work: facts.trace().len().max(LEAST), gave_up: false }
     }

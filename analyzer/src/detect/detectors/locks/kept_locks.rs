@@ -31,9 +31,9 @@ pub(crate) struct Kept<T> {
 /// Summarizes the tasks that waited for a lock during part of a hold.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Queue {
-    /// How many tasks.
+    /// The number of waiting tasks.
     pub(crate) tasks: usize,
-    /// Whether one of them never got it.
+    /// Whether one of them never acquired the lock.
     pub(crate) blocks: bool,
     /// The longest wait, and the length of its overlap with that part, in nanoseconds.
     pub(crate) longest: Option<(Wait, u64)>,
@@ -91,9 +91,9 @@ fn waits_by_lock(facts: &Facts<'_>, locks: &FxHashSet<LockId>) -> FxHashMap<Lock
 
 /// The waits for one lock.
 struct Waiters {
-    /// In the order of their begins.
+    /// The waits, sorted by their start.
     waits: Vec<Wait>,
-    /// For each, the latest end of it and the waits before it.
+    /// For each wait, the latest end among it and all earlier waits.
     latest_ends: Vec<EventId>,
     /// All ends, sorted.
     ends: Vec<EventId>,
@@ -115,7 +115,7 @@ impl Waiters {
         Waiters { waits, latest_ends, ends }
     }
 
-    /// Finds who waited between two events of a hold.
+    /// Summarizes the tasks that waited for the lock between two events of a hold.
     fn queue(&self, facts: &Facts<'_>, from: EventId, until: Option<EventId>) -> Queue {
         /// The longest wait is one of the oldest. Looking at all would be quadratic when tasks pile up behind the lock.
         const OLDEST: usize = 64;

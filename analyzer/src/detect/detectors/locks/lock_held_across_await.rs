@@ -76,7 +76,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 fn pends(facts: &Facts<'_>) -> BTreeMap<EventId, (Hold, EventId)> {
     let mut pends = BTreeMap::new();
     for event in facts.trace().events_of(&[Kind::TaskPend]) {
-        // Most tasks never take a lock, and pend all the time.
+        // Skip the tasks that never take a lock. They are the majority, and they yield very often.
         let Some(task) = event.task().filter(|task| facts.holds().of_task(*task).len() > 0) else { continue };
         for hold in facts.holds().held_by_task_at(task, event.id()) {
             pends.entry(hold.acquire).or_insert((hold, event.id()));
@@ -114,12 +114,12 @@ fn evaluate(facts: &Facts<'_>, mut cases: Vec<Kept<()>>) -> Option<Finding> {
         cases.retain(|case| case.queue.tasks > 0);
         return Some(report(facts, &cases, worst(&cases)?, None));
     }
-    let (case, other) = cases.iter().find_map(|case| Some((case, who_could_come(facts, case)?)))?;
+    let (case, other) = cases.iter().find_map(|case| Some((case, possible_contender(facts, case)?)))?;
     Some(report(facts, &cases, case, Some(other)))
 }
 
 /// Finds an acquisition of the same lock by another async task that was alive during this case.
-fn who_could_come(facts: &Facts<'_>, case: &Kept<()>) -> Option<EventId> {
+fn possible_contender(facts: &Facts<'_>, case: &Kept<()>) -> Option<EventId> {
     let trace = facts.trace();
     let lives = |task: TaskId| {
         let life = trace.lifetime(task);
@@ -161,7 +161,7 @@ mod tests {
 
     const CLEAN: &str = "clean lock-held-across-await";
 
-    /// Task 1 pends after `before`; task 2 is polled meanwhile, and does this.
+    /// Task 1 runs `before` and yields. Task 2 is then polled and runs `meanwhile`.
     fn awaits(awaited: &str, before: &str, meanwhile: &str, end: &str, verdict: &str) {
         check(&format!(
             r#"
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_that_is_awaited_may_be_held_across_an_await() {
+    fn an_async_mutex_may_be_held_across_an_await() {
         let awaited = WAITS.replace(r#","thread":8"#, "");
         awaits(r#","awaited":true"#, "", &awaited, END_IN_TASK, CLEAN);
     }
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_started_afterwards_never_comes_too_early() {
+    fn a_task_spawned_after_the_release_cannot_contend() {
         check(&format!(
             r#"
             {{"ts":1,"task":9,"kind":"lock.new","lock":"state"{BLOCKS}}}

@@ -93,15 +93,15 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     Outcome::new(found, gaps)
 }
 
-/// A channel, the line that waits there, and whether it wants to send.
+/// A channel, the source line that waits on it, and whether the wait is for a send.
 type Place<'t> = (ChannelId, Option<&'t str>, bool);
 
 /// By place: the first waits on a channel under a lock, and how many there are in all.
 type Places<'t> = BTreeMap<Place<'t>, (Vec<Case>, usize)>;
 
-/// Also returns whether some waits were those of async tasks.
+/// Groups the waits on channels under a lock by place. Also returns whether any of them were in async tasks.
 fn places<'t>(facts: &Facts<'t>) -> (Places<'t>, bool) {
-    /// The first iterations of a loop stand for all.
+    /// Only the first iterations of a loop are examined, since later ones are alike.
     const MOST: usize = 8;
     let mut places = Places::new();
     let (mut hang, mut are_async) = (FxHashSet::default(), false);
@@ -154,7 +154,7 @@ struct ChannelOp {
     event: EventId,
     task: TaskId,
     line: LineId,
-    /// `None` = it closed the channel.
+    /// Whether it sends or receives; `None` if it closes the channel.
     sends: Option<bool>,
     /// Whether a value was sent or received, and not merely tried.
     is_done: bool,
@@ -258,7 +258,7 @@ mod tests {
     use crate::test_support::fixture::{END, check_ended};
     use crate::testing::verdict::check;
 
-    /// Task 1 sends two values with the lock in its hands; task 2 receives each, and then does `then`.
+    /// Task 1 sends two values while holding the lock. Task 2 receives each one, and then runs `then`.
     fn sends_twice(capacity: u32, then: [&str; 2], end: &str, verdict: &str) {
         check(&format!(
             r#"
@@ -292,7 +292,7 @@ mod tests {
     const CLEAN: &str = "clean lock-held-across-channel";
 
     #[test]
-    fn the_receiver_wants_the_lock_before_it_comes_back() {
+    fn the_receiver_needs_the_lock_between_two_receives() {
         let verdict = "warning lock-held-across-channel x2: task 1 waits to send on channel `events` while holding lock `state`, which task 2, the receiver, also acquires: another interleaving would deadlock
               main.rs:8 task 2 tries to acquire lock `state`
               main.rs:2 task 1 acquires lock `state`
@@ -304,25 +304,25 @@ mod tests {
     }
 
     #[test]
-    fn a_receiver_who_never_wants_the_lock_always_comes() {
+    fn a_receiver_that_never_needs_the_lock_cannot_deadlock() {
         sends_twice(0, ["", ""], END, CLEAN);
-        // Somebody else does.
+        // A third task takes the lock instead.
         let others = APPLIES.map(|ops| ops.replace("\"task\":2", "\"task\":3"));
         sends_twice(0, [&others[0], &others[1]], END, CLEAN);
-        // It only tries.
+        // The receiver only tries to take the lock.
         let tries = APPLIES.map(|ops| ops.replace("\"lock.acquire\"", "\"lock.acquire\",\"for\":0"));
         sends_twice(0, [&tries[0], &tries[1]], END, CLEAN);
     }
 
     #[test]
     fn a_channel_with_free_capacity_does_not_block() {
-        // Both values have room, whatever the first wait was for.
+        // The channel has capacity for both values, whatever caused the first wait.
         sends_twice(2, APPLIES, END, CLEAN);
     }
 
     #[test]
-    fn who_answers_before_it_wants_the_lock_is_in_no_danger() {
-        // Task 1 waits for an answer with the lock in its hands, and task 2 takes the lock only when it has answered all.
+    fn a_task_that_replies_before_it_locks_cannot_deadlock() {
+        // Task 1 waits for a reply while holding the lock. Task 2 takes the lock only after it has sent all replies.
         check(&format!(
             r#"
             {{"ts":1,"task":1,"kind":"chan.new","chan":"answers","capacity":1}}

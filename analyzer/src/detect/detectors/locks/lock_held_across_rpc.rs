@@ -130,7 +130,7 @@ fn cases(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Vec<Kept<Call>> {
     let Some((send, task)) = rpc.send.and_then(|send| Some((send, trace.event(send).task()?))) else {
         return Vec::new();
     };
-    // Most calls are sent without a lock, and nothing more need be asked about them.
+    // Fast path: most calls are sent without a lock.
     if facts.holds().held_by_task_at(task, send).next().is_none() {
         return Vec::new();
     }
@@ -140,7 +140,7 @@ fn cases(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Vec<Kept<Call>> {
         (None, Some(wait)) => (wait.is_open(), facts.certainty(&wait)),
         (None, None) => return Vec::new(),
     };
-    // Tasks went on after such calls elsewhere in the trace, and nothing shows that this one did not.
+    // Elsewhere in the trace, tasks continued without waiting after such calls. This one may have done so too.
     if !is_over || certainty == Certainty::Doubtful {
         return Vec::new();
     }
@@ -150,7 +150,7 @@ fn cases(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Vec<Kept<Call>> {
 fn report(facts: &Facts<'_>, mut cases: Vec<Kept<Call>>) -> Option<Finding> {
     let trace = facts.trace();
     let words = Words(trace);
-    // Where one call proves it, those that are merely likely are no part of the proof.
+    // If one call proves the bug, the calls that are only likely are left out of the evidence.
     let sure =
         |case: &Kept<Call>| case.what.certainty == Certainty::Certain || case.queue.blocks && !facts.coverage().cut_off;
     let proved = cases.iter().any(sure);
@@ -259,7 +259,7 @@ mod tests {
         );
     }
 
-    /// A trace that ends with a request sent under a lock, and somebody who has asked for the lock since.
+    /// A trace that ends after a request was sent under a lock, and another task then requested that lock.
     fn unanswered(before: &str, end: &str, verdict: &str) {
         check(&format!(
             r#"
@@ -288,7 +288,7 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
     }
 
     #[test]
-    fn where_calls_from_there_were_waited_for_a_cut_changes_nothing() {
+    fn truncation_is_irrelevant_if_calls_from_that_line_wait() {
         let before = r#"
             {"ts":1,"peer":0,"task":5,"kind":"rpc.send","rpc":7,"method":"Append","to":1,"src":"raft.rs:52"}
             {"ts":2,"peer":0,"task":5,"kind":"log","msg":"sent","args":{}}
@@ -302,7 +302,7 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
     }
 
     #[test]
-    fn where_calls_from_there_were_not_waited_for_this_is_none() {
+    fn a_line_whose_calls_do_not_wait_is_not_reported() {
         let before = r#"
             {"ts":1,"peer":0,"task":5,"kind":"rpc.send","rpc":7,"method":"Append","to":1,"src":"raft.rs:52"}
             {"ts":2,"peer":0,"task":5,"kind":"lock.acquire","lock":2,"seq":1}
@@ -327,7 +327,7 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
     }
 
     #[test]
-    fn a_lock_that_became_shared_before_the_call_shuts_no_reader_out() {
+    fn a_lock_downgraded_before_the_call_blocks_no_reader() {
         for (change, verdict) in [
             (r#""lock.downgrade","mode":"shared""#, "clean lock-held-across-rpc"),
             (
@@ -354,7 +354,7 @@ raft.rs:90 task 2 of peer 0 waits for lock `1`";
     }
 
     #[test]
-    fn readers_do_not_shut_each_other_out() {
+    fn readers_do_not_block_each_other() {
         check_ended(
             r#"
             {"ts":10,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"mode":"shared","seq":1}

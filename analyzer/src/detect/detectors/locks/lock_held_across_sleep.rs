@@ -50,7 +50,7 @@ with a timeout, which releases the lock.",
     run,
 };
 
-/// A sleep, and how long it was meant to be.
+/// A lock held across a sleep, with the requested duration of the sleep.
 type Sleep = Kept<Option<u64>>;
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
@@ -87,14 +87,14 @@ fn evaluate(facts: &Facts<'_>, encounters: &mut Encounters<'_, '_>, mut cases: V
         cases.retain(|case| case.queue.tasks > 0);
         return Some(report(facts, &cases, worst(&cases)?, None));
     }
-    // Of a loop, the first turns stand for all.
+    // Only the first iterations of a loop are examined, since later ones are alike.
     const MOST: usize = 4;
-    let met = cases.iter().take(MOST).find_map(|case| Some((case, who_could_wait(encounters, case)?)));
+    let met = cases.iter().take(MOST).find_map(|case| Some((case, possible_waiter(encounters, case)?)));
     met.map(|(case, request)| report(facts, &cases, case, Some(request)))
 }
 
 /// Finds another task's request for the lock that could have come just before the holder sleeps.
-fn who_could_wait(encounters: &mut Encounters<'_, '_>, case: &Sleep) -> Option<EventId> {
+fn possible_waiter(encounters: &mut Encounters<'_, '_>, case: &Sleep) -> Option<EventId> {
     let others = encounters.requests(&case.hold);
     let met = others.values().find_map(|requests| encounters.meet(&case.hold, case.begin, &[requests]));
     met.and_then(|met| met.requests.first().copied())
@@ -136,7 +136,7 @@ mod tests {
 
     const END: &str = r#"{"ts":99000000,"kind":"process.end","how":"exit 0"}"#;
 
-    /// Task 1 sleeps with the lock in its hands, and this happens meanwhile.
+    /// Task 1 sleeps while holding the lock, and the events in `meanwhile` occur during the sleep.
     fn sleeps(meanwhile: &str) -> String {
         format!(
             r#"
@@ -158,7 +158,7 @@ mod tests {
               raft.rs:42 task 1 of peer 0 sleeps while holding lock `raft`
               raft.rs:90 task 2 of peer 0 waits for lock `raft`";
         check(&format!("{sleeps}\n{gets_it}\n{END}\n\n{verdict}"));
-        // It is proved, wherever the trace ends.
+        // The finding is confirmed even if the trace is truncated.
         let cut = "gap lock-held-across-sleep: the trace is truncated; later events are unknown";
         check(&format!("{sleeps}\n{gets_it}\n\n{verdict}\n{cut}"));
     }
@@ -191,14 +191,14 @@ mod tests {
     }
 
     #[test]
-    fn who_never_comes_at_that_time_does_not_wait() {
+    fn a_task_that_cannot_lock_during_the_sleep_is_not_delayed() {
         let clean = "clean lock-held-across-sleep";
-        // It is started afterwards; it does not insist.
+        // Task 2 is spawned after the sleep, or it only tries to lock.
         let starts = r#"{"ts":55000000,"peer":0,"task":1,"kind":"task.spawn","child":2}
             {"ts":55100000,"peer":0,"task":2,"kind":"task.begin"}"#;
         comes_later("", starts, clean);
         comes_later(r#","for":0"#, "", clean);
-        // Nobody else takes it.
+        // No other task takes the lock.
         check(&format!("{}\n{END}\n\n{clean}", sleeps("")));
     }
 

@@ -138,7 +138,7 @@ mod tests {
 
     const ALL: &str = r#"{"peerscope":1,"unit":"ns","meta":{"tasks":"all"}}"#;
 
-    /// Task 1 sends with the lock in its hands; task 2 wants the lock before it receives.
+    /// Task 1 sends while holding the lock. Task 2 needs the lock before it receives.
     const TRACE: &str = r#"
         {"ts":9,"task":1,"kind":"chan.new","chan":"events","capacity":0,"src":"main.rs:1"}
         {"ts":10,"task":1,"kind":"lock.acquire","lock":"state","seq":1,"src":"main.rs:2"}
@@ -163,7 +163,7 @@ mod tests {
             gap lock-held-across-wait: the trace is truncated; later events are unknown
             "#
         ));
-        // Somebody whom the trace does not show may receive.
+        // A task that is not in the trace may receive the value.
         check(&format!(
             r#"{TRACE}
 

@@ -53,7 +53,7 @@ Hold the lock through a guard, which releases it on every return and panic. Neve
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut kept = kept(facts);
     let stops = facts.stops();
-    // A peer that was killed needs its locks no more.
+    // The locks of a peer that was killed no longer matter.
     let end = |hold: &Hold| hold.task.and_then(|task| facts.trace().lifetime(task).end);
     kept.retain(|hold| !end(hold).is_some_and(|end| stops.killed(facts.trace().event(hold.acquire), end)));
     let mut wanted = if kept.is_empty() { FxHashMap::default() } else { wanted(facts, &kept) };
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_was_killed_needs_its_locks_no_more() {
+    fn the_locks_of_a_killed_peer_are_not_reported() {
         check_ended(
             r#"
             {"ts":1,"peer":0,"task":2,"kind":"lock.acquire","lock":"raft","seq":1}
@@ -240,7 +240,7 @@ mod tests {
             clean lock-never-released
             "#
         ));
-        // It may still be on its way where the trace ends.
+        // The guard may still be moving to another task when the trace ends.
         let polled = r#"{"ts":0,"task":1,"kind":"task.poll","seq":1}"#;
         check_ended(&format!(
             r#"
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn after_the_cut_it_may_have_been_released() {
+    fn a_truncated_trace_may_hide_the_release() {
         check(
             r#"
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"queue","seq":1}
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_kept_before_the_peer_was_killed_was_in_the_way() {
+    fn a_lock_leaked_before_the_peer_was_killed_is_reported() {
         check_ended(
             r#"
             {"ts":3,"peer":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":2,"src":"raft.rs:40"}

@@ -74,7 +74,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     if orders.is_too_deep {
         gaps.push(Gap::everywhere("tasks hold too many locks at once to check all their lock orders"));
     }
-    // What little trace there is must not be the reason to give up.
+    // A minimum budget, so that the search does not give up on a short trace.
     const LEAST: usize = 100_000;
     let most = thresholds.work(&WORK, &PREDICT_WORK);
     let mut work = facts.trace().len().saturating_mul(most).max(LEAST);
@@ -159,8 +159,8 @@ impl<'t> Search<'_, 't> {
         if self.found.iter().any(|(reported, _)| is_part(reported, &locks)) {
             return true;
         }
-        // Where one line takes locks in both orders, all its locks are of one kind, like the accounts of a bank. Their contents
-        // decide no more than those of the cycle's own.
+        // If one line takes locks in both orders, its locks are all of one kind, like the accounts of a bank. The
+        // search then ignores their data, as it does for the locks of the cycle.
         let lines: Vec<Option<&str>> = patterns.iter().map(|pattern| self.src(pattern)).collect();
         let only_line = lines[0].filter(|_| lines.iter().all(|line| *line == lines[0]));
         let alike = only_line.and_then(|line| self.orders.locks_at.get(line)).unwrap_or(&locks);
@@ -247,7 +247,7 @@ impl<'t> Search<'_, 't> {
         let key_event = next.iter().copied().max().unwrap_or(EventId(0));
         let mut finding = Finding::new(class, Nature::Violation, key_event, title, fix);
         for (place, request) in next.iter().enumerate() {
-            // What the one before it wants.
+            // The lock that the previous task in the cycle requests.
             let wanted = patterns[(place + patterns.len() - 1) % patterns.len()].wants.0;
             let line = facts.trace().event(*request).line();
             let mut held = line.into_iter().flat_map(|line| facts.holds().held_by_line_at(line, *request));
@@ -272,7 +272,7 @@ mod tests {
     use crate::test_support::fixture::{END_IN_TASK, check_ended_in_task};
     use crate::testing::verdict::check;
 
-    /// The task takes these locks one within the other.
+    /// The task acquires `locks` in order, each nested in the previous one.
     fn takes(task: u32, begin: usize, locks: &[&str]) -> String {
         let event = |ts: usize, kind: &str, place: usize| {
             let rest = format!(r#""lock":"{}","seq":{},"src":"{task}.rs:{place}""#, locks[place], begin + place);
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn two_tasks_that_did_not_meet() {
+    fn opposite_orders_are_reported_without_a_deadlock() {
         let (one, other) = (takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "a"]));
         check(&format!(
             r#"
@@ -337,13 +337,13 @@ mod tests {
     }
 
     #[test]
-    fn what_keeps_tasks_apart_keeps_it_silent() {
+    fn tasks_that_cannot_overlap_are_not_reported() {
         let (one, other) = (takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "a"]));
-        // A gate around both.
+        // A gate lock encloses both.
         let gate = [takes(1, 10, &["gate", "a", "b"]), takes(2, 20, &["gate", "b", "a"])].concat();
-        // One and the same task.
+        // One task uses both orders.
         let alone = [takes(1, 10, &["a", "b"]), takes(1, 20, &["b", "a"])].concat();
-        // The first starts the second afterwards; the second waits for the end of the first; the first tells the second.
+        // The first task spawns the second afterwards, or the second joins the first, or the first notifies the second.
         let starts = r#"{"ts":15,"task":1,"kind":"task.spawn","child":2}
             {"ts":16,"task":2,"kind":"task.begin"}
             "#;
@@ -362,17 +362,17 @@ mod tests {
         ] {
             check(&format!("{jsonl}{END_IN_TASK}\n\n{CLEAN}"));
         }
-        // Whoever gives up by himself waits for nobody for ever.
+        // An attempt with a timeout cannot wait forever.
         let tries = other.replacen(r#""lock.acquire","lock":"a""#, r#""lock.acquire","for":0,"lock":"a""#, 1);
         check(&format!("{one}{tries}{END_IN_TASK}\n\n{CLEAN}"));
     }
 
     #[test]
-    fn what_else_keeps_tasks_apart_keeps_it_silent() {
+    fn other_synchronization_also_prevents_a_report() {
         let (one, other) = (takes(1, 10, &["a", "b"]), takes(2, 20, &["b", "a"]));
-        // What the first does before and after, and the second before.
+        // Each case lists the events before and after the first task's locks, and before the second task's.
         let apart = [
-            // A channel with room for one token, as a lock.
+            // A channel with a capacity of one token, used as a lock.
             [
                 r#"{"ts":1,"task":1,"kind":"chan.new","chan":"token","capacity":1}
                 {"ts":2,"task":1,"kind":"chan.sent","chan":"token","seq":1}"#,
@@ -386,7 +386,8 @@ mod tests {
                 r#"{"ts":15,"task":1,"kind":"sem.release","sem":"one","n":1}"#,
                 r#"{"ts":16,"task":2,"kind":"sem.acquire","sem":"one","n":1}"#,
             ],
-            // The second sees that the first is done: by an atomic flag, by a plain one, by a group that has come to zero.
+            // The second task sees that the first is done: through an atomic flag, a plain flag, or a wait group that
+            // reaches zero.
             [
                 "",
                 r#"{"ts":15,"task":1,"kind":"var.write","var":"done","value":true,"atomic":"release"}"#,
@@ -423,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_read_within_a_third_lock_may_keep_them_apart() {
+    fn data_read_under_a_third_lock_may_order_the_tasks() {
         let jsonl =
             [takes(1, 10, &["a", "b"]), takes(1, 14, &["done"]), takes(2, 16, &["done"]), takes(2, 20, &["b", "a"])];
         check(&format!(
@@ -442,7 +443,7 @@ mod tests {
 
     #[test]
     fn too_many_lock_orders_are_reported() {
-        // Each takes two of many locks, in any order: more circles than anybody can look at.
+        // Each task takes two of many locks in some order, which gives more cycles than the search can examine.
         let lock = |number: usize| format!("lock {}", number % 40);
         let pair = |task: usize| takes(task as u32, task * 4, &[&lock(task), &lock(task + 1 + task / 40)]);
         let jsonl: String = (1..1500).map(pair).collect();

@@ -107,7 +107,7 @@ fn cyclic(locks: usize, edges: &FxHashSet<[LockId; 2]>) -> Vec<bool> {
 }
 
 impl<'t> LockOrders<'t> {
-    /// Finds the requests that could have hung.
+    /// Collects the nested lock requests that could be part of a deadlock.
     pub(crate) fn new(facts: &Facts<'t>) -> Self {
         let (trace, mut orders) = (facts.trace(), LockOrders::default());
         let is_async = |hold: &Hold| hold.task.is_some_and(|task| facts.coverage().is_polled(task));

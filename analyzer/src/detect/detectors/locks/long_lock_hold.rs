@@ -109,7 +109,7 @@ fn queues(facts: &Facts<'_>, thresholds: &Thresholds) -> BTreeMap<LockId, Vec<Wa
         let ts = |event| facts.trace().event(event).ts();
         life.first.zip(life.last).map_or(0, |(first, last)| ts(last).saturating_sub(ts(first)))
     };
-    // Of most tasks, the sum of their waits says that they are not meant.
+    // The total waiting time is cheap to compute, and rules out most tasks.
     let mut sums: FxHashMap<(LockId, TaskId), (u64, u64)> = FxHashMap::default();
     for (lock, wait, ns) in waits() {
         let (count, sum) = sums.entry((lock, wait.task)).or_default();
@@ -175,7 +175,7 @@ fn waits_within(facts: &Facts<'_>, hold: &Hold) -> bool {
 
 fn report(facts: &Facts<'_>, waiters: &[Waiter], holds: &[Hold]) -> Finding {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
-    // The one that shows best what it costs.
+    // Choose the hold that best shows the cost.
     let length = |hold: &&Hold| {
         let ts = |event| trace.event(event).ts();
         hold.release.map(|release| ts(release).saturating_sub(ts(hold.acquire)))
@@ -219,8 +219,8 @@ mod tests {
     const END: &str = r#"{"ts":9999999,"task":9,"kind":"process.end","how":"exit 0"}"#;
     const CLEAN: &str = "clean long-lock-hold";
 
-    /// In each turn task 1 works under the lock for so long, in ns, and does `within`; tasks 2 and 3 want the lock
-    /// meanwhile, and have something else to do for 100 ns.
+    /// In each turn, task 1 holds the lock for the given time in ns, and runs `within`. Tasks 2 and 3 wait for the lock
+    /// meanwhile, and do other work for 100 ns.
     fn queue(turns: &[u64], within: &str, end: &str, verdict: &str) {
         let (mut jsonl, mut now, mut seq) = (String::new(), 0, 0);
         let mut emit = |ts: u64, task: u32, kind: &str, seq: u64| {
@@ -258,7 +258,7 @@ mod tests {
           main.rs:9 task 3 waits for lock `state` (998 ns; 6 waits, totaling 5.988 µs of 6.498 µs)";
 
     #[test]
-    fn two_tasks_stand_in_a_queue_again_and_again() {
+    fn two_tasks_repeatedly_queue_for_the_lock() {
         queue(&[1000; 6], "", END, EXPECTED);
         let cut = "gap long-lock-hold: the trace is truncated; later events are unknown";
         queue(&[1000; 6], "", "", &format!("{EXPECTED}\n{cut}"));
@@ -266,19 +266,19 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_that_pauses_makes_no_queue() {
+    fn a_pause_of_the_machine_is_not_contention() {
         queue(&[10, 10, 900_000, 10, 10, 700_000, 10], "", END, CLEAN);
-        // Too seldom to know what is usual.
+        // There are too few waits for a meaningful median.
         queue(&[1000; 4], "", END, CLEAN);
     }
 
     #[test]
-    fn who_takes_turns_at_a_channel_has_nothing_else_to_do() {
+    fn taking_turns_on_a_channel_is_not_contention() {
         queue(&[1000; 6], "recv", END, CLEAN);
     }
 
     #[test]
-    fn without_waits_there_is_nothing_to_look_at() {
+    fn without_waits_it_is_not_applicable() {
         check(&format!("{END}\n\nidle long-lock-hold: no task waits for a lock"));
     }
 }

@@ -111,7 +111,7 @@ mod tests {
     use crate::test_support::fixture::{END, check_ended};
     use crate::testing::verdict::check;
 
-    /// Task 1 reads the lock twice at once.
+    /// Task 1 acquires the read lock while it already holds it.
     fn nested(ts: u32) -> String {
         let event = |ts: u32, kind: &str, seq: u32, src: &str| {
             let rest = format!(r#""lock":"accounts","mode":"shared","seq":{seq},"src":"{src}""#);
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_may_hide_the_writer() {
+    fn a_truncated_trace_may_hide_the_writer() {
         let first = nested(10);
         check(&format!("{NEW}\n{first}\n\ngap recursive-read-lock: the trace is truncated; later events are unknown"));
     }

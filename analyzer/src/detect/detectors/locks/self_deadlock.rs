@@ -75,8 +75,8 @@ fn evaluate(facts: &Facts<'_>, wait: &Wait) -> Option<Finding> {
     if let Some(writer) = own.writer {
         finding.witness(writer.begin, words.waiting(facts, &writer));
     }
-    let for_ever = if doubt.is_some() { "and waits" } else { "and is blocked forever" };
-    finding.witness(wait.begin, format!("{who} tries to acquire {name} again {for_ever}"));
+    let consequence = if doubt.is_some() { "and waits" } else { "and is blocked forever" };
+    finding.witness(wait.begin, format!("{who} tries to acquire {name} again {consequence}"));
     finding.order_witnesses();
     finding.peers.extend(trace.event(wait.begin).peer());
     finding.term = trace.event(wait.begin).term();
@@ -93,7 +93,7 @@ mod tests {
     use crate::testing::verdict::check;
 
     #[test]
-    fn writing_while_reading_is_the_same() {
+    fn requesting_the_write_lock_while_reading_deadlocks() {
         check_ended_in_task(
             r#"
             {"ts":20,"task":1,"kind":"lock.acquire","lock":"map","mode":"shared","seq":1,"src":"a.rs:1"}
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_given_up_before_is_free_to_take() {
+    fn a_released_lock_may_be_acquired_again() {
         check_ended_in_task(
             r#"
             {"ts":20,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1}
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn after_the_cut_nothing_is_known() {
+    fn a_truncated_trace_is_inconclusive() {
         check(
             r#"
             {"ts":20,"task":1,"kind":"lock.acquire","lock":1,"seq":1}

@@ -129,7 +129,7 @@ mod tests {
 
     const END: &str = r#"{"ts":99999,"kind":"process.end","how":"exit 0"}"#;
 
-    /// Task 1 waits to write; so many readers come; then comes `then`.
+    /// Task 1 waits for the write lock while `count` readers acquire it. The events in `then` follow.
     fn readers(count: u32, then: &str, verdict: &str) {
         let read = |reader: u32| {
             let (ts, seq) = (10 + reader, 2 + reader);
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_always_one_who_reads() {
+    fn overlapping_readers_starve_the_writer() {
         let gets_it =
             format!(r#"{{"ts":5002,"task":1,"kind":"lock.acquire","lock":"table","seq":900,"src":"a.rs:9"}}{}"#, "\n");
         readers(
@@ -177,18 +177,19 @@ mod tests {
     }
 
     #[test]
-    fn some_readers_were_on_their_way() {
+    fn a_few_overtaking_readers_are_not_starvation() {
         readers(20, END, "clean writer-starvation");
     }
 
     #[test]
-    fn a_cut_may_hide_the_readers() {
+    fn a_truncated_trace_may_hide_the_readers() {
         readers(20, "", "gap writer-starvation: the trace is truncated; later events are unknown");
     }
 
     #[test]
     fn queueing_behind_many_readers_is_not_starvation() {
-        // All of them asked while task 9 wrote, and before task 1 did; the lock lets them in in that order.
+        // All readers requested the lock while task 9 held it, and before task 1 did. The lock is granted in that
+        // order.
         let each = |event: &str| -> String {
             (100..250).map(|reader| event.replace("READER", &reader.to_string()) + "\n").collect()
         };
@@ -212,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_given_up_waits_for_nothing() {
+    fn a_writer_that_gave_up_is_not_starved() {
         let gives_up = r#"{"ts":3,"task":1,"kind":"log","msg":"without it, then"}"#;
         check(&format!(
             r#"

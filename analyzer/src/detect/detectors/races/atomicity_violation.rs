@@ -128,7 +128,7 @@ impl<'t> Sums<'t> {
             let (Some(src), Some(was), Some(is)) = (write.src(), number(read), number(write)) else { return };
             let sum = sums.entry((src, variable)).or_insert(Sum { read: was, added: is - was, is_proved: false });
             if sum.added != is - was {
-                // A line that does one thing and then another proves nothing.
+                // A line that adds different amounts proves nothing.
                 sum.added = 0;
             }
             sum.is_proved |= sum.read != was;
@@ -156,7 +156,7 @@ fn report(facts: &Facts<'_>, late: &Late, other: EventId, is_made: bool) -> Opti
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let is_ordered = facts.order().before(late.read, other) && facts.order().before(other, late.write);
     let [was, now, new] = [late.read, other, late.write].map(|event| value(trace.event(event)));
-    // What is again as it was read, or is already as it is to be, is not lost.
+    // No update is lost if the variable is back at the value that was read, or already has the value being written.
     let is_kept = now.is_some() && (now == was || now == new && !is_made);
     if !is_ordered || is_kept {
         return None;
@@ -191,8 +191,8 @@ mod tests {
     use crate::test_support::fixture::{END_IN_TASK, check_ended_in_task};
     use crate::testing::verdict::check;
 
-    /// Task 1 reads a balance of 100 under the lock; task 2 changes it to 50; task 1 takes the lock again, does what
-    /// `then` says, and writes this.
+    /// Task 1 reads a balance of 100 under the lock, and task 2 changes it to 50. Task 1 then takes the lock again,
+    /// runs `then`, and writes `written`.
     fn withdrawal(then: &str, written: &str, verdict: &str) {
         check_ended_in_task(&format!(
             r#"
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_does_the_same_sum_each_time_makes_it_certain() {
+    fn a_line_that_always_adds_the_same_amount_confirms_the_finding() {
         // Task 1 has withdrawn 10 before, at the same line.
         let before = r#"
             {"ts":1,"task":1,"kind":"var.read","var":"balance","value":120,"version":1}
@@ -247,12 +247,12 @@ mod tests {
               bank.rs:9 task 2 writes `balance` = 90
               bank.rs:5 task 1 reacquires lock `bank` and writes `balance` = 90";
         check(&format!("{before}{later}\n{END_IN_TASK}\n{verdict}"));
-        // Else what is already there is not lost.
+        // Without that evidence, writing the current value loses nothing.
         check(&format!("{later}\n{END_IN_TASK}\n\nclean atomicity-violation"));
     }
 
     #[test]
-    fn who_looks_again_knows_the_change() {
+    fn reading_again_before_the_write_is_safe() {
         let again = r#"{"ts":18,"task":1,"kind":"var.read","var":"balance","value":50,"version":4}"#;
         withdrawal(again, "40", "clean atomicity-violation");
     }
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_a_gap() {
+    fn missing_events_are_a_gap() {
         check(
             r#"
             {"ts":1,"task":1,"kind":"lock.acquire","lock":"bank","seq":1}

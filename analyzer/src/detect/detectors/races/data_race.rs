@@ -101,7 +101,7 @@ const ORDERING: &[Kind] = &[
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut gaps = missing_parts(facts);
     let coverage = facts.coverage();
-    // What orders the two may stand in what is missing.
+    // The synchronization that orders two accesses may be among the missing events.
     let has_holes = coverage.lost || coverage.damaged || !filtered::gaps(facts, ORDERING).is_empty();
     if !gaps::written(facts, &[Kind::VarWrite]) {
         return Outcome::new(Vec::new(), gaps);
@@ -124,7 +124,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let work = facts.trace().len().saturating_mul(thresholds.work(&WORK, &PREDICT_WORK));
     let mut predicted = Vec::new();
     if work > 0 && !has_holes {
-        // What little trace there is must not be the reason to give up.
+        // A minimum budget, so that the search does not give up on a short trace.
         const LEAST: usize = 1_000_000;
         let are_one = |one, other| threads.are_one(facts, one, other);
         let (races, is_whole) = predicted_races::predict(facts, races.0.keys().copied(), are_one, work.max(LEAST));
@@ -164,7 +164,8 @@ fn all_places<'t>(facts: &Facts<'t>, threads: &Threads, racing: &FxHashSet<Varia
     const STEPS: usize = 16;
     let mut steps = facts.trace().len().saturating_mul(STEPS).max(1_000_000);
     let mut races = Races::default();
-    // By variable: the last access of each task at each place. Whatever follows an earlier one of them follows none later.
+    // For each variable: the last access of each task at each source line. That is enough, because if any earlier
+    // access from there races with a new one, the last one does too.
     let mut last: FxHashMap<VariableId, Vec<Access<'t>>> = FxHashMap::default();
     for access in accesses(facts).filter(|access| racing.contains(&access.variable)) {
         let known = last.entry(access.variable).or_default();
@@ -215,11 +216,11 @@ impl Threads {
     }
 }
 
-/// The latest accesses of one variable: all others came before one of these.
+/// The latest accesses to one variable. Every other access precedes one of these.
 #[derive(Default)]
 struct Accesses {
     write: Option<(LineId, EventId)>,
-    /// By line, the last read since.
+    /// Each task's last read since that write.
     reads: FxHashMap<LineId, EventId>,
 }
 
@@ -228,7 +229,7 @@ impl Accesses {
     fn take_in(&mut self, facts: &Facts<'_>, access: &Access<'_>, mut races: impl FnMut(EventId)) {
         let (line, event) = (access.line, access.event.id());
         let races_with = |other: &EventId| !facts.order().before(*other, event);
-        // Who has written or read it since has been compared with the last write.
+        // A task that made the last write, or has read the variable since, need not be compared with that write again.
         let is_new = |(writer, _): &(LineId, EventId)| *writer != line && !self.reads.contains_key(&line);
         let write = self.write.filter(is_new).map(|(_, write)| write);
         write.filter(races_with).into_iter().for_each(&mut races);
@@ -248,8 +249,8 @@ impl Accesses {
 #[derive(Default)]
 struct Races<'t>(BTreeMap<Place<'t>, Race>);
 
-/// Two accesses that race, and how many accesses of those lines raced with an earlier one; `latest` is the last of
-/// these.
+/// Two racing accesses. `times` counts the accesses from their source lines that raced with an earlier one, and
+/// `latest` is the last of those.
 struct Race {
     variable: VariableId,
     first: EventId,
@@ -263,7 +264,7 @@ impl<'t> Races<'t> {
     fn add(&mut self, facts: &Facts<'t>, access: &Access<'t>, first: EventId) {
         let (variable, second) = (access.variable, access.event.id());
         let lines = [facts.trace().event(first).src(), access.event.src()];
-        // Whichever came first.
+        // Sort the two lines, so that the key does not depend on which access came first.
         let (one, other) = (lines[0].min(lines[1]), lines[0].max(lines[1]));
         let new = Race { variable, first, second, times: 1, latest: second };
         let race = self.0.entry((variable, one, other)).or_insert(new);
@@ -329,13 +330,13 @@ fn report_predicted(facts: &Facts<'_>, race: &PredictedRace) -> Finding {
     finding
 }
 
-/// Who does what: `task 1 writes`.
+/// Describes an access, as in `task 1 writes`.
 fn does(facts: &Facts<'_>, event: EventId) -> String {
     let does = if facts.trace().event(event).kind() == Some(Kind::VarWrite) { "writes" } else { "reads" };
     format!("{} {does}", Words(facts.trace()).author(event))
 }
 
-/// Which locks are held there: ``under lock `mu` ``.
+/// Describes the locks held at an access, as in ``under lock `mu` ``.
 fn under(facts: &Facts<'_>, event: EventId) -> String {
     let view = facts.trace().event(event);
     let holds = view.line().into_iter().flat_map(|line| facts.holds().held_by_line_at(line, event));
@@ -349,7 +350,7 @@ mod tests {
     use crate::test_support::fixture::{END_IN_TASK, check_ended_in_task};
     use crate::testing::verdict::check;
 
-    /// Task 1 writes a flag; something happens; task 2 reads it.
+    /// Task 1 writes a flag, the events in `between` follow, and task 2 reads the flag.
     fn flag(header: &str, between: &str, verdict: &str) {
         check_ended_in_task(&format!(
             r#"
@@ -374,7 +375,7 @@ mod tests {
               main.rs:3 task 1 writes `done` = true under lock `mu`
               main.rs:7 task 2 reads `done` = true without a lock",
         );
-        // Nor does another lock help.
+        // Holding a different lock does not prevent the race.
         flag(
             "",
             r#"{"ts":10,"task":2,"kind":"lock.acquire","lock":"other","seq":1}"#,
@@ -385,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_orders_the_two_is_enough() {
+    fn any_happens_before_edge_prevents_the_race() {
         for between in [
             r#"{"ts":10,"task":2,"kind":"lock.acquire","lock":"mu","seq":2}"#,
             r#"{"ts":10,"task":1,"kind":"task.spawn","child":2}
@@ -394,7 +395,7 @@ mod tests {
                {"ts":11,"task":2,"kind":"chan.received","chan":"c","seq":1}"#,
             r#"{"ts":10,"task":1,"kind":"var.write","var":"ready","value":true,"atomic":"release"}
                {"ts":11,"task":2,"kind":"var.read","var":"ready","value":true,"atomic":"acquire"}"#,
-            // Over a third task.
+            // The accesses are ordered through a third task.
             r#"{"ts":10,"task":1,"kind":"task.end","how":"ok"}
                {"ts":11,"task":3,"kind":"task.joined","child":1}
                {"ts":12,"task":3,"kind":"task.spawn","child":2}
@@ -483,7 +484,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_may_have_ordered_them() {
+    fn missing_events_may_have_ordered_the_accesses() {
         flag(r#","meta":{"filter":"lock=off"}"#, "", "gap data-race: lock events were disabled by PEERSCOPE=lock=off");
         flag(
             "",

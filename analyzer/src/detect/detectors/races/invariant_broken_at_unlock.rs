@@ -44,7 +44,7 @@ Make the whole update one critical section, so that the invariant holds whenever
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
-    // Several may see what one release has left; the first tells it.
+    // Several checks may see the state that one release left. Only the first is reported.
     let mut reported: FxHashSet<(EventId, &str)> = FxHashSet::default();
     for broken in facts.broken_invariants() {
         match broken.place {
@@ -63,7 +63,7 @@ fn report(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, 
     let (name, sees) = (broken.name, broken.sees());
     let (who, looker) = (words.author(release), words.author(broken.look));
     let lock = words.lock(facts, hold.lock, trace.event(release).peer());
-    // Where the lock itself has the state, nothing shows who changed it: he who looked, or who had the lock before.
+    // If the data is inside the lock, no write is recorded. Either the checking task or the previous holder changed it.
     let before = write.is_none().then(|| last_change(facts, &hold)).flatten();
     let title = match (write, before) {
         (Some(_), _) if hold.covers(broken.look) => {
@@ -79,7 +79,7 @@ fn report(facts: &Facts<'_>, broken: &Broken<'_>, hold: Hold, release: EventId, 
         (None, None) => format!("{lock} is released while `{name}` does not hold: {looker} {sees}"),
     };
     let fix = format!("hold {lock} until `{name}` holds again: one critical section for the whole change");
-    // What is missing may have mended it, or have been the change.
+    // Missing events may have restored the invariant, or may include the write that broke it.
     let is_sure = !facts.losses().may_hide(trace.event(hold.acquire), release.max(broken.look));
     let class = if is_sure { Class::Happened } else { Class::Suspected };
     let mut finding = Finding::new(class, Nature::Violation, release, title, fix);
@@ -111,7 +111,7 @@ mod tests {
     use crate::test_support::fixture::{END_IN_TASK, check_ended_in_task};
     use crate::testing::verdict::check;
 
-    /// Task 1 takes a coin from alice; `between` it and giving it to bob; then task 2 has looked.
+    /// Task 1 takes a coin from alice, runs `between`, and gives the coin to bob. Task 2 then checks the invariant.
     fn transfer(between: &str, verdict: &str) {
         check_ended_in_task(&format!(
             r#"
@@ -143,19 +143,19 @@ mod tests {
               audit.rs:7 task 2 observes alice = 99, bob = 100
             told elsewhere invariant-violated";
         transfer(SPLIT, verdict);
-        // However many see it, it is one release.
+        // One release is one finding, however many checks see it.
         let again = r#"{"ts":8,"task":2,"kind":"invariant","name":"total","holds":false,"src":"audit.rs:9"}"#;
         let twice = SPLIT.replace(r#"{"ts":8,"#, &format!("{again}\n{{\"ts\":8,"));
         transfer(&twice, verdict);
     }
 
     #[test]
-    fn who_has_the_lock_may_break_it_for_a_while() {
+    fn the_holder_may_break_the_invariant_temporarily() {
         let own = |holds: bool, ts: u32| {
             format!(r#"{{"ts":{ts},"task":1,"kind":"invariant","name":"total","holds":{holds},"src":"bank.rs:{ts}"}}"#)
         };
         transfer(&own(false, 3), "clean invariant-broken-at-unlock\nclean invariant-violated");
-        // Unless it was his last look, and his last change.
+        // It is reported if the holder changes nothing more before the release.
         let ends = r#"
             {"ts":4,"task":1,"kind":"lock.release","lock":"bank","seq":1,"src":"bank.rs:4"}
             {"ts":9,"task":1,"kind":"lock.acquire","lock":"bank","seq":2}"#;
@@ -168,7 +168,7 @@ mod tests {
         );
     }
 
-    /// The state lies within the lock: no variable is tracked.
+    /// The data is inside the lock, so no variable is tracked.
     fn within_lock(later: &str, verdict: &str) {
         check_ended_in_task(&format!(
             r#"
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn where_the_lock_has_the_state_who_had_it_before_is_named() {
+    fn the_previous_holder_is_named_if_the_data_is_inside_the_lock() {
         within_lock(
             "",
             "error invariant-broken-at-unlock: lock `bank` is released while `total` does not hold: task 2, which acquires it after task 1, observes sum = 199
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_a_gap() {
+    fn missing_events_are_a_gap() {
         check(
             r#"
             {"ts":1,"task":1,"kind":"invariant","name":"total","holds":true}

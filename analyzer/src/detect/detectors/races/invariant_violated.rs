@@ -54,7 +54,7 @@ fn report(facts: &Facts<'_>, broken: &Broken<'_>) -> Finding {
     let words = Words(facts.trace());
     let who = words.author(broken.look);
     let lock = |lock| words.lock(facts, lock, facts.trace().event(broken.look).peer());
-    // Who has which lock, and so who is in the midst of what, may stand in what is missing.
+    // Missing events may hide a lock hold, and thus an update in progress.
     let coverage = facts.coverage();
     let is_sure = !coverage.lost && !coverage.damaged && filtered::gaps(facts, &[Kind::LockAcquire]).is_empty();
     let (class, but) = match broken.place {
@@ -84,7 +84,7 @@ mod tests {
     use crate::testing::verdict::check;
 
     #[test]
-    fn who_changes_it_without_the_lock_is_a_cause() {
+    fn a_write_without_the_lock_is_a_cause() {
         check_ended_in_task(
             r#"
             {"ts":1,"task":1,"kind":"var.write","var":"alice","value":97,"version":1,"src":"bank.rs:1"}
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn who_looks_without_the_lock_may_see_half_of_a_change() {
+    fn a_check_without_the_lock_may_see_a_partial_update() {
         let look = |task: u32, holds: bool| {
             format!(r#"{{"ts":5,"task":{task},"kind":"invariant","name":"total","holds":{holds},"src":"bank.rs:5"}}"#)
         };
@@ -126,13 +126,13 @@ mod tests {
             "info invariant-violated: `total` does not hold: task 2 observes the violation (possibly temporary: the holder of lock `bank` may restore it)
               bank.rs:5 task 2 observes the violation",
         );
-        // Who has the lock mends it in time.
+        // The lock holder restores the invariant before it unlocks.
         amid(&look(1, false), "clean invariant-broken-at-unlock\nclean invariant-violated");
         amid(&look(2, true), "clean invariant-violated");
     }
 
     #[test]
-    fn what_is_missing_is_a_gap() {
+    fn missing_events_are_a_gap() {
         check(
             r#"
             {"ts":1,"task":1,"kind":"invariant","name":"total","holds":true}

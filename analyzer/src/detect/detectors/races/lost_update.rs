@@ -56,10 +56,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut gaps = missing_parts(facts);
     gaps.extend(gaps::unknown_versions(facts));
     let stale = stale_writes(facts);
-    // The writes of which they did not know.
+    // The writes that the stale writers had not seen.
     let overwritten = versions::writes(facts, stale.iter().map(|stale| (stale.variable, stale.unknown)));
     let mut findings: Vec<Finding> = Vec::new();
-    // By the lines that wrote: one story, however often it happens.
+    // One finding per combination of writing source lines, however often it occurs.
     let mut places: FxHashMap<_, usize> = FxHashMap::default();
     for stale in &stale {
         let Some(lost) = overwritten.get(&(stale.variable, stale.unknown)).copied() else { continue };
@@ -78,7 +78,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 
 fn stale_writes(facts: &Facts<'_>) -> Vec<Stale> {
     let trace = facts.trace();
-    // By line: its last read.
+    // Each task's last read.
     let mut reads: FxHashMap<LineId, (VariableId, u64, EventId)> = FxHashMap::default();
     let mut found = Vec::new();
     for event in trace.events_of(&[Kind::VarRead, Kind::VarWrite]) {
@@ -105,7 +105,8 @@ fn is_lost(facts: &Facts<'_>, stale: &Stale, lost: EventId) -> bool {
         _ if lost.line() == write.line() => false,
         (Some(one), Some(other)) if one == other => is_number(&one) && read_before(lost).is_some(),
         (Some(_), Some(_)) => true,
-        // What was not said may be the same.
+        // Without recorded values, the two writes may be equal. Report only if the other one was a read-modify-write
+        // too.
         _ => read_before(lost).is_some(),
     }
 }
@@ -141,7 +142,7 @@ mod tests {
     use crate::test_support::fixture::{END_IN_TASK, check_ended_in_task};
     use crate::testing::verdict::check;
 
-    /// Two tasks read a variable, and each writes this; `first` is what task 2 does before it reads.
+    /// Two tasks read a variable and then write `one` and `other`. Task 2 runs `first` before its read.
     fn both_write(first: &str, [one, other]: [&str; 2], seen: u32, verdict: &str) {
         check_ended_in_task(&format!(
             r#"
@@ -157,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn two_count_on_from_the_same_number() {
+    fn two_tasks_increment_the_same_value() {
         both_write(
             "",
             ["6", "6"],
@@ -172,14 +173,14 @@ mod tests {
     }
 
     #[test]
-    fn who_has_seen_the_other_write_loses_nothing() {
+    fn a_task_that_saw_the_other_write_loses_nothing() {
         both_write("", ["6", "7"], 8, "clean lost-update");
-        // Nor does who sets what is set already.
+        // Setting a flag that is already set loses nothing either.
         both_write("", ["true", "true"], 7, "clean lost-update");
     }
 
     #[test]
-    fn a_write_that_was_not_made_of_the_read_overwrites_what_it_likes() {
+    fn a_write_not_computed_from_the_read_is_not_reported() {
         check_ended_in_task(
             r#"
             {"ts":1,"task":1,"kind":"var.read","var":"x","value":5,"version":1}
@@ -202,7 +203,7 @@ mod tests {
             gap lost-update: the trace is truncated; later events are unknown
             "#,
         );
-        // Another task writes in between, or may have done so; and who nobody can disturb.
+        // Cases in which another task writes in between, may have done so, or cannot.
         let update = |src: &str, between: &str, verdict: &str| {
             check_ended_in_task(&format!(
                 r#"

@@ -19,7 +19,7 @@ use crate::reorder::{Firm, Ignored, Meeting, NEAR, Reorder, windows};
 pub(crate) struct PredictedRace {
     pub(crate) variable: VariableId,
     pub(crate) accesses: [EventId; 2],
-    /// That run; see [`Meeting::Possible`].
+    /// The last event of each task in that interleaving; see [`Meeting::Possible`].
     pub(crate) last: Vec<EventId>,
 }
 
@@ -80,7 +80,7 @@ pub(crate) fn predict<'t>(
     }
     let search = Search::new(facts);
     variables.retain(|_, groups| !search.has_order(groups));
-    // First near each other, then anywhere.
+    // Search among nearby events first, then in the whole trace.
     for is_near in [true, false] {
         for (variable, groups) in &variables {
             for (place, one) in groups.iter().enumerate() {
@@ -156,7 +156,7 @@ impl<'f, 't> Search<'f, 't> {
         let mut all: Vec<(EventId, (LineId, bool))> = all.collect();
         all.sort_by_key(|(event, _)| *event);
         let mut write: Option<EventId> = None;
-        // By line: its last read since.
+        // Each task's last read since the last write.
         let mut reads: FxHashMap<LineId, EventId> = FxHashMap::default();
         all.into_iter().all(|(event, (line, writes))| {
             let precedes = |other: &EventId| self.firm.is_before(*other, event);
@@ -209,7 +209,7 @@ mod tests {
 
     const END: &str = r#"{"ts":99,"task":9,"kind":"process.end","how":"exit 0"}"#;
 
-    /// Task 1 writes a variable and takes a lock in passing; task 2 takes it later, and writes the variable as well.
+    /// Task 1 writes a variable, then briefly takes a lock. Task 2 takes the lock later, then writes the variable too.
     fn in_turns(lock: &str, between: &str) -> String {
         format!(
             r#"
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn turns_at_a_lock_are_luck() {
+    fn an_accidental_lock_order_does_not_hide_the_race() {
         let (jsonl, predicting) = (in_turns("", ""), Thresholds::predicting());
         check(&format!("{jsonl}{END}\n\nclean data-race"));
         let expected = "warning data-race: task 1 writes `x` without a lock, and task 2 writes it without a lock: only the acquisition order of lock `log` prevented a race in this run
@@ -242,9 +242,9 @@ mod tests {
     #[test]
     fn data_guarded_by_the_lock_may_explain_the_order() {
         for jsonl in [
-            // The lock has a value inside, by which the one may have told the other.
+            // The lock guards a value, through which one task may have signaled the other.
             in_turns(r#"{"ts":0,"task":1,"kind":"lock.new","lock":"log","data":true}"#, ""),
-            // Or the trace shows how: a variable that the one wrote and the other read.
+            // The trace shows the signal: a variable that one task wrote and the other read.
             in_turns("", "")
                 .replace(
                     r#""seq":1,"src":"main.rs:2"}"#,

@@ -52,13 +52,13 @@ type Given = (PeerId, EventId);
 pub(crate) struct Past<'f, 't> {
     pub(crate) facts: &'f Facts<'t>,
     pub(crate) changes: &'f Changes,
-    /// By peer: its roles, in the order of their begins.
+    /// Each peer's roles, in the order in which they began.
     roles: FxHashMap<PeerId, Vec<&'f Role>>,
     /// The same roles by name, which avoids scanning a peer's whole history for a role that it never had.
     named: FxHashMap<(PeerId, &'f str), Vec<&'f Role>>,
-    /// By candidate and term: who voted, and where.
+    /// For each candidate and term: the votes cast.
     votes: FxHashMap<(PeerId, Option<Term>), Vec<Given>>,
-    /// By peer and the term in which it acted on them: the replies.
+    /// The used replies, by peer and by the term in which it used them.
     used: FxHashMap<(PeerId, Term), Vec<(EventId, RpcId)>>,
 }
 

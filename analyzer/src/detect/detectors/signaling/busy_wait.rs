@@ -101,8 +101,8 @@ mod tests {
 
     const END: &str = r#"{"ts":999999,"kind":"process.end","how":"exit 0"}"#;
 
-    /// Task 1 looks so many times at what nobody changes, each time under the lock; `beside` ns pass before it begins
-    /// anew, in which it does `work`, if any.
+    /// Task 1 reads an unchanged variable `times` times, each time under the lock. Between two reads, `beside` ns pass
+    /// and it runs `work`.
     fn looks(times: u64, beside: u64, work: &str) -> String {
         let mut text = r#"{"ts":1,"task":1,"kind":"lock.new","lock":"votes"}"#.to_owned();
         for turn in 0..times {
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn lock_look_unlock_again_and_again() {
+    fn a_loop_of_lock_read_unlock_is_reported() {
         let looks = looks(200, 50, "");
         check(&format!(
             r#"
@@ -158,13 +158,13 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_may_hide_it() {
+    fn a_truncated_trace_may_hide_the_loop() {
         let looks = looks(3, 50, "");
         check(&format!("{looks}\n\ngap busy-wait: the trace is truncated; later events are unknown"));
     }
 
     #[test]
-    fn who_goes_on_though_nothing_has_changed_has_only_read_often() {
+    fn leaving_the_loop_without_a_change_is_not_waiting() {
         let looks = looks(200, 50, "");
         let goes_on = r#"{"ts":90000,"task":1,"kind":"log","msg":"the sum is 0"}"#;
         check(&format!("{looks}\n{goes_on}\n{END}\n\nclean busy-wait"));

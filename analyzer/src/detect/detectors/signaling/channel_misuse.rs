@@ -56,11 +56,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let closes = Closes::of(facts.trace());
     let panics = if closes.by_channel.is_empty() { &[] } else { facts.panics() };
     let survivors = survivors(facts, panics);
-    // By task, where it fell; the first counts.
-    let fallen: FxHashMap<TaskId, EventId> = panics.iter().rev().map(|panic| (panic.task, panic.key_event())).collect();
+    // For each task: the key event of its first panic.
+    let first_panics: FxHashMap<TaskId, EventId> =
+        panics.iter().rev().map(|panic| (panic.task, panic.key_event())).collect();
     let refused = panics.iter().zip(survivors).filter_map(|(panic, survivor)| {
         let refusal = refusal(facts.trace(), &closes, panic)?;
-        Some(refused(facts, &fallen, panic, &refusal, survivor.is_some()))
+        Some(refused(facts, &first_panics, panic, &refusal, survivor.is_some()))
     });
     let mut findings: Vec<Finding> = refused.collect();
     findings.extend(closes.twice(facts));
@@ -98,7 +99,7 @@ impl Closes {
             let news = trace.events_of(&[Kind::ChanNew]);
             made.extend(news.filter_map(|new| Some((channel(new)?, new.src()?))));
         }
-        // Nobody knows the line at which a value is dropped, so that a close by that names the channel's own.
+        // The line of a drop is unknown, so a close by drop carries the line that created the channel.
         let is_explicit = |channel: &ChannelId, close: EventId| {
             let src = trace.event(close).src();
             src.is_none() || made.get(channel).copied() != src
@@ -117,7 +118,7 @@ impl Closes {
         twice.sort();
         let found = twice.into_iter().filter_map(|(channel, closes)| {
             let [first, second, ..] = closes[..] else { return None };
-            // Where that ends nobody, a channel may be closed as often as one likes.
+            // If the task continues after the second close, closing twice is allowed for this channel.
             if goes_on(facts.trace(), second) {
                 return None;
             }
@@ -147,7 +148,7 @@ fn refusal(trace: &Trace, closes: &Closes, panic: &Panic<'_>) -> Option<Refusal>
     let close = closes.by_channel.get(&channel).and_then(|closes| closes.first()).copied();
     let sends = match event.body() {
         Body::ChanSent(body) if body.outcome == Some("closed") => true,
-        // Where a send on a closed channel never returns.
+        // In Go, a send on a closed channel panics without returning.
         Body::ChanSend(_) if close.is_some() => true,
         Body::ChanReceived(body) if body.outcome == Some("closed") => false,
         _ => return None,
@@ -157,7 +158,7 @@ fn refusal(trace: &Trace, closes: &Closes, panic: &Panic<'_>) -> Option<Refusal>
 
 fn refused(
     facts: &Facts<'_>,
-    fallen: &FxHashMap<TaskId, EventId>,
+    first_panics: &FxHashMap<TaskId, EventId>,
     panic: &Panic<'_>,
     refusal: &Refusal,
     survived: bool,
@@ -171,14 +172,16 @@ fn refused(
     } else {
         format!("{who} panicked because it waited for a value on channel `{name}`, which {by}")
     };
-    // As with the panic itself: who was ready for it may have meant it.
+    // As in `task-panicked`, a panic that another task survived may be intended.
     let class = if survived || panic.is_last_word { Class::Suspected } else { Class::Happened };
     let mut finding = Finding::new(class, Nature::Violation, refusal.event, title, FIX);
     if let Some(close) = refusal.close {
         finding.witness(close, format!("{} closes channel `{name}`", words.author(close)));
-        // Whoever panics lets go of his ends.
-        let closer =
-            trace.event(close).task().filter(|closer| fallen.get(closer).is_some_and(|key_event| *key_event < close));
+        // A panicking task drops its channel ends, so its panic may have caused the close.
+        let closer = trace
+            .event(close)
+            .task()
+            .filter(|closer| first_panics.get(closer).is_some_and(|key_event| *key_event < close));
         finding.suffers = closer.map(|closer| (Object::Task(closer), close)).into_iter().collect();
     }
     finding.witness(refusal.event, format!("{who} finds channel `{name}` closed"));
@@ -194,7 +197,7 @@ fn races(facts: &Facts<'_>, closes: &Closes) -> Vec<Finding> {
     if closes.explicit_closes.is_empty() {
         return Vec::new();
     }
-    // Where who sends is told that nobody receives, and goes on, a close may come at any time.
+    // If a sender gets a "closed" error and continues, the channel may be closed at any time.
     let refused = trace.events_with_field(&[Kind::ChanSent], "outcome").filter(|event| {
         matches!(event.body(), Body::ChanSent(body) if body.outcome == Some("closed")) && goes_on(trace, event.id())
     });
@@ -213,7 +216,7 @@ fn races(facts: &Facts<'_>, closes: &Closes) -> Vec<Finding> {
     let mut reported: Option<ChannelId> = None;
     for ((channel, task), send) in last {
         let Some(&close) = closes.explicit_closes.get(&channel).filter(|_| reported != Some(channel)) else { continue };
-        // A send is known to come before its receive by what its task did before: without that, nothing is known.
+        // The trace orders a receive after the sender's previous event. Without such an event, the order is unknown.
         let Some(known) = trace.previous_in_line(send) else { continue };
         let is_ordered = [known, send].iter().any(|event| facts.order().before(*event, close));
         let (first, second) = (send.min(close), send.max(close));
@@ -235,7 +238,7 @@ fn race(facts: &Facts<'_>, channel: ChannelId, send: EventId, close: EventId) ->
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let name = trace.tables().channels.name(channel);
     let (sender, closer) = (words.author(send), words.author(close));
-    // What else orders tasks, only a trace of all that they do can show.
+    // Only a trace of all tasks can rule out other synchronization.
     let is_whole = shows_all_of(facts, trace.event(close).source());
     let class = if is_whole { Class::Predicted } else { Class::Suspected };
     let but = if is_whole { "" } else { ", as far as the trace shows" };
@@ -252,7 +255,7 @@ mod tests {
     use crate::test_support::fixture::{END_IN_TASK, check_ended_in_task};
     use crate::testing::verdict::check;
 
-    /// Task 2 lets go of the receiver; task 1 is told so; then it does this.
+    /// Task 2 drops the receiver. Task 1 gets a "closed" error from its send, and then runs `then`.
     fn refused(then: &str, verdict: &str) {
         check_ended_in_task(&format!(
             r#"
@@ -267,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn who_panics_had_counted_on_the_channel() {
+    fn a_panic_after_a_failed_send_is_reported() {
         refused(
             r#"{"ts":4,"task":1,"kind":"log","topic":"panic","msg":"panicked","src":"main.rs:3"}
                {"ts":5,"task":1,"kind":"task.end","how":"panic: SendError"}"#,
@@ -306,7 +309,7 @@ mod tests {
         );
     }
 
-    /// Go: task 1 sends and task 2 closes; this orders them.
+    /// A Go trace in which task 1 sends and task 2 closes. The events in `order` synchronize them.
     fn closes(tasks: &str, order: &str, verdict: &str) {
         check_ended_in_task(&format!(
             r#"
@@ -342,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_for_all_that_send_may_close() {
+    fn closing_after_waiting_for_all_senders_is_fine() {
         let done = r#"
             {"ts":5,"task":1,"kind":"group.done","group":"wg","n":1,"now":0}
             {"ts":6,"task":2,"kind":"group.pass","group":"wg"}"#;
@@ -370,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_cut_off_is_unknown() {
+    fn a_truncated_trace_is_a_gap() {
         check(
             r#"
             {"ts":1,"task":1,"kind":"chan.sent","chan":"c","seq":1}
@@ -400,7 +403,7 @@ mod tests {
         let reported = r#"{"ts":5,"task":3,"kind":"chan.sent","chan":"d","outcome":"closed"}
             {"ts":6,"task":3,"kind":"log","msg":"nobody wants more"}"#;
         closes(r#""tasks":"all""#, reported, "clean channel-misuse");
-        // Twice, and the second time goes by without a word.
+        // The channel is closed twice, and the second close does not panic.
         let again = r#"{"ts":8,"task":2,"kind":"chan.close","chan":"d"}
             {"ts":8,"task":2,"kind":"chan.close","chan":"d"}
             {"ts":8,"task":1,"kind":"group.done","group":"wg","n":1,"now":0}

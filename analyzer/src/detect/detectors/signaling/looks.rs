@@ -19,7 +19,7 @@ pub(crate) struct Watch {
     pub(crate) variable: VariableId,
     /// The lock that it is read under.
     pub(crate) lock: Option<LockId>,
-    /// The first read of all.
+    /// The first read of the first iteration.
     pub(crate) first: EventId,
     /// The first read of the last iteration that saw no change.
     pub(crate) last_in_vain: EventId,
@@ -69,9 +69,9 @@ struct Walk {
     open: Option<Open>,
     /// The lock that the task took last and has not released, and when.
     held: Option<(LockId, u64)>,
-    /// When it released one.
+    /// When the task last released a lock.
     released: Option<u64>,
-    /// How long it had none before the one that it holds.
+    /// How long the task held no lock before it acquired the current one.
     beside: Option<u64>,
 }
 
@@ -79,10 +79,10 @@ struct Walk {
 struct Open {
     watch: Watch,
     known: Vec<(VariableId, Value)>,
-    /// The first read of this turn, unless it is the first turn.
+    /// The first read of the current iteration, or `None` in the first iteration.
     turn: Option<EventId>,
     is_new: bool,
-    /// Whether the task slept since the last turn began; and before this one.
+    /// Whether the task has slept in the current iteration. `woke` says the same of the previous one.
     sleeps: bool,
     woke: bool,
 }
@@ -92,7 +92,7 @@ const MOST_VARIABLES: usize = 16;
 
 /// In a spin loop, the time outside the lock is at most this many times the time under it. Both are little more than
 /// the cost of recording, while useful work in between takes far longer.
-const WAY_ROUND: u64 = 10;
+const MAX_UNLOCKED_RATIO: u64 = 10;
 
 impl Walk {
     fn event(&mut self, trace: &Trace, event: Event<'_>) {
@@ -115,7 +115,7 @@ impl Walk {
             Some(Kind::LockRelease) => {
                 if let (Some((_, since)), Some(open)) = (self.held.take(), &mut self.open) {
                     let under = event.ts().saturating_sub(since);
-                    let is_quick = self.beside.is_some_and(|beside| beside <= under.saturating_mul(WAY_ROUND));
+                    let is_quick = self.beside.is_some_and(|beside| beside <= under.saturating_mul(MAX_UNLOCKED_RATIO));
                     open.watch.quick += usize::from(is_quick);
                 }
                 (self.released, self.beside) = (Some(event.ts()), None);

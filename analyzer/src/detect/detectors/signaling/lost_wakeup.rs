@@ -66,7 +66,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let proof = looks.all.iter().find_map(|look| missed(facts, &writes, notified, looks, look));
         match proof {
             Some(missed) => Some(proved(facts, wait, *condition, missed)),
-            // What it looked at shows that it knew of all that had been told.
+            // Its tracked reads show that it had seen every change that was notified.
             None if !looks.all.is_empty() => None,
             None => suspected(facts, wait, *condition, notified, objects.len() == 1),
         }
@@ -177,8 +177,8 @@ mod tests {
     use crate::testing::verdict::check;
 
     #[test]
-    fn a_change_without_the_lock_comes_in_between_though_the_look_was_under_it() {
-        // An atomic flag, whose writes nobody counts.
+    fn a_change_without_the_lock_can_follow_a_locked_check() {
+        // An atomic flag, whose writes have no version numbers.
         check(
             r#"
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
@@ -226,7 +226,7 @@ mod tests {
     const CUT: &str = "gap lost-wakeup: the trace is truncated; later events are unknown";
 
     #[test]
-    fn who_has_seen_the_change_waits_for_the_next_one() {
+    fn a_task_that_saw_the_change_waits_for_the_next_one() {
         worker(0, LOOKS, EXITS, "clean lost-wakeup");
         worker(0, LOOKS, JOINS, CUT);
         worker(0, "", EXITS, "clean lost-wakeup");
@@ -239,7 +239,7 @@ mod tests {
             cond.wait task 1 waits on condition `c`
             gap lost-wakeup: the trace is truncated; later events are unknown"#;
         worker(0, "", JOINS, suspected);
-        // Somebody was told something while he waited, so that this is how it is meant to be.
+        // A notification has reached a waiter before, so the wait looks intended.
         worker(1, "", JOINS, CUT);
     }
 

@@ -88,7 +88,7 @@ fn same_change(facts: &Facts<'_>) -> Vec<Finding> {
         let missed = looks.all.iter().find_map(|look| Some((*look, writes.missed(facts, look)?)));
         missed.map(|(look, write)| Stranded { wait, condition, looks, look, write })
     });
-    // All who wait for one change at one place tell one story.
+    // The tasks that wait for one change at one source line form one finding.
     let mut groups: Vec<Vec<Stranded>> = Vec::new();
     let mut places: FxHashMap<_, usize> = FxHashMap::default();
     for stranded in stranded {
@@ -111,7 +111,7 @@ fn same_change(facts: &Facts<'_>) -> Vec<Finding> {
 /// Which waiter each notification woke, according to the `cond.wake` events.
 #[derive(Default)]
 struct Woken {
-    /// By condition and number of the notify.
+    /// The `cond.wake` event, by condition variable and sequence number of the notification.
     by: FxHashMap<(ConditionId, u64), EventId>,
     /// For each condition variable: the last notification that may have woken any waiter, because it was a broadcast or
     /// its receiver is not recorded.
@@ -150,7 +150,8 @@ fn evaluate(
     woken: &Woken,
 ) -> Option<Finding> {
     let Stranded { condition, look, write, .. } = group[0];
-    // Each notify since the change woke one who did not wait again: so none of them was for those who wait here.
+    // Every notification since the change must have woken a task that did not wait again, so none was left for these
+    // waiters.
     let notify = notified.after(write).iter().find(|notify| notify.waiters != Some(0))?;
     let wake = woken.by_notify(condition, notify)?;
     let each_woke_another = woken.may_wake_any_waiter.get(&condition).is_none_or(|last| *last < write);
@@ -161,10 +162,10 @@ fn evaluate(
     };
     let src = |wait: &Wait| facts.trace().event(wait.begin).src();
     let same_place = src(&lucky).is_some() && src(&lucky) == src(&group[0].wait);
-    if !each_woke_another || !same_place || !has_gone_on(facts, wake) || !group.iter().all(waited) {
+    if !each_woke_another || !same_place || !ended_without_waiting(facts, wake) || !group.iter().all(waited) {
         return None;
     }
-    // Where the trace is cut off, whoever is awake may tell the others as well.
+    // In a truncated trace, a running task might still notify the other waiters.
     let class = match facts.wait_graph().of(group[0].wait.task) {
         Some(stuck) if facts.coverage().cut_off && stuck.root == Root::Standstill => class_if_hung(facts, stuck),
         _ if facts.coverage().cut_off => return None,
@@ -196,7 +197,7 @@ fn evaluate(
 }
 
 /// Whether the woken task ended without waiting again. Until it ends, it might still notify the next waiter.
-fn has_gone_on(facts: &Facts<'_>, wake: EventId) -> bool {
+fn ended_without_waiting(facts: &Facts<'_>, wake: EventId) -> bool {
     let trace = facts.trace();
     let Some(task) = trace.event(wake).task() else { return false };
     let mut after = trace.task_events(task).after(wake).iter().map(|event| trace.event(event).kind());
@@ -207,12 +208,12 @@ fn has_gone_on(facts: &Facts<'_>, wake: EventId) -> bool {
 mod tests {
     use crate::testing::verdict::check;
 
-    /// Tasks 1 and 2 wait until `ready`, which task 3 writes before it notifies; then what else happens.
+    /// Tasks 1 and 2 wait for `ready`, which task 3 sets before it notifies. The events in `then` follow.
     fn gate(notify: &str, then: &str, verdict: &str) {
         gate_with("", notify, then, verdict);
     }
 
-    /// The same; `limit` says how long they wait at most, if it says anything.
+    /// Like `gate`, with an optional timeout for the waits in `limit`.
     fn gate_with(limit: &str, notify: &str, then: &str, verdict: &str) {
         let waits = |task: u32| {
             format!(
@@ -248,7 +249,7 @@ mod tests {
         {"ts":99,"task":3,"kind":"process.end","how":"exit 1"}"#;
 
     #[test]
-    fn one_passes_the_gate_and_the_other_waits_for_ever() {
+    fn one_passes_the_gate_and_the_other_waits_forever() {
         gate(
             r#""all":false"#,
             ENDS,
@@ -269,14 +270,14 @@ mod tests {
     }
 
     #[test]
-    fn who_takes_the_job_leaves_nothing_for_the_others() {
+    fn a_waiter_that_takes_the_job_leaves_none_for_the_others() {
         let takes = r#"{"ts":22,"task":1,"kind":"var.write","var":"ready","value":0,"version":2}"#;
         gate(r#""all":false"#, &format!("{takes}{ENDS}"), "clean notify-one-strands-waiters");
     }
 
     #[test]
-    fn what_is_counted_apart_was_taken_all_the_same() {
-        // Workers wait while as many jobs were taken as were given.
+    fn a_job_counts_as_taken_if_a_separate_counter_shows_it() {
+        // Workers wait while the number of jobs taken equals the number submitted.
         let waits = |task: u32| {
             format!(
                 r#"
@@ -320,8 +321,8 @@ mod tests {
     }
 
     #[test]
-    fn where_the_trace_is_cut_off_the_next_notify_may_have_come() {
-        // Task 3 tells all of them, one after the other.
+    fn a_truncated_trace_may_hide_the_next_notify() {
+        // Task 3 notifies all of them, one after another.
         let runs_on = r#"
             {"ts":23,"task":1,"kind":"lock.release","lock":"mu","seq":4}
             {"ts":24,"task":1,"kind":"task.end","how":"ok"}

@@ -70,7 +70,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         return Outcome::new(Vec::new(), gaps);
     }
     let (trace, watched) = (facts.trace(), watched(facts));
-    // By the lines that change and notify: one story, however often it happens.
+    // One finding per pair of changing and notifying source lines, however often it occurs.
     let mut found: BTreeMap<(ConditionId, Option<&str>, Option<&str>), Missable> = BTreeMap::new();
     for notify in trace.events_of(&[Kind::CondNotify]) {
         if let Some(missable) = can_be_missed(facts, &watched, notify) {
@@ -86,7 +86,7 @@ fn watched(facts: &Facts<'_>) -> Watched {
     for wait in facts.waits().all().iter() {
         let Some(condition) = condition(&wait) else { continue };
         let known = watched.entry(condition).or_default();
-        // Who wakes by himself only comes late.
+        // A missed notification only delays a wait that has a timeout.
         let begin = facts.trace().event(wait.begin);
         let has_limit = matches!(begin.body(), Body::CondWait(body) if body.limit.is_some());
         if known.len() >= MOST_LOOKS || has_limit {
@@ -114,7 +114,7 @@ fn can_be_missed(facts: &Facts<'_>, watched: &Watched, notify: Event<'_>) -> Opt
         let event = trace.event(event);
         match event.body() {
             Body::LockAcquire(body) => locks.extend(body.lock.and_then(|id| trace.lock_of(event, id))),
-            // That one told of what came before it.
+            // An earlier notification already announced the changes before it.
             Body::CondNotify(other) if other.cond == body.cond => return None,
             Body::VarWrite(body) => {
                 let variable = body.var.and_then(|id| trace.tables().variables.get(event.source(), id));
@@ -163,7 +163,7 @@ impl Missable {
 mod tests {
     use crate::testing::verdict::check;
 
-    /// Task 1 waits for a flag; task 2 does this and notifies.
+    /// Task 1 waits for a flag. Task 2 runs `change` and notifies.
     fn waits_for_flag(limit: &str, change: &str, end: &str, verdict: &str) {
         check(&format!(
             r#"
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn who_wakes_by_himself_only_comes_late() {
+    fn a_waiter_with_a_timeout_is_only_delayed() {
         waits_for_flag(r#","for":1000"#, WRITE, END, "clean notify-without-lock");
     }
 
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_cut_it_is_not_clean() {
+    fn a_truncated_trace_is_not_clean() {
         let cut = "gap notify-without-lock: the trace is truncated; later events are unknown";
         waits_for_flag("", &[TAKE, WRITE, LET_GO].join("\n"), "", cut);
         check(&format!("{END}\nidle notify-without-lock: no task waits for a condition variable"));

@@ -141,8 +141,8 @@ mod tests {
 
     const END: &str = r#"{"ts":99999999,"kind":"process.end","how":"exit 0"}"#;
 
-    /// Task 1 looks and sleeps, so many times, doing `work` in each turn; while it sleeps for the last time, task 2
-    /// changes what it looks at.
+    /// Task 1 reads a variable, runs `work` and sleeps, `times` times. During its last sleep, task 2 changes the
+    /// variable.
     fn polls(times: u32, work: &str) -> String {
         let turn = |turn: u32| {
             let (ts, is_last) = (turn * 1_000_000, turn + 1 == times);
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn who_comes_back_to_the_same_look_may_be_a_ticker() {
+    fn a_task_that_returns_to_the_same_read_may_be_a_ticker() {
         let polls = polls(4, "");
         check(&format!(
             r#"
@@ -213,26 +213,26 @@ mod tests {
     }
 
     #[test]
-    fn who_does_something_in_each_turn_does_not_wait() {
+    fn a_task_that_works_in_each_iteration_is_not_polling() {
         let polls = polls(9, r#"{"ts":TS,"task":1,"kind":"msg.send","msg":TS,"method":"Heartbeat"}"#);
         check(&format!("{polls}\n{GOES_ON}\n{END}\n\nclean polling-sleep"));
     }
 
     #[test]
-    fn a_flag_that_ends_the_task_is_looked_at_by_design() {
+    fn polling_a_stop_flag_is_intended() {
         let polls = polls(9, "");
         let ends = r#"{"ts":90000000,"task":1,"kind":"task.end","how":"ok"}"#;
         check(&format!("{polls}\n{ends}\n{END}\n\nclean polling-sleep"));
     }
 
     #[test]
-    fn one_retry_is_no_habit() {
+    fn one_retry_is_not_polling() {
         let polls = polls(2, "");
         check(&format!("{polls}\n{GOES_ON}\n{END}\n\nclean polling-sleep"));
     }
 
     #[test]
-    fn a_cut_may_hide_it() {
+    fn a_truncated_trace_may_hide_the_loop() {
         let polls = polls(2, "");
         check(&format!("{polls}\n\ngap polling-sleep: the trace is truncated; later events are unknown"));
     }

@@ -44,7 +44,7 @@ Call `add` in the parent before spawning the task, so that it happens before the
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let groups = facts.wait_groups();
-    // Barriers and latches begin with their count, and are filled again by whoever empties them.
+    // Barriers and latches start with a count, and the task that empties them refills them.
     let counted = groups.iter().filter(|(_, group)| group.initial.is_none_or(|initial| initial == 0));
     let findings = counted.filter_map(|(id, group)| evaluate(facts, *id, group));
     Outcome::new(findings.collect(), missing_parts(facts))
@@ -60,7 +60,8 @@ struct Unordered {
 
 fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     let to_empty = group.changes.iter().filter(|change| change.by > 0 && change.now == Some(change.by));
-    // Whoever empties a group and fills it again at once is the last at a barrier, whose making the trace does not show.
+    // A task that empties a group and refills it at once is the last to reach a barrier whose creation was not
+    // recorded.
     let trace = facts.trace();
     let refills = |add: &Change| {
         let before = trace.previous_in_line(add.event).map(|before| trace.event(before).kind());
@@ -108,7 +109,7 @@ fn unordered(
     let order = facts.order();
     let next = group.passes.partition_point(|(pass, _)| *pass < add.event);
     let near = &group.passes[next.saturating_sub(NEIGHBOURS)..group.passes.len().min(next + NEIGHBOURS)];
-    // The round before this one, if whoever adds knows that it is over.
+    // The end of the previous round, if it happens before the `add`.
     let known = near.iter().rfind(|(pass, _)| order.before(*pass, add.event)).map(|(pass, _)| *pass);
     near.iter().find_map(|&(pass, seen)| {
         let call = call(facts, pass);
@@ -149,7 +150,7 @@ mod tests {
     use crate::testing::verdict::check;
 
     #[test]
-    fn who_was_quick_enough_may_not_be_next_time() {
+    fn an_unordered_add_is_reported_even_if_it_came_in_time() {
         check(
             r#"
             {"ts":1,"task":1,"kind":"task.spawn","child":2}
@@ -224,14 +225,14 @@ mod tests {
 
             clean wait-group-add-after-wait
             "#;
-        // The trace may have joined when it was made already.
+        // Recording may have started after the barrier was created.
         for made in [r#"{"ts":1,"task":1,"kind":"group.new","group":"b","n":2}"#, ""] {
             check(&format!("{made}{barrier}"));
         }
     }
 
     #[test]
-    fn after_a_cut_it_is_not_clean() {
+    fn a_truncated_trace_is_not_clean() {
         check(
             r#"
             {"ts":1,"task":1,"kind":"group.add","group":"g","n":1,"now":1,"seq":1}

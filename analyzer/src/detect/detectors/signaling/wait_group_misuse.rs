@@ -66,7 +66,7 @@ fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     finding.witness(first.event, format!("{who} calls `done` on group `{name}`; the counter is now {now}"));
     finish(facts, &mut finding);
     finding.count += below.count();
-    // If it falls by that, it says so next.
+    // If the negative counter causes a panic, that is the task's next event.
     finding.acts = facts.trace().next_in_line(first.event).map(Object::Panic).into_iter().collect();
     Some(finding)
 }

@@ -70,7 +70,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 
 /// The members that a group still waits for. This is the same for all its waiters.
 struct Missing {
-    /// How many, where that is known.
+    /// The number of missing members, if known.
     count: Option<i64>,
     last_add: Option<Change>,
     ended: Vec<(TaskId, EventId)>,
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn who_still_works_may_be_done_yet() {
+    fn a_running_worker_may_still_call_done() {
         jsonl(r#","meta":{"tasks":"all"}"#, r#"{"ts":6,"task":2,"kind":"log","msg":"works"}"#, GAP);
     }
 

@@ -46,10 +46,10 @@ Recheck the condition in a loop: `while votes < majority { ... }`, or use `wait_
 struct Woken {
     wait: Wait,
     wake: EventId,
-    /// The event by which it let go of the lock.
+    /// The event at which it released the lock.
     went_on: EventId,
     looks: Looks,
-    /// What else it read in between: it may have been woken for that.
+    /// The other variables that it read after waking. It may have been woken for one of those.
     others: Vec<Look>,
 }
 
@@ -59,7 +59,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         return Outcome::new(Vec::new(), gaps);
     }
     let trace = facts.trace();
-    // Who waits often does so a million times: what each looked at is found twice, rather than kept.
+    // There can be millions of waits, so compute their reads twice instead of storing them.
     let woken = || trace.events_of(&[Kind::CondWake]).filter_map(|wake| went_on(facts, wake.id()));
     let mut variables = FxHashSet::default();
     woken().for_each(|woken| {
@@ -72,7 +72,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     };
     let mut shows: FxHashMap<LockId, bool> = FxHashMap::default();
     let mut findings: Vec<Finding> = Vec::new();
-    // By the line that waits, and its peer: one story, however often it happens.
+    // One finding per waiting source line and peer, however often it occurs.
     let mut places: FxHashMap<_, usize> = FxHashMap::default();
     for woken in woken().filter(in_vain) {
         let Some(lock) = woken.looks.lock else { continue };
@@ -165,7 +165,7 @@ fn report(facts: &Facts<'_>, woken: &Woken) -> Finding {
 mod tests {
     use crate::testing::verdict::check;
 
-    /// A candidate waits for votes; a voter answers, and tells it; then the candidate does something.
+    /// A candidate waits for votes. A voter runs `answer` and notifies it. The candidate wakes and runs `then`.
     fn election(answer: &str, wake: &str, then: &str, verdict: &str) {
         check(&format!(
             r#"
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn who_looks_again_waits_again() {
+    fn a_task_that_rechecks_and_waits_again_is_fine() {
         let waits = r#"
             {"ts":23,"task":1,"kind":"cond.wait","cond":"answers","lock":"mu"}
             {"ts":24,"task":1,"kind":"lock.release","lock":"mu","seq":3}"#;
@@ -214,18 +214,18 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_is_something_to_go_on_with() {
+    fn a_granted_vote_is_a_reason_to_continue() {
         let votes = r#"{"ts":11,"task":2,"kind":"var.write","var":"votes","value":1,"version":1}"#;
         election(votes, r#""seq":1"#, GOES_ON, "clean wait-without-recheck");
     }
 
     #[test]
-    fn whom_time_woke_has_waited_enough() {
+    fn a_task_woken_by_its_timeout_may_continue() {
         election(REFUSES, r#""outcome":"timeout""#, GOES_ON, "clean wait-without-recheck");
     }
 
     #[test]
-    fn what_lies_within_the_lock_may_have_changed() {
+    fn untracked_data_inside_the_lock_may_have_changed() {
         // Task 2 does something with the lock that the trace does not show.
         election(
             r#"{"ts":11,"task":2,"kind":"log","msg":"push"}"#,
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_cut_it_is_not_clean() {
+    fn a_truncated_trace_is_not_clean() {
         check(
             r#"
             {"ts":1,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
@@ -266,7 +266,7 @@ mod tests {
 
     #[test]
     fn a_task_that_sees_a_change_may_continue() {
-        // Who made it, the trace does not show.
+        // The trace does not show which task made the change.
         let sees = r#"{"ts":22,"task":1,"kind":"var.read","var":"votes","value":5,"version":5}"#;
         election(REFUSES, r#""seq":1"#, &format!("{sees}\n{GOES_ON}"), "clean wait-without-recheck");
     }

@@ -176,7 +176,7 @@ fn is_ready(facts: &Facts<'_>, stuck: &Stuck) -> bool {
 /// The finished blocking waits at one source line, and the tasks that they delayed.
 struct Delay {
     first: EventId,
-    /// A task that was ready then, and what made it so.
+    /// A task that was runnable at that time, and the event that made it runnable.
     ready: (TaskId, EventId),
     times: usize,
     most: usize,
@@ -186,7 +186,7 @@ struct Delay {
 fn delays(facts: &Facts<'_>) -> Vec<Finding> {
     let mut ready = Ready::default();
     let mut delays: BTreeMap<(Option<&str>, &str), Delay> = BTreeMap::new();
-    // By thread: the last wait that blocked it, and kept nobody so far.
+    // For each thread: the last wait that blocked it, if it has not delayed any task yet.
     let mut blocked: FxHashMap<TaskId, Wait> = FxHashMap::default();
     let blocking = [Kind::Sleep, Kind::CondWait, Kind::ChanSend, Kind::ChanRecv, Kind::GroupWait, Kind::TaskJoin];
     let scheduling = [Kind::TaskSpawn, Kind::TaskWake, Kind::TaskPoll, Kind::TaskEnd];
@@ -332,7 +332,7 @@ mod tests {
              told elsewhere deadlock-cycle
              told elsewhere stuck-task",
         );
-        // The same with a lock that is awaited: its waiter gives the thread back.
+        // With an async mutex, the waiter yields its thread instead.
         let awaited = jsonl.replace(r#","thread":1"#, "");
         on_one_thread(
             &format!("{awaited}\n{{\"ts\":15,\"task\":1,\"kind\":\"task.pend\"}}\n{END}"),
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sleep_that_is_not_awaited_while_others_are_ready() {
+    fn a_blocking_sleep_delays_runnable_tasks() {
         let sleeps = |thread: &str, verdict: &str| {
             let jsonl = format!(
                 r#"
@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn where_the_value_must_come_from_a_task_that_is_never_polled() {
+    fn a_blocking_wait_for_a_task_that_is_never_polled() {
         // As in the example: task 2 was started, and main waits in a way that keeps it from being polled.
         let jsonl = |header: &str, alone: &str, verdict: &str| {
             check(&format!(
@@ -397,7 +397,7 @@ mod tests {
                 "#
             ));
         };
-        // That the trace shows all tasks, or that there is no other thread.
+        // The trace declares either that it shows all tasks, or that there is no other thread.
         for (header, alone) in [(r#""tasks":"all""#, ""), ("", r#","alone":true"#)] {
             jsonl(
                 header,
@@ -417,7 +417,7 @@ mod tests {
     }
 
     #[test]
-    fn without_tasks_of_one_thread_there_is_nothing_to_look_at() {
+    fn without_pinned_tasks_it_is_not_applicable() {
         check_ended_in_task(
             r#"
             {"ts":1,"task":1,"kind":"lock.wait","lock":"state"}
@@ -461,7 +461,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_woken_while_the_thread_is_blocked_waits_as_well() {
+    fn a_task_woken_while_the_thread_is_blocked_is_delayed_too() {
         on_one_thread(
             &format!(
                 r#"

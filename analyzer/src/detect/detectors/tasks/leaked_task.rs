@@ -58,7 +58,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let stops = facts.stops();
     let waits = facts.wait_graph().stuck().iter().filter(|stuck| {
         let (task, begin) = (trace.lifetime(stuck.wait.task), trace.event(stuck.wait.begin));
-        // What can never end has a detector of its own; nor is it a leak that a dead peer's task still waits.
+        // Other detectors report waits with a known root cause. A blocked task of a stopped peer is not a leak.
         stuck.root == Root::Unknown && !task.daemon && object_of(stuck.wait.on).is_some() && stops.of(begin).is_none()
     });
     // The other end of a socket may be read or closed by code that is not recorded.
@@ -71,7 +71,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let busy = busy_tests(facts, &used);
     let findings = waits.iter().filter(|stuck| !used.is_served(stuck)).filter_map(|stuck| {
         match trace.event(stuck.wait.begin).test().and_then(|test| ends.get(&test)).filter(|(_, passed)| *passed) {
-            // What several tests use, as a pool of workers, outlives them.
+            // An object that several tests share, such as a worker pool, is meant to outlive them.
             Some(_) if used.of_wait(stuck).is_some_and(|of| of.is_shared) => None,
             Some((end, _)) => has_undelivered_value(facts, stuck).then(|| {
                 let begin = trace.event(stuck.wait.begin);
@@ -80,7 +80,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 left_by_test(facts, stuck, *end, may_be_received)
             }),
             None if facts.coverage().cut_off => None,
-            None => bereft(facts, stuck, &used),
+            None => blocked_at_exit(facts, stuck, &used),
         }
     });
     Outcome::new(findings.chain(proven(facts)).collect(), missing_parts(facts))
@@ -245,7 +245,7 @@ impl Used {
     fn gone(&self, trace: &Trace, stuck: &Stuck) -> Option<Vec<TaskId>> {
         let others =
             || self.of_wait(stuck).into_iter().flat_map(|of| &of.users).filter(|user| **user != stuck.wait.task);
-        // Of many who wait each is another who has not ended: the first tells.
+        // `all` stops at the first other waiter, which has not ended, so many waiters do not make this quadratic.
         let mut gone: Vec<TaskId> =
             others().all(|other| trace.lifetime(*other).end.is_some()).then(|| others().copied().collect())?;
         gone.sort();
@@ -261,7 +261,7 @@ fn serves(event: Event<'_>) -> [bool; 2] {
         Body::ChanReceived(body) => [is_done(body.outcome), false],
         Body::ChanClose(_) => [true; 2],
         Body::SemRelease(body) => [false, body.n != Some(0)],
-        // Who found nobody came before the wait, wherever the file puts it.
+        // A notification that found no waiter preceded the wait, whatever its position in the file.
         Body::CondNotify(body) => [false, body.waiters != Some(0)],
         Body::GroupDone(_) => [false, true],
         _ => [false; 2],
@@ -282,7 +282,7 @@ fn left_by_test(facts: &Facts<'_>, stuck: &Stuck, end: EventId, may_be_received:
 }
 
 /// Reports a task that was blocked at exit, after all recorded tasks that could have unblocked it had ended.
-fn bereft(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Finding> {
+fn blocked_at_exit(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Finding> {
     let (trace, words) = (facts.trace(), Words(facts.trace()));
     let others = used.gone(trace, stuck)?;
     let last = others.iter().filter_map(|other| trace.lifetime(*other).end).max()?;
@@ -311,7 +311,7 @@ fn report(facts: &Facts<'_>, stuck: &Stuck, end: (EventId, String), title: Strin
     finding.witness(end.0, end.1);
     finish(facts, &mut finding);
     finding.acts = vec![Object::Task(stuck.wait.task)];
-    // Whoever found out why nobody came tells more than this.
+    // A finding that explains why the task was never woken becomes the cause of this one.
     finding.suffers = vec![(Object::Task(stuck.wait.task), stuck.wait.begin)];
     finding
 }
@@ -321,7 +321,7 @@ mod tests {
     use crate::test_support::fixture::check_ended_in_task;
     use crate::testing::verdict::check;
 
-    /// A test asks another task, and returns before the answer comes; this happens then.
+    /// A test sends a request to another task, and returns before the reply arrives. The events in `then` follow.
     fn gives_up(verdict_of_test: &str, then: &str, verdict: &str) {
         check_ended_in_task(&format!(
             r#"
@@ -359,7 +359,7 @@ mod tests {
         gives_up("fail", "", "clean leaked-task");
     }
 
-    /// Task 2 waits for a value; of task 3, which uses the channel as well, this is the end.
+    /// Task 2 waits for a value. Task 3 also uses the channel, and its last events are `ends`.
     fn program(daemon: bool, ends: &str, verdict: &str) {
         check_ended_in_task(&format!(
             r#"
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn all_others_have_gone() {
+    fn all_other_users_of_the_channel_have_ended() {
         let ends = r#"{"ts":5,"task":3,"kind":"task.end","how":"ok"}"#;
         program(
             false,
@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_cut_off_is_unknown() {
+    fn a_truncated_trace_is_a_gap() {
         check(
             r#"
             {"ts":1,"task":1,"kind":"chan.recv","chan":"jobs"}

@@ -47,7 +47,8 @@ this, such as `Notify`, `oneshot` or `watch`.",
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let mut gaps = missing_parts(facts);
-    // Who knows of the one field knows of the other, which is said only where nobody is left.
+    // `wakers` is written only when the count is 0, so it may be absent. A recorder that writes `thread` supports it
+    // too.
     let records_wakers =
         trace.may_have_field(Kind::TaskPend, "wakers") || trace.may_have_field(Kind::TaskSpawn, "thread");
     if gaps::written(facts, &[Kind::TaskPend]) && !records_wakers {
@@ -56,7 +57,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let graph = facts.wait_graph();
     let forsaken = |stuck: &&Stuck| stuck.root == Root::Forsaken(stuck.wait.task);
-    // By the task that nobody can wake: the first who waits for it.
+    // For each task that cannot be woken: the first task that waits for it.
     let mut waiter: FxHashMap<TaskId, &Stuck> = FxHashMap::default();
     for stuck in graph.stuck() {
         if let Root::Forsaken(task) = stuck.root
@@ -99,7 +100,7 @@ fn report(facts: &Facts<'_>, stuck: &Stuck, waiter: Option<&Stuck>) -> Finding {
 mod tests {
     use crate::testing::verdict::check;
 
-    /// Task 1 starts task 2, which pends so; what comes then.
+    /// Task 1 spawns task 2, which returns `Pending` as described by `pend`. The events in `then` follow.
     fn pends(pend: &str, then: &str, verdict: &str) {
         check(&format!(
             r#"
@@ -165,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn without_async_tasks_there_is_nothing_to_look_at() {
+    fn without_async_tasks_it_is_not_applicable() {
         check(&format!("{END}\nidle lost-waker: no async task returns `Pending`"));
     }
 

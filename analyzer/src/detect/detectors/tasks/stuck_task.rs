@@ -52,7 +52,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome.gaps.extend(gaps::taskless(facts, &[Kind::LockAcquire, Kind::LockWait]));
     let (mut cut_short, mut asleep) = (Vec::new(), Vec::new());
     outcome.told_elsewhere = !graph.cycles().is_empty();
-    // By circle: why it may dissolve, and what closed it.
+    // For each cycle: why it may dissolve, and the event that closed it.
     let cycle_ends = graph.cycles().iter().map(|cycle| (chains::doubt(facts, cycle), chains::closed_at(cycle)));
     let cycle_ends: Vec<_> = cycle_ends.collect();
     let has_failed = has_failed(facts);
@@ -62,13 +62,15 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             Root::Cycle(place) => {
                 outcome.findings.push(blocked_by_cycle(facts, stuck, &graph.cycles()[place], cycle_ends[place]));
             }
-            Root::HolderEnded { task, acquire } => outcome.findings.push(bereft(facts, stuck, task, acquire)),
+            Root::HolderEnded { task, acquire } => {
+                outcome.findings.push(blocked_by_ended_holder(facts, stuck, task, acquire))
+            }
             Root::Forsaken(task) if task == stuck.wait.task => outcome.told_elsewhere = true,
-            Root::Forsaken(task) => outcome.findings.push(blocked_by_forsaken(facts, stuck, task)),
+            Root::Forsaken(task) => outcome.findings.push(blocked_by_lost_waker(facts, stuck, task)),
             Root::Standstill if stuck.via.is_none() => asleep.push(stuck),
             Root::Standstill => outcome.findings.push(blocked_by_sleepers(facts, stuck)),
             _ if facts.trace().lifetime(stuck.wait.task).daemon => {}
-            // A call that is not waited for elsewhere says little where it stands alone.
+            // Elsewhere such calls are not waited for, so this one alone is weak evidence.
             _ if facts.certainty(&stuck.wait) == Certainty::Doubtful => {}
             _ if facts.coverage().ends_early => cut_short.push(stuck),
             _ if has_failed && is_obstructed(facts, stuck) => outcome.findings.push(waiting(facts, stuck)),
@@ -109,7 +111,7 @@ fn blocked_by_cycle(
 ) -> Finding {
     let fix = "break the cycle at the end of the wait chain";
     let mut finding = chained(facts, stuck, chains::class(doubt), closed, fix);
-    // Whoever tells of the circle names all of it.
+    // The finding for the cycle names all of its tasks, so a few are enough for the link.
     let tasks = cycle.steps.iter().take(MAX_WAITS_SHOWN).map(|step| step.wait.task);
     finding.suffers = tasks.map(|task| (Object::Task(task), stuck.wait.begin)).collect();
     finding
@@ -154,7 +156,7 @@ fn socket_fix(facts: &Facts<'_>, asleep: &[&Stuck]) -> Option<&'static str> {
 }
 
 /// Reports a task whose wait chain ends at an async task that has no waker.
-fn blocked_by_forsaken(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Finding {
+fn blocked_by_lost_waker(facts: &Facts<'_>, stuck: &Stuck, forsaken: TaskId) -> Finding {
     let fix = "fix the future at the end of the wait chain, which returns `Pending` without storing a waker";
     let mut finding = chained(facts, stuck, Class::Happened, stuck.wait.begin, fix);
     finding.suffers = vec![(Object::Task(forsaken), stuck.wait.begin)];
@@ -171,7 +173,7 @@ fn blocked_by_sleepers(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
 }
 
 /// Reports a task whose wait chain ends at a lock whose holder has ended.
-fn bereft(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acquire: EventId) -> Finding {
+fn blocked_by_ended_holder(facts: &Facts<'_>, stuck: &Stuck, holder: TaskId, acquire: EventId) -> Finding {
     let words = Words(facts.trace());
     let end = facts.trace().lifetime(holder).end;
     let fix = format!(
@@ -194,11 +196,11 @@ fn waiting(facts: &Facts<'_>, stuck: &Stuck) -> Finding {
     let fix = "if the task should finish before the program exits, find what should have woken it; otherwise mark it as a daemon";
     let mut finding = chained(facts, stuck, Class::Suspected, stuck.wait.begin, fix);
     let last = facts.wait_graph().end(stuck.wait.task).filter(|(_, waits)| *waits > 1);
-    // What it waits for itself and what stands at the root: the tasks between have findings of their own, and all holds of
-    // all chains would be quadratic.
+    // Link only to the holds at the two ends of the chain. The tasks in between have their own findings, and listing
+    // all holds of all chains would be quadratic.
     let ends = [Some(stuck), last.map(|(last, _)| last)].into_iter().flatten();
     let holds = ends.flat_map(|stuck| &stuck.blockers).filter_map(hold);
-    // Whoever found out why it waits, tells more than this.
+    // A finding that explains why the task waits becomes the cause of this one.
     let own = Object::Task(stuck.wait.task);
     finding.suffers = holds.chain([own]).map(|object| (object, stuck.wait.begin)).collect();
     finding
@@ -218,7 +220,8 @@ fn chained(facts: &Facts<'_>, stuck: &Stuck, class: Class, root: EventId, fix: &
     );
     let mut finding = Finding::new(class, Nature::Violation, wait.begin.max(root), title, fix);
     add_wait_witnesses(facts, wait, stuck.via, &mut finding);
-    // What keeps the one who could help; who helps that one, the title says, and circles have findings of their own.
+    // Show the wait of the blocking task. The title describes the rest of the chain, and cycles have their own
+    // findings.
     if let Some(next) = stuck.via.and_then(|blocker| facts.wait_graph().of(blocker.task()?)) {
         finding.witness(next.wait.begin, Words(facts.trace()).waiting(facts, &next.wait));
     }
@@ -352,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn a_daemon_may_wait_for_ever() {
+    fn a_daemon_may_wait_forever() {
         check_ended_in_task(
             r#"
             {"ts":5,"task":1,"kind":"task.begin","name":"ticker","daemon":true}
@@ -364,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_leaves_waits_open() {
+    fn a_truncated_trace_leaves_waits_undecided() {
         check(
             r#"
             {"ts":10,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}
@@ -402,7 +405,7 @@ mod tests {
             gap stuck-task: the trace is truncated; later events are unknown
             "#
         ));
-        // Without the promise, only the wording differs.
+        // If the trace does not declare that it shows all tasks, only the wording differs.
         check(&format!(
             r#"{}
 
@@ -422,7 +425,7 @@ mod tests {
             "#,
             jsonl.replace(r#""tasks":"all""#, "")
         ));
-        // Somebody runs on, and may notify yet.
+        // Another task is still running, and may yet notify.
         check(&format!(
             r#"{jsonl}
             {{"ts":14,"task":4,"kind":"log","msg":"lives"}}

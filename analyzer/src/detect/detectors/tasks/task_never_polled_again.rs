@@ -67,17 +67,18 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         return Outcome::new(Vec::new(), gaps);
     }
     let mut ready = ready_at_end(facts.trace());
-    // Who cannot be polled since another blocks the thread is told with that one; and polls may be among what is missing.
+    // Skip a task whose thread another task blocks, which `blocking-poll` reports. Also skip it if lost events may hide
+    // a poll.
     let is_hidden = |ready: &Ready| facts.losses().may_hide_own(facts.trace().event(ready.since), EventId(u32::MAX));
     let is_reported =
         |ready: &Ready| facts.wait_graph().of(ready.task).is_some_and(|stuck| stuck.wait.on == WaitOn::Poll);
     ready.retain(|ready| !is_reported(ready) && !is_hidden(ready));
-    note_who_waits(facts, &mut ready);
+    find_waiters(facts, &mut ready);
     let others = polled_meanwhile(facts.trace(), &ready);
     let mut left: FxHashMap<TaskId, Option<Wait>> = FxHashMap::default();
     let passed_by = ready.iter().zip(others).filter_map(|(ready, other)| match other {
         Some((other, rounds)) if rounds >= thresholds.value(&ROUNDS) => Some(passed_over(facts, ready, other, rounds)),
-        // Of one thread the same is true for all.
+        // The result is the same for all tasks of a thread, so it is cached.
         _ => abandoned(facts, ready, (*left.entry(ready.thread).or_insert_with_key(|thread| outside(facts, *thread)))?),
     });
     Outcome::new(passed_by.chain(deserted(facts)).collect(), gaps)
@@ -118,7 +119,7 @@ fn deserted(facts: &Facts<'_>) -> Vec<Finding> {
     left.into_iter().filter_map(report).collect()
 }
 
-fn note_who_waits(facts: &Facts<'_>, ready: &mut [Ready]) {
+fn find_waiters(facts: &Facts<'_>, ready: &mut [Ready]) {
     let places: FxHashMap<TaskId, usize> = ready.iter().enumerate().map(|(place, ready)| (ready.task, place)).collect();
     let stuck = facts.wait_graph().stuck().iter().filter(|_| !places.is_empty());
     for (stuck, task) in stuck.flat_map(|stuck| stuck.blockers.iter().map(move |of| (stuck, of.task()))) {
@@ -201,7 +202,7 @@ fn outside(facts: &Facts<'_>, thread: TaskId) -> Option<Wait> {
     let trace = facts.trace();
     let wait = facts.wait_graph().of(thread)?.wait;
     let before = trace.task_events(thread).before(wait.begin);
-    // Where it awaits, or has blocked in the midst of a poll, the wait says so or a pend follows.
+    // If the wait is an `.await` within the runtime, a `task.pend` or `task.poll` follows it.
     let scheduling = [Some(Kind::TaskPoll), Some(Kind::TaskPend)];
     let waiter = trace.task_events(thread).after(wait.begin);
     let pends = waiter.iter().any(|event| scheduling.contains(&trace.event(event).kind()));
@@ -259,7 +260,7 @@ mod tests {
 
     const END: &str = r#"{"ts":99999,"task":9,"kind":"process.end","how":"exit 1"}"#;
 
-    /// Task 2 is woken; then its thread polls task 3 so often, which runs round and round; then this.
+    /// Task 2 is woken. Its thread then polls task 3 `rounds` times, and the events in `then` follow.
     fn woken(rounds: usize, then: &str, verdict: &str) {
         let round = |round: usize| {
             let poll = format!(r#"{{"ts":{},"task":3,"kind":"task.poll","by":1,"seq":{round}}}"#, round + 10);
@@ -303,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn who_stands_in_a_queue_is_patient() {
+    fn a_long_run_queue_is_not_reported() {
         woken(900, END, "clean task-never-polled-again");
         let polled = r#"{"ts":9999,"task":2,"kind":"task.poll","by":1,"seq":2}"#;
         woken(1_000, &format!("{polled}\n{END}"), "clean task-never-polled-again");
@@ -361,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn the_only_thread_leaves_its_runtime_for_good() {
+    fn the_only_thread_leaves_its_runtime_forever() {
         let left = |then: &str, verdict: &str| {
             check(&format!(
                 r#"
@@ -385,12 +386,12 @@ mod tests {
                main.rs:2 task 1 spawns task 2
                main.rs:3 task 1 waits to receive from channel `answers`",
         );
-        // A signal handler sends, and it goes on.
+        // A signal handler sends a value, and the thread continues.
         left(r#"{"ts":8,"task":1,"kind":"chan.received","chan":"answers","seq":1}"#, "");
     }
 
     #[test]
-    fn without_async_tasks_there_is_nothing_to_look_at() {
+    fn without_async_tasks_it_is_not_applicable() {
         check(&format!("{END}\nidle task-never-polled-again: no async task is polled"));
     }
 

@@ -58,7 +58,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let least = usize::try_from(thresholds.value(&SLEEPS)).unwrap_or(usize::MAX).max(1);
     let stops = facts.stops();
     let mut sleeps: FxHashMap<TaskId, (Stop, Vec<EventId>)> = FxHashMap::default();
-    // Whoever sleeps elsewhere than before has noticed, and is about to end.
+    // A task that sleeps at a new source line has noticed the kill, and is shutting down.
     let mut places: FxHashMap<TaskId, FxHashSet<Option<&str>>> = FxHashMap::default();
     let events = if stops.is_empty() { None } else { Some(trace.events_of(&KINDS)) };
     for event in events.into_iter().flatten().filter(|event| is_by_time(*event)) {
@@ -67,7 +67,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
             places.entry(task).or_default().insert(event.src());
             continue;
         };
-        // A tester can work in a peer's name for a while, and is none of its tasks.
+        // A tester's task can record events for a peer for a while without belonging to it.
         let life = trace.lifetime(task);
         let is_own = life.peer == event.peer()
             && trace.event(stop.event).task() != Some(task)
@@ -79,7 +79,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         }
     }
     let mut outliving: Vec<_> =
-        sleeps.into_iter().filter(|(_, (_, sleeps))| comes_round(trace, sleeps, least)).collect();
+        sleeps.into_iter().filter(|(_, (_, sleeps))| repeats_a_sleep(trace, sleeps, least)).collect();
     outliving.sort_by_key(|(task, _)| *task);
     let findings = outliving.iter().map(|(task, (stop, sleeps))| report(facts, *task, *stop, sleeps)).collect();
     Outcome::new(findings, missing_parts(facts))
@@ -93,8 +93,8 @@ fn is_by_time(event: Event<'_>) -> bool {
     !matches!(event.kind(), Some(Kind::CondWake | Kind::ChanReceived)) || event.field("outcome") == Some("timeout")
 }
 
-/// Whether the task slept so many times at one place.
-fn comes_round(trace: &Trace, sleeps: &[EventId], least: usize) -> bool {
+/// Whether the task slept at least `least` times at one source line.
+fn repeats_a_sleep(trace: &Trace, sleeps: &[EventId], least: usize) -> bool {
     let mut places: FxHashMap<Option<&str>, usize> = FxHashMap::default();
     sleeps.iter().for_each(|sleep| *places.entry(trace.event(*sleep).src()).or_default() += 1);
     places.values().any(|times| *times >= least)
@@ -138,7 +138,7 @@ mod tests {
 
     const END: &str = r#"{"ts":90000000,"kind":"process.end","how":"exit 0"}"#;
 
-    /// The ticker of peer 1 sleeps; the peer is stopped so; then the ticker sleeps so many times more.
+    /// The ticker of peer 1 sleeps, and the peer is stopped as `how` says. The ticker then sleeps `sleeps` more times.
     fn stopped(how: &str, sleeps: u32, end: &str, verdict: &str) {
         let more: String = (0..sleeps)
             .map(|turn| {
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ticker_that_never_looks() {
+    fn a_ticker_never_checks_for_shutdown() {
         stopped(
             "killed",
             3,
@@ -193,18 +193,18 @@ mod tests {
     }
 
     #[test]
-    fn the_next_life_may_sleep_as_it_likes() {
+    fn the_next_incarnation_may_sleep() {
         let next = |ts: u32| format!(r#"{{"ts":{ts},"peer":1,"inc":1,"task":3,"kind":"sleep","for":900000}}"#) + "\n";
         let next: String = (3..9).map(|turn| next(turn * 1_000_000)).collect();
         stopped("crashed", 0, &format!("{next}{END}"), "clean task-outlives-kill");
     }
 
     #[test]
-    fn what_it_does_after_the_cut_is_unknown() {
+    fn a_truncated_trace_is_a_gap() {
         stopped("killed", 1, "", "gap task-outlives-kill: the trace is truncated; later events are unknown");
     }
 
-    /// The ticker of peer 1 lets time pass `before`; the peer is killed; then the ticker does this four times more.
+    /// The ticker of peer 1 runs `before`, and the peer is killed. The ticker then runs `after` four times.
     fn ticks(before: &str, after: &str, verdict: &str) {
         let ticker = |event: &str, ts: u32| format!("{{\"ts\":{ts},\"peer\":1,\"task\":2,{event}}}\n");
         let more: String = (0..4).map(|turn| ticker(after, 2_000_000 + turn * 1_000_000)).collect();
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_with_a_limit_sleeps_as_well() {
+    fn a_wait_that_times_out_counts_as_a_sleep() {
         let ticks_by =
             |kind: &str| format!(r#""kind":"{kind}","cond":1,"chan":1,"outcome":"timeout","src":"raft.rs:30""#);
         for kind in ["cond.wake", "chan.received"] {
@@ -236,13 +236,13 @@ mod tests {
                    raft.rs:30 task 2 of peer 1 continues and times out again",
             );
         }
-        // It is told something each time.
+        // It receives a value each time.
         let received = r#""kind":"chan.received","chan":1,"src":"raft.rs:30""#;
         ticks(received, received, "clean task-outlives-kill");
     }
 
     #[test]
-    fn who_sleeps_elsewhere_than_before_has_noticed() {
+    fn sleeping_at_a_new_line_shows_that_the_kill_was_noticed() {
         let sleeps = |line: u32| format!(r#""kind":"sleep","for":900000,"src":"raft.rs:{line}""#);
         ticks(&sleeps(30), &sleeps(70), "clean task-outlives-kill");
     }

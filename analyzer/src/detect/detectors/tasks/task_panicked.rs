@@ -88,7 +88,7 @@ fn report_all(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Finding> {
         .rev()
         .flat_map(|(at, left)| left.poisoned.iter().map(move |(hold, _)| (hold.lock, (at, hold.acquire))))
         .collect();
-    // Who panics right after he got a poisoned lock, or the result of a task that panicked, does so because of that.
+    // A panic right after acquiring a poisoned lock, or joining a task that panicked, is a consequence of that panic.
     let causes: Vec<Option<(Object, EventId)>> = panics
         .iter()
         .map(|panic| {
@@ -116,7 +116,7 @@ fn report_all(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Finding> {
 /// Finds the locks that the task left poisoned.
 fn poisoned_locks(facts: &Facts<'_>, panic: &Panic<'_>) -> Left {
     let (trace, holds) = (facts.trace(), facts.holds());
-    // Where nothing says when it panicked, one of the locks that it took last.
+    // If the moment of the panic is not recorded, examine the task's last few holds.
     const LAST: usize = 8;
     let held: Vec<Hold> = match panic.said {
         Some(said) => holds.held_by_task_at(panic.task, said).collect(),
@@ -131,7 +131,7 @@ fn poisoned_locks(facts: &Facts<'_>, panic: &Panic<'_>) -> Left {
     Left { poisoned: held.into_iter().filter_map(found).collect(), ..Left::default() }
 }
 
-/// Finds the requests that the tasks had begun to handle and that nobody has answered.
+/// Finds the requests that the panicked tasks had begun to handle and that got no reply.
 fn note_unanswered(facts: &Facts<'_>, panics: &[Panic<'_>], left: &mut [Left]) {
     let trace = facts.trace();
     if panics.is_empty() || !facts.coverage().writes(Kind::RpcReply) {
@@ -147,7 +147,7 @@ fn note_unanswered(facts: &Facts<'_>, panics: &[Panic<'_>], left: &mut [Left]) {
             if facts.losses().may_hide_own(trace.event(recv), panic_end) {
                 continue;
             }
-            // Who has taken another request has passed the one before on.
+            // Keep only the latest request. A task that took another request has passed the previous one on.
             if left.unanswered.as_ref().is_none_or(|(other, _)| *other < recv) {
                 let caller = rpc.caller.map_or_else(|| "its caller".into(), |caller| Words(trace).peer(caller));
                 left.unanswered = Some((recv, format!("the {} from {caller}", rpc.method.unwrap_or("call"))));
@@ -228,7 +228,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// What the recorder says of a panic, before anything is unwound.
+    /// The event that the recorder writes for a panic, before unwinding starts.
     fn panics(ts: u32, task: u32, message: &str, src: &str) -> String {
         format!(
             r#"{{"ts":{ts},"task":{task},"kind":"log","topic":"panic","msg":"panicked: {{message}}","args":{{"message":"{message}"}},"src":"{src}"}}"#
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn who_takes_the_poisoned_lock_panics_in_turn() {
+    fn a_panic_on_a_poisoned_lock_is_a_consequence() {
         let (first, second) = (panics(11, 1, "no entry 7", "raft.rs:44"), panics(21, 2, "PoisonError", "raft.rs:91"));
         check_ended(&format!(
             r#"
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn who_saw_it_and_went_on_may_have_meant_it() {
+    fn a_panic_that_the_joiner_survives_may_be_intended() {
         let joined = |then: &str, verdict: &str| {
             check_ended(&format!(
                 r#"
@@ -311,7 +311,7 @@ mod tests {
                main.rs:5 task 2 panics: boom
                main.rs:9 task 1 joins it and continues",
         );
-        // The end of a program may be told as no task's deed.
+        // The end of the program may be recorded with or without a task.
         for whose in [r#""task":1,"#, ""] {
             joined(
                 &format!("{unwraps}\n{{\"ts\":4,{whose}\"kind\":\"process.end\",\"how\":\"exit 101\"}}"),
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_was_killed_may_fall_over() {
+    fn a_killed_peer_may_panic() {
         for killed in [r#""peer":1,"kind":"peer.stop","how":"killed""#, r#""kind":"fault","what":"crash","peers":[1]"#]
         {
             check_ended(&format!(

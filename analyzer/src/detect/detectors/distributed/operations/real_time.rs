@@ -42,7 +42,7 @@ impl<'t> RealTime<'t> {
         for (clock, mut events) in events.into_iter().enumerate() {
             events.sort();
             for same in events.chunk_by(|one, other| one.0 == other.0) {
-                // Of several files no line stands before another.
+                // Line order breaks a tie between timestamps only within one file.
                 let source = |(_, event): &(u64, EventId)| trace.event(*event).source();
                 let has_order = same.iter().all(|event| source(event) == source(&same[0]));
                 let first = time.moments[clock].last().map_or(1, |(_, number)| number + 1);
@@ -54,7 +54,7 @@ impl<'t> RealTime<'t> {
             }
         }
         if time.moments.iter().filter(|moments| !moments.is_empty()).count() > 1 {
-            time.hear();
+            time.propagate_clocks();
         }
         time
     }
@@ -103,7 +103,7 @@ impl<'t> RealTime<'t> {
     }
 
     /// Propagates the vector clocks along the causal edges between different clocks.
-    fn hear(&mut self) {
+    fn propagate_clocks(&mut self) {
         for edge in self.trace.edges().iter() {
             let (giver, taker) = (self.trace.event(edge.giver), self.trace.event(edge.taker));
             let (from, to) = (self.clock(giver), self.clock(taker));
@@ -131,7 +131,7 @@ impl<'t> RealTime<'t> {
             return;
         }
         self.known[clock].insert(since, now);
-        // Events do not quite stand in the order of their times. What is known later includes what was known before.
+        // Trace order is not exactly timestamp order, so later vector clocks may exist and must include this one.
         for (_, later) in self.known[clock].range_mut((Bound::Excluded(since), Bound::Unbounded)) {
             if !join(later) {
                 break;
@@ -164,7 +164,8 @@ mod tests {
 
     #[test]
     fn only_messages_order_operations_across_clocks() {
-        // A client's return on one machine, then a message; behind it another client calls on the other.
+        // A client's operation returns on one machine, which then sends a message. After receiving it, a client on the
+        // other machine starts an operation.
         let (trace, _) = trace_and_problems(&[
             r#"{"ts":100,"kind":"op.call","client":1}
                {"ts":200,"kind":"op.return","client":1}
@@ -184,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn of_one_clock_time_decides_then_lines() {
+    fn on_one_clock_timestamps_decide_and_line_order_breaks_ties() {
         let trace = crate::testing::trace_from_jsonl(
             r#"
             {"ts":5,"kind":"op.call","client":1}

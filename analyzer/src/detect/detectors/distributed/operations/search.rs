@@ -13,7 +13,7 @@ use crate::linearizability::models::{
 };
 use crate::linearizability::{Budget, Call, Model, Verdict, explain};
 
-/// A value as text, since emitters write 4 and "4" for the same; `None` is null.
+/// A value as text, because emitters write both 4 and "4" for the same value. `None` is null.
 type Content = Option<Rc<str>>;
 
 /// The result of the search for a valid order.
@@ -87,7 +87,7 @@ fn search<M: Model>(
         let Some(recorded) = read(operation).flatten() else { continue };
         places.push(place);
         let clock = time.clock(time.event(operation.call));
-        // One that returned by another clock has happened, but that does not say when.
+        // A return on another clock shows that the operation took effect, but not when on this clock.
         let returned = operation
             .returned
             .map(|returned| if time.clock(time.event(returned)) == clock { time.number(returned) } else { u64::MAX });
@@ -125,7 +125,7 @@ fn leave_out_silent_clocks<O>(history: &mut [Call<O>]) {
     }
 }
 
-/// How a value is shown: a number as it is, text in quotes, a long one without its middle.
+/// Formats a value: numbers are unchanged, text is quoted, and the middle of a long value is elided.
 pub(crate) fn shown(value: Option<&str>) -> String {
     const ENDS: usize = 16;
     let Some(text) = value else { return "null".into() };
@@ -141,7 +141,7 @@ pub(crate) fn shown(value: Option<&str>) -> String {
     format!("{:?}", format!("{begin}...{end}"))
 }
 
-/// Whether the operation is one of its model.
+/// Whether the model for `sort` can parse the operation.
 pub(crate) fn is_readable(sort: Sort, operation: &Operation<'_>) -> bool {
     match sort {
         Sort::Register => register(operation).is_some(),
@@ -179,7 +179,8 @@ fn text(value: ValueRef<'_>) -> Rc<str> {
     content(value).unwrap_or_else(|| "".into())
 }
 
-// Of each model: `None` if the operation is none of it; `Some(None)` if it says nothing of the object.
+// The parsers below return `None` if the model has no such operation, and `Some(None)` if the operation says nothing
+// about the object's state.
 
 fn register(operation: &Operation<'_>) -> Option<Option<RegisterOperation<Content>>> {
     Some(match (operation.asked.op?, operation.asked.args) {
@@ -199,7 +200,7 @@ fn register(operation: &Operation<'_>) -> Option<Option<RegisterOperation<Conten
 
 fn lock(operation: &Operation<'_>) -> Option<Option<LockOperation>> {
     match operation.asked.op? {
-        // Who tried in vain did not get it.
+        // A failed attempt did not acquire the lock.
         _ if matches!(operation.result, Some(ValueRef::Bool(false))) => Some(None),
         "lock" => Some(Some(LockOperation::Lock)),
         "unlock" => Some(Some(LockOperation::Unlock)),

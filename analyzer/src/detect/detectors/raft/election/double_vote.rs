@@ -123,7 +123,7 @@ fn evaluate<'b>(given: &Given<'_, '_>, mut ballots: impl Iterator<Item = &'b Bal
             }
             continue;
         }
-        // Where a term may have several leaders, a later one is a larger one.
+        // If a term may have several leaders, a peer may vote again for a candidate with a higher ID.
         let is_larger = peers.id(ballot.candidate) > peers.id(kept.candidate);
         let is_forgotten = || life(kept) < life(ballot) && given.is_forgotten(kept);
         let is_leader =
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn where_a_term_has_many_leaders_the_larger_one_may_be_preferred() {
+    fn with_several_leaders_per_term_a_higher_id_may_get_a_second_vote() {
         let votes = |first: u32, second: u32, verdict: &str| {
             check_ended(&format!(
                 r#"
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_after_the_cut_is_unknown() {
+    fn a_truncated_trace_is_a_gap() {
         check(
             r#"
             {"ts":10,"peer":2,"term":3,"kind":"vote","for":0}

@@ -98,7 +98,7 @@ fn evaluate(facts: &Facts<'_>, claim: &Claim, committed: &Commitment, unsure: &m
     if requested.max(entry.and_then(|entry| entry.term)) >= Some(claim.term) {
         return None;
     }
-    // Who never had it, at no time, needs no order.
+    // If the leader never has the entry at any time, the order of events does not matter.
     let never = entry.is_some_and(|entry| facts.logs().copies(&entry).all(|copy| copy.peer != claim.peer));
     if !never && !log.is_ordered(facts, claim.event) {
         unsure.unordered.push(claim.peer);
@@ -144,7 +144,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 0 commits its second entry in term 1; then peer 1, which has these entries, leads a term.
+    /// Peer 0 commits its second entry in term 1. Peer 1, whose log is `entries`, then leads `term`.
     fn leads(entries: &str, term: u32, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_it_may_lead_and_so_may_who_led_before() {
+    fn a_leader_with_the_entry_or_of_an_earlier_term_is_fine() {
         leads(
             r#"{"term":1,"digest":"a"},{"term":1,"digest":"b"},{"term":1}"#,
             2,

@@ -177,7 +177,7 @@ mod tests {
     use crate::test_support::fixture::{END, check_ended};
     use crate::testing::verdict::check;
 
-    /// Peers 0 to 4 start anew.
+    /// Peers 0 to 4 start with empty state.
     fn five() -> String {
         let start = |peer| {
             format!(
@@ -188,7 +188,7 @@ mod tests {
         (0..5).map(start).collect()
     }
 
-    /// So many of the others vote for peer 0 in term 1, the rest for peer 4 in term 2; then peer 0 leads.
+    /// `count` other peers vote for peer 0 in term 1, and the rest for peer 4 in term 2. Peer 0 then becomes leader.
     fn votes(count: u32) -> String {
         let vote = |peer| {
             let (term, candidate) = if peer <= count { (1, 0) } else { (2, 4) };
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn three_of_five_do() {
+    fn three_of_five_votes_are_a_majority() {
         check(&format!("{}{}\n{END}\n\nclean leader-without-majority", five(), votes(2)));
     }
 
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_joint_configuration_wants_both_majorities() {
+    fn a_joint_configuration_needs_both_majorities() {
         let joint = |joint: &str, verdict: &str| {
             check_ended(&format!(
                 r#"
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn without_members_there_is_no_majority_to_speak_of() {
+    fn without_known_members_the_majority_is_unknown() {
         check(
             r#"
             {"ts":2,"peer":0,"term":1,"kind":"vote","for":0}

@@ -167,7 +167,7 @@ impl Past<'_, '_> {
             (Some(_), Some(_)) => {
                 let then = self.facts.roles().stated_at(peer, asked.incarnation(), send)?;
                 let role = self.facts.roles().stated_at(peer, now.incarnation(), used)?;
-                // The role may have been another since.
+                // Lost events may hide a change of role.
                 let may_hide = |begin, until| self.facts.losses().may_hide_own(trace.event(begin), until);
                 if may_hide(then.begin, send) || may_hide(role.begin, used) {
                     return None;
@@ -226,7 +226,7 @@ fn answers(facts: &Facts<'_>, rpc: &Rpc<'_>) -> impl Iterator<Item = (Option<Ter
     let (term, yes) = (back.msg_term, back.granted.or(back.success));
     let given = rpc.replies.iter().map(|reply| trace.event(*reply)).map(|reply| {
         let body = reply.typed::<RpcReply<'_>>().unwrap_or_default();
-        // Whoever answers does so in its own term.
+        // Without `msg_term`, the reply has the current term of its sender.
         (body.msg_term.or(reply.term()), body.granted.or(body.success))
     });
     let is_lost = rpc.replies.is_empty().then_some((None, None));
@@ -340,7 +340,7 @@ fn uses_unnamed(facts: &Facts<'_>) -> Option<Gap> {
 /// Coverage gaps for replies that are one-way messages: some have no recorded term, or a peer with a role or term
 /// receives messages but never records `reply.used`.
 fn answers_by_message(facts: &Facts<'_>, termless: Vec<PeerId>) -> Vec<Gap> {
-    // That is a question of the program as well.
+    // As in `uses_unseen`, this is decided per program, not per peer.
     let uses = facts.trace().events_with_field(&[Kind::ReplyUsed], "msg");
     let recording = protocol::living_in(facts, &uses.map(|event| event.source()).collect());
     let unused = facts.trace().peers().ids().filter(|peer| {
@@ -451,7 +451,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_with_a_newer_term_is_news() {
+    fn a_rejection_with_a_newer_term_may_be_used() {
         check_ended(
             r#"
             {"ts":20,"peer":0,"task":1,"term":1,"kind":"rpc.send","rpc":"a","method":"RequestVote","to":1}

@@ -68,13 +68,13 @@ type Stated = Vec<(Term, EventId)>;
 #[derive(Default)]
 struct Life {
     lines: FxHashMap<Option<LineId>, Stated>,
-    /// The lines by the largest term that they have stated.
+    /// The tasks, indexed by the highest term that each has recorded.
     tops: BTreeMap<Term, BTreeSet<Option<LineId>>>,
     /// Whether any event has had a term. `lines` has only those that can take part in a regression.
     has_term: bool,
     /// Whether anything was read back from disk.
     restored: bool,
-    /// The first statement of term, role or vote, and the largest.
+    /// The terms of the first event that records a term, role or vote, and of the one with the highest term.
     first: Option<Term>,
     largest: Option<Term>,
 }
@@ -126,7 +126,7 @@ impl Life {
         self.lines.get(&line)?.last().map(|(term, _)| *term)
     }
 
-    /// The largest term that any line has stated.
+    /// The highest term that any task has recorded.
     fn highest(&self) -> Option<Term> {
         self.tops.last_key_value().map(|(term, _)| *term)
     }
@@ -147,7 +147,7 @@ impl Life {
         }
     }
 
-    /// Enters the line under its new largest term.
+    /// Moves the task to its new highest term in `tops`.
     fn moved(&mut self, line: Option<LineId>, before: Option<Term>) {
         let now = self.top(line);
         if now == before {
@@ -175,9 +175,9 @@ impl Life {
 
 /// The event scopes already seen while their term was the highest. They can be skipped until a higher term appears.
 struct Known {
-    /// By base scope: the number of its life.
+    /// For each base scope: the index of its incarnation in `noted`.
     lives: Vec<u32>,
-    /// By life: the scope rows that were noted since its state last changed.
+    /// For each incarnation: the scope rows seen since its state last changed.
     noted: Vec<FxHashSet<u32>>,
 }
 
@@ -237,13 +237,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             continue;
         }
         let (Some(peer), Some(term)) = (event.peer(), event.term()) else { continue };
-        // Runs of events with one head say nothing new, nor does a head that was heard since the term rose.
+        // Skip an event whose scope equals that of the previous event, or was already seen since the term last rose.
         let row = event.scope_row();
         if (last.replace(row) == Some(row) || known.of(event).contains(&row)) && is_plain {
             continue;
         }
         let life = lives.entry((peer, event.incarnation())).or_default();
-        // Not everybody numbers its incarnations.
+        // Not every program numbers its incarnations, so a start event also begins a new one.
         if starts && life.has_term {
             *life = Life::default();
             known.forget(event);

@@ -65,7 +65,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let trace = facts.trace();
     let mut terms: BTreeMap<(PeerScope, Term), Vec<Claim>> = BTreeMap::new();
-    // What was read back from disk is no new deed.
+    // A role that was restored from disk is not a new claim.
     for claim in facts.roles().claims().iter().filter(|claim| !trace.event(claim.event).restored()) {
         let claims = terms.entry((trace.peers().scope(claim.peer), claim.term)).or_default();
         if claims.iter().all(|other| other.peer != claim.peer) {
@@ -170,7 +170,7 @@ fn evidence(facts: &Facts<'_>, changes: &Changes, elections: &[Election]) -> Vec
         let old = election.counted.iter().filter(|(_, rpc)| asked(*rpc).is_some_and(|asked| asked != term));
         let old = old.filter(|(_, rpc)| !is_refusal(facts, *rpc));
         evidence.extend(old.map(|(used, _)| (Part::OldVote, *used)));
-        // What moved the claimant on between its election (or the term that it led) and its claim.
+        // The events that changed the claimant's state between its election (or the term that it led) and its claim.
         let led = election.led.inspect(|(began, _)| evidence.push((Part::Election, *began)));
         let Some((began, stood_in)) = led.or(election.candidacy) else { continue };
         if stood_in == Some(term) {
@@ -264,7 +264,7 @@ fn roles_unseen(facts: &Facts<'_>) -> Option<Gap> {
     Some(gaps::advise_to_write(facts, gap, "add role! wherever the role changes"))
 }
 
-/// Members of whom the trace has not a single event: their files may be missing.
+/// A coverage gap for members that have no events. Their trace files may be missing.
 fn members_unseen(facts: &Facts<'_>) -> Option<Gap> {
     let trace = facts.trace();
     if !gaps::written(facts, &[Kind::PeerStart, Kind::Config]) {
@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn where_leaders_are_known_by_term_and_peer_a_term_may_have_two() {
+    fn a_term_may_have_two_leaders_if_leader_ids_include_the_peer() {
         check_ended(
             r#"
             {"peerscope":1,"unit":"ns","meta":{"leader-id":"term,peer"}}

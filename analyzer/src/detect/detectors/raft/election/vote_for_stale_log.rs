@@ -134,7 +134,7 @@ fn evaluate(
     unsure: &mut Unsure,
 ) -> Option<Finding> {
     let log = facts.logs().at(ballot.voter, ballot.event);
-    // Nobody is behind an empty log.
+    // Every log is at least as up-to-date as an empty one.
     if log.and_then(|log| log.end()).is_some_and(|(last, _)| last == 0) {
         return None;
     }
@@ -154,7 +154,7 @@ fn evaluate(
     {
         return None;
     }
-    // It may have given this vote before the trace begins, with a shorter log, and say it again.
+    // The peer may be repeating a vote that it cast before the trace began, when its log was shorter.
     if facts.accounts().since(ballot.voter).is_none_or(|since| since > ballot.term) {
         unsure.unknown.push(ballot.voter);
         return None;
@@ -223,7 +223,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 1 has these entries and votes in term 3 for peer 0, which says that its log ends so.
+    /// Peer 1, whose log is `entries`, votes in term 3 for peer 0, which advertises `last_index` and `last_term`.
     fn vote(entries: &str, last_index: u32, last_term: u32, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn of_one_term_the_longer_log_is_ahead() {
+    fn with_equal_last_terms_the_longer_log_is_ahead() {
         vote(
             r#"{"term":2},{"term":2}"#,
             1,

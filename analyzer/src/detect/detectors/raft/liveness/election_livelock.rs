@@ -59,7 +59,7 @@ on each peer (section 5.2). Reset the election timer when granting a vote (Figur
     run,
 };
 
-/// The votes of one term: who voted for whom, and where.
+/// The votes of one term, as (voter, candidate, event).
 type Votes = Vec<(PeerId, PeerId, EventId)>;
 
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
@@ -82,11 +82,11 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         let members = members.get(group).unwrap_or(&no_members);
         let led = led.get(group).unwrap_or(&no_terms);
         let is_split = |term: Term, votes: &Votes| !led.contains(&term) && is_split(votes, members.len());
-        // Hardly any run has so many, and only then it matters whose fault it was.
+        // Few runs have this many split votes, so check that before looking for excuses.
         if terms.iter().filter(|(term, votes)| is_split(**term, votes)).count() < least {
             continue;
         }
-        // A leader who never says so may have been elected.
+        // A peer that never records its role may have been elected.
         let silent = members.iter().copied().filter(|peer| !facts.coverage().peer(*peer).writes(Kind::Role));
         let known = roleless.len();
         roleless.extend(silent);
@@ -128,7 +128,7 @@ fn follows(facts: &Facts<'_>, led: &BTreeSet<Term>, last: (Term, &Votes), next: 
     led.range(last.0..next.0).next().is_none() && last.1.iter().all(is_whole)
 }
 
-/// By group: the terms that somebody led.
+/// For each group: the terms that had a leader.
 fn led(facts: &Facts<'_>) -> BTreeMap<Group, BTreeSet<Term>> {
     let mut led: BTreeMap<Group, BTreeSet<Term>> = BTreeMap::new();
     for claim in facts.roles().claims() {
@@ -142,9 +142,9 @@ fn led(facts: &Facts<'_>) -> BTreeMap<Group, BTreeSet<Term>> {
 struct Excuses {
     /// The injected faults, by test. Faults outside any test apply to all.
     faults: BTreeMap<Option<TestId>, Faults>,
-    /// The terms of which a request never arrived.
+    /// The terms in which some request was lost.
     lost: BTreeMap<Group, BTreeSet<Term>>,
-    /// The terms of which some request arrived.
+    /// The terms in which some request arrived.
     heard: BTreeMap<Group, BTreeSet<Term>>,
     /// The final leaderless terms of failed tests in which every candidate that got a reply heard from a majority in
     /// time. No fault excuses these.
@@ -219,7 +219,7 @@ impl Excuses {
 struct Faults {
     is_troubled: bool,
     away: BTreeSet<PeerId>,
-    /// From which event on some fault was in force, and from which on none.
+    /// The events at which the test changes between having some active fault (`true`) and having none.
     changes: Vec<(EventId, bool)>,
 }
 
@@ -242,7 +242,7 @@ impl Faults {
     }
 }
 
-/// Whether a majority voted, and nobody got one.
+/// Whether a majority voted, but no candidate won a majority.
 fn is_split(votes: &Votes, members: usize) -> bool {
     let majority = members / 2 + 1;
     let voters: BTreeSet<PeerId> = votes.iter().map(|(voter, ..)| *voter).collect();
@@ -319,7 +319,7 @@ mod tests {
         format!(r#"{{"ts":{},"peer":{voter},"task":{voter},{rest}}}"#, term * 10 + voter) + "\n"
     }
 
-    /// Four peers; in each of so many terms two stand, and have two votes each.
+    /// Four peers. In each of `terms` terms, two candidates get two votes each.
     fn split(terms: u32) -> String {
         let follower = |peer: u32| {
             format!(r#"{{"ts":1,"peer":{peer},"task":{peer},"term":0,"kind":"role","role":"follower"}}"#) + "\n"
@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn two_candidates_share_the_votes_for_ever() {
+    fn two_candidates_split_the_votes_forever() {
         let split = split(6);
         check(&format!(
             r#"
@@ -384,14 +384,14 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_is_cut_off_can_win_no_election() {
+    fn a_partitioned_peer_is_not_a_livelock() {
         let split = split(1);
         let alone: String = (2..30).map(|term| vote(term, 3, 3)).collect();
         check(&format!("{split}{alone}{END}\n\nclean election-livelock"));
     }
 
     #[test]
-    fn where_the_network_is_at_fault_the_peers_are_not() {
+    fn network_faults_excuse_failed_elections() {
         let split = split(9);
         let first = split.find(r#"{"ts":10,"#).expect("the votes of the first term");
         for fault in [r#""what":"delay","peers":[0,1,2,3]"#, r#""what":"disconnect","peers":[3]"#] {
@@ -401,14 +401,14 @@ mod tests {
     }
 
     #[test]
-    fn who_was_elected_and_never_heard_of_it_met_with_a_bad_network() {
+    fn a_majority_whose_replies_were_lost_is_not_a_split_vote() {
         let split = split(1);
         let won: String = (2..9).flat_map(|term| [vote(term, 0, 0), vote(term, 1, 0), vote(term, 2, 0)]).collect();
         check(&format!("{split}{won}{END}\n\nclean election-livelock"));
     }
 
     #[test]
-    fn a_cut_may_hide_the_rest() {
+    fn a_truncated_trace_may_hide_later_terms() {
         let split = split(2);
         check(&format!("{split}\n\ngap election-livelock: the trace is truncated; later events are unknown"));
     }
@@ -423,7 +423,7 @@ mod tests {
     }
 
     #[test]
-    fn where_one_way_messages_are_lost_the_peers_are_not_at_fault() {
+    fn lost_one_way_messages_excuse_failed_elections() {
         let ask = |term: u32| {
             format!(
                 r#"{{"ts":70,"peer":0,"task":0,"term":{term},"kind":"msg.send","msg":{term},"method":"Vote","to":2}}"#
@@ -449,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn who_never_states_a_role_may_have_led() {
+    fn a_peer_that_records_no_role_may_have_led() {
         let client = r#"{"ts":1,"peer":9,"task":9,"kind":"log","msg":"a client"}"#;
         let split = split(6);
         check(&format!(

@@ -75,7 +75,7 @@ struct Handled {
 /// The recent history of a peer and its election timer.
 #[derive(Default)]
 struct Past {
-    /// When its timer fires, as it was set last.
+    /// When the timer fires, according to its latest reset.
     deadline: Option<u64>,
     is_follower: bool,
     /// The refused vote requests of new terms, each with its reset, since the peer last had a valid reason to wait.
@@ -87,7 +87,7 @@ struct Walk<'f, 't> {
     most_refusals: usize,
     lines: FxHashMap<(LineId, PeerId), Handled>,
     peers: FxHashMap<PeerId, Past>,
-    /// Peers that never say whether they grant what they are asked for.
+    /// The peers that never record whether they grant a request.
     unrecorded: Vec<PeerId>,
     /// For each peer and kind of request: the first unjustified reset, and their number.
     found: BTreeMap<(PeerId, bool), (Handled, EventId, usize)>,
@@ -122,7 +122,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let single = walk.found.into_iter().map(|((peer, _), found)| report(facts, peer, found));
     let rows = walk.rows.into_iter().map(|(peer, (row, count))| report_streak(facts, peer, &row, count));
     let mut outcome = Outcome::new(single.chain(rows).collect(), gaps);
-    // Many Go solutions do this and pass, and the runtime records their timers unasked.
+    // Many Go lab solutions do this and pass, and the Go runtime records their timers automatically.
     outcome.findings.retain(|finding| {
         !facts.trace().source(facts.trace().event(finding.key_event()).source()).is_go()
             || stalls::test_failed(facts, finding.key_event())
@@ -156,7 +156,7 @@ impl Walk<'_, '_> {
                     handled.reset.get_or_insert(event.id());
                 }
             }
-            // That is no answer.
+            // This message is not a reply.
             Some(Kind::MsgSend) if grants(event).is_none() => {}
             Some(Kind::RpcReply | Kind::MsgSend) => {
                 if let Some(handled) = self.lines.remove(&line) {
@@ -165,7 +165,7 @@ impl Walk<'_, '_> {
             }
             Some(Kind::TermChange) => self.new_term(line),
             Some(Kind::Role) if past.is_follower && is_follower(event) => self.new_term(line),
-            // That is a reason.
+            // Any other of these events justifies a reset.
             kind => {
                 if kind == Some(Kind::Role) {
                     past.is_follower = is_follower(event);
@@ -199,7 +199,7 @@ impl Walk<'_, '_> {
 
     fn refused(&mut self, peer: PeerId, refusal: (EventId, EventId)) {
         let refusals = &mut self.peers.entry(peer).or_default().refusals;
-        // What the trace lacks may have been a reason.
+        // Lost events may have justified the reset.
         let last = refusals.last().map(|(_, reset)| self.facts.trace().event(*reset));
         if last.is_some_and(|last| self.facts.losses().may_hide_own(last, refusal.0)) {
             refusals.clear();
@@ -235,7 +235,7 @@ fn is_answer(event: Event<'_>) -> bool {
     matches!(event.body(), Body::MsgRecv(body) if body.granted.is_some() || body.success.is_some())
 }
 
-/// If the event sets an election timer: after how many ns it fires, if it says so.
+/// Returns `Some` if the event sets an election timer. The inner value is its duration in ns, if recorded.
 fn resets(facts: &Facts<'_>, event: Event<'_>) -> Option<Option<u64>> {
     let TimerSet { name, after, .. } = event.typed()?;
     let is_known = timer_of(event).is_some_and(|timer| facts.election_timers().contains(&timer));
@@ -259,7 +259,7 @@ fn void(event: Event<'_>) -> Option<Void> {
     if leads {
         return msg_term.filter(|term| Some(*term) < event.term()).map(Void::Entries);
     }
-    // A snapshot has a last index as well; and of messages, only requests have one.
+    // Snapshot requests have a last index too, so check the method. Replies never have one.
     let is_vote = method.is_some_and(|method| method.to_ascii_lowercase().contains("vote"));
     (asks && is_vote).then_some(Void::Vote)
 }
@@ -330,7 +330,7 @@ mod tests {
     use crate::test_support::script::expect;
     use crate::testing::verdict::check;
 
-    /// Peer 1, in term 5, resets its timer while it handles this request, and answers so.
+    /// Peer 1, in term 5, resets its timer while it handles `request`, and replies with `answer`.
     fn handler(request: &str, between: &str, answer: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -348,7 +348,7 @@ mod tests {
     const REFUSED: &str = r#""granted":false"#;
 
     #[test]
-    fn a_refused_vote_puts_off_the_peer_that_could_win() {
+    fn a_reset_on_a_refused_vote_delays_the_peer_that_could_win() {
         handler(
             VOTE,
             "",
@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_of_the_past_is_no_sign_of_life() {
+    fn a_stale_leader_does_not_justify_a_reset() {
         handler(
             r#""method":"AppendEntries","msg_term":4,"prev_index":3,"leader_commit":2"#,
             "",
@@ -381,8 +381,8 @@ mod tests {
         handler(append, "", r#""success":false"#, "clean timer-reset-without-cause");
     }
 
-    /// Peer 1, a follower, is asked for its vote by the candidates of terms 6, 7, ... and refuses each. Between the
-    /// second and the third this happens.
+    /// Follower 1 refuses its vote to the candidates of terms 6, 7 and so on. The events in `between` occur between the
+    /// second and the third request.
     fn refuses(candidates: u64, between: &str, verdict: &str) {
         let refusal = |number: u64| {
             let (ts, term) = (number * 10, 5 + number);
@@ -440,7 +440,7 @@ mod tests {
     }
 
     #[test]
-    fn before_the_answer_it_may_still_be_granted() {
+    fn a_request_without_a_reply_may_still_be_granted() {
         check(&format!(
             r#"
             {{"ts":1,"peer":1,"term":5,"kind":"rpc.recv","rpc":1,"from":0,{VOTE}}}

@@ -53,7 +53,7 @@ step 5).",
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut outcome = Outcome::new(Vec::new(), protocol::log_gaps(facts, &[Kind::Commit]));
     let mut unsure = Unsure::default();
-    // By peer: the first, with the last entry that it had, and how many there are.
+    // For each peer: its first violation, its last entry at that time, and the number of violations.
     let mut found: BTreeMap<PeerId, (Advance, Option<Entry>, usize)> = BTreeMap::new();
     for advance in facts.steps().of(Advanced::Commit) {
         let (peer, event) = (advance.peer, advance.to.event);
@@ -147,7 +147,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 2, a new one, gets its first entry, commits two, and does this.
+    /// Peer 2 starts empty, appends one entry, commits index 2, and then runs `then`.
     fn commits(then: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -183,8 +183,8 @@ mod tests {
         );
     }
 
-    /// Peer 2 has entry 1, and entry 2 of a leader that is gone. The leader of term 2 asks, `compares` being what it
-    /// speaks of, and peer 2 commits both.
+    /// Peer 2 has entry 1, and entry 2 from a deposed leader. The leader of term 2 sends a request with the fields in
+    /// `compares`, and peer 2 commits both entries.
     fn commits_both(before: &str, compares: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_leader_has_compared_before_is_its_own() {
+    fn entries_verified_by_an_earlier_request_may_be_committed() {
         commits_both("", r#""prev_index":2,"count":0"#, "clean commit-beyond-log");
         let before = r#"
             {"ts":3,"peer":2,"task":3,"term":2,"kind":"rpc.recv","rpc":1,"from":0,"method":"AppendEntries","prev_index":2,"count":0}
@@ -221,12 +221,12 @@ mod tests {
         commits_both(before, r#""prev_index":0,"count":1"#, "clean commit-beyond-log");
         let own = r#"{"ts":3,"peer":2,"task":3,"term":2,"kind":"log.append","first":3,"entries":[{"term":2}]}"#;
         commits_both(own, r#""prev_index":0,"count":1"#, "clean commit-beyond-log");
-        // A heartbeat that speaks of no entries says how far it may be committed by what was compared before.
+        // A heartbeat that names no entries relies on what earlier requests have verified.
         commits_both("", r#""leader_commit":2"#, "clean commit-beyond-log");
     }
 
     #[test]
-    fn a_log_of_which_the_end_is_unknown_may_reach_it() {
+    fn a_log_with_an_unknown_end_may_reach_the_commit_index() {
         check(
             r#"
             {"ts":2,"peer":2,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}

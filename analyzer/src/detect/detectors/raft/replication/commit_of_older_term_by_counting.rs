@@ -57,7 +57,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let (mut unordered, mut unknown) = (Vec::new(), Vec::new());
     let records_again = restates(facts);
-    // By peer: the last commit of the step that was judged last.
+    // For each peer: the last commit of the most recently checked step.
     let mut checked: FxHashMap<PeerId, EventId> = FxHashMap::default();
     for advance in facts.steps().of(Advanced::Commit) {
         let event = advance.to.event;
@@ -68,7 +68,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             unknown.extend(has_unknown_term(facts, &advance).then_some(advance.peer));
             continue;
         };
-        // The first commit of a trace is a step too, unless it may only say where the peer is.
+        // A peer's first recorded commit counts as an advance, unless the program also records unchanged commit
+        // indexes.
         let rises = advance.from.map_or(!records_again, |from| from.index < advance.to.index);
         let is_alone = facts
             .configs()
@@ -168,7 +169,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 0 leads term 4 with two entries of term 2 and one of its own, and commits so; then it goes on.
+    /// Peer 0 leads term 4 with two entries of term 2 and one of term 4. It runs `commits`, and then continues.
     fn commits(members: &str, commits: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -212,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn each_may_be_handed_on_before_the_next_is_committed() {
+    fn each_entry_may_be_applied_before_the_next_is_committed() {
         commits(
             "0,1,2",
             r#"
@@ -225,8 +226,7 @@ mod tests {
         );
     }
 
-    /// Peer 0, of which the trace does not show how far it had come, leads term 4, and its first commit is of an entry
-    /// of term 2.
+    /// Peer 0, whose earlier commit index is unknown, leads term 4. Its first recorded commit is of an entry of term 2.
     fn first_commit(then: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_follower_learns_is_no_counting() {
+    fn a_followers_commit_is_not_counting() {
         commits(
             "0,1,2",
             r#"
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn where_the_trace_ends_the_next_commit_may_follow() {
+    fn the_next_commit_may_follow_the_end_of_the_trace() {
         check(
             r#"
             {"ts":1,"peer":0,"term":2,"kind":"peer.start","how":"restarted","members":[0,1]}

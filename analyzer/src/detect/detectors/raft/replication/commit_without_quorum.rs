@@ -68,7 +68,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let mut quorums = Quorums::new(facts, |facts, peer| {
         facts.logs().written_since(facts, peer).filter(|_| facts.coverage().peer(peer).writes(Kind::LogAppend))
     });
-    // By cluster: up to where all is judged.
+    // For each cluster: the highest index checked so far.
     let mut checked: FxHashMap<u32, u64> = FxHashMap::default();
     let (mut lonely, mut unsure) = (Vec::new(), Vec::new());
     let disks = Disks::new(facts);
@@ -82,7 +82,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             continue;
         }
         *checked = advance.to.index.max(*checked);
-        // Who leads goes by its own configuration; that of a follower may be an old one, unless there is only one.
+        // A leader uses its own configuration. A follower's may be outdated, so it counts only if there is just one.
         let own = facts.configs().at(advance.peer, event.id()).filter(|_| leads);
         let Some(config) = own.or_else(|| facts.configs().only(trace, advance.peer)) else {
             lonely.extend(leads.then_some(advance.peer));
@@ -168,7 +168,7 @@ fn copies(facts: &Facts<'_>, advance: &Advance, entry: &Entry) -> Vec<Entry> {
     let all: Vec<_> = facts.logs().copies(entry).collect();
     let is_restored = |copy: &Entry| facts.trace().event(copy.event).restored();
     let in_time = |copy: &&Entry| {
-        // What was read back had been there before: since when, the trace says if it shows how it came there.
+        // A restored entry existed before the restart. If the trace shows its original append, that event dates it.
         let is_shown = || all.iter().any(|other| other.peer == copy.peer && !is_restored(other));
         (is_restored(copy) && !is_shown()) || !facts.precedes(advance.to.event, copy.event)
     };
@@ -238,7 +238,7 @@ fn report(
     finding.term = trace.event(advance.to.event).term();
     let scope = trace.peers().scope(advance.peer);
     finding.acts = vec![Object::History(scope)];
-    // Where committed entries were lost before, followers confirm what they no longer have.
+    // If committed entries were lost earlier, followers may acknowledge entries that they no longer have.
     finding.suffers = vec![(Object::History(scope), advance.to.event)];
     finding.suffers.extend(section(facts, advance.to.event).map(|section| (section, advance.to.event)));
     finding
@@ -249,7 +249,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 0 leads five peers, of which so many others get its entry before it commits that; the rest get it later.
+    /// Peer 0 leads five peers. `others` of its followers get the entry before it commits, and the rest get it later.
     fn commits(others: u32, config: &str, verdict: &str) {
         let start = |peer: u32| {
             format!(
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn two_of_five_are_no_majority() {
+    fn two_of_five_are_not_a_majority() {
         commits(
             1,
             "",
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn three_of_five_are_one() {
+    fn three_of_five_are_a_majority() {
         commits(2, "", "clean commit-without-quorum");
     }
 
@@ -367,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_have_come_before_the_commit_counts() {
+    fn a_copy_that_may_precede_the_commit_counts() {
         // Nothing says that peers 1 and 2 got the entry after it was committed.
         check(
             r#"

@@ -122,7 +122,7 @@ fn finish(facts: &Facts<'_>, finding: &mut Finding, peers: Vec<PeerId>) {
 /// Finds pairs of peers that committed different entries. Each commit is compared with the highest one so far in its
 /// cluster, at the lower of the two indexes. By Log Matching, logs that agree there also agree before it.
 fn contradictions(facts: &Facts<'_>, commitments: &Commitments, unsure: &mut Unsure) -> Vec<Finding> {
-    // By cluster, with the peer's log at that moment.
+    // For each cluster: the highest commit so far, with the peer's log at that moment.
     let mut farthest: FxHashMap<u32, (Commitment, Option<Log<'_>>)> = FxHashMap::default();
     let mut found: BTreeMap<(PeerId, PeerId), (Finding, usize)> = BTreeMap::new();
     for commitment in &commitments.all {
@@ -187,7 +187,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 1 has four entries and has committed three; then it does this, and answers.
+    /// Peer 1 has four entries and has committed three. It then runs `does`, and replies.
     fn follower(does: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delayed_request_cuts_the_log_short() {
+    fn a_delayed_request_truncates_committed_entries() {
         follower(
             r#"
             {"ts":3,"peer":1,"term":2,"kind":"log.truncate","from":2,"src":"raft.rs:71"}
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_committed_may_go_and_what_is_may_be_written_again() {
+    fn uncommitted_entries_may_be_removed_and_committed_ones_rewritten() {
         follower(r#"{"ts":3,"peer":1,"term":2,"kind":"log.truncate","from":4}"#, "clean committed-entry-lost");
         follower(
             r#"
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_that_is_cut_short_where_the_trace_ends_may_be_written_again() {
+    fn a_log_truncated_at_the_end_of_the_trace_may_be_rewritten() {
         check(
             r#"
             {"ts":1,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1}]}

@@ -35,7 +35,7 @@ struct Follower {
 /// Finds all commits of unverified entries.
 pub(crate) fn uncompared(facts: &Facts<'_>) -> Vec<Uncompared> {
     let trace = facts.trace();
-    // To say a commit index again is no commit.
+    // Recording an unchanged commit index is not a commit.
     let rises = |advance: &Advance| {
         advance.step == Advanced::Commit && advance.from.is_some_and(|from| from.index < advance.to.index)
     };
@@ -71,7 +71,7 @@ impl Follower {
         let (success, index) = match event.body() {
             Body::RpcReply(body) => (body.success, body.index),
             Body::MsgSend(body) if body.success.is_some() => (body.success, body.index),
-            // That is no answer.
+            // This event is not a reply.
             _ => return,
         };
         let open = self.open.iter().position(|(open, ..)| *open == line).map(|place| self.open.swap_remove(place));
@@ -85,7 +85,7 @@ impl Follower {
         let (index, term) = (commit.to.index, event.term()?);
         let (.., request, end) = self.open.iter().find(|(open, ..)| *open == line)?;
         let end = (*end)?;
-        // What another thread is about to confirm may be compared as well.
+        // A request that another thread is still handling may have verified the entry too.
         let is_compared = |(.., end): &(LineId, EventId, Option<u64>)| end.is_none_or(|end| end >= index);
         if end >= index || self.done >= (term, index) || self.open.iter().any(is_compared) {
             return None;

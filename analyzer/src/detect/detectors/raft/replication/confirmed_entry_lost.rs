@@ -73,7 +73,7 @@ fn has_of_own_term(facts: &Facts<'_>, rewrite: &Rewrite) -> bool {
 fn evaluate(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding> {
     let term = facts.trace().event(run.first).term()?;
     let (had, has) = lost(facts, run, term)?;
-    // Some fit their log to a new leader's first, and take over its term then.
+    // Some programs adapt their log to a new leader's before they adopt its term.
     if has.is_some_and(|has| has.term > Some(term)) || ends_in_later_term(facts, run, term) {
         return None;
     }
@@ -133,7 +133,7 @@ mod tests {
     use crate::test_support::script::expect;
     use crate::testing::verdict::check;
 
-    /// Peer 1 has two entries of the leader of term 1, and confirms them; then it does this.
+    /// Peer 1 acknowledges two entries from the leader of term 1, and then runs `does`.
     fn follower(does: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delayed_request_cuts_what_was_confirmed() {
+    fn a_delayed_request_truncates_acknowledged_entries() {
         follower(
             r#"{"ts":3,"peer":1,"term":1,"kind":"log.truncate","from":2,"src":"raft.rs:71"}"#,
             "error confirmed-entry-lost: peer 1 removes entry 2 of term 1 from its log while still in term 1, whose leader sent the entry
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_later_leader_replaces_may_go() {
+    fn a_later_leader_may_replace_entries() {
         let clean = "clean confirmed-entry-lost";
         follower(r#"{"ts":3,"peer":1,"term":2,"kind":"log.truncate","from":2}"#, clean);
         follower(
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_leader_lacks_what_was_cut() {
+    fn the_next_leader_lacks_the_truncated_entries() {
         check_ended(
             r#"
             {"ts":1,"peer":0,"term":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1}]}

@@ -59,7 +59,7 @@ fn evaluate(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding
     let role = facts.roles().leading_at(facts.trace().event(run.first))?;
     let (before, after) = (facts.logs().before(run.peer, run.first)?, facts.logs().at(run.peer, run.last)?);
     let (had, has) = first_lost(&before, &after, run.from, u64::MAX)?;
-    // What follows the last word of a leader may have been done after it stepped down, and the other way round.
+    // Trace order is not enough: the write must be causally ordered within the peer's time as leader.
     let leads = facts.precedes(role.begin, run.first) && role.end.is_none_or(|end| facts.precedes(run.first, end));
     if !leads {
         unsure.unordered.push(run.peer);
@@ -101,7 +101,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 0 has three entries, leads term 2, and then does this.
+    /// Peer 0 has three entries, leads term 2, and then runs `does`.
     fn leader(does: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_cuts_its_log_short() {
+    fn a_leader_truncates_its_log() {
         leader(
             r#"{"ts":3,"peer":0,"term":2,"kind":"log.truncate","from":2,"src":"raft.rs:71"}"#,
             "error leader-rewrote-own-log: peer 0 removes entry 2 of term 1 from its log while it is the leader of term 2

@@ -64,7 +64,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     if facts.has_many_leaders() {
         return Outcome::default();
     }
-    // By the two peers and the term: the first, and how many there are.
+    // For each pair of peers and term: the first conflict, and the number of conflicts.
     let mut found: BTreeMap<(PeerId, PeerId, Option<Term>), (Conflict, usize)> = BTreeMap::new();
     let conflicts = facts.logs().same_entries().filter_map(|same| conflict(facts, same));
     let mut unrecorded = Vec::new();
@@ -162,7 +162,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peers 0 and 1 have these entries.
+    /// The logs of peers 0 and 1 are `one` and `other`.
     fn logs(one: &str, other: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_unsynced_log_had_is_no_tail() {
+    fn entries_of_an_unsynced_log_are_not_leftovers() {
         check_ended(
             r#"
             {"ts":1,"peer":4,"term":0,"kind":"peer.start","how":"fresh"}

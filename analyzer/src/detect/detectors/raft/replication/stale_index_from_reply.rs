@@ -127,7 +127,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                     accounts.answered(event, term, (leader, follower), confirmed);
                 }
             }
-            // Who starts anew, or has a new configuration, is counted anew.
+            // A restart or a change of configuration resets `matchIndex`.
             _ => _ = accounts.renewed.insert(leader, event.id()),
         }
     }
@@ -142,7 +142,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 #[derive(Clone, Copy)]
 struct Found {
     matched: Mark,
-    /// What the follower had confirmed, or what the leader knew before.
+    /// The index that the follower had acknowledged, or the leader's previous `matchIndex`.
     known: Mark,
     falls: bool,
 }
@@ -171,7 +171,8 @@ impl Account {
         if !rises || matched.index <= self.confirmed.map_or(0, |known| known.index) {
             return None;
         }
-        // What was confirmed before the trace begins is not in it. If nothing was, the peer knows only that it was elected.
+        // Acknowledgments from before the trace are unknown. If there is none in this term, the bound is 0 as of the
+        // election.
         let elected = || facts.roles().leading_at(event).map(|role| Mark { index: 0, event: role.begin });
         let known = self.confirmed.or_else(elected);
         match event.peer().map(|peer| (peer, is_followed(facts, peer, self.term))) {
@@ -184,7 +185,7 @@ impl Account {
     }
 }
 
-/// Whether the trace has all answers that the peer has got in this term.
+/// Whether the trace has every reply that the peer received in this term.
 fn is_followed(facts: &Facts<'_>, peer: PeerId, term: Option<Term>) -> bool {
     let covered = facts.coverage().peer(peer);
     let has_answers = covered.writes(Kind::RpcReturn) || covered.writes(Kind::MsgRecv);
@@ -206,7 +207,7 @@ fn by_rpc(facts: &Facts<'_>, event: Event<'_>, body: RpcReturn<'_>) -> Option<(O
     let recorded =
         body.success.or_else(|| (!rpc.replies.is_empty() && rpc.replies.iter().all(refuses)).then_some(false));
     let is_answered = recorded != Some(false) && body.granted.is_none();
-    // An answer of an earlier term confirms nothing in this one.
+    // A reply to a request of an earlier term acknowledges nothing in this one.
     let asked = rpc.send.and_then(|send| trace.event(send).term());
     let is_old = asked.zip(event.term()).is_some_and(|(asked, now)| asked < now) && !outlives_its_term(rpc.method);
     (is_answered && !is_old).then(|| (rpc.callee, body.index.map(|index| index.0).or_else(|| sent(facts, &rpc))))
@@ -229,7 +230,7 @@ fn by_message(event: Event<'_>, body: MsgRecv<'_>) -> Option<(Option<PeerId>, Op
     if is_request || is_old || body.granted.is_some() || body.success == Some(false) {
         return None;
     }
-    // Not every message is an answer to entries; those say so, or name an index.
+    // Only some messages are replies to AppendEntries. They have a `success` flag, an index or a replication method.
     (body.success.is_some() || body.index.is_some() || is_named(body.method, &REPLICATION))
         .then_some((follower, body.index.map(|index| index.0)))
 }
@@ -271,7 +272,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 0 sends peer 1 entries 5 to 7, gets its answer, and notes these indexes one after the other.
+    /// Peer 0 sends entries 5 to 7 to peer 1, receives `answer`, and sets `matchIndex` to each of `indexes` in turn.
     fn notes(indexes: &[u32], answer: &str, verdict: &str) {
         let note = |index| {
             format!(
@@ -292,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn the_leader_looks_at_its_log_as_it_is_now() {
+    fn the_leader_uses_the_current_length_of_its_log() {
         notes(
             &[8],
             r#""success":true"#,
@@ -314,14 +315,14 @@ mod tests {
     }
 
     #[test]
-    fn what_the_request_spoke_of_is_confirmed() {
+    fn a_reply_acknowledges_the_entries_of_its_request() {
         notes(&[0, 7, 7], r#""success":true"#, "clean stale-index-from-reply");
         notes(&[9], r#""success":true,"index":9"#, "clean stale-index-from-reply");
         notes(&[0], r#""success":false"#, "clean stale-index-from-reply");
     }
 
     #[test]
-    fn a_restart_takes_back_no_answer() {
+    fn acknowledgments_survive_a_restart() {
         check_ended(
             r#"
             {"ts":1,"peer":1,"term":2,"kind":"role","role":"follower"}

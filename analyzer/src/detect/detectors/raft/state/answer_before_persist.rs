@@ -61,7 +61,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     if (DETECTOR.idle)(facts).is_some() {
         return Outcome::new(Vec::new(), gaps);
     }
-    // Some write only their entries to the log that they tell of, or only their votes.
+    // Some programs record `persist` only for entries, or only for votes.
     let [of_votes, of_entries] = ["durable_term", "last_index"].map(|field| {
         let persists = facts.trace().events_with_field(&[Kind::Persist], field);
         persists.filter_map(|event| event.peer()).collect::<FxHashSet<_>>()
@@ -142,15 +142,15 @@ struct Walk<'f, 't> {
     /// The peers that record when their votes are persisted, and those that do so for entries.
     of_votes: FxHashSet<PeerId>,
     of_entries: FxHashSet<PeerId>,
-    /// By peer.
+    /// The state of each peer, by peer index.
     peers: Vec<Memory>,
-    /// By line and peer: the request that is handled there.
+    /// The request being handled, by task and peer.
     received: FxHashMap<(LineId, PeerId), EventId>,
     findings: Vec<Finding>,
     unordered: Vec<PeerId>,
-    /// Peers whose answers do not say what they promise.
+    /// The peers whose replies do not record what they grant or acknowledge.
     unrecorded: Vec<PeerId>,
-    /// Peers that may have promised the same before the trace begins.
+    /// The peers that may have made the same promise before the trace began.
     early: Vec<PeerId>,
 }
 
@@ -255,7 +255,7 @@ impl Walk<'_, '_> {
         let trace = self.facts.trace();
         for promise in memory.unsaved() {
             let Some(answer) = promise.answer else { continue };
-            // Where another task persists, its last word may have been lost with it.
+            // If another task persists the state, its last `persist` event may have been lost in the crash.
             let by_one_task = |persisted: EventId| trace.event(persisted).line() == trace.event(answer).line();
             if memory.stopped || memory.persisted.is_some_and(by_one_task) {
                 let again = (start, "restarts without that state");
@@ -331,7 +331,7 @@ fn flag(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, the
     finding.order_witnesses();
     finding.peers = vec![peer];
     finding.term = trace.event(answer).term();
-    // It did no harm if the disk had it before anything happened.
+    // It did harm only if the peer restarted before the state was persisted.
     if then.is_some_and(|(event, _)| trace.event(event).kind() == Some(Kind::PeerStart)) {
         finding.acts = vec![object];
     }
@@ -354,7 +354,7 @@ mod tests {
     const SAVE: &str =
         r#"{"ts":10,"peer":2,"term":3,"kind":"persist","durable_term":3,"vote":0,"last_index":7,"src":"raft.rs:85"}"#;
 
-    /// What peer 2 does in term 3, of which the trace shows all.
+    /// Peer 2 performs `events` in term 3, which is fully recorded.
     fn in_this_order(events: [&str; 3], verdict: &str) {
         let before = r#"{"ts":1,"peer":2,"term":2,"kind":"term"}"#;
         check(&format!("{before}\n{}\n{END}\n\n{verdict}", events.join("\n")));
@@ -372,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_between_the_two_makes_it_forget() {
+    fn a_crash_between_reply_and_persist_loses_the_vote() {
         let stop = r#"{"ts":20,"peer":2,"term":3,"kind":"peer.stop","how":"crashed"}"#;
         let again = r#"{"ts":30,"peer":2,"inc":1,"kind":"peer.start","how":"restarted","src":"raft.rs:1"}"#;
         check_ended(&format!(
@@ -398,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn a_promise_that_never_comes_to_the_disk() {
+    fn a_promise_is_never_persisted() {
         in_this_order(
             [&SAVE.replace(r#""vote":0"#, r#""vote":-1"#), VOTE, GRANT],
             "error answer-before-persist: peer 2 grants its vote in term 3 to peer 0 before persisting votedFor
@@ -447,7 +447,7 @@ mod tests {
         in_this_order([VOTE, SAVE, &GRANT.replace("granted", "success")], "clean answer-before-persist");
     }
 
-    /// Peer 2 gets three entries in a request, writes and confirms them.
+    /// Peer 2 receives three entries in a request, persists them and acknowledges them.
     fn entries(persist_first: bool, verdict: &str) {
         let answer = r#"{"ts":10,"peer":2,"term":3,"kind":"rpc.reply","rpc":1,"success":true,"src":"raft.rs:95"}"#;
         let (one, other) = if persist_first { (SAVE, answer) } else { (answer, SAVE) };
@@ -510,7 +510,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_after_the_cut_is_unknown() {
+    fn a_truncated_trace_is_a_gap() {
         check(&format!(
             "{VOTE}\n{SAVE}\n{GRANT}\n\ngap answer-before-persist: the trace is truncated; later events are unknown"
         ));

@@ -41,7 +41,7 @@ only up to commitIndex (Figure 2, All Servers) and are addressed by log index, n
     run,
 };
 
-/// What an event says of the entry that it applies.
+/// The fields that an `apply` event records about its entry.
 #[derive(Clone, Copy)]
 struct Applied {
     event: EventId,
@@ -74,7 +74,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let clusters = clusters(trace);
     let mut firsts: FxHashMap<(u32, u64), Applied> = FxHashMap::default();
-    // By the two peers: the first index, both events, and how many there are.
+    // For each pair of peers: the first index at which they diverge, both events, and the number of divergences.
     let mut found: BTreeMap<(PeerId, PeerId), (u64, [EventId; 2], usize)> = BTreeMap::new();
     let mut silent = Vec::new();
     for advance in facts.steps().of(Advanced::Apply) {
@@ -123,7 +123,7 @@ fn report(facts: &Facts<'_>, peers: Vec<PeerId>, index: u64, events: [EventId; 2
     finding.term = trace.event(events[1]).term();
     for event in events {
         finding.suffers.push((Object::History(scope), event));
-        // Two leaders of one term write two histories. An entry that does not say its term may be of its peer's.
+        // Two leaders of one term can explain the divergence. If the entry's term is not recorded, use the peer's term.
         let term = trace.event(event).typed::<Apply<'_>>().and_then(|body| body.entry_term);
         let term = term.or_else(|| trace.event(event).term());
         finding.suffers.extend(term.map(|term| (Object::Election(scope, term), event)));
@@ -152,7 +152,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Two peers apply an entry each at index 4, which they describe so.
+    /// Two peers each apply an entry at index 4, with the fields `one` and `other`.
     fn apply(one: &str, other: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn two_leaders_are_why_though_no_log_is_shown() {
+    fn two_leaders_are_the_cause_even_without_recorded_logs() {
         check_ended(
             r#"
             {"ts":1,"peer":0,"term":1,"kind":"role","role":"leader","src":"raft.rs:50"}

@@ -51,7 +51,7 @@ struct Jump {
     to: Mark,
 }
 
-/// What was applied in one cluster, and where first; by index.
+/// The first apply of each index in one cluster, sorted by index.
 type Applied = Vec<Mark>;
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
@@ -60,7 +60,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let applied = if jumps.is_empty() { FxHashMap::default() } else { first_applied(facts, &clusters) };
     let passed = passed_over(&clusters, &jumps);
     let (mut unordered, mut unsure) = (Vec::new(), Vec::new());
-    // By peer: the first jump, the entry that it leaves out with who applied that, and how many there are.
+    // For each peer: its first jump, another apply of the skipped entry, and the number of jumps.
     let mut found: BTreeMap<PeerId, (&Jump, Mark, usize)> = BTreeMap::new();
     for jump in &jumps {
         let cluster = clusters[jump.peer.index()];
@@ -69,7 +69,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         match applied.get(next).filter(|mark| mark.index < jump.to.index).copied() {
             None if passed[&(cluster, jump.from.index)].is_none() => {}
             None => unsure.push(jump.peer),
-            // Where the histories differ, it is not the same entry; that is told elsewhere.
+            // If the logs diverge, this is a different entry. Other detectors report that.
             Some(missing) if has_another(facts, jump, missing) => {}
             Some(_) if !facts.precedes(jump.from.event, jump.to.event) => unordered.push(jump.peer),
             Some(missing) if !has_no_snapshot(facts, jump, missing.index) => unsure.push(jump.peer),
@@ -114,7 +114,7 @@ fn jump(facts: &Facts<'_>, advance: &Advance) -> Option<Jump> {
     is_known.then_some(Jump { peer: advance.peer, from, to: advance.to })
 }
 
-/// By cluster: who applied each entry first.
+/// For each cluster: the first apply of each entry.
 fn first_applied(facts: &Facts<'_>, clusters: &[u32]) -> FxHashMap<u32, Applied> {
     let mut applied: FxHashMap<u32, Applied> = FxHashMap::default();
     for advance in facts.steps().of(Advanced::Apply) {
@@ -188,7 +188,7 @@ mod tests {
     use crate::test_support::fixture::{END, check_ended};
     use crate::testing::verdict::check;
 
-    /// Peer 0 has and applies these entries in turn, and so does peer 1.
+    /// Peer 0 appends and applies the entries in `one`, and peer 1 those in `other`.
     fn apply(one: &[u32], other: &[u32], between: &str, verdict: &str) {
         let line = |peer: u32, index: &u32| {
             format!(
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_lost_may_have_been_applied() {
+    fn lost_events_may_hide_the_apply() {
         check_ended(
             r#"
             {"ts":1,"peer":0,"term":1,"kind":"apply","index":2}
@@ -261,14 +261,14 @@ mod tests {
     }
 
     #[test]
-    fn a_restart_may_go_on_where_the_state_machine_is() {
+    fn a_restarted_peer_may_resume_from_its_state_machine() {
         let restart = r#"{"ts":1,"peer":1,"term":1,"kind":"peer.start","how":"restarted"}"#;
         apply(&[1, 2, 3, 4], &[1, 4], restart, "clean apply-gap");
     }
 
     #[test]
-    fn another_history_is_no_gap() {
-        // Entry 2 of peer 1 is the empty one of its own leader.
+    fn a_different_entry_at_that_index_is_not_a_gap() {
+        // Entry 2 of peer 1 is the no-op of its own leader.
         check_ended(
             r#"
             {"ts":1,"peer":0,"term":2,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1},{"term":2}]}
@@ -284,13 +284,13 @@ mod tests {
     }
 
     #[test]
-    fn what_all_pass_over_is_no_command() {
+    fn an_entry_that_all_peers_skip_is_not_a_command() {
         apply(&[1, 3], &[1, 3], "", "clean apply-gap");
     }
 
     #[test]
-    fn beside_what_is_no_command_one_is_left_out() {
-        // Entry 2 is the empty one of a new leader.
+    fn a_command_skipped_next_to_a_no_op_is_reported() {
+        // Entry 2 is the no-op of a new leader.
         apply(
             &[1, 3, 4],
             &[1, 4],

@@ -54,7 +54,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let report = |facts: &Facts<'_>, advance: &Advance, from| report_repeat(facts, advance, from, is_again(advance));
     indexes::check(facts, &[Kind::Apply], report, |advance| {
         let from = advance.from.filter(|from| advance.step == Advanced::Apply && advance.to.index <= from.index)?;
-        // Some count from 0.
+        // Some programs number entries from 0, so the initial index of a `peer.start` is not a previous apply.
         let is_first = facts.trace().event(from.event).kind() == Some(Kind::PeerStart);
         (!is_first).then(|| (from, facts.precedes(from.event, advance.to.event)))
     })
@@ -96,7 +96,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 0 applies entries 1 and 2, this happens, and it applies this entry.
+    /// Peer 0 applies entries 1 and 2, runs `between`, and applies entry `index`.
     fn then(between: &str, index: u32, verdict: &str) {
         check_ended(&format!(
             r#"

@@ -48,9 +48,9 @@ that expires before another leader can be elected. Respond to a write only after
 /// An index of when each peer was leader, and of when higher terms were first claimed.
 struct Terms<'f> {
     clusters: Vec<u32>,
-    /// By peer: its times as leader, in their order.
+    /// For each peer: its periods as leader, in order.
     leads: FxHashMap<PeerId, Vec<&'f Role>>,
-    /// By cluster: the claims that were of larger terms than all before, in the trace's order.
+    /// For each cluster: the claims to a higher term than all earlier claims, in trace order.
     rises: FxHashMap<u32, Vec<Claim>>,
 }
 
@@ -62,7 +62,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let terms = Terms::new(facts);
     let mut calls: FxHashMap<ClientId, EventId> = FxHashMap::default();
-    // By client: its last operation of which it does not know what became.
+    // For each client: its last call whose outcome is unknown.
     let mut open: FxHashMap<ClientId, EventId> = FxHashMap::default();
     let (mut findings, mut unknown, mut roleless, mut unordered) = (Vec::new(), 0, Vec::new(), Vec::new());
     for event in trace.events_of(&[Kind::OpCall, Kind::OpReturn]) {
@@ -70,7 +70,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             Body::OpCall(body) => {
                 let client = body.client.and_then(|id| trace.tables().clients.get((), id));
                 let Some(client) = client else { continue };
-                // Nobody calls again before he has an answer, or has given up.
+                // A client has one call at a time, so a new call means that it gave up on the unfinished one.
                 open.extend(calls.insert(client, event.id()).map(|before| (client, before)));
             }
             Body::OpReturn(body) if matches!(body.outcome, None | Some("ok")) => {
@@ -88,7 +88,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                     Served::Well => {}
                     Served::Unknown => unordered.push(server),
                     Served::Late(mut finding) => {
-                        // Asked again, it may have told what it had done in time.
+                        // The response to a retry may be the result of an earlier attempt that was executed in time.
                         let is_again = open.get(&client).is_some_and(|before| is_same_call(trace, *before, call));
                         finding.class = if is_again { Class::Suspected } else { finding.class };
                         findings.push(finding);
@@ -130,7 +130,7 @@ fn is_same_call(trace: &Trace, one: EventId, other: EventId) -> bool {
 /// The result of checking one response.
 enum Served {
     Well,
-    /// Another led a later term, and whether that was before the call is unknown.
+    /// Another peer led a later term, but it is unknown whether that was before the call.
     Unknown,
     Late(Finding),
 }
@@ -210,7 +210,8 @@ mod tests {
     use crate::test_support::fixture::END;
     use crate::testing::verdict::check;
 
-    /// Peer 0 leads term 1, and peer 1 term 2 from 20 on; a client calls at this time, and this peer answers.
+    /// Peer 0 leads term 1, and peer 1 leads term 2 from time 20 on. A client calls at time `call`, and `server`
+    /// responds.
     fn read(call: u32, server: u32, outcome: &str, verdict: &str) {
         let lines = [
             (10, r#""peer":0,"term":1,"kind":"role","role":"leader","src":"raft.rs:65""#.to_owned()),
@@ -231,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_was_cut_off_answers_a_read() {
+    fn a_partitioned_leader_serves_a_read() {
         read(
             30,
             0,
@@ -245,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn it_may_not_know_yet_as_long_as_it_promises_nothing() {
+    fn a_deposed_leader_that_serves_nothing_is_fine() {
         read(30, 0, "unknown", "clean deposed-leader-serves");
         read(30, 0, "fail", "clean deposed-leader-serves");
         read(30, 1, "ok", "clean deposed-leader-serves");
@@ -257,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_after_the_cut_is_unknown() {
+    fn a_truncated_trace_is_a_gap() {
         check(
             r#"
             {"ts":10,"peer":0,"term":1,"kind":"role","role":"leader"}

@@ -66,10 +66,10 @@ struct Disk {
     next_write: Option<EventId>,
 }
 
-/// What an incarnation has read back so far.
+/// The state that an incarnation has restored so far.
 #[derive(Clone, Copy)]
 struct Read {
-    /// Where it begins, and where it read the last thing.
+    /// The incarnation's first event. `end` is the last event that restored something.
     begin: EventId,
     end: EventId,
     term: Option<Term>,
@@ -89,7 +89,7 @@ struct Walk<'f, 't> {
     /// Peers that restart without a write that raced with their kill.
     raced: Vec<PeerId>,
     lives: FxHashMap<PeerId, u64>,
-    /// What restarted peers have read back, until they go on.
+    /// The state that each restarted peer has restored, until it takes its first step.
     reads: FxHashMap<PeerId, Read>,
     findings: Vec<Finding>,
     /// Peers that restart with a vote on their disks, in a trace that never says which vote was read back.
@@ -165,7 +165,7 @@ fn reads_votes_at_once(facts: &Facts<'_>) -> bool {
     if !trace.events_with_field(&[Kind::Vote], "restored").any(|event| event.restored()) {
         return false;
     }
-    // By incarnation: whether it has gone on since it began to read.
+    // For each incarnation: whether it has taken a step since it began restoring.
     let mut lives: FxHashMap<(Option<PeerId>, u64), bool> = FxHashMap::default();
     trace.events_of(&OWN).any(|event| {
         let life = (event.peer(), event.incarnation());
@@ -187,7 +187,7 @@ impl Walk<'_, '_> {
         *life = event.incarnation();
         let how = event.typed::<PeerStart<'_>>().map(|body| body.how);
         if how == Some(Some("fresh")) {
-            // It has a new disk, and says so.
+            // The peer declares that it starts with an empty disk.
             self.disks.remove(&peer);
             return;
         }
@@ -204,7 +204,7 @@ impl Walk<'_, '_> {
             }
             return;
         }
-        // As long as it has read nothing, that is yet to come: some say their role first.
+        // If nothing is restored yet, keep waiting: some programs record their role before they restore.
         if let Some(read) = self.reads.remove(&peer) {
             if read.is_empty {
                 self.reads.insert(peer, read);
@@ -266,7 +266,7 @@ impl Walk<'_, '_> {
     /// Compares the restored state with the disk. It is called at an incarnation's first step, when restoring is
     /// complete.
     fn evaluate(&mut self, peer: PeerId, read: &Read, first_step: EventId) {
-        // What is missing may have been read.
+        // Lost events may have restored more state.
         if self.facts.losses().may_hide_own(self.facts.trace().event(read.begin), first_step) {
             return;
         }
@@ -355,9 +355,9 @@ impl Disk {
                 self.revoted = false;
             }
             Body::Vote(_) => self.revoted = true,
-            // The disk may have followed already.
+            // The truncation may already be on disk.
             Body::LogTruncate(body) => self.shorten(body.from.map(|from| from.0.saturating_sub(1))),
-            // What stood behind a leader's snapshot may have gone with it.
+            // Installing a leader's snapshot may also discard the entries after it.
             Body::Snapshot(body) if body.how != Some("taken") => self.shorten(body.last_index.map(|last| last.0)),
             _ => {}
         }
@@ -370,7 +370,7 @@ impl Read {
         self.term = self.term.max(event.term());
         match event.body() {
             Body::Vote(_) => self.vote = Some(Voted::of(event)),
-            // A snapshot says where the log begins, not where it ends.
+            // Only restored entries show where the log ends. A snapshot shows only where it begins.
             Body::LogAppend(_) => self.log = true,
             _ => {}
         }
@@ -382,7 +382,8 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 1 persists term 4, its vote for peer 0 and 3 entries; it restarts, reads this back, and goes on.
+    /// Peer 1 persists term 4, its vote for peer 0 and 3 entries. It then restarts, restores the given state, and
+    /// continues.
     fn restart(term: u32, vote: Option<u32>, entries: &str, verdict: &str) {
         let vote = vote.map_or_else(String::new, |vote| {
             format!("{{\"ts\":22,\"peer\":1,\"inc\":1,\"term\":{term},\"kind\":\"vote\",\"for\":{vote},\"restored\":true}}\n")

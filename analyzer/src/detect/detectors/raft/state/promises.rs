@@ -55,7 +55,7 @@ pub(crate) struct Memory {
     pub(crate) assumed_vote: bool,
     /// The vote on its disk.
     durable_vote: Option<(Term, Option<PeerId>)>,
-    /// Up to here, the log on its disk is as the peer has it.
+    /// The last index up to which the log on disk matches the peer's log in memory.
     durable_last: Option<u64>,
     /// The last `persist`.
     pub(crate) persisted: Option<EventId>,
@@ -128,7 +128,7 @@ impl Memory {
             self.durable_vote = Some((term, Some(candidate)));
             return None;
         }
-        // It may say its vote again; and some persist first and say afterwards what they did.
+        // A peer may record the same vote again, and some programs record the `persist` before the vote.
         let is_durable = self.durable_vote == Some((term, Some(candidate)));
         let is_promised = matches!(self.vote, Some(Promise { what: What::Vote { term: known, candidate: to }, .. })
             if (known, to) == (term, candidate));
@@ -154,20 +154,20 @@ impl Memory {
         let Written { first, last, is_over, is_new } = written;
         let by_same_line = |persisted: &EventId| event.trace().event(*persisted).line() == event.line();
         let persisted = self.persisted.filter(by_same_line);
-        // The same: what the disk had before the log was persisted first.
+        // As with votes, some programs record the `persist` before the append that it covers.
         if self.durable_last.is_some_and(|durable| durable >= last)
             && (!is_over || persisted.zip(since).is_some_and(|(persisted, since)| since < persisted))
         {
             return;
         }
-        // What another task has received may have been persisted at once, or not.
+        // If another task received the request, the overwritten entries may already have been persisted.
         let is_new = is_new && (since.is_some() || persisted.is_none() || !is_over);
         self.durable_last = self.durable_last.map(|durable| durable.min(first.saturating_sub(1)));
         match &mut self.entries {
             Some(Promise { what: What::Entries { first: known, last: end }, answer: None, is_new: all, .. }) => {
                 (*known, *end, *all) = (first.min(*known), last.max(*end), is_new && *all);
             }
-            // What it told of the ones before is judged first.
+            // A reply has revealed earlier unsaved entries. Keep that promise, so that it is checked first.
             Some(_) => {}
             None => {
                 let what = What::Entries { first, last };
@@ -209,7 +209,7 @@ impl Memory {
             self.has_disk_task = event.trace().event(made).line() != event.line();
         }
         if let Some(Promise { what: What::Entries { first, .. }, .. }) = &mut self.entries {
-            // Some of them are.
+            // Only some of the entries may be durable now. The promise keeps the rest.
             *first = (*first).max(body.last_index.map_or(0, |last| last.0.saturating_add(1)));
         }
         kept

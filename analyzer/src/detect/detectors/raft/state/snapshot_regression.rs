@@ -72,7 +72,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 2 applies entry 60 and gets this snapshot.
+    /// Peer 2 applies entry 60, and then records a snapshot up to `last_index`.
     fn snapshot(how: &str, last_index: u32, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_after_the_cut_is_unknown() {
+    fn a_truncated_trace_is_a_gap() {
         check(
             r#"
             {"ts":3,"peer":2,"term":2,"kind":"snapshot","how":"installed","last_index":7}

@@ -66,9 +66,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 struct Commits {
     /// The peers that record commits as leader (`true`), or in another role (`false`).
     recorded: FxHashSet<(PeerId, bool)>,
-    /// By peer, in the trace's order.
+    /// Each peer's commits, in trace order.
     marks: FxHashMap<PeerId, Vec<Mark>>,
-    /// By line: how far its last step without a known end was followed.
+    /// For each task: how far its last unfinished step has been scanned.
     unfinished: RefCell<FxHashMap<Option<LineId>, EventId>>,
 }
 
@@ -143,7 +143,7 @@ mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
 
-    /// Peer 0 commits and applies its first entry; then it does this.
+    /// Peer 0 commits and applies its first entry, and then runs `does`.
     fn then(does: &str, verdict: &str) {
         check_ended(&format!(
             r#"
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_swallows_what_is_not_committed() {
+    fn a_snapshot_includes_uncommitted_entries() {
         then(
             r#"{"ts":3,"peer":0,"term":1,"kind":"snapshot","how":"taken","last_index":2,"last_term":1,"src":"raft.rs:8"}"#,
             "error uncommitted-entry-applied: peer 0 takes a snapshot up to entry 2 while commitIndex=1
