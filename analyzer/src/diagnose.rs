@@ -246,14 +246,14 @@ mod tests {
     }
 
     #[test]
-    fn a_cause_acts_before_what_suffers_from_it() {
+    fn a_cause_precedes_its_effect() {
         let found =
             linked(vec![raised("late", 1, &[], &[7]), raised("early", 0, &[7], &[]), raised("after", 2, &[7], &[])]);
         assert_eq!(found, [row("early/1", 1, &[]), row("late/1", 1, &["early/1"]), row("after/1", 1, &[])]);
     }
 
     #[test]
-    fn who_is_stuck_harms_those_who_came_before_as_well() {
+    fn a_stuck_task_also_causes_earlier_findings() {
         let (mut before, mut stuck) = (raised("before", 0, &[], &[]), raised("stuck", 2, &[], &[]));
         before.finding.suffers = vec![(Object::Task(TaskId(1)), EventId(0))];
         stuck.finding.acts = vec![Object::Task(TaskId(1))];

@@ -109,7 +109,7 @@ pub fn check(trace: &Trace, problems: &[Problem], options: &Options) -> Report {
 
 /// As [`check`], reusing and extending the analyses cached in `facts`.
 pub fn check_facts(facts: &Facts<'_>, options: &Options) -> Report {
-    // Nobody stops it, so that there is a report.
+    // The check is never stopped, so the result is always `Some`.
     check_facts_watched(facts, options, &Progress::new()).unwrap_or_default()
 }
 
@@ -185,7 +185,7 @@ pub struct ClockNote {
 }
 
 impl ClockNote {
-    /// That of `source`, unless its clock is that of the run.
+    /// Returns the correction of `source`, or `None` if its clock is the run's clock.
     fn new(source: &Source) -> Option<ClockNote> {
         let clock = &source.clock;
         let within_ns = match clock.accuracy() {

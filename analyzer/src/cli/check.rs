@@ -165,7 +165,7 @@ fn check_each(
     page: &mut Option<Page>,
 ) -> Result<(Report, Vec<String>), Failure> {
     let mut unreadable = Vec::new();
-    let mut told = |failure: &Failure| {
+    let mut note_failure = |failure: &Failure| {
         super::complain(failure);
         if let Failure::Input(message) | Failure::Usage(message) = failure {
             unreadable.push(message.clone());
@@ -176,7 +176,7 @@ fn check_each(
     for path in paths {
         match read::files(std::slice::from_ref(path)) {
             Ok(_) => listed.push(path.clone()),
-            Err(error) => told(&unusable(error)),
+            Err(error) => note_failure(&unusable(error)),
         }
     }
     let (files, notes) = read::files(&listed).map_err(unusable)?;
@@ -185,7 +185,7 @@ fn check_each(
     for file in files {
         match check(std::slice::from_ref(&file), &[], settings, invocation, page, false) {
             Ok(report) => all.append(report),
-            Err(failure) => told(&failure),
+            Err(failure) => note_failure(&failure),
         }
     }
     Ok((all, unreadable))

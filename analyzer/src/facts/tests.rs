@@ -15,11 +15,11 @@ fn check(jsonl: &str, check: impl Fn(&Facts<'_>)) {
 }
 
 fn task(facts: &Facts<'_>, name: &str) -> TaskId {
-    facts.trace().tasks().ids().find(|task| facts.trace().tasks().name(*task) == name).expect("the story names it")
+    facts.trace().tasks().ids().find(|task| facts.trace().tasks().name(*task) == name).expect("the trace has this task")
 }
 
 #[test]
-fn a_hold_lasts_from_acquire_to_release_by_anyone() {
+fn a_hold_lasts_until_any_task_releases_it() {
     let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.new","lock":1,"name":"mu"}
         {"ts":2,"task":"a","kind":"lock.acquire","lock":1,"seq":1}
@@ -57,7 +57,7 @@ fn a_tasks_next_event_ends_its_wait() {
 }
 
 #[test]
-fn a_call_is_waited_for_if_only_talk_stands_before_its_return() {
+fn a_call_is_a_wait_if_only_library_events_precede_its_return() {
     let waits = |between: &str| {
         let trace = trace_from_jsonl(&format!(
             r#"
@@ -115,7 +115,7 @@ fn a_thread_may_wait_for_its_answer_on_a_channel() {
     assert_eq!(waits(&format!("{received}\n{returned}")), [(0, Some(3)), (1, Some(2))]);
     let other = r#"{"ts":4,"task":"a","kind":"lock.acquire","lock":1}"#;
     assert_eq!(waits(&format!("{received}\n{other}\n{returned}")), [(1, Some(2))], "it did something else");
-    assert_eq!(waits(""), [(1, None)], "for what the channel was is not known");
+    assert_eq!(waits(""), [(1, None)], "the channel's purpose is unknown");
     assert_eq!(waits(received), [(0, None), (1, Some(2))]);
 }
 
@@ -141,7 +141,7 @@ fn other_calls_from_its_site_decide_the_certainty_of_an_open_call() {
     assert_eq!(open(&[]), [Certainty::Likely]);
     assert_eq!(open(&[true]), [Certainty::Certain]);
     assert_eq!(open(&[false, true]), [Certainty::Doubtful]);
-    assert_eq!(open(&[false]), [Certainty::Doubtful], "what others did makes no wait vanish");
+    assert_eq!(open(&[false]), [Certainty::Doubtful], "other calls never remove a wait");
 }
 
 #[test]
@@ -172,7 +172,7 @@ fn a_lock_belongs_to_the_peer_that_takes_it_most() {
         let facts = Facts::new(&trace, &[]);
         facts.holds().owner(LockId(0)).map(|peer| trace.peers().name(peer).into_owned())
     };
-    assert_eq!(owner(&[None, Some(0), None, None]).as_deref(), Some("0"), "a test that looks on does not count");
+    assert_eq!(owner(&[None, Some(0), None, None]).as_deref(), Some("0"), "acquisitions by the test do not count");
     assert_eq!(owner(&[Some(1), Some(0), Some(1)]).as_deref(), Some("1"));
     assert_eq!(owner(&[Some(0), Some(0), Some(1), Some(2)]), None, "half is no majority");
     assert_eq!(owner(&[None]), None);
@@ -287,7 +287,7 @@ fn a_chain_ends_at_a_task_that_does_not_wait() {
 }
 
 #[test]
-fn a_leader_whose_term_rises_leads_no_longer_and_may_claim_the_next() {
+fn a_leaders_role_ends_when_its_term_rises_and_it_may_claim_the_next() {
     let jsonl = r#"
         {"ts":1,"peer":0,"term":1,"kind":"role","role":"leader"}
         {"ts":2,"peer":0,"term":2,"kind":"term"}
@@ -305,7 +305,7 @@ fn a_leader_whose_term_rises_leads_no_longer_and_may_claim_the_next() {
 }
 
 #[test]
-fn an_rpc_is_one_object_with_its_fate() {
+fn an_rpc_joins_its_events_and_its_outcome() {
     let jsonl = r#"
         {"ts":1,"peer":0,"kind":"rpc.send","rpc":"a","method":"RequestVote","to":1,"msg_term":4}
         {"ts":2,"peer":1,"kind":"rpc.recv","rpc":"a","from":0}

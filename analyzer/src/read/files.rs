@@ -118,7 +118,7 @@ pub fn is_being_written(path: &Path) -> bool {
 pub(super) fn is_locked(file: &File) -> bool {
     match file.try_lock_shared() {
         Ok(()) => {
-            // Closing it would do as well.
+            // An error is harmless, because closing the file also unlocks it.
             let _ = file.unlock();
             false
         }

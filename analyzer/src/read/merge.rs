@@ -35,7 +35,7 @@ pub(super) fn merge(
     let mut heads: BinaryHeap<_> = heads.map(|(number, run)| Reverse((ts(run.start), number))).collect();
     let mut come = 0_usize;
     while let Some(mut head) = heads.peek_mut() {
-        if come.is_multiple_of(BETWEEN_WORDS) && !goes_on(come) {
+        if come.is_multiple_of(PROGRESS_INTERVAL) && !goes_on(come) {
             return None;
         }
         come += 1;
@@ -66,7 +66,7 @@ pub(super) fn settle(draft: &Trace, edges: &[Edge], goes_on: &mut dyn FnMut(usiz
     while let Some(begin) = early.find(|taker| *taker >= next) {
         (merge.begin, next) = (begin, begin);
         loop {
-            if come.is_multiple_of(BETWEEN_WORDS) && !goes_on(next as usize) {
+            if come.is_multiple_of(PROGRESS_INTERVAL) && !goes_on(next as usize) {
                 return None;
             }
             come += 1;
@@ -85,12 +85,12 @@ pub(super) fn settle(draft: &Trace, edges: &[Edge], goes_on: &mut dyn FnMut(usiz
 }
 
 /// The number of events between two progress reports.
-const BETWEEN_WORDS: usize = 1 << 16;
+const PROGRESS_INTERVAL: usize = 1 << 16;
 
 struct Merge<'t> {
     draft: &'t Trace,
     edges: &'t [Edge],
-    /// Events that edges lead to.
+    /// The events that have an incoming edge.
     takers: Bits,
     /// For each scope, the queue of its events.
     queue_of: Vec<u32>,
@@ -289,9 +289,9 @@ mod tests {
             let mut edges: Vec<Edge> = edges.collect();
             edges.sort_unstable();
             let all = 0..trace.len() as u32;
-            let merged = merge(&trace, &edges, std::slice::from_ref(&all), &mut |_| true).expect("nobody stops it");
+            let merged = merge(&trace, &edges, std::slice::from_ref(&all), &mut |_| true).expect("the merge is never canceled");
             let mut settled: Vec<u32> = all.collect();
-            for (place, event) in settle(&trace, &edges, &mut |_| true).expect("nobody stops it") {
+            for (place, event) in settle(&trace, &edges, &mut |_| true).expect("the merge is never canceled") {
                 settled[place as usize] = event;
             }
             prop_assert_eq!(settled, merged);

@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_test_that_it_began_itself_is_its_own() {
+    fn a_test_started_by_this_test_belongs_to_it() {
         let (said, own) = left(&[
             (Some("earlier"), "test.begin", ""),
             (Some("earlier"), "log", "one"),

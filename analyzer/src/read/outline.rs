@@ -39,7 +39,7 @@ pub struct Outline {
 const PARTS: usize = 2048;
 /// The minimum size of all records, in bytes: about a million events. A shorter run loads so fast that its outline
 /// would only flicker.
-const WORTH_IT: usize = 8 << 20;
+const MIN_BYTES: usize = 8 << 20;
 /// An outline has at most `MOST` events, and at most 1/`MOST_SHARE` of all. A larger one would itself be slow to build.
 const MOST: usize = 1_000_000;
 const MOST_SHARE: usize = 4;
@@ -48,7 +48,7 @@ const MOST_SHARE: usize = 4;
 /// read was canceled.
 pub(super) fn outline(unread: &[Unread], progress: &Progress) -> Option<Outline> {
     let bytes = |file: &Unread| file.image.chunks.iter().map(|chunk| chunk.payload.len()).sum::<usize>();
-    (unread.iter().map(bytes).sum::<usize>() >= WORTH_IT).then(|| of_any(unread, progress)).flatten()
+    (unread.iter().map(bytes).sum::<usize>() >= MIN_BYTES).then(|| of_any(unread, progress)).flatten()
 }
 
 /// As [`outline`], for a run of any length.
@@ -292,7 +292,7 @@ mod tests {
     fn whole(files: Vec<Unread>) -> Reading {
         let (mut scan, progress) = (Scan::new(), Progress::new());
         files.into_iter().for_each(|file| scan.image(file, &progress));
-        scan.finish(&progress).expect("nobody stops it")
+        scan.finish(&progress).expect("the read is never canceled")
     }
 
     /// A peer, its role and term, and the start and end time of that role.
@@ -312,7 +312,7 @@ mod tests {
     fn a_few_events_give_the_same_roles_as_all() {
         let image = lab(400_000);
         assert!(image.chunks.len() > 2, "{} chunks", image.chunks.len());
-        let outline = of(&[unread(image.clone())]).expect("it is worth it");
+        let outline = of(&[unread(image.clone())]).expect("the run has an outline");
         let all = whole(vec![unread(image)]);
         assert_eq!(outline.events, all.trace.len());
         let few = outline.reading.trace.len();
@@ -327,7 +327,7 @@ mod tests {
     #[test]
     fn density_counts_every_event_where_it_is() {
         let image = lab(200_000);
-        let outline = of(&[unread(image)]).expect("it is worth it");
+        let outline = of(&[unread(image)]).expect("the run has an outline");
         assert_eq!(outline.density.len(), PARTS);
         assert_eq!(outline.density.iter().map(|count| *count as usize).sum::<usize>(), outline.events);
         // The lab's events are equally far apart.
@@ -363,7 +363,7 @@ mod tests {
     #[test]
     fn the_first_event_of_a_new_term_ends_the_role_in_the_outline_too() {
         let files = side_by_side(2_000);
-        let outline = of(&files).expect("it is worth it");
+        let outline = of(&files).expect("the run has an outline");
         let names: Vec<&str> = outline.reading.trace.sources().iter().map(|source| source.name.as_str()).collect();
         assert_eq!(names, ["task 0", "task 1", "task 2", "task 3"]);
         let few = roles(&outline.reading.trace);
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_of_which_too_much_matters_has_none_and_neither_has_a_short_one() {
+    fn there_is_no_outline_if_the_run_is_short_or_too_much_is_kept() {
         let mut builder = ImageBuilder::new(TraceHeader::default());
         for ts in 0..1_000 {
             let head = EventHead { ts, ..EventHead::default() };
@@ -391,9 +391,9 @@ mod tests {
     fn damage_is_reported_as_in_a_full_read() {
         let mut image = lab(20_000);
         let last = image.chunks.last_mut().expect("there are some");
-        // A record of a shape that nobody defined.
+        // A record with an undefined shape.
         last.payload = [&last.payload, &[0x7f, 1, 1][..]].concat().into();
-        let outline = of(&[unread(image.clone())]).expect("it is worth it");
+        let outline = of(&[unread(image.clone())]).expect("the run has an outline");
         let all = whole(vec![unread(image)]);
         assert!(all.problems.iter().any(|problem| problem.kind == ProblemKind::Corrupt.into()), "{:?}", all.problems);
         assert_eq!(outline.reading.problems, all.problems);

@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_that_is_watched_brings_the_same_and_ends_with_all_done() {
+    fn a_watched_read_gives_the_same_trace_and_ends_complete() {
         let (_folder, path) = file();
         let progress = Progress::new();
         assert_eq!((progress.stage(), progress.share()), (Stage::Reading, 0.0));
@@ -164,9 +164,9 @@ mod tests {
         let progress = Progress::new();
         let scan = taken_in(&progress);
         progress.stop();
-        assert!(scan.finish(&progress).is_none(), "while it connects");
+        assert!(scan.finish(&progress).is_none(), "while connecting events");
         let scan = taken_in(&progress);
-        assert!(scan.finish(&Progress::new()).is_some_and(|reading| reading.trace.is_empty()), "while it takes in");
+        assert!(scan.finish(&Progress::new()).is_some_and(|reading| reading.trace.is_empty()), "while decoding");
         let trace = open(&[path]).expect("a trace").trace;
         let all = 0..trace.len() as u32;
         assert!(merge(&trace, &[], std::slice::from_ref(&all), &mut |_| false).is_none(), "while it merges");
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_read_counts() {
+    fn bytes_read_count_as_progress() {
         let progress = Progress::new();
         progress.begin(Stage::Reading, 8);
         let mut file = Watched { inner: io::Cursor::new(b"abcdef".to_vec()), progress: &progress };

@@ -12,7 +12,7 @@ use super::*;
 use crate::order::Order;
 use crate::testing::trace_and_problems;
 
-/// What one task wrote: time, kind, fields.
+/// The events of one task, as (time, kind, fields).
 type Lines<'a> = Vec<(u64, &'a str, Vec<(&'a str, u64)>)>;
 
 /// A native file in which every task has a chunk of its own.
@@ -53,7 +53,7 @@ fn lock(seq: u64) -> Vec<(&'static str, u64)> {
 }
 
 #[test]
-fn events_of_several_tasks_go_by_time() {
+fn events_of_several_tasks_are_ordered_by_time() {
     let (trace, problems) = merged(native(&[
         vec![(1, "log", vec![]), (5, "log", vec![])],
         vec![(3, "log", vec![]), (5, "log", vec![]), (9, "log", vec![])],
@@ -116,7 +116,7 @@ fn contradictory_input_is_merged_and_reported() {
 }
 
 #[test]
-fn a_trace_without_events_is_one() {
+fn a_trace_without_events_is_valid() {
     let (trace, problems) = from_images([("test".to_owned(), native(&[]))]);
     assert!(trace.is_empty());
     assert_eq!(problems[0].kind, ProblemKind::CutOff);
@@ -138,7 +138,7 @@ fn a_broken_record_costs_the_rest_of_its_chunk() {
 }
 
 #[test]
-fn damaged_events_never_end_the_reader() {
+fn damaged_events_never_panic_the_reader() {
     let image = native(&[
         vec![(10, "lock.acquire", lock(1)), (50, "lock.release", lock(1)), (60, "task.spawn", vec![("child", 1)])],
         vec![(40, "lock.acquire", lock(2)), (45, "rpc.send", vec![("rpc", 2)]), (46, "task.begin", vec![])],
@@ -177,7 +177,7 @@ fn files_are_known_by_their_content_and_folders_hold_files() {
 }
 
 #[test]
-fn what_is_no_trace_is_named_with_what_to_do() {
+fn a_file_that_is_not_a_trace_gets_an_error_with_advice() {
     let folder = tempfile::tempdir().expect("a place for files");
     let message = |path: &Path| read(&[path.to_owned()]).expect_err("no trace").to_string();
     assert!(message(folder.path()).ends_with("contains no trace file (.pscope, .jsonl, .ndjson); pass logs by name"));
@@ -192,7 +192,7 @@ fn what_is_no_trace_is_named_with_what_to_do() {
 }
 
 #[test]
-fn a_million_events_of_late_clocks_stand_in_the_order_of_their_lock() {
+fn a_million_events_with_late_timestamps_follow_their_lock_order() {
     let tasks = 8_u64;
     let lines = |task: u64| {
         let turn = move |n: u64| {
@@ -209,10 +209,10 @@ fn a_million_events_of_late_clocks_stand_in_the_order_of_their_lock() {
         let peerscope_format::vocabulary::Body::LockAcquire(body) = event.body() else { panic!("an acquire") };
         body.seq
     });
-    assert!(seqs.is_sorted(), "acquires stand in the order of the lock");
+    assert!(seqs.is_sorted(), "acquires follow the lock's sequence numbers");
 }
 
-/// Two files, of which the one that begins later knows no simulated time at first.
+/// Merges two files. The first events of the file that starts later have no simulated time.
 #[test]
 fn simulated_times_stay_with_their_events_when_files_are_merged() {
     let file = |task: u64, times: &[(u64, Option<u64>)]| {

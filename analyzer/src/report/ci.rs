@@ -18,7 +18,7 @@ use crate::read::ProblemKind;
 use crate::text::count;
 
 const MAX_LINE: usize = 1000;
-/// A gap of more detectors gives only their number.
+/// If a gap affects more detectors than this, only their number is given.
 const MAX_NAMES: usize = 8;
 
 /// How a check was run. The CI formats need it to agree with the exit status and to locate source files.

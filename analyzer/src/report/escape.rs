@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_terminal_never_sees_what_it_would_act_on() {
+    fn control_characters_are_escaped() {
         assert_eq!(escape("\x1b[31mred\x07"), "\\u{1b}[31mred\\u{7}");
         assert_eq!(escape("a\u{9b}2Jb\u{7f}"), "a\\u{9b}2Jb\\u{7f}");
         assert_eq!(escape("user\u{202e}nimda"), "user\\u{202e}nimda");
@@ -63,14 +63,14 @@ mod tests {
     }
 
     #[test]
-    fn honest_text_stays_as_it_is() {
+    fn ordinary_text_is_unchanged() {
         for text in ["", "RequestVote", "Wähler → Führer ✓", "日本語", "a\\b", "👩‍👩‍👧"] {
             assert!(matches!(escape(text), Cow::Borrowed(same) if same == text), "{text:?}");
         }
     }
 
     #[test]
-    fn a_cut_is_seen() {
+    fn clipped_text_ends_in_an_ellipsis() {
         assert_eq!(clip("abc", 3), "abc");
         assert_eq!(clip("abcd", 3), "ab…");
         assert_eq!(clip("äöüß", 2), "ä…");

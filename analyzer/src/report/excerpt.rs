@@ -4,19 +4,19 @@ use std::collections::HashMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Longer files are no source.
+/// Larger files are assumed not to be source code.
 const MAX_FILE: u64 = 4 << 20;
-/// Longer lines are cut.
+/// Longer lines are clipped.
 const MAX_LINE: usize = 160;
 
-/// Reads each file once.
+/// Quotes source lines, and caches each file that it reads.
 pub(super) struct Excerpts {
     root: Option<PathBuf>,
     files: HashMap<String, Option<String>>,
 }
 
 impl Excerpts {
-    /// Quotes what stands below `root`, links resolved.
+    /// Only files under `root` are quoted, after resolving symbolic links.
     pub(super) fn new(root: Option<&Path>) -> Self {
         Excerpts { root: root.and_then(|root| fs::canonicalize(root).ok()), files: HashMap::new() }
     }
@@ -38,13 +38,13 @@ impl Excerpts {
     }
 }
 
-/// The file that `src` ("file:line") names, if it might be quoted, and the line.
+/// Returns the file and line that `src` ("file:line") names, if the file may be quoted.
 pub(super) fn place(root: &Path, src: &str) -> Option<(PathBuf, usize)> {
     let (file, line) = split(src)?;
     let whole = fs::canonicalize(root).ok()?;
     let found = find(&whole, file)?;
     let below = found.strip_prefix(&whole).unwrap_or(&found);
-    // As the user calls the folder: some systems have names of their own for what links resolve to.
+    // Keep the user's spelling of `root`. On some systems, the canonical path looks quite different.
     (line > 0).then(|| (root.join(below), line))
 }
 
@@ -53,7 +53,7 @@ pub(super) fn split(src: &str) -> Option<(&str, usize)> {
     Some((file, line.parse().ok()?))
 }
 
-/// The file with its links resolved, if it is a source and stands below `root`.
+/// Returns the canonical path of `file`, if it is a source file under `root`.
 fn find(root: &Path, file: &str) -> Option<PathBuf> {
     // The compiler names a member's files from the root of its workspace.
     let mut bases = root.ancestors().filter(|base| *base == root || base.join("Cargo.toml").is_file());
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_stands_below_the_root_is_quoted() {
+    fn only_files_under_the_root_are_quoted() {
         let outside = tempfile::tempdir().expect("a folder");
         let root = outside.path().join("root");
         fs::create_dir_all(root.join("src")).expect("a folder");

@@ -48,7 +48,7 @@ pub fn one(out: &mut dyn Write, style: Style, detector: &Detector) -> io::Result
         pen.end()?;
         pen.line(Ink::Strong, heading)?;
         for line in text.lines() {
-            // What is indented is a program or a sequence of events: it keeps its lines.
+            // Indented lines are code or event sequences, so they are not wrapped.
             if line.starts_with(' ') {
                 pen.line(Ink::Plain, format_args!("  {line}"))?;
             } else {
@@ -66,7 +66,7 @@ pub fn one(out: &mut dyn Write, style: Style, detector: &Detector) -> io::Result
 
 /// Writes the report that `check` gives for the detector's example trace.
 fn example_report(pen: &mut Pen<'_>, detector: &Detector) -> io::Result<()> {
-    // Without an example there is none to tell, which a test keeps from happening.
+    // An unreadable example prints nothing. A test ensures that every example is readable.
     let Ok((image, _)) = json::read(&mut example(detector).as_bytes()) else { return Ok(()) };
     let (trace, problems) = read::from_images([("example".to_owned(), image)]);
     let options = Options { only: vec![detector.name.to_owned()], ..Options::default() };

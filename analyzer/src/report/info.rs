@@ -312,7 +312,7 @@ fn open_without_wait(trace: &Trace, facts: &Facts<'_>) -> usize {
     let waiting: FxHashSet<TaskId> = facts.waits().unfinished().map(|wait| wait.task).collect();
     let open = trace.tasks().ids().filter(|task| trace.lifetime(*task).end.is_none() && !waiting.contains(task));
     let last = |task| trace.lifetime(task).last.map(|last| trace.event(last).kind());
-    // Who wrote the end of the process has come to its end.
+    // The task that recorded the end of the process is not unfinished.
     open.filter(|task| last(*task).is_some_and(|kind| kind != Some(Kind::ProcessEnd))).count()
 }
 
@@ -326,7 +326,7 @@ fn locks(trace: &Trace, facts: &Facts<'_>) -> Vec<LockInfo> {
     }
     let peers = trace.peers();
     let mut locks: Vec<_> = trace.locks().ids().collect();
-    // Peer by peer, then what belongs to none.
+    // Sort by owning peer. Locks without one come last.
     locks.sort_by_key(|lock| {
         let owner = facts.holds().owner(*lock);
         let owner = owner.map(|peer| (peers.scope(peer), peers.id(peer)));
@@ -359,7 +359,7 @@ mod tests {
     use crate::testing::trace_from_jsonl;
 
     #[test]
-    fn locks_stand_with_the_peers_to_which_they_belong() {
+    fn locks_are_listed_with_their_peers() {
         let trace = trace_from_jsonl(
             r#"
             {"ts":1,"peer":1,"task":2,"kind":"lock.new","lock":8,"name":"state"}
@@ -370,7 +370,7 @@ mod tests {
             "#,
         );
         let mut out = Vec::new();
-        Info::new(&trace, &[], Vec::new()).write_text(&mut out, Style::Plain).expect("a vector takes all");
+        Info::new(&trace, &[], Vec::new()).write_text(&mut out, Style::Plain).expect("writing to a Vec cannot fail");
         let text = String::from_utf8(out).expect("UTF-8");
         let locks: Vec<_> =
             text.lines().filter_map(|line| Some(line.trim().split_once(": 1 hold")?.0.to_owned())).collect();

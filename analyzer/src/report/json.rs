@@ -1,4 +1,5 @@
-//! The form of reports for programs: types of its own, so that no internal type is frozen by being written.
+//! Writes reports as JSON. The output has its own types (`*Dto`), so that internal types can change without changing
+//! the released format.
 
 use std::io::{self, Write};
 
@@ -8,7 +9,7 @@ use serde_json::ser::{CompactFormatter, Formatter, Serializer};
 use super::escape::is_unsafe;
 use super::{ClockNote, Detail, FindingNote, Format, GapNote, Group, Report, TraceNote, WitnessNote};
 
-/// The row of [`super::FORMATS`]; JSON has no colours.
+/// The entry in [`super::FORMATS`]. JSON ignores the style.
 pub(super) const FORMAT: Format = Format { name: "json", write: |report, out, _| report.write_json(out) };
 
 #[derive(Serialize)]
@@ -36,7 +37,7 @@ pub(super) struct TraceDto<'r> {
     problems: Vec<ProblemDto<'r>>,
 }
 
-/// What was done to the times of a file of another machine.
+/// The clock correction applied to a file from another machine.
 #[derive(Serialize)]
 struct ClockDto {
     offset_ns: i64,
@@ -197,10 +198,11 @@ impl<'r> From<&'r GapNote> for GapDto<'r> {
     }
 }
 
-/// Writes `value` in one line; characters that a terminal acts on are written as `\u` escapes, so nothing is lost.
+/// Writes `value` as one line. Characters that a terminal would interpret are written as `\u` escapes, which is
+/// lossless.
 ///
 /// # Errors
-/// If `out` refuses.
+/// If writing to `out` fails.
 #[doc(hidden)]
 pub fn write(out: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
     let mut serializer = Serializer::with_formatter(&mut *out, Harmless(CompactFormatter));
@@ -232,10 +234,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_terminal_acts_on_is_escaped_and_comes_back_whole() {
+    fn control_characters_are_escaped_and_round_trip() {
         let text = "a\u{9b}31m\u{202e}b\u{e0041}\x1b\n\"ü";
         let mut out = Vec::new();
-        write(&mut out, &text).expect("a vector takes all");
+        write(&mut out, &text).expect("writing to a Vec cannot fail");
         let out = String::from_utf8(out).expect("UTF-8");
         assert_eq!(out.trim_end(), r#""a\u009b31m\u202eb\udb40\udc41\u001b\n\"ü""#);
         assert_eq!(serde_json::from_str::<String>(&out).expect("JSON"), text);

@@ -197,13 +197,13 @@ pub fn describe(event: Event<'_>) -> String {
         return template::render(msg, body.args);
     }
     let mut text = event.kind_name().to_owned();
-    // It says nothing else, and the term that it says stands at its head.
+    // A `term` event has no fields of its own, so show the term from its context.
     if let (Some(Kind::TermChange), Some(term)) = (event.kind(), event.term()) {
         text.push_str(&format!(" {term}"));
     }
     let own = event.kind().map_or(&[][..], Kind::fields);
     for (name, slot, value) in event.record().fields() {
-        // A typed field that is null is absent; where any value may stand, null is one.
+        // A null in a typed field means that it is absent. In a field of any type, null is a value.
         let absent = matches!(slot, Slot::Own(place) if own[usize::from(place)].ty != FieldType::Any);
         match value {
             _ if matches!(slot, Slot::Common(_)) => {}
@@ -230,13 +230,13 @@ pub fn write(trace: &Trace, options: &Options, out: &mut dyn Write, style: Style
 #[derive(Debug, Default)]
 pub struct Page {
     marks: Marks,
-    /// Whether the columns have been named.
+    /// Whether the column headings have been written.
     begun: bool,
     peer_width: usize,
     task_width: usize,
     /// The peers that have columns or colours so far, by name and scope.
     peers: BTreeMap<String, usize>,
-    /// What the columns are called.
+    /// The column headings.
     columns: Vec<String>,
 }
 
@@ -317,11 +317,11 @@ impl Page {
     fn lines(&mut self, selected: Filtered<'_>, pen: &mut Pen<'_>) -> io::Result<()> {
         let Filtered { trace, options, .. } = selected;
         let heads = Heads(trace);
-        // At least as wide as their titles, and as before.
+        // A column is at least as wide as its heading, and never shrinks.
         self.peer_width = heads.peer_width().max("peer".len()).max(self.peer_width);
         self.task_width = heads.task_width().max("task".len()).max(self.task_width);
         let (peer_width, task_width) = (self.peer_width, self.task_width);
-        // Of a log that goes on, the other end may be on an earlier page.
+        // Messages are not paired in a live log, because the other end may be in an earlier part.
         let guesses = matches!(self.marks, Marks::Numbers { .. }).then(|| Guesses::new(trace)).unwrap_or_default();
         for event in selected.events() {
             if !std::mem::replace(&mut self.begun, true) {
@@ -368,7 +368,7 @@ impl Page {
             let place = *self.peers.entry(Words(trace).full_name(peer)).or_insert(next);
             if place == next {
                 self.columns.push(trace.peers().name(peer).into_owned());
-                // They are named again, as there are more.
+                // There is a new column, so repeat the headings.
                 self.begun = false;
             }
             (peer, place)
@@ -391,7 +391,7 @@ impl Page {
             let ink = event.peer().map_or(Ink::Strong, |peer| Ink::Peer(self.colour(trace, peer)));
             // What belongs to no peer (the test, the network) is a line across all columns.
             let (mark, width) = if place.is_some() { ("", width) } else { ("-- ", available.max(MIN_COLUMN) - 3) };
-            // Escaped first, so that what is counted is what is shown.
+            // Escape first, so that wrapping counts the characters that are shown.
             let text = escape(clip(&describe(event), MAX_TEXT).as_ref()).into_owned();
             for (number, line) in cells(&text, width).into_iter().enumerate() {
                 let (id, stamp) =
@@ -415,7 +415,7 @@ impl Page {
     }
 }
 
-/// Longer texts are cut: a log is read line by line.
+/// Longer texts are clipped, so that one event cannot flood the log.
 const MAX_TEXT: usize = 2000;
 
 /// Longer names of peers and tasks are cut.

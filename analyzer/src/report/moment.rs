@@ -37,10 +37,10 @@ impl FromStr for Moment {
 }
 
 impl Moment {
-    /// The last event of `trace` that has happened at this moment.
+    /// Returns the last event of `trace` at or before this moment.
     ///
     /// # Errors
-    /// If there is none: one line that says why.
+    /// Returns a one-line message if there is no such event.
     pub fn event(self, trace: &Trace) -> Result<EventId, String> {
         match self {
             Moment::Event(number) if (number as usize) < trace.len() => Ok(EventId(number)),

@@ -106,7 +106,7 @@ struct TaskNote {
     unchanged_ns: u64,
     #[serde(skip)]
     title: String,
-    /// What it waits for, and who could end that.
+    /// What it waits for, and which task could end the wait.
     #[serde(skip)]
     hop: String,
     /// Why it waits, in a form that stays the same while it does.
@@ -147,7 +147,7 @@ struct HoldNote {
 struct Until<'n> {
     /// The last event that counts.
     last: EventId,
-    /// By file: the time now, in ns of the trace's time, of those whose clocks can be read.
+    /// For each file whose clock can be read: the current time, in ns on the trace's timeline.
     now: &'n [Option<u64>],
 }
 
@@ -181,7 +181,7 @@ impl StuckReport {
         live: Option<Evidence>,
     ) -> StuckReport {
         let from_slots = live == Some(Evidence::Slots);
-        // What is kept beside the events does not depend on what happened to them.
+        // The slots are stored apart from the events, so problems with the events do not affect them.
         let mut known = if from_slots { Vec::new() } else { problems.to_vec() };
         let is_cut_off = |problem: &Problem| problem.kind == ProblemKind::CutOff;
         if live.is_some() && trace.count_of(&[Kind::ProcessEnd]) == 0 && !known.iter().any(is_cut_off) {
@@ -202,7 +202,7 @@ impl StuckReport {
         let dumps = goroutines::dumps(trace, until.last);
         for task in trace.tasks().ids() {
             let stuck = graph.of(task);
-            // Of one that was never polled there is no event yet.
+            // A task that was never polled has no event of its own yet.
             let here = at.and_then(|at| last_event(trace, task, at)).or(stuck.map(|stuck| stuck.wait.begin));
             let Some(here) = here else { continue };
             if trace.lifetime(task).end.is_some_and(|end| Some(end) <= at)
@@ -224,7 +224,7 @@ impl StuckReport {
             if stuck.is_some() { waiting.push((task, note)) } else { running.push(note) }
         }
         waiting.sort_by_key(|(_, note)| (note.since_ts, note.event));
-        // Who holds a lock matters most, then who has been silent longest.
+        // List lock holders first, then the tasks that have been silent longest.
         running.sort_by_key(|note| (note.holds.is_empty(), note.since_ts, note.event));
         let blocks = blocks(&facts, graph, &waiting, from_slots);
         let circles = graph.cycles().iter();
@@ -318,7 +318,7 @@ impl StuckReport {
                 format!("at {}", timestamp(note.since_ts))
             };
             let last = match self.live {
-                // When it spoke last is not kept.
+                // The slots do not store the time of a task's last event.
                 Some(Evidence::Slots) => format!("{}{held}", note.title),
                 _ => format!("{}{held}, last seen {seen}{}", note.title, at_line(&note.src)),
             };
@@ -444,7 +444,7 @@ fn note(
 ) -> TaskNote {
     let trace = facts.trace();
     let words = Words(trace);
-    // Talk may stand behind the event that began a wait.
+    // Log messages may follow the event that began the wait.
     let here = stuck.map_or(here, |stuck| stuck.wait.begin);
     let event = trace.event(here);
     let peer_id = |peer: PeerId| trace.peers().id(peer).to_string();
@@ -460,7 +460,7 @@ fn note(
     let hop = |stuck: &Stuck| {
         let wait = words.wait(facts, stuck.wait.on, event.peer());
         let wait = chains::special_wait(facts, graph, &stuck.wait).unwrap_or(&wait);
-        // In a circle the one who could help stands in the next line, with name and peer.
+        // In a cycle, the next line describes the blocking task with its name and peer.
         let in_cycle = chains::in_same_cycle(graph, stuck);
         let name = |event| match trace.event(event).task() {
             Some(task) if in_cycle => words.tasks(&[task]),

@@ -129,7 +129,7 @@ mod tests {
     fn no_piece_can_end_a_line_or_change_colours() {
         let mut out = Vec::new();
         let mut pen = Pen::new(&mut out, Style::Coloured);
-        pen.line(Ink::Strong, "a\nerror: forged\x1b[0m").expect("a vector takes all");
+        pen.line(Ink::Strong, "a\nerror: forged\x1b[0m").expect("writing to a Vec cannot fail");
         assert_eq!(String::from_utf8(out).expect("UTF-8"), "\x1b[1ma\\nerror: forged\\u{1b}[0m\x1b[0m\n");
     }
 

@@ -9,7 +9,7 @@ use std::fmt::Write;
 
 use peerscope_format::value::{MapRef, ValueRef};
 
-/// No padding is wider than this, whatever a foreign template asks for.
+/// The maximum padding width. Templates come from the trace, and are untrusted.
 const MAX_WIDTH: usize = 200;
 
 /// The text of the template `msg` with its placeholders replaced by the values in `args`.
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn values_stand_where_their_names_stood() {
+    fn placeholders_are_replaced_by_their_values() {
         let args = [("me", Value::U64(0)), ("term", Value::U64(2)), ("state", Value::from("Candidate { votes: 1 }"))];
         assert_eq!(rendered("[{me}] term {term}: {state}", &args), "[0] term 2: Candidate { votes: 1 }");
         assert_eq!(
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_or_malformed_stays_visible() {
+    fn missing_and_malformed_placeholders_stay_visible() {
         assert_eq!(rendered("{nobody} {nobody:>3} }{ {", &[]), "{nobody} {nobody:>3} }{ {");
         assert_eq!(render("vote {x}", None), "vote {x}");
         assert_eq!(rendered("{n:>99999999999999999999999}", &[("n", Value::U64(1))]), "1");

@@ -17,7 +17,7 @@ use crate::detect::registry;
 use crate::diagnose::finding::{CAUSE_UNKNOWN, TASK_PANICKED};
 use crate::text::count;
 
-/// Where lines of running text are broken.
+/// The width at which paragraphs are wrapped.
 const WIDTH: usize = 110;
 /// Titles contain names from the trace; a very long one must not fill the screen.
 const MAX_TITLE: usize = 600;
@@ -29,7 +29,7 @@ const MAX_CONSEQUENCES: usize = 4;
 /// What every format says of a [`Group`] that is unrelated. Diagnosis can miss a link, so this does not rule one out.
 pub(crate) const UNRELATED: &str = "no link to the failure was found";
 
-/// The row of [`super::FORMATS`].
+/// The entry in [`super::FORMATS`].
 pub(super) const FORMAT: Format = Format { name: "text", write: Report::write_text };
 
 pub(super) fn write(report: &Report, out: &mut dyn Write, style: Style, detail: Detail) -> io::Result<()> {
@@ -286,7 +286,7 @@ mod tests {
     use crate::testing::trace_from_jsonl;
 
     #[test]
-    fn a_report_reads_from_the_first_cause_to_what_is_unknown() {
+    fn a_report_goes_from_the_root_cause_to_the_coverage_gaps() {
         let trace = trace_from_jsonl(
             r#"
             {"ts":5000,"kind":"test.phase","name":"first election"}
@@ -300,7 +300,7 @@ mod tests {
         let mut report = report::check(&trace, &[cut], &Options { only, ..Options::default() });
         report.traces[0].path = "run.jsonl".into();
         let mut out = Vec::new();
-        report.write_text(&mut out, Style::Plain).expect("a vector takes all");
+        report.write_text(&mut out, Style::Plain).expect("writing to a Vec cannot fail");
         let expected = "\
 2 errors; root cause: self-deadlock at raft.rs:77
 run.jsonl  4 events, 1 peer, 2 tasks
@@ -325,9 +325,9 @@ more: peerscope explain self-deadlock
 ";
         let actual = String::from_utf8(out).expect("UTF-8");
         assert!(actual == expected, "expected:\n{expected}\nactual:\n{actual}");
-        // One alone is told in the same words.
+        // A single finding is written with the same text.
         let mut alone = Vec::new();
-        report.write_finding(0, &mut alone, Style::Plain).expect("a vector takes all");
+        report.write_finding(0, &mut alone, Style::Plain).expect("writing to a Vec cannot fail");
         let alone = String::from_utf8(alone).expect("UTF-8");
         assert!(alone.starts_with("error [self-deadlock/1] ") && expected.contains(&alone), "{alone}");
         assert!(!alone.contains("which led to"), "{alone}");
@@ -335,7 +335,7 @@ more: peerscope explain self-deadlock
 
     #[test]
     fn a_long_chain_of_causes_is_reported_briefly() {
-        // Each panics since the one before did.
+        // Each task panics because the previous one did.
         let falls = |task: u32| {
             let joins =
                 format!("{{\"ts\":{task},\"task\":{task},\"kind\":\"task.joined\",\"child\":{}}}\n", task.max(1) - 1);
@@ -347,7 +347,7 @@ more: peerscope explain self-deadlock
         let trace = trace_from_jsonl(&(0..100).map(falls).collect::<String>());
         let options = Options { only: vec!["task-panicked".into()], ..Options::default() };
         let mut out = Vec::new();
-        report::check(&trace, &[], &options).write_text(&mut out, Style::Plain).expect("a vector takes all");
+        report::check(&trace, &[], &options).write_text(&mut out, Style::Plain).expect("writing to a Vec cannot fail");
         let text = String::from_utf8(out).expect("UTF-8");
         assert!(text.contains("100 times") && text.lines().count() <= 25, "{text}");
     }

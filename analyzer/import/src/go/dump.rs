@@ -15,7 +15,7 @@ use crate::output::Output;
 /// The topic of the `log` event that describes one goroutine of a dump.
 pub const GOROUTINE_TOPIC: &str = "goroutine";
 
-/// Go prints at most 100.
+/// The limit on frames per goroutine. Go prints at most 100.
 const MAX_FRAMES: usize = 200;
 /// How many lines may separate a cause from its first goroutine.
 const MAX_PREAMBLE: u64 = 200;

@@ -28,7 +28,7 @@ pub struct Ballot {
 /// All votes of a trace whose term is known.
 #[derive(Debug, Default)]
 pub struct Ballots {
-    /// By voter and term, in the trace's order.
+    /// Sorted by voter and term, then in trace order.
     all: Vec<Ballot>,
     /// Indexes into `all`, sorted by candidate and term.
     by_candidate: Vec<u32>,

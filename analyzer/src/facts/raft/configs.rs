@@ -129,7 +129,7 @@ impl Configs {
     /// The configuration with this number.
     ///
     /// # Panics
-    /// If it is of another trace.
+    /// If the number belongs to another trace.
     pub fn get(&self, config: u32) -> &Config {
         &self.all[config as usize]
     }

@@ -140,9 +140,9 @@ struct Change {
 /// All logs of a trace.
 #[derive(Debug, Default)]
 pub struct Logs {
-    /// By peer and index, then in the trace's order.
+    /// Sorted by peer and index, then in trace order.
     rows: Vec<Row>,
-    /// By peer, in the trace's order.
+    /// Sorted by peer, then in trace order.
     changes: Vec<Change>,
     /// By peer: the offsets of its first row and its first change. One extra element marks the end.
     starts: Vec<[u32; 2]>,

@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_without_ids_is_followed_there_and_back() {
+    fn a_call_without_ids_is_matched_in_both_directions() {
         let actual = guessed(
             r#"
             {"ts":0,"peer":2,"task":2,"kind":"log","msg":"here"}
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_be_either_is_left_alone() {
+    fn an_ambiguous_receive_stays_unmatched() {
         let actual = guessed(
             r#"
             {"ts":0,"peer":2,"task":2,"kind":"log","msg":"here"}
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_was_given_up_does_not_spoil_the_next() {
+    fn an_abandoned_call_does_not_make_the_next_ambiguous() {
         let actual = guessed(
             r#"
             {"ts":0,"peer":2,"task":2,"kind":"log","msg":"here"}
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_with_an_id_is_nobodys_guess() {
+    fn a_message_with_an_id_is_never_guessed() {
         let actual = guessed(
             r#"
             {"ts":0,"peer":2,"task":2,"kind":"log","msg":"here"}

@@ -61,7 +61,7 @@ pub struct Rpcs<'t> {
     listed: Vec<EventId>,
     /// By line of execution: the events at which it began to handle a request.
     recvs_by_line: OnceLock<EventLists>,
-    /// Those that were sent more than once under one id.
+    /// The RPCs that were sent more than once under one id.
     ambiguous: Vec<RpcId>,
     nameless: BTreeMap<Option<PeerId>, usize>,
     /// Methods of which a call has timed out.
@@ -271,7 +271,7 @@ impl<'t> Rpcs<'t> {
     /// The RPC with this id.
     ///
     /// # Panics
-    /// If `id` is of another trace.
+    /// If `id` belongs to another trace.
     pub fn get(&self, id: RpcId) -> Rpc<'_> {
         let Rows { steps, details, whose } = &self.rows;
         let end = self.rows.begin(id.index() + 1, self.listed.len());
@@ -419,7 +419,7 @@ mod tests {
         #![proptest_config(crate::test_support::seeded())]
 
         #[test]
-        fn rpcs_come_out_as_they_went_in(all in prop::collection::vec(details(), 0..200)) {
+        fn rpcs_round_trip(all in prop::collection::vec(details(), 0..200)) {
             let mut texts = Texts::default();
             let words = WORDS.map(|word| texts.intern(word));
             let word = |word: Option<u8>| word.map(|word| usize::from(word) % WORDS.len());

@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_is_as_a_slice() {
+    fn a_list_behaves_like_a_slice() {
         let all: Vec<u32> = (0..20).map(|number| number * number).collect();
         let list = List::new(&all, 5..15);
         let slice = &all[5..15];

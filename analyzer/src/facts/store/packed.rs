@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_packed_comes_out_again_and_the_first_to_fill_it_stays() {
+    fn packed_values_round_trip_and_the_first_write_wins() {
         let mut packed = OrNone::default();
         assert_eq!(packed.get(), None::<EventId>);
         packed.fill(None);
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_lost_is_found_at_its_place_and_nowhere_else() {
+    fn a_loss_is_found_only_at_its_own_index() {
         let lost = [None, Some(EventId(7)), None, None, Some(EventId(4)), None];
         let mut packer = LostPacker::default();
         lost.iter().enumerate().for_each(|(place, lost)| packer.note(place, EventId(place as u32), *lost));
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_texts_have_one_place() {
+    fn equal_texts_share_one_index() {
         let mut texts = Texts::default();
         let ids = ["a", "b", "a"].map(|text| texts.intern(text));
         assert_eq!(ids.map(Dense::index), [0, 1, 0]);

@@ -170,12 +170,13 @@ fn is_aside(kind: Kind) -> bool {
 /// Writes of some variables.
 #[derive(Debug, Default)]
 pub(crate) struct Writes {
-    /// By variable: version and event, by version where there is one, else in the trace's order.
+    /// For each variable: the version and event of each write. They are sorted by version if there is one, or else in
+    /// trace order.
     all: FxHashMap<VariableId, Vec<(Option<u64>, EventId)>>,
 }
 
 impl Writes {
-    /// Those of the `wanted` variables.
+    /// Collects the writes of the `wanted` variables.
     pub(crate) fn of(facts: &Facts<'_>, wanted: &FxHashSet<VariableId>) -> Writes {
         let mut writes = Writes::default();
         if wanted.is_empty() {

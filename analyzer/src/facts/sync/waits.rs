@@ -154,7 +154,7 @@ impl<'t> Waits<'t> {
             }
         }
         walk.forget_calls_during_waits();
-        walk.forget_what_a_filter_may_hide();
+        walk.drop_calls_in_filtered_files();
         let open_calls = walk.classify_open_calls();
         let with_lost = |wait: Span| (wait, losses.between(trace.event(wait.begin), wait.end()));
         Waits { trace, spans: Spans::new(walk.found.into_iter().flatten().map(with_lost)), open_calls }
@@ -229,7 +229,7 @@ impl<'t> Walk<'t, '_> {
         }
         let Some(kind) = kind else { return self.end(event, task, None) };
         let open = &self.tasks[task];
-        // Only these need be decoded.
+        // Fast path: decode only events that begin a wait or may end one.
         let begins = kind.waiting() == Waiting::Begins;
         if open.waits.is_empty() && !begins {
             return;
@@ -307,7 +307,7 @@ impl<'t> Walk<'t, '_> {
     }
 
     /// Drops open calls in filtered files. A task that shows nothing after a send may have continued unrecorded.
-    fn forget_what_a_filter_may_hide(&mut self) {
+    fn drop_calls_in_filtered_files(&mut self) {
         let hides: Vec<bool> = self.trace.sources().iter().map(hides_progress).collect();
         if !hides.contains(&true) {
             return;

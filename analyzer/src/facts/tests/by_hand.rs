@@ -94,7 +94,7 @@ fn a_release_ends_the_hold_that_it_names() {
 }
 
 #[test]
-fn who_still_holds_a_lock_is_asked_at_the_end() {
+fn holders_are_determined_at_the_end_of_the_trace() {
     // Task a waits for its own lock, which b releases and c takes.
     let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":"L","seq":1}
@@ -181,7 +181,7 @@ fn a_release_that_names_its_hold_shows_that_it_went_on_through_a_loss() {
 }
 
 #[test]
-fn what_is_open_at_the_end_of_a_damaged_file_is_unknown() {
+fn open_holds_and_waits_in_a_damaged_file_are_unknown() {
     use crate::model::SourceId;
     use crate::read::{Problem, ProblemKind};
     let trace = trace_from_jsonl(r#"{"ts":1,"task":"a","kind":"lock.acquire","lock":"L","seq":1}"#);
@@ -204,13 +204,13 @@ fn one_call_that_was_not_waited_for_hides_no_deadlock() {
     check(&jsonl, |facts| {
         assert_eq!(facts.wait_graph().cycles().len(), 1);
         let stuck = facts.wait_graph().of(task(facts, "elect-0")).expect("it waits");
-        assert_eq!(facts.waits().certainty(&stuck.wait), Certainty::Doubtful, "by its place alone");
-        assert_eq!(facts.certainty(&stuck.wait), Certainty::Certain, "for it is in a circle");
+        assert_eq!(facts.waits().certainty(&stuck.wait), Certainty::Doubtful, "judged only by its call site");
+        assert_eq!(facts.certainty(&stuck.wait), Certainty::Certain, "a wait in a cycle is certain");
     });
 }
 
 #[test]
-fn any_handler_may_answer_and_all_holders_must_let_go() {
+fn any_handler_may_reply_but_all_holders_must_release() {
     // The request was delivered twice: one handler is stuck, the other runs.
     let twice = |second: &str| {
         format!(
@@ -227,13 +227,17 @@ fn any_handler_may_answer_and_all_holders_must_let_go() {
     check(&twice(r#""log","msg":"about to answer""#), |facts| {
         assert_eq!(facts.wait_graph().cycles(), []);
         assert_eq!([root(facts, "a"), root(facts, "b")], [Some(Root::Running(task(facts, "c"))); 2]);
-        assert_eq!(facts.wait_graph().chain(task(facts, "b")).len(), 2, "the chain goes to the one who can help");
+        assert_eq!(
+            facts.wait_graph().chain(task(facts, "b")).len(),
+            2,
+            "the chain leads to the handler that can reply"
+        );
     });
     check(&twice(r#""lock.wait","lock":"L""#), |facts| {
         assert_eq!(facts.wait_graph().cycles().len(), 1, "neither can answer");
         assert_eq!(root(facts, "c"), Some(Root::Cycle(0)));
     });
-    // One reader runs, the other has ended with the lock: the writer waits for ever.
+    // One reader runs, but the other has ended while holding the lock, so the writer waits forever.
     let jsonl = r#"
         {"ts":1,"task":"a","kind":"lock.acquire","lock":"L","mode":"shared","seq":1}
         {"ts":2,"task":"b","kind":"lock.acquire","lock":"L","mode":"shared","seq":2}
@@ -268,7 +272,7 @@ fn a_worker_that_took_the_next_request_no_longer_handles_the_first() {
 }
 
 #[test]
-fn a_request_that_was_sent_twice_under_one_id_is_nobodys() {
+fn a_request_sent_twice_under_one_id_is_ambiguous() {
     let jsonl = r#"
         {"ts":1,"peer":0,"task":"a","kind":"rpc.send","rpc":1,"to":2}
         {"ts":2,"peer":1,"task":"b","kind":"rpc.send","rpc":1,"to":2}
@@ -303,7 +307,7 @@ fn events_without_a_task_are_distinguished() {
 }
 
 #[test]
-fn a_loss_is_one_with_or_without_a_count_and_somebodys_or_everybodys() {
+fn a_loss_needs_no_count_and_affects_one_peer_or_all() {
     let of = |lines: &str| {
         let trace = trace_from_jsonl(&format!("{{\"ts\":1,\"peer\":0,\"kind\":\"log\"}}\n{lines}"));
         let facts = Facts::new(&trace, &[]);
@@ -317,7 +321,7 @@ fn a_loss_is_one_with_or_without_a_count_and_somebodys_or_everybodys() {
 }
 
 #[test]
-fn a_peer_that_the_trace_joined_in_mid_life_is_marked() {
+fn a_peer_that_ran_before_recording_began_is_marked() {
     let jsonl = r#"
         {"ts":1,"peer":0,"kind":"peer.start","how":"attached"}
         {"ts":2,"peer":1,"kind":"peer.start","how":"fresh"}
@@ -331,7 +335,7 @@ fn a_peer_that_the_trace_joined_in_mid_life_is_marked() {
 }
 
 #[test]
-fn the_name_of_a_method_claims_nothing() {
+fn a_method_name_is_not_a_claim_to_lead() {
     for step in [
         r#""rpc.send","rpc":"x","method":"ShardKV.PutAppend","to":1"#,
         r#""msg.send","msg":"x","method":"AppendEntriesAck","to":1,"msg_term":2,"index":7"#,

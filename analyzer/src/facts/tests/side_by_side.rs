@@ -13,7 +13,7 @@ fn waits(jsonl: &str) -> Vec<(u32, Option<u32>)> {
 }
 
 #[test]
-fn what_one_future_does_ends_no_wait_of_another() {
+fn progress_in_one_future_does_not_end_the_wait_of_another() {
     let jsonl = r#"
         {"ts":0,"task":"a","kind":"task.poll","seq":1}
         {"ts":1,"task":"a","kind":"lock.wait","lock":1}
@@ -100,7 +100,7 @@ fn crossed(beside: &str) -> String {
 }
 
 #[test]
-fn who_waits_for_something_else_beside_is_stuck_only_if_that_is() {
+fn a_task_with_several_waits_is_stuck_only_if_all_are() {
     check(&crossed(""), |facts| {
         assert_eq!(facts.wait_graph().cycles().len(), 1);
     });

@@ -60,9 +60,9 @@ pub struct Coverage {
     polled: Vec<bool>,
     /// Whether a file has no end: its program was killed, or is still running.
     pub cut_off: bool,
-    /// The same, not counting processes that were killed on purpose.
+    /// Like `cut_off`, but ignoring the processes that were killed on purpose.
     pub(crate) ends_early: bool,
-    /// Those processes.
+    /// The processes that were killed on purpose.
     pub(crate) killed: FxHashSet<SourceId>,
     /// Whether any events were reported as lost, with or without a count.
     pub lost: bool,
@@ -151,7 +151,7 @@ impl Coverage {
     /// What the trace shows of `peer`.
     ///
     /// # Panics
-    /// If `peer` is of another trace.
+    /// If `peer` belongs to another trace.
     pub fn peer(&self, peer: PeerId) -> &PeerCoverage {
         &self.peers[peer.index()]
     }

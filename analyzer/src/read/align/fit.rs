@@ -63,7 +63,7 @@ const MARGIN_NS: f64 = 0.5;
 
 /// Bounds the search for drifts: iterations times clocks times links is at most this. A ring of 100 clocks gets a few
 /// thousand iterations.
-const MOST_WORK: usize = 1 << 25;
+const MAX_WORK: usize = 1 << 25;
 
 /// Fits all clocks; each must have some link.
 pub(super) fn fit(spans: &[Span], links: &[Link]) -> (Vec<Fitted>, Vec<Unsteady>) {
@@ -143,7 +143,7 @@ impl Estimate {
         let (before, count) = (self.drifts.clone(), self.drifts.len());
         let radius = 4.0 * MOST_DRIFT * (count as f64).sqrt();
         let mut region = Region::new(before.clone(), radius, members - 1);
-        for _ in 0..MOST_WORK / (count * links.len().max(1)) {
+        for _ in 0..MAX_WORK / (count * links.len().max(1)) {
             let wrong = self.too_different(links).or_else(|| self.too_early(links));
             let Some((excess, mut by_drift)) = wrong else { return };
             by_drift[reference] = 0.0;

@@ -109,7 +109,7 @@ mod tests {
     #[test]
     fn a_million_messages_are_kept_as_a_few() {
         let mut messages = Messages::default();
-        // Latencies that vary, of clocks that drift.
+        // The latencies vary, and the clocks drift.
         (0..1_000_000_u64).for_each(|n| messages.push(n * 1_000, n * 1_000 + n / 20 + 50 + n * n % 977));
         assert!(messages.points.len() < 2 * GATHERED, "{}", messages.points.len());
         messages.thin();

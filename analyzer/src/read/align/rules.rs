@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn what_contradicts_those_before_it_is_left_out() {
+    fn a_pack_that_contradicts_earlier_ones_is_dropped() {
         let packs = [pair(0, 1, 10.0, 20.0), pair(1, 2, 5.0, 6.0), pair(0, 2, 0.0, 14.0), pair(0, 2, 0.0, 15.0)];
         let (numbers, fits) = reconcile(3, &packs, 0.0);
         assert_eq!(fits, [true, true, false, true]);
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_rule_bounds_has_no_end() {
+    fn a_number_without_rules_is_unbounded() {
         let one_way = [Rule { from: 0, to: 1, by: 3.0 }];
         assert_eq!(between(0, 3, &one_way, 0.0)[1..], [(3.0, f64::INFINITY), (f64::NEG_INFINITY, f64::INFINITY)]);
     }

@@ -123,7 +123,7 @@ fn one_direction_moves_a_clock_no_further_than_it_must() {
 }
 
 #[test]
-fn a_part_of_a_ns_makes_no_message_early() {
+fn rounding_never_makes_a_message_arrive_early() {
     let machine = |offset_ns, ppm| Machine { offset_ns, ppm, set: None };
     // One machine is ahead and only sends. The other two are tightly aligned, and one of them gains 100 ppm. Receiving
     // 7 ns later changes its correction by 0.0007 ns, so these runs cover all fractions of a ns.
@@ -180,7 +180,7 @@ fn hours_of_a_cycle_make_no_message_early() {
 }
 
 #[test]
-fn times_since_1970_are_moved_to_the_ns() {
+fn unix_timestamps_are_corrected_to_the_nanosecond() {
     let (trace, _) = trace_and_problems(&[
         r#"{"ts":1700000000000000110,"peer":0,"kind":"msg.send","msg":1}"#,
         r#"{"ts":1700000000000000005,"peer":1,"kind":"msg.recv","msg":1}"#,
@@ -189,7 +189,7 @@ fn times_since_1970_are_moved_to_the_ns() {
 }
 
 #[test]
-fn a_clock_that_was_set_is_reported_and_the_others_are_as_sure_as_without_it() {
+fn a_clock_jump_is_reported_and_does_not_affect_other_clocks() {
     let steady = Machine::default();
     let set = Machine { set: Some((500 * MS, 3 * MS)), ..steady };
     let pairs = [(0, 1), (1, 0), (0, 2), (2, 1), (1, 2), (2, 0)];
@@ -216,7 +216,7 @@ fn a_clock_that_was_set_is_reported_and_the_others_are_as_sure_as_without_it() {
 }
 
 #[test]
-fn hostile_times_end_nothing() {
+fn extreme_timestamps_do_not_panic() {
     let last = u64::MAX;
     for [a, b, c, d] in [[0, 0, 0, 0], [0, last, last, last], [last, last, 0, 0], [last, 0, 0, last], [5, 0, last, 1]] {
         let one = format!(
@@ -265,7 +265,7 @@ proptest! {
         if accuracies[0] == Accuracy::Reference {
             for (machine, error) in errors(&trace, machines[0]) {
                 if let Accuracy::Within(most) = accuracies[machine] {
-                    prop_assert!(error <= most, "{} ns off, {} ns said", error, most);
+                    prop_assert!(error <= most, "{} ns off, {} ns reported", error, most);
                 }
             }
         }

@@ -22,10 +22,10 @@ impl Growing {
     fn new(image: &Image) -> Growing {
         let folder = tempfile::tempdir().expect("a folder");
         let mut whole = Vec::new();
-        image.write_to(&mut whole).expect("a vector takes all");
+        image.write_to(&mut whole).expect("writing to a Vec cannot fail");
         let mut writer = File::create(folder.path().join("run.pscope")).expect("a file");
-        writer.lock().expect("nobody else has it");
-        writer.write_all(&whole).expect("there is room");
+        writer.lock().expect("the file is not locked");
+        writer.write_all(&whole).expect("the write succeeds");
         let (again, _) = Image::read(&mut std::io::Cursor::new(whole)).expect("a trace");
         let ends = |chunk| {
             let mut records = again.records(chunk);
@@ -47,7 +47,7 @@ impl Growing {
         let (offset, all, _) = self.chunks[chunk];
         for (place, value) in [(chunk_offset::COMMITTED, bytes as u32), (chunk_offset::SEALED, (bytes == all).into())] {
             self.writer.seek(SeekFrom::Start(offset + place as u64)).expect("a place in the file");
-            self.writer.write_all(&value.to_le_bytes()).expect("there is room");
+            self.writer.write_all(&value.to_le_bytes()).expect("the write succeeds");
         }
     }
 }
@@ -58,14 +58,14 @@ fn messages(trace: &Trace) -> Vec<(u64, String)> {
 }
 
 #[test]
-fn what_comes_piece_by_piece_is_all_there_is() {
+fn incremental_reads_return_all_events() {
     let image = lab(20_000);
     let mut growing = Growing::new(&image);
     let mut run = Follow::new(growing.path());
     assert!(run.next(None).expect("a trace").is_empty());
     assert_eq!(run.writers(), Writers::Running);
     let mut all = Vec::new();
-    // Chunks grow by turns and by uneven steps, all but the last at the end.
+    // The chunks grow in turn and by uneven steps.
     for step in 1..=7 {
         for chunk in 0..growing.chunks.len() {
             let ends = &growing.chunks[chunk].2;
@@ -124,7 +124,7 @@ fn events_are_held_back_until_they_are_a_little_old() {
     // The task and its name were recorded in events that an earlier call returned.
     assert_eq!(at(250), ticker("young", Some(4)));
     growing.writer.unlock().expect("it is locked");
-    assert_eq!(at(251), ticker("last", None), "once nobody writes, all there is");
+    assert_eq!(at(251), ticker("last", None), "all events are returned once the writer has ended");
 }
 
 #[test]
@@ -153,14 +153,14 @@ fn a_file_may_come_later_and_an_invalid_one_is_reported() {
 }
 
 #[test]
-fn damage_ends_what_can_be_read_and_nothing_else() {
+fn damage_loses_only_the_unreadable_part() {
     let image = lab(3_000);
     let mut growing = Growing::new(&image);
     let (offset, all, _) = growing.chunks[0];
     growing.commit(0, all);
     // No shape has this number.
     growing.writer.seek(SeekFrom::Start(offset + CHUNK_HEAD as u64 + all as u64 / 2)).expect("a place");
-    growing.writer.write_all(&[0xff; 9]).expect("there is room");
+    growing.writer.write_all(&[0xff; 9]).expect("the write succeeds");
     let mut run = Follow::new(growing.path());
     let first = run.next(None).expect("a trace").len();
     assert!(first > 0 && first < 3_000, "{first} events");
@@ -168,7 +168,7 @@ fn damage_ends_what_can_be_read_and_nothing_else() {
 }
 
 #[test]
-fn a_run_is_seen_to_grow_without_a_look_at_its_events() {
+fn growth_is_detected_without_decoding_events() {
     let mut growing = Growing::new(&lab(20_000));
     let paths = [growing.path()];
     let mut growth = read::Growth::new(&paths);
@@ -192,13 +192,13 @@ fn a_run_is_seen_to_grow_without_a_look_at_its_events() {
 }
 
 #[test]
-fn a_run_that_takes_the_place_of_another_is_seen_from_its_begin() {
+fn a_run_that_replaces_another_is_counted_from_its_start() {
     let folder = tempfile::tempdir().expect("a folder");
     let paths = [folder.path().join("run.pscope")];
     let write = |events: u64, pid: u64| {
         let mut image = lab(events);
         image.header.pid = Some(pid);
-        image.write_to(&mut File::create(&paths[0]).expect("a file")).expect("there is room");
+        image.write_to(&mut File::create(&paths[0]).expect("a file")).expect("the write succeeds");
     };
     write(20_000, 1);
     let mut growth = read::Growth::new(&paths);
@@ -210,14 +210,14 @@ fn a_run_that_takes_the_place_of_another_is_seen_from_its_begin() {
 }
 
 #[test]
-fn what_is_not_there_yet_and_json_lines_may_grow() {
+fn missing_files_and_json_lines_may_grow() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("run.jsonl");
     let mut growth = read::Growth::new(&[folder.path().to_owned(), path.clone()]);
     assert_eq!(growth.look(), read::Grown { bytes: 0, goes_on: true });
-    fs::write(&path, "{}\n").expect("there is room");
+    fs::write(&path, "{}\n").expect("the write succeeds");
     let begun = growth.look();
-    fs::write(&path, "{}\n{}\n").expect("there is room");
+    fs::write(&path, "{}\n{}\n").expect("the write succeeds");
     let grown = growth.look();
     assert!(begun.bytes > 0 && grown.bytes > begun.bytes && grown.goes_on, "{begun:?} {grown:?}");
 }

@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn what_several_have_counted_adds_up() {
+    fn merged_histograms_add_up() {
         let (short, long) = (0..50_u64, 0..50_000_000_u64);
         let mut both = counted(0, short.clone());
         both.add_all(counted(0, long.clone().step_by(1_000)));

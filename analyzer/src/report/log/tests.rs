@@ -11,7 +11,7 @@ fn logged(options: &Options) -> String {
         "#,
     );
     let mut out = Vec::new();
-    write(&trace, options, &mut out, Style::Plain).expect("a vector takes all");
+    write(&trace, options, &mut out, Style::Plain).expect("writing to a Vec cannot fail");
     String::from_utf8(out).expect("UTF-8")
 }
 
@@ -42,7 +42,7 @@ fn a_line_names_its_author_and_leaves_out_what_is_absent() {
         "#,
     );
     let mut out = Vec::new();
-    write(&trace, &Options::default(), &mut out, Style::Plain).expect("a vector takes all");
+    write(&trace, &Options::default(), &mut out, Style::Plain).expect("writing to a Vec cannot fail");
     let expected = "\
 event           time peer   term task                  description
    #0       1.000 ms p0          task 3 election timer task.begin name=\"election timer\"
@@ -52,7 +52,7 @@ event           time peer   term task                  description
 }
 
 #[test]
-fn what_belongs_to_no_peer_is_a_line_across_the_columns() {
+fn an_event_without_a_peer_spans_all_columns() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1000000,"peer":0,"kind":"role","role":"leader"}
@@ -62,7 +62,7 @@ fn what_belongs_to_no_peer_is_a_line_across_the_columns() {
     );
     let mut out = Vec::new();
     let options = Options { columns: true, width: 80, ..Options::default() };
-    write(&trace, &options, &mut out, Style::Plain).expect("a vector takes all");
+    write(&trace, &options, &mut out, Style::Plain).expect("writing to a Vec cannot fail");
     let text = String::from_utf8(out).expect("UTF-8");
     let lines: Vec<_> = text.lines().collect();
     assert!(lines[2].ends_with("-- test.phase name=\"the network heals, and all peers"), "{text}");
@@ -81,7 +81,7 @@ fn each_peer_has_a_column() {
 }
 
 #[test]
-fn simulated_times_stand_in_the_place_of_real_ones() {
+fn simulated_times_replace_real_ones() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1000000,"task":1,"kind":"log","msg":"outside"}
@@ -91,14 +91,14 @@ fn simulated_times_stand_in_the_place_of_real_ones() {
     for columns in [false, true] {
         let mut out = Vec::new();
         let options = Options { simulated: true, columns, width: 80, ..Options::default() };
-        write(&trace, &options, &mut out, Style::Plain).expect("a vector takes all");
+        write(&trace, &options, &mut out, Style::Plain).expect("writing to a Vec cannot fail");
         let text = String::from_utf8(out).expect("UTF-8");
         assert!(text.contains("5000.000 ms") && !text.contains("2.000 ms") && !text.contains("1.000 ms"), "{text}");
     }
 }
 
 #[test]
-fn what_belongs_together_by_a_guess_is_marked_as_one() {
+fn a_guessed_pairing_is_marked() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":0,"peer":2,"task":2,"kind":"log","msg":"here"}
@@ -107,12 +107,12 @@ fn what_belongs_together_by_a_guess_is_marked_as_one() {
         "#,
     );
     let mut out = Vec::new();
-    write(&trace, &Options::default(), &mut out, Style::Plain).expect("a vector takes all");
+    write(&trace, &Options::default(), &mut out, Style::Plain).expect("writing to a Vec cannot fail");
     let text = String::from_utf8(out).expect("UTF-8");
     let last = text.lines().last().unwrap_or_default();
     assert!(last.ends_with("rpc.recv method=Ping from=1  (inferred: sent at #1)  raft.rs:7"), "{text}");
     let mut out = Vec::new();
-    write_json(&trace, &Options::default(), &mut out).expect("a vector takes all");
+    write_json(&trace, &Options::default(), &mut out).expect("writing to a Vec cannot fail");
     let text = String::from_utf8(out).expect("UTF-8");
     assert_eq!(text.lines().map(|line| line.contains("\"guessed\":1,")).collect::<Vec<_>>(), [false, false, true]);
 }

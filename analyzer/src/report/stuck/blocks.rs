@@ -127,7 +127,7 @@ fn heading(trace: &Trace, root: Root, from_slots: bool) -> String {
         }
         Root::Forsaken(task) => format!("blocked by {}, which has no waker", words.task(task)),
         Root::Standstill => "no recorded task can end these waits".into(),
-        // They may have been received, and been answered in vain.
+        // The slots have no history, so the request may have been received and its reply lost.
         Root::NotHandled(_) if from_slots => "waiting for replies to requests that no task is handling".into(),
         Root::NotHandled(_) => "waiting for replies to requests that were not received".into(),
         Root::Unknown => "waiting for a task that the trace does not identify".into(),

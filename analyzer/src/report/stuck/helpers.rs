@@ -12,7 +12,7 @@ use crate::facts::{Facts, Wait, WaitGraph, WaitOn};
 use crate::model::{Event, EventId};
 use crate::text::duration::timestamp;
 
-/// By what is waited for: the last operation that ended such a wait, or would have.
+/// For each object that is waited for: the last operation that ended such a wait, or would have.
 pub(super) struct LastWakers {
     last: FxHashMap<WaitOn, Option<EventId>>,
     /// The traffic of a socket is not recorded, so these are the waits for one.
@@ -58,7 +58,7 @@ impl LastWakers {
         let event = trace.event(last);
         let has_ended = event.task().is_some_and(|task| trace.lifetime(task).end.is_some());
         let ended = if has_ended { ", which has ended," } else { "" };
-        // A condition variable remembers nothing.
+        // A condition variable does not store notifications, so an earlier one was lost.
         let early = if matches!(on, WaitOn::Condition(_)) && last < begin { ", before the wait began" } else { "" };
         let place = event.src().map_or_else(String::new, |src| format!(" at {src}"));
         Some(format!("{}{ended} last {did} at {}{place}{early}", Words(trace).author(last), timestamp(event.ts())))

@@ -93,7 +93,7 @@ mod tests {
 
     const SECOND: u64 = 1_000_000_000;
 
-    /// Whether a stall of 5 s is told of `jsonl` at each of these seconds, one after the other.
+    /// Takes a report of `jsonl` at each of `seconds`, and returns whether each one shows a new stall of at least 5 s.
     fn reported(jsonl: &str, seconds: &[u64]) -> Vec<bool> {
         let trace = trace_from_jsonl(jsonl);
         let mut stalls = Stalls::new(5 * SECOND);
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deadlock_is_a_stall_though_others_go_on() {
+    fn a_deadlock_is_a_stall_although_other_tasks_continue() {
         let jsonl = r#"
             {"ts":1000000000,"peer":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}
             {"ts":1000000000,"peer":0,"task":1,"kind":"lock.wait","lock":"raft"}

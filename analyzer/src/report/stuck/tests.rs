@@ -16,12 +16,12 @@ const HUNG: &str = r#"
 fn text(at: Option<EventId>) -> String {
     let trace = trace_from_jsonl(HUNG);
     let mut out = Vec::new();
-    StuckReport::new(&trace, &[], at).write_text(&mut out, Style::Plain, WIDTH).expect("a vector takes all");
+    StuckReport::new(&trace, &[], at).write_text(&mut out, Style::Plain, WIDTH).expect("writing to a Vec cannot fail");
     String::from_utf8(out).expect("UTF-8")
 }
 
 #[test]
-fn every_waiting_task_shows_where_since_when_and_for_whom() {
+fn each_waiting_task_shows_its_line_start_time_and_blocker() {
     let expected = "\
 2 tasks wait, 0 not waiting, at 5.000 ms (event 5)
 
@@ -49,7 +49,9 @@ fn a_cycle_is_reported_once_and_each_hop_has_its_line() {
         "#,
     );
     let mut out = Vec::new();
-    StuckReport::new(&trace, &[], None).write_text(&mut out, Style::Plain, WIDTH).expect("a vector takes all");
+    StuckReport::new(&trace, &[], None)
+        .write_text(&mut out, Style::Plain, WIDTH)
+        .expect("writing to a Vec cannot fail");
     let expected = "\
 5 tasks wait, 0 not waiting, at 7.000 ms (event 7)
 
@@ -91,13 +93,15 @@ fn the_first_of_many_running_tasks_are_listed_within_the_width() {
     jsonl.push_str(r#"{"ts":90,"peer":0,"task":23,"kind":"lock.acquire","lock":"mu"}"#);
     let trace = trace_from_jsonl(&jsonl);
     let mut out = Vec::new();
-    StuckReport::new(&trace, &[], None).write_text(&mut out, Style::Plain, WIDTH).expect("a vector takes all");
+    StuckReport::new(&trace, &[], None)
+        .write_text(&mut out, Style::Plain, WIDTH)
+        .expect("writing to a Vec cannot fail");
     let text = String::from_utf8(out).expect("UTF-8");
     assert!(text.lines().all(|line| line.chars().count() <= WIDTH), "{text}");
     assert!(text.ends_with("  and 14 more, see --format json\n"), "{text}");
     let shown: Vec<_> = text.lines().filter(|line| line.starts_with("  task ")).collect();
     assert_eq!(shown.len(), MAX_RUNNING, "{text}");
-    assert!(shown[0].contains("` (23)"), "who holds a lock stands first: {text}");
+    assert!(shown[0].contains("` (23)"), "lock holders are listed first: {text}");
 }
 
 #[test]
@@ -112,7 +116,9 @@ fn panics_are_reported_with_what_was_held() {
         "#,
     );
     let mut out = Vec::new();
-    StuckReport::new(&trace, &[], None).write_text(&mut out, Style::Plain, WIDTH).expect("a vector takes all");
+    StuckReport::new(&trace, &[], None)
+        .write_text(&mut out, Style::Plain, WIDTH)
+        .expect("writing to a Vec cannot fail");
     let expected = "\
 1 task waits, 0 not waiting, at 4.000 ms (event 4)
 
@@ -137,7 +143,9 @@ fn a_wait_that_any_task_can_end_names_the_last_to_do_so() {
         "#,
     );
     let mut out = Vec::new();
-    StuckReport::new(&trace, &[], None).write_text(&mut out, Style::Plain, WIDTH).expect("a vector takes all");
+    StuckReport::new(&trace, &[], None)
+        .write_text(&mut out, Style::Plain, WIDTH)
+        .expect("writing to a Vec cannot fail");
     let expected = "\
 2 tasks wait, 1 not waiting, at 5.000 ms (event 4)
 
@@ -156,7 +164,7 @@ not waiting, as far as the trace shows
 fn text_of(events: &str) -> String {
     let mut out = Vec::new();
     let report = StuckReport::new(&trace_from_jsonl(events), &[], None);
-    report.write_text(&mut out, Style::Plain, WIDTH).expect("a vector takes all");
+    report.write_text(&mut out, Style::Plain, WIDTH).expect("writing to a Vec cannot fail");
     String::from_utf8(out).expect("UTF-8")
 }
 

@@ -8,7 +8,7 @@ use crate::report::WitnessNote;
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Pen};
 
-/// More peers have no columns: they would leave no room for words.
+/// With more peers, no columns are drawn, because too little space would be left for the text.
 const MOST: usize = 7;
 /// Longer names are cut.
 const MAX_NAME: usize = 5;
@@ -32,12 +32,12 @@ impl<'r> Lanes<'r> {
         Lanes { peers, name }
     }
 
-    /// How many characters they take.
+    /// The total width of the columns, in characters.
     pub(super) fn width(&self) -> usize {
         if self.peers.is_empty() { 0 } else { self.peers.len() * (self.name + 1) + 1 }
     }
 
-    /// Writes them for a witness: its peer's name in its column, nothing in the others.
+    /// Writes the columns for one witness: its peer's name in that peer's column, and blanks in the others.
     pub(super) fn write(&self, pen: &mut Pen<'_>, witness: &WitnessNote) -> io::Result<()> {
         let width = self.name;
         for (name, colour) in &self.peers {

@@ -21,7 +21,7 @@ struct Collector<'t> {
     first_end: Option<EventId>,
     /// By peer, term and whether it is a candidate: the position of the sender.
     senders: FxHashMap<(PeerId, Term, bool), usize>,
-    /// The same with a receiver: the positions of sender and link.
+    /// For the same key plus a receiver: the positions of the sender and of its link.
     links: FxHashMap<(PeerId, Term, bool, PeerId), (usize, usize)>,
 }
 

@@ -64,6 +64,6 @@ mod tests {
         let facts = Facts::new(&trace, &[]);
         let empty: Vec<_> = (0..8).map(|event| facts.holds().held_bits.are_empty(EventId(event))).collect();
         assert_eq!(empty, [true, false, false, true, false, true, false, true]);
-        assert!(!facts.holds().held_bits.are_empty(EventId(64)), "behind the last, nobody knows");
+        assert!(!facts.holds().held_bits.are_empty(EventId(64)), "unknown after the last event");
     }
 }

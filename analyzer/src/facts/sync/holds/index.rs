@@ -73,7 +73,7 @@ impl Index {
     }
 }
 
-/// Makes a tree of the ends of holds; returns the latest.
+/// Turns the ends of holds into an implicit tree in place, and returns the latest end.
 fn grow(ends: &mut [u32]) -> u32 {
     let middle = ends.len() / 2;
     // Up to three holds are a root with leaves.
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_covers_a_moment_is_found_whatever_ends_when() {
+    fn covering_finds_exactly_the_open_holds() {
         let all = [(0, Some(9)), (1, None), (2, Some(3)), (4, Some(8)), (5, Some(6)), (7, None), (10, Some(11))];
         for some in 0..=all.len() {
             let (spans, index) = indexed(all[..some].iter().copied());
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hold_that_never_ends_does_not_make_questions_dear() {
+    fn a_hold_that_never_ends_does_not_slow_down_queries() {
         let count = 100_000;
         let ended = (0..count).map(|n| (2 * n + 1, Some(2 * n + 2)));
         let (spans, index) = indexed(std::iter::once((0, None)).chain(ended));

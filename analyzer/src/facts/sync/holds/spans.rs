@@ -72,7 +72,7 @@ impl Spans {
         self.rows.len()
     }
 
-    /// How many began at or before `event`.
+    /// The number of holds that began at or before `event`.
     pub(super) fn begun_by(&self, event: EventId) -> usize {
         self.rows.lower_bound(0..self.len(), ACQUIRE, u64::from(event.0) + 1)
     }
@@ -131,7 +131,7 @@ mod tests {
         #![proptest_config(crate::test_support::seeded())]
 
         #[test]
-        fn holds_come_out_as_they_went_in(holds in prop::collection::vec(hold(), 0..EVENTS as usize)) {
+        fn holds_round_trip(holds in prop::collection::vec(hold(), 0..EVENTS as usize)) {
             let lines = (0..EVENTS).map(|event| format!("{{\"ts\":{event},\"task\":{},\"kind\":\"log\"}}\n", event % 7));
             let trace = trace_from_jsonl(&lines.collect::<String>());
             let plain = (0..).zip(&holds).map(|(acquire, (lock, mode, waited, release, lost))| Hold {

@@ -61,14 +61,14 @@ pub(super) struct LockNow {
     unindexed: Option<u32>,
     /// The indexes of its open holds, the oldest first. Holds that have ended are removed lazily.
     open: VecDeque<u32>,
-    /// Those of them that exclude readers or writers.
+    /// The open holds that exclude readers or writers.
     excluding: Vec<u32>,
     /// The highest `seq` of a grant that excluded all others.
     latest: Option<u64>,
     /// The line of the last grant, and the first of its grants since another line's.
     run: Option<(Option<LineId>, EventId)>,
     pub(super) takers: Takers,
-    /// Whether a task has released what another took.
+    /// Whether a task has released a hold that another task acquired.
     pub(super) passed_on: bool,
     pub(super) was_shared: bool,
 }
@@ -195,7 +195,8 @@ impl<'t> Walk<'t> {
         now.excluding.retain(|place| goes_on(place) && unreleased[place].mode != Mode::Shared);
     }
 
-    /// Ends the hold that `seq` names. Without `seq`: the line's own youngest, else the oldest of another.
+    /// Ends the hold that `seq` names. Without `seq`, it ends the releasing task's youngest hold, or else the lock's
+    /// oldest.
     fn release(&mut self, event: Event<'_>) {
         let Some(body) = event.typed::<LockRelease<'_>>() else { return };
         let Some(lock) = body.lock.and_then(|id| self.trace.lock_of(event, id)) else { return };

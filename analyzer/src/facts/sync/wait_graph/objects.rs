@@ -264,7 +264,7 @@ struct Given {
 }
 
 impl Given {
-    /// Records who used the object; follows [`Given::take_in`].
+    /// Records which task used the object. Call it after [`Given::take_in`].
     fn note_user(&mut self, event: Event<'_>) {
         if event.kind().is_some_and(Kind::introduces) {
             self.is_external |= flag(event, "external");

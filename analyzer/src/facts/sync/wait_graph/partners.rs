@@ -83,7 +83,7 @@ impl Partners {
     }
 }
 
-/// Whether it is a wait for input, which may come from many tasks, rather than for the reply to an unread or lost
+/// Whether `wait` is for new input, which may come from many tasks, rather than for the reply to an unread or lost
 /// request.
 pub(super) fn wants_work(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
     matches!(wait.on, WaitOn::Channel { sends: false, .. } | WaitOn::Condition(_))

@@ -41,7 +41,7 @@ impl<'t> Opens<'t> {
         Opens { slots: vec![0; tasks], pool: idle.into(), free: Vec::new() }
     }
 
-    /// Includes those of all tasks that are waiting.
+    /// Iterates over the pool, which includes the entry of every waiting task.
     pub(super) fn iter(&self) -> impl Iterator<Item = &Open<'t>> {
         self.pool.iter()
     }

@@ -78,7 +78,7 @@ impl Spans {
         self.rows.len()
     }
 
-    /// How many began at or before `event`.
+    /// The number of waits that began at or before `event`.
     pub(super) fn begun_by(&self, event: EventId) -> usize {
         self.rows.lower_bound(0..self.len(), BEGIN, u64::from(event.0) + 1)
     }
@@ -166,7 +166,7 @@ mod tests {
         #![proptest_config(crate::test_support::seeded())]
 
         #[test]
-        fn waits_come_out_as_they_went_in(
+        fn waits_round_trip(
             waits in prop::collection::vec((any::<u32>(), any::<[Option<u16>; 2]>()), 0..150)
         ) {
             let sleep = |event: usize| format!("{{\"ts\":{event},\"task\":{},\"kind\":\"sleep\",\"for\":{event}}}\n", event % 7);
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_wait_is_for_comes_out_as_it_went_in() {
+    fn wait_targets_round_trip() {
         for row in [0, 1, u32::MAX] {
             let all = [
                 WaitOn::Lock(LockId(row)),
