@@ -149,7 +149,7 @@ fn each_kind_of_failure_shows_its_line() {
 }
 
 #[test]
-fn what_cannot_be_simulated_runs_in_real_time() {
+fn tests_that_cannot_be_simulated_run_in_real_time() {
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let (address, port) = server.local_addr().map(|it| (it.to_string(), format!("port {}", it.port()))).unwrap();
     let line = "peerscope test -o \"$OUT\" --simulate -- cargo test --test outside";

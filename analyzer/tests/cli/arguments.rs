@@ -42,7 +42,7 @@ fn unusable_arguments_are_reported_on_stderr_with_a_hint() {
 }
 
 #[test]
-fn help_and_version_are_data() {
+fn help_and_version_go_to_stdout() {
     for command in commands().iter().map(String::as_str) {
         let one = peerscope(&[command, "--help"]);
         assert_eq!(one.status, 0, "{command}");
@@ -119,7 +119,7 @@ fn completions_and_man_pages_are_generated() {
 }
 
 #[test]
-fn explain_describes_all_and_each() {
+fn explain_lists_all_detectors_and_describes_each() {
     let all = peerscope(&["explain"]);
     assert_eq!(all.status, 0);
     for line in all.out.lines() {

@@ -7,16 +7,16 @@ use serde_json::Value;
 use super::common::{CLEAN, Folder, TWO_LEADERS, json, peerscope};
 
 #[test]
-fn a_report_leads_with_the_first_cause() {
+fn a_report_leads_with_the_root_cause() {
     let folder = Folder::new();
     let trace = folder.file("run.jsonl", TWO_LEADERS);
     let run = peerscope(&["check", &trace]);
     assert_eq!(run.status, 1, "{}", run.out);
-    let cause = run.out.find("[stale-reply-acted-on/1]").expect("the cause is told");
-    let consequence = run.out.find("[two-leaders-in-term/1]").expect("the consequence is told");
+    let cause = run.out.find("[stale-reply-acted-on/1]").expect("the cause is reported");
+    let consequence = run.out.find("[two-leaders-in-term/1]").expect("the consequence is reported");
     assert!(cause < consequence && run.out[cause..consequence].contains("which led to:"), "{}", run.out);
     assert!(run.out.contains("phase \"first election\""), "{}", run.out);
-    assert!(!run.out.contains('\x1b'), "no colours where nobody looks");
+    assert!(!run.out.contains('\x1b'), "no colors without a terminal");
     assert_eq!(run.err, "");
 }
 

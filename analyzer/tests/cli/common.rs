@@ -8,7 +8,7 @@ use std::process::Command;
 use serde_json::Value;
 use tempfile::TempDir;
 
-/// Votes of term 1 are counted in term 2, under the peers' locks.
+/// A trace with two leaders in one term, because votes of term 1 are counted in term 2.
 pub(crate) const TWO_LEADERS: &str = r#"{"peerscope":1,"unit":"ns","meta":{"program":"lab"}}
 {"ts":1000,"kind":"test.phase","name":"first election","test":"re-election"}
 {"ts":2000,"test":"re-election","peer":0,"task":1,"term":1,"kind":"role","role":"candidate","src":"src/raft.rs:2"}
@@ -29,7 +29,7 @@ pub(crate) const TWO_LEADERS: &str = r#"{"peerscope":1,"unit":"ns","meta":{"prog
 {"ts":9000,"kind":"process.end","how":"exit 0"}
 "#;
 
-/// Nothing is wrong, and everything can be looked at.
+/// A trace with no findings and no coverage gaps.
 pub(crate) const CLEAN: &str = r#"{"peerscope":1,"unit":"ns"}
 {"ts":10,"task":1,"kind":"lock.acquire","lock":"bank","seq":1,"src":"bank.rs:7"}
 {"ts":20,"task":1,"kind":"log","msg":"moves {n:>3} coins","args":{"n":5},"topic":"bank"}
@@ -47,7 +47,7 @@ pub(crate) fn peerscope(args: &[&str]) -> Run {
     peerscope_in(Path::new("."), args)
 }
 
-/// In that working directory.
+/// Runs `peerscope` with `folder` as its working directory.
 pub(crate) fn peerscope_in(folder: &Path, args: &[&str]) -> Run {
     let program = env!("CARGO_BIN_EXE_peerscope");
     let output =

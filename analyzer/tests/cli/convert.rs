@@ -61,7 +61,7 @@ fn losses(path: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_converted_file_is_as_incomplete_as_what_it_was_made_from() {
+fn a_converted_file_is_as_incomplete_as_its_source() {
     let folder = Folder::new();
     let mut lines: Vec<&str> = CLEAN.lines().collect();
     lines.insert(2, "{\"ts\":15,\"task\":1,\"kind\":");
@@ -70,14 +70,14 @@ fn a_converted_file_is_as_incomplete_as_what_it_was_made_from() {
     let backwards = folder.file("backwards.jsonl", CLEAN.replace("\"ts\":30", "\"ts\":5"));
     let whole = folder.path("whole.pscope");
     assert_eq!(peerscope(&["convert", &folder.file("clean.jsonl", CLEAN), &whole]).status, 0);
-    assert_eq!(peerscope(&["check", "--strict", &whole]).status, 0, "what is whole stays whole");
+    assert_eq!(peerscope(&["check", "--strict", &whole]).status, 0, "a complete trace stays complete");
     let whole = fs::read(&whole).expect("the native file");
     let cut = folder.file("cut.pscope", &whole[..whole.len() - 4096]);
     for damaged in [&corrupt, &torn, &backwards, &cut] {
         // No event is left in the truncated native file.
         assert_eq!(peerscope(&["check", "--strict", damaged]).status, if *damaged == cut { 2 } else { 3 }, "{damaged}");
         let mut from = damaged.clone();
-        // There, back, and there again.
+        // Convert back and forth several times.
         for (step, name) in ["1.jsonl", "2.pscope", "3.pscope", "4.jsonl", "5.jsonl"].iter().enumerate() {
             let to = folder.path(name);
             let run = peerscope(&["convert", &from, &to]);
@@ -88,9 +88,9 @@ fn a_converted_file_is_as_incomplete_as_what_it_was_made_from() {
             from = to;
         }
         let (first, last) = (losses(&folder.path("1.jsonl")), losses(&folder.path("5.jsonl")));
-        // A torn last line is an end that is missing, which each file shows by itself.
+        // A partial last line only means that the end is missing, which needs no `lost` event.
         assert_eq!(first.is_empty(), *damaged == torn, "{damaged}");
-        assert_eq!(first, last, "{damaged}: what is missing is said once");
+        assert_eq!(first, last, "{damaged}: each loss is recorded once");
     }
 }
 
@@ -133,7 +133,7 @@ fn a_file_is_not_converted_onto_itself() {
 fn losses_reported_by_a_conversion_appear_at_the_end() {
     let folder = Folder::new();
     let mut lines: Vec<&str> = CLEAN.lines().collect();
-    // The release is damaged: whether the lock is still held, nobody knows.
+    // The release is damaged, so it is unknown whether the lock is still held.
     lines[3] = "{\"ts\":30,\"task\":1,\"kind\":\"lock.rel";
     let broken = folder.file("broken.jsonl", format!("{}\n", lines.join("\n")));
     let (native, back) = (folder.path("a.pscope"), folder.path("b.jsonl"));

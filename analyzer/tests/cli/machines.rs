@@ -5,7 +5,8 @@ use serde_json::Value;
 
 use super::common::{Folder, json, peerscope};
 
-/// Three peers that ask each other within 5 ms; by the second one's clock it is 80 ms later, by the third one's 80 ms earlier.
+/// Three peers that exchange requests within 5 ms. The second one's clock is 80 ms ahead, and the third one's 80 ms
+/// behind.
 const MACHINES: [(&str, &str); 3] = [
     (
         "a.jsonl",

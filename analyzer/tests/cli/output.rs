@@ -42,7 +42,7 @@ fn the_same_trace_gives_the_same_bytes() {
 }
 
 #[test]
-fn a_reader_that_has_seen_enough_ends_it_quietly() {
+fn a_closed_pipe_ends_the_command_quietly() {
     let folder = Folder::new();
     let mut trace = String::from(CLEAN);
     for ts in 100..20_000 {
@@ -132,7 +132,7 @@ fn the_log_shows_what_is_around_an_event() {
 }
 
 #[test]
-fn an_empty_log_lists_what_there_is() {
+fn an_empty_log_lists_the_available_filter_values() {
     let folder = Folder::new();
     let trace = folder.file("run.jsonl", TWO_LEADERS);
     for (args, expected) in [

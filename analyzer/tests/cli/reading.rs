@@ -29,7 +29,7 @@ fn unreadable_input_is_reported_and_not_guessed() {
         }
         let out = folder.path("out.jsonl");
         assert_eq!(peerscope(&["convert", path, &out]).status, 2, "{path}");
-        assert!(!Path::new(&out).exists(), "nothing half is left behind");
+        assert!(!Path::new(&out).exists(), "no partial file is left");
     }
     let left: Vec<PathBuf> =
         fs::read_dir(folder.0.path()).expect("a folder").map(|entry| entry.expect("one").path()).collect();
@@ -47,13 +47,13 @@ fn damage_is_reported_and_never_fatal() {
     let torn = folder.file("torn.pscope", &whole[..whole.len() / 2]);
     let report = json(&peerscope(&["check", "--format", "json", &torn]).out);
     assert_ne!(report["traces"][0]["problems"], Value::Array(Vec::new()), "{report}");
-    assert_eq!(report["clean"], Value::Array(Vec::new()), "what is missing keeps everything from being clean");
+    assert_eq!(report["clean"], Value::Array(Vec::new()), "no detector is clean if data is missing");
 
     let line = folder.file("torn.jsonl", &TWO_LEADERS[..TWO_LEADERS.len() * 2 / 3]);
     let report = json(&peerscope(&["check", "--format", "json", &line]).out);
     assert_ne!(report["traces"][0]["problems"], Value::Array(Vec::new()), "{report}");
 
-    // Bits all over the parts of the file that are in use.
+    // Corrupt bytes throughout the used parts of the file.
     let used: Vec<usize> = (0..whole.len()).filter(|place| whole[*place] != 0).collect();
     for place in used.iter().step_by(used.len() / 40 + 1) {
         let mut bytes = whole.clone();
@@ -88,7 +88,7 @@ fn problems(run: &str) -> Vec<(String, String)> {
 }
 
 #[test]
-fn a_folder_is_read_without_what_is_no_trace_there() {
+fn files_in_a_folder_that_are_not_traces_are_skipped() {
     let folder = Folder::new();
     folder.file("a.jsonl", CLEAN);
     folder.file("empty.pscope", "");
@@ -102,7 +102,7 @@ fn a_folder_is_read_without_what_is_no_trace_there() {
         assert!(what == "unreadable" && detail.contains(name) && detail.contains("file skipped"), "{what}: {detail}");
     }
     assert_eq!(peerscope(&["check", "--strict", &folder.path("")]).status, 3);
-    // Named by somebody, it is an error; and so is a folder of nothing else.
+    // Such a file is an error if it is named explicitly, and so is a folder with no other files.
     assert_eq!(peerscope(&["check", &folder.path("a.jsonl"), &folder.path("junk.jsonl")]).status, 2);
     assert_eq!(peerscope(&["check", &folder.path(""), &folder.path("junk.jsonl")]).status, 2);
     fs::remove_file(folder.path("a.jsonl")).expect("it is there");
@@ -160,11 +160,11 @@ fn a_pipe_is_read_like_a_file() {
         assert_eq!(report["traces"][0]["events"], 17);
     }
     assert_eq!(peerscope(&["check", "/dev/null"]).status, 2);
-    assert_eq!(peerscope(&["check", "/dev/zero"]).status, 2, "what begins like no trace is not read to its end");
+    assert_eq!(peerscope(&["check", "/dev/zero"]).status, 2, "input with an unknown header is not read to its end");
 }
 
 #[test]
-fn two_runs_are_not_taken_for_one_in_silence() {
+fn two_runs_are_not_merged_without_a_warning() {
     let folder = Folder::new();
     let one = folder.file("one.jsonl", one_run("2026-01-31T12:00:00Z", "fresh", 0));
     let again = folder.file("again.jsonl", one_run("2026-01-31T12:00:01Z", "fresh", 0));
@@ -176,7 +176,7 @@ fn two_runs_are_not_taken_for_one_in_silence() {
 
     let later = folder.file("later.jsonl", one_run("2026-01-31T14:30:00+01:00", "attached", 0));
     let run = peerscope(&["check", "--format", "json", &one, &later]);
-    assert_eq!(problems(&run.out), [], "it says itself that it goes on with a life");
+    assert_eq!(problems(&run.out), [], "the file declares that it continues an incarnation");
     let unclear = folder.file("unclear.jsonl", one_run("2026-01-31T14:30:00+01:00", "", 0));
     let printed = problems(&peerscope(&["check", "--format", "json", &one, &unclear]).out);
     assert!(printed.len() == 1 && printed[0].1.contains("90 minutes apart"), "{printed:?}");
@@ -186,7 +186,7 @@ fn two_runs_are_not_taken_for_one_in_silence() {
 }
 
 #[test]
-fn each_goes_on_after_what_cannot_be_read() {
+fn each_continues_after_an_unreadable_file() {
     let folder = Folder::new();
     fs::create_dir(folder.path("runs")).expect("a folder");
     folder.file("runs/a.jsonl", TWO_LEADERS);
@@ -240,7 +240,7 @@ fn unknown_kinds_are_noted_and_no_problem() {
 }
 
 #[test]
-fn numbers_at_their_limits_are_numbers() {
+fn extreme_numbers_are_accepted() {
     let folder = Folder::new();
     let max = u64::MAX;
     let trace = folder.file(
@@ -301,7 +301,8 @@ fn a_hostile_name_never_reaches_the_terminal_raw() {
     assert_eq!(problems.len(), 2, "junk, and a link that leads nowhere: {problems:?}");
 }
 
-/// A process in which these peers start, and the first of them leads term 3: at `begin` ns by its machine's clock.
+/// The trace of a process that starts at `begin` ns on its machine's clock. It runs `peers`, and the first of them
+/// leads term 3.
 fn process(begin: u64, peers: &[u64], mark: &str) -> String {
     let meta = format!(r#"{{"monotonic_start":{begin}{mark}}}"#);
     let mut text = format!("{{\"peerscope\":1,\"unit\":\"ns\",\"boot\":\"b\",\"meta\":{meta}}}\n");
@@ -317,10 +318,11 @@ fn process(begin: u64, peers: &[u64], mark: &str) -> String {
     text + "{\"ts\":9999,\"kind\":\"process.end\",\"how\":\"exit 0\"}\n"
 }
 
-/// What `check` finds wrong with these files as one run, and how many incarnations `info` counts for each peer.
+/// Returns the problems that `check` reports for `files` as one run, and the number of incarnations that `info` counts
+/// for each peer.
 fn together(files: &[String]) -> (Vec<String>, Vec<u64>) {
     let folder = Folder::new();
-    // The order of names is not that of time.
+    // The names sort in reverse, so that the result cannot depend on the order of file names.
     for (text, name) in files.iter().zip(["b.jsonl", "a.jsonl"]) {
         folder.file(name, text);
     }
@@ -333,7 +335,7 @@ fn together(files: &[String]) -> (Vec<String>, Vec<u64>) {
 }
 
 #[test]
-fn a_peer_of_several_processes_has_as_many_lives() {
+fn a_peer_has_one_incarnation_per_process() {
     let mark = r#","run":"x""#;
     let (first, second) = (process(50_000, &[2], mark), process(90_000, &[2], mark));
     assert_eq!(together(&[second.clone(), first.clone()]), (vec![], vec![2]));
@@ -345,11 +347,11 @@ fn a_peer_of_several_processes_has_as_many_lives() {
     );
     assert_eq!(lives, [2]);
 
-    // A process that has all peers is a run of its own, whatever a script has marked.
+    // A process that contains all peers is a separate run, even if a script gave both the same run mark.
     let (printed, lives) = together(&[process(50_000, &[0, 1, 2], mark), process(90_000, &[0, 1, 2], mark)]);
     assert!(printed.len() == 1 && printed[0].contains("these look like two runs; use --each"), "{printed:?}");
     assert_eq!(lives, [2, 2, 2]);
 
-    // Without a mark nobody knows.
+    // Without a run mark, it is unknown whether the files belong together.
     assert_eq!(together(&[process(50_000, &[2], ""), second]).0.len(), 1);
 }

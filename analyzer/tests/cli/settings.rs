@@ -16,20 +16,20 @@ fn a_project_configures_once_how_its_traces_are_checked() {
         usual.out
     );
 
-    // By design a term may have several leaders here; the reply is still late.
+    // A term may now have several leaders by design, but the reply is still stale.
     folder.file("peerscope.toml", "[raft]\nleader-id = \"term,peer\"\n");
     let several = check(&[]);
     assert!(!several.out.contains("[two-leaders-in-term/1]"), "{}", several.out);
     assert!(several.out.contains("[stale-reply-acted-on/1]"), "{}", several.out);
     assert!(several.err.contains("using settings from") && several.err.contains("peerscope.toml"), "{}", several.err);
 
-    // What is left out is told in the report itself, which may be read far from the file.
+    // The report names the skipped detectors, because its reader may not have the settings file.
     folder.file("peerscope.toml", "skip = [\"two-leaders-in-term\", \"stale-reply-acted-on\"]\n");
     let skipped = check(&[]);
     assert_eq!(skipped.status, 0, "{}", skipped.out);
     assert!(skipped.out.contains("skipped: stale-reply-acted-on, two-leaders-in-term"), "{}", skipped.out);
 
-    // The command line goes before it.
+    // The command line overrides the settings file.
     assert_eq!(check(&["--only", "two-leaders-in-term"]).status, 1);
     let none = check(&["--settings", "none"]);
     assert_eq!((none.out, &*none.err), (usual.out, ""));

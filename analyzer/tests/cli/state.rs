@@ -191,7 +191,7 @@ fn extreme_indexes_and_control_characters_are_shown() {
 
 #[test]
 fn every_state_agrees_with_a_replay() {
-    /// The peer, how far before its log's end it writes, whether it truncates first, and dice for each entry.
+    /// The peer, how far before its log's end it writes, whether it truncates first, and random values for each entry.
     type Step = (usize, usize, bool, Vec<(u64, u64)>);
     let step = (0..3_usize, 0..6_usize, any::<bool>(), prop::collection::vec((1..3_u64, 0..12_u64), 0..8));
     let check = |(steps, width): (Vec<Step>, usize)| {

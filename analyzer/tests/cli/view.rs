@@ -6,7 +6,7 @@ use std::process::Command;
 
 use super::common::{Folder, Run, peerscope};
 
-/// A folder with our program and nothing beside it: where it was built, the true viewer may be.
+/// A folder that contains only `peerscope`. The build directory cannot be used, because the real viewer may be there.
 struct Place {
     folder: Folder,
 }
@@ -17,13 +17,14 @@ impl Place {
         fs::create_dir(folder.path("bin")).expect("a folder");
         fs::create_dir(folder.path("path")).expect("a folder");
         let (built, here) = (env!("CARGO_BIN_EXE_peerscope"), folder.path("bin/peerscope"));
-        // A second name is not written to, so that no other test's child can hold it open for writing. Where files
-        // cannot have one, there is only the copy.
+        // Prefer a hard link. A copy is open for writing for a moment, and another test's child could inherit that
+        // descriptor, which would keep the file from being executed. Copy only if linking fails.
         fs::hard_link(built, &here).or_else(|_| fs::copy(built, &here).map(drop)).expect("our program");
         Place { folder }
     }
 
-    /// Puts a script in the viewer's place. A shell writes it: no child of this process inherits the open file.
+    /// Installs `script` as the viewer. A shell writes the file, so that no child of this process inherits it while it
+    /// is open.
     fn viewer(&self, folder: &str, script: &str) {
         let file = self.folder.path(&format!("{folder}/peerscope-viewer"));
         let write = r#"printf '#!/bin/sh\n%s\n' "$1" > "$2" && chmod +x "$2""#;
@@ -62,7 +63,7 @@ fn the_viewer_beside_the_program_goes_first() {
 }
 
 #[test]
-fn its_status_and_its_words_are_ours() {
+fn the_viewers_status_and_output_are_passed_through() {
     let place = Place::new();
     place.viewer("path", "echo no display >&2; exit 7");
     let run = place.view(&["run.pscope"]);
@@ -72,7 +73,7 @@ fn its_status_and_its_words_are_ours() {
 #[test]
 fn without_a_viewer_it_gives_the_html_command_and_how_to_install() {
     let place = Place::new();
-    // What cannot be run is not the viewer.
+    // A directory or a file that is not executable does not count as the viewer.
     fs::create_dir(place.folder.path("bin/peerscope-viewer")).expect("a folder");
     place.folder.file("path/peerscope-viewer", "no program");
     let run = place.view(&["my run.pscope", "b", "--at", "event:1"]);

@@ -15,24 +15,24 @@ use tempfile::TempDir;
 
 use crate::programs::PLAYS;
 
-/// Asks again and again until there is an answer. Only a test that hangs ever meets the deadline.
+/// Polls `ask` until it returns a value. The deadline is reached only if a test hangs.
 pub(crate) fn eventually<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
     let begin = Instant::now();
     loop {
         if let Some(answer) = ask() {
             return answer;
         }
-        assert!(begin.elapsed() < FOR_EVER, "this never came: {what}");
+        assert!(begin.elapsed() < DEADLINE, "timed out waiting for: {what}");
         std::thread::yield_now();
     }
 }
 
-/// Has `command` take signals as a program does that somebody starts at a terminal: whoever runs these tests may ignore
-/// some (`nohup`, a job in the background), and children inherit that.
+/// Gives `command` the default signal dispositions, as at a terminal. The test runner may ignore some signals (`nohup`,
+/// a background job), and children would inherit that.
 fn with_plain_signals(command: &mut Command) {
     let plain = || {
         for signal in [libc::SIGHUP, libc::SIGINT, libc::SIGQUIT, libc::SIGTERM, libc::SIGUSR1, libc::SIGUSR2] {
-            // SAFETY: a system call that may be made between fork and exec; no handler of ours is set by it.
+            // SAFETY: `signal` may be called between fork and exec, and this installs no handler.
             if unsafe { libc::signal(signal, libc::SIG_DFL) } == libc::SIG_ERR {
                 return Err(std::io::Error::last_os_error());
             }
@@ -66,12 +66,12 @@ impl Stage {
         command
     }
 
-    /// `peerscope run` with these options, and `program` of this binary below it.
+    /// `peerscope run` with these options, running `program` of this test binary.
     pub(crate) fn run(&self, options: &[&str], program: &str) -> Command {
         self.below("run", options, program)
     }
 
-    /// Another command that runs a program.
+    /// Like [`Stage::run`], for the subcommand `name`.
     pub(crate) fn below(&self, name: &str, options: &[&str], program: &str) -> Command {
         let mut command = self.peerscope(&[name]);
         let own = std::env::current_exe().expect("the path of this binary");
@@ -80,7 +80,7 @@ impl Stage {
         command
     }
 
-    /// `program` of this binary by itself, recorded into `trace`.
+    /// Runs `program` of this test binary without `peerscope`, and records it into `trace`.
     pub(crate) fn program(&self, program: &str, trace: &str) -> Command {
         let mut command = Command::new(std::env::current_exe().expect("the path of this binary"));
         command.args(["programs::plays", "--exact", "--nocapture", "--test-threads=1"]).current_dir(self.folder.path());
@@ -89,7 +89,7 @@ impl Stage {
         command
     }
 
-    /// The traces in `folder`, as soon as they show so many waits that have not ended.
+    /// Blocks until the traces in `folder` show `waits` unfinished waits.
     pub(crate) fn shows_waits(&self, folder: &str, waits: usize) {
         let folder = self.path(folder);
         eventually("the program waits", || {
@@ -99,7 +99,7 @@ impl Stage {
         });
     }
 
-    /// What stands in a folder, by name.
+    /// The names of the files in `folder`, sorted.
     pub(crate) fn files(&self, folder: &str) -> Vec<String> {
         let entries = fs::read_dir(self.path(folder)).expect("a folder");
         let mut names: Vec<_> =
@@ -109,20 +109,20 @@ impl Stage {
     }
 }
 
-/// `peerscope` while it runs. It is killed if the test gives up on it.
+/// A running `peerscope` process. It is killed on drop.
 pub(crate) struct Running {
     child: Child,
     printed: Receiver<String>,
 }
 
-/// Only a test that hangs ever waits so long.
-const FOR_EVER: Duration = Duration::from_secs(60);
+/// The deadline for all waits. It is reached only if a test hangs.
+const DEADLINE: Duration = Duration::from_secs(60);
 
 impl Running {
     pub(crate) fn start(mut command: impl BorrowMut<Command>) -> Running {
         let command = command.borrow_mut();
         let mut child = command.spawn().expect("peerscope starts");
-        let printed = heard(child.stderr.take().expect("stderr is a pipe"));
+        let printed = line_channel(child.stderr.take().expect("stderr is a pipe"));
         Running { child, printed }
     }
 
@@ -134,23 +134,23 @@ impl Running {
         send(self.id(), signal);
     }
 
-    /// As [`Running::start`], but what is heard is its stdout.
+    /// Like [`Running::start`], but captures stdout instead of stderr.
     pub(crate) fn start_and_hear_stdout(mut command: Command) -> Running {
         let mut child = command.spawn().expect("peerscope starts");
-        let printed = heard(child.stdout.take().expect("stdout is a pipe"));
+        let printed = line_channel(child.stdout.take().expect("stdout is a pipe"));
         Running { child, printed }
     }
 
-    /// Ends its input.
+    /// Closes its stdin.
     pub(crate) fn end_input(&mut self) {
         drop(self.child.stdin.take());
     }
 
-    /// What it says on stderr up to and with the first line that contains `end`.
+    /// Reads the captured output up to and including the first line that contains `end`.
     pub(crate) fn reads_until(&mut self, end: &str) -> String {
         let mut text = String::new();
         loop {
-            let line = self.printed.recv_timeout(FOR_EVER);
+            let line = self.printed.recv_timeout(DEADLINE);
             let line = line.unwrap_or_else(|why| panic!("it never said `{end}`, {why}; it said: {text}"));
             text.push_str(&line);
             if line.contains(end) {
@@ -159,62 +159,62 @@ impl Running {
         }
     }
 
-    /// Waits for its end; what it said since.
+    /// Waits for it to exit. Returns its status and the output that has not been read yet.
     pub(crate) fn ends(mut self) -> (i32, String) {
         let mut text = String::new();
-        while let Ok(line) = self.printed.recv_timeout(FOR_EVER) {
+        while let Ok(line) = self.printed.recv_timeout(DEADLINE) {
             text.push_str(&line);
         }
         let end = || self.child.try_wait().expect("it can be waited for");
         (code(eventually("it ends", end)), text)
     }
 
-    /// Its end as it comes, by which signal.
+    /// Waits for it to exit, and returns the raw status, which includes the signal.
     pub(crate) fn end(&mut self) -> ExitStatus {
         self.child.wait().expect("it can be waited for")
     }
 }
 
-/// The lines that come through a pipe.
-fn heard(pipe: impl Read + Send + 'static) -> Receiver<String> {
+/// Sends each line of `pipe` to the returned channel.
+fn line_channel(pipe: impl Read + Send + 'static) -> Receiver<String> {
     let (send, printed) = channel();
     let lines = BufReader::new(pipe).lines().map_while(Result::ok);
-    // It ends with the pipe, or when nobody listens any more.
+    // The thread ends when the pipe is closed or the receiver is dropped.
     std::thread::spawn(move || lines.map(|line| send.send(line + "\n")).all(|sent| sent.is_ok()));
     printed
 }
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // Both fail if it has ended and was waited for, which is fine.
+        // Errors are ignored, because the process may already have been reaped.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// The exit status; one that a signal ended has none, and that is told by a number below 0.
+/// The exit code, or minus the signal number if a signal ended the process.
 pub(crate) fn code(status: ExitStatus) -> i32 {
     status.code().unwrap_or_else(|| -status.signal().unwrap_or(0))
 }
 
 pub(crate) fn send(process: i32, signal: i32) {
-    // SAFETY: the call takes numbers only; the process is a child of this one, or a child of that.
+    // SAFETY: `kill` takes no pointers. The process is a child or a grandchild of this one.
     assert_eq!(unsafe { libc::kill(process, signal) }, 0, "process {process} is there");
 }
 
-/// Whether a process is there and has not ended.
+/// Whether a process exists and has not exited.
 pub(crate) fn lives(process: i32) -> bool {
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
     stat.rsplit_once(") ").is_some_and(|(_, rest)| !rest.starts_with('Z'))
 }
 
-/// The process ids in the names of trace files (`program.4711.pscope`).
+/// The process ID in the name of a trace file, such as `program.4711.pscope`.
 pub(crate) fn process_of(file: &str) -> i32 {
     let stem = Path::new(file).file_stem().expect("a name").to_string_lossy().into_owned();
     stem.rsplit_once('.').expect("a name with an id").1.parse().expect("an id")
 }
 
-/// The place `file:line` of the line of the programs that is marked so.
+/// The `file:line` of the line in `programs.rs` that carries `mark`.
 pub(crate) fn marked(mark: &str) -> String {
     let source = include_str!("programs.rs");
     let line = source.lines().position(|line| line.ends_with(&format!("// line: {mark}"))).expect("the mark is there");

@@ -3,10 +3,10 @@
 use crate::common::{Running, Stage, marked};
 
 #[test]
-fn the_log_goes_on_while_the_program_does() {
+fn the_log_follows_a_running_program() {
     let stage = Stage::new();
     let mut log = Running::start_and_hear_stdout(stage.peerscope(&["log", "--follow", "run.pscope", "--topic", "log"]));
-    // It was there before the program.
+    // The follower was started before the program.
     let mut program = Running::start(stage.program("ends when its input does", "run.pscope"));
     let begin = log.reads_until("waits for input");
     assert!(begin.starts_with("               time peer term task"), "{begin}");
@@ -32,7 +32,7 @@ fn a_log_in_json_has_a_line_for_each_event_but_no_numbers() {
 }
 
 #[test]
-fn a_folder_is_followed_with_all_that_comes_into_it() {
+fn new_files_in_a_followed_folder_are_picked_up() {
     let stage = Stage::new();
     std::fs::create_dir(stage.path("run")).expect("a folder");
     let mut log = Running::start_and_hear_stdout(stage.peerscope(&["log", "--follow", "run", "--topic", "log"]));
@@ -57,14 +57,14 @@ fn waiting_tasks_are_reported_again_after_a_change() {
     let report = stuck.reads_until(&marked("join"));
     assert!(report.contains("cycle: 2 tasks of peers 0 and 1 wait for each other"), "{report}");
     program.send(libc::SIGKILL);
-    // The report on what is left has the words of one that is over.
+    // The final report is worded as for a finished run.
     let last = stuck.reads_until("problem: cut-off");
     assert!(last.contains(", 0 not waiting, at ") && last.contains(" since "), "{last}");
     assert_eq!(stuck.ends().0, 1, "tasks waited when it ended");
 }
 
 #[test]
-fn ctrl_c_ends_what_follows() {
+fn ctrl_c_stops_following() {
     for command in ["log", "stuck"] {
         let stage = Stage::new();
         let follower = Running::start(stage.peerscope(&[command, "--follow", "never.pscope"]));
@@ -76,7 +76,7 @@ fn ctrl_c_ends_what_follows() {
 }
 
 #[test]
-fn what_is_no_native_trace_is_not_followed() {
+fn only_native_traces_can_be_followed() {
     let stage = Stage::new();
     std::fs::write(stage.path("run.jsonl"), "{\"peerscope\":1,\"unit\":\"ns\"}\n").expect("a file");
     let (status, printed) = Running::start(stage.peerscope(&["log", "--follow", "run.jsonl"])).ends();

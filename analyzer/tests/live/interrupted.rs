@@ -7,7 +7,7 @@ use crate::common::{Running, Stage, eventually};
 #[test]
 fn an_interrupted_conversion_leaves_no_partial_file() {
     let stage = Stage::new();
-    // So long that it is not done before the signal comes.
+    // The input is long enough that the conversion is still running when the signal arrives.
     let lines = (0..300_000).map(|ts| format!("{{\"ts\":{ts},\"task\":1,\"kind\":\"log\",\"msg\":\"x\"}}\n"));
     let text: String = std::iter::once("{\"peerscope\":1,\"unit\":\"ns\"}\n".to_owned()).chain(lines).collect();
     fs::write(stage.path("long.jsonl"), text).expect("a file");

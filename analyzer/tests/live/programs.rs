@@ -8,13 +8,13 @@ use std::time::Duration;
 use peerscope::sync::Mutex;
 use peerscope::{Peer, dprintf, role, rpc_recv, rpc_return, rpc_send, thread};
 
-/// The variable that says which program this process plays.
+/// The environment variable that selects the program which this process runs.
 pub(crate) const PLAYS: &str = "PEERSCOPE_TEST_PLAYS";
 
 /// If set, a scenario runs with a watchdog.
 pub(crate) const WATCHDOG: &str = "PEERSCOPE_TEST_WATCHDOG";
 
-/// Not a test of its own: where a process that plays a program begins.
+/// The entry point of a child process that runs a program. It is not a real test.
 #[test]
 fn plays() {
     match std::env::var(PLAYS).as_deref() {
@@ -35,7 +35,7 @@ fn plays() {
             role!(peer, "leader", 3);
             exit(0);
         }
-        // Each third run hangs, and the one after it fails.
+        // Every third run hangs, and the run after it fails.
         Ok("fails now and then") => {
             match std::env::var("PEERSCOPE_SOAK_RUN").map(|run| run.parse::<u32>().unwrap() % 3) {
                 Ok(0) => deadlock(),
@@ -63,7 +63,7 @@ fn plays() {
     }
 }
 
-/// Two accounts, and two threads that move money between them, each from its own to the other's.
+/// Two threads transfer money between two accounts in opposite directions, and each locks its own account first.
 fn deadlock() {
     let accounts = Arc::new((Mutex::new(1), Mutex::new(2)));
     let both_have_one = Arc::new(Barrier::new(2));
@@ -84,7 +84,7 @@ fn deadlock() {
     }
 }
 
-/// Peer 0 asks peer 1 while it has a lock, which peer 1 wants before it answers.
+/// Peer 0 calls peer 1 while holding a lock that peer 1 needs before it replies.
 fn call_under_a_lock() {
     let state = Arc::new(Mutex::named("state", ()));
     let (ask, asked) = std::sync::mpsc::channel::<()>();

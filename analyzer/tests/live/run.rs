@@ -12,11 +12,11 @@ use peerscope_format::vocabulary::Kind;
 use crate::common::{Running, Stage, code, eventually, lives, marked, process_of};
 use crate::programs::PLAYS;
 
-/// The two movers are in a deadlock, and the main thread waits for one of them.
+/// The number of hung tasks: the two deadlocked threads, and the main thread that waits for one of them.
 const HUNG: usize = 3;
 
 #[test]
-fn a_program_that_hangs_shows_on_sigquit_who_waits_for_whom() {
+fn sigquit_prints_the_wait_for_graph_of_a_hung_program() {
     let stage = Stage::new();
     let mut run = Running::start(stage.run(&["-o", "traces"], "deadlock"));
     let first = run.reads_until("recording to");
@@ -34,7 +34,7 @@ fn a_program_that_hangs_shows_on_sigquit_who_waits_for_whom() {
             1 - me
         )
     };
-    // Who waits longest stands first.
+    // The task that has waited longest is listed first.
     let expected = |first: usize| {
         format!(
             "\
@@ -60,7 +60,7 @@ blocked by the cycle
 fn requested_native_stacks_follow_the_report() {
     let after_report = |debugger: Option<&str>, lines: usize| {
         let stage = Stage::new();
-        // In the place of a real one, which not every machine has.
+        // A script stands in for the debugger, which not every machine has.
         if let Some(script) = debugger {
             fs::write(stage.path("gdb"), format!("#!/bin/sh\nfor last; do :; done; {script}")).expect("a script");
             fs::set_permissions(stage.path("gdb"), Permissions::from_mode(0o700)).expect("it can be run");
@@ -85,7 +85,7 @@ fn requested_native_stacks_follow_the_report() {
 }
 
 #[test]
-fn who_handles_a_request_is_part_of_the_picture() {
+fn the_report_includes_the_handler_of_a_request() {
     let stage = Stage::new();
     let mut run = Running::start(stage.run(&["-o", "traces"], "call under a lock"));
     run.reads_until("recording to");
@@ -97,7 +97,7 @@ fn who_handles_a_request_is_part_of_the_picture() {
     assert!(report.contains("task `handler` (2) of peer 1 waits for lock `state`"), "{report}");
 }
 
-/// `line` with all spans of time replaced by a word.
+/// `line` with each duration replaced by a placeholder.
 fn without_times(line: &str) -> String {
     let mut words: Vec<&str> = line.split(' ').collect();
     let mut place = 1;
@@ -121,7 +121,7 @@ fn the_programs_exit_status_is_passed_through() {
         code(stage.peerscope(&args).status().expect("peerscope starts"))
     };
     assert_eq!(status(&["--", "sh", "-c", "exit 0"]), 0);
-    assert_eq!(status(&["sh", "-c", "exit 3"]), 3, "without -- as well: what follows is the program's");
+    assert_eq!(status(&["sh", "-c", "exit 3"]), 3, "later options belong to the program, even without --");
     assert_eq!(status(&["--", "sh", "-c", "kill -SEGV $$"]), 128 + libc::SIGSEGV);
     assert_eq!(status(&["--", "sh", "-c", "kill -QUIT $$; exit 4"]), 4, "it ignores SIGQUIT");
     assert_eq!(status(&["--", "/nowhere/to/be/found"]), 127);
@@ -134,7 +134,7 @@ fn the_programs_exit_status_is_passed_through() {
     assert_eq!(stage.files("."), [""; 0], "where nothing was recorded, nothing is left");
 }
 
-/// The peer leads in both processes, and has not said in which life.
+/// The peer leads in both processes, and records no incarnation number.
 #[test]
 fn a_peer_that_a_new_process_starts_again_is_its_next_incarnation() {
     let stage = Stage::new();
@@ -170,7 +170,7 @@ fn a_run_is_recorded_at_the_reported_path() {
     ran(&["-o", "one.pscope"]);
     assert!(stage.files(".").contains(&"one.pscope".to_owned()));
     ran(&["-o", "50%p/of all"]);
-    assert_eq!(stage.files("50%p/of all").len(), 1, "a name is no pattern");
+    assert_eq!(stage.files("50%p/of all").len(), 1, "the name is not treated as a pattern");
     let again = ran(&["-o", "50%p/of all"]);
     assert!(again.contains("has older traces (1)"), "{again}");
 }
@@ -202,7 +202,7 @@ fn the_program_reads_its_input_and_writes_its_output() {
 }
 
 #[test]
-fn signals_are_handed_on() {
+fn signals_are_forwarded() {
     let stage = Stage::new();
     let script = "trap 'echo hup > hup' HUP; trap 'echo usr > usr' USR1; trap 'exit 9' TERM; echo > begun; \
                   while :; do sleep 0.01; done";
@@ -214,7 +214,7 @@ fn signals_are_handed_on() {
     run.send(libc::SIGHUP);
     there("hup");
     run.send(libc::SIGTERM);
-    assert_eq!(run.ends().0, 9, "what it does of it is its own affair");
+    assert_eq!(run.ends().0, 9, "the program decides how to handle the signal");
 }
 
 /// A script that starts a process, writes its id into a file, and waits.
@@ -226,7 +226,7 @@ fn child_of(stage: &Stage) -> i32 {
 }
 
 #[test]
-fn who_ends_it_ends_all_that_it_started() {
+fn terminating_peerscope_ends_all_descendants() {
     let stage = Stage::new();
     let run = Running::start(stage.peerscope(&["run", "--", "sh", "-c", WITH_CHILD]));
     let child = child_of(&stage);
@@ -237,7 +237,7 @@ fn who_ends_it_ends_all_that_it_started() {
 }
 
 #[test]
-fn what_a_program_leaves_behind_by_itself_is_named_and_left_alone() {
+fn processes_that_outlive_the_program_are_named_and_not_killed() {
     let stage = Stage::new();
     let script = "sh -c 'echo $$ > child.new; mv child.new child; exec sleep 60' > /dev/null 2>&1 & \
                   while ! [ -e child ]; do sleep 0.01; done; exit 5";
@@ -271,7 +271,7 @@ fn a_stall_is_reported_once_by_default() {
         printed.contains("--- peerscope: stalled ---\n") && printed.contains("cycle: 2 tasks of peers 0 and 1"),
         "{printed}"
     );
-    // Asked for, it is told again; that nothing comes in between shows that it was told once.
+    // SIGQUIT requests another report. No report arrives before it, which shows that the stall was reported only once.
     run.send(libc::SIGQUIT);
     let more = run.reads_until("--- peerscope");
     assert_eq!(more, "--- peerscope: running ---\n");

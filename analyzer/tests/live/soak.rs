@@ -33,7 +33,7 @@ fn failed_runs_are_grouped_by_their_causes_and_kept() {
 }
 
 #[test]
-fn people_read_how_many_failed_and_where_to_look() {
+fn the_text_summary_counts_failures_and_points_to_their_traces() {
     let stage = Stage::new();
     let options = ["-n", "9", "-j", "1", "--until-failure", "-o", "runs"];
     let done = stage.below("soak", &options, "fails now and then").output().expect("peerscope starts");

@@ -15,7 +15,7 @@ use crate::common::{Stage, code, eventually, lives, marked, process_of};
 struct Terminal {
     keys: File,
     screen: Receiver<Vec<u8>>,
-    /// All that was shown.
+    /// Everything that the terminal has shown.
     text: String,
     child: Child,
 }
@@ -61,7 +61,7 @@ impl Terminal {
         self.keys.write_all(keys.as_bytes()).expect("the terminal takes keys");
     }
 
-    /// Waits until it shows `what` behind what was waited for before.
+    /// Waits until the terminal shows `what` after the previous match.
     fn shows(&mut self, what: &str) -> String {
         loop {
             if let Some(at) = self.text.find(what) {
@@ -80,7 +80,7 @@ impl Terminal {
     }
 }
 
-/// Whether each line of what a terminal shows fits into its columns, colours left out.
+/// Whether every line of `text` fits the terminal's width, ignoring color codes.
 fn fits(text: &str) -> bool {
     let plain = |line: &str| {
         let mut pieces = line.trim_end().split('\u{1b}');
@@ -91,7 +91,7 @@ fn fits(text: &str) -> bool {
 }
 
 #[test]
-fn a_key_shows_who_waits_and_another_ends_the_program() {
+fn one_key_prints_the_wait_for_graph_and_another_ends_the_program() {
     let stage = Stage::new();
     let mut terminal = Terminal::start(stage.run(&["-o", "traces"], "deadlock"));
     terminal.shows("recording to traces");
@@ -119,12 +119,12 @@ fn the_program_reads_the_terminal() {
 }
 
 #[test]
-fn who_waits_is_drawn_in_place() {
+fn the_wait_for_graph_is_redrawn_in_place() {
     let stage = Stage::new();
     let mut program = stage.program("deadlock", "run.pscope").spawn().expect("the program starts");
     stage.shows_waits("run.pscope", 3);
     let mut terminal = Terminal::start(stage.peerscope(&["stuck", "--follow", "run.pscope"]));
-    // From the upper left corner, twice.
+    // Each of the two reports starts at the top left corner.
     terminal.shows("\x1b[H");
     let first = terminal.shows("\x1b[J");
     assert!(first.contains("3 tasks wait") && fits(&first.replace("\x1b[K", "").replace("\x1b[J", "")), "{first}");
