@@ -289,9 +289,9 @@ mod tests {
             let mut edges: Vec<Edge> = edges.collect();
             edges.sort_unstable();
             let all = 0..trace.len() as u32;
-            let merged = merge(&trace, &edges, std::slice::from_ref(&all), &mut |_| true).expect("the merge is never canceled");
+            let merged = merge(&trace, &edges, std::slice::from_ref(&all), &mut |_| true).expect("not canceled");
             let mut settled: Vec<u32> = all.collect();
-            for (place, event) in settle(&trace, &edges, &mut |_| true).expect("the merge is never canceled") {
+            for (place, event) in settle(&trace, &edges, &mut |_| true).expect("not canceled") {
                 settled[place as usize] = event;
             }
             prop_assert_eq!(settled, merged);

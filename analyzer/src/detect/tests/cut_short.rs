@@ -30,7 +30,7 @@ proptest! {
     #![proptest_config(cases(200))]
 
     #[test]
-    fn a_truncated_program_trace_is_never_clean(program in programs(), schedule in schedules(), end in any::<prop::sample::Index>()) {
+    fn a_cut_run_is_not_clean(program in programs(), schedule in schedules(), end in any::<prop::sample::Index>()) {
         let run = run_scheduled(&program, &schedule);
         let jsonl = format!("{}{{\"ts\":99999,\"kind\":\"process.end\",\"how\":\"exit 0\"}}\n", run.jsonl);
         let verdict = cut(&jsonl, end.index(jsonl.len()));

@@ -109,12 +109,12 @@ proptest! {
     #![proptest_config(cases(500))]
 
     #[test]
-    fn shuffling_keeps_the_findings_of_programs(program in programs(), schedule in schedules(), choices in choices()) {
+    fn findings_survive_shuffling(program in programs(), schedule in schedules(), choices in choices()) {
         is_found_in_any_order(&program, &schedule, &choices)?;
     }
 
     #[test]
-    fn shuffling_keeps_the_findings_of_programs_with_shared_variables(program in sharing_programs(), schedule in schedules(), choices in choices()) {
+    fn races_survive_shuffling(program in sharing_programs(), schedule in schedules(), choices in choices()) {
         is_found_in_any_order(&program, &schedule, &choices)?;
     }
 }
@@ -123,7 +123,7 @@ proptest! {
     #![proptest_config(cases(40))]
 
     #[test]
-    fn shuffling_keeps_the_findings_of_buggy_rafts(seed in any::<u16>(), fault in 0..Fault::ALL.len(), choices in choices()) {
+    fn raft_bugs_survive_shuffling(seed in any::<u16>(), fault in 0..Fault::ALL.len(), choices in choices()) {
         // Remove the task, because the events of a single task have only one order.
         let events = raft::run(seed.into(), Some(Fault::ALL[fault].0)).jsonl.replace("\"task\":1,", "");
         let jsonl = format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{events}");

@@ -63,7 +63,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 outcome.findings.push(blocked_by_cycle(facts, stuck, &graph.cycles()[place], cycle_ends[place]));
             }
             Root::HolderEnded { task, acquire } => {
-                outcome.findings.push(blocked_by_ended_holder(facts, stuck, task, acquire))
+                outcome.findings.push(blocked_by_ended_holder(facts, stuck, task, acquire));
             }
             Root::Forsaken(task) if task == stuck.wait.task => outcome.told_elsewhere = true,
             Root::Forsaken(task) => outcome.findings.push(blocked_by_lost_waker(facts, stuck, task)),
