@@ -142,7 +142,7 @@ const fn kernel(
 }
 
 // Expected findings that several kernels share.
-const CIRCLE: &[&str] = &["deadlock-cycle"];
+const CYCLE: &[&str] = &["deadlock-cycle"];
 const HELD_LOCK: &[&str] = &["lock-held-across-wait"];
 const KEPT_LOCK: &[&str] = &["lock-never-released"];
 const LOST: &[&str] = &["lost-wakeup"];
@@ -174,13 +174,13 @@ pub const KERNELS: &[Kernel] = &[
     kernel("syncthing-4829", "syncthing/syncthing#4829", DoubleLock, double_lock::syncthing_4829, OWN_LOCK),
     kernel("lazy-static-once", "rust-lang-nursery/lazy-static.rs", DoubleLock, double_lock::lazy_static_once, OWN_LOCK),
     kernel("tikv-match", "tikv/tikv", DoubleLock, double_lock::tikv_match, OWN_LOCK),
-    kernel("cockroach-7504", "cockroachdb/cockroach#7504", AbBa, ab_ba::cockroach_7504, CIRCLE),
-    kernel("cockroach-10214", "cockroachdb/cockroach#10214", AbBa, ab_ba::cockroach_10214, CIRCLE),
-    kernel("hugo-3251", "gohugoio/hugo#3251", AbBa, ab_ba::hugo_3251, CIRCLE),
-    kernel("kubernetes-13135", "kubernetes/kubernetes#13135", AbBa, ab_ba::kubernetes_13135, CIRCLE),
-    kernel("kubernetes-30872", "kubernetes/kubernetes#30872", AbBa, ab_ba::kubernetes_30872, CIRCLE),
-    kernel("moby-4951", "moby/moby#4951", AbBa, ab_ba::moby_4951, CIRCLE),
-    kernel("parity-9952", "paritytech/parity-ethereum#9952", AbBa, ab_ba::parity_9952, CIRCLE),
+    kernel("cockroach-7504", "cockroachdb/cockroach#7504", AbBa, ab_ba::cockroach_7504, CYCLE),
+    kernel("cockroach-10214", "cockroachdb/cockroach#10214", AbBa, ab_ba::cockroach_10214, CYCLE),
+    kernel("hugo-3251", "gohugoio/hugo#3251", AbBa, ab_ba::hugo_3251, CYCLE),
+    kernel("kubernetes-13135", "kubernetes/kubernetes#13135", AbBa, ab_ba::kubernetes_13135, CYCLE),
+    kernel("kubernetes-30872", "kubernetes/kubernetes#30872", AbBa, ab_ba::kubernetes_30872, CYCLE),
+    kernel("moby-4951", "moby/moby#4951", AbBa, ab_ba::moby_4951, CYCLE),
+    kernel("parity-9952", "paritytech/parity-ethereum#9952", AbBa, ab_ba::parity_9952, CYCLE),
     kernel("cockroach-3710", "cockroachdb/cockroach#3710", ReadWriteRead, read_write_read::cockroach_3710, OWN_LOCK),
     kernel("cockroach-6181", "cockroachdb/cockroach#6181", ReadWriteRead, read_write_read::cockroach_6181, OWN_LOCK),
     kernel("kubernetes-58107", "kubernetes/kubernetes#58107", ReadWriteRead, read_write_read::kubernetes_58107, HELD_LOCK),

@@ -32,7 +32,7 @@ fn a_raft_is_instrumented_in_at_most_25_changed_lines() {
 
 /// The diff is meaningful only if the twin does not mention Peerscope. The module below checks that it compiles.
 #[test]
-fn the_twin_knows_nothing_of_us() {
+fn the_twin_does_not_mention_peerscope() {
     assert!(FILES.iter().all(|(twin, _)| !twin.contains("peerscope")));
 }
 

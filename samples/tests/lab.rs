@@ -7,14 +7,14 @@ use peerscope_samples::lab::tester::Tester;
 use peerscope_samples::registry::SAMPLES;
 
 #[test]
-fn a_raft_without_mistakes_goes_through_all_phases() -> Result<(), String> {
+fn the_correct_raft_passes_all_phases() -> Result<(), String> {
     let checked = checked();
     checked.finish(Tester::new(5, Mistake::None, 1).run())
 }
 
 /// The samples run in sequence in one process. Leftovers from one must not cause findings in the next.
 #[test]
-fn repaired_programs_are_right_in_all_they_do() {
+fn fixed_samples_pass_their_own_checks() {
     for sample in SAMPLES {
         for variant in sample.variants.iter().filter(|it| it.expect.is_empty() && it.also.is_empty()) {
             let checked = Checks::new().deny("warning").begin();

@@ -76,7 +76,7 @@ impl Judged {
 }
 
 #[test]
-fn every_kernel_is_found_and_none_when_repaired() {
+fn every_buggy_kernel_is_reported_and_no_fixed_one() {
     let folder = tempfile::tempdir().expect("a folder for traces");
     let mut wrong = Vec::new();
     for kernel in KERNELS {
@@ -96,7 +96,7 @@ fn every_kernel_is_found_and_none_when_repaired() {
 
 /// A bug is predicted from a run that succeeds by luck, and nothing is reported for its safe twin.
 #[test]
-fn luck_is_told_from_order() {
+fn bugs_are_predicted_from_lucky_runs_but_not_for_safe_twins() {
     let folder = tempfile::tempdir().expect("a folder for traces");
     let mut wrong = Vec::new();
     for program in LUCK {
@@ -118,7 +118,7 @@ fn luck_is_told_from_order() {
 
 /// The first plan for a prediction makes the bug happen, and causes no error or hang in the fixed program.
 #[test]
-fn what_is_predicted_is_provoked() {
+fn predicted_bugs_can_be_provoked() {
     for kernel in LUCK {
         let [lucky, provoked] = [(); 2].map(|()| tempfile::tempdir().expect("a folder for traces"));
         let path = record(lucky.path(), kernel, "buggy");

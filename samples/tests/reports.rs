@@ -37,7 +37,7 @@ fn judge(path: &Path, name: &str) -> (Report, String) {
     let mut report = report::check(&trace, &problems, &Options::default());
     name.clone_into(&mut report.traces[0].path);
     let mut text = Vec::new();
-    report.write_text(&mut text, Style::Plain).expect("a vector takes all");
+    report.write_text(&mut text, Style::Plain).expect("writes to memory succeed");
     (report, String::from_utf8(text).expect("UTF-8"))
 }
 
@@ -56,7 +56,7 @@ fn forget_the_machine(path: &Path) {
 }
 
 #[test]
-fn each_sample_with_findings_is_told_as_it_was_read() {
+fn sample_reports_match_their_golden_files() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reports");
     let updates = std::env::var("PEERSCOPE_REPORTS").is_ok_and(|wish| wish == "update");
     let mut changed = Vec::new();
@@ -64,7 +64,7 @@ fn each_sample_with_findings_is_told_as_it_was_read() {
         let name = format!("{}.{}", sample.name, variant.name);
         let file = |extension: &str| folder.join(format!("{name}.{extension}"));
         let (trace, text): (PathBuf, PathBuf) = (file("jsonl"), file("txt"));
-        assert!(trace.exists(), "{name} has no trace here: see the head of this file for how to keep one");
+        assert!(trace.exists(), "{name} has no committed trace: see this file's header for how to add one");
         if updates {
             forget_the_machine(&trace);
         }
@@ -73,7 +73,7 @@ fn each_sample_with_findings_is_told_as_it_was_read() {
         let mut roots: Vec<_> = roots.map(|it| it.detector).collect();
         roots.sort_unstable();
         roots.dedup();
-        assert_eq!(roots, variant.expect, "{name}: the trace that is kept is of another state of the sample");
+        assert_eq!(roots, variant.expect, "{name}: the committed trace is out of date");
         if updates {
             fs::write(&text, &said).expect("the folder is writable");
         }
@@ -81,12 +81,12 @@ fn each_sample_with_findings_is_told_as_it_was_read() {
             changed.push(format!("{name} is told in other words than {}:\n{said}", text.display()));
         }
     }
-    assert!(changed.is_empty(), "{}\n(PEERSCOPE_REPORTS=update writes them anew, to be read)", changed.join("\n"));
+    assert!(changed.is_empty(), "{}\n(PEERSCOPE_REPORTS=update rewrites them for review)", changed.join("\n"));
 }
 
 /// The report of a correct run has only what was checked, and the verdict.
 #[test]
-fn of_a_correct_run_it_is_said_what_was_looked_at() {
+fn the_report_of_a_correct_run_lists_what_was_checked() {
     let folder = tempfile::tempdir().expect("a folder for traces");
     for (sample, variant) in variants().filter(|(_, variant)| variant.expect.is_empty() && variant.also.is_empty()) {
         let name = format!("{}.{}", sample.name, variant.name);

@@ -60,7 +60,7 @@ const NOWHERE: [String; 0] = [];
 #[test]
 fn imports_run_one_way() {
     let not_public = ["peerscope_format", "peerscope_dprintf", "peerscope_samples", "use peerscope::"];
-    assert_eq!(uses("viewer/", &[], &not_public), NOWHERE, "the viewer sees only what the analyzer shows to all");
+    assert_eq!(uses("viewer/", &[], &not_public), NOWHERE, "the viewer uses only the analyzer's public API");
     assert_eq!(uses("", &["viewer/"], &["peerscope_viewer", "eframe", "egui"]), NOWHERE, "nobody else opens a window");
 
     let ours = ["use peerscope::", "peerscope_analyzer", "peerscope_samples", "peerscope_dprintf"];
@@ -150,7 +150,7 @@ fn only_the_guard_of_tests_links_the_emitter() {
     let emitter: Vec<_> =
         built.lines().filter(|line| line.contains("peerscope ") || line.contains(":peerscope\"")).collect();
     assert_eq!(emitter, ["testing = [\"dep:peerscope\"]", "peerscope = { workspace = true, optional = true }"]);
-    assert!(!viewer.contains("\"testing\"") && analyzer.contains("default = [\"cli\"]"), "nobody gets it unasked");
+    assert!(!viewer.contains("\"testing\"") && analyzer.contains("default = [\"cli\"]"), "the feature is opt-in");
 }
 
 #[test]
@@ -233,7 +233,7 @@ fn the_state_of_the_viewer_changes_by_commands() {
 }
 
 #[test]
-fn the_viewer_judges_without_a_clock() {
+fn the_viewer_reads_no_clock() {
     // Benchmarks may read the clock, and so may code that waits for another thread or program.
     let but = ["viewer/benches/", "viewer/src/ui/app/following.rs", "viewer/src/input/load", "viewer/src/ui/window.rs"];
     assert_eq!(viewer_uses(&but, &["Instant::now", "SystemTime"]), NOWHERE);
@@ -258,7 +258,7 @@ fn every_lane_and_every_panel_has_its_row() {
 }
 
 #[test]
-fn nobody_builds_a_window_unasked() {
+fn the_default_build_excludes_the_viewer() {
     let cargo = fs::read_to_string(root().join("Cargo.toml")).expect("the workspace");
     let line =
         |key: &str| cargo.lines().find(|line| line.starts_with(key)).unwrap_or_else(|| panic!("{key} is missing"));
@@ -273,7 +273,7 @@ fn nobody_builds_a_window_unasked() {
 }
 
 #[test]
-fn every_module_says_what_it_is() {
+fn every_module_has_a_doc_comment() {
     // A file for `include!` cannot have a module doc, so it starts with an "Included" comment instead.
     let says = |text: &str| text.starts_with("//!") || text.starts_with("// Included ");
     let silent = |(name, text): (String, String)| (!says(text.trim_start())).then_some(name);
@@ -290,7 +290,7 @@ fn files_stay_short() {
 }
 
 #[test]
-fn nothing_is_left_for_later() {
+fn there_are_no_unfinished_markers_or_ignored_tests() {
     for (name, text) in sources() {
         assert!(!["FIXME", "TODO", "XXX"].iter().any(|marker| text.contains(marker)), "{name} has unfinished work");
     }
@@ -306,7 +306,7 @@ fn nothing_is_left_for_later() {
     let left: Vec<_> = uses("", &[], &banned).into_iter().filter(|line| !in_ci(line)).collect();
     assert_eq!(left, NOWHERE);
     let ci = fs::read_to_string(root().join(".ci/run")).expect("what CI does");
-    assert!(ci.contains("-- --ignored"), "CI runs what others pass over");
+    assert!(ci.contains("-- --ignored"), "CI runs the ignored tests");
 }
 
 #[test]

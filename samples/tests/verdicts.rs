@@ -117,7 +117,7 @@ fn the_correct_raft_is_clean_under_faults() {
 }
 
 #[test]
-fn the_demo_tells_the_story() {
+fn the_demo_reports_the_two_leaders() {
     let folder = tempfile::tempdir().expect("a folder for traces");
     let demo = Command::new(PROGRAM).args(["demo", "-o"]).arg(folder.path()).output().expect("the demo runs");
     let text = String::from_utf8(demo.stdout).expect("text");
@@ -128,7 +128,7 @@ fn the_demo_tells_the_story() {
 }
 
 #[test]
-fn a_wrong_call_says_what_would_be_right() {
+fn invalid_arguments_print_a_hint() {
     for (arguments, hint) in [
         (&["run", "no-such-sample"][..], "peerscope-samples list"),
         (&["run", "raft-relock", "--variant", "odd"], "buggy, fixed"),

@@ -18,10 +18,10 @@ pub(crate) use self::child::Child;
 #[cfg(all(feature = "crossbeam", feature = "record"))]
 pub(crate) use self::children::Children;
 pub use self::handle::{JoinHandle, ScopedJoinHandle};
-#[allow(deprecated, reason = "whoever still uses it can")]
+#[allow(deprecated, reason = "kept for callers that still use it")]
 pub use self::park::{Thread, current, park, park_timeout, park_timeout_ms};
 pub use self::scope::{Scope, scope};
-#[allow(deprecated, reason = "whoever still uses it can")]
+#[allow(deprecated, reason = "kept for callers that still use it")]
 pub use self::sleep::{sleep, sleep_ms};
 
 /// As [`std::thread::spawn`]. The new thread inherits the current peer and test.

@@ -40,7 +40,7 @@ pub fn watchdog(after: Duration) -> Watchdog {
             // Check often enough to report promptly, and rarely enough to cost little.
             let pause = (after / 4).clamp(Duration::from_millis(10), Duration::from_secs(1));
             while stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
-                if let Some(text) = watch.look() {
+                if let Some(text) = watch.check() {
                     print_report(&text);
                     printed.fetch_add(1, Ordering::Release);
                 }
@@ -90,7 +90,7 @@ struct Watch {
 
 impl Watch {
     /// The report, if there is a new hang.
-    fn look(&mut self) -> Option<String> {
+    fn check(&mut self) -> Option<String> {
         let after = self.after.as_nanos().try_into().unwrap_or(u64::MAX);
         let picture = Picture::of(&mut self.trace)?;
         let suspects = picture.hung(after, None);

@@ -15,7 +15,7 @@ use peerscope::thread;
 use common::{marked, recorded};
 
 #[test]
-fn each_access_says_its_ordering_and_value() {
+fn each_access_records_its_ordering_and_value() {
     let trace = recorded(|| {
         let votes = AtomicI32::named("votes", 1);
         votes.store(-2, Release); // line: stored
@@ -36,7 +36,7 @@ fn each_access_says_its_ordering_and_value() {
 }
 
 #[test]
-fn who_spins_says_once_what_it_reads() {
+fn a_spin_loop_records_a_repeated_read_once() {
     let trace = recorded(|| {
         static READY: AtomicBool = AtomicBool::new(false);
         let spinner = thread::spawn(|| {
@@ -57,7 +57,7 @@ fn who_spins_says_once_what_it_reads() {
 }
 
 #[test]
-fn who_has_written_says_anew_what_it_reads() {
+fn a_read_after_a_write_is_recorded_again() {
     let trace = recorded(|| {
         let busy = AtomicBool::named("busy", false);
         for _ in 0..2 {

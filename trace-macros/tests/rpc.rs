@@ -133,7 +133,7 @@ fn a_call_that_is_awaited_ends_with_its_future() {
 }
 
 #[test]
-fn messages_and_what_a_network_does_to_them() {
+fn messages_and_network_faults_are_recorded() {
     let trace = recorded(|| {
         let (one, two) = (Peer::new(1), Peer::new(2));
         let id = rpc::send(&one, 2, "Heartbeat");
@@ -162,7 +162,7 @@ fn messages_and_what_a_network_does_to_them() {
 }
 
 #[test]
-fn without_room_for_an_id_both_ends_say_what_they_know() {
+fn unmarked_calls_record_the_peer_and_method_at_both_ends() {
     let trace = recorded(|| {
         let (one, two) = (Peer::new(1), Peer::new(2));
         let call = rpc::call_unmarked(&one, 2, "Ping");

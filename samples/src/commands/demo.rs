@@ -13,8 +13,8 @@ pub(crate) fn demo(folder: &Path) -> Result<(), String> {
     std::fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let path = folder.join(format!("{SAMPLE}.pscope"));
     record(&path)?;
-    let told = tell(&path);
-    match told {
+    let printed = report_on(&path);
+    match printed {
         // A closed pipe is not an error: the reader has stopped early, as `head` does.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         other => other.map_err(|error| format!("{}: {error}", path.display())),
@@ -32,7 +32,7 @@ fn record(path: &Path) -> Result<(), String> {
     Ok(())
 }
 
-fn tell(path: &Path) -> io::Result<()> {
+fn report_on(path: &Path) -> io::Result<()> {
     let (trace, problems) = read(&[path.to_owned()]).map_err(|error| io::Error::other(error.to_string()))?;
     let options = Options { source_root: std::env::current_dir().ok(), ..Options::default() };
     let report = report::check(&trace, &problems, &options);

@@ -21,13 +21,13 @@ fn started() -> MutexGuard<'static, Vec<JoinHandle<()>>> {
 /// Starts a thread, and returns once that thread has blocked or ended.
 #[track_caller]
 pub(super) fn start(name: &str, work: impl FnOnce() + Send + 'static) -> Sleeper {
-    let (tell, told) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     let thread = thread::Builder::new().name(name.to_owned()).spawn(move || {
-        let _ = tell.send(Sleeper::this_thread());
+        let _ = sender.send(Sleeper::this_thread());
         work();
     });
     started().push(thread.expect("a thread can be started").into_inner());
-    let sleeper = told.recv().expect("it says who it is");
+    let sleeper = receiver.recv().expect("the thread sends its handle");
     sleeper.until_asleep();
     sleeper
 }

@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn indexes_and_terms_outlive_the_entries_that_had_them() {
+    fn indexes_and_terms_survive_compaction() {
         let mut log = log_of_terms(&[1, 1, 3, 4]);
         log.compact(3);
         assert_eq!((log.start(), log.last_index(), log.term_of(3), log.term_of(4)), (3, 4, Some(3), Some(4)));

@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_that_comes_again_is_done_once_and_answered_as_before() {
+    fn a_retried_request_is_executed_once_and_gets_the_same_result() {
         let store = Store::new(Mistake::None);
         let ask = |number, command: &str| {
             let request = Request { client: 3, number, command: command.to_owned() };
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restored_store_knows_the_sessions_as_well() {
+    fn a_snapshot_includes_the_client_sessions() {
         let (first, second) = (Store::new(Mistake::None), Store::new(Mistake::None));
         first.execute("3/1 x+=a");
         second.restore(&first.snapshot());

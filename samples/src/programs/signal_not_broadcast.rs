@@ -50,7 +50,7 @@ pub fn run(mistake: bool) -> Result<(), String> {
             results.came.notify_all();
         }
     }
-    let first: usize = gone_on.recv().expect("one is told in any case");
+    let first: usize = gone_on.recv().expect("one task is always woken");
     let mut readers = readers.map(Some);
     let mut join = |reader: usize| match readers[reader].take().map(thread::JoinHandle::join) {
         Some(Err(_)) => Err("a reader panicked".to_owned()),

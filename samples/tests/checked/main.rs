@@ -10,7 +10,7 @@ mod suites;
 use stage::{Stage, marked};
 
 #[test]
-fn a_test_that_passes_says_nothing_and_leaves_no_file() {
+fn a_passing_test_prints_nothing_and_leaves_no_file() {
     let ended = Stage::new().run("passes::");
     assert!(ended.has_passed(), "{ended}");
     assert!(!ended.text.contains("peerscope"), "{ended}");
@@ -18,7 +18,7 @@ fn a_test_that_passes_says_nothing_and_leaves_no_file() {
 }
 
 #[test]
-fn what_went_wrong_fails_the_test_with_its_story_and_the_trace_opens() {
+fn a_finding_fails_the_test_with_a_report_and_a_readable_trace() {
     for (suite, finding, words) in [
         ("fails::two_leaders", "two-leaders-in-term/1", "peers 0 and 1 both claim to lead term 1"),
         ("fails::race", "data-race/1", "`balance`"),
@@ -31,12 +31,12 @@ fn what_went_wrong_fails_the_test_with_its_story_and_the_trace_opens() {
         assert_eq!(*trace, format!("peerscope_samples.checked.suites.{}.pscope", suite.replace("::", ".")));
         let look = format!("peerscope view {} --at finding:{finding}\n", ended.path(trace).display());
         assert!(ended.text.contains(&look), "{ended}");
-        assert_eq!(ended.errors_in(trace), [finding], "the trace says the same as the test");
+        assert_eq!(ended.errors_in(trace), [finding], "the trace has the test's finding");
     }
 }
 
 #[test]
-fn a_deadlock_is_told_with_both_locks_and_both_places_and_ends_the_process() {
+fn a_deadlock_is_reported_with_both_locks_and_lines_and_ends_the_process() {
     for suite in ["hangs::deadlock", "tokio::deadlock"] {
         let ended = Stage::new().run(suite);
         assert!(ended.was_aborted(), "{ended}");
@@ -51,7 +51,7 @@ fn a_deadlock_is_told_with_both_locks_and_both_places_and_ends_the_process() {
 }
 
 #[test]
-fn a_test_that_waits_for_itself_is_no_longer_waited_for() {
+fn a_test_that_blocks_forever_is_aborted() {
     let ended = Stage::new().run("hangs::alone");
     assert!(ended.was_aborted(), "{ended}");
     assert!(
@@ -61,7 +61,7 @@ fn a_test_that_waits_for_itself_is_no_longer_waited_for() {
 }
 
 #[test]
-fn a_panic_is_told_with_what_led_to_it_and_stays_the_only_one() {
+fn a_panic_is_reported_with_its_cause_and_without_a_second_panic() {
     let ended = Stage::new().run("panics::two_leaders");
     assert!(ended.has_failed_in_order(), "{ended}");
     let place = |text: &str| ended.text.find(text).unwrap_or_else(|| panic!("{text} is missing: {ended}"));
@@ -75,7 +75,7 @@ fn a_panic_is_told_with_what_led_to_it_and_stays_the_only_one() {
 }
 
 #[test]
-fn an_error_that_is_returned_is_told_with_what_led_to_it() {
+fn a_returned_error_is_reported_with_its_cause() {
     let ended = Stage::new().run("returns::");
     assert!(ended.has_failed_in_order(), "{ended}");
     assert!(ended.text.contains("Error: \"the votes were split\""), "{ended}");
@@ -83,7 +83,7 @@ fn an_error_that_is_returned_is_told_with_what_led_to_it() {
 }
 
 #[test]
-fn of_two_tests_at_once_only_the_guilty_one_fails() {
+fn only_the_faulty_one_of_two_concurrent_tests_fails() {
     let ended = Stage::new().run("at_once::");
     assert!(ended.has_failed_in_order(), "{ended}");
     assert!(ended.text.contains("test suites::at_once::guilty ... FAILED"), "{ended}");
@@ -103,7 +103,7 @@ fn a_panic_that_is_expected_passes_and_leaves_no_file() {
 }
 
 #[test]
-fn who_records_by_himself_keeps_his_trace() {
+fn an_explicitly_requested_trace_is_kept() {
     let stage = Stage::new();
     let own = stage.folder().join("own.pscope");
     let ended = stage.env("PEERSCOPE_TRACE", &own).run("passes::");

@@ -64,7 +64,7 @@ mod passes {
             let (state, done) = (Arc::clone(&state), done.clone());
             thread::spawn(move || {
                 let _held = state.lock().expect("nobody panics");
-                done.send(()).expect("somebody listens");
+                done.send(()).expect("the receiver is alive");
                 // This thread holds the lock until the process exits, and the other one waits for it.
                 std::thread::park();
             });
@@ -314,7 +314,7 @@ mod passes_on_tokio {
             let _checked = checked();
             let (sender, mut receiver) = mpsc::channel::<u64>(1);
             tokio::spawn(async move { receiver.recv().await });
-            sender.send(1).await.expect("somebody listens");
+            sender.send(1).await.expect("the receiver is alive");
             // This task ends only when the runtime is dropped, after the test.
             tokio::spawn(std::future::pending::<()>());
             tokio::task::yield_now().await;

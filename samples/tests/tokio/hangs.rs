@@ -109,8 +109,8 @@ fn both_listen() {
             answer.send(greeting).await
         });
         let answered = listens.recv().await;
-        say.send("hello").await.expect("somebody listens");
-        other.await.expect("it ends well").expect("somebody listens");
+        say.send("hello").await.expect("the receiver is alive");
+        other.await.expect("it ends well").expect("the receiver is alive");
         assert!(answered.is_some());
     });
 }

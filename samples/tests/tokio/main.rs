@@ -84,7 +84,7 @@ fn matters(finding: &&FindingNote) -> bool {
 }
 
 #[test]
-fn correct_programs_give_no_more_than_suspicions() {
+fn correct_programs_have_no_errors_or_warnings() {
     for (name, _) in chat::PROGRAMS {
         let report = judge(name, false);
         let wrong: Vec<_> = report.findings.iter().filter(matters).collect();
@@ -94,7 +94,7 @@ fn correct_programs_give_no_more_than_suspicions() {
 }
 
 #[test]
-fn what_hangs_is_named() {
+fn each_hang_is_reported_by_its_detector() {
     for (name, _, expected) in hangs::PROGRAMS {
         let report = judge(name, true);
         let roots = report.findings.iter().filter(matters).filter(|finding| finding.caused_by.is_empty());

@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn every_place_gets_a_name() {
+    fn every_placeholder_gets_a_name() {
         let (text, places) = named("{} and {x:?} {{not this}} {:>4} {1}");
         assert_eq!(text, "{0} and {x:?} {{not this}} {1:>4} {1}");
         let expected = [("0", "{}"), ("x", "{:?}"), ("1", "{:>4}"), ("1", "{}")];
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_a_template_is_refused() {
+    fn invalid_templates_are_rejected() {
         for text in ["{", "}", "{x", "{x:>w$}", "{:.*}"] {
             assert!(Template::parse(text).is_err(), "{text}");
         }

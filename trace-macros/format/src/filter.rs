@@ -269,7 +269,7 @@ mod tests {
     fn passes(filter: &str, events: &[&str]) -> Vec<bool> {
         let (filter, troubles) = Filter::parse(filter);
         assert_eq!(troubles, [""; 0]);
-        assert_eq!(Filter::parse(&filter.to_string()), (filter.clone(), Vec::new()), "{filter} reads as itself");
+        assert_eq!(Filter::parse(&filter.to_string()), (filter.clone(), Vec::new()), "{filter} round-trips");
         let pass = |event: &&str| {
             let (topic, peer) = event.split_once('@').map_or((*event, None), |(topic, peer)| (topic, Some(peer)));
             let (topic, level) = topic.split_once('=').unwrap_or((topic, "debug"));
@@ -286,7 +286,7 @@ mod tests {
     const NO: bool = false;
 
     #[test]
-    fn what_is_named_is_on_and_the_rest_is_off() {
+    fn named_topics_are_on_and_the_rest_is_off() {
         assert_eq!(passes("vote", &["vote", "vote=trace", "log", "log=error"]), [YES, YES, NO, NO]);
         assert_eq!(passes("log=info", &["log=info", "log=debug", "vote"]), [YES, NO, NO]);
         assert_eq!(passes("debug,vote=trace", &["vote=trace", "log", "lock=trace"]), [YES, YES, NO]);
@@ -313,7 +313,7 @@ mod tests {
     fn a_topic_stands_for_the_paths_below_it_and_the_longest_name_wins() {
         let events = ["raft", "raft::log", "raft::log::disk=trace", "rafter", "raft::net=trace"];
         assert_eq!(passes("raft=debug,raft::log=trace", &events), [YES, YES, YES, NO, NO]);
-        assert_eq!(passes("vote=off,vote=debug", &["vote"]), [YES], "the last word counts");
+        assert_eq!(passes("vote=off,vote=debug", &["vote"]), [YES], "the last directive wins");
     }
 
     #[test]
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn bad_parts_are_named_and_the_good_ones_used() {
+    fn invalid_directives_are_reported_and_valid_ones_used() {
         let (filter, troubles) = Filter::parse("vote=debgu, log=debug,=info,peer.=off,lock.wait=off,a;b, ,peer");
         assert_eq!(
             troubles,
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_names_an_object_or_frames_a_task_is_ever_left_out() {
+    fn object_declarations_and_task_boundaries_are_never_filtered_out() {
         for kind in Kind::ALL.iter().copied().filter(|kind| is_always_recorded(*kind)) {
             assert_eq!(Filter::parse("off").0.wanted_kind(kind), Wanted::Always, "{kind:?}");
         }

@@ -44,7 +44,7 @@ fn small_trace() -> Vec<Event> {
 fn small_file() -> Vec<u8> {
     let mut file = Vec::new();
     let image = common::build_encoded(&small_trace(), &[0, 1, 2, 3, 7]);
-    image.write_to(&mut file).expect("memory takes all");
+    image.write_to(&mut file).expect("writes to memory succeed");
     assert_eq!(file.len(), 3 * PAGE);
     file
 }
@@ -80,15 +80,15 @@ fn survive(file: &[u8]) {
 }
 
 #[test]
-fn a_cut_native_file_says_so() {
+fn a_truncated_native_file_is_reported() {
     let file = small_file();
     for length in 0..file.len() {
-        let Ok((events, said)) = read(&file[..length]) else {
+        let Ok((events, reported)) = read(&file[..length]) else {
             assert!(length < FILE_HEAD);
             continue;
         };
         // A closed file stores its chunk count, so even truncation between two chunks is detected.
-        assert!(said, "{length}: {} events were read", events.len());
+        assert!(reported, "{length}: {} events were read", events.len());
     }
 }
 
@@ -104,12 +104,12 @@ fn a_writer_that_is_killed_while_it_appends_a_chunk_loses_nothing() {
 }
 
 #[test]
-fn a_hole_in_a_closed_file_is_said() {
+fn a_hole_in_a_closed_file_is_reported() {
     let whole = small_file();
     for page in 1..whole.len() / PAGE {
         let mut file = whole.clone();
         file[page * PAGE..(page + 1) * PAGE].fill(0);
-        assert!(read(&file).expect("the head is whole").1, "nothing is said of page {page}, which is empty");
+        assert!(read(&file).expect("the head is whole").1, "the empty page {page} is not reported");
         // A file that is still being written may have a chunk whose header is not there yet.
         file[40..44].fill(0);
         let (_, problems) = Image::read(&mut Cursor::new(&file)).expect("the head is whole");
@@ -118,19 +118,19 @@ fn a_hole_in_a_closed_file_is_said() {
 }
 
 #[test]
-fn a_flipped_bit_of_a_sealed_file_changes_nothing_or_is_said() {
+fn a_flipped_bit_in_a_sealed_file_is_harmless_or_reported() {
     let mut file = small_file();
     for bit in bits(0..file.len()) {
         file[bit / 8] ^= 1 << (bit % 8);
-        if let Ok((events, said)) = read(&file) {
-            assert!(said || events == small_trace(), "bit {} of byte {}", bit % 8, bit / 8);
+        if let Ok((events, reported)) = read(&file) {
+            assert!(reported || events == small_trace(), "bit {} of byte {}", bit % 8, bit / 8);
         }
         file[bit / 8] ^= 1 << (bit % 8);
     }
 }
 
 #[test]
-fn a_flipped_bit_of_what_counts_is_always_said() {
+fn a_flipped_bit_in_checksummed_data_is_always_reported() {
     let mut file = small_file();
     let body = 128 + u32::from_le_bytes([file[16], file[17], file[18], file[19]]) as usize;
     let heads = [0..24, 40..48, 128..body, PAGE..PAGE + 52, 2 * PAGE..2 * PAGE + 52];
@@ -138,8 +138,8 @@ fn a_flipped_bit_of_what_counts_is_always_said() {
     let sums = [1, 2].map(|page| page * PAGE + chunk_offset::PAYLOAD_CRC..page * PAGE + chunk_offset::PAYLOAD_CRC + 4);
     for bit in heads.into_iter().chain(payloads).chain(sums).flat_map(|range| range.start * 8..range.end * 8) {
         file[bit / 8] ^= 1 << (bit % 8);
-        let said = read(&file).map_or(true, |(_, said)| said);
-        assert!(said, "bit {} of byte {}", bit % 8, bit / 8);
+        let reported = read(&file).map_or(true, |(_, reported)| reported);
+        assert!(reported, "bit {} of byte {}", bit % 8, bit / 8);
         file[bit / 8] ^= 1 << (bit % 8);
     }
 }
@@ -156,7 +156,7 @@ fn flipped_bits_of_an_open_chunk_never_break_the_reader() {
 }
 
 #[test]
-fn a_time_beyond_all_clocks_is_an_error_and_no_panic() {
+fn the_largest_timestamp_is_read_without_a_panic() {
     let mut builder = ImageBuilder::new(Default::default());
     let late = EventHead { ts: u64::MAX, ..EventHead::default() };
     builder.event(&late, "a", &[]).expect("a small event");
@@ -183,7 +183,7 @@ proptest! {
     #![proptest_config(crate::common::seeded(256))]
 
     #[test]
-    fn random_bytes_are_no_trace(bytes in vec(any::<u8>(), 0..8192)) {
+    fn random_bytes_are_not_a_trace(bytes in vec(any::<u8>(), 0..8192)) {
         prop_assert!(read(&bytes).is_err());
     }
 
@@ -246,18 +246,18 @@ mod json {
     }
 
     #[test]
-    fn a_cut_text_says_so() {
+    fn truncated_json_lines_are_reported() {
         let text = small_text();
         let header = text.find('\n').expect("a line");
         let whole = read(text.as_bytes()).expect("a header").0;
         for length in 0..text.len() {
-            let Ok((events, said)) = read(&text.as_bytes()[..length]) else {
+            let Ok((events, reported)) = read(&text.as_bytes()[..length]) else {
                 assert!(length < header);
                 continue;
             };
             assert!(whole.starts_with(&events));
             let between_lines = text.as_bytes()[length] == b'\n' || text.as_bytes()[length - 1] == b'\n';
-            assert!(said || between_lines, "{length}");
+            assert!(reported || between_lines, "{length}");
         }
     }
 

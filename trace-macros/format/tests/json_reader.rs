@@ -43,7 +43,7 @@ fn the_example_of_the_vocabulary() {
 }
 
 #[test]
-fn keys_may_stand_in_any_order() {
+fn keys_may_be_in_any_order() {
     check(
         r#"{"src":"a.rs:1","x":1,"index":9,"kind":"commit","term":2,"task":"t","inc":"1","peer":"a","cluster":"c","test":5,"sim":7,"ts":1}"#,
         &[
@@ -87,7 +87,7 @@ fn lists_of_ids_are_canonical_too() {
 }
 
 #[test]
-fn what_nobody_knows_is_kept() {
+fn unknown_kinds_and_fields_are_kept() {
     let line = r#"{"ts":1,"kind":"my.kind","a":null,"b":[1,-2,2.5,"3",{"c":[]}],"d":{"e":true},"f":"4","g":18446744073709551615}"#;
     check(line, &[line], &[]);
 }
@@ -109,7 +109,7 @@ fn numbers_are_exact() {
 }
 
 #[test]
-fn null_is_said_where_it_says_something() {
+fn null_is_kept_only_where_it_is_meaningful() {
     check(
         r#"{"ts":1,"peer":null,"term":null,"kind":"op.return","client":"1","result":null}"#,
         &[r#"{"ts":1,"kind":"op.return","client":"1","result":null}"#],
@@ -118,7 +118,7 @@ fn null_is_said_where_it_says_something() {
 }
 
 #[test]
-fn of_a_key_that_stands_twice_the_last_counts() {
+fn the_last_of_duplicate_keys_wins() {
     check(
         r#"{"ts":1,"ts":2,"kind":"a","kind":"commit","index":1,"peer":1,"index":2,"peer":2}"#,
         &[r#"{"ts":2,"peer":"2","kind":"commit","index":2}"#],
@@ -178,7 +178,7 @@ fn a_bad_line_costs_that_line_alone() {
 }
 
 #[test]
-fn many_bad_lines_are_told_in_few_words() {
+fn many_bad_lines_are_summarized() {
     let input = format!("{HEADER}{}", "{\"x\n".repeat(1000));
     let (_, problems) = read(&mut input.as_bytes()).expect("a header");
     assert_eq!(problems.len(), 21);
@@ -191,7 +191,7 @@ fn many_bad_lines_are_told_in_few_words() {
 }
 
 #[test]
-fn a_torn_last_line_is_said_and_a_whole_one_needs_no_end() {
+fn a_truncated_last_line_is_reported_and_a_complete_one_needs_no_newline() {
     check(
         "{\"ts\":1,\"kind\":\"a\"}\n{\"ts\":2,\"kind\":\"comm",
         &[r#"{"ts":1,"kind":"a"}"#],
@@ -201,7 +201,7 @@ fn a_torn_last_line_is_said_and_a_whole_one_needs_no_end() {
 }
 
 #[test]
-fn windows_has_its_own_ways() {
+fn a_byte_order_mark_and_crlf_are_accepted() {
     let input = "\u{feff}\r\n{\"peerscope\":1,\"unit\":\"ns\"}\r\n\r\n{\"ts\":1,\"kind\":\"a\"}\r\n  \r\n";
     let (image, problems) = read(&mut input.as_bytes()).expect("a header");
     assert_eq!(problems, []);
@@ -209,7 +209,7 @@ fn windows_has_its_own_ways() {
 }
 
 #[test]
-fn deep_nesting_ends_the_line_and_not_the_stack() {
+fn deep_nesting_skips_the_line_without_a_stack_overflow() {
     let nested = |depth: usize| format!("{{\"ts\":1,\"kind\":\"a\",\"x\":{}{}}}", "[".repeat(depth), "]".repeat(depth));
     check(&nested(33), &[&nested(33)], &[]);
     let said = "corrupt: line 2 cannot be stored: lists and maps are nested more than 32 deep at column 56; skipped";
@@ -219,7 +219,7 @@ fn deep_nesting_ends_the_line_and_not_the_stack() {
 }
 
 #[test]
-fn a_line_without_end_is_left_out() {
+fn an_overlong_line_is_skipped() {
     let long = format!("{{\"ts\":1,\"kind\":\"a\",\"x\":\"{}\"}}\n{{\"ts\":2,\"kind\":\"b\"}}\n", "x".repeat(MAX_LINE));
     check(&long, &[r#"{"ts":2,"kind":"b"}"#], &["corrupt: line 2 is longer than 8 MiB; skipped"]);
     // These floats take more bytes in the native format, so a readable line can still be too large to store.
@@ -251,7 +251,7 @@ fn the_header_keeps_what_it_does_not_know() {
 }
 
 #[test]
-fn what_is_no_trace_is_refused_with_a_reason() {
+fn input_that_is_not_a_trace_is_rejected_with_a_reason() {
     for (input, reason) in [
         (&b""[..], "the file is empty"),
         (b"\n\n", "the file is empty"),

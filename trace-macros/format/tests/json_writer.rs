@@ -26,7 +26,7 @@ fn nested(depth: usize, inner: Value) -> Value {
 }
 
 #[test]
-fn no_kind_has_a_field_that_is_called_like_one_of_the_head() {
+fn no_kind_has_a_field_named_like_an_envelope_field() {
     for kind in Kind::ALL {
         for name in
             ["ts", "sim", "test", "cluster", "peer", "inc", "term", "task", "kind", "src", "level", "topic", "restored"]
@@ -37,14 +37,14 @@ fn no_kind_has_a_field_that_is_called_like_one_of_the_head() {
 }
 
 #[test]
-fn floats_that_json_cannot_say_become_text() {
+fn floats_that_json_cannot_represent_become_text() {
     let fields = [f64::NAN, f64::INFINITY, f64::NEG_INFINITY].map(Value::F64);
     let line = r#"{"ts":0,"kind":"a","x":["NaN","inf","-inf"]}"#;
     check(EventHead::default(), "a", &[("x", Value::List(fields.into()))], line);
 }
 
 #[test]
-fn what_is_nested_too_deeply_for_a_reader_is_cut() {
+fn values_nested_too_deeply_for_a_reader_are_truncated() {
     // A map whose names are in the shape allows one more level of nesting than a value alone.
     let map = Value::Map(vec![("y".into(), nested(32, Value::Null))]);
     let event = Event { head: EventHead::default(), kind: "a".into(), fields: vec![("x".into(), map)] };
@@ -55,7 +55,7 @@ fn what_is_nested_too_deeply_for_a_reader_is_cut() {
 }
 
 #[test]
-fn a_field_called_like_one_of_the_head_takes_its_place_where_the_head_has_none() {
+fn a_field_fills_the_missing_envelope_field_of_the_same_name() {
     let context = Context { peer: Some(Value::U64(1)), ..Context::default() };
     let head = EventHead { ts: 5, context, term: Some(Term(2)) };
     let fields = ["ts", "kind", "peer", "term", "task"].map(|name| (name, Value::U64(9)));
@@ -63,14 +63,14 @@ fn a_field_called_like_one_of_the_head_takes_its_place_where_the_head_has_none()
 }
 
 #[test]
-fn a_field_that_the_head_cannot_take_stays_a_field() {
+fn a_field_that_is_invalid_for_the_envelope_stays_a_field() {
     let fields = [("inc", Value::from("first")), ("peer", Value::Bool(true)), ("term", Value::I64(-1))];
     let line = r#"{"ts":0,"kind":"a","inc":"first","peer":true,"term":-1}"#;
     check(EventHead::default(), "a", &fields, line);
 }
 
 #[test]
-fn of_fields_that_stand_twice_the_last_is_written() {
+fn the_last_of_duplicate_fields_is_written() {
     let fields = [("index", Value::U64(1)), ("x", Value::U64(1)), ("index", Value::U64(2)), ("x", Value::U64(2))];
     check(EventHead::default(), "commit", &fields, r#"{"ts":0,"kind":"commit","index":2,"x":2}"#);
 }

@@ -81,7 +81,7 @@ fn native_files() {
         builder.context(&Context { task: Some(number.into()), ..Context::default() });
     });
     let mut many = Vec::new();
-    builder.finish().write_to(&mut many).expect("memory takes all");
+    builder.finish().write_to(&mut many).expect("writes to memory succeed");
     native("a context for every task", &many);
 }
 

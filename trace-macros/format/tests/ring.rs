@@ -74,7 +74,7 @@ impl Read for GoesRound {
 }
 
 #[test]
-fn however_many_chunks_are_overwritten_amid_the_reading_none_is_called_damaged() {
+fn chunks_overwritten_during_a_read_are_not_reported_as_damaged() {
     // Try each rotation of a ring of four chunks, and each number of chunks that are reused during the read.
     for oldest in 0..4_u64 {
         for reused in 0..=4_u64 {
@@ -100,7 +100,7 @@ fn however_many_chunks_are_overwritten_amid_the_reading_none_is_called_damaged()
 }
 
 #[test]
-fn what_was_being_taken_at_the_first_look_is_newer_than_it() {
+fn a_chunk_taken_during_the_first_scan_is_skipped() {
     let (mut before, now) = (file(&[10, 11, 12], 0), file(&[10, 14, 12], 0));
     // The second chunk has no header yet. Its new owner may have used a chunk 13 before, which the scan missed too.
     before[FILE_HEAD + CHUNK..FILE_HEAD + CHUNK + CHUNK_HEAD].fill(0);

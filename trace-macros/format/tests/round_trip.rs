@@ -13,7 +13,7 @@ use proptest::prelude::*;
 
 fn through_a_file(image: &Image) -> Image {
     let mut file = Vec::new();
-    image.write_to(&mut file).expect("memory takes all");
+    image.write_to(&mut file).expect("writes to memory succeed");
     let (image, problems) = Image::read(&mut Cursor::new(file)).expect("a trace that was just written");
     assert_eq!(problems, []);
     image
@@ -56,7 +56,7 @@ proptest! {
     }
 
     #[test]
-    fn every_line_is_json_and_says_what_the_event_says(written in any_events()) {
+    fn every_line_is_json_and_has_the_fields_of_its_event(written in any_events()) {
         for (line, event) in common::to_json(&build(&written)).lines().skip(1).zip(&written) {
             let parsed: serde_json::Value = serde_json::from_str(line).expect("JSON");
             prop_assert_eq!(parsed["ts"].as_u64(), Some(event.head.ts));
@@ -87,7 +87,7 @@ fn full_header() -> TraceHeader {
 }
 
 #[test]
-fn the_header_comes_back() {
+fn the_header_round_trips() {
     let image = ImageBuilder::new(full_header()).finish();
     assert_eq!(through_a_file(&image).header, full_header());
     #[cfg(feature = "json")]
@@ -141,7 +141,7 @@ fn simulated_times_survive_both_forms() {
 
 /// Unwritten space reads as zeros, which must not decode as records.
 #[test]
-fn zeros_are_damage_and_no_simulated_time() {
+fn zeros_are_damage_and_not_a_simulated_time() {
     let mut image = build(&[]);
     image.chunks.push(peerscope_format::wire::EventChunk { offset: 0, base_ticks: 0, payload: [0; 16].into() });
     let (_, errors) = events(&image);

@@ -68,7 +68,7 @@ fn a_deadline_is_a_timeout_and_its_handler_cancelled() {
     let (said, trace, report) = election("late");
     assert_eq!(said, "2 votes of 3");
     assert_eq!(outcomes(&trace), ["ok", "timeout"]);
-    assert_eq!(count(&trace, Kind::RpcReply), 1, "who is stuck does not answer");
+    assert_eq!(count(&trace, Kind::RpcReply), 1, "the stuck voter does not reply");
     assert!(report.findings.is_empty(), "{:#?}", report.findings);
 }
 

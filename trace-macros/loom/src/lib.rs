@@ -72,7 +72,7 @@ fn every_order_is_needed() {
     let source = include_str!("../../src/recording/recorder/protocol.rs");
     let asks = |line: &str| line.contains("Ordering::") && !line.contains("Relaxed") && !line.starts_with("use");
     let asked: BTreeSet<u32> = (1..).zip(source.lines()).filter(|(_, line)| asks(line)).map(|(at, _)| at).collect();
-    assert_eq!(met, asked, "a model runs each line of protocol.rs that asks for an order");
+    assert_eq!(met, asked, "the models cover every ordering in protocol.rs");
     for line in asked {
         let fails = |model: &&Model| !try_out(model.1, Some(line)).0;
         let noticed: Vec<_> = MODELS.iter().filter(fails).map(|(name, _)| *name).collect();

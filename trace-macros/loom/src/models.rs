@@ -166,6 +166,6 @@ pub(crate) fn define() {
     });
     let said = events.iter().any(|chunk| chunk.committed.load(Ordering::Acquire) > 0);
     let defined = definitions.read();
-    assert!(!said || defined == [7], "a record refers to what is not there");
+    assert!(!said || defined == [7], "a record refers to a missing definition");
     writers.into_iter().for_each(|writer| writer.join().expect("it ends"));
 }

@@ -50,7 +50,7 @@ fn read_while_refilled(looks: usize) {
         thread::spawn(move || (2..=3).for_each(|number| pin.fill(number)))
     };
     if let Some((number @ 1.., value)) = pin.read(looks) {
-        assert_eq!(value, number % 2 + 1, "a record that never was");
+        assert_eq!(value, number % 2 + 1, "a torn record was accepted");
     }
     task.join().expect("it ends");
     assert_eq!(pin.read(3), Some((3, 2)));
@@ -84,7 +84,7 @@ pub(crate) fn another_owner() {
     let whose = owner.load(Ordering::Relaxed);
     let stands_still = pin.look() == first && pin.look() == first;
     if stands_still && first.0 != 0 {
-        assert_eq!(whose, first.0, "what one task holds is said of another");
+        assert_eq!(whose, first.0, "a hold is attributed to the wrong task");
     }
     tasks.join().expect("it ends");
 }
@@ -99,7 +99,7 @@ pub(crate) fn fork() {
     };
     let seen = protocol::look(&pin.state, |state| (state, pin.value.load(Ordering::Relaxed)));
     if let Some((number, value)) = seen {
-        assert_eq!(value, number % 2 + 1, "a record that never was");
+        assert_eq!(value, number % 2 + 1, "a torn record was accepted");
     }
     task.join().expect("it ends");
     assert_eq!(protocol::look(&pin.state, |state| state), Some(3));
@@ -126,9 +126,9 @@ pub(crate) fn take_away() {
         })
     };
     if let Some((number @ 1.., value)) = pin.read(3) {
-        assert_eq!(value, number % 2 + 1, "a record that never was");
+        assert_eq!(value, number % 2 + 1, "a torn record was accepted");
     }
     other.join().expect("it ends");
     let expected = if task.join().expect("it ends") { 2 } else { 0 };
-    assert_eq!(pin.look().0, expected, "what a task holds is not taken away with what it held before");
+    assert_eq!(pin.look().0, expected, "removing the old hold must not remove the new one");
 }

@@ -458,7 +458,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_sources_of_crates_are_told_without_their_place_on_this_machine() {
+    fn registry_source_paths_omit_the_local_directory() {
         let of_crate = "/home/me/.cargo/registry/src/index-1949cf8c/turmoil-0.7.2/src/top.rs";
         assert_eq!(source_line(of_crate, 346), "turmoil-0.7.2/src/top.rs:346");
         assert_eq!(source_line(&of_crate.replace('/', r"\"), 346), r"turmoil-0.7.2\src\top.rs:346");
@@ -466,7 +466,7 @@ mod tests {
         assert_eq!(source_line("/work/app/src/main.rs", 2), "/work/app/src/main.rs:2");
     }
 
-    fn honest(arg: &(impl Arg + ?Sized)) {
+    fn assert_max_len(arg: &(impl Arg + ?Sized)) {
         let (mut plain, mut any) = (Vec::new(), Vec::new());
         arg.put(&mut plain);
         arg.put_any(&mut any);
@@ -476,39 +476,39 @@ mod tests {
 
     #[test]
     fn no_argument_is_longer_than_announced() {
-        honest(&u64::MAX);
-        honest(&i64::MIN);
-        honest(&u8::MAX);
-        honest(&true);
-        honest(&f64::MAX);
-        honest(&1.5_f32);
-        honest("");
-        honest(&TextId(u32::MAX));
-        honest("text");
-        honest("x".repeat(MAX_TEXT).as_str());
-        honest("x".repeat(MAX_TEXT + 1).as_str());
-        honest("\u{1f980}".repeat(MAX_TEXT).as_str());
-        honest(&String::from("text"));
-        honest(&Some(u64::MAX));
-        honest(&None::<u64>);
-        honest(&[u64::MAX; 7]);
-        honest(&vec![vec!["text"; 3]; 3]);
-        honest(&Id::Number(u64::MAX));
-        honest(&Id::Negative(i64::MIN));
-        honest(&Id::Text("candidate"));
-        honest(&LogEntry { term: u64::MAX, digest: u64::MAX });
-        honest(&EntryList::new([LogEntry { term: u64::MAX, digest: "digest" }; 9]));
-        honest(&EntryList::new([LogEntry { term: 1, digest: 2_u64 }; 0]));
-        honest(&Shown::new(&u64::MAX));
-        honest(&Shown::new(&i64::MIN));
-        honest(&Shown::new(&true));
-        honest(&Shown::new(&""));
-        honest(&Shown::new(&"x".repeat(2 * MAX_TEXT)));
-        honest(&Formatted::new(format_args!("{:?}", Some("x".repeat(2 * MAX_TEXT)))));
+        assert_max_len(&u64::MAX);
+        assert_max_len(&i64::MIN);
+        assert_max_len(&u8::MAX);
+        assert_max_len(&true);
+        assert_max_len(&f64::MAX);
+        assert_max_len(&1.5_f32);
+        assert_max_len("");
+        assert_max_len(&TextId(u32::MAX));
+        assert_max_len("text");
+        assert_max_len("x".repeat(MAX_TEXT).as_str());
+        assert_max_len("x".repeat(MAX_TEXT + 1).as_str());
+        assert_max_len("\u{1f980}".repeat(MAX_TEXT).as_str());
+        assert_max_len(&String::from("text"));
+        assert_max_len(&Some(u64::MAX));
+        assert_max_len(&None::<u64>);
+        assert_max_len(&[u64::MAX; 7]);
+        assert_max_len(&vec![vec!["text"; 3]; 3]);
+        assert_max_len(&Id::Number(u64::MAX));
+        assert_max_len(&Id::Negative(i64::MIN));
+        assert_max_len(&Id::Text("candidate"));
+        assert_max_len(&LogEntry { term: u64::MAX, digest: u64::MAX });
+        assert_max_len(&EntryList::new([LogEntry { term: u64::MAX, digest: "digest" }; 9]));
+        assert_max_len(&EntryList::new([LogEntry { term: 1, digest: 2_u64 }; 0]));
+        assert_max_len(&Shown::new(&u64::MAX));
+        assert_max_len(&Shown::new(&i64::MIN));
+        assert_max_len(&Shown::new(&true));
+        assert_max_len(&Shown::new(&""));
+        assert_max_len(&Shown::new(&"x".repeat(2 * MAX_TEXT)));
+        assert_max_len(&Formatted::new(format_args!("{:?}", Some("x".repeat(2 * MAX_TEXT)))));
     }
 
     #[test]
-    fn a_signature_tells_layouts_apart() {
+    fn different_layouts_have_different_signatures() {
         assert_ne!(<(u64, bool)>::SIGNATURE, <(bool, u64)>::SIGNATURE);
         assert_ne!(<(u64,)>::SIGNATURE, <(u64, u64)>::SIGNATURE);
         assert_eq!(<(u64,)>::SIGNATURE, <(&u32,)>::SIGNATURE);

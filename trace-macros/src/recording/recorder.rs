@@ -166,7 +166,7 @@ fn decide() -> bool {
         return false;
     }
     match alone(decide_now) {
-        Some(Ok(Begun::Anew)) => has_begun(),
+        Some(Ok(Begun::First)) => has_begun(),
         Some(Err(error)) => os::warn(format_args!("recording is disabled: {error}")),
         Some(Ok(Begun::Already)) | None => {}
     }
@@ -176,7 +176,7 @@ fn decide() -> bool {
 /// The result of an attempt to start recording.
 enum Begun {
     /// The program's first recorder has started.
-    Anew,
+    First,
     /// There was nothing to start, or a forked child continues with its parent's recorder.
     Already,
 }
@@ -293,7 +293,7 @@ impl Builder {
     pub fn start(self) -> io::Result<()> {
         let begun = alone(|| self.begin())
             .unwrap_or_else(|| Err(io::Error::other("this thread is already starting the recorder")));
-        if let Begun::Anew = begun? {
+        if let Begun::First = begun? {
             has_begun();
         }
         Ok(())
@@ -386,7 +386,7 @@ impl Builder {
         detach::watch();
         STATE.now.store(ON, Ordering::SeqCst);
         debug_assert!(recorder.file.path().exists());
-        Ok(Begun::Anew)
+        Ok(Begun::First)
     }
 }
 

@@ -499,7 +499,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_formatted_is_not_formatted_again() {
+    fn formatted_values_are_not_formatted_again() {
         let layouts = [Layout::Formatted, Layout::U64];
         let template = "{{x}} {entry:?} at {index:>4} of {entry:#?}";
         assert_eq!(

@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_count_up_within_a_process_and_bear_its_mark() {
+    fn ids_count_up_and_share_the_process_prefix() {
         let (one, other) = (u64::from(Id::new()), u64::from(Id::new()));
         assert!(one < other && one / OF_A_PROCESS == other / OF_A_PROCESS);
         assert!((1..PROCESSES).contains(&(one / OF_A_PROCESS)));

@@ -24,7 +24,7 @@ use std::sync::atomic as original;
 
 use peerscope_format::vocabulary::Kind;
 
-#[allow(deprecated, reason = "whoever still uses it can")]
+#[allow(deprecated, reason = "kept for callers that still use it")]
 pub use std::sync::atomic::{Ordering, compiler_fence, fence, spin_loop_hint};
 
 use crate::recording::arg::Arg;
@@ -91,8 +91,8 @@ impl Variable {
     fn reads(&self, seen: Seen, sites: &'static Sites, order: Ordering, value: impl Arg, bits: u64) {
         if self.0.known() == 0 {
             self.record(seen, sites, order, value);
-            self.is_news(order, bits);
-        } else if self.is_news(order, bits) {
+            self.is_new_read(order, bits);
+        } else if self.is_new_read(order, bits) {
             self.record(seen, sites, order, value);
         }
     }
@@ -106,7 +106,7 @@ impl Variable {
     }
 
     /// Whether this read differs from the task's previous one, as far as the cache knows. Updates the cache.
-    fn is_news(&self, order: Ordering, bits: u64) -> bool {
+    fn is_new_read(&self, order: Ordering, bits: u64) -> bool {
         let read = (self.0.known() * 8 + place(order) as u64, bits, task::current_id());
         READ.with(|known| known[read.0 as usize % REMEMBERED].replace(read) != read)
     }
@@ -176,7 +176,8 @@ numbers!(u8 u16 u32 u64 usize i8 i16 i32 i64 isize);
 
 /// Defines atomic types. Each entry gives the value type, its conversion for recording, and its `fetch_*` operations.
 macro_rules! atomics {
-    ($($atomic:ident$(<$T:ident>)? of $value:ty, told as $told:ident by $tell:expr, and $($operation:ident)*;)*) => { $(
+    ($($atomic:ident$(<$T:ident>)? of $value:ty, recorded as $repr:ident by $to:expr,
+        and $($operation:ident)*;)*) => { $(
         #[doc = concat!("As [`std::sync::atomic::", stringify!($atomic), "`]; see the [module](self) for what is recorded.")]
         pub struct $atomic$(<$T>)? {
             variable: Variable,
@@ -337,18 +338,18 @@ macro_rules! atomics {
             #[inline]
             fn reads(&self, seen: Option<Seen>, order: Ordering, value: $value) {
                 static READ: Sites = Sites::new(Kind::VarRead);
-                let tell: fn($value) -> $told = $tell;
+                let convert: fn($value) -> $repr = $to;
                 if let Some(seen) = seen {
-                    self.variable.reads(seen, &READ, order, tell(value), tell(value) as u64);
+                    self.variable.reads(seen, &READ, order, convert(value), convert(value) as u64);
                 }
             }
 
             #[inline]
             fn writes(&self, seen: Option<Seen>, order: Ordering, value: $value) {
                 static WRITE: Sites = Sites::new(Kind::VarWrite);
-                let tell: fn($value) -> $told = $tell;
+                let convert: fn($value) -> $repr = $to;
                 if let Some(seen) = seen {
-                    self.variable.record(seen, &WRITE, order, tell(value));
+                    self.variable.record(seen, &WRITE, order, convert(value));
                     self.variable.is_written();
                 }
             }
@@ -379,9 +380,9 @@ macro_rules! atomics {
 }
 
 macro_rules! integers {
-    ($($atomic:ident of $value:ty, told as $told:ident;)*) => {
+    ($($atomic:ident of $value:ty, recorded as $repr:ident;)*) => {
         atomics! { $(
-            $atomic of $value, told as $told by |value| value as $told, and
+            $atomic of $value, recorded as $repr by |value| value as $repr, and
                 fetch_add fetch_sub fetch_and fetch_nand fetch_or fetch_xor fetch_max fetch_min;
         )* }
 
@@ -397,21 +398,21 @@ macro_rules! integers {
 }
 
 integers! {
-    AtomicU8 of u8, told as u64;
-    AtomicU16 of u16, told as u64;
-    AtomicU32 of u32, told as u64;
-    AtomicU64 of u64, told as u64;
-    AtomicUsize of usize, told as u64;
-    AtomicI8 of i8, told as i64;
-    AtomicI16 of i16, told as i64;
-    AtomicI32 of i32, told as i64;
-    AtomicI64 of i64, told as i64;
-    AtomicIsize of isize, told as i64;
+    AtomicU8 of u8, recorded as u64;
+    AtomicU16 of u16, recorded as u64;
+    AtomicU32 of u32, recorded as u64;
+    AtomicU64 of u64, recorded as u64;
+    AtomicUsize of usize, recorded as u64;
+    AtomicI8 of i8, recorded as i64;
+    AtomicI16 of i16, recorded as i64;
+    AtomicI32 of i32, recorded as i64;
+    AtomicI64 of i64, recorded as i64;
+    AtomicIsize of isize, recorded as i64;
 }
 
 atomics! {
-    AtomicBool of bool, told as bool by |value| value, and fetch_and fetch_nand fetch_or fetch_xor;
-    AtomicPtr<T> of *mut T, told as u64 by |value| value.addr() as u64, and;
+    AtomicBool of bool, recorded as bool by |value| value, and fetch_and fetch_nand fetch_or fetch_xor;
+    AtomicPtr<T> of *mut T, recorded as u64 by |value| value.addr() as u64, and;
 }
 
 impl AtomicBool {

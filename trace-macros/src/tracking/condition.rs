@@ -154,10 +154,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_notify_that_is_being_made_when_a_wait_begins_is_not_taken_for_another() {
+    fn a_wait_that_begins_during_a_notification_is_not_linked_to_a_later_one() {
         let (condition, lock) = (Condition::new(Name::Given("condition")), Lock::mutex(Name::Given("lock")));
         let early = condition.notifies(None, false);
-        assert_eq!(condition.waits(None, &lock).notified_before, None, "it may wake this wait or not");
+        assert_eq!(condition.waits(None, &lock).notified_before, None, "it may or may not wake this wait");
         drop(early);
         assert_eq!(condition.waits(None, &lock).notified_before, Some(1));
         let (one, other) = (condition.notifies(None, false), condition.notifies(None, true));
@@ -165,6 +165,6 @@ mod tests {
         assert_eq!(condition.waits(None, &lock).notified_before, None);
         drop(other);
         assert_eq!(condition.waits(None, &lock).notified_before, Some(3));
-        assert_eq!(condition.waiting.load(Ordering::Relaxed), 0, "who goes on waits no longer");
+        assert_eq!(condition.waiting.load(Ordering::Relaxed), 0, "no waiter is left");
     }
 }

@@ -212,7 +212,7 @@ impl Lock {
         let is_alone = from == Mode::Exclusive || to == Mode::Exclusive;
         let seq = self.count(if is_alone { Mode::Exclusive } else { from });
         let pin = seen.hold_on(&to.sites().change, &(self.id(seen), seq));
-        old.pin.take_away();
+        old.pin.remove();
         Hold { caller: seen.caller, seq, pin, packed: None }
     }
 
@@ -224,7 +224,7 @@ impl Lock {
                 (Some(shape), Some(packed)) if try_release(seen.recorder, &scope::here(), shape, packed) => {}
                 _ => mode.sites().record_release(seen, (self.identity.known(), hold.seq)),
             }
-            hold.pin.take_away();
+            hold.pin.remove();
         }
     }
 

@@ -101,7 +101,7 @@ impl Life {
 
     /// Before the task's first event, checks whether `future` is instrumented with a peer. If so, the whole task
     /// belongs to that peer.
-    fn is_born<F: Future>(&mut self, future: Pin<&mut F>) -> Poll<F::Output> {
+    fn adopt_peer<F: Future>(&mut self, future: Pin<&mut F>) -> Poll<F::Output> {
         if self.begun || self.task.id() == 0 {
             return Poll::Pending;
         }
@@ -198,7 +198,7 @@ impl<F: Future> Tracked<F> {
 impl<F: Future> Drop for Tracked<F> {
     fn drop(&mut self) {
         if let Some(inner) = &mut self.inner {
-            drop(self.life.is_born(inner.as_mut()));
+            drop(self.life.adopt_peer(inner.as_mut()));
         }
         self.end(false);
     }
@@ -210,7 +210,7 @@ impl<F: Future> Future for Tracked<F> {
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
         let this = self.get_mut();
         let inner = this.inner.as_mut().expect("task polled after completion");
-        let mut polled = this.life.is_born(inner.as_mut());
+        let mut polled = this.life.adopt_peer(inner.as_mut());
         if polled.is_pending() {
             let mut work = std::future::poll_fn(|context| {
                 std::task::ready!(this.start.poll(context));

@@ -98,7 +98,7 @@ impl Picture {
         if let Body::LockNew(body) = record.body() {
             // The task that created the lock may have ended long ago.
             if let (Some(lock), Some(name)) = (body.lock, body.name) {
-                self.locks.insert(lock.to_string(), harmless(name));
+                self.locks.insert(lock.to_string(), escaped(name));
             }
             return;
         }
@@ -108,11 +108,11 @@ impl Picture {
         if let Some(peer) = &whose.peer {
             task.peer = Some(show(peer));
         }
-        let src = record.common::<&str>(Common::Src).map(harmless);
-        let id = |id: peerscope_format::value::Id<'_>| harmless(&id.to_string());
+        let src = record.common::<&str>(Common::Src).map(escaped);
+        let id = |id: peerscope_format::value::Id<'_>| escaped(&id.to_string());
         let on = match record.body() {
             Body::TaskBegin(body) => {
-                return (task.name, task.is_daemon) = (body.name.map(harmless), body.daemon == Some(true));
+                return (task.name, task.is_daemon) = (body.name.map(escaped), body.daemon == Some(true));
             }
             Body::TaskEnd(_) => return task.has_ended = true,
             Body::RpcRecv(body) => return task.handles = body.rpc.map(id),
@@ -120,7 +120,7 @@ impl Picture {
             Body::LockWait(body) => body.lock.map(|lock| On::Lock(id(lock))),
             Body::RpcSend(body) => body.rpc.map(|rpc| On::Call {
                 rpc: id(rpc),
-                method: body.method.map_or("a call".into(), harmless),
+                method: body.method.map_or("a call".into(), escaped),
                 to: body.to.map(id),
             }),
             Body::TaskJoin(body) => body.child.map(|child| On::Task(id(child))),
@@ -196,12 +196,12 @@ impl Picture {
                 format!("for the reply to {method}{to}{by}")
             }
             On::Task(child) => format!("to join {}", self.task(child)),
-            On::Other(kind, _) => for_what(*kind).to_owned(),
+            On::Other(kind, _) => describe_wait(*kind).to_owned(),
         }
     }
 }
 
-fn for_what(kind: Kind) -> &'static str {
+fn describe_wait(kind: Kind) -> &'static str {
     match kind {
         Kind::CondWait => "on a condition variable",
         Kind::ChanSend => "to send",
@@ -223,14 +223,14 @@ fn lasting(now: u64, since: u64) -> String {
 }
 
 /// Escapes the characters in `text` that a terminal would interpret.
-fn harmless(text: &str) -> String {
+fn escaped(text: &str) -> String {
     peerscope_format::escape::escape(text).into_owned()
 }
 
 pub(super) fn show(value: &Value) -> String {
     match value {
         Value::U64(number) => number.to_string(),
-        Value::Text(text) => harmless(text),
+        Value::Text(text) => escaped(text),
         other => format!("{other:?}"),
     }
 }
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn the_words_name_holders_and_handlers() {
+    fn the_report_names_holders_and_handlers() {
         let mut caller = waits(1, On::Call { rpc: "9".into(), method: "Vote".into(), to: Some("1".into()) });
         caller.holds = holds("7", 1).holds;
         let mut handler = waits(2, On::Lock("7".into()));
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_a_terminal_would_obey_gets_through() {
-        assert_eq!(harmless("a\u{1b}[2J\nb\u{202e}"), "a\\u{1b}[2J\\nb\\u{202e}");
+    fn terminal_control_characters_are_escaped() {
+        assert_eq!(escaped("a\u{1b}[2J\nb\u{202e}"), "a\\u{1b}[2J\\nb\\u{202e}");
     }
 }

@@ -27,7 +27,7 @@ pub(crate) fn marked(file: &str, mark: &str) -> String {
 
 /// Replaces each line's timeout, which must be at most `at_most`, with "for a while". For a wait with a deadline, the
 /// exact remaining time is unpredictable.
-#[allow(dead_code, reason = "waits of `std` say for how long they were told to last")]
+#[allow(dead_code, reason = "`std`'s waits record their exact timeout")]
 pub(crate) fn for_a_while(lines: &[String], at_most: Duration) -> Vec<String> {
     let told = |line: &String| match line.split_once(" for=") {
         Some((event, ns)) => {
@@ -46,7 +46,7 @@ pub(crate) fn eventually<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T
         if let Some(answer) = ask() {
             return answer;
         }
-        assert!(begin.elapsed() < Duration::from_secs(60), "this never came: {what}");
+        assert!(begin.elapsed() < Duration::from_secs(60), "timed out waiting for: {what}");
         std::thread::yield_now();
     }
 }

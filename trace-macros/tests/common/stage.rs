@@ -177,7 +177,7 @@ impl Actor {
         loop {
             let mut line = String::new();
             let read = self.heard.read_line(&mut line).expect("the actor's output is text");
-            assert!(read > 0, "the actor ended without another word");
+            assert!(read > 0, "the scenario ended without sending a line");
             if let Some((_, told)) = line.split_once("> ") {
                 return told.trim_end().to_owned();
             }

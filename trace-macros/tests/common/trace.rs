@@ -190,7 +190,7 @@ impl<'a> Event<'a> {
     }
 
     pub(crate) fn whose_task(&self) -> Option<u64> {
-        assert!(self.task.is_some() || self.kind() == Kind::ProcessEnd, "{} is somebody's deed", self.says());
+        assert!(self.task.is_some() || self.kind() == Kind::ProcessEnd, "{} has no task", self.says());
         self.task
     }
 

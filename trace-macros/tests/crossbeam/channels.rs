@@ -41,7 +41,7 @@ fn both_ends_name_the_item() {
 }
 
 #[test]
-fn who_must_wait_says_so_before() {
+fn a_wait_is_recorded_before_it_blocks() {
     let trace = recorded(|| {
         let (sender, receiver) = named_bounded("jobs", 0);
         let worker = thread::spawn(move || sender.send(7)); // line: rendezvous
@@ -60,7 +60,7 @@ fn who_must_wait_says_so_before() {
 }
 
 #[test]
-fn time_outs_are_told_from_full_empty_and_closed() {
+fn timeouts_are_distinct_from_full_empty_and_closed() {
     let soon = Duration::from_millis(1);
     let trace = recorded(|| {
         let (sender, receiver) = bounded(1);
@@ -89,7 +89,7 @@ fn time_outs_are_told_from_full_empty_and_closed() {
 }
 
 #[test]
-fn who_waits_for_a_clock_alone_sleeps() {
+fn waiting_for_a_timer_alone_is_a_sleep() {
     let trace = recorded(|| {
         // The delay is long enough that the receive starts before the timer fires.
         after(Duration::from_millis(200)).recv().expect("it fires"); // line: sleep
@@ -101,7 +101,7 @@ fn who_waits_for_a_clock_alone_sleeps() {
 }
 
 #[test]
-fn the_order_of_receives_is_told_as_long_as_it_is_known() {
+fn the_order_of_receives_is_recorded_while_it_is_known() {
     let trace = recorded(|| {
         let (sender, receiver) = named_unbounded("jobs");
         (0..4).for_each(|job| sender.send(job).expect("it is open"));

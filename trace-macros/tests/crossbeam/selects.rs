@@ -10,7 +10,7 @@ use peerscope_format::vocabulary::Kind;
 use crate::common::{marked, recorded, until_recorded, until_recorded_times};
 
 #[test]
-fn one_that_waits_records_all_cases_and_the_end_of_the_chosen_one() {
+fn a_blocking_select_records_all_cases_and_the_end_of_the_chosen_one() {
     let trace = recorded(|| {
         let (votes, from_votes) = named_unbounded::<u32>("votes");
         let (stop, stopped) = named_bounded::<()>("stop", 0);
@@ -47,7 +47,7 @@ fn one_that_waits_records_all_cases_and_the_end_of_the_chosen_one() {
 }
 
 #[test]
-fn one_that_need_not_wait_records_the_chosen_case_only() {
+fn a_ready_select_records_only_the_chosen_case() {
     let trace = recorded(|| {
         let (votes, from_votes) = named_unbounded::<u32>("votes");
         select! {
@@ -72,7 +72,7 @@ fn one_that_need_not_wait_records_the_chosen_case_only() {
 }
 
 #[test]
-fn time_is_a_case_of_its_own() {
+fn a_timeout_is_a_separate_case() {
     let trace = recorded(|| {
         let (_votes, from_votes) = named_unbounded::<u32>("votes");
         select! {

@@ -38,7 +38,7 @@ fn each_clone_is_waited_for() {
 }
 
 #[test]
-fn who_is_last_does_not_wait() {
+fn the_last_clone_does_not_wait() {
     let trace = recorded(|| {
         let group = WaitGroup::new();
         drop(group.clone());

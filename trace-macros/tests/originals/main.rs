@@ -52,7 +52,7 @@ fn nothing_is_larger_without_the_feature() {
 /// With the feature the sizes must differ. Otherwise the test above would prove nothing.
 #[cfg(feature = "record")]
 #[test]
-fn with_the_feature_they_know_who_they_are() {
+fn primitives_are_larger_with_the_feature() {
     let (original, tracked) = (original::sizes(), tracked::sizes());
     for (before, after) in original.into_iter().zip(tracked) {
         assert!(after.1 > before.1 || ["Scope", "Thread"].contains(&after.0), "{before:?} {after:?}");

@@ -11,7 +11,7 @@ use peerscope_format::vocabulary::Kind;
 use crate::common::{for_a_while, marked, recorded, until_recorded};
 
 #[test]
-fn who_waits_gives_up_the_lock_and_has_it_again() {
+fn a_waiter_releases_and_reacquires_the_lock() {
     let trace = recorded(|| {
         let shared = Arc::new((Mutex::named("items", 0), Condvar::named("more")));
         let waiter = {
@@ -45,7 +45,7 @@ fn who_waits_gives_up_the_lock_and_has_it_again() {
 }
 
 #[test]
-fn a_wait_that_nobody_ends_times_out() {
+fn a_wait_without_a_notification_times_out() {
     let trace = recorded(|| {
         let (lock, condition) = (Mutex::named("items", 0), Condvar::new());
         let mut items = lock.lock();
@@ -67,7 +67,7 @@ fn a_wait_that_nobody_ends_times_out() {
 }
 
 #[test]
-fn one_makes_the_call_and_others_find_it_made() {
+fn once_runs_the_first_call_and_skips_later_ones() {
     let trace = recorded(|| {
         let once = Once::named("setup");
         once.call_once(|| ());

@@ -62,7 +62,7 @@ fn a_wait_is_recorded_before_it_blocks() {
 }
 
 #[test]
-fn who_gives_up_says_so() {
+fn a_failed_attempt_is_recorded() {
     let trace = recorded(|| {
         let lock = Mutex::named("state", ());
         let _held = lock.lock();
@@ -102,7 +102,7 @@ fn a_guard_that_is_mapped_holds_until_its_end() {
 }
 
 #[test]
-fn what_is_let_go_for_a_while_is_taken_again_by_the_same_line() {
+fn a_temporarily_released_lock_is_reacquired_at_the_same_line() {
     let trace = recorded(|| {
         let (lock, others) = (Mutex::named("state", ()), [const { Mutex::named("other", ()) }; 7]);
         let mut guard = lock.lock(); // line: taken
@@ -145,5 +145,5 @@ fn a_re_entrant_mutex_is_held_from_the_first_line_to_the_last() {
             ("lock.release lock=1 seq=1".to_owned(), &outer[..]),
         ]
     );
-    assert!(trace.lines().last().is_some_and(|line| line.starts_with("lock.release")), "held while it said its word");
+    assert!(trace.lines().last().is_some_and(|line| line.starts_with("lock.release")), "the lock is released last");
 }

@@ -50,7 +50,7 @@ fn nothing_is_larger_without_the_feature() {
 /// With the feature the locks must be larger, or the test above would prove nothing. Guards keep their size.
 #[cfg(feature = "record")]
 #[test]
-fn with_the_feature_locks_know_who_they_are() {
+fn locks_are_larger_with_the_feature() {
     for (before, after) in original::sizes().into_iter().zip(tracked::sizes()) {
         assert_eq!(after.1 > before.1, !before.0.ends_with("Guard"), "{before:?} {after:?}");
     }

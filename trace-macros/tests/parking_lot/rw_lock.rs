@@ -41,7 +41,7 @@ fn shared_holds_end_each_by_its_own_number_and_line() {
 }
 
 #[test]
-fn readers_of_several_threads_are_told_apart() {
+fn readers_on_different_threads_are_distinguished() {
     let trace = recorded(|| {
         let lock = Arc::new(RwLock::named("state", ()));
         let held = lock.read();
@@ -58,7 +58,7 @@ fn readers_of_several_threads_are_told_apart() {
 }
 
 #[test]
-fn an_upgradable_hold_becomes_exclusive_and_comes_back() {
+fn an_upgradable_hold_can_be_upgraded_and_downgraded() {
     let trace = recorded(|| {
         let lock = RwLock::named("state", 1);
         let mut upgradable = lock.upgradable_read();
@@ -121,7 +121,7 @@ fn an_upgrade_waits_for_readers() {
 }
 
 #[test]
-fn of_many_shared_holds_those_are_recorded_that_can_be_kept() {
+fn shared_holds_beyond_the_table_size_are_counted_as_lost() {
     let trace = recorded(|| {
         let lock = RwLock::named("state", ());
         let many: Vec<_> = (0..100).map(|_| lock.read()).collect();
@@ -129,6 +129,6 @@ fn of_many_shared_holds_those_are_recorded_that_can_be_kept() {
         drop(lock.read());
     });
     assert_eq!((trace.count(Kind::LockAcquire), trace.count(Kind::LockRelease)), (33, 33));
-    assert_eq!(trace.image.lost_events, 68, "what could not be kept is missed");
+    assert_eq!(trace.image.lost_events, 68, "the excess holds count as lost");
     assert_eq!(trace.lines_of("lock").last().map(String::as_str), Some("lock.release lock=1 seq=101 mode=shared"));
 }

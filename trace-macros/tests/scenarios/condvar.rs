@@ -57,7 +57,7 @@ fn a_wait_gives_the_lock_up_and_the_notify_that_ends_it_is_named() {
     assert_eq!(notify.says(), "cond.notify cond=1 all=false waiters=1 seq=1");
     assert_eq!(notify.src(), marked(file!(), "notifies"));
     assert_eq!(trace.the(Kind::CondNew).says(), "cond.new cond=1 name=not empty");
-    assert!(notify.ticks <= trace.the(Kind::CondWake).ticks, "it is recorded before it is made");
+    assert!(notify.ticks <= trace.the(Kind::CondWake).ticks, "the notify precedes the wakeup");
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn all_waiters_name_the_one_notify_that_woke_them() {
 }
 
 #[test]
-fn which_of_two_notifies_woke_it_nobody_knows() {
+fn a_wakeup_after_two_notifications_is_linked_to_neither() {
     let trace = recorded(|| {
         let shared = queue();
         let waiter = spawn_with(&shared, |shared| {
@@ -108,7 +108,7 @@ fn which_of_two_notifies_woke_it_nobody_knows() {
 }
 
 #[test]
-fn a_notify_that_nobody_waits_for_is_lost_and_says_so() {
+fn a_notification_without_waiters_is_recorded_as_such() {
     let trace = recorded(|| {
         let (lock, condition) = (Mutex::new(()), Condvar::new());
         condition.notify_one();
@@ -136,7 +136,7 @@ fn a_notify_that_nobody_waits_for_is_lost_and_says_so() {
 }
 
 #[test]
-fn who_need_not_wait_records_no_wait() {
+fn a_satisfied_condition_records_no_wait() {
     let trace = recorded(|| {
         let (lock, condition) = (Mutex::new(7), Condvar::new());
         let guard = lock.lock().expect("nobody panics");
@@ -152,7 +152,7 @@ fn who_need_not_wait_records_no_wait() {
 }
 
 #[test]
-fn a_wait_with_a_limit_ends_by_the_condition_or_by_the_clock() {
+fn a_timed_wait_ends_by_its_condition_or_its_timeout() {
     let trace = recorded(|| {
         let shared = queue();
         let waiter = spawn_with(&shared, |shared| {
@@ -177,7 +177,7 @@ fn a_wait_with_a_limit_ends_by_the_condition_or_by_the_clock() {
 }
 
 #[test]
-fn a_lock_that_was_poisoned_meanwhile_is_held_all_the_same() {
+fn a_lock_poisoned_during_the_wait_is_still_reacquired() {
     let trace = recorded(|| {
         let shared = queue();
         let waiter = spawn_with(&shared, |shared| {
@@ -212,7 +212,7 @@ fn a_lock_that_was_poisoned_meanwhile_is_held_all_the_same() {
 }
 
 #[test]
-fn who_waited_before_the_recording_counts_as_a_waiter() {
+fn a_wait_from_before_the_recording_counts_as_a_waiter() {
     let stage = Stage::new(|| {
         let shared = Arc::new((Mutex::new((false, false)), Condvar::new()));
         let waiter = spawn_with(&shared, |shared| {

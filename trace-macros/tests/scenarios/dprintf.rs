@@ -163,7 +163,7 @@ fn a_generic_function_records_each_type_in_its_own_shape() {
 }
 
 #[test]
-fn a_long_text_is_cut_visibly() {
+fn a_long_text_is_truncated_with_a_marker() {
     let trace = recorded(|| {
         let long = "x".repeat(20_000);
         // Each crab takes four bytes. The leading dash makes the length limit fall inside a character.
@@ -221,7 +221,7 @@ fn the_template_is_stored_once_and_never_formatted() {
 
 /// A `Display` may unwrap its writes, because `format!` never fails. So truncation must not return an error.
 #[test]
-fn a_display_that_unwraps_is_cut_and_not_brought_down() {
+fn a_display_that_unwraps_is_truncated_without_a_panic() {
     struct Long;
     impl std::fmt::Display for Long {
         fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -235,7 +235,7 @@ fn a_display_that_unwraps_is_cut_and_not_brought_down() {
 }
 
 #[test]
-fn raw_names_and_fill_characters_are_taken() {
+fn raw_names_and_fill_characters_are_accepted() {
     let trace = recorded(|| {
         let r#type = 7;
         dprintf!("{type} {type:*^9} {:$>3}", 1);
@@ -245,7 +245,7 @@ fn raw_names_and_fill_characters_are_taken() {
 
 /// The macro's internal names must not shadow the user's.
 #[test]
-fn a_constant_of_the_users_means_what_it_says() {
+fn user_constants_are_not_shadowed() {
     let trace = recorded(|| {
         const TARGET: u64 = 2;
         let peer = Peer::new(1);

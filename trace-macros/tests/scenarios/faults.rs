@@ -47,7 +47,7 @@ fn assert_counted(trace: &Trace) {
 }
 
 fn assert_said_once(ended: &Ended, what: &str) {
-    assert!(ended.status.success(), "the program goes on: {} {}", ended.status, ended.stderr);
+    assert!(ended.status.success(), "the program continues: {} {}", ended.status, ended.stderr);
     assert!(ended.stderr.lines().count() == 1 && ended.stderr.contains(what), "{}", ended.stderr);
 }
 
@@ -137,7 +137,7 @@ fn out_of_disk_for_a_while() {
 }
 
 #[test]
-fn a_file_that_somebody_cuts_short_takes_nobody_with_it() {
+fn truncating_the_trace_file_does_not_crash_the_program() {
     for len in [0, 5_000, 200_000] {
         let stage = Stage::new(|| {
             (0..10_000).for_each(|number| dprintf!("line {number}"));
@@ -151,12 +151,12 @@ fn a_file_that_somebody_cuts_short_takes_nobody_with_it() {
         file.set_len(len).expect("it is cut");
         actor.say("go on");
         assert_said_once(&actor.wait(), "was truncated or replaced");
-        assert_eq!(file.metadata().expect("the file").len(), len, "nothing more is put there");
+        assert_eq!(file.metadata().expect("the file").len(), len, "the file does not grow");
     }
 }
 
 #[test]
-fn a_file_in_whose_place_somebody_puts_another_stays_that_one() {
+fn a_replaced_trace_file_is_left_unchanged() {
     let stage = Stage::new(|| {
         dprintf!("begin");
         tell("replace it");
@@ -183,35 +183,35 @@ fn fault(path: PathBuf) {
 }
 
 #[test]
-fn the_programs_own_faults_are_its_own() {
+fn a_sigbus_of_the_program_is_handled_as_without_the_recorder() {
     extern "C" fn handler(_: i32) {
         // SAFETY: `_exit` is async-signal-safe.
         unsafe { libc::_exit(42) };
     }
     let mut stage = Stage::new(|| {
-        let deed = std::env::var("DEED").expect("what to do");
-        if deed.starts_with("handled") {
+        let case = std::env::var("CASE").expect("what to do");
+        if case.starts_with("handled") {
             // SAFETY: the handler is async-signal-safe.
             unsafe { libc::signal(libc::SIGBUS, handler as *const () as usize) };
         }
         dprintf!("the recorder begins");
-        match &*deed {
+        match &*case {
             // SAFETY: a signal to this thread.
             "sent" | "handled, sent" => drop(unsafe { libc::raise(libc::SIGBUS) }),
             _ => fault("own".into()),
         }
         dprintf!("not reached");
     });
-    for deed in ["fault", "sent", "handled", "handled, sent"] {
-        stage = stage.env("DEED", deed);
+    for case in ["fault", "sent", "handled", "handled, sent"] {
+        stage = stage.env("CASE", case);
         let mut ends = ["", "trace.pscope"].map(|trace| {
             let _ = fs::remove_file(stage.path("own"));
             stage.run_traced_as(trace).status.to_string()
         });
-        assert_eq!(ends[0], ends[1], "{deed}: as if nothing were recorded");
-        let expected = if deed.starts_with("handled") { "exit status: 42" } else { "signal: 7 (SIGBUS) (core dumped)" };
+        assert_eq!(ends[0], ends[1], "{case}: as if nothing were recorded");
+        let expected = if case.starts_with("handled") { "exit status: 42" } else { "signal: 7 (SIGBUS) (core dumped)" };
         // The standard library's own handler swallows a signal that was sent.
-        if deed != "sent" {
+        if case != "sent" {
             assert_eq!(
                 std::mem::take(&mut ends[0]).replace(" (core dumped)", ""),
                 expected.replace(" (core dumped)", "")

@@ -63,7 +63,7 @@ fn a_trace_knows_its_process() {
     let header = &trace.image.header;
     assert!(header.pid.is_some() && header.start.is_some() && header.host.is_some());
     assert_eq!(header.clock.as_deref(), Some("monotonic"));
-    assert_eq!(header.meta("seed"), Some(&Value::U64(43)), "the last one holds");
+    assert_eq!(header.meta("seed"), Some(&Value::U64(43)), "the last value wins");
     let program = std::env::current_exe().expect("a path").file_stem().expect("a name").to_string_lossy().into_owned();
     assert_eq!(header.meta("program"), Some(&Value::Text(program)));
     let Some(Value::List(args)) = header.meta("args") else { panic!("the arguments are kept") };
@@ -194,11 +194,11 @@ fn works_unrecorded() -> bool {
 }
 
 #[test]
-fn a_path_that_cannot_be_written_costs_one_line_of_complaint() {
+fn an_unwritable_path_prints_one_warning() {
     let stage = Stage::new(|| assert!(works_unrecorded())).traced_as("no/such/folder/trace.pscope");
-    let said = complaint(&stage);
-    assert!(said.starts_with("peerscope: recording is disabled: "), "{said}");
-    assert!(said.contains("no/such/folder/trace.pscope"), "it names the path: {said}");
+    let warning = complaint(&stage);
+    assert!(warning.starts_with("peerscope: recording is disabled: "), "{warning}");
+    assert!(warning.contains("no/such/folder/trace.pscope"), "it names the path: {warning}");
     assert_eq!(stage.files().len(), 0);
 }
 
@@ -210,7 +210,7 @@ fn an_empty_path_means_no_trace() {
 }
 
 #[test]
-fn a_file_that_is_no_trace_is_not_replaced() {
+fn a_file_that_is_not_a_trace_is_not_replaced() {
     let stage = Stage::new(|| assert!(works_unrecorded()));
     fs::write(stage.trace_file(), "a thesis, named by mistake").expect("a file");
     assert!(complaint(&stage).contains("is not a trace"));
@@ -250,11 +250,11 @@ fn a_link_is_neither_followed_nor_replaced() {
 
     fs::remove_file(stage.path("thesis")).expect("the link leads nowhere now");
     assert!(complaint(&stage).contains("trace.pscope"));
-    assert!(!stage.path("thesis").exists(), "nothing was made behind the link");
+    assert!(!stage.path("thesis").exists(), "the link's target was not created");
 }
 
 #[test]
-fn a_pipe_does_not_hold_the_program_up() {
+fn a_pipe_does_not_block_the_program() {
     let stage = Stage::new(|| assert!(works_unrecorded()));
     let path = std::ffi::CString::new(stage.trace_file().to_string_lossy().into_owned()).expect("a path");
     // SAFETY: the path is a text that ends with zero.

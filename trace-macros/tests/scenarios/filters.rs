@@ -120,7 +120,7 @@ fn under_a_maximal_level() {
 fn when_no_level_at_all_is_enabled() {
     let trace = recorded(|| {
         tracing_subscriber::fmt().with_max_level(LevelFilter::OFF).init();
-        assert_eq!(LevelFilter::current(), LevelFilter::OFF, "this is what call sites look at first");
+        assert_eq!(LevelFilter::current(), LevelFilter::OFF, "call sites check this level first");
         work_as(1);
     });
     assert_recorded(&trace, OWN_ALONE);

@@ -56,7 +56,7 @@ fn foreign_events_keep_the_types_of_their_fields() {
     assert_eq!(sent.src(), marked(file!(), "sent"));
     assert_eq!(failed.arg("error"), Some(Value::from("no route")));
     assert_eq!(failed.arg("shown"), Some(Value::from("no route")));
-    assert_eq!(failed.text(Common::Topic), Some(module_path!()), "the target unless named is the module");
+    assert_eq!(failed.text(Common::Topic), Some(module_path!()), "the default target is the module");
     assert_eq!(events[2].says(), "log msg=only text args={}");
 }
 
@@ -101,7 +101,7 @@ fn a_foreign_debug_that_logs_leaves_both_events_whole() {
 
 /// Numeric events take a fast path, which predicts that the call site's next event has the same types.
 #[test]
-fn a_foreign_call_site_may_say_other_sorts_of_values_each_time() {
+fn a_foreign_call_site_may_change_its_value_types() {
     struct Chatty;
     impl fmt::Debug for Chatty {
         fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -155,7 +155,7 @@ fn a_foreign_call_site_may_say_other_sorts_of_values_each_time() {
 }
 
 #[test]
-fn a_foreign_event_that_is_too_large_is_cut_not_lost() {
+fn an_oversized_foreign_event_is_truncated_and_not_lost() {
     let trace = recorded(|| {
         tracing_subscriber::registry().with(peerscope::layer()).init();
         let long = "x".repeat(20_000);
@@ -292,7 +292,7 @@ fn the_mirror_reaches_layers_for_text_and_json() {
 }
 
 #[test]
-fn our_layer_takes_nothing_away_from_others() {
+fn our_layer_does_not_filter_events_for_other_layers() {
     let trace = recorded(|| {
         let (all, quiet) = (Printed::default(), Printed::default());
         let quiet_layer = tracing_subscriber::fmt::layer().with_writer(quiet.clone());
@@ -381,7 +381,7 @@ fn events_within_a_span_belong_to_the_peer_that_it_names() {
         ]
     );
     let entered: Vec<_> = trace.of_topic("span").iter().map(Event::whose).collect();
-    assert_eq!(&entered[..3], ["//1.0", "//1.0", "//1.0"], "the span itself is its peer's");
+    assert_eq!(&entered[..3], ["//1.0", "//1.0", "//1.0"], "the span belongs to its peer");
 }
 
 #[test]
@@ -409,7 +409,7 @@ fn a_span_keeps_its_peer_on_any_thread_and_between_polls() {
 
 /// A span with the id of a running `Peer` refers to that peer, and gets its incarnation and term.
 #[test]
-fn a_span_means_the_peer_that_runs_under_its_id() {
+fn a_span_refers_to_the_running_peer_with_its_id() {
     let trace = recorded(|| {
         peers_by_field();
         let _first = Peer::new(1);
@@ -423,7 +423,7 @@ fn a_span_means_the_peer_that_runs_under_its_id() {
 
 /// The filter may exclude the span that names the peer. Its events are still attributed to that peer.
 #[test]
-fn a_span_that_is_not_recorded_names_the_peer_all_the_same() {
+fn a_filtered_span_still_sets_the_peer() {
     let stage = Stage::new(|| {
         peers_by_field();
         let span = tracing::debug_span!(target: "core", "node", id = 1);

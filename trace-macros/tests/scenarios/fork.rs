@@ -86,7 +86,7 @@ fn a_forked_child_has_a_file_of_its_own_and_knows_what_it_holds() {
         ["task.spawn child=2", "task.end how=ok"]
     );
     assert_eq!(child.lines_of("process"), ["process.end how=exit 0"]);
-    assert!(child.of_topic("log")[..10_000].iter().all(|line| line.whose() == "//1.0"), "in the name of the same peer");
+    assert!(child.of_topic("log")[..10_000].iter().all(|line| line.whose() == "//1.0"), "attributed to the same peer");
     let header = |trace: &Trace| (trace.image.header.pid, trace.image.header.meta("parent").cloned());
     assert_eq!(header(&child), (Some(ids[0].into()), parent.image.header.pid.map(Value::U64)));
     assert_eq!(child.image.header.monotonic_start(), parent.image.header.monotonic_start(), "their times are the same");
@@ -126,7 +126,7 @@ fn a_child_remaps_several_chunks_of_slots_in_whole_16_kib_pages() {
 }
 
 #[test]
-fn a_child_finds_its_place_by_the_same_words_or_by_its_own() {
+fn a_child_uses_the_inherited_path_pattern_or_its_own_path() {
     let stage = Stage::new(|| {
         dprintf!("parent");
         let named = forked(|| dprintf!("child"));
@@ -148,7 +148,7 @@ fn a_child_finds_its_place_by_the_same_words_or_by_its_own() {
 }
 
 #[test]
-fn a_child_that_says_nothing_leaves_no_file_and_lets_its_parents_go() {
+fn a_child_without_events_leaves_no_file_and_unlocks_the_parent_trace() {
     let stage = Stage::new(|| {
         dprintf!("parent");
         forked(|| ());
@@ -170,7 +170,7 @@ fn a_child_that_says_nothing_leaves_no_file_and_lets_its_parents_go() {
     std::fs::write(stage.path("here"), "").expect("a file");
     stage.run_ok();
     let file = std::fs::File::open(stage.trace_file()).expect("the trace");
-    assert!(file.try_lock_shared().is_ok(), "nobody writes it any more");
+    assert!(file.try_lock_shared().is_ok(), "the trace is no longer locked");
     std::fs::remove_file(stage.path("here")).expect("the file");
     assert_eq!(stage.files(), [stage.trace_file()]);
 }
@@ -231,7 +231,7 @@ fn a_process_may_fork_while_its_threads_record() {
 }
 
 #[test]
-fn a_lock_that_a_thread_held_at_the_fork_is_held_in_the_child_for_ever() {
+fn a_lock_held_by_another_thread_at_the_fork_stays_held_in_the_child() {
     let stage = Stage::new(|| {
         let lock = Arc::new(Mutex::named("state", ()));
         let (held, path) = (lock.clone(), peerscope::trace_path().expect("it is recorded"));
@@ -243,7 +243,7 @@ fn a_lock_that_a_thread_held_at_the_fork_is_held_in_the_child_for_ever() {
             })
             .expect("a thread");
         eventually("the hold", || (Trace::of_slots(&path).count(Kind::LockAcquire) == 1).then_some(()));
-        let child = forked(|| assert!(lock.try_lock().is_err(), "nobody is there to let it go"));
+        let child = forked(|| assert!(lock.try_lock().is_err(), "its holder does not exist here"));
         tell(&child.to_string());
     });
     let trace = trace_of(&stage, ids(&stage)[0]);
@@ -301,7 +301,7 @@ fn a_child_by_a_bare_system_call_notices_and_records_nothing() {
 }
 
 #[test]
-fn a_program_that_becomes_another_leaves_its_trace_and_begins_a_new_one() {
+fn exec_keeps_the_old_trace_and_starts_a_new_one() {
     for pattern in ["trace.pscope", "run.%p.pscope", "run/"] {
         let stage = Stage::new(|| {
             let round: u32 = std::env::var("ROUND").map_or(0, |round| round.parse().expect("a number"));

@@ -40,7 +40,7 @@ fn all_but_the_last_wait_at_a_barrier() {
 }
 
 #[test]
-fn a_barrier_of_none_lets_everybody_pass_and_so_does_one_of_one() {
+fn a_barrier_of_zero_or_one_never_blocks() {
     let trace = recorded(|| {
         for n in [0, 1] {
             let barrier = Barrier::new(n);
@@ -59,7 +59,7 @@ fn a_barrier_of_none_lets_everybody_pass_and_so_does_one_of_one() {
 }
 
 #[test]
-fn round_after_round_nobody_passes_before_all_have_come() {
+fn a_reused_barrier_waits_for_all_threads_in_each_round() {
     const PARTIES: i64 = 3;
     const ROUNDS: usize = 50;
     let trace = recorded(|| {
@@ -95,7 +95,7 @@ fn round_after_round_nobody_passes_before_all_have_come() {
 }
 
 #[test]
-fn who_waits_for_a_group_waits_until_all_are_done() {
+fn a_group_wait_lasts_until_all_are_done() {
     let trace = recorded(|| {
         let group = Arc::new(WaitGroup::named("votes"));
         group.wait(); // line: nobody to wait for
@@ -146,7 +146,7 @@ fn a_count_below_zero_is_recorded_before_it_panics() {
 }
 
 #[test]
-fn a_group_that_rises_again_keeps_nobody_who_waited() {
+fn waiters_continue_even_if_the_count_rises_again() {
     let trace = recorded(|| {
         let group = Arc::new(WaitGroup::new());
         group.add(1);
@@ -163,7 +163,7 @@ fn a_group_that_rises_again_keeps_nobody_who_waited() {
 }
 
 #[test]
-fn a_barrier_that_was_half_full_before_the_recording_counts_on() {
+fn barrier_arrivals_before_the_recording_are_counted() {
     let stage = Stage::new(|| {
         let barrier = Arc::new(Barrier::new(2));
         let arrived = Arc::new(std::sync::atomic::AtomicBool::new(false));

@@ -69,7 +69,7 @@ fn all_handles_to_a_peer_share_its_term() {
 }
 
 #[test]
-fn a_thread_works_for_whom_it_entered_last() {
+fn events_belong_to_the_last_entered_peer() {
     let trace = recorded(|| {
         let (one, two) = (Peer::new(1), Peer::new(2));
         dprintf!("nobody");
@@ -196,7 +196,7 @@ fn tests_of_cargo_test_are_kept_apart_by_the_names_of_their_threads() {
 
 /// A transport's own source lines are of no use to its callers.
 #[test]
-fn what_a_library_records_stands_at_its_callers_line() {
+fn library_events_have_the_line_of_the_caller() {
     #[track_caller]
     fn call(peer: &Peer, rpc: u64) {
         let caller = peer.called_from(std::panic::Location::caller());
@@ -222,7 +222,7 @@ fn what_a_library_records_stands_at_its_callers_line() {
 }
 
 #[test]
-fn the_first_word_of_a_test_is_the_tests_already() {
+fn the_first_event_of_a_test_thread_belongs_to_its_test() {
     let trace = recorded(|| {
         let speak = || {
             dprintf!("first");
@@ -238,7 +238,7 @@ fn the_first_word_of_a_test_is_the_tests_already() {
 }
 
 #[test]
-fn a_reply_is_remembered_by_a_text_as_well() {
+fn a_reply_with_a_text_id_is_remembered() {
     let trace = recorded(|| {
         let (peer, rpc) = (Peer::new(0), String::from("0-7"));
         peerscope::rpc_send!(peer, rpc, "Vote", 1);
@@ -265,7 +265,7 @@ fn peers_that_share_a_thread_are_tasks_of_their_own() {
     });
     let steps: Vec<_> = trace.events().into_iter().filter(|event| event.field("msg") == Some("one step")).collect();
     let tasks: Vec<_> = steps.iter().map(|step| (step.whose(), step.task())).collect();
-    assert_eq!(tasks[..2], tasks[2..], "each goes on as the task that it was");
+    assert_eq!(tasks[..2], tasks[2..], "each peer keeps its task");
     assert_eq!([&tasks[0].0, &tasks[1].0], ["//0.0", "//1.0"]);
     let last =
         trace.events().into_iter().find(|event| event.field("msg") == Some("between them")).expect("the last line");

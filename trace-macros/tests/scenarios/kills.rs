@@ -76,7 +76,7 @@ fn filler(number: u64) -> &'static str {
 }
 
 /// Four threads record lines without end, and announce each once it is recorded.
-fn talk_for_ever(page: &Path) {
+fn log_forever(page: &Path) {
     let page = Arc::new(Page::open(page));
     let talk = |talker: usize| {
         let page = page.clone();
@@ -94,8 +94,8 @@ fn talk_for_ever(page: &Path) {
     talkers.into_iter().for_each(|talker| talker.join().expect("it never ends"));
 }
 
-/// As [`talk_for_ever`], until the page tells the process to end.
-fn talk_until_the_end(path: &Path) {
+/// As [`log_forever`], until the page tells the process to end.
+fn log_until_the_end(path: &Path) {
     let page = Page::open(path);
     let [moment, way] = page.end().map(|number| number.load(Ordering::Relaxed));
     if way != Way::Killed as u64 {
@@ -108,7 +108,7 @@ fn talk_until_the_end(path: &Path) {
             std::process::abort();
         });
     }
-    talk_for_ever(path);
+    log_forever(path);
 }
 
 /// Returns the range of each thread's line numbers in the trace. Asserts that all lines are intact, with no gaps.
@@ -121,7 +121,7 @@ fn lines(trace: &Trace) -> [std::ops::Range<u64>; TALKERS] {
         };
         let (talker, number) = (number("talker") as usize, number("number"));
         let lines = found[talker].get_or_insert(number..number);
-        assert_eq!(number, lines.end, "talker {talker} left a line out, or the order");
+        assert_eq!(number, lines.end, "talker {talker} has a missing or reordered line");
         assert_eq!(event.arg("0"), Some(Value::from(filler(number))), "line {number} is torn");
         lines.end += 1;
     }
@@ -214,16 +214,16 @@ fn all_die(stages: &[Stage], seeds: u64) {
 
 /// `.ci/long` runs a thousand.
 #[test]
-fn ends_at_any_moment_cost_no_event() {
+fn ending_at_any_moment_loses_no_event() {
     let ends = std::env::var("PEERSCOPE_TEST_KILLS").map_or(100, |ends| ends.parse().expect("a number"));
-    let one = Stage::new(|| talk_until_the_end(Path::new("page")));
-    let other = Stage::new(|| talk_until_the_end(Path::new("page")));
+    let one = Stage::new(|| log_until_the_end(Path::new("page")));
+    let other = Stage::new(|| log_until_the_end(Path::new("page")));
     all_die(&[one, other], ends);
 }
 
 #[test]
 fn a_trace_can_be_read_while_it_is_written() {
-    let stage = Stage::new(|| talk_for_ever(Path::new("page")));
+    let stage = Stage::new(|| log_forever(Path::new("page")));
     let page = Page::make(&stage.path("page"), 0);
     let actor = stage.start();
     for round in 1..=50 {

@@ -13,7 +13,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use crate::common::{Event, Stage, Trace, marked, recorded, until_recorded, until_recorded_times};
 
 /// Returns the channel events of `task` as text, with their source lines.
-fn told(trace: &Trace, task: u64) -> Vec<(String, String)> {
+fn chan_events(trace: &Trace, task: u64) -> Vec<(String, String)> {
     trace.story(task, &["chan"])
 }
 
@@ -22,7 +22,7 @@ fn expected<const N: usize>(lines: [(&str, &str); N]) -> Vec<(String, String)> {
 }
 
 #[test]
-fn values_go_through_and_both_ends_name_them() {
+fn values_are_delivered_with_their_id_at_both_ends() {
     let trace = recorded(|| {
         let (sender, receiver) = mpsc::channel(); // line: made
         sender.send(7).expect("it is open"); // line: first
@@ -49,7 +49,7 @@ fn values_go_through_and_both_ends_name_them() {
         ("chan.received chan=1 outcome=closed", "closed"),
         ("chan.received chan=1 outcome=closed", "still closed"),
     ];
-    assert_eq!(told(&trace, trace.the(Kind::ChanNew).task()), expected(lines));
+    assert_eq!(chan_events(&trace, trace.the(Kind::ChanNew).task()), expected(lines));
 }
 
 #[test]
@@ -73,12 +73,12 @@ fn a_receiver_waits_until_there_is_a_value() {
         ("chan.recv chan=1", "waits in vain"),
         ("chan.received chan=1 outcome=closed", "waits in vain"),
     ];
-    assert_eq!(told(&trace, trace.children()[0]), expected(lines));
+    assert_eq!(chan_events(&trace, trace.children()[0]), expected(lines));
     assert!(trace.the(Kind::ChanClose).ticks <= trace.of_topic("chan").last().expect("the end").ticks);
 }
 
 #[test]
-fn a_sender_waits_for_room_or_for_whoever_takes_it() {
+fn a_sender_waits_for_capacity_or_a_receiver() {
     let trace = recorded(|| {
         for bound in [1, 0] {
             let (sender, receiver) = mpsc::named_sync_channel("slots", bound);
@@ -97,9 +97,9 @@ fn a_sender_waits_for_room_or_for_whoever_takes_it() {
         lines.retain(|(line, _)| !line.starts_with("chan.close"));
         lines
     };
-    assert_eq!(without_close(told(&trace, trace.children()[0])), expected([lines[0], lines[1]]));
+    assert_eq!(without_close(chan_events(&trace, trace.children()[0])), expected([lines[0], lines[1]]));
     let rendezvous = [("chan.send chan=2 item=2", lines[0].1), ("chan.sent chan=2 item=2", lines[0].1)];
-    assert_eq!(without_close(told(&trace, trace.children()[1])), expected(rendezvous));
+    assert_eq!(without_close(chan_events(&trace, trace.children()[1])), expected(rendezvous));
     let of_main: Vec<_> =
         trace.lines_of("chan").into_iter().filter(|line| line.contains("new") || line.contains("full")).collect();
     assert_eq!(
@@ -114,7 +114,7 @@ fn a_sender_waits_for_room_or_for_whoever_takes_it() {
 }
 
 #[test]
-fn what_nobody_will_receive_comes_back() {
+fn a_send_without_a_receiver_returns_the_value() {
     let trace = recorded(|| {
         let (sender, receiver) = mpsc::channel();
         sender.send(1).expect("it is open");
@@ -149,13 +149,13 @@ fn what_nobody_will_receive_comes_back() {
     );
     let mark = "waits for nobody";
     assert_eq!(
-        told(&trace, trace.children()[0]),
+        chan_events(&trace, trace.children()[0]),
         expected([("chan.send chan=2 item=2", mark), ("chan.sent chan=2 outcome=closed", mark)])
     );
 }
 
 #[test]
-fn to_let_go_of_an_end_may_be_all_that_is_said() {
+fn dropping_an_unused_sender_records_the_close() {
     let trace = recorded(|| {
         let (sender, done) = mpsc::named_channel::<()>("done");
         drop(sender);
@@ -169,7 +169,7 @@ fn to_let_go_of_an_end_may_be_all_that_is_said() {
 }
 
 #[test]
-fn a_receive_with_a_limit_waits_and_ends_by_the_clock() {
+fn a_timed_receive_waits_and_times_out() {
     let trace = recorded(|| {
         let (sender, receiver) = mpsc::channel::<u8>();
         assert_eq!(receiver.recv_timeout(Duration::from_millis(1)), Err(RecvTimeoutError::Timeout));
@@ -188,7 +188,7 @@ fn a_receive_with_a_limit_waits_and_ends_by_the_clock() {
 }
 
 #[test]
-fn whoever_iterates_receives_at_the_line_that_began_to() {
+fn an_iterator_receives_at_the_line_that_created_it() {
     let trace = recorded(|| {
         let (sender, receiver) = mpsc::channel();
         (1..=4).for_each(|value| sender.send(value).expect("it is open"));
@@ -256,7 +256,7 @@ fn the_receiver_knows_the_order_of_all_senders() {
 }
 
 #[test]
-fn what_was_sent_before_the_recording_has_a_place_and_no_name() {
+fn a_value_sent_before_the_recording_has_a_position_but_no_id() {
     let stage = Stage::new(|| {
         let (sender, receiver) = mpsc::channel();
         (0..3).for_each(|value| sender.send(value).expect("it is open"));

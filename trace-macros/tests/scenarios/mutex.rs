@@ -75,7 +75,7 @@ fn a_wait_is_recorded_before_it_blocks() {
 }
 
 #[test]
-fn acquisitions_are_counted_from_one_whoever_acquires() {
+fn acquisitions_are_numbered_from_one_across_threads() {
     const THREADS: u64 = 4;
     const ROUNDS: u64 = 250;
     let trace = recorded(|| {
@@ -101,7 +101,7 @@ fn acquisitions_are_counted_from_one_whoever_acquires() {
             Body::LockRelease(release) => {
                 let seq = release.seq.expect("a release has its number");
                 let holder = holders.insert(seq, (event.task(), true));
-                assert_eq!(holder, Some((event.task(), false)), "who releases {seq} has acquired it");
+                assert_eq!(holder, Some((event.task(), false)), "the task that releases {seq} acquired it");
             }
             _ => {}
         }
@@ -109,7 +109,7 @@ fn acquisitions_are_counted_from_one_whoever_acquires() {
     let numbers: Vec<_> = holders.keys().copied().collect();
     assert_eq!(numbers, (1..=THREADS * ROUNDS + 1).collect::<Vec<_>>());
     assert!(holders.values().all(|(_, released)| *released));
-    assert_eq!(trace.count(Kind::LockNew), 1, "whoever came first announced it, once");
+    assert_eq!(trace.count(Kind::LockNew), 1, "the lock is declared once");
 }
 
 #[test]
@@ -127,7 +127,7 @@ fn an_attempt_on_a_held_lock_is_busy() {
 }
 
 #[test]
-fn a_poisoned_lock_is_held_all_the_same() {
+fn a_poisoned_lock_is_still_acquired() {
     let trace = recorded(|| {
         let lock = Arc::new(Mutex::new(7));
         let held = lock.clone();
@@ -183,7 +183,7 @@ fn a_lock_taken_twice_by_one_thread_shows_hold_and_wait() {
 }
 
 #[test]
-fn a_lock_belongs_to_whom_the_thread_works_for() {
+fn lock_events_belong_to_the_current_peer() {
     static SHARED: Mutex<()> = Mutex::named("shared", ());
     let trace = recorded(|| {
         drop(SHARED.lock());
@@ -196,7 +196,7 @@ fn a_lock_belongs_to_whom_the_thread_works_for() {
 }
 
 #[test]
-fn what_was_held_before_the_recording_is_neither_released_nor_counted() {
+fn a_hold_from_before_the_recording_is_neither_released_nor_counted() {
     let stage = Stage::new(|| {
         let lock = Mutex::new(());
         let before = lock.lock().expect("nobody panics");

@@ -38,7 +38,7 @@ const A: &str = "10.0.0.1:7";
 const B: &str = "10.0.0.2:9";
 
 /// Formats all events except log lines. Messages are numbered in the order in which they were sent.
-fn told(trace: &Trace) -> Vec<String> {
+fn shown(trace: &Trace) -> Vec<String> {
     let events = trace.events();
     let sent: Vec<u64> = trace.of_topic("msg").iter().filter_map(|event| event.field("msg")).collect();
     let own = events.iter().filter(|event| matches!(event.kind().topic(), "msg" | "fault" | "span"));
@@ -52,7 +52,7 @@ fn told(trace: &Trace) -> Vec<String> {
 }
 
 #[test]
-fn what_a_network_tells_of_its_messages_are_messages() {
+fn network_events_become_message_events() {
     let trace = recorded(|| {
         begin();
         let _peer = Peer::new("a");
@@ -79,8 +79,8 @@ fn what_a_network_tells_of_its_messages_are_messages() {
         "//a.0 msg.drop msg=#0 method=UDP from=a to=b why=Full buffer",
         "//b.0 msg.recv method=UDP from=a",
     ];
-    assert_eq!(told(&trace), expected);
-    assert_eq!(trace.lines_of("log").len(), 2, "hosts are introduced, and nothing is said twice");
+    assert_eq!(shown(&trace), expected);
+    assert_eq!(trace.lines_of("log").len(), 2, "hosts are logged, and nothing is duplicated");
     assert!(trace.of_topic("msg")[0].src().starts_with(file!()));
 }
 
@@ -95,14 +95,14 @@ fn equal_messages_arrive_in_the_order_in_which_they_left() {
     });
     let expected =
         ["msg.send msg=#0", "msg.send msg=#1", "msg.send msg=#2", "fault", "msg.recv msg=#0", "msg.recv msg=#1"];
-    for (said, expected) in told(&trace).iter().zip(expected) {
+    for (said, expected) in shown(&trace).iter().zip(expected) {
         assert!(said.contains(expected), "{said}: {expected}");
     }
-    assert!(told(&trace)[3].ends_with(r#"what=delay peers=["a", "b"] detail=#2"#), "{}", told(&trace)[3]);
+    assert!(shown(&trace)[3].ends_with(r#"what=delay peers=["a", "b"] detail=#2"#), "{}", shown(&trace)[3]);
 }
 
 #[test]
-fn what_a_host_does_is_in_its_name() {
+fn events_in_a_host_span_belong_to_that_host() {
     let trace = recorded(|| {
         begin();
         let peer = Peer::new("a");
@@ -113,14 +113,14 @@ fn what_a_host_does_is_in_its_name() {
         (0..2).for_each(|_| at("b", || info!(target: "app", "in b")));
     });
     let lines = trace.of_topic("log");
-    let told: Vec<_> = lines[2..].iter().map(|event| (event.whose(), event.term)).collect();
+    let owners: Vec<_> = lines[2..].iter().map(|event| (event.whose(), event.term)).collect();
     let expected = [("//a.0", Some(3)), ("//a.0", Some(3)), ("//", None), ("//b.0", None), ("//b.0", None)];
-    assert_eq!(told, expected.map(|(whose, term)| (whose.to_owned(), term)));
+    assert_eq!(owners, expected.map(|(whose, term)| (whose.to_owned(), term)));
     assert_ne!(lines[2].task(), lines[5].task(), "each host is a task of its own");
     assert_eq!(lines[5].task(), lines[6].task(), "and stays the same");
     let spawns = trace.events().into_iter().filter(|event| event.kind() == Kind::TaskSpawn);
     assert_eq!(spawns.filter_map(|spawn| spawn.field("name")).collect::<Vec<&str>>(), ["a", "b"]);
-    assert_eq!(trace.of_topic("span").len(), 0, "a network enters them a thousand times a second");
+    assert_eq!(trace.of_topic("span").len(), 0, "network spans are too frequent to record");
 }
 
 #[test]
@@ -132,11 +132,11 @@ fn hosts_that_crash_and_come_back_are_faults() {
         trace!(target: "turmoil", ?addr, "Bounce");
         trace!(target: "turmoil", ?addr, "Dance");
     });
-    assert_eq!(told(&trace), [r#"//b.0 fault what=crash peers=["b"]"#, r#"//b.0 fault what=restart peers=["b"]"#]);
+    assert_eq!(shown(&trace), [r#"//b.0 fault what=crash peers=["b"]"#, r#"//b.0 fault what=restart peers=["b"]"#]);
 }
 
 #[test]
-fn who_asks_for_no_messages_gets_none() {
+fn the_filter_can_exclude_message_events() {
     let stage = Stage::new(|| {
         begin();
         at("a", || say!(A, B, "UDP [0x61]", "Send"));

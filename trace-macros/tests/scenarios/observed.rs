@@ -6,7 +6,7 @@ use peerscope::{Observed, Peer, raft};
 use crate::common::{marked, recorded};
 
 #[test]
-fn what_is_seen_again_is_said_once() {
+fn an_unchanged_observation_is_recorded_once() {
     let trace = recorded(|| {
         let mut node = Observed::follower(Peer::new(1), 0); // line: start
         // Each row is one observation of the peer: its term, role, vote and commit index.

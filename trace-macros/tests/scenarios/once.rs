@@ -11,7 +11,7 @@ use peerscope_format::vocabulary::Kind;
 use crate::common::{Stage, Trace, eventually, marked, recorded, until_recorded};
 
 #[test]
-fn the_first_does_it_and_the_others_find_it_done() {
+fn the_first_call_initializes_and_later_ones_pass() {
     let trace = recorded(|| {
         let once = Once::named("setup"); // line: made
         once.call_once(|| dprintf!("setting up")); // line: does
@@ -33,13 +33,13 @@ fn the_first_does_it_and_the_others_find_it_done() {
     assert_eq!(
         trace.story(main, &["lock", "log", "once"]),
         lines.map(|(line, mark)| (line.to_owned(), marked(file!(), mark))),
-        "that it is done is said once a task"
+        "`once.pass` is recorded once per task"
     );
     assert_eq!(trace.lines_of("once")[3..], ["once.pass once=1"], "and of each task");
 }
 
 #[test]
-fn who_comes_meanwhile_waits_for_whoever_does_it() {
+fn a_concurrent_caller_waits_for_the_initializer() {
     static CONFIG: OnceLock<String> = OnceLock::new(); // line: config
     let trace = recorded(|| {
         let first = thread::spawn(|| {
@@ -120,7 +120,7 @@ fn a_lazy_value_is_made_where_it_is_first_used() {
 }
 
 #[test]
-fn an_initialiser_that_needs_itself_is_seen_to_wait_for_itself() {
+fn a_recursive_initializer_is_recorded_as_waiting_for_itself() {
     static CELL: OnceLock<u32> = OnceLock::named("cell");
     let stage = Stage::new(|| {
         CELL.get_or_init(|| *CELL.get_or_init(|| 7));
@@ -136,7 +136,7 @@ fn an_initialiser_that_needs_itself_is_seen_to_wait_for_itself() {
 }
 
 #[test]
-fn what_is_awaited_before_anybody_does_it_is_a_wait_as_well() {
+fn waiting_before_initialization_starts_is_recorded() {
     let trace = recorded(|| {
         let cell = Arc::new(OnceLock::new());
         let waiter = {
@@ -152,7 +152,7 @@ fn what_is_awaited_before_anybody_does_it_is_a_wait_as_well() {
 }
 
 #[test]
-fn what_was_done_before_the_recording_is_found_done() {
+fn a_value_initialized_before_the_recording_is_found_initialized() {
     let stage = Stage::new(|| {
         let lazy = LazyLock::new(|| 7);
         assert_eq!(*lazy, 7);

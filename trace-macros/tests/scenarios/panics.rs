@@ -15,12 +15,12 @@ fn panicked(message: &str) -> String {
     format!("log msg=panicked: {{message}} args={{message: \"{message}\"}}")
 }
 
-fn said(trace: &Trace) -> Vec<Event<'_>> {
+fn panics(trace: &Trace) -> Vec<Event<'_>> {
     trace.events().into_iter().filter(|event| event.text(Common::Topic) == Some("panic")).collect()
 }
 
 #[test]
-fn a_panic_is_said_before_anything_is_let_go() {
+fn a_panic_is_recorded_before_any_release() {
     let trace = recorded(|| {
         let lock = std::sync::Arc::new(Mutex::named("state", ()));
         let thread = thread::spawn(move || {
@@ -30,7 +30,7 @@ fn a_panic_is_said_before_anything_is_let_go() {
         });
         assert!(thread.join().is_err());
     });
-    let panic = said(&trace)[0];
+    let panic = panics(&trace)[0];
     let expected = [
         "peer.start how=fresh",
         "lock.new lock=1 name=state",
@@ -63,7 +63,7 @@ fn a_panic_that_is_caught_ends_nothing() {
 }
 
 #[test]
-fn a_panic_that_ends_the_process_is_its_last_word() {
+fn a_fatal_panic_is_recorded_as_the_end_of_the_process() {
     extern "C" fn no_way_out() {
         panic!("the end");
     }
@@ -77,7 +77,7 @@ fn a_panic_that_ends_the_process_is_its_last_word() {
     let trace = Trace::of(&stage.trace_file());
     let lines = trace.lines();
     assert_eq!(lines[..3], ["lock.new lock=1 name=state", "lock.acquire lock=1 seq=1", &panicked("the end")]);
-    assert_eq!(trace.count(Kind::ProcessEnd), 0, "nobody could say so");
+    assert_eq!(trace.count(Kind::ProcessEnd), 0, "the end could not be recorded");
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn the_programs_own_hooks_are_called_as_before() {
     });
     let ended = stage.run();
     assert_eq!(ended.stderr, "first hook\nsecond hook\nfirst hook\n");
-    assert_eq!(said(&Trace::of(&stage.trace_file())).len(), 2);
+    assert_eq!(panics(&Trace::of(&stage.trace_file())).len(), 2);
 }
 
 /// The hook must not wait for a recorder that waits for the hook.
@@ -110,7 +110,7 @@ fn a_recorder_can_begin_within_a_panic_hook() {
 }
 
 #[test]
-fn a_panic_amid_an_event_leaves_the_trace_whole() {
+fn a_panic_during_an_event_leaves_the_trace_intact() {
     struct Broken;
     impl std::fmt::Display for Broken {
         fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -130,7 +130,7 @@ fn a_panic_amid_an_event_leaves_the_trace_whole() {
 }
 
 #[test]
-fn a_panic_while_the_thread_is_torn_down_is_said() {
+fn a_panic_during_thread_teardown_is_recorded() {
     struct Last;
     impl Drop for Last {
         fn drop(&mut self) {
@@ -147,18 +147,18 @@ fn a_panic_while_the_thread_is_torn_down_is_said() {
         });
         thread.join().expect("it ends well");
     });
-    assert_eq!(said(&trace).iter().map(Event::says).collect::<Vec<_>>(), vec![panicked("in a destructor"); 2]);
+    assert_eq!(panics(&trace).iter().map(Event::says).collect::<Vec<_>>(), vec![panicked("in a destructor"); 2]);
 }
 
 #[test]
-fn a_panic_is_said_whatever_the_filter_leaves_out_and_however_long_it_is() {
+fn a_panic_is_recorded_regardless_of_filter_and_length() {
     let stage = Stage::new(|| {
         dprintf!("left out");
         assert!(catch_unwind(|| panic!("{}", "long ".repeat(20_000))).is_err());
     })
     .env("PEERSCOPE", "vote");
     let trace = stage.record();
-    let lines = said(&trace);
+    let lines = panics(&trace);
     let Some(Value::Text(message)) = lines[0].arg("message") else { panic!("a message") };
     assert!(message.starts_with("long long") && message.len() < 5_000, "{} bytes", message.len());
     assert_eq!((lines.len(), trace.of_topic("log").len()), (1, 1));

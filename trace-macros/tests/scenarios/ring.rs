@@ -60,20 +60,20 @@ fn the_latest_events_are_whole_and_the_others_are_counted() {
     assert_eq!(trace.image.lost_events, 0);
     assert_eq!(trace.the(Kind::ProcessEnd).says(), "process.end how=exit 0");
     let last = lines(&trace);
-    assert!(last.iter().all(|(_, range)| range.end == LINES), "the last word of everybody who is heard: {last:?}");
+    assert!(last.iter().all(|(_, range)| range.end == LINES), "each thread's last line is kept: {last:?}");
     assert!(kept > 5_000, "{kept} events in {RING} bytes");
     assert!(trace.bytes.len() as u64 <= RING + (160 << 10), "{} bytes", trace.bytes.len());
 }
 
 /// A ring's size does not depend on how many channels ever existed. Those in its events still have names.
 #[test]
-fn what_has_come_and_gone_leaves_nothing() {
+fn dropped_objects_do_not_grow_the_ring() {
     let stage = Stage::new(|| {
         let state = Mutex::named("state", 0);
         *state.lock().expect("nobody panics") += 1;
         for number in 0..LINES {
             let (sender, receiver) = mpsc::channel();
-            sender.send(number).expect("somebody listens");
+            sender.send(number).expect("the receiver is alive");
             assert_eq!(receiver.recv(), Ok(number));
         }
         *state.lock().expect("nobody panics") += 1;
@@ -97,13 +97,13 @@ fn what_has_come_and_gone_leaves_nothing() {
 
 /// Names may be long, and objects that the program declares itself have no known lifetime.
 #[test]
-fn names_do_not_grow_beside_the_ring() {
+fn object_names_do_not_grow_the_file_without_bound() {
     type Answer = Result<Option<Vec<u64>>, Box<dyn std::error::Error + Send + Sync>>;
     let stage = Stage::new(|| {
         let (peer, term) = (Peer::new(1), Shared::named("term", 0));
         for number in 0..LINES {
             let (sender, _receiver) = mpsc::channel::<Vec<(Answer, Answer, Answer)>>();
-            sender.send(Vec::new()).expect("somebody listens");
+            sender.send(Vec::new()).expect("the receiver is alive");
             event!(peer, LockNew { "lock": number, "name": "a lock of the program's own" });
             term.set(number);
         }
@@ -129,17 +129,17 @@ fn names_do_not_grow_beside_the_ring() {
 fn stuck_since_before_the_ring(end: impl FnOnce() -> Trace) {
     let trace = end();
     let lost = trace.the(Kind::Lost).field::<u64>("events");
-    assert!(lost.is_some_and(|lost| lost > LINES), "the ring went round: {lost:?}");
+    assert!(lost.is_some_and(|lost| lost > LINES), "the ring wrapped: {lost:?}");
     assert_eq!(
         trace.lines_of("lock"),
         ["lock.new lock=1 name=state", "lock.acquire lock=1 seq=1", "lock.wait lock=1"],
-        "and no other lock, since all others were let go"
+        "all other locks were released"
     );
     let of = |kind: Kind| trace.of_topic("lock").into_iter().find(|event| event.kind() == kind).expect("it is there");
     assert_eq!(of(Kind::LockAcquire).whose(), "//1.0");
     assert_eq!(of(Kind::LockWait).whose(), "//2.0");
     let before: Vec<_> = trace.events().iter().map(Event::kind).take_while(|kind| *kind != Kind::Lost).collect();
-    assert_eq!(before, [Kind::LockNew], "what objects are called stands before the loss, what is held behind it");
+    assert_eq!(before, [Kind::LockNew], "declarations precede the loss, and holds follow it");
 }
 
 fn get_stuck() -> (Arc<Mutex<()>>, u64) {
@@ -160,7 +160,7 @@ fn get_stuck() -> (Arc<Mutex<()>>, u64) {
 }
 
 #[test]
-fn who_is_stuck_is_known_however_long_the_others_went_on() {
+fn blocked_tasks_are_known_after_the_ring_wraps() {
     let stage = Stage::new(|| {
         let (_lock, talker) = get_stuck();
         (0..5).for_each(|_| talk(talker));
@@ -176,7 +176,7 @@ fn who_is_stuck_is_known_however_long_the_others_went_on() {
 }
 
 #[test]
-fn a_ring_can_be_read_while_it_goes_round() {
+fn a_ring_can_be_read_while_it_wraps() {
     let stage = Stage::new(|| {
         for talker in 0..2 {
             thread::spawn(move || (0..u64::MAX).for_each(|number| dprintf!("line {number} of {talker}")));
@@ -199,7 +199,7 @@ fn a_ring_can_be_read_while_it_goes_round() {
 }
 
 #[test]
-fn a_size_that_is_none_is_said_and_not_used() {
+fn an_invalid_size_is_reported_and_ignored() {
     let stage = Stage::new(|| dprintf!("here")).env("PEERSCOPE_RING", "lots").env("PEERSCOPE_LIMIT", "1MiB");
     let ended = stage.run();
     assert_eq!(

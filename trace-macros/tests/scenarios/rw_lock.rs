@@ -80,7 +80,7 @@ fn a_writer_waits_for_readers_and_a_reader_for_the_writer() {
 }
 
 #[test]
-fn a_writer_that_downgrades_goes_on_as_a_reader() {
+fn a_writer_that_downgrades_continues_as_a_reader() {
     let trace = recorded(|| {
         let lock = RwLock::new(1);
         let mut writes = lock.write().expect("nobody panics"); // line: writes
@@ -147,7 +147,7 @@ fn a_writer_that_panics_poisons_it_and_a_reader_does_not() {
 }
 
 #[test]
-fn what_was_held_before_the_recording_is_neither_downgraded_nor_released() {
+fn a_hold_from_before_the_recording_is_neither_downgraded_nor_released() {
     let stage = Stage::new(|| {
         let lock = RwLock::new(());
         let before = lock.write().expect("nobody panics");

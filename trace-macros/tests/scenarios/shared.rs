@@ -84,7 +84,7 @@ fn every_write_has_a_version_of_its_own() {
 }
 
 #[test]
-fn a_value_that_itself_logs_or_looks_is_heard_and_hangs_nothing() {
+fn a_value_whose_debug_or_drop_records_events_does_not_deadlock() {
     static NUMBER: Shared<u32> = Shared::named("number", 1);
     #[derive(Clone)]
     struct Chatty(Arc<Shared<u32>>);
@@ -112,7 +112,7 @@ fn a_value_that_itself_logs_or_looks_is_heard_and_hangs_nothing() {
 }
 
 #[test]
-fn truth_values_and_texts_are_what_they_look_like() {
+fn booleans_and_strings_keep_their_types() {
     let trace = recorded(|| {
         Shared::new(true).get();
         Shared::new("4").get();
@@ -129,7 +129,7 @@ fn truth_values_and_texts_are_what_they_look_like() {
 }
 
 #[test]
-fn what_was_written_before_the_recording_counts_as_versions() {
+fn writes_before_the_recording_count_as_versions() {
     let stage = Stage::new(|| {
         let value = Shared::new(1_u8);
         value.set(2);

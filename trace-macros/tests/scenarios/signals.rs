@@ -107,7 +107,7 @@ fn an_event_of_a_handler_is_recorded_or_counted_and_never_tears_another() {
 
 /// A handler must not wait for one of the recorder's locks that the interrupted code holds.
 #[test]
-fn a_handler_does_not_wait_for_whom_it_interrupted() {
+fn a_handler_does_not_wait_for_the_code_that_it_interrupted() {
     extern "C" fn handler(_: i32) {
         dprintf!("handled");
     }

@@ -57,7 +57,7 @@ fn events_carry_the_time_of_the_simulation_and_none_outside_of_it() {
 
 /// A chunk passes from thread to thread, together with the last simulated time written to it.
 #[test]
-fn a_chunk_that_is_handed_on_keeps_its_time_straight() {
+fn a_reused_chunk_has_the_right_simulated_time() {
     let trace = recorded(|| {
         clock::simulated(now);
         for round in 0..20_u64 {
@@ -75,7 +75,7 @@ fn a_chunk_that_is_handed_on_keeps_its_time_straight() {
 }
 
 #[test]
-fn a_time_that_stands_still_costs_nothing() {
+fn an_unchanged_time_takes_no_space() {
     let trace = recorded(|| {
         let talk = || (0..100_u64).for_each(|number| dprintf!("line {number}"));
         thread::spawn(talk).join().expect("it ends well");
@@ -90,7 +90,7 @@ fn a_time_that_stands_still_costs_nothing() {
 }
 
 #[test]
-fn a_clock_that_emits_events_or_panics_harms_nobody() {
+fn a_clock_that_emits_events_or_panics_is_harmless() {
     let stage = Stage::new(|| {
         clock::simulated(|| {
             dprintf!("the clock speaks");

@@ -34,7 +34,7 @@ fn beyond_the_size_limit_events_are_counted() {
     assert_eq!(trace.events().len() as u64 + trace.image.lost_events, emitted);
     assert!(trace.image.lost_events > 0 && trace.image.lost_bytes > 0);
     assert!(trace.bytes.len() as u64 <= LIMIT, "{} bytes", trace.bytes.len());
-    assert!(trace.bytes.len() as u64 > LIMIT - (64 << 10), "the room is used up first");
+    assert!(trace.bytes.len() as u64 > LIMIT - (64 << 10), "the file is filled first");
     let mut last: BTreeMap<u64, u64> = BTreeMap::new();
     for event in trace.of_topic("log") {
         let Some(Value::U64(number)) = event.arg("number") else { continue };
@@ -77,7 +77,7 @@ fn a_long_log_becomes_several_events_that_follow_each_other() {
 
 /// A list's maximum length must not overflow, because the recorder relies on it.
 #[test]
-fn a_list_without_end_of_things_without_size_is_counted_as_lost() {
+fn a_huge_list_of_zero_sized_items_is_counted_as_lost() {
     let trace = recorded(|| {
         let peer = Peer::new(1);
         let list: Vec<[u64; 0]> = vec![[]; usize::MAX / 8];

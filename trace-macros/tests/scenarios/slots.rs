@@ -94,7 +94,7 @@ fn holds() -> usize {
 }
 
 #[test]
-fn what_is_released_is_no_longer_kept_in_whatever_order() {
+fn released_holds_are_unpinned_in_any_order() {
     let trace = slots_of(&Stage::new(|| {
         let locks: Vec<_> = (0..20).map(|_| Mutex::new(())).collect();
         let mut guards: Vec<_> = locks.iter().map(|lock| Some(lock.lock().expect("nobody panics"))).collect();
@@ -116,7 +116,7 @@ fn kept(trace: &Trace) -> Vec<String> {
 }
 
 #[test]
-fn a_call_is_kept_while_the_task_talks() {
+fn a_call_stays_pinned_while_the_task_logs() {
     let trace = slots_of(&Stage::new(|| {
         let peer = Peer::new(1);
         rpc_send!(peer, 7, "RequestVote", 2);
@@ -127,7 +127,7 @@ fn a_call_is_kept_while_the_task_talks() {
 }
 
 #[test]
-fn a_wait_is_forgotten_once_the_task_goes_on() {
+fn a_wait_is_unpinned_when_the_task_continues() {
     let trace = slots_of(&Stage::new(|| {
         let peer = Peer::new(1);
         rpc_send!(peer, 7, "RequestVote", 2);
@@ -140,7 +140,7 @@ fn a_wait_is_forgotten_once_the_task_goes_on() {
 }
 
 #[test]
-fn all_cases_of_a_select_are_kept_whatever_its_scheduler_says() {
+fn all_cases_of_a_select_stay_pinned_across_scheduling_events() {
     let trace = slots_of(&Stage::new(|| {
         let peer = Peer::new(1);
         event!(peer, ChanRecv { "chan": 9 });
@@ -154,7 +154,7 @@ fn all_cases_of_a_select_are_kept_whatever_its_scheduler_says() {
 }
 
 #[test]
-fn the_release_that_a_wait_for_a_condition_implies_does_not_end_it() {
+fn the_release_in_a_condition_wait_does_not_end_the_wait() {
     let trace = slots_of(&Stage::new(|| {
         let peer = Peer::new(1);
         let lock = Mutex::named("state", ());
@@ -184,7 +184,7 @@ fn a_task_that_ended_while_it_held_a_lock_is_remembered() {
         ["task.begin name=holder", "lock.new lock=1 name=state", "lock.acquire lock=1 seq=1", "task.end how=ok"]
     );
     assert_eq!(holder.src(), marked(file!(), "forgotten"));
-    assert_eq!(trace.count(Kind::TaskBegin), 2, "of the thread that ended well nothing is kept: main and the holder");
+    assert_eq!(trace.count(Kind::TaskBegin), 2, "only main and the holder still have slots");
 }
 
 #[test]
@@ -202,7 +202,7 @@ fn slots_are_used_again() {
 }
 
 #[test]
-fn what_is_kept_of_objects_is_an_event_of_the_trace_like_any_other() {
+fn object_declarations_appear_in_order_among_the_events() {
     let trace = recorded(|| {
         dprintf!("before");
         let lock = Mutex::named("state", ());

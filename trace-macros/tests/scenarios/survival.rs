@@ -9,7 +9,7 @@ use crate::common::stage::{hear, tell};
 use crate::common::{Stage, Trace, recorded};
 
 #[test]
-fn an_end_by_exit_is_said() {
+fn an_exit_is_recorded() {
     let stage = Stage::new(|| {
         dprintf!("before the end");
         std::process::exit(259);
@@ -22,7 +22,7 @@ fn an_end_by_exit_is_said() {
 
 /// A detached task keeps running while the process exits. Its events then come after the end of the trace.
 #[test]
-fn what_is_said_after_the_end_is_no_loss() {
+fn events_after_the_end_do_not_count_as_lost() {
     extern "C" fn speaks_late() {
         dprintf!("too late");
     }
@@ -39,7 +39,7 @@ fn what_is_said_after_the_end_is_no_loss() {
 }
 
 #[test]
-fn an_end_by_return_from_main_is_said() {
+fn a_return_from_main_is_recorded() {
     let scenario = || dprintf!("before the end");
     let stage = Stage::returning(&scenario);
     if stage.plays() {
@@ -51,7 +51,7 @@ fn an_end_by_return_from_main_is_said() {
 }
 
 #[test]
-fn an_end_by_panic_is_said() {
+fn an_end_by_panic_is_recorded() {
     let stage = Stage::new(|| {
         dprintf!("before the end");
         panic!("the end");
@@ -66,7 +66,7 @@ fn an_end_by_panic_is_said() {
 }
 
 #[test]
-fn an_end_by_abort_is_not_said_but_all_before_is() {
+fn an_abort_records_no_end_but_keeps_earlier_events() {
     let stage = Stage::new(|| {
         (0..5_000).for_each(|number| dprintf!("line {number}"));
         #[allow(clippy::disallowed_methods, reason = "this is about an end that says nothing")]
@@ -80,7 +80,7 @@ fn an_end_by_abort_is_not_said_but_all_before_is() {
 
 /// The overflow may happen in the middle of a record.
 #[test]
-fn a_stack_that_overflows_takes_no_event_with_it() {
+fn a_stack_overflow_loses_no_event() {
     fn go_deeper(depth: u64) {
         let frame = [depth; 8];
         dprintf!("level {depth}");
@@ -93,7 +93,7 @@ fn a_stack_that_overflows_takes_no_event_with_it() {
     let stage = Stage::new(|| go_deeper(0));
     let ended = stage.run();
     assert_eq!(ended.status.code(), None, "a signal ended it");
-    assert!(ended.stderr.contains("overflowed its stack"), "whoever says so is still asked: {}", ended.stderr);
+    assert!(ended.stderr.contains("overflowed its stack"), "the previous handler still runs: {}", ended.stderr);
     let trace = Trace::of(&stage.trace_file());
     let levels: Vec<_> = trace.of_topic("log").iter().map(|line| line.arg("depth")).collect();
     let expected = (0..levels.len() as u64).map(|depth| Some(Value::U64(depth)));
@@ -101,7 +101,7 @@ fn a_stack_that_overflows_takes_no_event_with_it() {
 }
 
 #[test]
-fn an_end_behind_the_library_s_back_is_not_said() {
+fn an_exit_that_skips_the_exit_handlers_records_no_end() {
     let stage = Stage::new(|| {
         dprintf!("before the end");
         // SAFETY: this ends the process without running any exit handlers.
@@ -127,11 +127,11 @@ fn a_process_that_waits_can_be_read_and_killed() {
 }
 
 #[test]
-fn a_process_that_says_nothing_says_that_it_ended() {
+fn a_process_without_events_still_records_its_end() {
     let trace = recorded(|| assert!(peerscope::is_recording()));
     let says: Vec<_> = trace.events().iter().map(crate::common::Event::says).collect();
     assert_eq!(says, ["process.end how=exit 0"]);
-    assert_eq!(trace.events()[0].whose_task(), None, "the end of the process is no task's deed");
+    assert_eq!(trace.events()[0].whose_task(), None, "the end of the process belongs to no task");
 }
 
 /// A short run fills no chunk, so its partial chunks get their checksums when the process ends.

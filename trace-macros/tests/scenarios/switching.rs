@@ -75,7 +75,7 @@ fn without_a_filter_all_is_recorded_and_none_is_mentioned() {
 }
 
 #[test]
-fn topics_by_name_and_nothing_else_but_the_frame() {
+fn a_topic_filter_keeps_only_those_topics_and_structural_events() {
     let (trace, said) = with_filter!("vote,raft=info");
     assert_eq!(counts(&trace), "lock.new:2+2 peer:2+2 raft::log::disk:2+2 vote:4+4");
     assert_eq!(filter_of(&trace), Some(&Value::from("vote,raft=info")));
@@ -83,7 +83,7 @@ fn topics_by_name_and_nothing_else_but_the_frame() {
     for frame in [Kind::TaskBegin, Kind::ProcessEnd] {
         assert_eq!(trace.count(frame), 1, "{frame:?}");
     }
-    assert_eq!(trace.image.lost_events, 0, "what is left out is not lost");
+    assert_eq!(trace.image.lost_events, 0, "filtered events are not lost");
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn a_peer_with_a_level_of_its_own() {
 }
 
 #[test]
-fn mistakes_are_said_once_and_the_rest_is_used() {
+fn invalid_directives_are_reported_once_and_the_rest_is_used() {
     let (trace, said) = with_filter!("vote=debgu,log=debug");
     assert_eq!(
         said,
@@ -125,7 +125,7 @@ fn mistakes_are_said_once_and_the_rest_is_used() {
 }
 
 #[test]
-fn a_program_has_a_filter_of_its_own_unless_the_environment_says_another() {
+fn the_environment_overrides_the_filter_of_the_program() {
     let scenario = || {
         Builder::new("trace.pscope").filter("vote,odd;").start().expect("a trace begins");
         work();
@@ -144,7 +144,7 @@ fn a_program_has_a_filter_of_its_own_unless_the_environment_says_another() {
 
 /// Once the filter has excluded a call site, its arguments are no longer evaluated.
 #[test]
-fn what_is_left_out_is_not_evaluated() {
+fn filtered_arguments_are_not_evaluated() {
     let stage = Stage::new(|| {
         let peer = Peer::new(1);
         let evaluated = std::cell::Cell::new(0);
@@ -161,7 +161,7 @@ fn what_is_left_out_is_not_evaluated() {
 
 /// A guard may be dropped in another peer's scope than it was created in.
 #[test]
-fn a_filter_by_peer_parts_no_hold_from_its_end() {
+fn a_peer_filter_never_separates_an_acquire_from_its_release() {
     let stage = Stage::new(|| {
         let (one, other) = (Peer::new(1), Peer::new(2));
         let (told, untold) = (Mutex::named("told", ()), Mutex::named("untold", ()));

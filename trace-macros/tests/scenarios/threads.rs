@@ -135,7 +135,7 @@ fn a_thread_inherits_test_peer_and_term() {
 }
 
 #[test]
-fn a_thread_that_is_not_ours_is_a_task_when_it_first_speaks() {
+fn an_untracked_thread_becomes_a_task_at_its_first_event() {
     let trace = recorded(|| {
         let peer = Peer::new(1);
         let builder = std::thread::Builder::new().name("library".into());
@@ -158,11 +158,11 @@ fn a_thread_that_is_not_ours_is_a_task_when_it_first_speaks() {
     );
     // A scope does not wait for its threads' thread-local destructors, so the end may be missing.
     assert_eq!(task_lines(&trace, scoped)[..2], ["task.begin", "log msg=scoped"]);
-    assert_eq!(trace.count(Kind::TaskBegin), 3, "who says nothing is no task");
+    assert_eq!(trace.count(Kind::TaskBegin), 3, "a thread without events is no task");
 }
 
 #[test]
-fn the_last_words_of_a_thread_are_heard() {
+fn events_from_thread_local_destructors_are_recorded() {
     struct LastWords(u64);
     impl Drop for LastWords {
         fn drop(&mut self) {
@@ -191,11 +191,11 @@ fn the_last_words_of_a_thread_are_heard() {
     let heard: Vec<_> = trace.of_topic("log").iter().filter_map(|event| event.arg("0")).collect();
     assert_eq!(heard, (0..20).map(Value::U64).collect::<Vec<_>>());
     assert_eq!(trace.image.lost_events, 0);
-    assert!(trace.bytes.len() < 1 << 20, "no thread keeps a chunk for ever: {} bytes", trace.bytes.len());
+    assert!(trace.bytes.len() < 1 << 20, "no thread leaks its chunk: {} bytes", trace.bytes.len());
 }
 
 #[test]
-fn many_short_threads_share_the_chunks_of_the_dead() {
+fn short_threads_reuse_the_chunks_of_exited_ones() {
     const AT_ONCE: u64 = 8;
     const ROUNDS: u64 = 250;
     let trace = recorded(|| {
@@ -237,7 +237,7 @@ fn many_short_threads_share_the_chunks_of_the_dead() {
 }
 
 #[test]
-fn time_never_falls_within_a_task() {
+fn time_never_decreases_within_a_task() {
     const LINES: u64 = 20_000;
     let trace = recorded(|| {
         let talk = |lines: u64| move || (0..lines).for_each(|number| dprintf!("line {number}"));

@@ -57,7 +57,7 @@ fn each_macro_writes_its_kind_and_fields() {
 }
 
 #[test]
-fn what_was_read_back_from_disk_is_no_new_deed() {
+fn restored_state_is_marked_as_restored() {
     let trace = recorded(|| {
         let peer = Peer::new(1);
         restored!(peer, 6, Some(2), [LogEntry { term: 5, digest: 50 }, LogEntry { term: 6, digest: 60 }]);
@@ -104,7 +104,7 @@ fn a_negative_term_counts_as_zero() {
 }
 
 #[test]
-fn calls_and_answers_carry_what_they_are_told() {
+fn calls_and_replies_carry_their_fields() {
     let trace = recorded(|| {
         let peer = Peer::new(1);
         reply_used!(peer, "before any reply");
@@ -135,7 +135,7 @@ fn calls_and_answers_carry_what_they_are_told() {
 }
 
 #[test]
-fn what_a_test_does_is_written_in_its_name() {
+fn test_events_belong_to_the_test() {
     let trace = recorded(|| {
         let test = Test::begin("reelection");
         phase!(test, "disconnect leader {}", 1);

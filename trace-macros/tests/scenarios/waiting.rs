@@ -10,7 +10,7 @@ use peerscope_format::vocabulary::Kind;
 use crate::common::{Event, Stage, Trace, eventually, marked, recorded, until_recorded, until_recorded_times};
 
 #[test]
-fn the_end_of_a_scope_waits_for_who_has_not_ended() {
+fn the_end_of_a_scope_waits_for_running_threads() {
     let trace = recorded(|| {
         dprintf!("main");
         let peer = Peer::new(3);
@@ -58,7 +58,7 @@ fn a_scope_joins_those_that_its_children_spawn_and_those_that_have_ended() {
     });
     let children = trace.children();
     assert_eq!(trace.count(Kind::TaskJoined), 2);
-    assert_eq!(trace.count(Kind::TaskJoin), 0, "who has ended need not be waited for");
+    assert_eq!(trace.count(Kind::TaskJoin), 0, "ended threads need no wait");
     let behind = trace.events().into_iter().rfind(|event| event.kind() == Kind::Log).expect("a line");
     for joined in trace.events().into_iter().filter(|event| event.kind() == Kind::TaskJoined) {
         assert!(children.contains(&joined.field("child").expect("a child")));
@@ -67,7 +67,7 @@ fn a_scope_joins_those_that_its_children_spawn_and_those_that_have_ended() {
 }
 
 #[test]
-fn a_scope_that_panics_waits_all_the_same() {
+fn a_scope_that_panics_still_waits() {
     let trace = recorded(|| {
         let result = catch_unwind(|| {
             thread::scope(|scope| {
@@ -105,7 +105,7 @@ fn a_recorder_that_starts_within_a_scope_knows_the_later_children_only() {
 }
 
 #[test]
-fn a_sleeper_says_how_long() {
+fn a_sleep_records_its_duration() {
     let trace = recorded(|| {
         thread::sleep(Duration::from_micros(1500)); // line: sleeps
     });
@@ -113,11 +113,11 @@ fn a_sleeper_says_how_long() {
     let expected = [("sleep for=1500000".to_owned(), sleeps.clone()), ("sleep.end".to_owned(), sleeps)];
     assert_eq!(trace.story(trace.the(Kind::Sleep).task(), &["sleep"]), expected);
     let (begin, end) = (trace.the(Kind::Sleep), trace.the(Kind::SleepEnd));
-    assert!(begin.ticks < end.ticks, "the end is recorded behind it");
+    assert!(begin.ticks < end.ticks, "the end follows the begin");
 }
 
 #[test]
-fn who_parks_waits_for_a_permit_of_its_own() {
+fn a_parked_thread_waits_on_its_own_semaphore() {
     let trace = recorded(|| {
         let builder = thread::Builder::new().name("worker".into());
         let worker = builder.spawn(|| {
@@ -150,7 +150,7 @@ fn who_parks_waits_for_a_permit_of_its_own() {
 }
 
 #[test]
-fn who_is_parked_for_ever_is_seen_to_wait() {
+fn a_thread_that_is_never_unparked_is_recorded_as_waiting() {
     let stage = Stage::new(|| {
         thread::park();
     });

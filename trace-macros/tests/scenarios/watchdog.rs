@@ -11,7 +11,7 @@ use peerscope_format::vocabulary::Kind;
 use crate::common::{Stage, eventually, marked, until_recorded_times};
 
 #[test]
-fn a_deadlock_is_told_with_names_and_places() {
+fn a_deadlock_is_reported_with_names_and_lines() {
     let stage = Stage::new(|| {
         let locks = Arc::new((Mutex::named("one", ()), Mutex::named("other", ())));
         let both_hold = Arc::new(Barrier::new(2));
@@ -32,17 +32,17 @@ fn a_deadlock_is_told_with_names_and_places() {
         eventually("that is told", || (watchdog.reports() > 0).then_some(()));
     });
     let ended = stage.run_ok();
-    let told = &ended.stderr;
-    assert!(told.contains("waited for 20ms and cannot make progress ---\n"), "{told}");
-    assert!(told.contains("  task `taker-0` (2) of peer 0 waits for lock `other`"), "{told}");
-    assert!(told.contains(", held by task `taker-1` (3) of peer 1\n"), "{told}");
+    let report = &ended.stderr;
+    assert!(report.contains("waited for 20ms and cannot make progress ---\n"), "{report}");
+    assert!(report.contains("  task `taker-0` (2) of peer 0 waits for lock `other`"), "{report}");
+    assert!(report.contains(", held by task `taker-1` (3) of peer 1\n"), "{report}");
     for mark in ["first", "second"] {
-        assert!(told.contains(&format!(" at {}\n", marked(file!(), mark))), "{told}");
+        assert!(report.contains(&format!(" at {}\n", marked(file!(), mark))), "{report}");
     }
 }
 
 #[test]
-fn one_that_is_dropped_or_has_no_trace_says_nothing() {
+fn a_watchdog_that_is_dropped_or_has_no_trace_prints_nothing() {
     let stage = Stage::new(|| {
         let lock = Arc::new(Mutex::new(()));
         let held = lock.lock().expect("nobody panics");

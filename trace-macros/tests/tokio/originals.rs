@@ -77,7 +77,7 @@ fn nothing_is_larger_without_the_feature() {
 /// With the feature the sizes must differ. Otherwise the test above would prove nothing.
 #[cfg(feature = "record")]
 #[test]
-fn with_the_feature_they_know_who_they_are() {
+fn primitives_are_larger_with_the_feature() {
     let all = |sizes: Vec<_>, of_owned| sizes.into_iter().chain::<Vec<_>>(of_owned);
     let original = all(original::sizes(), original::sizes_of_owned());
     for (before, after) in original.zip(all(tracked::sizes(), tracked::sizes_of_owned())) {

@@ -79,8 +79,8 @@ impl Network {
         let is_cut = self.cut_off.is_some_and(|alone| alone == to || alone == letter.from);
         match &self.doors[to] {
             Some((mail, bell)) if !is_cut => {
-                mail.send(letter).expect("who has a door reads");
-                bell.send(()).expect("who has a door listens");
+                mail.send(letter).expect("a running replica receives");
+                bell.send(()).expect("a running replica receives");
             }
             _ => rpc::lost(Current, letter.id, letter.from, to, if is_cut { "partition" } else { "down" }),
         }

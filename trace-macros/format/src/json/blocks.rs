@@ -27,7 +27,7 @@ pub(super) fn each<I: BufRead>(
     if !first.is_full() {
         // The input fits in one block, so no second thread is needed.
         first.scan();
-        first.hand_on(&mut take);
+        first.deliver(&mut take);
         return Ok(());
     }
     thread::scope(|scope| {
@@ -48,11 +48,11 @@ pub(super) fn each<I: BufRead>(
             own = next(&mut free, lines)?;
             let given_next = if own.is_some() { give(&to_scan, &mut free, lines)? } else { 0 };
             block.scan();
-            block.hand_on(&mut take);
+            block.deliver(&mut take);
             free.push(block);
             // If the helper panicked, it sends no more blocks, and the scope propagates the panic.
             for mut block in scanned.iter().take(given) {
-                block.hand_on(&mut take);
+                block.deliver(&mut take);
                 free.push(block);
             }
             given = given_next;
@@ -136,7 +136,7 @@ impl Block {
         }
     }
 
-    fn hand_on(&mut self, take: &mut impl FnMut(Place, Result<&Line, Refusal>)) {
+    fn deliver(&mut self, take: &mut impl FnMut(Place, Result<&Line, Refusal>)) {
         for ((line, scanned), refused) in self.lines.iter().zip(&self.scanned).zip(&mut self.refused) {
             take(line.place, refused.take().map_or(Ok(scanned), Err));
         }
@@ -148,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_come_in_their_order_whoever_scans_them() {
+    fn lines_stay_in_order_across_scanning_threads() {
         for count in [0, 1, LINES - 1, LINES, LINES + 1, LINES * SHARE, LINES * SHARE * 3 + 7].map(|count| count as u64)
         {
             // Every ninth line is not an event.

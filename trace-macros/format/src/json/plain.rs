@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     /// The parts of a line that end up in the trace.
-    fn said(line: &Line) -> impl PartialEq + std::fmt::Debug {
+    fn contents(line: &Line) -> impl PartialEq + std::fmt::Debug {
         let mut context = Vec::new();
         line.context(&mut context);
         let values = (line.values().0.to_vec(), line.values().1.to_vec());
@@ -79,12 +79,12 @@ mod tests {
             let (mut plain, mut parsed) = (Line::default(), Line::default());
             assert_eq!(scan(text, &mut plain), Some(()), "{text}");
             parsed.parse(text).expect("an object");
-            assert_eq!(said(&plain), said(&parsed), "{text}");
+            assert_eq!(contents(&plain), contents(&parsed), "{text}");
         }
     }
 
     #[test]
-    fn all_else_is_left_to_the_parser() {
+    fn other_lines_fall_back_to_the_parser() {
         let others = [
             "",
             "{}",

@@ -29,8 +29,8 @@ pub(super) fn put_back(
         let begin = pins.iter().map(|pin| pin.ticks).min().unwrap_or(lost.until).min(lost.until);
         kept.iter_mut().filter(|kept| kept.ticks <= lost.until).for_each(|kept| kept.ticks = kept.ticks.min(begin));
         kept.sort_by_key(|kept| kept.ticks);
-        let behind = kept.partition_point(|kept| kept.ticks <= begin);
-        pins.extend(kept.drain(behind..));
+        let after = kept.partition_point(|kept| kept.ticks <= begin);
+        pins.extend(kept.drain(after..));
         kept.push(lost_event(tables, begin, lost));
     } else {
         kept.sort_by_key(|kept| kept.ticks);

@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn what_names_a_task_now_is_a_shape_in_a_trace_that_has_one_of_that_id() {
+    fn the_task_control_id_is_a_shape_id_in_older_traces() {
         assert_eq!(whose(&[TASK as u32], &[3, 1, 3, 1]), [(None, None); 2]);
         assert_eq!(whose(&[FIRST_SHAPE], &[3, 1, 4, 1]), [(None, Some(1))]);
     }

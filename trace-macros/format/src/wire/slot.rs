@@ -73,7 +73,7 @@ pub(super) struct Found {
 impl Found {
     /// Adds the slots that were read from `offset` of `file`. Other threads may be changing them concurrently.
     pub(super) fn take_in(&mut self, file: &mut (impl Read + Seek), offset: u64, slots: &[u8]) -> io::Result<()> {
-        let (second, third) = (look(file, offset, slots.len())?, look(file, offset, slots.len())?);
+        let (second, third) = (read_at(file, offset, slots.len())?, read_at(file, offset, slots.len())?);
         for (number, slot) in slots.chunks_exact(SLOT).enumerate() {
             for (at, size) in pins() {
                 let (here, place) = (number * SLOT + at, offset + (number * SLOT + at) as u64);
@@ -101,7 +101,7 @@ pub fn pins() -> impl Iterator<Item = (usize, usize)> {
 }
 
 /// Reads `len` bytes at `offset`. Bytes beyond the end of the file read as zeros, which is an empty pin.
-fn look(file: &mut (impl Read + Seek), offset: u64, len: usize) -> io::Result<Vec<u8>> {
+fn read_at(file: &mut (impl Read + Seek), offset: u64, len: usize) -> io::Result<Vec<u8>> {
     // Order this read after the earlier ones.
     fence(Ordering::Acquire);
     let mut now = Vec::with_capacity(len);
@@ -129,13 +129,13 @@ fn decode_again(
     const LOOKS: usize = 64;
     let (mut before, mut same, mut task) = (Vec::new(), 0, 0);
     for _ in 0..LOOKS {
-        let now = look(file, slot + at as u64, size)?;
+        let now = read_at(file, slot + at as u64, size)?;
         same = if now == before { same + 1 } else { 1 };
         if same == 3 {
             return Ok(decode(&now, task));
         }
         before = now;
-        task = word(&look(file, slot + slot_offset::TASK as u64, 8)?, 0);
+        task = word(&read_at(file, slot + slot_offset::TASK as u64, 8)?, 0);
     }
     Ok(Ok(None))
 }
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pin_is_the_record_that_it_keeps() {
+    fn a_pin_decodes_to_its_record() {
         // Control records: context 1, term 2, task 9; record: shape 5, the same time, two bytes of values.
         for (task, bytes) in [(9, &[1, 1, 3, 3, 9, 5, 0, 1, 2][..]), (0, &[1, 1, 3, 5, 0, 1, 2])] {
             let kept = decode(&pin(), task).expect("whole").expect("full");
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pin_that_changes_is_looked_at_until_it_stands_still() {
+    fn a_changing_pin_is_reread_until_it_is_stable() {
         for (changes, kept) in [(0, 1), (5, 1), (200, 0)] {
             let mut slot = vec![0; SLOT];
             slot[slot_offset::HOLDS..][..SHORT_PIN].copy_from_slice(&pin());

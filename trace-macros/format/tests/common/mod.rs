@@ -50,7 +50,7 @@ pub(crate) fn events(image: &Image) -> (Vec<Event>, Vec<Corrupt>) {
 #[cfg(feature = "json")]
 pub(crate) fn to_json(image: &Image) -> String {
     let mut writer = peerscope_format::json::LineWriter::new(Vec::new());
-    writer.header(&image.header).expect("memory takes all");
+    writer.header(&image.header).expect("writes to memory succeed");
     for chunk in &image.chunks {
         for raw in image.records(chunk) {
             let Ok(raw) = raw else { break };
@@ -59,7 +59,7 @@ pub(crate) fn to_json(image: &Image) -> String {
             let record = Record::new(shape, &chunk.payload[raw.values.clone()], &image.tables.strings);
             writer
                 .event(image.clock().ns(raw.ticks), raw.simulated, &context, raw.term, &record)
-                .expect("memory takes all");
+                .expect("writes to memory succeed");
         }
     }
     String::from_utf8(writer.into_inner()).expect("JSON is UTF-8")

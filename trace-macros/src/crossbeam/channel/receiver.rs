@@ -112,7 +112,7 @@ impl<T> Receiver<T> {
         match &self.0 {
             Source::Channel { end, inner } => {
                 provoke::delay(seen, Point::Channel);
-                end.comes(seen);
+                end.note_receiver(seen);
                 let result = receive(inner, deadline, seen.map(|seen| move || end.waits(seen)));
                 result.map(|item| end.one_received(seen, item, None)).inspect_err(|error| {
                     let outcome = if error.is_timeout() { "timeout" } else { "closed" };
@@ -140,7 +140,7 @@ impl<T> Receiver<T> {
     fn try_recv_as(&self, seen: Option<Seen>) -> Result<T, TryRecvError> {
         match &self.0 {
             Source::Channel { end, inner } => {
-                end.comes(seen);
+                end.note_receiver(seen);
                 inner.try_recv().map(|item| end.one_received(seen, item, None)).inspect_err(|error| {
                     let outcome = if error.is_empty() { "empty" } else { "closed" };
                     refused(end, seen, outcome);

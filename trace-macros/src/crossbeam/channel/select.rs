@@ -57,7 +57,7 @@ impl<'a> Select<'a> {
     pub fn recv<T>(&mut self, receiver: &'a Receiver<T>) -> usize {
         let (index, case) = match &receiver.0 {
             Source::Channel { end, inner } => {
-                end.may_come();
+                end.note_select();
                 (self.inner.recv(inner), Case::Receive(end))
             }
             Source::Timer { timer, inner } => (self.inner.recv(inner), Case::Timer(timer)),

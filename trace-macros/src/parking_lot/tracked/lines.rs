@@ -49,14 +49,14 @@ pub(super) fn of_the_program(line: Line, lock: &Lock) -> Line {
     let file = line.file();
     // The files of `lock_api` that take locks: `mutex.rs`, `remutex.rs`, `rwlock.rs`.
     let may_be = file.ends_with("mutex.rs") || file.ends_with("rwlock.rs");
-    if may_be && file.contains("lock_api") { behind(line, lock) } else { line }
+    if may_be && file.contains("lock_api") { user_line(line, lock) } else { line }
 }
 
 #[cold]
-fn behind(line: Line, lock: &Lock) -> Line {
+fn user_line(line: Line, lock: &Lock) -> Line {
     let is_this = |place: &(*const Lock, _)| std::ptr::eq(place.0, lock);
-    let let_go = || RELEASED.with(|places| places.iter().map(Cell::get).find(is_this));
-    CALLER.get().or_else(|| let_go()?.1).unwrap_or(line)
+    let released = || RELEASED.with(|places| places.iter().map(Cell::get).find(is_this));
+    CALLER.get().or_else(|| released()?.1).unwrap_or(line)
 }
 
 /// Remembers that the thread is releasing `lock`, possibly only temporarily, and that `line` had acquired it.

@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn what_panics_while_it_is_prepared_gives_its_stretch_back() {
+    fn a_panic_during_preparation_frees_the_buffer_range() {
         struct Broken;
         impl fmt::Display for Broken {
             fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn further_names_are_told_apart_by_process_and_number() {
+    fn alternative_names_add_the_process_id_and_a_number() {
         let id = std::process::id();
         for (path, others) in [
             ("/a/trace.pscope", [format!("trace.{id}.pscope"), format!("trace.{id}.2.pscope")]),

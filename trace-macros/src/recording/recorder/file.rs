@@ -102,8 +102,8 @@ impl TraceFile {
 
     /// In a forked child, gives up the inherited handle to the lock on the parent's file.
     #[cfg(unix)]
-    pub(super) fn let_go(&self) {
-        os::let_go(&self.lock);
+    pub(super) fn release_inherited_lock(&self) {
+        os::close_keeping_descriptor(&self.lock);
     }
 
     /// In a forked child, switches to a new file at `path`, or under a similar name. The old mappings stay, because
@@ -131,7 +131,7 @@ impl TraceFile {
     /// Chunks are not page-aligned everywhere, so this also replaces the edges of both neighbors. Definitions must have
     /// been copied already, and adjacent chunks must be replaced by adjacent chunks.
     #[cfg(unix)]
-    pub(super) fn put_over(&self, old: &Chunk, new: &Chunk) -> io::Result<()> {
+    pub(super) fn remap_chunk(&self, old: &Chunk, new: &Chunk) -> io::Result<()> {
         let number = new.u32_at(chunk_offset::NUMBER).load(Ordering::Relaxed);
         os::map_over(old.start, CHUNK_SIZE, &self.file, offset_of(number))
     }
@@ -139,7 +139,7 @@ impl TraceFile {
     /// Takes a new chunk; `None` if the file is full or closed, or cannot grow.
     pub(crate) fn take_chunk(&self, role: ChunkRole, (base_ticks, base_ns): (u64, u64)) -> Option<Chunk> {
         let mut growing = self.lock();
-        if growing.closed || !self.is_whole(&mut growing) {
+        if growing.closed || !self.is_intact(&mut growing) {
             self.full.store(true, Ordering::Relaxed);
             return None;
         }
@@ -155,7 +155,7 @@ impl TraceFile {
                 self.full.store(true, Ordering::Relaxed);
                 return None;
             }
-            Err(error) => return self.complain(&mut growing, &error),
+            Err(error) => return self.warn_full(&mut growing, &error),
         };
         let mut head = ChunkHead {
             role,
@@ -191,7 +191,7 @@ impl TraceFile {
 
     /// Whether the file is still as the recorder left it. If not, prints a warning once. A user who truncates the file
     /// wants the space back or wants other contents there, so nothing more is written to it.
-    fn is_whole(&self, growing: &mut Growing) -> bool {
+    fn is_intact(&self, growing: &mut Growing) -> bool {
         let is_long_enough = || self.file.metadata().is_ok_and(|file| file.len() >= growing.len);
         // Check the header last: if it is gone, reading it replaces it with anonymous memory.
         let is_ours = || self.u32_at(HEAD_CRC_OFFSET).load(Ordering::Relaxed) == growing.head_crc;
@@ -217,13 +217,13 @@ impl TraceFile {
         if let Some(ring) = growing.ring.as_mut().filter(|_| is_event) {
             ring.chunks -= 1;
         }
-        self.complain(growing, error)
+        self.warn_full(growing, error)
     }
 
     /// Marks the file as full, and warns once that it cannot grow. Space may become available later.
-    fn complain(&self, growing: &mut Growing, error: &io::Error) -> Option<Chunk> {
+    fn warn_full(&self, growing: &mut Growing, error: &io::Error) -> Option<Chunk> {
         self.full.store(true, Ordering::Relaxed);
-        if !std::mem::replace(&mut growing.has_complained, true) {
+        if !std::mem::replace(&mut growing.has_warned, true) {
             let path = self.path.lock().unwrap_or_else(PoisonError::into_inner);
             os::warn(format_args!(
                 "{} cannot grow: {error}; events are dropped and counted until space is available",
@@ -259,7 +259,7 @@ impl TraceFile {
     }
 
     /// Whether a record from time `ticks` may be in another chunk than one written now, and so be overwritten earlier.
-    pub(super) fn may_part_from(&self, ticks: u64) -> bool {
+    pub(super) fn may_be_in_older_chunk(&self, ticks: u64) -> bool {
         self.closed_until.load(Ordering::Relaxed) >= ticks
     }
 

@@ -109,7 +109,7 @@ extern "C" fn after_in_child() {
         Some(Locks { _recorder: Some(_locked), parent, .. }) => {
             PARENT_ID.store(parent, Ordering::Relaxed);
             // Otherwise the parent's trace would appear to be in use for as long as this child lives.
-            recorder.file.let_go();
+            recorder.file.release_inherited_lock();
             writer::leave_to_parent();
             STATE.has_begun.store(false, Ordering::Relaxed);
             STATE.now.store(UNDECIDED, Ordering::Relaxed);

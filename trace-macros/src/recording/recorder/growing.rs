@@ -35,7 +35,7 @@ pub(super) struct Growing {
     pub(super) len: u64,
     pub(super) head_crc: u32,
     /// Whether the warning that the file cannot grow has been printed.
-    pub(super) has_complained: bool,
+    pub(super) has_warned: bool,
     /// The number of chunks taken so far, including reused ones.
     taken: u64,
     /// The newest chunk that carries no events.
@@ -106,7 +106,7 @@ impl Growing {
             spare: Vec::new(),
             len: 0,
             head_crc: 0,
-            has_complained: false,
+            has_warned: false,
             taken: 0,
             newest: None,
             ring: ring.map(|bytes| Ring::new(bytes / CHUNK_SIZE as u64)),
@@ -156,7 +156,7 @@ impl Growing {
             ring.chunks = 0;
         }
         (self.next, self.left, self.used, self.taken, self.newest) = (std::ptr::null_mut(), 0, 0, 0, None);
-        (self.closed, self.is_cut, self.has_complained) = (false, false, false);
+        (self.closed, self.is_cut, self.has_warned) = (false, false, false);
     }
 
     /// Counts one more chunk as taken, and returns its generation number.

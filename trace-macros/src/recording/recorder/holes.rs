@@ -131,7 +131,7 @@ fn cover_at(address: usize) -> bool {
         }
         let (offset, len) = match at.checked_sub(head) {
             None => (0, head),
-            Some(behind) => (head + behind / CHUNK_SIZE * CHUNK_SIZE, CHUNK_SIZE),
+            Some(past_head) => (head + past_head / CHUNK_SIZE * CHUNK_SIZE, CHUNK_SIZE),
         };
         COVERED.store(true, Ordering::Relaxed);
         is_covered = cover_by_memory(start + offset, len);

@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_found_as_long_as_they_have_places() {
+    fn lines_are_found_if_they_got_a_bucket() {
         let lines = Lines::default();
         let here: &'static Location<'static> = Location::caller();
         // These addresses all map to the same first bucket.

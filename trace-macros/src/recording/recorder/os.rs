@@ -380,7 +380,7 @@ pub(crate) fn empty_in_children<T>(page: &'static T) {
 
 /// Closes the file behind `file`, but keeps its descriptor number in use. It is safe to call in a forked child.
 #[cfg(unix)]
-pub(crate) fn let_go(file: &File) {
+pub(crate) fn close_keeping_descriptor(file: &File) {
     use std::os::fd::AsRawFd;
     // SAFETY: the calls take open descriptors and a constant string. If they fail, the file stays open.
     unsafe {

@@ -116,16 +116,16 @@ impl TaskSlot {
             }
             Pinning::Handles => {
                 self.end_waits();
-                self.handles.replace(Pin::NONE).take_away();
+                self.handles.replace(Pin::NONE).remove();
                 self.handles.set(self.hold(recorder, task, record));
             }
             Pinning::Answers => {
                 self.end_waits();
-                self.handles.replace(Pin::NONE).take_away();
+                self.handles.replace(Pin::NONE).remove();
             }
             Pinning::EndsTask => {
                 self.end_waits();
-                self.handles.replace(Pin::NONE).take_away();
+                self.handles.replace(Pin::NONE).remove();
                 // Locks that the task still holds stay held, unless another task releases them.
                 if let Some(slot) = self.known().filter(|slot| slot.holds_something(self.used.get().0)) {
                     self.uses_wait(0);
@@ -228,7 +228,7 @@ impl TaskSlot {
         self.start.set(std::ptr::null_mut());
         // In a forked child that has recorded nothing, the slot still belongs to the parent.
         let recorder = started()?;
-        handles.take_away();
+        handles.remove();
         let (slot, (holds, waits)) = (slot?, self.used.get());
         if slot.holds_something(holds) {
             // A call from inside the recorder (an allocator that ends a task) would deadlock. The slot is then leaked.
@@ -257,7 +257,7 @@ impl Pin {
 
     /// Removes the hold from its slot. Call it once, from any thread.
     #[inline]
-    pub(crate) fn take_away(self) {
+    pub(crate) fn remove(self) {
         let Pin(place) = self;
         if place.addr() & COUNTED == 0 && !place.is_null() {
             // SAFETY: the state is mapped for the life of the process, aligned, and only used as an atomic.

@@ -26,21 +26,21 @@ fn no_event_waits_for_a_lock() {
         dprintf!(peer, vote, "term {term}, ask {} peers", 3, name = "candidate");
         event!(peer, Progress { "of": 2, "next": *term });
     };
-    let (tell, hear) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     let (go_on, wait) = mpsc::channel();
     let talker = thread::spawn(move || {
         // Warm up: the first event of each call site, peer and thread may acquire locks.
         do_all();
-        tell.send(()).expect("somebody listens");
+        sender.send(()).expect("the receiver is alive");
         wait.recv().expect("it may go on");
         (0..50).for_each(|_| do_all());
-        tell.send(()).expect("somebody listens");
+        sender.send(()).expect("the receiver is alive");
     });
-    hear.recv().expect("it has begun");
+    receiver.recv().expect("it has begun");
     let locks = (recorder.definitions.lock(), recorder.pool(), recorder.slots.lock(), recorder.file.lock());
     go_on.send(()).expect("it waits");
     // The timeout expires only if the test fails.
-    let has_done_it = hear.recv_timeout(Duration::from_secs(60));
+    let has_done_it = receiver.recv_timeout(Duration::from_secs(60));
     drop(locks);
     assert_eq!(has_done_it, Ok(()), "an event waits for one of the recorder's locks");
     talker.join().expect("it ends well");

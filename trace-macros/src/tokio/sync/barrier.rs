@@ -36,8 +36,8 @@ impl Barrier {
         async move {
             // As in tokio, the task arrives at the first poll.
             let round = task::awaits(|| self.parties.arrives(seen));
-            watch(seen, self.inner.wait(), Coming(&self.parties, round), |coming, seen, result| {
-                coming.0.passes(seen, coming.1);
+            watch(seen, self.inner.wait(), Arrived(&self.parties, round), |arrived, seen, result| {
+                arrived.0.passes(seen, arrived.1);
                 result
             })
             .await
@@ -46,9 +46,9 @@ impl Barrier {
 }
 
 /// A task that has arrived and waits for the others.
-struct Coming<'a>(&'a Parties, Round);
+struct Arrived<'a>(&'a Parties, Round);
 
-impl Wait for Coming<'_> {
+impl Wait for Arrived<'_> {
     // The wait was already recorded on arrival, so that it precedes the last task's arrival.
     fn begins(&mut self, _: Seen) {}
 

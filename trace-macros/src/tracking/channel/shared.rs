@@ -70,19 +70,19 @@ impl ReceivingEnd {
 
     /// Notes that the current task is about to try to receive.
     #[inline]
-    pub(crate) fn comes(&self, seen: Option<Seen>) {
+    pub(crate) fn note_receiver(&self, seen: Option<Seen>) {
         let (receiver, known) = (&self.0.receiver, self.0.receiver.load(Ordering::Relaxed));
         // An unrecorded receive is not counted, so the order becomes unknown.
-        let comes = seen.map_or(SEVERAL, |_| task::current_id() + 1);
-        let is_first = || receiver.compare_exchange(0, comes, Ordering::Relaxed, Ordering::Relaxed).is_ok();
-        if known != comes && known != SEVERAL && !is_first() {
+        let current = seen.map_or(SEVERAL, |_| task::current_id() + 1);
+        let is_first = || receiver.compare_exchange(0, current, Ordering::Relaxed, Ordering::Relaxed).is_ok();
+        if known != current && known != SEVERAL && !is_first() {
             receiver.store(SEVERAL, Ordering::SeqCst);
         }
     }
 
     /// Notes that a select may receive from this channel.
-    pub(crate) fn may_come(&self) {
-        self.comes(None);
+    pub(crate) fn note_select(&self) {
+        self.note_receiver(None);
     }
 }
 

@@ -16,7 +16,7 @@ fn of_channels(trace: &Trace, task: u64) -> Vec<String> {
 }
 
 #[test]
-fn who_finds_what_it_needs_does_not_wait() {
+fn a_ready_operation_records_no_wait() {
     let trace = recorded_async(async {
         let (sender, mut receiver) = mpsc::channel(2); // line: made
         sender.send("first").await.expect("it is received"); // line: sent
@@ -50,7 +50,7 @@ fn who_finds_what_it_needs_does_not_wait() {
 }
 
 #[test]
-fn who_waits_for_room_or_for_a_value_says_so_first() {
+fn waits_for_capacity_or_a_value_are_recorded_first() {
     let trace = recorded_async(async {
         let (sender, mut receiver) = mpsc::named_channel("jobs", 1);
         let producer = tokio::spawn(async move {
@@ -136,7 +136,7 @@ fn a_select_takes_one_and_cancels_the_others() {
 }
 
 #[test]
-fn a_sender_that_is_gone_ends_the_wait_for_its_answer() {
+fn a_dropped_sender_ends_the_wait_for_its_reply() {
     let trace = recorded_async(async {
         let (sender, receiver) = oneshot::named_channel::<u8>("answer");
         let waiter = tokio::spawn(receiver); // line: waiter

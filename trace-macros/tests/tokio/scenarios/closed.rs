@@ -58,7 +58,7 @@ fn the_last_receiver_of_any_channel_is_waited_for() {
 }
 
 #[test]
-fn a_wait_for_the_last_receiver_stands_at_its_line() {
+fn a_wait_for_the_last_receiver_has_its_source_line() {
     let trace = recorded_async(async {
         let (sender, mut receiver) = mpsc::channel::<u8>(1); // line: made
         let waiter = tokio::spawn(async move { sender.closed().await }); // line: closed
@@ -72,7 +72,7 @@ fn a_wait_for_the_last_receiver_stands_at_its_line() {
 }
 
 #[test]
-fn who_finds_nobody_does_not_wait_and_who_has_enough_gives_up() {
+fn closed_returns_at_once_without_receivers_and_can_be_cancelled() {
     let trace = recorded_async(async {
         let (sender, receiver) = watch::named_channel("level", 0);
         select! {

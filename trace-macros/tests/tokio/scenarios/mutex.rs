@@ -31,7 +31,7 @@ fn a_free_lock_is_acquired_without_a_wait() {
 }
 
 #[test]
-fn a_wait_begins_when_the_lock_is_found_taken_and_ends_when_it_is_got() {
+fn a_wait_lasts_from_contention_until_the_acquire() {
     let trace = recorded_async(async {
         let lock = Arc::new(Mutex::named("state", 0));
         let held = lock.lock().await;
@@ -65,7 +65,7 @@ fn a_wait_begins_when_the_lock_is_found_taken_and_ends_when_it_is_got() {
 }
 
 #[test]
-fn who_loses_a_select_gives_up_its_place() {
+fn a_losing_select_branch_leaves_the_queue() {
     let trace = recorded_async(async {
         let lock = Mutex::new(());
         let held = lock.lock().await;
@@ -97,7 +97,7 @@ fn who_loses_a_select_gives_up_its_place() {
 }
 
 #[test]
-fn an_abort_ends_wait_and_hold_in_the_name_of_the_aborted() {
+fn an_abort_ends_the_wait_and_the_hold_of_the_aborted_task() {
     let trace = recorded_async(async {
         let (one, other) = (Arc::new(Mutex::named("one", ())), Arc::new(Mutex::named("other", ())));
         let held = other.lock().await;
@@ -206,7 +206,7 @@ fn a_thread_may_block_on_it_but_no_task() {
 }
 
 #[test]
-fn who_only_gives_others_their_turn_waits_for_nothing() {
+fn a_cooperative_yield_is_not_a_wait() {
     let trace = recorded_async(async {
         let work = tokio::spawn(async {
             let lock = Mutex::new(0);
@@ -217,5 +217,5 @@ fn who_only_gives_others_their_turn_waits_for_nothing() {
         work.await.expect("it ends well");
     });
     assert_eq!((trace.count(Kind::LockAcquire), trace.count(Kind::LockWait)), (1000, 0));
-    assert!(trace.count(Kind::TaskPend) > 0, "tokio lets no task take so many locks at once");
+    assert!(trace.count(Kind::TaskPend) > 0, "tokio's budget forces the task to yield");
 }

@@ -52,7 +52,7 @@ fn permits_are_taken_waited_for_and_given_back() {
 }
 
 #[test]
-fn a_notify_that_comes_too_early_is_kept_and_one_to_all_is_not() {
+fn an_early_notify_one_is_stored_and_notify_waiters_is_not() {
     let trace = recorded_async(async {
         let notify = Arc::new(Notify::named("changed"));
         notify.notify_one();
@@ -91,7 +91,7 @@ fn a_notify_that_comes_too_early_is_kept_and_one_to_all_is_not() {
 }
 
 #[test]
-fn a_barrier_counts_who_is_missing() {
+fn a_barrier_counts_the_missing_tasks() {
     let trace = recorded_async(async {
         let barrier = Arc::new(Barrier::named("round", 2));
         let other = tokio::spawn({

@@ -26,7 +26,7 @@ fn ends(trace: &Trace) -> Vec<(u64, String)> {
 
 /// A ring's size does not depend on how many tasks ever existed.
 #[test]
-fn tasks_that_have_come_and_gone_leave_nothing() {
+fn finished_tasks_do_not_grow_the_ring() {
     const TASKS: u64 = 50_000;
     const RING: usize = 256 << 10;
     let stage = Stage::new(|| {
@@ -103,7 +103,7 @@ fn a_panic_is_the_end_of_its_task_and_passed_on() {
         dprintf!("whoever joined goes on as itself");
     });
     assert_eq!(ends(&trace), [(2, "panic: number 7".into()), (3, "panic: blocked".into())]);
-    let last = trace.of_topic("log").pop().expect("what the joining task says, behind the panics themselves");
+    let last = trace.of_topic("log").pop().expect("the joining task's line, after the panics");
     assert_eq!((last.task(), last.says()), (1, "log msg=whoever joined goes on as itself".into()));
 }
 
@@ -125,7 +125,7 @@ impl Drop for LastWords {
 }
 
 #[test]
-fn what_is_aborted_is_dropped_in_its_own_name() {
+fn an_aborted_future_is_dropped_inside_its_task() {
     let trace = recorded_async(async {
         let work = async {
             let _words = LastWords("of the child");
@@ -192,7 +192,7 @@ fn a_task_works_for_the_peer_that_spawned_it_and_never_for_another() {
 }
 
 #[test]
-fn what_a_local_task_has_entered_is_its_own() {
+fn a_scope_entered_by_a_local_task_affects_only_that_task() {
     let trace = recorded(|| {
         let local = LocalSet::new();
         run(local.run_until(async {
@@ -253,7 +253,7 @@ fn a_task_is_the_same_on_every_thread() {
             .filter(|event| event.kind() == Kind::Log && event.whose() == whose && event.arg("round").is_some())
             .collect();
         let task = rounds[0].task();
-        assert!(rounds.iter().all(|event| event.task() == task), "one task says all rounds of peer {peer}");
+        assert!(rounds.iter().all(|event| event.task() == task), "one task logs all rounds of peer {peer}");
         let numbers: Vec<_> = rounds.iter().map(|event| event.arg("round").expect("a round")).collect();
         assert_eq!(numbers, (0..ROUNDS).map(peerscope_format::value::Value::U64).collect::<Vec<_>>());
         // Its polls are numbered without gaps on any thread, and each but the last returns `Pending`.
@@ -272,7 +272,7 @@ fn a_task_is_the_same_on_every_thread() {
 }
 
 #[test]
-fn only_the_first_wake_between_two_polls_is_told() {
+fn only_the_first_wake_between_two_polls_is_recorded() {
     let trace = recorded_async(async {
         let (waker, mut wakers) = tokio::sync::mpsc::unbounded_channel();
         let mut polls = 0;
@@ -413,7 +413,7 @@ fn the_future_of_a_block_on_is_polled_as_its_thread() {
 }
 
 #[test]
-fn a_task_that_is_a_peers_future_belongs_to_it_from_its_first_word_to_its_last() {
+fn an_instrumented_task_belongs_to_its_peer_from_first_event_to_last() {
     let trace = recorded_async(async {
         let peer = Peer::new(7);
         tokio::spawn(peer.instrument(async { task::yield_now().await })).await.expect("it ends well");
@@ -430,7 +430,7 @@ fn a_task_that_is_a_peers_future_belongs_to_it_from_its_first_word_to_its_last()
 }
 
 #[test]
-fn who_blocks_a_thread_in_the_midst_of_a_poll_says_which() {
+fn blocking_inside_a_poll_records_the_thread() {
     use peerscope::sync::mpsc;
     use peerscope::thread;
     use std::sync::Arc;
@@ -471,7 +471,7 @@ fn who_blocks_a_thread_in_the_midst_of_a_poll_says_which() {
 }
 
 #[test]
-fn a_task_that_nobody_can_wake_says_so() {
+fn a_task_without_wakers_is_recorded_as_such() {
     let trace = recorded_async(async {
         let forgets = tokio::spawn(std::future::pending::<()>());
         let woken_at_once = tokio::spawn(async {

@@ -42,7 +42,7 @@ fn a_sleep_ends_when_it_is_over_or_given_up() {
 }
 
 #[test]
-fn a_timeout_is_a_timer_beside_what_is_waited_for() {
+fn a_timeout_is_a_timer_alongside_the_inner_wait() {
     let trace = recorded_async(async {
         let lock = std::sync::Arc::new(Mutex::new(()));
         let held = lock.lock().await;
@@ -74,7 +74,7 @@ fn a_timeout_is_a_timer_beside_what_is_waited_for() {
 }
 
 #[test]
-fn a_tick_that_is_not_due_is_slept_for() {
+fn waiting_for_a_tick_is_a_sleep() {
     let trace = recorded_async(async {
         let mut interval = time::interval(Duration::from_millis(10));
         interval.tick().await;

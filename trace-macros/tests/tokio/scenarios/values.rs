@@ -13,14 +13,14 @@ use super::{events_of, recorded_async};
 use crate::common::marked;
 
 #[test]
-fn each_receiver_of_a_watch_tells_once_what_it_sees() {
+fn each_watch_receiver_records_each_value_once() {
     let trace = recorded_async(async {
         let (sender, mut receiver) = watch::channel("first"); // line: made
         let mut other = receiver.clone();
         assert_eq!(*receiver.borrow(), "first", "nobody sent it");
         let waiter = tokio::spawn(async move {
             other.changed().await.expect("there is a sender"); // line: changed
-            assert_eq!(*other.borrow_and_update(), "third", "the second was passed over");
+            assert_eq!(*other.borrow_and_update(), "third", "the second was skipped");
             other.changed().await.expect_err("the sender is gone");
         });
         task::yield_now().await;
@@ -126,7 +126,7 @@ fn every_receiver_gets_what_is_broadcast_unless_it_lags() {
 }
 
 #[test]
-fn who_initialises_a_cell_holds_it_and_others_wait() {
+fn the_initializer_holds_the_cell_and_others_wait() {
     let trace = recorded_async(async {
         let cell = Arc::new(OnceCell::named("config")); // line: cell
         let first = {
@@ -176,7 +176,7 @@ fn who_initialises_a_cell_holds_it_and_others_wait() {
 }
 
 #[test]
-fn a_cell_that_is_set_lets_all_go_on() {
+fn setting_a_cell_wakes_all_waiters() {
     let trace = recorded_async(async {
         let cell = Arc::new(SetOnce::named("leader"));
         let waiter = {
@@ -187,7 +187,7 @@ fn a_cell_that_is_set_lets_all_go_on() {
         cell.set(2).expect("it is the first");
         cell.set(3).expect_err("it is set");
         assert_eq!(waiter.await.expect("it ends well"), 2);
-        assert_eq!(*cell.wait().await, 2, "who finds it set does not wait");
+        assert_eq!(*cell.wait().await, 2, "a set cell needs no wait");
     });
     assert_eq!(
         trace.lines_of("group"),

@@ -32,7 +32,7 @@ const TASK_MASK: u64 = (1 << TASK_BITS) - 1;
 
 /// How long a spawned thread that the trace does not show must stay parked before it no longer counts as a possible
 /// waker.
-const STRANGER_NS: u64 = 1_000_000_000;
+const UNTRACKED_GRACE_NS: u64 = 1_000_000_000;
 
 /// Sets the role of this thread. Safe in a signal handler.
 pub(crate) fn enroll(role: Role) {
@@ -88,8 +88,8 @@ impl Threads {
             has_states |= state.is_some();
             let switches = if state == Some(State::Parked) { switches(&path) } else { None };
             let since = before.get(&thread).filter(|(old, _)| Some(old) == switches.as_ref()).map(|(_, since)| *since);
-            let is_stranger = role == Role::Untracked && thread != u64::from(std::process::id());
-            let is_parked = since.is_some_and(|since| !is_stranger || census.at_ns >= since + STRANGER_NS);
+            let is_untracked = role == Role::Untracked && thread != u64::from(std::process::id());
+            let is_parked = since.is_some_and(|since| !is_untracked || census.at_ns >= since + UNTRACKED_GRACE_NS);
             self.0.extend(switches.map(|switches| (thread, (switches, since.unwrap_or(census.at_ns)))));
             running += u64::from(!is_parked);
             match role {

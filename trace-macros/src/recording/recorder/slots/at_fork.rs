@@ -91,7 +91,7 @@ impl Slots {
             let own = left.min(Self::A_CHUNK);
             left -= own;
             protocol::publish(new.committed(), (own * SLOT) as u32);
-            recorder.file.put_over(old, &new)?;
+            recorder.file.remap_chunk(old, &new)?;
         }
         let mut kept = std::mem::take(&mut returned.at_fork);
         for pin in &kept {
@@ -100,9 +100,9 @@ impl Slots {
             slot.pin(pin.at, pin.size, &pin.written());
         }
         // Omit waits, because the waiting threads do not exist here, and requests, because the parent handles them.
-        let tells = [Kind::TaskBegin, Kind::TaskEnd, Kind::LockAcquire, Kind::LockUpgrade, Kind::LockDowngrade];
-        let tells = |kind: Kind| kind.introduces() || tells.contains(&kind);
-        kept.retain(|pin| recorder.definitions.kind(pin.shape & !OWN_TASK).is_some_and(tells));
+        let kinds = [Kind::TaskBegin, Kind::TaskEnd, Kind::LockAcquire, Kind::LockUpgrade, Kind::LockDowngrade];
+        let is_copied = |kind: Kind| kind.introduces() || kinds.contains(&kind);
+        kept.retain(|pin| recorder.definitions.kind(pin.shape & !OWN_TASK).is_some_and(is_copied));
         kept.sort_by_key(|pin| pin.ticks);
         kept.chunks(Chunk::ROOM / (2 * LONG_PIN)).try_for_each(|some| {
             // Base the chunk on the start of the trace, where both clocks are known.

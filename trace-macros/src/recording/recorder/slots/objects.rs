@@ -83,10 +83,10 @@ impl Objects {
     pub(in crate::recording::recorder) fn forget(&self, recorder: &Recorder, kind: Kind, id: u64) {
         let mut pinned = self.lock();
         if let Some((since, place)) = pinned.known.remove(&(kind, id)) {
-            if recorder.file.may_part_from(since) {
+            if recorder.file.may_be_in_older_chunk(since) {
                 pinned.gone.push_back((recorder.clock.ticks(), place));
             } else {
-                pinned.let_go(place);
+                pinned.free_pin(place);
             }
         }
     }
@@ -96,11 +96,11 @@ impl Pinned {
     /// Frees the pins of objects that were dropped by time `until`. No remaining event mentions them.
     fn forget_until(&mut self, until: u64) {
         while let Some((_, place)) = self.gone.pop_front_if(|(since, _)| *since <= until) {
-            self.let_go(place);
+            self.free_pin(place);
         }
     }
 
-    fn let_go(&mut self, place: Place) {
+    fn free_pin(&mut self, place: Place) {
         protocol::empty(place.slot.u64_at(place.at));
         self.free_again(place);
     }
