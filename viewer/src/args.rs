@@ -19,29 +19,29 @@ use crate::time::axis::Axis;
 pub enum At {
     /// To a finding, by its id (`two-leaders-in-term/1`).
     Finding(String),
-    /// To an event, by its place in the run's order.
+    /// To an event, by its index in the trace.
     Event(u32),
     /// To a moment, in ns since the trace's start.
     Time(i64),
 }
 
-/// What a picture is made of.
+/// The file format of a screenshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
-    /// Pixels.
+    /// A PNG bitmap.
     Png,
-    /// Lines, areas and words, which stay sharp at any size.
+    /// An SVG vector image.
     Svg,
 }
 
-/// A picture to be drawn into files, without a window.
+/// A request to save a screenshot without opening a window.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Screenshot {
-    /// The files, at least one, and what each of them becomes.
+    /// The output files with their formats. There is at least one.
     pub files: Vec<(PathBuf, Format)>,
     /// Width and height, in pixels.
     pub size: (u32, u32),
-    /// Light instead of dark.
+    /// Whether to use the light theme.
     pub light: bool,
 }
 
@@ -50,13 +50,13 @@ pub struct Screenshot {
 pub enum Args {
     /// Print the help and exit successfully.
     Help,
-    /// Say which version it is.
+    /// Print the version.
     Version,
     /// Show traces.
     View {
-        /// Which.
+        /// The traces and the initial view.
         wish: Wish,
-        /// Draw a picture instead of a window.
+        /// If set, save a screenshot instead of opening a window.
         screenshot: Option<Screenshot>,
     },
 }
@@ -64,11 +64,11 @@ pub enum Args {
 /// The traces to open, and the initial view of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wish {
-    /// Files and folders, together one run; none: an empty window.
+    /// The files and folders that form one run. If there are none, the window starts empty.
     pub traces: Vec<PathBuf>,
-    /// Where to go.
+    /// The initial position.
     pub at: Option<At>,
-    /// What the time axis shows.
+    /// The initial time axis.
     pub axis: Axis,
     /// Whether to open the wait-for graph at startup.
     pub waiting: bool,
@@ -127,10 +127,10 @@ Exit status: 0 on success, 2 on error.
 Keyboard shortcuts:
 ";
 
-/// Longer arguments are cut where a message quotes them.
+/// Longer arguments are truncated when an error message quotes them.
 const MAX_QUOTE: usize = 80;
 
-/// What `--help` says: the options, and all keys.
+/// The text of `--help`: the options and all keyboard shortcuts.
 pub fn help() -> String {
     let mut text = format!("{}\n{AFTER_HELP}", Options::command().render_help());
     let named = NAMED.iter().map(|named| (named.title, named.keys));
@@ -141,10 +141,10 @@ pub fn help() -> String {
     text
 }
 
-/// Reads the arguments, which do not have the program's name.
+/// Parses the arguments, which must not include the program's name.
 ///
 /// # Errors
-/// If they make no sense: one line that says why.
+/// Returns a one-line message if the arguments are invalid.
 pub fn parse(args: impl IntoIterator<Item = OsString>) -> Result<Args, String> {
     let options = match Options::try_parse_from(args) {
         Ok(options) => options,
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn arguments_say_what_to_show() {
+    fn valid_arguments_are_parsed() {
         assert_eq!(read(""), view(&[], None, None));
         assert_eq!(read("a.pscope b.jsonl"), view(&["a.pscope", "b.jsonl"], None, None));
         assert_eq!(read("-h"), Ok(Args::Help));
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_said_in_one_line() {
+    fn invalid_arguments_give_a_one_line_error() {
         let wrong = [
             "--nonsense",
             "a --at",

@@ -10,8 +10,8 @@
 //! peerscope-viewer votes.pscope
 //! ```
 //!
-//! Select the finding `stale-reply-acted-on` to see its witnesses on the timeline: peer 0 requests a vote in term 1, and
-//! counts the reply in term 2. Press `?` for the keyboard shortcuts.
+//! Select the finding `stale-reply-acted-on` to see its witnesses on the timeline: peer 0 requests a vote in term 1,
+//! and counts the reply in term 2. Press `?` for the keyboard shortcuts.
 //!
 //! # Source layout
 //!

@@ -10,7 +10,7 @@ fn main() -> ExitCode {
     match run() {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
-            // If stderr is closed as well there is nobody left to tell.
+            // If stderr is closed too, the error cannot be reported.
             let _ = writeln!(io::stderr(), "peerscope-viewer: {why}");
             ExitCode::from(2)
         }
@@ -19,8 +19,8 @@ fn main() -> ExitCode {
 
 fn run() -> Result<(), String> {
     match args::parse(std::env::args_os().skip(1)).map_err(|why| format!("{why} (see --help)"))? {
-        Args::Help => say(&args::help()),
-        Args::Version => say(&format!("peerscope-viewer {}\n", env!("CARGO_PKG_VERSION"))),
+        Args::Help => print(&args::help()),
+        Args::Version => print(&format!("peerscope-viewer {}\n", env!("CARGO_PKG_VERSION"))),
         Args::View { wish, screenshot } => {
             if !wish.follow {
                 // A mistyped path is reported in the terminal, not in a window.
@@ -34,9 +34,9 @@ fn run() -> Result<(), String> {
     }
 }
 
-fn say(text: &str) -> Result<(), String> {
+fn print(text: &str) -> Result<(), String> {
     match io::stdout().write_all(text.as_bytes()) {
-        // Whoever reads only the head of the help is done with it.
+        // A closed pipe, as with `--help | head`, is not an error.
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(format!("stdout: {error}")),
         _ => Ok(()),
     }

@@ -60,42 +60,43 @@ use peerscope_viewer::timescale::{Span, TimeScale};
 use self::counting::kept;
 
 const SIZES: [u64; 4] = [10_000, 100_000, 1_000_000, 10_000_000];
-/// How many events are in sight; `None` = all. The first view has the lanes as opened; the others expand all peers.
+/// The views, each with its number of visible events (`None` for all). The first has the lanes as opened, and the
+/// others expand all peers.
 const ZOOMS: [(&str, Option<usize>); 4] =
     [("as opened", None), ("all", None), ("10,000", Some(10_000)), ("300", Some(300))];
-/// So many witnesses must not slow a frame.
+/// The number of witnesses that must not slow down a frame.
 const MANY_WITNESSES: usize = 100_000;
-/// So many tasks that all live, each on a lane of its own: with that of the lock they wait for as many lanes as are asked for.
+/// The lane counts to measure. One lane is the lock's, and each of the others is a task's.
 const LANES: [usize; 3] = [12, 1_000, 50_000];
 /// A query with matches throughout the trace.
 const SOUGHT: &str = "kind:commit peer:2";
 const ROUNDS: usize = 41;
 const WINDOW: (f32, f32) = (1_600.0, 900.0);
-/// The strip of such a window, panels put away.
+/// The size of the strip in such a window with the panels closed.
 const STRIP: (f32, f32) = (1_400.0, 800.0);
 
-/// What opening a trace costs.
+/// The cost of opening a trace.
 #[derive(Clone, Copy)]
 struct Opening {
-    /// To the first picture, which is that of an outline if there is one, and to the whole.
+    /// The time to the first picture, which is the outline's if there is one, and to the full picture.
     first: Duration,
     whole: Duration,
-    /// To the first event that a search finds, and to the last.
+    /// The time to a search's first match, and to its last.
     search: [Duration; 2],
-    /// What is kept, and what the system says that the process has, in bytes an event.
+    /// The retained heap memory and the resident memory, in bytes per event.
     kept: f64,
     resident: f64,
 }
 
-/// What was measured of one view.
+/// The measurements of one view.
 #[derive(Clone, Copy)]
 struct Cost {
     picture: Duration,
-    /// Blocks and arrows.
+    /// The number of blocks and arrows.
     placed: usize,
-    /// While the view moves, and while it zooms.
+    /// The frame time while panning, and while zooming.
     frames: [Duration; 2],
-    /// While the cursor moves with the cluster state open; zero for a trace without Raft state.
+    /// The frame time while the cursor moves with the cluster state open. Zero for a trace without Raft state.
     cursor: Duration,
     shapes: usize,
 }
@@ -115,7 +116,7 @@ fn main() {
     table::print(&costs, &lanes);
 }
 
-/// The numbers on the command line: a size, and how many frames.
+/// The numeric arguments: a trace size, and the number of frames per measurement.
 fn numbers() -> impl Iterator<Item = u64> {
     std::env::args().skip(1).filter_map(|argument| argument.parse().ok())
 }
@@ -124,7 +125,7 @@ fn ms(time: Duration) -> f64 {
     time.as_secs_f64() * 1e3
 }
 
-/// One size: what opening costs, and then each zoom.
+/// Measures one trace size: the cost of opening it, and then each zoom level.
 fn of_size(size: u64) -> (Opening, [Cost; ZOOMS.len()]) {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("lab.pscope");
@@ -156,7 +157,7 @@ fn of_size(size: u64) -> (Opening, [Cost; ZOOMS.len()]) {
     (opening, costs)
 }
 
-/// A picture and a frame of so many events in the middle of the trace.
+/// Measures a picture and a frame that show `events` events from the middle of the trace.
 fn view(name: &str, events: Option<usize>, app: &mut App) -> Cost {
     let loaded = app.loaded.as_ref().expect("it was opened");
     let (trace, scene) = (loaded.run.trace(), &loaded.scene);
@@ -222,9 +223,9 @@ fn open(path: &Path, size: Option<u64>) -> (Loaded, Opening) {
     (loaded, opening)
 }
 
-/// How long a search takes to its first event, and to its end.
+/// Measures the time to a search's first match, and to its end.
 fn search(loaded: &Loaded) -> [Duration; 2] {
-    let (wake, news) = channel();
+    let (wake, wakeups) = channel();
     let (begin, mut first) = (Instant::now(), None);
     let query = Query::parse(SOUGHT).expect("a query");
     let search = Search::start(Arc::clone(&loaded.run), query, move || _ = wake.send(()));
@@ -242,7 +243,7 @@ fn search(loaded: &Loaded) -> [Duration; 2] {
             );
             return [first, all];
         }
-        news.recv().expect("there is news until it is done");
+        wakeups.recv().expect("the search wakes the UI until it has finished");
     }
 }
 
@@ -258,7 +259,7 @@ fn window(app: &mut App) -> impl FnMut(&mut App) -> (usize, Vec<ClippedPrimitive
         output.textures_delta.clear();
         (output.shapes.len(), context.tessellate(output.shapes, output.pixels_per_point))
     };
-    // Panels take their sizes from the frame before; letters are drawn into their texture once.
+    // Warm up: panels take their sizes from the previous frame, and glyphs are rasterized on first use.
     (0..4).for_each(|_| drop(build(app)));
     build
 }
@@ -288,7 +289,8 @@ fn cursor(name: &str, app: &mut App) -> Duration {
     median
 }
 
-/// A whole frame of the window, from the state to triangles, while the view moves and while it zooms; and its shapes.
+/// Measures a whole frame, from the state to triangles, while panning and while zooming. Also returns its number of
+/// shapes.
 fn frame(name: &str, app: &mut App) -> ([Duration; 2], usize) {
     let mut build = window(app);
     let (shapes, primitives) = build(app);
@@ -328,7 +330,7 @@ fn timed<R>(run: impl FnOnce() -> R) -> (R, Duration) {
     (result, begin.elapsed())
 }
 
-/// The median, and what one in ten takes at least.
+/// The median and the 90th percentile of the time that `run` takes.
 fn median_and_slow(mut run: impl FnMut()) -> [Duration; 2] {
     let rounds = numbers().nth(1).map_or(ROUNDS, |rounds| rounds.max(1) as usize);
     let mut times: Vec<Duration> = (0..rounds).map(|_| timed(&mut run).1).collect();
@@ -339,7 +341,7 @@ fn median_and_slow(mut run: impl FnMut()) -> [Duration; 2] {
 fn picture(name: &str, trace: &Trace, scene: &Scene, layout: &Layout, visible: Span, scroll: f64) -> (Duration, usize) {
     let scale = TimeScale { visible, left: 200.0, width: STRIP.0 };
     let viewport = Viewport { scale, top: 100.0, height: STRIP.1, scroll };
-    // Nothing is kept from the one before: what the first frame costs.
+    // Use an empty cache, to measure the cost of a first frame.
     let build = || Picture::new(trace, scene, layout, viewport, Emphasis::default(), &mut Kept::default());
     let picture = build();
     let [time, _] = median_and_slow(|| {
@@ -350,18 +352,18 @@ fn picture(name: &str, trace: &Trace, scene: &Scene, layout: &Layout, visible: S
     (time, blocks + arrows)
 }
 
-/// As many tasks, each with a lane of its own that waits for a lock.
+/// Measures scrolling through `lanes` lanes: one for a lock, and the rest for tasks that wait for it.
 fn many_lanes(lanes: usize) -> [Cost; 3] {
     let tasks = lanes - 1;
-    let mut story = String::new();
+    let mut jsonl = String::new();
     for task in 0..tasks {
         let at = task * 1_000;
         for (after, kind) in [(0, "task.begin"), (10, "lock.wait"), (20, "lock.acquire"), (30, "lock.release")] {
             let lock = if kind == "task.begin" { String::new() } else { ",\"lock\":1".to_owned() };
-            let _ = writeln!(story, r#"{{"ts":{},"peer":0,"task":{task},"kind":"{kind}"{lock}}}"#, at + after);
+            let _ = writeln!(jsonl, r#"{{"ts":{},"peer":0,"task":{task},"kind":"{kind}"{lock}}}"#, at + after);
         }
     }
-    let run = Run::new(trace_from_jsonl(&story), Vec::new());
+    let run = Run::new(trace_from_jsonl(&jsonl), Vec::new());
     let (scene, building) = timed(|| run.facts(Scene::new));
     let (layout, placing) = timed(|| Layout::new(&scene, &Shown { room: STRIP.1, ..Shown::default() }));
     println!(
@@ -395,7 +397,7 @@ fn unfold(app: &mut App) {
     }
 }
 
-/// Memory that the process has, in bytes; 0 where the system does not say.
+/// The resident memory of the process, in bytes, or 0 if the system does not report it.
 fn resident() -> usize {
     let Ok(status) = std::fs::read_to_string("/proc/self/status") else { return 0 };
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));

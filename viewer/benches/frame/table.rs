@@ -5,7 +5,7 @@ use super::{Cost, LANES, Opening, SIZES, ZOOMS, ms};
 
 type Sized = (Opening, [Cost; ZOOMS.len()]);
 
-/// Prints it: a column a size.
+/// Prints the table, with one column per size.
 pub(super) fn print(sizes: &[Sized; SIZES.len()], lanes: &[[Cost; 3]; LANES.len()]) {
     println!("\n{:<34}{}   growth", "events", SIZES.map(|size| format!("{size:>12}")).concat());
     row("first picture, ms (target 500)", sizes.map(|(opening, _)| ms(opening.first)));

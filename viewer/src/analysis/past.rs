@@ -14,13 +14,13 @@ use peerscope_analyzer::order;
 use crate::data::run::Run;
 
 /// The maximum number of steps in the causal chain. The user can select the last one to continue from there.
-const MOST_STEPS: usize = 60;
+const MAX_STEPS: usize = 60;
 
 /// The causal past of one event.
 #[derive(Clone, Debug)]
 pub struct Past {
     known: order::Past,
-    /// By peer: the last of its events that is known.
+    /// For each peer, its last event in the causal past.
     of_peers: Vec<Option<EventId>>,
     way: Vec<Step>,
 }
@@ -46,26 +46,26 @@ impl Past {
             }
         }
         let step = |from: EventId| trace.learned_from(from).map(|(taker, giver)| Step { taker, giver });
-        let way = iter::successors(step(event), |last| step(last.giver)).take(MOST_STEPS).collect();
+        let way = iter::successors(step(event), |last| step(last.giver)).take(MAX_STEPS).collect();
         Past { known, of_peers, way }
     }
 
-    /// Whose past it is.
+    /// The event whose causal past this is.
     pub fn of(&self) -> EventId {
         self.known.of()
     }
 
-    /// Whether `event` happened before, or is it.
+    /// Whether `event` is that event, or happens before it.
     pub fn contains(&self, trace: &Trace, event: EventId) -> bool {
         self.known.contains(trace, event)
     }
 
-    /// The last known event of the task that wrote `event`.
+    /// The last event in the causal past that belongs to the same task as `event`.
     pub fn last_beside(&self, trace: &Trace, event: EventId) -> Option<EventId> {
         self.known.last_of(trace.event(event).line()?)
     }
 
-    /// The last known event of `peer`.
+    /// The last event of `peer` in the causal past.
     pub fn last_of(&self, peer: PeerId) -> Option<EventId> {
         self.of_peers.get(peer.index()).copied().flatten()
     }
@@ -80,16 +80,16 @@ impl Past {
 pub struct LookingBack(Receiver<Past>);
 
 impl LookingBack {
-    /// Begins to work out the past of `event`; calls `wake` when it is known.
+    /// Starts computing the causal past of `event`. Calls `wake` when it is ready.
     pub fn start(run: Arc<Run>, event: EventId, wake: impl FnOnce() + Send + 'static) -> LookingBack {
         let (send, past) = channel();
-        let look = move || {
-            // Who no longer wants to know has dropped the other end.
+        let compute = move || {
+            // Sending fails only if the receiver was dropped and the result is no longer needed.
             let _ = send.send(Past::new(run.trace(), event));
             wake();
         };
-        // Without a thread nothing comes, and all stays as strong as it is.
-        drop(thread::Builder::new().name("past".to_owned()).spawn(look));
+        // If the thread cannot be spawned, there is no result and nothing is dimmed.
+        drop(thread::Builder::new().name("past".to_owned()).spawn(compute));
         LookingBack(past)
     }
 
@@ -103,7 +103,7 @@ impl LookingBack {
         }
     }
 
-    /// Waits for it.
+    /// Blocks until the computation has ended, and returns its result.
     pub fn wait(&self) -> Option<Past> {
         self.0.recv().ok()
     }

@@ -13,7 +13,7 @@ use crate::analysis::query::Query;
 use crate::data::run::Run;
 
 /// The search stops once it has this many matches.
-const MOST: usize = 1_000_000;
+const MAX_MATCHES: usize = 1_000_000;
 /// The number of events between two checks for cancellation.
 const PIECE: u32 = 4_096;
 
@@ -24,11 +24,11 @@ pub struct Search(Arc<Shared>);
 struct Shared {
     found: Found,
     is_done: AtomicBool,
-    is_over: AtomicBool,
+    is_canceled: AtomicBool,
 }
 
 impl Search {
-    /// Begins to look for `query`; calls `wake` when there is news.
+    /// Starts searching for `query`. Calls `wake` at the first match and when the search ends.
     pub fn start(run: Arc<Run>, query: Query, wake: impl Fn() + Send + 'static) -> Search {
         let shared = Arc::new(Shared::default());
         let work = Arc::clone(&shared);
@@ -40,7 +40,7 @@ impl Search {
                     let hits: Vec<_> = piece.filter(|event| query.matches(facts, *event)).collect();
                     let new = hits.len();
                     let before = work.found.extend(hits);
-                    if work.is_over.load(Relaxed) || before + new >= MOST {
+                    if work.is_canceled.load(Relaxed) || before + new >= MAX_MATCHES {
                         break;
                     }
                     if before == 0 && new > 0 {
@@ -51,21 +51,21 @@ impl Search {
             work.is_done.store(true, Relaxed);
             wake();
         };
-        // Without a thread nothing is found, and that is said: the search is done.
+        // If the thread cannot be spawned, report a finished search without matches.
         if thread::Builder::new().name("search".to_owned()).spawn(seek).is_err() {
             shared.is_done.store(true, Relaxed);
         }
         Search(shared)
     }
 
-    /// How many events are found, and whether all have been looked at.
+    /// The number of matches so far, and whether the search has finished.
     pub fn so_far(&self) -> (usize, bool) {
-        // In this order: what is done has no further hits.
+        // Read the flag before the count, so that the count of a finished search is final.
         let is_done = self.0.is_done.load(Relaxed);
         (self.0.found.len(), is_done)
     }
 
-    /// What is found; more comes to it while the search goes on.
+    /// The matches. The set grows while the search runs.
     pub fn found(&self) -> &Found {
         &self.0.found
     }
@@ -73,7 +73,7 @@ impl Search {
 
 impl Drop for Search {
     fn drop(&mut self) {
-        self.0.is_over.store(true, Relaxed);
+        self.0.is_canceled.store(true, Relaxed);
     }
 }
 
@@ -86,15 +86,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_sought_is_found() {
+    fn search_finds_all_matches() {
         let line = |ts: u32| format!("{{\"ts\":{ts},\"kind\":\"{}\"}}\n", if ts % 3_000 == 1 { "vote" } else { "log" });
         let run = Run::new(trace_from_jsonl(&(0..10_000).map(line).collect::<String>()), Vec::new());
-        let (wake, news) = channel();
+        let (wake, wakeups) = channel();
         let search = Search::start(Arc::new(run), Query::parse("kind:vote").expect("a query"), move || {
             let _ = wake.send(());
         });
         while !search.so_far().1 {
-            news.recv().expect("there is news until it is done");
+            wakeups.recv().expect("the search wakes the UI until it has finished");
         }
         assert_eq!(search.so_far(), (4, true));
         assert!([1, 3_001, 6_001, 9_001].iter().all(|event| search.found().has(EventId(*event))));

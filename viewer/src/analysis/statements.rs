@@ -28,7 +28,8 @@ pub(crate) fn statement_of(replay: &Replay, trace: &Trace, event: EventId) -> Op
     Some(earlier.find(|id| replay.step(*id).src == src).unwrap_or(recording))
 }
 
-/// The statements that led to `current` within its function, by line, including `current`. `file` is the file of `current`.
+/// The statements that led to `current` within its function, by line, including `current`. `file` is the file of
+/// `current`.
 pub(crate) fn leading_to(replay: &Replay, current: StepId, file: &SourceFile) -> BTreeMap<usize, (StepId, Step)> {
     let src = replay.step(current).src;
     let Some((name, line)) = split(&src) else { return BTreeMap::new() };
@@ -41,8 +42,8 @@ pub(crate) fn leading_to(replay: &Replay, current: StepId, file: &SourceFile) ->
     descending(earlier)
 }
 
-/// Keeps each item whose line is above all lines before it. Read backwards in time, any other line belongs to an earlier
-/// iteration or call, and its values would suggest that a branch was taken this time.
+/// Keeps each item whose line is above all lines before it. Read backwards in time, any other line belongs to an
+/// earlier iteration or call, and its values would suggest that a branch was taken this time.
 fn descending<T>(latest_first: impl Iterator<Item = (usize, T)>) -> BTreeMap<usize, T> {
     let mut kept = BTreeMap::new();
     for (line, item) in latest_first {
@@ -58,7 +59,8 @@ pub(crate) fn event_of(replay: &Replay, trace: &Trace, id: StepId) -> Option<Eve
     let step = replay.step(id);
     let mut files = (0..trace.sources().len()).map(SourceId::from_index);
     let events = trace.task_events(files.find_map(|file| trace.tasks().get(file, Id::Number(step.task)))?);
-    // Simulated times can be equal, and a caller's step precedes those of its callees, so neither order is enough alone.
+    // Simulated times can be equal, and a caller's step precedes those of its callees, so neither order is enough
+    // alone.
     let end = replay.next(id).map_or(u64::MAX, |next| replay.step(next).ts);
     let is_reached = |event: EventId| {
         trace.event(event).own_ts() <= end && replay.step_of(trace, event).is_none_or(|other| other <= id)

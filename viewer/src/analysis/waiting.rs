@@ -13,8 +13,8 @@ use peerscope_analyzer::model::{Dense, EventId, TaskId};
 use crate::data::words;
 use crate::data::words::names;
 
-/// So many boxes are drawn at most; the rest is counted.
-const MOST: usize = 300;
+/// The maximum number of boxes. Further tasks are only counted.
+const MAX_BOXES: usize = 300;
 
 /// The state of a task in the wait-for graph.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,28 +25,28 @@ pub enum Outlook {
     Hopeless,
     /// It sleeps.
     Sleeps,
-    /// It waits for nothing.
+    /// It is not waiting.
     Runs,
     /// It has ended without releasing what other tasks wait for.
     Ended,
 }
 
-/// A task.
+/// The box of one task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
-    /// Who: `ticker (3) of peer 0`.
+    /// The task's name, such as `ticker (3) of peer 0`.
     pub name: String,
-    /// What it does: `waits for Mutex<State>`.
+    /// What the task is doing, such as `waits for Mutex<State>`.
     pub deed: String,
-    /// What becomes of it.
+    /// The task's state.
     pub outlook: Outlook,
-    /// The event that began that.
+    /// The event at which that activity began.
     pub event: EventId,
-    /// Its place, from the left.
+    /// Its column, counted from the left.
     pub column: usize,
-    /// Its place, from above.
+    /// Its row, counted from the top.
     pub row: usize,
-    /// The box of the one for whom it waits.
+    /// The index of the box of the task that it waits for.
     pub waits_for: Option<usize>,
 }
 
@@ -57,7 +57,7 @@ pub struct Waiting {
     pub nodes: Vec<Node>,
     /// For each cycle, the range of its boxes in `nodes`.
     pub circles: Vec<Range<usize>>,
-    /// How many tasks wait, those that merely sleep left out.
+    /// The number of waiting tasks, not counting those that only sleep.
     pub tasks: usize,
     /// How many of those have no box.
     pub left_out: usize,
@@ -80,38 +80,38 @@ impl Waiting {
 struct Drawing<'f, 't> {
     facts: &'f Facts<'t>,
     graph: &'f WaitGraph,
-    /// By task: those who wait for it.
-    behind: HashMap<TaskId, Vec<&'f Stuck>>,
+    /// For each task, the waits that it blocks.
+    waiters: HashMap<TaskId, Vec<&'f Stuck>>,
     drawn: HashSet<TaskId>,
     waiting: Waiting,
 }
 
 impl<'f, 't> Drawing<'f, 't> {
     fn new(facts: &'f Facts<'t>, graph: &'f WaitGraph) -> Self {
-        let mut behind: HashMap<TaskId, Vec<&Stuck>> = HashMap::default();
+        let mut waiters: HashMap<TaskId, Vec<&Stuck>> = HashMap::default();
         for stuck in graph.stuck() {
             if let Some(task) = next(stuck).and_then(|blocker| blocker.task()) {
-                behind.entry(task).or_default().push(stuck);
+                waiters.entry(task).or_default().push(stuck);
             }
         }
         let waiting =
             Waiting { tasks: graph.stuck().iter().filter(|stuck| !sleeps(stuck)).count(), ..Waiting::default() };
-        Drawing { facts, graph, behind, drawn: HashSet::default(), waiting }
+        Drawing { facts, graph, waiters, drawn: HashSet::default(), waiting }
     }
 
     /// Lays out the cycles first, and then the other chains, starting with the one whose first task has waited longest.
     fn whole(mut self) -> Waiting {
         for cycle in self.graph.cycles() {
             let steps: Vec<_> = cycle.steps.iter().rev().filter_map(|step| self.graph.of(step.wait.task)).collect();
-            self.circle(&steps);
+            self.put_cycle(&steps);
         }
         let mut roots: Vec<&Stuck> = self.graph.stuck().iter().filter(|stuck| self.is_root(stuck)).collect();
         roots.sort_by_key(|stuck| stuck.wait.begin);
         for stuck in roots {
             match next(stuck) {
-                // Who blocks them waits for nothing: a box of its own, and all who wait for it behind it.
+                // The blocker is not waiting itself, so it gets the first box, followed by its waiters.
                 Some(blocker) => self.blocker(stuck, blocker),
-                None if sleeps(stuck) && !self.behind.contains_key(&stuck.wait.task) => {}
+                None if sleeps(stuck) && !self.waiters.contains_key(&stuck.wait.task) => {}
                 None => self.tree(stuck, None),
             }
         }
@@ -120,14 +120,14 @@ impl<'f, 't> Drawing<'f, 't> {
         self.waiting
     }
 
-    /// Whether nobody who waits stands between it and the end of its chain.
+    /// Whether `stuck` is the last wait of its chain, meaning that its blocker is not waiting.
     fn is_root(&self, stuck: &Stuck) -> bool {
         next(stuck).and_then(|blocker| blocker.task()).is_none_or(|task| self.graph.of(task).is_none())
     }
 
-    fn circle(&mut self, steps: &[&'f Stuck]) {
+    fn put_cycle(&mut self, steps: &[&'f Stuck]) {
         let (first, row) = (self.waiting.nodes.len(), self.next_row());
-        // Those who stand in it are not behind one another a second time.
+        // Do not draw a task twice.
         if steps.iter().any(|step| self.drawn.contains(&step.wait.task)) {
             return;
         }
@@ -143,7 +143,7 @@ impl<'f, 't> Drawing<'f, 't> {
         }
     }
 
-    /// A task that waits for nobody who waits, as the beginning of a tree.
+    /// Lays out a waiting task that has no known blocker, followed by its waiters.
     fn tree(&mut self, stuck: &'f Stuck, waits_for: Option<usize>) {
         if self.is_full() || self.drawn.contains(&stuck.wait.task) {
             return;
@@ -153,7 +153,7 @@ impl<'f, 't> Drawing<'f, 't> {
         self.followers(stuck.wait.task, place);
     }
 
-    /// One who waits for nothing, and all who wait for it.
+    /// Lays out a blocker that is not waiting itself, followed by its waiters.
     fn blocker(&mut self, stuck: &'f Stuck, blocker: Blocker) {
         let trace = self.facts.trace();
         let Some(task) = blocker.task() else { return self.tree(stuck, None) };
@@ -168,27 +168,28 @@ impl<'f, 't> Drawing<'f, 't> {
                 trace.lifetime(child).begin.or(trace.lifetime(child).spawn).unwrap_or(stuck.wait.begin)
             }
         };
-        let (deed, outlook) = match stuck.root {
+        let (activity, outlook) = match stuck.root {
             Root::HolderEnded { .. } => ("ended without releasing it", Outlook::Ended),
             Root::Sleeping(_) => ("is waiting for a timer", Outlook::Sleeps),
             _ => ("is running, or blocked in untracked code", Outlook::Runs),
         };
         let (place, row) = (self.waiting.nodes.len(), self.next_row());
         let name = names::author(trace, event);
-        self.waiting.nodes.push(Node { name, deed: deed.into(), outlook, event, column: 0, row, waits_for: None });
+        self.waiting.nodes.push(Node { name, deed: activity.into(), outlook, event, column: 0, row, waits_for: None });
         self.followers(task, place);
     }
 
-    /// All who wait for `task`, whose box is at `place`, and who wait for them in turn: the first of them beside it, others below.
+    /// Lays out the direct and indirect waiters of `task`, whose box has the index `place`. The first waiter goes to
+    /// its right, and the others below.
     fn followers(&mut self, task: TaskId, place: usize) {
         let mut open = VecDeque::from([(task, place)]);
         while let Some((task, place)) = open.pop_front() {
-            let mut behind = self.behind.get(&task).cloned().unwrap_or_default();
-            behind.retain(|stuck| !self.drawn.contains(&stuck.wait.task));
-            behind.sort_by_key(|stuck| stuck.wait.begin);
+            let mut waiters = self.waiters.get(&task).cloned().unwrap_or_default();
+            waiters.retain(|stuck| !self.drawn.contains(&stuck.wait.task));
+            waiters.sort_by_key(|stuck| stuck.wait.begin);
             let Node { column, row, .. } = self.waiting.nodes[place];
             let mut nested = Vec::new();
-            for stuck in behind {
+            for stuck in waiters {
                 if self.is_full() {
                     return;
                 }
@@ -204,10 +205,10 @@ impl<'f, 't> Drawing<'f, 't> {
 
     fn put(&mut self, stuck: &Stuck, (column, row): (usize, usize), waits_for: Option<usize>) {
         let name = names::author(self.facts.trace(), stuck.wait.begin);
-        let is_hopeless = self.facts.outlook(self.graph, stuck.wait.task) == facts::Outlook::Hung;
+        let is_hung = self.facts.outlook(self.graph, stuck.wait.task) == facts::Outlook::Hung;
         let outlook = match stuck.wait.on {
             WaitOn::Sleep { .. } => Outlook::Sleeps,
-            _ if is_hopeless => Outlook::Hopeless,
+            _ if is_hung => Outlook::Hopeless,
             _ => Outlook::Waits,
         };
         let deed = words::waits_for_any(self.facts, &stuck.wait);
@@ -220,11 +221,11 @@ impl<'f, 't> Drawing<'f, 't> {
     }
 
     fn is_full(&self) -> bool {
-        self.waiting.nodes.len() >= MOST
+        self.waiting.nodes.len() >= MAX_BOXES
     }
 }
 
-/// Whom a task waits for, as its chain goes on.
+/// The next blocker in the chain of `stuck`.
 fn next(stuck: &Stuck) -> Option<Blocker> {
     stuck.via.or(stuck.blockers.first().copied())
 }
@@ -239,19 +240,21 @@ mod tests {
 
     use super::*;
 
-    /// The drawing at an event, or at the end, as lines: `row column name: deed -> whom`.
-    fn drawn(story: &str, at: Option<u32>) -> (Vec<String>, Waiting) {
-        let trace = trace_from_jsonl(story);
+    /// The layout at an event, or at the end, as lines of the form `row column name: activity -> blocker`.
+    fn drawn(jsonl: &str, at: Option<u32>) -> (Vec<String>, Waiting) {
+        let trace = trace_from_jsonl(jsonl);
         let facts = Facts::new(&trace, &[]);
         let waiting = Waiting::at(&facts, at.map_or_else(|| EventId(trace.len() as u32 - 1), EventId));
         let line = |node: &Node| {
-            let whom = node.waits_for.map_or_else(String::new, |whom| format!(" -> {}", waiting.nodes[whom].name));
-            format!("{} {} {}: {}{whom}", node.row, node.column, node.name, node.deed)
+            let blocker_name = node
+                .waits_for
+                .map_or_else(String::new, |blocker_name| format!(" -> {}", waiting.nodes[blocker_name].name));
+            format!("{} {} {}: {}{blocker_name}", node.row, node.column, node.name, node.deed)
         };
         (waiting.nodes.iter().map(line).collect(), waiting)
     }
 
-    const CIRCLE: &str = r#"
+    const CYCLE: &str = r#"
         {"ts":1,"task":1,"kind":"lock.acquire","lock":"a","seq":1}
         {"ts":2,"task":2,"kind":"lock.acquire","lock":"b","seq":1}
         {"ts":3,"task":1,"kind":"lock.wait","lock":"b"}
@@ -261,8 +264,8 @@ mod tests {
     "#;
 
     #[test]
-    fn a_circle_goes_round_and_who_waits_for_it_stands_behind() {
-        let (lines, waiting) = drawn(CIRCLE, None);
+    fn cycle_is_a_ring_with_its_waiters_to_the_right() {
+        let (lines, waiting) = drawn(CYCLE, None);
         assert_eq!(
             lines,
             [
@@ -291,23 +294,23 @@ mod tests {
     }
 
     #[test]
-    fn before_the_circle_closes_somebody_runs() {
-        let (lines, waiting) = drawn(CIRCLE, Some(2));
+    fn blocker_is_running_before_the_cycle_closes() {
+        let (lines, waiting) = drawn(CYCLE, Some(2));
         assert_eq!(
             lines,
             ["0 0 task 2: is running, or blocked in untracked code", "0 1 task 1: waits for b -> task 2"]
         );
         let outlooks: Vec<_> = waiting.nodes.iter().map(|node| node.outlook).collect();
         assert_eq!(outlooks, [Outlook::Runs, Outlook::Waits]);
-        assert_eq!(drawn(CIRCLE, Some(0)).0, Vec::<String>::new());
+        assert_eq!(drawn(CYCLE, Some(0)).0, Vec::<String>::new());
     }
 
     #[test]
-    fn of_thousands_the_first_are_drawn_and_the_rest_counted() {
+    fn tasks_beyond_the_limit_are_only_counted() {
         let wait = |task: u32| format!("{{\"ts\":9,\"task\":{task},\"kind\":\"lock.wait\",\"lock\":\"a\"}}\n");
-        let mut story = r#"{"ts":1,"task":1,"kind":"lock.acquire","lock":"a","seq":1}"#.to_owned() + "\n";
-        story.extend((2..5_002).map(wait));
-        let waiting = drawn(&story, None).1;
-        assert_eq!((waiting.nodes.len(), waiting.tasks, waiting.left_out), (MOST, 5_000, 5_001 - MOST));
+        let mut jsonl = r#"{"ts":1,"task":1,"kind":"lock.acquire","lock":"a","seq":1}"#.to_owned() + "\n";
+        jsonl.extend((2..5_002).map(wait));
+        let waiting = drawn(&jsonl, None).1;
+        assert_eq!((waiting.nodes.len(), waiting.tasks, waiting.left_out), (MAX_BOXES, 5_000, 5_001 - MAX_BOXES));
     }
 }

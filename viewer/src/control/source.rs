@@ -1,5 +1,5 @@
-//! The commands of the source pane. They are a separate type because [`Command`](super::command::Command) was released as an
-//! exhaustive enum.
+//! The commands of the source pane. They are a separate type because [`Command`](super::command::Command) was released
+//! as an exhaustive enum.
 
 use eframe::egui::{Key, KeyboardShortcut, Modifiers};
 use peerscope_analyzer::values::StepId;

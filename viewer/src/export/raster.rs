@@ -30,15 +30,15 @@ pub struct Image {
     pub rgba: Vec<u8>,
 }
 
-/// Draws into images; keeps the textures (fonts) from frame to frame.
+/// The rasterizer. It keeps the textures, such as the font atlas, between frames.
 #[derive(Default)]
 pub struct Raster {
     textures: HashMap<TextureId, Texture>,
-    /// Freed by the last frame, which may still have shown them.
+    /// The textures that the last frame freed. They are removed one frame later, because that frame may still use them.
     freed: Vec<TextureId>,
 }
 
-/// The pixels that may be drawn on: from `left` and `top` to before `right` and `bottom`.
+/// The clip rectangle in pixels. `right` and `bottom` are exclusive.
 #[derive(Clone, Copy, Debug)]
 struct Clip {
     left: i64,
@@ -53,7 +53,7 @@ impl Raster {
         for id in self.freed.drain(..) {
             self.textures.remove(&id);
         }
-        // The order of textures among each other does not matter; that of one texture's changes does.
+        // Different textures can be updated in any order, but the changes to one texture must stay in order.
         for (id, changes) in &delta.set {
             let texture = self.textures.entry(*id).or_default();
             changes.iter().for_each(|change| texture.change(change));
@@ -61,7 +61,7 @@ impl Raster {
         self.freed.extend(delta.free.iter().copied());
     }
 
-    /// Draws a frame of this size in pixels. What is not drawn on is black.
+    /// Draws a frame of this size in pixels, on a black background.
     pub fn draw(&self, primitives: &[ClippedPrimitive], pixels_per_point: f32, size: (u32, u32)) -> Image {
         let (width, height) = size;
         let mut rgba = vec![0; width as usize * height as usize * 4];
@@ -94,7 +94,7 @@ impl Raster {
 
 impl Clip {
     fn new(rect: Rect, pixels_per_point: f32, (width, height): (u32, u32)) -> Clip {
-        // A conversion of floats saturates, and takes what is no number for 0.
+        // The cast saturates, and converts NaN to 0.
         let pixel = |points: f32, most: u32| ((points * pixels_per_point).round() as i64).clamp(0, i64::from(most));
         Clip {
             left: pixel(rect.min.x, width),
@@ -105,17 +105,17 @@ impl Clip {
     }
 }
 
-/// How many pixels a picture may have on a side, and the most in all: smaller ones show nothing, larger ones need gigabytes.
+/// The allowed side lengths of a screenshot, in pixels. Smaller images show nothing, and larger ones need gigabytes.
 pub const SIDES: RangeInclusive<u32> = 100..=10_000;
-/// See [`SIDES`].
+/// The maximum total number of pixels in a screenshot.
 pub const MOST_PIXELS: u64 = 64_000_000;
 
-/// Whether a picture can have that width and height, in pixels.
+/// Whether this width and height, in pixels, are allowed for a screenshot.
 pub fn is_possible((width, height): (u32, u32)) -> bool {
     SIDES.contains(&width) && SIDES.contains(&height) && u64::from(width) * u64::from(height) <= MOST_PIXELS
 }
 
-/// Which sizes are possible, in words.
+/// Describes the allowed sizes, for error messages.
 pub fn possible() -> String {
     format!(
         "{} to {} pixels per side, at most {} million in total",

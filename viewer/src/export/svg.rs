@@ -19,7 +19,7 @@ use eframe::egui::{Color32, CornerRadius, Mesh, Pos2, Rect, Shape, Stroke, Strok
 pub fn drawing(shapes: &[ClippedShape], (width, height): (u32, u32), title: &str) -> String {
     let mut drawing = Drawing::default();
     let page = Rect::from_min_size(Pos2::ZERO, vec2(width as f32, height as f32));
-    // What is not drawn on is black, as in pictures of pixels.
+    // The background is black, as in PNG screenshots.
     drawing.area(&corners(page), Color32::BLACK);
     for ClippedShape { clip_rect, shape, .. } in shapes {
         let seen = clip_rect.intersect(page);
@@ -42,17 +42,17 @@ pub fn drawing(shapes: &[ClippedShape], (width, height): (u32, u32), title: &str
 #[derive(Default)]
 struct Drawing {
     out: String,
-    /// The parts of the page to which shapes were cut so far, and their numbers.
+    /// The clip paths defined so far, with their numbers.
     clips: BTreeMap<String, usize>,
-    /// The part to which what follows is cut, unless that is all.
+    /// The current clip rectangle, or `None` for the whole page.
     clip: Option<Rect>,
-    /// Areas of one colour that follow each other, as one path.
+    /// The path data of consecutive areas of one color, which are written as one element.
     areas: String,
     color: Color32,
 }
 
 impl Drawing {
-    /// Cuts what follows to `seen`.
+    /// Clips the following shapes to `seen`.
     fn clip(&mut self, seen: Rect, page: Rect) {
         let wanted = (seen != page).then_some(seen);
         if wanted == self.clip {
@@ -120,8 +120,8 @@ impl Drawing {
         self.element(&format!("<path d=\"{path}\"{}{}/>", paint("fill", shape.fill), line(stroke)));
     }
 
-    /// The flat parts of a mesh, moved by `by`; only triangles whose first corner `is_wanted` by its number. Those that make
-    /// one polygon become one.
+    /// Writes the untextured triangles of a mesh, offset by `by`, and joins those that form one polygon. `is_wanted`
+    /// filters triangles by the index of their first vertex.
     fn mesh(&mut self, mesh: &Mesh, by: eframe::egui::Vec2, is_wanted: impl Fn(usize) -> bool) {
         let is_flat = |vertex: &Vertex| mesh.texture_id == TextureId::default() && vertex.uv == WHITE_UV;
         let mut polygon: Vec<u32> = Vec::new();
@@ -134,11 +134,11 @@ impl Drawing {
         };
         for triangle in mesh.indices.chunks_exact(3).filter(|triangle| is_wanted(triangle[0] as usize)) {
             match *polygon {
-                // A rectangle: its second triangle goes over the same diagonal, the other way.
+                // The second triangle of a rectangle shares the first one's diagonal, in reverse.
                 [first, second, third] if [triangle[0], triangle[1]] == [third, second] => {
                     polygon = vec![first, second, triangle[2], third];
                 }
-                // A fan: all triangles have the first corner, and each goes on from the one before.
+                // In a fan, each triangle shares the first corner and continues from the previous triangle.
                 [first, .., last] if [triangle[0], triangle[1]] == [first, last] => polygon.push(triangle[2]),
                 _ => {
                     finish(&mut polygon);
@@ -149,18 +149,18 @@ impl Drawing {
         finish(&mut polygon);
     }
 
-    /// A polygon without a frame.
+    /// Adds a filled polygon without an outline.
     fn area(&mut self, corners: &[Pos2], color: Color32) {
         if color.a() == 0 {
             return;
         }
-        // What shines through shows what lies on itself.
+        // Translucent areas need separate paths, so that their overlaps blend.
         if color != self.color || color.a() < 255 {
             self.finish_areas();
             self.color = color;
         }
         let turns = corners.iter().zip(corners.iter().cycle().skip(1));
-        // All go round the same way, so that none cuts a hole into another.
+        // Give all polygons the same winding, so that none cuts a hole in another.
         if turns.map(|(from, to)| from.x * to.y - to.x * from.y).sum::<f32>() < 0.0 {
             let back: Vec<Pos2> = corners.iter().rev().copied().collect();
             self.areas.push_str(&path(&back));
@@ -171,7 +171,7 @@ impl Drawing {
 
     fn finish_areas(&mut self) {
         if !self.areas.is_empty() {
-            // Their edges lie on pixels: where they touch, nothing shines through.
+            // The edges are aligned to pixels, so adjacent areas have no seams.
             let (areas, fill) = (std::mem::take(&mut self.areas), paint("fill", self.color));
             _ = writeln!(self.out, "<path d=\"{areas}\"{fill}/>");
         }
@@ -184,7 +184,7 @@ impl Drawing {
     }
 }
 
-/// A colour as an attribute.
+/// Formats a color as SVG attributes.
 fn paint(name: &str, color: Color32) -> String {
     let [red, green, blue, alpha] = color.to_srgba_unmultiplied();
     match alpha {
@@ -197,7 +197,7 @@ fn paint(name: &str, color: Color32) -> String {
     }
 }
 
-/// A line as attributes; nothing if there is none.
+/// Formats a stroke as SVG attributes. Returns an empty string for an empty stroke.
 fn line(stroke: Stroke) -> String {
     if stroke.is_empty() {
         return String::new();
@@ -205,7 +205,7 @@ fn line(stroke: Stroke) -> String {
     format!("{} stroke-width=\"{}\"", paint("stroke", stroke.color), number(stroke.width))
 }
 
-/// The one colour of a line; one that changes on its way has none.
+/// Converts a solid path stroke. A stroke with a varying color is dropped.
 fn solid(stroke: &PathStroke) -> Stroke {
     match stroke.color {
         ColorMode::Solid(color) => Stroke::new(stroke.width, color),
@@ -213,10 +213,10 @@ fn solid(stroke: &PathStroke) -> Stroke {
     }
 }
 
-/// A length with two digits behind the point, which is finer than any screen; what is no number is 0.
+/// Formats a number with up to two decimals, which is finer than any screen. Non-finite values become 0.
 fn number(value: f32) -> String {
     let value = if value.is_finite() { (value * 100.0).round() / 100.0 } else { 0.0 };
-    // Adding 0 makes 0 of -0.
+    // Adding 0 turns -0 into 0.
     format!("{}", value + 0.0)
 }
 
@@ -224,7 +224,7 @@ fn corners(rect: Rect) -> [Pos2; 4] {
     [rect.left_top(), rect.right_top(), rect.right_bottom(), rect.left_bottom()]
 }
 
-/// The way through these points.
+/// The path data of an open polyline.
 fn open(points: &[Pos2]) -> String {
     let mut path = String::new();
     for (place, point) in points.iter().enumerate() {
@@ -234,12 +234,12 @@ fn open(points: &[Pos2]) -> String {
     path
 }
 
-/// The way through these points and back to the first.
+/// The path data of a closed polygon.
 fn path(points: &[Pos2]) -> String {
     if points.is_empty() { String::new() } else { open(points) + "Z" }
 }
 
-/// The way round a rectangle with rounded corners.
+/// The path data of a rectangle with rounded corners.
 fn rounded(rect: Rect, radius: CornerRadius) -> String {
     let most = rect.size().min_elem().max(0.0) / 2.0;
     let [nw, ne, se, sw] = [radius.nw, radius.ne, radius.se, radius.sw].map(|radius| f32::from(radius).min(most));

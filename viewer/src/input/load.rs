@@ -46,31 +46,31 @@ pub struct Loading {
     shared: Arc<Shared>,
 }
 
-/// What the thread of a load shares with whoever looks on.
+/// The progress that the loading thread shares with the UI.
 #[derive(Default)]
 struct Shared {
     reading: read::Progress,
-    /// What it does, as a [`Doing`].
+    /// The current [`Stage`].
     doing: AtomicU8,
 }
 
-/// What a load does.
+/// The stage of a load.
 #[derive(Clone, Copy)]
 #[repr(u8)]
-enum Doing {
-    Reads,
-    Computes,
-    Shows,
-    Checks,
+enum Stage {
+    Reading,
+    Analyzing,
+    LayingOut,
+    Checking,
     Done,
 }
 
-/// How far a load is.
+/// The progress of a load.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Progress {
-    /// What it does: "reads the files", "analyzing waits", "checking"; the end of a sentence.
+    /// The name of the current stage, such as "analyzing waits" or "checking".
     pub doing: &'static str,
-    /// How much of that is done, from 0 to 1, where it can be known.
+    /// The completed fraction of that stage, from 0 to 1, if it is known.
     pub share: Option<f32>,
 }
 
@@ -81,11 +81,11 @@ impl Loading {
         Loading::spawn(wake, move |job| job.load(&paths, axis, outline))
     }
 
-    /// Begins to build what can be shown of `run` on another axis.
+    /// Starts rebuilding the scene of `run` for another axis.
     pub fn redraw(run: Arc<Run>, axis: Axis, wake: impl Fn() + Send + Sync + 'static) -> Loading {
         Loading::spawn(wake, move |job| {
-            job.begin(Doing::Shows);
-            job.tell(Step::Redrawn(Box::new(run.facts(|facts| Scene::on(axis, facts)))));
+            job.begin(Stage::LayingOut);
+            job.send_step(Step::Redrawn(Box::new(run.facts(|facts| Scene::on(axis, facts)))));
             Ok(())
         })
     }
@@ -99,7 +99,7 @@ impl Loading {
         let job = Job { shared: Arc::clone(&shared), send: send.clone(), wake: Box::new(wake) };
         let spawned = thread::Builder::new().name("load".to_owned()).spawn(move || job.run(work));
         if let Err(error) = spawned {
-            // There is nobody who could fail later.
+            // There is no thread to report the failure, so report it here.
             drop(send.send(Step::Failed(one_line(&format!("cannot start the loader thread: {error}")))));
         }
         Loading { steps, shared }
@@ -115,15 +115,15 @@ impl Loading {
         self.steps.recv().ok()
     }
 
-    /// How far it is.
+    /// The current progress.
     pub fn progress(&self) -> Progress {
         let doing = self.shared.doing.load(Ordering::Relaxed);
         let reading = &self.shared.reading;
         let (doing, share) = match doing {
-            doing if doing == Doing::Reads as u8 => (reading.stage().name(), Some(reading.share())),
-            doing if doing == Doing::Computes as u8 => ("analyzing waits", None),
-            doing if doing == Doing::Shows as u8 => ("laying out lanes", None),
-            doing if doing == Doing::Checks as u8 => ("checking", None),
+            doing if doing == Stage::Reading as u8 => (reading.stage().name(), Some(reading.share())),
+            doing if doing == Stage::Analyzing as u8 => ("analyzing waits", None),
+            doing if doing == Stage::LayingOut as u8 => ("laying out lanes", None),
+            doing if doing == Stage::Checking as u8 => ("checking", None),
             _ => ("done", Some(1.0)),
         };
         Progress { doing, share }
@@ -144,29 +144,29 @@ struct Job {
 }
 
 impl Job {
-    /// Does `work`; what it fails or panics with becomes the last step.
+    /// Runs `work`. An error or a panic is sent as the last step.
     fn run(self, work: impl FnOnce(&Job) -> Result<(), String>) {
-        // After a panic nothing of what it worked on is used again.
+        // Unwind safety holds because nothing that `work` was building is used after a panic.
         let failed = match catch_unwind(AssertUnwindSafe(|| work(&self))) {
             Ok(Ok(())) => None,
             Ok(Err(why)) => Some(why),
             Err(panic) => Some(internal_error(&*panic)),
         };
         memory::give_back();
-        self.begin(Doing::Done);
+        self.begin(Stage::Done);
         if let Some(why) = failed {
-            self.tell(Step::Failed(one_line(&why)));
+            self.send_step(Step::Failed(one_line(&why)));
         }
     }
 
     fn load(&self, paths: &[PathBuf], axis: Axis, outline: bool) -> Result<(), String> {
-        self.begin(Doing::Reads);
+        self.begin(Stage::Reading);
         let (findings, paths): (Vec<_>, Vec<_>) =
             paths.iter().cloned().partition(|path| custom::is_findings_file(path));
         if paths.is_empty() && !findings.is_empty() {
             return Err("a findings file contains no events; open it together with its trace".to_owned());
         }
-        // As `peerscope check` does: the project's settings hold, and source lines are quoted, that stand where it was started.
+        // Like `peerscope check`, take the settings and the quoted source lines from the working directory.
         let folder = std::env::current_dir().ok();
         let (settings, mut notes) = match folder.as_deref().map_or_else(|| Ok(Settings::default()), Settings::nearest) {
             Ok(settings) => (settings, Vec::new()),
@@ -182,7 +182,7 @@ impl Job {
             let mut unreadable = paths.iter().filter_map(|path| remedy::check_readable(path).err());
             unreadable.next().unwrap_or_else(|| error.to_string())
         })?;
-        // Whoever dropped the load stopped the read; that may have come just too late for it.
+        // Dropping the `Loading` stops the read, but the read may already have finished by then.
         let stopped = || self.shared.reading.is_stopped();
         if stopped() {
             return Ok(());
@@ -191,28 +191,28 @@ impl Job {
         let mut trace = reading.trace;
         settings.complete(&mut trace);
         let run = Arc::new(Run::new(trace, reading.problems));
-        self.begin(Doing::Computes);
+        self.begin(Stage::Analyzing);
         run.facts(|facts| facts.compute_for_view());
         if stopped() {
             return Ok(());
         }
-        self.begin(Doing::Shows);
+        self.begin(Stage::LayingOut);
         let scene = run.facts(|facts| Scene::on(axis, facts));
-        if !self.tell(Step::Opened(Arc::clone(&run), Box::new(scene), notes)) {
+        if !self.send_step(Step::Opened(Arc::clone(&run), Box::new(scene), notes)) {
             return Ok(());
         }
-        self.begin(Doing::Checks);
-        // Nobody waits for it now; who wants another axis should not have to.
+        self.begin(Stage::Checking);
+        // Compute this now, in the background, so that switching the axis later does not block the UI.
         run.is_idle();
         if let Some(details) = replay::find(run.trace()) {
             run.set_details(details);
         }
         let options = Options { source_root: folder, ..settings.options };
         let report = run.facts(|facts| check_facts_watched(facts, &options, &self.shared.reading));
-        // Whoever stopped it wants no report.
+        // A canceled check yields no report.
         if let Some(mut report) = report {
             report.add_findings_files(run.trace(), &findings, &options).map_err(|error| error.to_string())?;
-            self.tell(Step::Checked(Box::new(report)));
+            self.send_step(Step::Checked(Box::new(report)));
         }
         Ok(())
     }
@@ -221,15 +221,15 @@ impl Job {
         let Outline { reading, events, density } = outline;
         let run = Arc::new(Run::new(reading.trace, reading.problems));
         let scene = run.facts(|facts| Scene::outline(facts, &density));
-        self.tell(Step::Outlined(run, Box::new(scene), events));
+        self.send_step(Step::Outlined(run, Box::new(scene), events));
     }
 
-    fn begin(&self, doing: Doing) {
+    fn begin(&self, doing: Stage) {
         self.shared.doing.store(doing as u8, Ordering::Relaxed);
     }
 
-    /// Hands on a step; whether anybody still wants to know.
-    fn tell(&self, step: Step) -> bool {
+    /// Sends a step to the UI. Returns whether the receiver still exists.
+    fn send_step(&self, step: Step) -> bool {
         let wanted = self.send.send(step).is_ok();
         if wanted {
             (self.wake)();
@@ -245,7 +245,7 @@ fn internal_error(panic: &(dyn Any + Send)) -> String {
     format!("internal error in the viewer while loading this file: {text}")
 }
 
-/// A text as one line of a sane length that is fit for the screen.
+/// Escapes `text` and clips it to one line of at most 400 characters.
 fn one_line(text: &str) -> String {
     clip(&escape(&clip(text, 400)), 400).into_owned()
 }

@@ -24,7 +24,7 @@ pub fn describe(file: &Path, error: &io::Error) -> String {
 /// Checks that a trace file or folder can be opened.
 ///
 /// # Errors
-/// If it cannot, as by [`describe`].
+/// Returns the message from [`describe`] if it cannot be opened.
 pub fn check_readable(path: &Path) -> Result<(), String> {
     let opened = fs::metadata(path).and_then(|metadata| match metadata.file_type() {
         kind if kind.is_dir() => fs::read_dir(path).map(drop),

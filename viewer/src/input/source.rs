@@ -15,9 +15,9 @@ use peerscope_analyzer::report::source_place;
 
 use crate::data::words::names;
 
-/// The most that is read of a file, in bytes, even if it grows after it was found.
+/// The maximum number of bytes read from a file, even if it grows after it was found.
 const MAX_BYTES: u64 = 4 << 20;
-/// Longer lines are clipped, in characters.
+/// Longer lines are clipped to this many characters.
 const MAX_LINE: usize = 240;
 /// The number of files that stay in memory.
 const MAX_CACHED: usize = 32;
@@ -31,7 +31,8 @@ pub(crate) fn split(src: &str) -> Option<(&str, usize)> {
     Some((file, line.parse().ok().filter(|line| *line > 0)?))
 }
 
-/// The source files of one run. Each is read once, so editing it does not change what is shown until the run is reloaded.
+/// The source files of one run. Each is read once, so editing it does not change what is shown until the run is
+/// reloaded.
 pub(crate) struct Sources {
     root: PathBuf,
     /// A file of the trace, whose age dates the run. The start time in its header may be simulated.
@@ -110,7 +111,7 @@ impl SourceFile {
         self.starts.len()
     }
 
-    /// A line, counted from 1, fit for the screen: clipped, with tabs expanded and control characters escaped.
+    /// Returns a line, counted from 1, for display: clipped, with tabs expanded and control characters escaped.
     pub(crate) fn line(&self, number: usize) -> String {
         names::safe(&clip(self.raw(number), MAX_LINE).replace('\t', "    "), MAX_LINE)
     }

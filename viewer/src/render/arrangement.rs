@@ -10,20 +10,20 @@ use peerscope_analyzer::model::TestId;
 
 use crate::data::scene::Scene;
 
-/// So much of what a lane says is looked through, in bytes.
-const MOST: usize = 2_000;
+/// How many bytes of each label the lane filter searches.
+const MAX_SEARCHED_BYTES: usize = 2_000;
 
-/// A set of lanes: a bit for each.
+/// A set of lane indexes, stored as a bit set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Lanes(Vec<u64>);
 
 impl Lanes {
-    /// Whether `lane` is in it.
+    /// Whether the set contains `lane`.
     pub fn contains(&self, lane: usize) -> bool {
         self.0.get(lane / 64).is_some_and(|bits| bits >> (lane % 64) & 1 == 1)
     }
 
-    /// Puts `lane` into it.
+    /// Adds `lane` to the set.
     pub fn insert(&mut self, lane: usize) {
         if self.0.len() <= lane / 64 {
             self.0.resize(lane / 64 + 1, 0);
@@ -31,14 +31,14 @@ impl Lanes {
         self.0[lane / 64] |= 1 << (lane % 64);
     }
 
-    /// Takes `lane` out of it.
+    /// Removes `lane` from the set.
     pub fn remove(&mut self, lane: usize) {
         if let Some(bits) = self.0.get_mut(lane / 64) {
             *bits &= !(1 << (lane % 64));
         }
     }
 
-    /// All that are in it, from the first to the last.
+    /// Iterates over the lanes in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = usize> {
         let of = |(place, bits): (usize, &u64)| {
             let bits = *bits;
@@ -65,14 +65,14 @@ pub struct Arrangement {
     pub text: Arc<str>,
     /// The lanes that match the filter, and those that the user has visited since. `None` if there is no filter.
     pub found: Option<Arc<Lanes>>,
-    /// The groups in their order; none if that is the scene's.
+    /// The display order of the groups. Empty if it is the scene's own order.
     pub order: Arc<Vec<usize>>,
     /// The test picked among several. The peers of the others have no rows.
     pub test: Option<TestId>,
 }
 
 impl Arrangement {
-    /// Whether `lane` is to be seen.
+    /// Whether `lane` is neither hidden nor filtered out.
     pub fn shows(&self, lane: usize) -> bool {
         !self.hidden.contains(lane) && self.found.as_ref().is_none_or(|found| found.contains(lane))
     }
@@ -87,7 +87,7 @@ impl Arrangement {
         (self.text, self.found) = (text.into(), found(scene, text).map(Arc::new));
     }
 
-    /// Shows `lane` again; gives whether it was hidden.
+    /// Unhides `lane`. Returns whether it was hidden.
     pub fn bring_back(&mut self, lane: usize) -> bool {
         let was_hidden = !self.shows(lane);
         if self.hidden.contains(lane) {
@@ -99,7 +99,7 @@ impl Arrangement {
         was_hidden
     }
 
-    /// The places of `groups` groups in their order.
+    /// The indexes of all `groups` groups, in display order.
     pub fn groups(&self, groups: usize) -> impl Iterator<Item = usize> {
         let is_moved = self.order.len() == groups;
         (0..groups).map(move |place| if is_moved { self.order[place] } else { place })
@@ -119,29 +119,31 @@ impl Arrangement {
 /// minus. Returns `None` if `text` has no words.
 fn found(scene: &Scene, text: &str) -> Option<Lanes> {
     let text = text.to_lowercase();
-    // Behind a minus alone a word is to come.
+    // Ignore a lone minus, because the user has not typed its word yet.
     let words = text.split_whitespace().filter(|word| *word != "-");
     let (without, with): (Vec<&str>, Vec<&str>) = words.partition(|word| word.starts_with('-'));
     if without.is_empty() && with.is_empty() {
         return None;
     }
     let mut found = Lanes::default();
-    let mut said = String::new();
+    let mut haystack = String::new();
     for group in &scene.groups {
         for lane in group.lanes.clone() {
             let Some(what) = scene.lanes.get(lane) else { break };
-            said.clear();
+            haystack.clear();
             for part in [&group.label, &what.label] {
-                said.push_str(&part[..part.floor_char_boundary(MOST)]);
-                // No word goes on from one to the next.
-                said.push('\n');
+                haystack.push_str(&part[..part.floor_char_boundary(MAX_SEARCHED_BYTES)]);
+                // The separator keeps a word from matching across two labels.
+                haystack.push('\n');
             }
-            if said.is_ascii() {
-                said.make_ascii_lowercase()
+            if haystack.is_ascii() {
+                haystack.make_ascii_lowercase()
             } else {
-                said = said.to_lowercase()
+                haystack = haystack.to_lowercase()
             }
-            if with.iter().all(|word| said.contains(word)) && !without.iter().any(|word| said.contains(&word[1..])) {
+            if with.iter().all(|word| haystack.contains(word))
+                && !without.iter().any(|word| haystack.contains(&word[1..]))
+            {
                 found.insert(lane);
             }
         }

@@ -23,18 +23,18 @@ pub use self::style::install;
 use crate::data::lane::Look;
 use crate::data::scene::Fate;
 
-/// How a block is filled, beside its colour: so that no meaning hangs on colour alone.
+/// A block's fill pattern, which ensures that no meaning depends on color alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Pattern {
-    /// Evenly.
+    /// A solid fill.
     Plain,
-    /// With slanted lines.
+    /// Slanted lines.
     Slanted,
-    /// With dots.
+    /// Dots.
     Dotted,
-    /// Only its outline.
+    /// An outline only.
     Hollow,
-    /// Only its outline, and slanted lines in it.
+    /// An outline with slanted lines inside.
     Hatched,
 }
 
@@ -47,16 +47,16 @@ pub struct Fill {
     pub outline: Option<Color32>,
     /// Its pattern.
     pub pattern: Pattern,
-    /// The colour of the pattern's lines and dots. They differ from `color` away from `text`, so that it stays legible.
+    /// The color of the pattern's lines and dots. It is `color` shifted away from `text`, so that text stays legible.
     pub lines: Color32,
-    /// The colour of what is written in it.
+    /// The color of the block's label.
     pub text: Color32,
 }
 
 /// The colours of one theme.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Palette {
-    /// Whether it is the dark one.
+    /// Whether this is the dark theme.
     pub dark: bool,
 }
 
@@ -65,7 +65,7 @@ pub struct Palette {
 pub struct Line {
     /// Its colour.
     pub color: Color32,
-    /// Whether it has gaps.
+    /// Whether it is dashed.
     pub dashed: bool,
 }
 
@@ -96,7 +96,7 @@ impl Palette {
         Palette { dark }
     }
 
-    /// How a block of this look is drawn; roles take the colour of their term (0 = unknown), queues grow stronger with depth.
+    /// The fill for a block. Roles take the color of their term (0 if unknown), and queues get more intense with depth.
     pub fn fill(&self, look: Look, term: u64, depth: u8) -> Fill {
         match look {
             Look::Leader => {
@@ -138,7 +138,7 @@ impl Palette {
                 let strength = 0.42 + 0.09 * f32::from(depth.clamp(1, 6));
                 self.block(self.pick(rgb(0xF0605A), rgb(0xD8342C)), strength * self.pick(1.0, 0.72), Pattern::Plain)
             }
-            // What is written in it lies over the background, too, since it is only as high as the channel is full.
+            // The label also lies over the background, because the block's height follows the queue length.
             Look::Stored => self.block(self.pick(rgb(0x6FB6E0), rgb(0x2F86BC)), self.pick(0.42, 0.3), Pattern::Plain),
             Look::WaitToSend => self.block(self.pick(rgb(0xFF8A4D), rgb(0xE2570F)), 0.8, Pattern::Slanted),
             Look::WaitToReceive => self.block(self.term(0), 0.42, Pattern::Dotted),
@@ -156,7 +156,7 @@ impl Palette {
             Look::Fault => self
                 .block(self.pick(rgb(0xF06A93), rgb(0xC72B5F)), self.pick(0.55, 0.4), Pattern::Slanted)
                 .outlined(self.pick(rgb(0xFF9DBA), rgb(0xA51B4A))),
-            // What is written beside a mark below them has the ground behind it.
+            // Labels of the marks below these lines are drawn on the plain background.
             Look::LogLength => self
                 .block(self.pick(rgb(0x7BD0B4), rgb(0x0C7358)), self.pick(0.22, 0.18), Pattern::Plain)
                 .outlined(self.pick(rgb(0x8FA3B3), rgb(0x6E7F8E))),
@@ -197,12 +197,13 @@ impl Palette {
         }
     }
 
-    /// What lies behind a chip or a card of this severity; [`Palette::text`] and [`Palette::severity`] are legible on it.
+    /// The background of a chip or a card of this severity. [`Palette::text`] and [`Palette::severity`] are legible on
+    /// it.
     pub fn severity_background(&self, severity: Severity) -> Color32 {
         mix(self.panel(), self.severity(severity), self.pick(0.16, 0.1))
     }
 
-    /// A numbered witness: its disc, and the colour of the number.
+    /// The colors of a numbered witness marker: its disc and its number.
     pub fn witness(&self, severity: Severity) -> (Color32, Color32) {
         let disc = match severity {
             Severity::Error => rgb(0xC9202C),
@@ -247,104 +248,104 @@ impl Palette {
         }
     }
 
-    /// What one task does for another.
+    /// The color of the lines between tasks: spawns, wakeups and handoffs.
     pub fn tie(&self) -> Color32 {
         self.pick(rgb(0xB4C39A), rgb(0x55663A))
     }
 
-    /// Where what a peer has committed goes back.
+    /// The color that marks a decrease of a peer's commit index.
     pub fn falls(&self) -> Color32 {
         self.severity(Severity::Error)
     }
 
-    /// Behind the lanes.
+    /// The background of the lanes.
     pub fn background(&self) -> Color32 {
         self.pick(rgb(0x14161B), rgb(0xFFFFFF))
     }
 
-    /// Behind panels, gutter and bar.
+    /// The background of panels, the gutter and the menu bar.
     pub fn panel(&self) -> Color32 {
         self.pick(rgb(0x1B1E25), rgb(0xF6F7F9))
     }
 
-    /// Behind headings of groups, chips, buttons.
+    /// The background of group headings, chips and buttons.
     pub fn raised(&self) -> Color32 {
         self.pick(rgb(0x252A33), rgb(0xE9ECF1))
     }
 
-    /// Behind what the pointer is on.
+    /// The background of the widget under the pointer.
     pub fn hovered(&self) -> Color32 {
         self.pick(rgb(0x303643), rgb(0xDDE3EC))
     }
 
-    /// Between lanes.
+    /// The color of the lines between lanes.
     pub fn separator(&self) -> Color32 {
         self.pick(rgb(0x262A32), rgb(0xE6E9EE))
     }
 
-    /// Around panels and cards.
+    /// The border color of panels and cards.
     pub fn border(&self) -> Color32 {
         self.pick(rgb(0x343A46), rgb(0xCDD3DC))
     }
 
-    /// Lines of the time axis through the strip.
+    /// The color of the vertical grid lines.
     pub fn grid(&self) -> Color32 {
         self.pick(rgb(0x1F232A), rgb(0xEFF1F4))
     }
 
-    /// Text that is read.
+    /// The color of normal text.
     pub fn text(&self) -> Color32 {
         self.pick(rgb(0xD9DEE7), rgb(0x1F2630))
     }
 
-    /// Text that stands out.
+    /// The color of emphasized text.
     pub fn text_strong(&self) -> Color32 {
         self.pick(rgb(0xFFFFFF), rgb(0x0A0E14))
     }
 
-    /// Text that can be passed over.
+    /// The color of secondary text.
     pub fn text_weak(&self) -> Color32 {
         self.pick(rgb(0x9BA5B6), rgb(0x566070))
     }
 
-    /// What is selected: its outline, its cursor line.
+    /// The color of the selection's outline and cursor line.
     pub fn selection(&self) -> Color32 {
         self.pick(rgb(0xFFFFFF), rgb(0x0A0E14))
     }
 
-    /// Behind what is selected in lists and tables.
+    /// The background of the selected row in lists and tables.
     pub fn selection_background(&self) -> Color32 {
         self.pick(rgb(0x233A57), rgb(0xD3E4FB))
     }
 
-    /// What is not visible, in the overview.
+    /// The overlay that dims the part of the overview that is out of view.
     pub fn veil(&self) -> Color32 {
         let [r, g, b, _] = self.panel().to_array();
         Color32::from_rgba_unmultiplied(r, g, b, 165)
     }
 
-    /// The frame of what is visible, in the overview; and links.
+    /// The color of links, and of the frame around the visible range in the overview.
     pub fn accent(&self) -> Color32 {
         self.pick(rgb(0x6FB1FF), rgb(0x1A66C9))
     }
 
-    /// A range of time that is being chosen.
+    /// The overlay on a time range that is being marked.
     pub fn range(&self) -> Color32 {
         let [r, g, b, _] = self.accent().to_array();
         Color32::from_rgba_unmultiplied(r, g, b, 46)
     }
 
-    /// Flags of bookmarks.
+    /// The color of bookmark flags.
     pub fn bookmark(&self) -> Color32 {
         self.pick(rgb(0x5FD6C1), rgb(0x0B7A69))
     }
 
-    /// How much happens when, in the overview.
+    /// The color of the activity histogram in the overview.
     pub fn density(&self) -> Color32 {
         self.pick(rgb(0x5A7194), rgb(0xA9BAD3))
     }
 
-    /// Slanted lines where events are missing: translucent, for they lie over blocks.
+    /// The color of the hatching where events are missing. It is translucent, because it is drawn over blocks.
     pub fn hatch(&self) -> Color32 {
         self.pick(rgb(0x5A6270), rgb(0xA9B1BE)).gamma_multiply(0.75)
     }
@@ -359,7 +360,8 @@ impl Palette {
         if kind == OutageKind::Down { self.text_weak() } else { self.point(Look::Fault) }
     }
 
-    /// `text` if its contrast on `ground` is at least 4.5:1; otherwise black or white, one of which always reaches that.
+    /// `text` if its contrast on `ground` is at least 4.5:1; otherwise black or white, one of which always reaches
+    /// that.
     pub fn legible(text: Color32, ground: Color32) -> Color32 {
         [text, Color32::WHITE].into_iter().find(|text| contrast(*text, ground) >= 4.5).unwrap_or(Color32::BLACK)
     }
@@ -369,7 +371,7 @@ impl Palette {
         self.pick(rgb(0x6E7789), rgb(0x7C8698))
     }
 
-    /// Under the arrow that the pointer is on, and around what belongs to the pointed-at lock.
+    /// The highlight under a hovered arrow, and around the blocks of a hovered lock.
     pub fn glow(&self) -> Color32 {
         self.pick(rgb(0xE8F1FF), rgb(0x10233F))
     }
@@ -390,7 +392,7 @@ impl Palette {
         Fill { color, outline: None, pattern, lines: mix(color, away, 0.3), text }
     }
 
-    /// A block that is but an outline.
+    /// The fill of a block that has only an outline.
     fn empty(&self, line: Color32, pattern: Pattern) -> Fill {
         let color = self.background();
         Fill { color, outline: Some(line), pattern, lines: mix(color, line, 0.35), text: self.text() }
@@ -404,20 +406,20 @@ impl Fill {
     }
 }
 
-/// `share` of `over` on `under`, both opaque.
+/// Blends the fraction `share` of `over` into `under`. Both must be opaque.
 pub fn mix(under: Color32, over: Color32, share: f32) -> Color32 {
     let channel = |a: u8, b: u8| (f32::from(a) + (f32::from(b) - f32::from(a)) * share.clamp(0.0, 1.0) + 0.5) as u8;
     Color32::from_rgb(channel(under.r(), over.r()), channel(under.g(), over.g()), channel(under.b(), over.b()))
 }
 
-/// The contrast of two opaque colours as WCAG has it, from 1 to 21.
+/// The WCAG contrast ratio of two opaque colors, from 1 to 21.
 pub fn contrast(a: Color32, b: Color32) -> f32 {
     let (a, b) = (luminance(a), luminance(b));
     (a.max(b) + 0.05) / (a.min(b) + 0.05)
 }
 
 fn luminance(color: Color32) -> f32 {
-    // Every block needs several of these, in every frame.
+    // Use a lookup table, because every block needs several luminances in every frame.
     static LINEAR: LazyLock<[f32; 256]> =
         LazyLock::new(|| std::array::from_fn(|channel| linear_f32_from_gamma_u8(channel as u8)));
     let linear = |channel: u8| LINEAR[usize::from(channel)];

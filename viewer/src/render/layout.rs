@@ -14,41 +14,42 @@ use crate::data::lane::{Lane, Place, Subject};
 use crate::data::scene::Scene;
 use crate::render::arrangement::{Arrangement, Lanes};
 
-/// Heights in points: of a heading, of the main part of lanes, of a strip, of the marks below a role.
+/// Heights in points: a heading, the main part of each kind of lane, a strip, and the marks below a role.
 pub(crate) const HEADING: f32 = 20.0;
 const TEST: f32 = 20.0;
 const ROLE: f32 = 26.0;
 const PLAIN: f32 = 18.0;
 const STRIP: f32 = 5.0;
 pub(crate) const ROLE_POINTS: f32 = 11.0;
-/// How high the lines are that tell how far a peer is with its log.
+/// The height of the step lines that plot a peer's log progress.
 const LEVELS: f32 = 18.0;
-/// Deeper strips lie on the last one.
+/// The maximum number of strips. Deeper ones are drawn over the last.
 const MOST_STRIPS: usize = 6;
 /// The maximum gap below a collapsed peer, in points. The gap leaves space for the message arrows to the next peer.
 const MOST_AIR: f64 = 39.0;
-/// At most this many lanes are checked for being empty, which bounds the cost of panning. Further lanes keep their rows.
+/// At most this many lanes are checked for being empty, which bounds the cost of panning. Further lanes keep their
+/// rows.
 const MOST_CHECKED: usize = 500;
-/// What has no row.
+/// Marks an entry that has no row.
 const NONE: u32 = u32::MAX;
-/// With this bit a lane has none, and the rest is the place of the row that would follow it.
+/// This bit marks a hidden lane. The other bits are the index of the row that would follow it.
 const HIDDEN: u32 = 1 << 31;
 
 /// What a row shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RowOf {
-    /// The heading of a group: a place in [`Scene::groups`].
+    /// The heading of the group with this index in [`Scene::groups`].
     Group(usize),
-    /// A lane: a place in [`Scene::lanes`].
+    /// The lane with this index in [`Scene::lanes`].
     Lane(usize),
 }
 
-/// A row.
+/// A row and its vertical position.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct RowPlace {
     /// What it shows.
     pub of: RowOf,
-    /// Its upper edge, in points below the first row's; f64, since 50,000 rows are a million points high.
+    /// Its top edge, in points from the top of the first row. `f32` is too coarse for 50,000 rows.
     pub top: f64,
     /// Its height, in points.
     pub height: f32,
@@ -66,9 +67,9 @@ pub struct Shown {
     pub sites: Lanes,
     /// Lanes that get a row even if they are collapsed, folded or empty; the most important first.
     pub pinned: Vec<usize>,
-    /// If only some lanes are wanted: those.
+    /// If set, only these lanes are shown.
     pub only: Option<Lanes>,
-    /// What the user made of them.
+    /// The user's arrangement of the lanes.
     pub arranged: Arrangement,
     /// The available height, in points. Unused height becomes gaps between collapsed peers.
     pub room: f32,
@@ -78,12 +79,12 @@ pub struct Shown {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Layout {
     rows: Vec<RowPlace>,
-    /// By lane, and by group: a place in `rows`, [`HIDDEN`] or [`NONE`].
+    /// For each lane and each group: an index into `rows`, a [`HIDDEN`] entry, or [`NONE`].
     row_of_lane: Vec<u32>,
     row_of_group: Vec<u32>,
-    /// By group: the lane that its heading shows.
+    /// For each group, the lane that its heading shows.
     bands: Vec<Option<usize>>,
-    /// How many lanes are not to be seen.
+    /// The number of hidden lanes.
     hidden: usize,
     height: f64,
     /// The inputs: what was requested, and which of the lanes checked were occupied.
@@ -108,7 +109,8 @@ impl Layout {
         Layout::of_occupied(scene, shown, &|_| true)
     }
 
-    /// The rows of the lanes that are occupied. To fit the room, bands lose detail first, and then pinned lanes their rows.
+    /// The rows of the occupied lanes. To fit the available height, bands first lose detail, and then pinned lanes are
+    /// dropped.
     pub fn of_occupied(scene: &Scene, shown: &Shown, is_occupied: &dyn Fn(usize) -> bool) -> Layout {
         let with = |pinned: &[usize]| Layout::choose_rows(scene, shown, &pinned.iter().copied().collect(), is_occupied);
         let spare = |layout: &Layout, detail| {
@@ -224,7 +226,7 @@ impl Layout {
         let folded = Arc::clone(&self.shown.folded);
         let has_air = |row: RowOf| matches!(row, RowOf::Group(group) if folded.contains(&group) && scene.groups[group].peer.is_some());
         let gaps = self.rows.iter().filter(|row| has_air(row.of)).count();
-        // Whole points: rows keep sharp edges.
+        // Round to whole points, so that rows keep sharp edges.
         let air = (spare / gaps.max(1) as f64).clamp(0.0, MOST_AIR).floor();
         let mut gap = 0.0;
         for place in 0..self.rows.len() {
@@ -266,18 +268,18 @@ impl Layout {
         self.rows.get(first..end).unwrap_or_default()
     }
 
-    /// The row that stands for the lane: its own, its site's summary, or its group's heading.
+    /// The row that represents the lane: its own, its site's summary, or its group's heading.
     pub fn row_of_lane(&self, lane: usize) -> Option<RowPlace> {
         self.rows.get(*self.row_of_lane.get(lane)? as usize).copied()
     }
 
-    /// For a lane that is not to be seen: the height at which it would stand, in points below the first row's upper edge.
+    /// For a hidden lane, the position at which it would be, in points from the top of the first row.
     pub fn gap_of_lane(&self, lane: usize) -> Option<f64> {
         let next = self.row_of_lane.get(lane).filter(|row| **row & HIDDEN != 0 && **row != NONE)? & !HIDDEN;
         Some(self.rows.get(next as usize).map_or(self.height, |row| row.top))
     }
 
-    /// The row of what `of` shows, if it has one.
+    /// The row that represents `of`, if there is one.
     pub fn place_of(&self, of: RowOf) -> Option<RowPlace> {
         match of {
             RowOf::Lane(lane) => self.row_of_lane(lane),
@@ -285,27 +287,28 @@ impl Layout {
         }
     }
 
-    /// The first and the last row that shows something of a group's `lanes`: of a folded one its heading; `None` if all are hidden.
+    /// The first and last row of a group's `lanes`. The first is the heading if the group is collapsed. Returns `None`
+    /// if the whole group is hidden.
     pub fn rows_of_group(&self, group: usize, lanes: &Range<usize>) -> Option<(RowPlace, RowPlace)> {
         let own = self.rows.get(*self.row_of_group.get(group)? as usize..)?;
-        let (heading, behind) = own.split_first()?;
-        let shown = behind.partition_point(|row| matches!(row.of, RowOf::Lane(lane) if lanes.contains(&lane)));
-        let first = behind[..shown].first().filter(|_| !self.is_folded(heading.of));
+        let (heading, following) = own.split_first()?;
+        let shown = following.partition_point(|row| matches!(row.of, RowOf::Lane(lane) if lanes.contains(&lane)));
+        let first = following[..shown].first().filter(|_| !self.is_folded(heading.of));
         Some((*first.unwrap_or(heading), own[shown]))
     }
 
-    /// The gap between groups that is nearest to `y`, in points below the first row's upper edge: where it is, and the group
-    /// below it, if there is one.
+    /// Finds the boundary between groups that is nearest to `y`, in points from the top of the first row. Returns its
+    /// position, and the group below it if there is one.
     pub fn gap_near(&self, y: f64) -> (f64, Option<usize>) {
         let headings = self.rows.iter().filter_map(|row| match row.of {
             RowOf::Group(group) => Some((row.top, Some(group))),
             RowOf::Lane(_) => None,
         });
-        let behind_all = (self.height, None);
-        headings.chain([behind_all]).min_by(|a, b| (a.0 - y).abs().total_cmp(&(b.0 - y).abs())).unwrap_or(behind_all)
+        let last_gap = (self.height, None);
+        headings.chain([last_gap]).min_by(|a, b| (a.0 - y).abs().total_cmp(&(b.0 - y).abs())).unwrap_or(last_gap)
     }
 
-    /// How many lanes are not to be seen, however far one scrolls and unfolds.
+    /// The number of hidden lanes. Lanes that are only collapsed or scrolled out of view do not count.
     pub fn hidden(&self) -> usize {
         self.hidden
     }
@@ -315,7 +318,7 @@ impl Layout {
         self.row_of_lane(lane).is_some_and(|row| row.of != RowOf::Lane(lane))
     }
 
-    /// How high all rows are together, in points.
+    /// The total height of all rows, in points.
     pub fn height(&self) -> f64 {
         self.height
     }
@@ -336,7 +339,7 @@ impl Layout {
     }
 }
 
-/// How high a lane's row is, in points.
+/// The height of a lane's row, in points.
 fn height_of(lane: &Lane) -> f32 {
     let main = match lane.subject {
         Subject::Test(_) => TEST,
@@ -346,8 +349,8 @@ fn height_of(lane: &Lane) -> f32 {
     main + levels_height(lane) + points_height(lane) + lane.strips().min(MOST_STRIPS) as f32 * STRIP
 }
 
-/// Where in the row the lane's events stand, in points below its upper edge: in the middle, but of a role and of a heading above
-/// what tells of the log.
+/// The vertical position of events in a row, in points from its top edge. This is the middle of the row, except for
+/// roles and headings, where it is above the log progress lines.
 pub fn middle(scene: &Scene, row: RowOf, height: f32) -> f32 {
     match row {
         RowOf::Group(group)
@@ -382,13 +385,13 @@ pub fn extent_in_row(lane: &Lane, place: Place, height: f32) -> Option<(f32, f32
     }
 }
 
-/// How high the marks below the main part are; elsewhere they lie over it.
+/// The height of the marks below a role. Other lanes draw marks over their main part, and need no extra height.
 fn points_height(lane: &Lane) -> f32 {
     let has_points = lane.tracks.iter().any(|track| track.place == Place::Points && !track.is_empty());
     if matches!(lane.subject, Subject::Role(_)) && has_points { ROLE_POINTS } else { 0.0 }
 }
 
-/// Upper and lower edge of what lies in `place` of the lane's row, in points below the row's upper edge.
+/// The top and bottom edge of `place` in the lane's row, in points from the row's top edge.
 pub fn extent(lane: &Lane, place: Place) -> (f32, f32) {
     let (strips, points) = (lane.strips().min(MOST_STRIPS), points_height(lane));
     let levels = levels_height(lane);

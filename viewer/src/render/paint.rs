@@ -43,8 +43,8 @@ pub fn picture(painter: &Painter, picture: &Picture, palette: Palette, labels: &
     bundles::lines(painter, picture, palette);
     blocks::paint(painter, picture, palette);
     missing(painter, picture, palette);
-    focus::step_back(painter, picture, palette);
-    past::step_back(painter, picture, palette);
+    focus::dim(painter, picture, palette);
+    past::dim(painter, picture, palette);
     shades::paint(painter, picture, palette);
     ties::paint(painter, picture, palette);
     bundles::ends(painter, picture, palette);
@@ -76,19 +76,19 @@ fn is_sane(picture: &Picture) -> bool {
         && picture.end.is_none_or(f32::is_finite)
 }
 
-/// What of a picture egui can draw.
+/// Returns a copy of `picture` without the items that have non-finite coordinates.
 fn only_sane(picture: &Picture) -> Picture {
     let mut sane = picture.clone();
     sane.rows.retain(has_row_place);
     sane.blocks.retain(has_block_place);
     sane.hatches.retain(has_hatch_place);
     sane.markers.retain(has_marker_place);
-    // They count arrows.
+    // Exits refer to arrows by index.
     sane.exits.clear();
     sane.ticks.retain(has_tick_place);
     sane.breaks.retain(has_break_place);
     sane.bundles.retain(has_bundle_place);
-    // It counts blocks and arrows, of which some are gone.
+    // These refer to blocks and arrows by index, and some blocks have been removed.
     sane.focus = Focus::default();
     sane.past = None;
     sane.way.retain(|stop| stop.at.0.is_finite() && stop.at.1.is_finite());
@@ -128,7 +128,7 @@ fn has_bundle_place(bundle: &Bundle) -> bool {
     [bundle.x, bundle.y.0, bundle.y.1].iter().all(|place| place.is_finite())
 }
 
-/// What lies below the blocks: lines of the axis, rows.
+/// Paints the background: headings, grid lines and row separators.
 fn ground(painter: &Painter, picture: &Picture, palette: Palette) {
     let strip = painter.clip_rect();
     let mut canvas = Canvas::new(painter);
@@ -148,13 +148,13 @@ fn ground(painter: &Painter, picture: &Picture, palette: Palette) {
     canvas.paint(painter);
 }
 
-/// Lays hatches over what is missing, and over the blocks there: that they went on is not known. They are seen through.
+/// Paints translucent hatching over the periods with missing events, where the blocks are uncertain.
 fn missing(painter: &Painter, picture: &Picture, palette: Palette) {
     let mut canvas = Canvas::new(painter);
     for hatch in &picture.hatches {
         let [left, top, right, bottom] = hatch.rect;
         let rect = Rect::from_min_max(pos2(left, top), pos2(right, bottom));
-        // Faint ones lie over the whole run.
+        // Faint hatches cover the whole run.
         let color = if hatch.is_faint { palette.hatch().gamma_multiply(0.35) } else { palette.hatch() };
         patterns::paint(&mut canvas, rect, Pattern::Hatched, color);
     }

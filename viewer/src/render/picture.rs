@@ -50,7 +50,7 @@ const MOST_ARROWS: usize = 2_400;
 /// The visible part of the timeline, and its position on the screen.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Viewport {
-    /// Time to pixels; its strip is that of the blocks, without the labels at the left.
+    /// Maps time to x coordinates in the strip, which excludes the lane labels at the left.
     pub scale: TimeScale,
     /// The upper edge of the strip, in points on the screen.
     pub top: f32,
@@ -67,9 +67,9 @@ pub struct Placed {
     pub lane: u32,
     /// The track in the lane.
     pub track: u16,
-    /// Which blocks.
+    /// The blocks that it covers.
     pub piece: Piece,
-    /// How the longest of them looks.
+    /// The kind of the block that represents them.
     pub look: Look,
     /// Left edge, in points, not left of the strip.
     pub left: f32,
@@ -79,7 +79,7 @@ pub struct Placed {
     pub top: f32,
     /// Lower edge.
     pub bottom: f32,
-    /// Whether it goes on where the trace ends: nothing in the trace ended it.
+    /// Whether it is still open when the trace ends.
     pub open: bool,
     /// For roles: the term, which gives the colour. 0 = unknown.
     pub term: u64,
@@ -91,7 +91,7 @@ pub struct Placed {
 }
 
 impl Placed {
-    /// How high it is filled, as a height on the screen.
+    /// The y coordinate of the top of the filled part.
     pub fn filled_to(&self) -> f32 {
         self.bottom - (self.bottom - self.top) * self.level.clamp(0.0, 1.0)
     }
@@ -113,15 +113,15 @@ pub struct Row {
 pub struct Arrow {
     /// The route, as a number for [`Scene::route`].
     pub route: u32,
-    /// Which legs.
+    /// The legs that it covers.
     pub piece: Piece,
-    /// What became of it; the worst of a bundle.
+    /// The outcome of the message, or the worst outcome of merged messages.
     pub fate: Fate,
-    /// Whether it is a reply; of a bundle, whether its longest is.
+    /// Whether it is a reply. For merged messages, the longest decides.
     pub is_reply: bool,
     /// Where it was sent.
     pub from: (f32, f32),
-    /// Where it arrived; of one that never did, a short way towards whom it was for.
+    /// Where it arrived. If it never did, this is the end of a short stub towards the recipient.
     pub to: (f32, f32),
     /// Whether it arrived at all.
     pub arrived: bool,
@@ -135,20 +135,20 @@ pub struct Arrow {
 /// The end of a message that is on a hidden lane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cut {
-    /// What stands there.
+    /// The event at the hidden end.
     pub event: EventId,
-    /// Whether it was sent there, not received.
+    /// Whether the hidden end is the sender's rather than the receiver's.
     pub is_sender: bool,
 }
 
 /// A hatched area that marks missing events: one gap, or several that are too close to draw separately.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Hatch {
-    /// Which, or the first of several: a place in [`Scene::missing`].
+    /// The index of the first gap in [`Scene::missing`].
     pub missing: u32,
-    /// How many.
+    /// The number of gaps.
     pub count: u32,
-    /// Whether they may be missing anywhere there, rather than are known to be.
+    /// Whether events may be missing anywhere in the area, rather than at a known position.
     pub is_faint: bool,
     /// Edges in points: left, top, right, bottom.
     pub rect: [f32; 4],
@@ -159,23 +159,23 @@ pub struct Hatch {
 pub struct Marker {
     /// The event.
     pub event: EventId,
-    /// Its number in the proof of the selected finding, from 1; `None` for a witness of another finding.
+    /// Its 1-based number among the selected finding's witnesses, or `None` for a witness of another finding.
     pub number: Option<u32>,
-    /// How bad the finding is.
+    /// The finding's severity.
     pub severity: Severity,
-    /// Where, in points: its moment, and the middle of its row.
+    /// The event's position, in points: at its time, in the middle of its row.
     pub at: (f32, f32),
-    /// Where its number stands: at its moment, or beside it if another number stands there.
+    /// The position of the numbered disc, which is moved aside if it would cover another.
     pub disc: (f32, f32),
 }
 
-/// The radius of the disc on which a witness' number stands, in points.
+/// The radius of a witness's numbered disc, in points.
 pub const DISC: f32 = 9.0;
 
 /// The point where an arrow leaves the view, because its other end is earlier, later or on a hidden lane.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Exit {
-    /// The message: a place in [`Picture::arrows`].
+    /// The message's index in [`Picture::arrows`].
     pub arrow: usize,
     /// Where it crosses the left or right edge, or is cut, in points.
     pub at: (f32, f32),
@@ -183,27 +183,27 @@ pub struct Exit {
     pub event: EventId,
 }
 
-/// A witness of the selected finding that is above or below of what is visible.
+/// A witness of the selected finding whose row is scrolled out of view.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Beyond {
     /// The event.
     pub event: EventId,
-    /// Its number in the proof, from 1.
+    /// Its 1-based number among the witnesses.
     pub number: u32,
-    /// Its moment, in points.
+    /// Its x coordinate, in points.
     pub x: f32,
     /// Whether its row is below the strip, not above.
     pub is_below: bool,
 }
 
-/// A stretch without any event, in its place.
+/// A period without events, with its screen position.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Quiet {
     /// Left edge, in points, not left of the strip.
     pub left: f32,
     /// Right edge, in points, not right of the strip.
     pub right: f32,
-    /// How long all of it is, in ns.
+    /// Its full duration, in ns, including any part that is out of view.
     pub length: i64,
 }
 
@@ -231,17 +231,17 @@ pub struct Picture {
     pub bundles: Vec<Bundle>,
     /// The lines between tasks: those of the selection, and all others if there is room.
     pub ties: Vec<TieLine>,
-    /// Where some messages lead on.
+    /// The points at which arrows leave the view.
     pub exits: Vec<Exit>,
     /// Where peers are down or unreachable.
     pub shades: Vec<Shade>,
-    /// What is missing.
+    /// The areas where events are missing.
     pub hatches: Vec<Hatch>,
     /// The witnesses.
     pub markers: Vec<Marker>,
-    /// Those of the selected finding to which one has to scroll.
+    /// The selected finding's witnesses that are scrolled out of view.
     pub beyond: Vec<Beyond>,
-    /// What the selected finding shows of itself.
+    /// The parts that are highlighted for the selected finding.
     pub focus: Focus,
     /// The causal chain of the selected event, starting at that event.
     pub way: Vec<Stop>,
@@ -249,13 +249,13 @@ pub struct Picture {
     pub past: Option<Past>,
     /// The time axis.
     pub ticks: Vec<Tick>,
-    /// Where it leaves out idle time, if that is wide enough to be seen; from left to right.
+    /// The skipped idle periods that are wide enough to see, from left to right.
     pub breaks: Vec<Break>,
-    /// Where nothing happens, if that is more than a third of what is visible.
+    /// The period without events that fills more than a third of the view, if there is one.
     pub quiet: Option<Quiet>,
     /// Where the trace ends, if that is visible.
     pub end: Option<f32>,
-    /// Whether the trace ends there though the program may have gone on.
+    /// Whether the trace may end before the program did.
     pub stops_early: bool,
 }
 
@@ -264,42 +264,42 @@ pub struct Picture {
 pub struct TieLine {
     /// The two events.
     pub tie: Tie,
-    /// Where it was done, in points; it may lie outside of the strip.
+    /// The position of the cause, in points. It may be outside the strip.
     pub from: (f32, f32),
-    /// Where it led to.
+    /// The position of the effect.
     pub to: (f32, f32),
-    /// Whether an end lies on a lane of what is selected.
+    /// Whether the line involves the selection.
     pub is_own: bool,
 }
 
 /// The selection and the display options, which decide what a picture highlights, dims and hides.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Emphasis<'a> {
-    /// The witnesses of the selected finding, in the order of its proof.
+    /// The witnesses of the selected finding, in the order in which it cites them.
     pub witnesses: &'a [EventId],
     /// The witnesses of its consequences, whose lanes are not dimmed.
     pub related: &'a [EventId],
     /// Pairs of a witness that waits for a lock, and the acquisition by the lock's holder.
     pub links: &'a [(EventId, EventId)],
-    /// The witnesses of what the finding led to next, and their links: they stand out as well, but less.
+    /// The witnesses of the finding's first effect, which are highlighted less strongly.
     pub effects: &'a [EventId],
-    /// Their links.
+    /// Like `links`, for those witnesses.
     pub effect_links: &'a [(EventId, EventId)],
     /// The selected event.
     pub event: Option<EventId>,
-    /// What happened before it.
+    /// The selected event's causal past.
     pub past: Option<&'a crate::analysis::past::Past>,
     /// Whether everything outside that past is dimmed.
     pub only_past: bool,
     /// The selected finding's severity. Its numbered markers use it, even if a worse finding cites the same event.
     pub severity: Option<Severity>,
-    /// Whether no message is to be seen.
+    /// Whether all messages are hidden.
     pub hides_messages: bool,
     /// Whether routine heartbeats are left out.
     pub hides_heartbeats: bool,
     /// Whether the lines between tasks are hidden.
     pub hides_ties: bool,
-    /// Whether the trace stops before the program did: what is open at its end may have ended.
+    /// Whether the trace stops before the program did, so that open intervals may have ended.
     pub stops_early: bool,
 }
 
@@ -332,7 +332,7 @@ impl Picture {
         let exits = exits::exits(&view, &arrows, &focus);
         let past = emphasis.past.filter(|_| emphasis.only_past).map(|past| Past::new(&view, past, &blocks, &arrows));
         if let Some(past) = &past {
-            // Whoever selects an event wants to know of that, not of the finding by which he came to it.
+            // The selected event's causal past takes precedence over the selected finding.
             focus.lanes.clone_from(&past.lanes);
         }
         Picture {
@@ -366,14 +366,14 @@ impl Picture {
     }
 }
 
-/// What the parts of a picture are made from.
+/// The inputs from which the parts of a picture are computed.
 struct View<'a> {
     trace: &'a Trace,
     scene: &'a Scene,
     times: Times<'a>,
     layout: &'a Layout,
     viewport: Viewport,
-    /// By peer: where it is.
+    /// The vertical position of each peer.
     peers: Vec<arrows::Whereabouts>,
     hides_heartbeats: bool,
 }
@@ -385,18 +385,18 @@ impl View<'_> {
         rows.iter().map(|row| Row { of: row.of, top: self.on_screen(row.top), height: row.height })
     }
 
-    /// A height in the layout, as one on the screen; it may lie outside of the strip.
+    /// Converts a layout y coordinate to a screen coordinate, which may be outside the strip.
     fn on_screen(&self, y: f64) -> f32 {
         (f64::from(self.viewport.top) + y - self.viewport.scroll) as f32
     }
 
-    /// Where the lane's events stand on the screen.
+    /// The screen y coordinate of the lane's events.
     fn middle_of(&self, lane: usize) -> Option<f32> {
         let row = self.layout.row_of_lane(lane)?;
         Some(self.on_screen(row.top + f64::from(middle(self.scene, row.of, row.height))))
     }
 
-    /// Where a lane would stand on the screen that is not to be seen.
+    /// The screen y coordinate at which a hidden lane would be.
     fn gap_of(&self, lane: usize) -> Option<f32> {
         self.layout.gap_of_lane(lane).map(|y| self.on_screen(y))
     }
@@ -414,8 +414,8 @@ impl View<'_> {
 /// The data of the overview bar: the activity and the worst severity in each column of the whole trace.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Overview {
-    /// By column from left to right: how many blocks and messages began there.
+    /// The number of events in each column, from left to right.
     pub counts: Vec<u32>,
-    /// By column: the worst severity of a witness there.
+    /// The worst severity of any witness in each column.
     pub worst: Vec<Option<Severity>>,
 }

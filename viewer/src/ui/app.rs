@@ -35,7 +35,7 @@ use self::bookmarks::Keeper;
 use self::files::Asking;
 use self::following::Following;
 #[cfg(test)]
-pub(crate) use self::fonts::install as install_letters;
+pub(crate) use self::fonts::install as install_fonts;
 use self::message::Message;
 use self::outside::Editing;
 use self::places::Places;
@@ -59,17 +59,17 @@ use crate::ui::{latest, timeline};
 #[derive(Clone, Default)]
 struct Attempt {
     paths: Vec<PathBuf>,
-    /// Where to go then.
+    /// The position to go to after loading.
     at: Option<At>,
-    /// Whether it is open already, and is read again.
+    /// Whether this reloads the open run.
     again: bool,
     /// Whether its outline is shown.
     is_outlined: bool,
-    /// Whether it was opened: what is left is the check.
+    /// Whether the run is open, so that only the check remains.
     is_open: bool,
-    /// Whether it is shown already, and has grown.
+    /// Whether this reloads a live run that has grown.
     is_live: bool,
-    /// For which axis it is read.
+    /// The axis for which the scene is built.
     axis: Axis,
 }
 
@@ -79,37 +79,37 @@ pub struct App {
     pub state: State,
     /// The open run.
     pub loaded: Option<Loaded>,
-    /// The load that goes on.
+    /// The load in progress.
     pub loading: Option<Loading>,
-    /// The axis on which runs are to be shown that have it.
+    /// The preferred axis, which is used for every run that supports it.
     axis: Axis,
-    /// What is open is being drawn anew, on that axis.
+    /// The rebuild of the open run's scene for that axis, while it is in progress.
     redrawing: Option<Loading>,
-    /// What it is to load; after the load, what it was.
+    /// The request of the current or most recent load.
     attempt: Attempt,
     /// The last load that failed, until the user dismisses it. A retry is shown at once, even if the run has grown.
     failed: Option<Attempt>,
-    /// The finding that was selected before the run was read again, by its id.
+    /// The id of the finding that was selected before a reload.
     reselect: Option<String>,
-    /// Where to go as soon as that is known.
+    /// The position to go to as soon as it can be resolved.
     at: Option<At>,
-    /// Whether a report came that the state has not taken note of.
-    is_news: bool,
+    /// Whether a report has arrived that the state has not processed yet.
+    has_new_report: bool,
     searching: Searching,
-    /// The open run, if it grows.
+    /// The watcher of the open run, if that is still growing.
     following: Option<Following>,
     keeper: Keeper,
     looking: Looking,
-    /// To wake the window from elsewhere.
+    /// The context with which background threads wake the window.
     context: Option<Context>,
-    /// The past of the selected event is being worked out.
+    /// The running computation of the selected event's causal past.
     looking_back: Option<LookingBack>,
     editing: Editing,
     message: Option<Message>,
     asking: Option<Asking>,
     saving: Saving,
     wants_dialog: bool,
-    dressed: bool,
+    is_styled: bool,
     /// Whether to wait for background work instead of showing partial results, as screenshots must.
     is_patient: bool,
 }
@@ -120,7 +120,7 @@ impl App {
         App { is_patient: true, ..App::new(settings) }
     }
 
-    /// A window without a run.
+    /// Creates an app without a run.
     pub fn new(settings: Settings) -> App {
         App {
             state: State::new(settings),
@@ -132,7 +132,7 @@ impl App {
             failed: None,
             reselect: None,
             at: None,
-            is_news: false,
+            has_new_report: false,
             searching: Searching::default(),
             following: None,
             keeper: Keeper::default(),
@@ -144,12 +144,12 @@ impl App {
             asking: None,
             saving: Saving::No,
             wants_dialog: false,
-            dressed: false,
+            is_styled: false,
             is_patient: false,
         }
     }
 
-    /// Begins to open `paths` as one run, and goes to `at` once that is there.
+    /// Starts opening `paths` as one run, and goes to `at` once it has loaded.
     pub fn open(&mut self, context: &Context, paths: Vec<PathBuf>, at: Option<At>) {
         self.following = None;
         self.state.set_live(false);
@@ -162,16 +162,16 @@ impl App {
         let is_up_to_date = self.following.as_ref().is_none_or(Following::is_up_to_date);
         let is_loaded = self.loading.is_none() && self.redrawing.is_none();
         let is_known = !self.keeper.is_busy() && !self.looking.is_busy();
-        let is_thought_over = is_known && self.looking_back.is_none() && is_up_to_date && !self.is_saving();
-        is_loaded && is_thought_over && self.at.is_none() && !self.is_news
+        let is_idle = is_known && self.looking_back.is_none() && is_up_to_date && !self.is_saving();
+        is_loaded && is_idle && self.at.is_none() && !self.has_new_report
     }
 
-    /// What went wrong, if that is still on the screen: in one line.
+    /// The one-line message that is currently shown, if any.
     pub fn message(&self) -> Option<&str> {
         self.message.as_ref().map(|message| message.text.as_str())
     }
 
-    /// What was not possible, if that is still on the screen: files that cannot be read, a place that is not there.
+    /// The current message if it reports a failure, such as an unreadable file or an invalid position.
     pub fn failure(&self) -> Option<&str> {
         self.message.as_ref().filter(|message| message.is_failure()).map(|message| message.text.as_str())
     }
@@ -182,7 +182,7 @@ impl App {
         std::mem::take(&mut self.wants_dialog)
     }
 
-    /// The answer of the system's dialog; `None` if it was closed, or could not be shown.
+    /// Handles the result of the native file dialog. `None` means that it was canceled or could not be shown.
     pub fn chose(&mut self, context: &Context, paths: Option<Vec<PathBuf>>) {
         match paths.filter(|paths| !paths.is_empty()) {
             Some(paths) => {
@@ -199,14 +199,14 @@ impl App {
     /// Draws one frame in `ui`, handles the user's input, and updates the state.
     pub fn show(&mut self, ui: &mut Ui) {
         let context = ui.ctx().clone();
-        if !self.dressed {
+        if !self.is_styled {
             colors::install(&context);
             fonts::install(&context);
             if self.is_patient {
                 latest::be_patient(&context);
             }
-            self.dressed = true;
-            // The letters are there from the next frame on; what is drawn before would lack some.
+            self.is_styled = true;
+            // The fonts take effect in the next frame. Anything drawn now would lack glyphs.
             context.request_repaint();
             return;
         }
@@ -251,7 +251,7 @@ impl App {
         }
         self.apply_source(&context, &source_commands);
         if self.go_to_place() {
-            // Nor does the pointer tell of what comes to lie under it here.
+            // As after a key press, show no tooltip for whatever is now under the pointer.
             self.state.led_by_keys(context.pointer_hover_pos().map(|at| (at.x, at.y)));
             context.request_repaint();
         }
@@ -259,7 +259,7 @@ impl App {
 
     /// Executes one command, and any effect that it requests.
     pub fn apply(&mut self, context: &Context, command: &Command) {
-        // Who is done with all that is selected is done with the message too: keys alone suffice.
+        // Clearing the selection also dismisses the message, so that this is possible by keyboard.
         if *command == Command::ClearSelection {
             (self.message, self.failed) = (None, None);
         }
@@ -285,7 +285,7 @@ impl App {
             Some(Effect::Quit) => context.send_viewport_cmd(ViewportCommand::Close),
             Some(Effect::Reload) => {
                 let open = self.loaded.as_ref().map(|loaded| loaded.paths.clone());
-                // Whoever reads again before the check is done still wants to go where `--at` says.
+                // A reload before the check has finished must still go to the `--at` position.
                 let at = self.at.clone().filter(|_| self.attempt.is_open);
                 let again = || Some(Attempt { paths: open?, at, again: true, ..Attempt::default() });
                 if let Some(attempt) = self.failed.take().or_else(again) {
@@ -297,46 +297,46 @@ impl App {
 
     fn load(&mut self, context: &Context, attempt: Attempt) {
         let wake = context.clone();
-        // That a reading failed is no news once the next one begins.
+        // A new load makes the previous message obsolete. A live reload clears only a load failure.
         if !attempt.is_live || self.failed.is_some() {
             self.message = None;
         }
         self.reads_again();
         self.failed = None;
-        self.is_news = false;
+        self.has_new_report = false;
         self.at.clone_from(&attempt.at);
         let attempt = Attempt { is_open: false, is_outlined: false, axis: self.axis, ..attempt };
-        // Whoever reads again has a better picture than an outline.
+        // A reload needs no outline, because the previous run is still shown.
         let wants_outline = !attempt.again && !self.is_patient && self.axis == Axis::Real;
         let paths = attempt.paths.clone();
         self.loading = Some(Loading::start(paths, self.axis, wants_outline, move || wake.request_repaint()));
         self.attempt = attempt;
     }
 
-    /// Takes in what the load has come to.
+    /// Processes the finished steps of the load and of the scene rebuild.
     fn poll(&mut self) {
         while let Some(step) = self.loading.as_mut().and_then(Loading::poll) {
-            self.take_in(step);
+            self.handle_step(step);
         }
         if let Some(step) = self.redrawing.as_mut().and_then(Loading::poll) {
             self.redrawing = None;
-            self.take_in(step);
+            self.handle_step(step);
         }
     }
 
     /// Blocks until the current load has finished, so that a screenshot does not depend on timing.
     pub fn finish_loading(&mut self) {
         while let Some(step) = self.loading.as_mut().and_then(Loading::wait) {
-            self.take_in(step);
+            self.handle_step(step);
         }
     }
 
-    fn take_in(&mut self, step: Step) {
+    fn handle_step(&mut self, step: Step) {
         match step {
             Step::Outlined(run, scene, events) => {
                 let loaded = Loaded::outline(self.attempt.paths.clone(), run, *scene, events);
                 self.state.opened(&loaded);
-                // What is being drawn anew is the run before.
+                // A rebuild in progress belongs to the previous run, so cancel it.
                 (self.attempt.is_outlined, self.reselect, self.redrawing) = (true, None, None);
                 drop_elsewhere(self.loaded.replace(loaded));
             }
@@ -345,7 +345,7 @@ impl App {
             Step::Checked(report) => self.caught_up(report).into_iter().for_each(|report| self.judged(*report)),
             Step::Redrawn(scene) => self.redrawn(*scene),
             Step::Failed(why) => {
-                // What is shown and not judged will not be, nor will an outline be completed: this load or one before was for that.
+                // A shown run without a report will not get one now, and an outline will not be completed.
                 self.loading = None;
                 if let Some(loaded) = self.loaded.as_mut().filter(|loaded| loaded.report.is_none()) {
                     loaded.give_up();
@@ -360,9 +360,9 @@ impl App {
 
     fn opened(&mut self, run: Arc<Run>, scene: Scene, notes: &[String]) {
         let loaded = Loaded::new(self.attempt.paths.clone(), run, scene);
-        let takes_place = self.attempt.again || self.attempt.is_outlined;
-        if let Some(before) = self.loaded.as_ref().filter(|_| takes_place) {
-            // Whoever reads again before the check is done had selected it before.
+        let replaces = self.attempt.again || self.attempt.is_outlined;
+        if let Some(before) = self.loaded.as_ref().filter(|_| replaces) {
+            // If this reload came before the last check finished, keep the finding that was selected before that.
             self.reselect = selected(&self.state, before).or(self.reselect.take());
             self.state.reopened(before, &loaded);
         } else {
@@ -372,7 +372,7 @@ impl App {
         self.attempt.is_open = true;
         (self.redrawing, self.looking_back) = (None, None);
         let shown = loaded.scene.axis();
-        // Whoever has chosen another one while it was read gets that.
+        // The user may have chosen another axis during the load.
         let chosen = Some(self.axis).filter(|axis| *axis != self.attempt.axis && loaded.has(*axis));
         let refusal = (chosen.is_none() && self.axis != shown).then(|| self.axis.refusal());
         self.axis = shown;
@@ -393,11 +393,11 @@ impl App {
         let Some(loaded) = &mut self.loaded else { return };
         loaded.judge(report);
         if self.attempt.is_live {
-            // Nothing is painted before the finding is selected again: all that follows it would move.
+            // Reselect the finding before the next paint, or everything that depends on it would jump.
             self.state.judged(loaded, self.reselect.take().as_deref());
         } else if self.at.is_none() {
-            // Whoever asked for a place goes there, not to the first finding.
-            self.is_news = true;
+            // A requested `--at` position takes precedence over the initial view.
+            self.has_new_report = true;
         }
     }
 
@@ -405,11 +405,11 @@ impl App {
     /// view. Both wait until the timeline has been measured, because they depend on what fits on the screen.
     fn go_to_place(&mut self) -> bool {
         let Some(loaded) = self.loaded.as_ref().filter(|_| self.state.strip.1 > 0.0) else { return false };
-        // What is not in an outline may be in the whole.
+        // The position may exist in the full run even if the outline lacks it.
         if loaded.is_outline() {
             return false;
         }
-        if std::mem::take(&mut self.is_news) {
+        if std::mem::take(&mut self.has_new_report) {
             self.state.judged(loaded, self.reselect.take().as_deref());
             return true;
         }
@@ -426,7 +426,7 @@ impl App {
     }
 
     fn panels(&mut self, ui: &mut Ui, commands: &mut Vec<Command>, source_commands: &mut Vec<SourceCommand>) {
-        // One that is read again and again says so in a word.
+        // A live run reloads often, so it shows a short status instead of progress.
         let progress = self.loading.as_ref().filter(|_| !self.attempt.is_live).map(Loading::progress);
         let loaded = self.loaded.as_ref();
         let state = &self.state;
@@ -440,7 +440,7 @@ impl App {
         if self.searching.is_stale(loaded) {
             self.searching.seek(ui.ctx(), loaded, commands);
         }
-        self.searching.tell();
+        self.searching.update_count();
         if let Some(line) = &mut self.searching.line {
             let is_other = Panel::top("search").show(ui, |ui| search::show(ui, line, commands)).inner;
             if is_other {
@@ -490,8 +490,8 @@ impl App {
     }
 }
 
-/// Shows a panel that keeps its size whatever is in it: a short word in an early frame must not make it narrow for good,
-/// and a long one not wider than it may be.
+/// Shows a panel whose size does not depend on its content. Otherwise short text in an early frame would narrow it
+/// permanently, and long text could widen it.
 fn whole(panel: Panel, ui: &mut Ui, content: impl FnOnce(&mut Ui)) {
     panel.show(ui, |ui| {
         let area = ui.available_rect_before_wrap();
@@ -500,8 +500,8 @@ fn whole(panel: Panel, ui: &mut Ui, content: impl FnOnce(&mut Ui)) {
     });
 }
 
-/// Drops a run, or what is shown of it, away from the thread of the window: one of ten million events takes a tenth of a second.
-/// Without a thread for that it is dropped here.
+/// Drops a run or a scene on another thread, because ten million events take a tenth of a second to free. If no thread
+/// can be spawned, it is dropped here.
 fn drop_elsewhere<T: Send + 'static>(run: Option<T>) {
     if let Some(run) = run {
         drop(thread::Builder::new().name("drop".to_owned()).spawn(move || drop(run)));

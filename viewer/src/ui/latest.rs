@@ -15,7 +15,7 @@ const AT_ONCE: usize = 20_000;
 
 /// The latest result computed for a run, and the key that it was computed for.
 pub(crate) struct Latest<K, T> {
-    /// As long as this is here, no other run can have its place in memory.
+    /// The weak reference keeps the allocation, so no other run can get the same address.
     run: Weak<Run>,
     done: Option<(K, Arc<T>)>,
     underway: Option<(K, Receiver<T>)>,
@@ -51,14 +51,14 @@ impl<K: Clone + PartialEq, T: Send + 'static> Latest<K, T> {
             self.done = Some((key, Arc::new(run.facts(work))));
             return self.done.clone();
         }
-        let (give, result) = channel();
+        let (sender, result) = channel();
         let (run, wake) = (Arc::clone(run), context.clone());
         let work = move || {
-            // Nobody may want to know any more.
-            drop(give.send(run.facts(work)));
+            // Sending fails only if the result is no longer needed.
+            drop(sender.send(run.facts(work)));
             wake.request_repaint();
         };
-        // Without a thread there is no result, and the panel says so.
+        // If the thread cannot be spawned, no new result arrives.
         drop(thread::Builder::new().name("latest".to_owned()).spawn(work));
         self.underway = Some((key, result));
         self.done.clone()
@@ -85,29 +85,29 @@ mod tests {
     }
 
     #[test]
-    fn the_last_result_stays_until_the_next_is_there() {
+    fn previous_result_stays_until_the_next_is_ready() {
         let (context, run) = (Context::default(), run(AT_ONCE + 1));
         let mut latest: Latest<u32, u32> = Latest::default();
         let (open, gate) = channel::<()>();
         let slow = move |_: &Facts<'_>| gate.recv().map_or(0, |()| 10);
         assert_eq!(latest.of(&context, &run, 1, slow), None);
-        assert_eq!(latest.of(&context, &run, 2, |_| panic!("one works at a time")), None);
-        open.send(()).expect("somebody waits for it");
+        assert_eq!(latest.of(&context, &run, 2, |_| panic!("only one computation runs at a time")), None);
+        open.send(()).expect("the worker is waiting");
         let mut first = None;
         while first.is_none() {
-            first = latest.of(&context, &run, 1, |_| panic!("it is known, or on its way"));
+            first = latest.of(&context, &run, 1, |_| panic!("the result is cached or in progress"));
             thread::yield_now();
         }
         assert_eq!(first, Some((1, Arc::new(10))));
-        assert_eq!(latest.of(&context, &run, 2, |_| 20), first, "nothing goes away before the next is there");
+        assert_eq!(latest.of(&context, &run, 2, |_| 20), first, "the previous result is still returned");
         let second = Some((2, Arc::new(20)));
-        while latest.of(&context, &run, 2, |_| panic!("it is known, or on its way")) != second {
+        while latest.of(&context, &run, 2, |_| panic!("the result is cached or in progress")) != second {
             thread::yield_now();
         }
     }
 
     #[test]
-    fn of_another_run_nothing_stays_and_short_ones_need_no_thread() {
+    fn new_run_clears_the_result_and_short_runs_need_no_thread() {
         let context = Context::default();
         let mut latest: Latest<u32, usize> = Latest::default();
         let count = |facts: &Facts<'_>| facts.trace().len();

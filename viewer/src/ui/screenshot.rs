@@ -19,17 +19,18 @@ use crate::export::svg;
 use crate::input::remedy::describe;
 use crate::ui::app::App;
 
-/// The most pixels that a side of a texture has.
+/// The maximum side length of a texture, in pixels.
 const MOST_TEXTURE: usize = 16_384;
-/// So many frames before the one that is drawn: panels take their sizes, and the view its place, from the frame before.
+/// The number of frames that run before the captured one, because panel sizes and the view depend on the previous
+/// frame.
 const PASSES: usize = 8;
 
 /// Opens the traces, goes to the position in `wish`, and writes the screenshot to each of the files.
 ///
 /// # Errors
-/// If the traces cannot be read, there is nothing at that place, or a file cannot be written: one line that says so.
+/// Returns a one-line message if the traces cannot be read, the position does not exist, or a file cannot be written.
 pub fn take(wish: Wish, screenshot: &Screenshot) -> Result<(), String> {
-    // Before anything is read: whoever mistook a name should not wait for it.
+    // Check the output paths first, so that a typo is reported without waiting for the load.
     let target = |(file, format): &(PathBuf, Format)| {
         let target = target::of(file, &wish.traces).map_err(|error| describe(file, &error))?;
         Ok((target, *format))
@@ -47,43 +48,44 @@ pub fn take(wish: Wish, screenshot: &Screenshot) -> Result<(), String> {
     Ok(())
 }
 
-/// Writes what a window has just shown of `traces`: lines and words if the file is called FILE.svg, else pixels.
+/// Saves the `shapes` of a window that shows `traces`: as SVG if `file` ends in `.svg`, and otherwise as PNG.
 ///
 /// # Errors
-/// If the file is called as no picture is, or cannot be written: one line that says so.
+/// Returns a one-line message if the file has another extension or cannot be written.
 pub fn save(window: &Context, shapes: Vec<ClippedShape>, file: &Path, traces: &[PathBuf]) -> Result<(), String> {
     let line = |error: io::Error| describe(file, &error);
     let target = target::of(file, traces).map_err(line)?;
-    let is_called = |ending: &str| file.extension().is_some_and(|found| found.eq_ignore_ascii_case(ending));
-    if file.extension().is_some() && !is_called("png") && !is_called("svg") {
-        // As on the command line: it is a slip of the pen, and may be a trace that is not open.
+    let has_extension = |ending: &str| file.extension().is_some_and(|found| found.eq_ignore_ascii_case(ending));
+    if file.extension().is_some() && !has_extension("png") && !has_extension("svg") {
+        // As on the command line, another extension is probably a typo, and could overwrite a trace that is not open.
         return Err(line(io::Error::other("invalid screenshot name: expected FILE.png or FILE.svg")));
     }
     let (page, pixels_per_point) = (window.content_rect().size(), window.pixels_per_point());
-    if is_called("svg") {
+    if has_extension("svg") {
         let size = (page.x.round() as u32, page.y.round() as u32);
         return write(&target, |out| out.write_all(svg::drawing(&shapes, size, &title(traces)).as_bytes()))
             .map_err(line);
     }
     let pixels = page * pixels_per_point;
     let primitives = window.tessellate(shapes, pixels_per_point);
-    let mut letters = TexturesDelta::default();
-    letters.push(TextureId::default(), ImageDelta::full(window.fonts(|fonts| fonts.image()), TextureOptions::LINEAR));
+    let mut font_atlas = TexturesDelta::default();
+    font_atlas
+        .push(TextureId::default(), ImageDelta::full(window.fonts(|fonts| fonts.image()), TextureOptions::LINEAR));
     let mut raster = Raster::default();
-    raster.update(&letters);
-    letters.clear();
+    raster.update(&font_atlas);
+    font_atlas.clear();
     let image = raster.draw(&primitives, pixels_per_point, (pixels.x.round() as u32, pixels.y.round() as u32));
     write(&target, |out| encode(out, &image)).map_err(line)
 }
 
-/// What a drawing is called: after what it shows, but not after where that lies.
+/// The SVG's title, which has the file names of the traces but not their folders.
 fn title(traces: &[PathBuf]) -> String {
     let names = traces.iter().filter_map(|path| path.file_name()).take(8);
     let names: Vec<String> = names.map(|name| escape(&name.to_string_lossy()).into_owned()).collect();
     format!("Peerscope: {}", names.join(", "))
 }
 
-/// The shapes of the picture, and where they can be drawn.
+/// Runs the app without a window. Returns the final frame's shapes, and the context that can rasterize them.
 fn draw(wish: Wish, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape>), String> {
     let Wish { traces, at, axis, waiting, past, .. } = wish;
     let (width, height) = screenshot.size;
@@ -97,7 +99,7 @@ fn draw(wish: Wish, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape
     if !traces.is_empty() {
         app.open(&studio.context, traces, at);
     }
-    // Frames are counted from when all is there: a slow machine draws the same picture.
+    // Finish loading before the first frame, so that a slow machine draws the same screenshot.
     app.finish_loading();
     for _ in 0..PASSES {
         studio.frame(&mut app);
@@ -126,7 +128,7 @@ impl Studio {
         self.frames += 1;
         RawInput {
             screen_rect: Some(Rect::from_min_size(Default::default(), vec2(self.size.0 as f32, self.size.1 as f32))),
-            // Time goes by frames and not by the clock.
+            // Derive the time from the frame count, not from the clock.
             time: Some(f64::from(self.frames) / 60.0),
             max_texture_side: Some(MOST_TEXTURE),
             system_theme: Some(SystemTheme::Dark),
@@ -149,9 +151,9 @@ impl Studio {
     }
 }
 
-/// Writes it beside `file` first, so that nobody ever sees half a picture.
+/// Writes to a temporary file next to `file` and then renames it, so that a partial screenshot is never visible.
 fn write(file: &Path, content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>) -> io::Result<()> {
-    // A name of its own: that of the file with something behind it may be longer than names can be.
+    // Use a fixed name, because adding a suffix could exceed the file name limit.
     let part = file.with_file_name(format!(".peerscope-{}.part", std::process::id()));
     let written = File::create(&part).map(BufWriter::new).and_then(|mut out| {
         content(&mut out)?;
@@ -196,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_trace_and_arguments_give_the_same_bytes_and_other_arguments_others() {
+    fn screenshots_are_deterministic_and_depend_on_the_arguments() {
         let folder = tempfile::tempdir().expect("a folder");
         let take_as = |name: &str, light: bool, at: Option<At>| {
             let screenshot = Screenshot { light, ..shot(folder.path().join(name), (900, 500)) };
@@ -205,8 +207,8 @@ mod tests {
         };
         let first = take_as("1.png", false, None);
         assert!(first == take_as("2.png", false, None), "the bytes differ");
-        assert!(first != take_as("3.png", true, None), "light is as dark");
-        assert!(first != take_as("4.png", false, Some(At::Event(3))), "the place does not matter");
+        assert!(first != take_as("3.png", true, None), "the theme has no effect");
+        assert!(first != take_as("4.png", false, Some(At::Event(3))), "the position has no effect");
         let left: Vec<_> = fs::read_dir(folder.path()).expect("it is there").collect();
         assert_eq!(left.len(), 4, "nothing else is left behind: {left:?}");
         let reader = png::Decoder::new(io::Cursor::new(first)).read_info().expect("it is a PNG");
@@ -214,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn one_look_gives_pixels_and_a_drawing_whose_words_can_be_searched() {
+    fn one_call_writes_a_png_and_a_searchable_svg() {
         let folder = tempfile::tempdir().expect("a folder");
         let file = |name: &str| folder.path().join(name);
         let files = vec![(file("p.png"), Format::Png), (file("p.svg"), Format::Svg), (file("again.svg"), Format::Svg)];
@@ -233,24 +235,25 @@ mod tests {
     }
 
     #[test]
-    fn a_trace_survives_being_named_as_the_picture_and_long_names_are_names() {
+    fn trace_is_not_overwritten_and_long_names_work() {
         let folder = tempfile::tempdir().expect("a folder");
         let copy = folder.path().join("copy.jsonl");
         fs::copy(trace(), &copy).expect("copied");
-        let error = take(wish(copy.clone(), None), &shot(copy.clone(), (300, 200))).expect_err("it would be gone");
+        let error = take(wish(copy.clone(), None), &shot(copy.clone(), (300, 200)))
+            .expect_err("the trace must not be overwritten");
         assert!(error.contains("copy.jsonl") && !error.contains('\n'), "{error}");
         assert_eq!(fs::read(&copy).expect("it is there"), fs::read(trace()).expect("it is there"));
         let long = folder.path().join(format!("{}.png", "p".repeat(251)));
-        take(wish(copy, None), &shot(long.clone(), (300, 200))).expect("255 letters are a name");
+        take(wish(copy, None), &shot(long.clone(), (300, 200))).expect("a 255-byte name is valid");
         assert!(fs::read(long).expect("it was written").starts_with(b"\x89PNG"));
     }
 
     #[test]
-    fn what_cannot_be_drawn_is_said_in_one_line() {
+    fn errors_are_reported_in_one_line() {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("picture.png");
         for size in [(0, 10), (10, 0), (20_000, 10), (99, 200), (10_001, 200), (9_000, 9_000), (u32::MAX, u32::MAX)] {
-            let error = take(wish(trace(), None), &shot(file.clone(), size)).expect_err("that is no size");
+            let error = take(wish(trace(), None), &shot(file.clone(), size)).expect_err("the size is invalid");
             assert!(error.contains(&size.0.to_string()) && !error.contains('\n'), "{error}");
         }
         let missing = folder.path().join("missing.pscope");

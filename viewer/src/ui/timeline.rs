@@ -47,17 +47,17 @@ const SCROLL_BAR: f32 = 10.0;
 /// to.
 const MOST_WITNESSES: usize = 500;
 const MOST_HOLDERS: usize = 4;
-/// The most letters that are looked at to find out what of a label fits.
+/// The maximum length of a label that is laid out, in characters.
 const MOST_LETTERS: usize = 200;
 
-/// Where the parts of the timeline lie.
+/// The screen rectangles of the timeline's parts.
 #[derive(Clone, Copy, Debug)]
 struct Parts {
     gutter: Rect,
     overview: Rect,
     axis: Rect,
     strip: Rect,
-    /// Beside the strip, if the rows do not fit into it.
+    /// The scroll bar, if the rows do not fit in the strip.
     scroll_bar: Option<Rect>,
 }
 
@@ -155,15 +155,15 @@ impl Timeline<'_> {
         self.known(self.selected().into_iter())
     }
 
-    /// The witnesses of what the selected finding led to next: a lock held across a call is understood by the circle that it
-    /// closed.
+    /// The witnesses of the selected finding's first effect. For example, a lock held across a call is best understood
+    /// from the deadlock cycle that it caused.
     fn effects(&self) -> Vec<EventId> {
         let (Some(selected), Some(report)) = (self.state.finding, &self.loaded.report) else { return Vec::new() };
         let next = self.loaded.chains().effects(selected).iter().take(1);
         self.known(next.filter_map(|place| report.findings.get(*place)))
     }
 
-    /// The witnesses of what follows from the selected finding, and of what follows from that.
+    /// The witnesses of the selected finding's direct and indirect effects.
     fn related(&self) -> Vec<EventId> {
         let (Some(selected), Some(report)) = (self.state.finding, &self.loaded.report) else { return Vec::new() };
         let follows = self.loaded.chains().descendants(selected);
@@ -176,7 +176,7 @@ impl Timeline<'_> {
         witnesses.filter(|event| (event.0 as usize) < known).take(MOST_WITNESSES).collect()
     }
 
-    /// From each witness that waits for a lock to those that held it then.
+    /// Pairs each witness that waits for a lock with the acquires of the lock's holders at that time.
     fn links(&self, witnesses: &[EventId]) -> Vec<(EventId, EventId)> {
         self.loaded.run.facts(|facts| {
             let wait = |event: &EventId| facts.waits().began_at(*event);
@@ -211,10 +211,10 @@ impl Timeline<'_> {
             painter.text(middle, Align2::CENTER_CENTER, text, font, self.palette.text_weak());
         }
         if self.loaded.is_outline() {
-            outline::say(self, ui, &painter);
+            outline::show(self, ui, &painter);
         }
         if let Some(quiet) = &picture.quiet {
-            // At the bottom there is most often room.
+            // The bottom of the strip is usually empty.
             let bottom = self.parts.strip.bottom() - 3.0;
             overview::quiet(&painter, (quiet.left, quiet.right), bottom, quiet.length, self.palette);
         }
@@ -225,7 +225,7 @@ impl Timeline<'_> {
     }
 }
 
-/// So much of a text as can matter on the screen.
+/// Truncates `text` to [`MOST_LETTERS`] characters.
 fn clipped(text: String) -> String {
     shortened(text, MOST_LETTERS)
 }

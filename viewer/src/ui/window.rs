@@ -14,9 +14,9 @@ use crate::control::source::SourceCommand;
 use crate::control::state::Settings;
 use crate::ui::app::App;
 
-/// What the system knows the program by; settings are kept in a folder of this name.
+/// The application id, which also names the settings folder.
 const APP_ID: &str = "peerscope-viewer";
-/// Under this name the settings are kept.
+/// The storage key of the settings.
 const SETTINGS: &str = "settings";
 /// The key for whether the source pane is shown.
 const SOURCE_PANE: &str = "source pane";
@@ -24,7 +24,7 @@ const SOURCE_PANE: &str = "source pane";
 /// Shows a window until it is closed.
 ///
 /// # Errors
-/// If there is no display, or none that can draw: one line that says so.
+/// Returns a one-line message if there is no usable display.
 pub fn run(wish: Wish) -> Result<(), String> {
     if !has_display() {
         return Err(no_display("neither DISPLAY nor WAYLAND_DISPLAY is set"));
@@ -41,7 +41,7 @@ pub fn run(wish: Wish) -> Result<(), String> {
         Ok(window)
     };
     eframe::run_native(APP_ID, options, Box::new(create)).map_err(|error| match error {
-        // What the library says of this names its own source files and not the display.
+        // winit's message names its own source files rather than the display.
         eframe::Error::WinitEventLoop(_) => no_display(&format!("{} cannot be reached", displays())),
         other => no_display(&other.to_string()),
     })
@@ -51,7 +51,7 @@ fn no_display(why: &str) -> String {
     format!("no display: {} (--screenshot FILE.png works without one)", escape(why))
 }
 
-/// Whether a window can be asked for at all. Elsewhere than on Unix there always is a display.
+/// Whether a display is configured. This is checked only on Unix systems other than macOS.
 fn has_display() -> bool {
     let is_set = |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     !cfg!(all(unix, not(target_os = "macos"))) || is_set("DISPLAY") || is_set("WAYLAND_DISPLAY")
@@ -73,12 +73,12 @@ fn title(traces: &[PathBuf]) -> String {
 
 struct Window {
     app: App,
-    /// The system's dialog, while it is shown.
+    /// The native file dialog, while it is open.
     dialog: Option<Receiver<Option<Vec<PathBuf>>>>,
     title: String,
     /// Whether the wait-for graph and the causal past are on only because of command-line flags. If so, they are not
     /// saved as on.
-    asked: [bool; 2],
+    from_flags: [bool; 2],
 }
 
 impl Window {
@@ -86,7 +86,7 @@ impl Window {
         let Wish { traces, at, axis, waiting, past, follow } = wish;
         let settings = context.storage.and_then(|storage| eframe::get_value(storage, SETTINGS));
         let mut settings: Settings = settings.unwrap_or_default();
-        let asked = [waiting && !settings.waiting, past && !settings.past];
+        let from_flags = [waiting && !settings.waiting, past && !settings.past];
         settings.waiting |= waiting;
         settings.past |= past;
         let mut app = App::new(settings);
@@ -100,10 +100,10 @@ impl Window {
         } else if !traces.is_empty() {
             app.open(&context.egui_ctx, traces, at);
         }
-        Window { app, dialog: None, title, asked }
+        Window { app, dialog: None, title, from_flags }
     }
 
-    /// Shows the system's dialog if it is wanted, and takes in its answer.
+    /// Opens the native file dialog when it is requested, and handles its result.
     fn dialog(&mut self, context: &Context) {
         if self.app.takes_dialog() && self.dialog.is_none() {
             self.dialog = Some(show_dialog(context.clone()));
@@ -124,13 +124,13 @@ fn hides_source(storage: &dyn Storage) -> bool {
     eframe::get_value(storage, SOURCE_PANE) == Some(false)
 }
 
-/// Shows the system's dialog in a thread of its own: it blocks until it is closed, and the window goes on meanwhile.
+/// Shows the native file dialog on its own thread, because it blocks until it is closed.
 fn show_dialog(context: Context) -> Receiver<Option<Vec<PathBuf>>> {
     let (answer, answers) = mpsc::channel();
     thread::spawn(move || {
         let dialog = rfd::FileDialog::new().set_title("Open traces as one run");
         let paths = dialog.add_filter("Peerscope traces", &["pscope", "jsonl"]).pick_files();
-        // If nobody waits any more, the window was closed, and so nothing is to be opened.
+        // Sending fails only if the window was closed.
         let _ = answer.send(paths);
         context.request_repaint();
     });
@@ -150,7 +150,7 @@ impl eframe::App for Window {
 
     fn save(&mut self, storage: &mut dyn Storage) {
         let mut settings = self.app.state.settings.clone();
-        let [waiting, past] = self.asked;
+        let [waiting, past] = self.from_flags;
         settings.waiting &= !waiting;
         settings.past &= !past;
         eframe::set_value(storage, SETTINGS, &settings);

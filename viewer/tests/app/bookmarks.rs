@@ -19,7 +19,7 @@ fn marks(folder: &Folder) -> PathBuf {
     folder.path("lab.jsonl.marks.toml")
 }
 
-fn says(viewer: &Viewer, words: &str) -> bool {
+fn shows(viewer: &Viewer, words: &str) -> bool {
     viewer.0.query_all_by_label_contains(words).next().is_some()
 }
 
@@ -37,7 +37,7 @@ fn a_bookmark_outlives_the_window() {
     let folder = Folder::new();
     let mut viewer = open(&folder);
     bookmark(&mut viewer, "the old vote");
-    assert!(says(&viewer, "bookmark: the old vote") && !says(&viewer, "bookmark note"));
+    assert!(shows(&viewer, "bookmark: the old vote") && !shows(&viewer, "bookmark note"));
     let kept = fs::read_to_string(marks(&folder)).expect("it is kept beside the trace");
     assert!(kept.contains("note = \"the old vote\"") && kept.contains("vote for=0"), "{kept}");
     drop(viewer);
@@ -49,31 +49,31 @@ fn a_bookmark_outlives_the_window() {
     again.press_with(Modifiers::COMMAND, Key::P);
     again.0.get_by_role(Role::TextInput).type_text("old vote");
     again.0.run_ok();
-    assert!(says(&again, "the old vote, bookmark"), "the line that leads anywhere knows it");
+    assert!(shows(&again, "the old vote, bookmark"), "the command palette finds it");
     again.press(Key::Escape);
-    // Its note is changed where it stands, and deleted with the keys alone.
+    // Open the note editor again, and delete the bookmark.
     again.press(Key::M);
     again.0.get_by_label("Delete").click();
     again.0.run_ok();
     again.settle();
-    assert!(!says(&again, "bookmark: ") && !marks(&folder).exists(), "without a bookmark there is no file");
+    assert!(!shows(&again, "bookmark: ") && !marks(&folder).exists(), "without a bookmark there is no file");
 }
 
 #[test]
-fn escape_takes_back_a_bookmark_that_was_just_set_but_none_that_was_there() {
+fn escape_removes_a_new_bookmark_but_keeps_an_existing_one() {
     let folder = Folder::new();
     let mut viewer = open(&folder);
     viewer.press(Key::M);
     viewer.press(Key::Escape);
-    assert!(!says(&viewer, "bookmark: ") && viewer.app().state.event.is_some(), "and nothing else happened");
+    assert!(!shows(&viewer, "bookmark: ") && viewer.app().state.event.is_some(), "and nothing else happened");
     bookmark(&mut viewer, "stays");
     viewer.press(Key::M);
     viewer.press(Key::Escape);
-    assert!(says(&viewer, "bookmark: stays") && !says(&viewer, "bookmark note"));
+    assert!(shows(&viewer, "bookmark: stays") && !shows(&viewer, "bookmark note"));
 }
 
 #[test]
-fn reading_again_finds_the_event_and_says_if_it_is_gone() {
+fn reload_finds_the_event_or_reports_that_it_is_gone() {
     let folder = Folder::new();
     let mut viewer = open(&folder);
     bookmark(&mut viewer, "here");
@@ -92,17 +92,17 @@ fn reading_again_finds_the_event_and_says_if_it_is_gone() {
 }
 
 #[test]
-fn a_broken_file_is_named_and_stays_as_it_is() {
+fn malformed_file_is_reported_and_left_unchanged() {
     let folder = Folder::new();
     fs::write(marks(&folder), "[[bookmark]]\nat = \"soon\"\n").expect("written");
     let mut viewer = open(&folder);
-    let why = viewer.app().failure().expect("it is said").to_owned();
+    let why = viewer.app().failure().expect("an error is shown").to_owned();
     assert!(why.contains("lab.jsonl.marks.toml: line 1: ") && why.contains("will not be saved"), "{why}");
     assert!(why.ends_with("correct the file or move it away, then press F5"), "{why}");
     bookmark(&mut viewer, "for now");
-    assert!(says(&viewer, "bookmark: for now"));
+    assert!(shows(&viewer, "bookmark: for now"));
     assert_eq!(fs::read_to_string(marks(&folder)).expect("it is there"), "[[bookmark]]\nat = \"soon\"\n");
-    // Who mends it and reads again has both.
+    // After fixing the file and reloading, both bookmarks are kept.
     fs::write(marks(&folder), "[[bookmark]]\nat = 900000\nnote = \"by hand\"\n").expect("written");
     viewer.press(Key::F5);
     viewer.settle();
@@ -112,17 +112,17 @@ fn a_broken_file_is_named_and_stays_as_it_is() {
 }
 
 #[test]
-fn where_nothing_can_be_written_bookmarks_last_as_long_as_the_window() {
+fn unsaved_bookmarks_last_as_long_as_the_window() {
     let folder = Folder::new();
     let mut viewer = open(&folder);
-    // A folder of that name is in the way, whoever runs the test.
+    // A folder with that name makes the write fail, even for root.
     fs::create_dir(marks(&folder)).expect("a folder");
     bookmark(&mut viewer, "for now");
     assert!(viewer.app().failure().is_some_and(|why| why.contains("will not be saved")));
-    assert!(says(&viewer, "bookmark: for now"));
+    assert!(shows(&viewer, "bookmark: for now"));
     viewer.press(Key::F5);
     viewer.settle();
-    assert!(says(&viewer, "bookmark: for now"), "also when the trace is read again");
+    assert!(shows(&viewer, "bookmark: for now"), "the bookmark survives a reload");
 }
 
 #[test]

@@ -13,19 +13,19 @@ fn viewer<S: AsRef<OsStr>>(args: &[S]) -> Output {
     command.output().expect("the viewer starts")
 }
 
-fn assert_refused(output: &Output, says: &[&str]) {
+fn assert_refused(output: &Output, expected_parts: &[&str]) {
     let err = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{err}");
     assert!(output.stdout.is_empty());
     assert_eq!(err.lines().count(), 1, "{err}");
     assert!(err.starts_with("peerscope-viewer: "), "{err}");
-    for part in says {
+    for part in expected_parts {
         assert!(err.contains(part), "{part}: {err}");
     }
 }
 
 #[test]
-fn help_and_version_are_data() {
+fn help_and_version_go_to_stdout() {
     for help in ["--help", "-h"] {
         let output = viewer(&[help]);
         assert_eq!(output.status.code(), Some(0));
@@ -40,7 +40,7 @@ fn help_and_version_are_data() {
 }
 
 #[test]
-fn bad_arguments_are_told_in_one_line() {
+fn bad_arguments_give_a_one_line_error() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS).display().to_string();
     let nowhere = folder.path("nowhere.pscope").display().to_string();
@@ -54,7 +54,7 @@ fn bad_arguments_are_told_in_one_line() {
 }
 
 #[test]
-fn without_a_display_one_line_says_so() {
+fn missing_display_gives_a_one_line_error() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS).display().to_string();
     if cfg!(all(unix, not(target_os = "macos"))) {
@@ -68,7 +68,7 @@ fn without_a_display_one_line_says_so() {
 }
 
 #[test]
-fn a_picture_needs_no_display_and_is_the_same_twice() {
+fn screenshot_needs_no_display_and_is_deterministic() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS).display().to_string();
     let draw = |name: &str, more: &[&str]| {
@@ -84,13 +84,13 @@ fn a_picture_needs_no_display_and_is_the_same_twice() {
     let first = draw("one.png", &[]);
     assert_eq!(&first[..8], b"\x89PNG\r\n\x1a\n");
     assert_eq!((&first[16..20], &first[20..24]), (&900_u32.to_be_bytes()[..], &500_u32.to_be_bytes()[..]));
-    assert!(first == draw("two.png", &[]), "the same arguments draw other bytes");
-    assert!(first != draw("light.png", &["--light"]), "light is not dark");
-    assert!(first != draw("finding.png", &["--at", "finding:self-deadlock/1"]), "a place is another picture");
+    assert!(first == draw("two.png", &[]), "the same arguments gave different bytes");
+    assert!(first != draw("light.png", &["--light"]), "the theme has no effect");
+    assert!(first != draw("finding.png", &["--at", "finding:self-deadlock/1"]), "the position has no effect");
 }
 
 #[test]
-fn a_picture_of_what_is_not_there_is_refused() {
+fn screenshot_with_a_bad_finding_trace_or_path_is_refused() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS).display().to_string();
     let picture = folder.path("p.png").display().to_string();

@@ -12,7 +12,7 @@ use peerscope_viewer::app::App;
 use peerscope_viewer::args::At;
 use peerscope_viewer::state::Settings;
 
-/// Two leaders in one term since an old vote was counted, and a task that waits for its own lock.
+/// A trace with two leaders in one term, because a stale vote was counted, and a task that waits for its own lock.
 pub(crate) const TWO_LEADERS: &str = include_str!("two_leaders.jsonl");
 /// The same, as `peerscope convert` wrote it.
 pub(crate) const TWO_LEADERS_PSCOPE: &[u8] = include_bytes!("two_leaders.pscope");
@@ -27,7 +27,7 @@ pub(crate) const CLEAN: &str = r#"{"peerscope":1,"unit":"ns"}
 pub(crate) struct Folder(tempfile::TempDir);
 
 impl Folder {
-    /// A new one.
+    /// Creates an empty folder.
     pub(crate) fn new() -> Folder {
         Folder(tempfile::tempdir().expect("a folder can be made"))
     }
@@ -60,21 +60,21 @@ impl Viewer {
         Viewer(harness.build_ui_state(|ui, app: &mut App| app.show(ui), App::new(Settings::default())))
     }
 
-    /// A window with these traces, when they are there and judged.
+    /// A window with these traces, loaded and checked.
     pub(crate) fn open(paths: &[&Path], at: Option<At>) -> Viewer {
         let mut viewer = Viewer::empty();
         viewer.load(paths, at);
         viewer
     }
 
-    /// Opens these traces, and waits until they are there and judged, or refused.
+    /// Opens these traces, and waits until they are loaded and checked, or have failed.
     pub(crate) fn load(&mut self, paths: &[&Path], at: Option<At>) {
         let context = self.0.ctx.clone();
         self.0.state_mut().open(&context, paths.iter().map(|path| path.to_path_buf()).collect(), at);
         self.settle();
     }
 
-    /// Shows frames until nothing is on its way. Loading goes on in threads: this waits for them, not for a time.
+    /// Runs frames until all background work is done, instead of waiting for a fixed time.
     pub(crate) fn settle(&mut self) {
         for _ in 0..60_000 {
             self.0.step();
@@ -87,19 +87,19 @@ impl Viewer {
         self.0.run_ok();
     }
 
-    /// Presses and releases a key, and shows what comes of it.
+    /// Presses and releases a key, and runs the resulting frames.
     pub(crate) fn press(&mut self, key: Key) {
         self.0.key_press(key);
         self.0.run_ok();
     }
 
-    /// The same with modifiers held.
+    /// Like [`Viewer::press`], with `modifiers` held.
     pub(crate) fn press_with(&mut self, modifiers: Modifiers, key: Key) {
         self.0.key_press_modifiers(modifiers, key);
         self.0.run_ok();
     }
 
-    /// What is open, selected and visible.
+    /// The application under test.
     pub(crate) fn app(&self) -> &App {
         self.0.state()
     }

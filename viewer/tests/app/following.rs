@@ -12,11 +12,11 @@ use peerscope_viewer::command::Command;
 
 use crate::common::{Folder, Viewer};
 
-/// Appends what peers wrote from event `from` up to `to`, one each ms; each peer that is new makes a group of its own.
+/// Appends the events `from..to`, one per ms. Each new peer adds a group.
 fn write(path: &Path, from: u32, to: u32) {
     let mut file = OpenOptions::new().create(true).append(true).open(path).expect("a file");
     let line = |at: u32| {
-        // Peer 0 comes last: its rows stand above all others.
+        // Peer 0 appears last, but its rows are sorted above all others.
         let peer = if at < 40 { 1 + at % 2 } else { at % 3 };
         let ts = at * 1_000_000;
         format!("{{\"ts\":{ts},\"peer\":{peer},\"task\":{peer},\"kind\":\"log\",\"msg\":\"line {at}\"}}\n")
@@ -28,7 +28,7 @@ fn write(path: &Path, from: u32, to: u32) {
 }
 
 impl Viewer {
-    /// Shows frames until all of so many events are there, and judged.
+    /// Runs frames until a run with this many events is loaded and checked.
     fn wait_for(&mut self, events: usize) {
         let is_there = |app: &App| {
             let loaded = app.loaded.as_ref().filter(|loaded| loaded.report.is_some());
@@ -47,7 +47,7 @@ impl Viewer {
 }
 
 #[test]
-fn a_run_is_followed_from_before_it_begins_and_stays_where_one_looks() {
+fn run_is_followed_before_it_exists_until_the_user_navigates_away() {
     let folder = Folder::new();
     let path = folder.path("run.jsonl");
     let mut viewer = Viewer::empty();
@@ -64,8 +64,8 @@ fn a_run_is_followed_from_before_it_begins_and_stays_where_one_looks() {
     assert!(viewer.app().state.view.contains(end(&viewer)), "all of it is visible");
     write(&path, 20, 30);
     viewer.wait_for(30);
-    assert!(viewer.app().state.view.contains(end(&viewer)), "and still is");
-    // Nearer, the end stays where it is on the screen.
+    assert!(viewer.app().state.view.contains(end(&viewer)), "the end is still visible");
+    // When zoomed in, the end keeps its position on the screen.
     viewer
         .0
         .state_mut()
@@ -75,7 +75,7 @@ fn a_run_is_followed_from_before_it_begins_and_stays_where_one_looks() {
     write(&path, 30, 40);
     viewer.wait_for(40);
     assert_eq!(from_end(&viewer), before);
-    // Whoever goes back to look is left in peace, though another peer comes in above.
+    // After navigating back, the view stays put even when another peer appears above.
     viewer.press(Key::Home);
     viewer.0.state_mut().apply(&context, &Command::Show(peerscope_viewer::timescale::Span::new(2_000_000, 8_000_000)));
     viewer.press(Key::J);
@@ -90,7 +90,7 @@ fn a_run_is_followed_from_before_it_begins_and_stays_where_one_looks() {
 }
 
 #[test]
-fn a_run_that_was_opened_without_a_wish_is_followed_by_a_key() {
+fn key_starts_following_a_run_opened_without_follow() {
     let folder = Folder::new();
     let path = folder.path("run.jsonl");
     write(&path, 0, 10);
@@ -103,7 +103,7 @@ fn a_run_that_was_opened_without_a_wish_is_followed_by_a_key() {
 }
 
 #[test]
-fn whoever_writes_a_note_is_not_interrupted_by_what_comes() {
+fn note_editing_is_not_interrupted_by_new_events() {
     let folder = Folder::new();
     let path = folder.path("run.jsonl");
     write(&path, 0, 10);

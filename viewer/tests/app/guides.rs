@@ -1,7 +1,7 @@
 //! Runs the examples of the documentation. The test is in this crate because they include the viewer.
 //!
-//! Each page runs in an empty folder. A block whose language is followed by a name is saved as that file. In a `console` block,
-//! `$ ` starts a command, and other lines must appear in its output; `...` marks an omission.
+//! Each page runs in an empty folder. A block whose language is followed by a name is saved as that file. In a
+//! `console` block, `$ ` starts a command, and other lines must appear in its output; `...` marks an omission.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

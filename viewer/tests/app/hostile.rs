@@ -11,7 +11,7 @@ use egui_kittest::kittest::{NodeT, Queryable};
 use peerscope_analyzer::model::EventId;
 use peerscope_viewer::args::At;
 
-/// Walks through all that can be selected and shown.
+/// Presses a range of navigation keys, to check that none panics.
 fn walk(viewer: &mut Viewer) {
     use Key::{A, ArrowDown, ArrowRight, Backspace, D, Enter, G, J, N, Num0, PageDown, Period, S, W};
     for key in [Num0, N, Period, Enter, ArrowRight, ArrowDown, J, W, W, D, A, S, PageDown, G, G, Backspace] {
@@ -48,7 +48,7 @@ fn a_truncated_trace_is_shown_or_refused() {
 }
 
 #[test]
-fn what_is_no_trace_is_said_and_can_be_tried_again() {
+fn invalid_file_shows_an_error_with_a_retry_button() {
     let folder = Folder::new();
     let files = [
         folder.file("empty.pscope", ""),
@@ -60,7 +60,7 @@ fn what_is_no_trace_is_said_and_can_be_tried_again() {
     for file in &files {
         let mut viewer = Viewer::open(&[file], None);
         if viewer.app().loaded.is_none() {
-            let message = viewer.app().message().expect("it is said").to_owned();
+            let message = viewer.app().message().expect("an error is shown").to_owned();
             assert!(!message.contains('\n'), "{message}");
             assert!(viewer.0.query_by_label("Try again").is_some(), "{message}");
             viewer.0.get_by_label("Dismiss").click();
@@ -72,7 +72,7 @@ fn what_is_no_trace_is_said_and_can_be_tried_again() {
 }
 
 #[test]
-fn a_file_that_vanished_leaves_what_is_open() {
+fn reload_of_a_deleted_file_keeps_the_open_run() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
     let mut viewer = Viewer::open(&[&trace], None);
@@ -85,7 +85,7 @@ fn a_file_that_vanished_leaves_what_is_open() {
 }
 
 #[test]
-fn trying_again_goes_to_the_place_that_was_asked_for() {
+fn retry_goes_to_the_requested_position() {
     let folder = Folder::new();
     let trace = folder.path("late.jsonl");
     for by_key in [true, false] {
@@ -105,14 +105,14 @@ fn trying_again_goes_to_the_place_that_was_asked_for() {
 }
 
 #[test]
-fn what_cannot_be_opened_leaves_what_is_open_and_is_dismissed_by_escape() {
+fn failed_open_keeps_the_open_run_and_escape_dismisses_the_error() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
     let mut viewer = Viewer::open(&[&trace], Some(At::Event(12)));
     let nowhere = folder.path("nowhere.pscope");
     viewer.load(&[&nowhere], None);
     assert!(viewer.app().message().is_some_and(|message| message.contains("nowhere.pscope")));
-    assert_eq!(viewer.app().state.event, Some(EventId(12)), "what was open is as it was");
+    assert_eq!(viewer.app().state.event, Some(EventId(12)), "the open run is unchanged");
     viewer.press(Key::F5);
     viewer.settle();
     assert!(viewer.app().message().is_some_and(|message| message.contains("nowhere.pscope")), "it was tried again");
@@ -120,15 +120,15 @@ fn what_cannot_be_opened_leaves_what_is_open_and_is_dismissed_by_escape() {
     assert_eq!(viewer.app().message(), None);
     viewer.press(Key::F5);
     viewer.settle();
-    assert_eq!(viewer.app().message(), None, "from here on what is open is read again");
+    assert_eq!(viewer.app().message(), None, "F5 now reloads the open run");
     assert!(viewer.app().loaded.as_ref().is_some_and(|loaded| loaded.report.is_some()));
 }
 
 #[test]
-fn names_that_lie_and_times_that_are_absurd_do_no_harm() {
+fn hostile_names_and_extreme_times_are_handled() {
     let nasty = "evil\u{202e}\u{1b}[2Jname".repeat(500);
     let nasty = nasty.replace('\u{1b}', "\\u001b");
-    let story = format!(
+    let jsonl = format!(
         r#"{{"peerscope":1,"unit":"ns"}}
 {{"ts":0,"peer":"{nasty}","task":"{nasty}","term":18446744073709551615,"kind":"role","role":"{nasty}"}}
 {{"ts":1,"peer":"{nasty}","task":"{nasty}","kind":"lock.acquire","lock":"{nasty}","seq":1}}
@@ -140,7 +140,7 @@ fn names_that_lie_and_times_that_are_absurd_do_no_harm() {
 "#
     );
     let folder = Folder::new();
-    let trace = folder.file("nasty.jsonl", story);
+    let trace = folder.file("nasty.jsonl", jsonl);
     let mut viewer = Viewer::open(&[&trace], None);
     assert!(viewer.app().loaded.is_some(), "{:?}", viewer.app().message());
     walk(&mut viewer);

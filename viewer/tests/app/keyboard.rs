@@ -34,12 +34,12 @@ fn both_forms_of_a_trace_open_and_their_findings_are_listed() {
 }
 
 #[test]
-fn a_newcomer_sees_the_first_cause_and_goes_back_to_the_whole() {
+fn first_view_shows_the_root_cause_and_back_shows_the_whole_trace() {
     let (_folder, mut viewer) = two_leaders();
     let first = viewer.app().state.finding.expect("the root cause is selected");
     let loaded = viewer.app().loaded.as_ref().expect("it is open");
     let span = loaded.scene.span;
-    assert_eq!(loaded.report.as_ref().expect("it is judged").findings[first].id, FINDINGS[0]);
+    assert_eq!(loaded.report.as_ref().expect("the run has a report").findings[first].id, FINDINGS[0]);
     assert!(viewer.app().state.view.length() < span.length());
     viewer.press(Key::Backspace);
     let view = viewer.app().state.view;
@@ -50,7 +50,7 @@ fn a_newcomer_sees_the_first_cause_and_goes_back_to_the_whole() {
 fn findings_witnesses_and_lanes_are_walked_by_keys() {
     let (_folder, mut viewer) = two_leaders();
     let loaded = viewer.app().loaded.as_ref().expect("it is open");
-    let findings = &loaded.report.as_ref().expect("it is judged").findings;
+    let findings = &loaded.report.as_ref().expect("the run has a report").findings;
     let second = findings.iter().position(|finding| finding.id == FINDINGS[1]).expect("it is found");
     let proof: Vec<EventId> = findings[second].witnesses.iter().map(|witness| EventId(witness.event)).collect();
 
@@ -88,7 +88,7 @@ fn findings_witnesses_and_lanes_are_walked_by_keys() {
 }
 
 #[test]
-fn modifiers_tell_keys_apart() {
+fn modifiers_distinguish_shortcuts() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press(Key::Num0);
     let whole = viewer.app().state.view;
@@ -98,7 +98,7 @@ fn modifiers_tell_keys_apart() {
     assert_eq!(viewer.app().state.view, whole);
     viewer.press_with(Modifiers::SHIFT, Key::Backspace);
     assert_eq!(viewer.app().state.view, framed, "shift and backspace goes forward, not back");
-    // So it is with the keys that undo elsewhere.
+    // The usual undo and redo shortcuts work too.
     viewer.press_with(Modifiers::COMMAND, Key::Z);
     assert_eq!(viewer.app().state.view, whole);
     viewer.press_with(Modifiers::COMMAND | Modifiers::SHIFT, Key::Z);
@@ -121,7 +121,7 @@ fn help_shows_every_key_and_goes_away() {
     }
     let view = viewer.app().state.view;
     viewer.press(Key::W);
-    assert_eq!(viewer.app().state.view, view, "what is covered does not move");
+    assert_eq!(viewer.app().state.view, view, "keys do not reach the timeline under the help");
     viewer.press(Key::Escape);
     assert!(!viewer.app().state.help);
     assert!(viewer.app().state.finding.is_some(), "the key closed the help and nothing else");
@@ -150,7 +150,7 @@ fn panels_and_theme_are_toggled_and_remembered() {
 }
 
 #[test]
-fn a_path_can_be_typed_and_keys_belong_to_the_field_meanwhile() {
+fn path_can_be_typed_and_the_field_captures_the_keys() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
     let mut viewer = Viewer::empty();
@@ -178,11 +178,11 @@ fn a_click_on_a_finding_selects_it() {
     viewer.0.run_ok();
     let loaded = viewer.app().loaded.as_ref().expect("it is open");
     let selected = viewer.app().state.finding.expect("one is selected");
-    assert_eq!(loaded.report.as_ref().expect("it is judged").findings[selected].id, FINDINGS[2]);
+    assert_eq!(loaded.report.as_ref().expect("the run has a report").findings[selected].id, FINDINGS[2]);
 }
 
 #[test]
-fn enter_works_the_row_that_has_the_focus() {
+fn enter_activates_the_focused_row() {
     let (_folder, mut viewer) = two_leaders();
     let is_second =
         |node: &egui_kittest::Node<'_>| node.accesskit_node().label().is_some_and(|l| l.contains(FINDINGS[1]));
@@ -191,7 +191,7 @@ fn enter_works_the_row_that_has_the_focus() {
     viewer.press(Key::Enter);
     let loaded = viewer.app().loaded.as_ref().expect("it is open");
     let selected = viewer.app().state.finding.expect("one is selected");
-    assert_eq!(loaded.report.as_ref().expect("it is judged").findings[selected].id, FINDINGS[1]);
+    assert_eq!(loaded.report.as_ref().expect("the run has a report").findings[selected].id, FINDINGS[1]);
 }
 
 #[test]
@@ -213,7 +213,7 @@ fn a_menu_has_the_commands_with_their_keys_and_closes_by_escape() {
 }
 
 #[test]
-fn the_command_line_leads_to_a_place() {
+fn at_option_goes_to_a_position() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
     let viewer = Viewer::open(&[&trace], Some(At::Event(12)));
@@ -225,22 +225,22 @@ fn the_command_line_leads_to_a_place() {
     let viewer = Viewer::open(&[&trace], Some(At::Finding(FINDINGS[2].into())));
     let loaded = viewer.app().loaded.as_ref().expect("it is open");
     let selected = viewer.app().state.finding.expect("one is selected");
-    assert_eq!(loaded.report.as_ref().expect("it is judged").findings[selected].id, FINDINGS[2]);
+    assert_eq!(loaded.report.as_ref().expect("the run has a report").findings[selected].id, FINDINGS[2]);
 
     let viewer = Viewer::open(&[&trace], Some(At::Finding("two-leaders/7".into())));
-    let message = viewer.app().message().expect("it is said");
+    let message = viewer.app().message().expect("an error is shown");
     assert!(FINDINGS.iter().all(|id| message.contains(id)), "{message}");
     let viewer = Viewer::open(&[&trace], Some(At::Event(9_999)));
     assert!(viewer.app().message().is_some_and(|message| message.contains("the trace has 21")));
 }
 
 #[test]
-fn of_a_long_trace_the_command_line_shows_what_is_around_the_place() {
+fn at_option_zooms_to_the_surrounding_events_of_a_long_trace() {
     let folder = Folder::new();
     let line = |at: u32| format!("{{\"ts\":{},\"task\":1,\"kind\":\"log\",\"msg\":\"x\"}}\n", at * 1_000);
     let header = "{\"peerscope\":1,\"unit\":\"ns\"}\n".to_owned();
-    let story: String = std::iter::once(header).chain((0..5_000).map(line)).collect();
-    let trace = folder.file("long.jsonl", &story);
+    let jsonl: String = std::iter::once(header).chain((0..5_000).map(line)).collect();
+    let trace = folder.file("long.jsonl", &jsonl);
     for at in [At::Event(2_500), At::Time(2_500_000)] {
         let mut viewer = Viewer::open(&[&trace], Some(at));
         let view = viewer.app().state.view;
@@ -248,28 +248,28 @@ fn of_a_long_trace_the_command_line_shows_what_is_around_the_place() {
         viewer.press(Key::Backspace);
         viewer.press(Key::Backspace);
         let view = viewer.app().state.view;
-        assert!(view.length() > 4_999_000, "the way back leads to the whole trace, not {view:?}");
+        assert!(view.length() > 4_999_000, "going back shows the whole trace, not {view:?}");
     }
 }
 
 #[test]
-fn reading_again_while_it_is_checked_keeps_what_was_wished_for() {
+fn reload_during_the_check_keeps_the_selected_finding() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
     let mut viewer = Viewer::open(&[&trace], Some(At::Finding(FINDINGS[2].into())));
-    let wished = viewer.app().state.finding;
-    assert!(wished.is_some());
+    let selected_before = viewer.app().state.finding;
+    assert!(selected_before.is_some());
     let context = viewer.0.ctx.clone();
-    // The first time it is not waited for.
+    // Do not wait for the first reload.
     viewer.0.state_mut().apply(&context, &Command::Reload);
     viewer.0.step();
     viewer.0.state_mut().apply(&context, &Command::Reload);
     viewer.settle();
-    assert_eq!(viewer.app().state.finding, wished);
+    assert_eq!(viewer.app().state.finding, selected_before);
 }
 
 #[test]
-fn a_marked_moment_goes_when_something_is_selected_and_one_behind_the_end_is_refused() {
+fn selection_clears_the_marked_time_and_a_time_past_the_end_is_refused() {
     let folder = Folder::new();
     let trace = folder.file("clean.jsonl", CLEAN);
     let mut viewer = Viewer::open(&[&trace], Some(At::Time(200)));
@@ -287,16 +287,16 @@ fn a_marked_moment_goes_when_something_is_selected_and_one_behind_the_end_is_ref
 }
 
 #[test]
-fn the_bar_says_that_a_test_failed_and_leads_to_its_end() {
+fn bar_reports_a_failed_test_and_links_to_its_end() {
     let folder = Folder::new();
-    let story = |verdict: &str| {
+    let jsonl = |verdict: &str| {
         let end = format!(r#"{{"ts":300,"test":"t","kind":"test.end","verdict":"{verdict}","why":"no agreement"}}"#);
         let begin = r#"{"ts":100,"test":"t","kind":"test.begin","name":"t"}"#;
         format!("{}\n{begin}\n{end}\n", r#"{"peerscope":1,"unit":"ns"}"#)
     };
-    let passed = Viewer::open(&[&folder.file("pass.jsonl", story("pass"))], None);
+    let passed = Viewer::open(&[&folder.file("pass.jsonl", jsonl("pass"))], None);
     assert!(passed.app().loaded.is_some() && passed.0.query_by_label_contains("test failed").is_none());
-    let mut viewer = Viewer::open(&[&folder.file("fail.jsonl", story("fail"))], None);
+    let mut viewer = Viewer::open(&[&folder.file("fail.jsonl", jsonl("fail"))], None);
     viewer.0.get_by_label("test failed: no agreement").click();
     viewer.0.run_ok();
     assert_eq!(viewer.app().state.event, Some(EventId(1)));
@@ -308,7 +308,7 @@ fn a_clean_trace_is_called_clean() {
     let trace = folder.file("clean.jsonl", CLEAN);
     let viewer = Viewer::open(&[&trace], None);
     let verdict = peerscope_viewer::panels::bar::verdict(
-        viewer.app().loaded.as_ref().and_then(|loaded| loaded.report.as_ref()).expect("it is judged"),
+        viewer.app().loaded.as_ref().and_then(|loaded| loaded.report.as_ref()).expect("the run has a report"),
     );
     assert!(viewer.0.query_all_by_label_contains(&verdict).next().is_some(), "{verdict}");
     assert_eq!(viewer.app().state.finding, None);
@@ -324,7 +324,7 @@ fn an_idle_window_asks_for_no_frames() {
 }
 
 #[test]
-fn one_line_leads_anywhere_by_its_name() {
+fn palette_finds_findings_and_commands_by_name() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press_with(Modifiers::COMMAND, Key::P);
     viewer.0.get_by_role(Role::TextInput).type_text("two-leaders");
@@ -333,7 +333,7 @@ fn one_line_leads_anywhere_by_its_name() {
     let app = viewer.app();
     let finding = app.state.finding.and_then(|place| app.loaded.as_ref()?.report.as_ref()?.findings.get(place));
     assert_eq!(finding.map(|finding| finding.id.as_str()), Some(FINDINGS[1]));
-    assert!(!app.state.palette, "it is gone when it has led somewhere");
+    assert!(!app.state.palette, "the palette closes after a choice");
     viewer.press(Key::G);
     viewer.0.get_by_role(Role::TextInput).type_text("shortcuts");
     viewer.0.run_ok();
@@ -342,7 +342,7 @@ fn one_line_leads_anywhere_by_its_name() {
 }
 
 #[test]
-fn tab_and_enter_choose_what_one_line_offers() {
+fn tab_and_enter_choose_a_palette_entry() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press(Key::G);
     viewer.0.get_by_role(Role::TextInput).type_text("toggle-e");
@@ -353,7 +353,7 @@ fn tab_and_enter_choose_what_one_line_offers() {
 }
 
 #[test]
-fn who_waits_for_whom_is_shown_at_the_moment_of_what_is_selected() {
+fn wait_for_graph_is_shown_at_the_selection() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press(Key::Num4);
     viewer.press(Key::N);
@@ -366,12 +366,12 @@ fn who_waits_for_whom_is_shown_at_the_moment_of_what_is_selected() {
 }
 
 #[test]
-fn events_are_found_by_what_they_are_and_walked_by_keys() {
+fn search_finds_events_and_keys_step_through_them() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press(Key::Slash);
     viewer.0.get_by_role(Role::TextInput).type_text("kind:vote peer:2");
     viewer.0.run_ok();
-    // The search goes on in a thread: this waits for it, not for a time.
+    // The search runs on a thread, so poll for its result.
     while viewer.0.query_all_by_label("2 events").next().is_none() {
         viewer.0.step();
         std::thread::yield_now();
@@ -392,22 +392,22 @@ fn events_are_found_by_what_they_are_and_walked_by_keys() {
     viewer.press_with(Modifiers::SHIFT, Key::Enter);
     assert_eq!(votes(&viewer), first);
     viewer.press(Key::Escape);
-    assert!(viewer.0.query_by_role(Role::TextInput).is_none(), "the line is closed");
+    assert!(viewer.0.query_by_role(Role::TextInput).is_none(), "the search bar is closed");
 }
 
 #[test]
-fn how_it_came_to_an_event_is_known_soon_after_it_was_selected() {
+fn causal_past_is_computed_after_a_selection() {
     let (_folder, mut viewer) = two_leaders();
     let known = |viewer: &Viewer| viewer.app().loaded.as_ref().and_then(|loaded| Some(loaded.past.as_ref()?.of()));
     viewer.press(Key::H);
     viewer.settle();
     let last = viewer.app().state.event;
-    assert!(last.is_some() && known(&viewer) == last, "the last witness of what is framed");
+    assert!(last.is_some() && known(&viewer) == last, "the finding's last witness is selected");
     viewer.press(Key::OpenBracket);
     viewer.settle();
     assert!(viewer.app().state.event < last && known(&viewer) == viewer.app().state.event);
     viewer.press(Key::CloseBracket);
-    assert_eq!(viewer.app().state.event, last, "forward on the same way");
+    assert_eq!(viewer.app().state.event, last, "the step is retraced");
     viewer.press(Key::Escape);
     assert_eq!(known(&viewer), None);
 }

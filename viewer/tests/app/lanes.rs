@@ -13,46 +13,46 @@ fn two_leaders() -> (Folder, Viewer) {
     (folder, viewer)
 }
 
-fn says(viewer: &Viewer, words: &str) -> bool {
+fn shows(viewer: &Viewer, words: &str) -> bool {
     viewer.0.query_all_by_label_contains(words).next().is_some()
 }
 
 #[test]
 fn a_right_click_hides_lanes_and_a_chip_brings_them_back() {
     let (_folder, mut viewer) = two_leaders();
-    assert!(!says(&viewer, "hidden"));
+    assert!(!shows(&viewer, "hidden"));
     viewer.0.get_by_label_contains("lane raft, peer 0").click_secondary();
     viewer.0.run_ok();
     viewer.0.get_by_label("Hide all other lanes").click();
     viewer.0.run_ok();
-    assert!(says(&viewer, "lane raft, peer 0") && !says(&viewer, "group peer 1"));
+    assert!(shows(&viewer, "lane raft, peer 0") && !shows(&viewer, "group peer 1"));
     let hidden = viewer.app().state.layout.hidden();
     viewer.0.get_by_label(&format!("{hidden} lanes hidden")).click();
     viewer.0.run_ok();
-    assert!(says(&viewer, "group peer 1") && !says(&viewer, "lanes hidden"));
+    assert!(shows(&viewer, "group peer 1") && !shows(&viewer, "lanes hidden"));
     viewer.0.get_by_label("group peer 1").click_secondary();
     viewer.0.run_ok();
     viewer.0.get_by_label("Hide the whole group").click();
     viewer.0.run_ok();
-    assert!(!says(&viewer, "group peer 1"));
+    assert!(!shows(&viewer, "group peer 1"));
     viewer.press_with(Modifiers::SHIFT, Key::X);
-    assert!(says(&viewer, "group peer 1"));
+    assert!(shows(&viewer, "group peer 1"));
 }
 
 #[test]
-fn lanes_are_found_by_what_is_typed() {
+fn typing_filters_the_lanes() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press(Key::V);
     let field = viewer.0.get_by_role(Role::TextInput);
-    assert!(field.is_focused(), "the keys are the field's at once");
+    assert!(field.is_focused(), "the field has the focus at once");
     field.type_text("task -peer");
     viewer.0.run_ok();
-    assert!(!says(&viewer, "lane raft, peer 0") && says(&viewer, "hidden"));
+    assert!(!shows(&viewer, "lane raft, peer 0") && shows(&viewer, "hidden"));
     viewer.press(Key::Enter);
-    assert!(says(&viewer, "lane filter"), "as long as it holds it is seen");
+    assert!(shows(&viewer, "lane filter"), "the field stays visible while the filter is set");
     viewer.press(Key::V);
     viewer.press(Key::Escape);
-    assert!(says(&viewer, "lane raft, peer 0") && !says(&viewer, "hidden"));
+    assert!(shows(&viewer, "lane raft, peer 0") && !shows(&viewer, "hidden"));
     assert!(viewer.0.query_by_role(Role::TextInput).is_none());
     viewer.0.get_by_label("Filter lanes…").click();
     viewer.0.run_ok();
@@ -77,7 +77,7 @@ fn peers_are_moved_by_keys() {
 
 #[test]
 fn the_picker_lists_verdicts_and_switches_tests() {
-    let story = r#"{"peerscope":1,"unit":"ns"}
+    let jsonl = r#"{"peerscope":1,"unit":"ns"}
 {"ts":1,"test":"elect","kind":"test.begin","name":"elect"}
 {"ts":2,"test":"elect","peer":0,"term":1,"kind":"role","role":"follower"}
 {"ts":3,"test":"elect","kind":"test.end","verdict":"pass"}
@@ -86,11 +86,11 @@ fn the_picker_lists_verdicts_and_switches_tests() {
 {"ts":6,"test":"rejoin","kind":"test.end","verdict":"fail"}
 "#;
     let folder = Folder::new();
-    let mut viewer = Viewer::open(&[&folder.file("tests.jsonl", story)], None);
-    assert!(says(&viewer, "group peer 1") && !says(&viewer, "group peer 0"));
+    let mut viewer = Viewer::open(&[&folder.file("tests.jsonl", jsonl)], None);
+    assert!(shows(&viewer, "group peer 1") && !shows(&viewer, "group peer 0"));
     viewer.0.get_by_value("rejoin: failed, 1 error").click();
     viewer.0.run_ok();
     viewer.0.get_by_label("elect: passed").click();
     viewer.0.run_ok();
-    assert!(says(&viewer, "group peer 0") && !says(&viewer, "group peer 1"));
+    assert!(shows(&viewer, "group peer 0") && !shows(&viewer, "group peer 1"));
 }

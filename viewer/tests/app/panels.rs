@@ -7,9 +7,9 @@ use peerscope_viewer::colors::Palette;
 
 use super::common::{Folder, TWO_LEADERS, Viewer};
 
-fn open(story: &str) -> Viewer {
+fn open(jsonl: &str) -> Viewer {
     let folder = Folder::new();
-    Viewer::open(&[&folder.file("lab.jsonl", story)], None)
+    Viewer::open(&[&folder.file("lab.jsonl", jsonl)], None)
 }
 
 /// The kind and the peer of the selected event.
@@ -33,7 +33,7 @@ fn copied(viewer: &Viewer) -> Option<String> {
 }
 
 #[test]
-fn statistics_lead_to_what_they_count() {
+fn statistics_link_to_the_events_that_they_count() {
     let mut viewer = open(TWO_LEADERS);
     viewer.press(Key::Num5);
     viewer.0.get_by_label("1 wait unfinished");
@@ -45,7 +45,7 @@ fn statistics_lead_to_what_they_count() {
     assert_eq!(selected(&viewer).as_deref(), Some("lock.wait of 2"));
     let (state, loaded) = (&viewer.app().state, viewer.app().loaded.as_ref().expect("it is open"));
     assert_eq!(state.lane.map(|lane| loaded.scene.lanes[lane].label.as_str()), Some("state"));
-    // Only what one peer did, or what is in sight.
+    // Filter by peer, and then by the visible range.
     click(&mut viewer, "of any peer ▾");
     click(&mut viewer, "of peer 2");
     assert!(viewer.0.query_by_label("1 call of 20 µs to 50 µs").is_none());
@@ -72,7 +72,7 @@ fn the_log_has_a_column_for_each_peer() {
 }
 
 #[test]
-fn what_is_selected_is_copied_as_text() {
+fn selection_is_copied_as_text() {
     let mut viewer = open(TWO_LEADERS);
     let copy = |viewer: &mut Viewer| {
         viewer.0.event(Event::Copy);
@@ -90,15 +90,16 @@ fn what_is_selected_is_copied_as_text() {
 }
 
 #[test]
-fn a_source_that_cannot_be_opened_is_copied_and_it_is_said_why() {
+fn source_that_cannot_be_opened_is_copied_with_a_reason() {
     // Tests run in the folder of the package.
-    let story = |src: &str| format!("{{\"ts\":1,\"peer\":0,\"kind\":\"log\",\"msg\":\"hello\",\"src\":\"{src}\"}}\n");
-    let lines = ["src/lib.rs:1", "../Cargo.toml:1"].map(story).concat();
+    let log_line =
+        |src: &str| format!("{{\"ts\":1,\"peer\":0,\"kind\":\"log\",\"msg\":\"hello\",\"src\":\"{src}\"}}\n");
+    let lines = ["src/lib.rs:1", "../Cargo.toml:1"].map(log_line).concat();
     let mut viewer = open(&format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{lines}"));
     let mut refused = |key: Key, editor: &str| {
         viewer.press(key);
         viewer.0.state_mut().edit_with(editor);
-        // In a frame of its own: what it copies is told with that.
+        // Run exactly one frame, because the copied text is in that frame's output.
         viewer.0.key_down(Key::O);
         viewer.0.step();
         let copied = copied(&viewer).expect("the place is copied");
@@ -115,7 +116,7 @@ fn a_source_that_cannot_be_opened_is_copied_and_it_is_said_why() {
 }
 
 #[test]
-fn what_a_search_finds_is_marked_until_it_is_closed() {
+fn search_matches_are_marked_until_the_search_is_closed() {
     let mut viewer = open(TWO_LEADERS);
     viewer.press(Key::Num0);
     let marks = |viewer: &Viewer| {
@@ -130,7 +131,7 @@ fn what_a_search_finds_is_marked_until_it_is_closed() {
     viewer.press(Key::Slash);
     viewer.0.get_by_role(eframe::egui::accesskit::Role::TextInput).type_text("kind:reply.used");
     viewer.0.run_ok();
-    // The search goes on in a thread: this waits for it, not for a time.
+    // The search runs on a thread, so poll for its result.
     while viewer.0.query_all_by_label("1 event").next().is_none() {
         viewer.0.step();
         std::thread::yield_now();

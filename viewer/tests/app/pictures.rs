@@ -9,7 +9,7 @@ use egui_kittest::kittest::Queryable as _;
 
 use super::common::{Folder, TWO_LEADERS, Viewer};
 
-/// Asks for a picture and types where it is to be.
+/// Requests a screenshot and types its path.
 fn save_as(viewer: &mut Viewer, file: &Path) {
     viewer.press_with(Modifiers::COMMAND, Key::S);
     viewer.press_with(Modifiers::COMMAND, Key::A);
@@ -19,7 +19,7 @@ fn save_as(viewer: &mut Viewer, file: &Path) {
 }
 
 #[test]
-fn a_picture_of_the_window_is_saved_beside_the_trace_or_where_one_says() {
+fn screenshot_is_saved_next_to_the_trace_or_at_the_typed_path() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
     let mut viewer = Viewer::open(&[&trace], None);
@@ -27,7 +27,11 @@ fn a_picture_of_the_window_is_saved_beside_the_trace_or_where_one_says() {
     assert!(viewer.0.query_by_label("Save a screenshot of the window").is_some());
     viewer.press(Key::Enter);
     viewer.settle();
-    assert!(viewer.app().message().is_some_and(|said| said.contains("lab.png")), "{:?}", viewer.app().message());
+    assert!(
+        viewer.app().message().is_some_and(|message_text| message_text.contains("lab.png")),
+        "{:?}",
+        viewer.app().message()
+    );
     assert!(fs::read(folder.path("lab.png")).expect("it was written").starts_with(b"\x89PNG"));
     viewer.press_with(Modifiers::COMMAND, Key::S);
     viewer.press(Key::Enter);
@@ -37,11 +41,14 @@ fn a_picture_of_the_window_is_saved_beside_the_trace_or_where_one_says() {
     save_as(&mut viewer, &drawing);
     viewer.settle();
     let drawing = fs::read_to_string(drawing).expect("it was written");
-    assert!(drawing.contains(">Findings<") && !drawing.contains("Save a screenshot"), "the question is gone by then");
+    assert!(
+        drawing.contains(">Findings<") && !drawing.contains("Save a screenshot"),
+        "the dialog is not in the screenshot"
+    );
 }
 
 #[test]
-fn no_trace_becomes_a_picture_be_it_open_or_not() {
+fn screenshot_never_overwrites_a_trace() {
     let folder = Folder::new();
     let (trace, other) = (folder.file("lab.jsonl", TWO_LEADERS), folder.file("other.jsonl", TWO_LEADERS));
     let mut viewer = Viewer::open(&[&trace], None);
@@ -54,7 +61,7 @@ fn no_trace_becomes_a_picture_be_it_open_or_not() {
 }
 
 #[test]
-fn whoever_closes_the_window_has_his_picture_nevertheless() {
+fn screenshot_is_saved_even_if_the_window_closes() {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
     let mut viewer = Viewer::open(&[&trace], None);

@@ -25,7 +25,7 @@ fn open(viewer: &Viewer) -> String {
 }
 
 #[test]
-fn the_next_window_offers_what_was_open_and_says_what_is_gone() {
+fn next_window_offers_recent_traces_and_marks_missing_ones() {
     let folder = Folder::new();
     let (lab, clean) = (folder.file("lab.jsonl", TWO_LEADERS), folder.file("clean.jsonl", CLEAN));
     let mut viewer = Viewer::open(&[&lab], None);
@@ -34,7 +34,7 @@ fn the_next_window_offers_what_was_open_and_says_what_is_gone() {
     fs::remove_file(&clean).expect("it was there");
 
     let mut viewer = next_window(settings.clone());
-    assert!(viewer.0.query_by_label_contains("clean.jsonl missing: ").is_some(), "it says so before it is clicked");
+    assert!(viewer.0.query_by_label_contains("clean.jsonl missing: ").is_some(), "it is marked before it is clicked");
     viewer.0.get_by_label_contains("lab.jsonl").click();
     viewer.0.run_ok();
     viewer.settle();
@@ -43,7 +43,7 @@ fn the_next_window_offers_what_was_open_and_says_what_is_gone() {
     viewer.0.run_ok();
     viewer.0.get_by_label_contains("Open recent").click();
     viewer.0.run_ok();
-    assert!(viewer.0.query_by_label_contains("clean.jsonl missing: ").is_some(), "and in the menu");
+    assert!(viewer.0.query_by_label_contains("clean.jsonl missing: ").is_some(), "it is also marked in the menu");
 
     let mut viewer = next_window(settings);
     viewer.press_with(Modifiers::COMMAND, Key::P);

@@ -16,7 +16,7 @@ fn the_timeline_keeps_more_than_half_of_a_small_window() {
         let mut viewer = Viewer::of_size([width, height]);
         viewer.load(&[&trace], None);
         let (strip, rows) = viewer.app().state.strip;
-        // The names of the lanes take 28 % of it, and the bar for scrolling a little.
+        // The lane names take 28% of the timeline, and the scroll bar a little more.
         let least = width * 0.55 * 0.72 - 12.0;
         assert!(strip >= least, "{strip} of {width}, at least {least}");
         assert!(rows >= height * 0.45, "{rows} of {height}");

@@ -10,14 +10,14 @@ use std::time::{Duration, Instant};
 
 use super::common::{Folder, TWO_LEADERS_PSCOPE};
 
-/// How long a window may take to do what is waited for; a machine that draws by its processor is slow.
-const PATIENCE: Duration = Duration::from_secs(120);
+/// The timeout for each wait, which allows for slow software rendering.
+const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The viewer in its window; it is ended with the test, however that ends.
+/// The viewer process and its window. Dropping it kills the process.
 struct Window {
     viewer: Child,
     id: String,
-    /// Its traces, its settings and its pictures.
+    /// The folder for its traces, settings and screenshots.
     folder: Folder,
 }
 
@@ -27,11 +27,11 @@ impl Window {
         wait_for("the display", || try_run("xdotool", &["getdisplaygeometry"]));
         let trace = folder.file("lab.pscope", TWO_LEADERS_PSCOPE);
         let mut viewer = Command::new(env!("CARGO_BIN_EXE_peerscope-viewer"));
-        // Settings of whoever runs the tests must neither matter nor be changed.
+        // The user's own settings must be neither read nor changed.
         viewer.arg(trace).env("XDG_DATA_HOME", folder.path("data")).env("HOME", folder.path("home"));
         viewer.env_remove("WAYLAND_DISPLAY").env("LIBGL_ALWAYS_SOFTWARE", "1");
         let viewer = viewer.stdin(Stdio::null()).spawn().expect("the viewer starts");
-        // From here on the viewer is ended with the test, however that ends.
+        // From here on, the viewer is killed however the test ends.
         let mut window = Window { viewer, id: String::new(), folder };
         let pid = window.viewer.id().to_string();
         window.id = wait_for("a window", || {
@@ -43,7 +43,7 @@ impl Window {
         window
     }
 
-    /// Closes it by its key and waits until it is gone.
+    /// Quits with Ctrl+Q, and waits for the process to exit.
     fn close(mut self) -> Folder {
         self.press("ctrl+q");
         let ended = wait_for("its end after ctrl+q", || self.viewer.try_wait().expect("it can be asked"));
@@ -58,18 +58,18 @@ impl Window {
 
     /// What the display shows, as a PNG file.
     fn picture(&self, name: &str) -> PathBuf {
-        // Whoever wants to look at the pictures says where they are to be kept.
+        // Set this variable to a folder to keep the screenshots.
         let kept = std::env::var_os("PEERSCOPE_WINDOW_PICTURES").map(PathBuf::from);
         let file = kept.map_or_else(|| self.folder.path(name), |folder| folder.join(name));
         run("import", &["-window", "root", utf8(&file)]);
         file
     }
 
-    /// A picture of more than a blank area, when nothing has changed for some pictures: what changes it next is a key.
+    /// Takes a screenshot once the window is not blank and has stopped changing, so that only a key can change it next.
     fn picture_when_still(&self, name: &str) -> PathBuf {
         let mut same = 0;
         let mut last = self.picture_when("before.png", "more than a blank area", |picture| colours(picture) > 60);
-        wait_for("a window that stands still", || {
+        wait_for("a window that has stopped changing", || {
             let next = self.picture("next.png");
             same = if difference(&last, &next) == 0.0 { same + 1 } else { 0 };
             last = self.folder.path("last.png");
@@ -79,27 +79,27 @@ impl Window {
         self.picture(name)
     }
 
-    /// A picture for which `is_right` holds, as soon as there is one.
+    /// Takes screenshots until one satisfies `is_right`, and returns it.
     fn picture_when(&self, name: &str, what: &str, is_right: impl Fn(&Path) -> bool) -> PathBuf {
         wait_for(what, || Some(self.picture(name)).filter(|picture| is_right(picture)))
     }
 }
 
-/// What `look` finds, as soon as it finds something.
-fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+/// Polls `poll` until it returns a value, and panics after [`TIMEOUT`].
+fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
     let since = Instant::now();
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = poll() {
             return found;
         }
-        assert!(since.elapsed() < PATIENCE, "{what} never came");
+        assert!(since.elapsed() < TIMEOUT, "timed out waiting for {what}");
         thread::sleep(Duration::from_millis(50));
     }
 }
 
 impl Drop for Window {
     fn drop(&mut self) {
-        // It may have ended by itself: then there is nothing to do.
+        // These fail harmlessly if the process has already exited.
         let _ = self.viewer.kill();
         let _ = self.viewer.wait();
     }
@@ -128,7 +128,7 @@ fn brightness(picture: &Path) -> f64 {
     run("identify", &["-format", "%[fx:mean]", utf8(picture)]).parse().expect("identify gives a mean")
 }
 
-/// In how many pixels two pictures differ.
+/// The number of pixels in which two screenshots differ.
 fn difference(one: &Path, other: &Path) -> f64 {
     let output = Command::new("compare").args(["-metric", "AE", utf8(one), utf8(other), "null:"]).output();
     let output = output.expect("compare starts");

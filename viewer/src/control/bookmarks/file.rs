@@ -62,8 +62,9 @@ pub fn read(file: &Path) -> io::Result<Vec<Bookmark>> {
     parse(&text).map_err(|why| io::Error::other(format!("{why}; correct the file or move it away")))
 }
 
-/// Applies the changes from `before` to `after` to the bookmarks that `file` has now, and returns the result. Changes by
-/// other windows are kept: if two rewrite the same note, both versions stay. Removing the last bookmark removes the file.
+/// Applies the changes from `before` to `after` to the bookmarks that `file` has now, and returns the result. Changes
+/// by other windows are kept: if two rewrite the same note, both versions stay. Removing the last bookmark removes the
+/// file.
 ///
 /// # Errors
 /// If the file cannot be read, locked or written, or would exceed its limits. It is then unchanged.

@@ -11,47 +11,47 @@ use super::*;
 use crate::data::run::Run;
 use crate::time::axis::Axis;
 
-const STORY: &str = r#"
+const TRACE: &str = r#"
     {"ts":100,"peer":"a","task":1,"kind":"vote","for":0}
     {"ts":200,"peer":"a","task":1,"kind":"log","msg":"one"}
     {"ts":200,"peer":"a","task":2,"kind":"log","msg":"one"}
     {"ts":300,"peer":"b","task":3,"kind":"log","msg":"two"}
 "#;
 
-/// Where a bookmark on the event `of` of [`STORY`] is in another story.
-fn again(of: u32, story: &str) -> Option<u32> {
-    let mut bookmark = Bookmark::on(&trace_from_jsonl(STORY), EventId(of));
+/// Bookmarks the event `of` of [`TRACE`], and returns where the bookmark is found in the trace `jsonl`.
+fn again(of: u32, jsonl: &str) -> Option<u32> {
+    let mut bookmark = Bookmark::on(&trace_from_jsonl(TRACE), EventId(of));
     bookmark.event = None;
-    bookmark.find(&trace_from_jsonl(story));
+    bookmark.find(&trace_from_jsonl(jsonl));
     assert_eq!(bookmark.is_lost(), bookmark.event.is_none());
     bookmark.event.map(|event| event.0)
 }
 
 #[test]
-fn a_bookmark_finds_its_event_again_though_others_came_before_it_or_its_time_is_another() {
-    assert_eq!((0..4).map(|event| again(event, STORY)).collect::<Vec<_>>(), [0, 1, 2, 3].map(Some));
+fn bookmark_finds_its_event_after_its_index_or_time_changed() {
+    assert_eq!((0..4).map(|event| again(event, TRACE)).collect::<Vec<_>>(), [0, 1, 2, 3].map(Some));
     let first = r#"{"ts":1,"task":9,"kind":"log","msg":"new"}"#;
-    assert_eq!(again(2, &format!("{first}{STORY}")), Some(3));
-    assert_eq!(again(2, &STORY.replace("\"ts\":200", "\"ts\":250")), Some(2));
-    let twice = format!(r#"{STORY}{{"ts":900,"peer":"b","task":3,"kind":"log","msg":"two"}}"#);
-    assert_eq!(again(3, &twice), Some(3), "of two that are the same, the one at its time");
+    assert_eq!(again(2, &format!("{first}{TRACE}")), Some(3));
+    assert_eq!(again(2, &TRACE.replace("\"ts\":200", "\"ts\":250")), Some(2));
+    let twice = format!(r#"{TRACE}{{"ts":900,"peer":"b","task":3,"kind":"log","msg":"two"}}"#);
+    assert_eq!(again(3, &twice), Some(3), "of two equal events, the one at the bookmark's time is chosen");
 }
 
 #[test]
-fn a_bookmark_on_what_is_gone_leads_to_nothing_else() {
+fn bookmark_of_a_missing_event_matches_no_other() {
     let changes = [("\"for\":0", "\"for\":1"), ("vote", "term"), ("\"peer\":\"a\"", "\"peer\":\"c\"")];
     for (from, to) in changes {
-        assert_eq!(again(0, &STORY.replace(from, to)), None, "{to}");
+        assert_eq!(again(0, &TRACE.replace(from, to)), None, "{to}");
     }
     assert_eq!(again(0, ""), None);
-    let trace = trace_from_jsonl(STORY);
+    let trace = trace_from_jsonl(TRACE);
     let mut time = Bookmark { at: 150, ..Bookmark::default() };
     time.find(&trace);
-    assert!(time.event.is_none() && !time.is_lost(), "a mere time is never lost");
+    assert!(time.event.is_none() && !time.is_lost(), "a time bookmark is never lost");
 }
 
 #[test]
-fn it_is_where_it_belongs_on_either_clock() {
+fn bookmark_position_is_right_on_both_clocks() {
     let line =
         |ts: u64| format!("{{\"ts\":{ts},\"sim\":{},\"task\":1,\"kind\":\"log\",\"msg\":\"{ts}\"}}\n", ts * 1_000);
     let run = Run::new(trace_from_jsonl(&[100, 200, 300].map(line).concat()), Vec::new());
@@ -61,12 +61,20 @@ fn it_is_where_it_belongs_on_either_clock() {
     assert_eq!([&real, &simulated].map(|scene| event.on_axis(trace, scene)), [200, 200_000]);
     assert_eq!(Bookmark::at(trace, &real, 150).at, 150);
     let time = Bookmark::at(trace, &simulated, 150_000);
-    assert_eq!([&real, &simulated].map(|scene| time.on_axis(trace, scene)), [200, 200_000], "with the next event");
-    assert_eq!(Bookmark { event: Some(EventId(9)), ..event }.on_axis(trace, &real), 200, "of a longer trace");
+    assert_eq!(
+        [&real, &simulated].map(|scene| time.on_axis(trace, scene)),
+        [200, 200_000],
+        "it snaps to the next event"
+    );
+    assert_eq!(
+        Bookmark { event: Some(EventId(9)), ..event }.on_axis(trace, &real),
+        200,
+        "an out-of-range event falls back to the time"
+    );
 }
 
 #[test]
-fn the_file_stands_beside_the_trace_or_the_folder() {
+fn file_is_next_to_the_trace_or_folder() {
     let file = |path: &str| file::of(&[PathBuf::from(path), PathBuf::from("/other")]).expect("it has a name");
     assert_eq!(file("/runs/a.pscope"), Path::new("/runs/a.pscope.marks.toml"));
     assert_eq!(file("/runs/17/"), Path::new("/runs/17.marks.toml"));
@@ -77,7 +85,7 @@ fn the_file_stands_beside_the_trace_or_the_folder() {
 }
 
 #[test]
-fn what_is_written_is_read_and_nothing_else_is_left_in_the_folder() {
+fn bookmarks_round_trip_and_leave_no_other_files() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("a.marks.toml");
     assert_eq!(file::read(&path).expect("no file, no bookmarks"), []);
@@ -96,7 +104,7 @@ fn what_is_written_is_read_and_nothing_else_is_left_in_the_folder() {
 }
 
 #[test]
-fn a_file_that_is_none_is_refused_with_a_reason() {
+fn invalid_file_is_refused_with_a_reason() {
     let folder = tempfile::tempdir().expect("a folder");
     let why = |text: &str| {
         let path = folder.path().join("a.marks.toml");
@@ -162,7 +170,7 @@ proptest! {
     #![proptest_config(crate::test_support::seeded())]
 
     #[test]
-    fn any_note_comes_back_harmless(note in any::<String>(), what in any::<Option<String>>(), at in any::<i64>()) {
+    fn any_note_round_trips_escaped(note in any::<String>(), what in any::<Option<String>>(), at in any::<i64>()) {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("a.marks.toml");
         let bookmark = Bookmark { at, what: what.clone(), note: note.clone(), event: None };
@@ -170,7 +178,7 @@ proptest! {
         let read = file::read(&path).expect("read");
         let safe = |text: &str| names::safe(text, MAX_NOTE);
         prop_assert_eq!(&read, &[Bookmark { at, what: what.as_deref().map(safe), note: safe(&note), event: None }]);
-        // What has been read once stays the same for good.
+        // Escaping is idempotent, so a second round trip changes nothing.
         fs::remove_file(&path).expect("removed");
         file::update(&path, &[], &read).expect("written");
         prop_assert_eq!(file::read(&path).expect("read"), read);

@@ -12,7 +12,8 @@ use super::{Loaded, State};
 const LOOK_BACK: usize = 10_000;
 
 impl State {
-    /// The last event at the marked time, else the selected event, else the finding's last witness, else the trace's last event.
+    /// The last event at the marked time, else the selected event, else the finding's last witness, else the trace's
+    /// last event.
     pub fn cursor(&self, loaded: &Loaded) -> Option<EventId> {
         let trace = loaded.run.trace();
         let last = EventId(trace.len().checked_sub(1).filter(|_| !loaded.is_outline())? as u32);
@@ -27,8 +28,8 @@ impl State {
         self.cluster.unwrap_or_else(|| self.finding_note(loaded).is_some_and(FindingNote::is_about_logs))
     }
 
-    /// The cluster at the cursor, with logs of `width` characters. The finding's entries are in focus from its first witness to
-    /// its last.
+    /// The cluster at the cursor, with logs of `width` characters. The finding's entries are in focus from its first
+    /// witness to its last.
     pub fn cluster_state(&self, loaded: &Loaded, width: usize) -> Option<ClusterState> {
         let cursor = self.cluster_cursor(loaded)?;
         let spans_cursor = |finding: &&FindingNote| {

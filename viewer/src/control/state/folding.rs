@@ -45,8 +45,8 @@ impl State {
         self.update_rows(loaded);
     }
 
-    /// Updates the rows after any change of state, and returns whether they changed. The topmost row that remains keeps its
-    /// place on the screen.
+    /// Updates the rows after any change of state, and returns whether they changed. The topmost row that remains keeps
+    /// its place on the screen.
     pub(super) fn update_rows(&mut self, loaded: &Loaded) -> bool {
         let (scene, view, test) = (&loaded.scene, self.view, self.arranged.test);
         let shown = self.shown(loaded);

@@ -16,8 +16,8 @@ use crate::time::timescale::Span;
 const PEERS_IN_VIEW: usize = 7;
 
 impl State {
-    /// Opens the first test that failed, or else the first error or warning. A healthy run stays whole, unless its tests
-    /// have too many peers for one view.
+    /// Opens the first test that failed, or else the first error or warning. A healthy run stays whole, unless its
+    /// tests have too many peers for one view.
     pub(super) fn open_first_view(&mut self, loaded: &Loaded) {
         let before = self.place();
         let tests = if loaded.tests().len() > 1 { loaded.tests() } else { &[] };

@@ -18,7 +18,8 @@ pub(super) struct Stepped {
 }
 
 impl State {
-    /// The event whose source is shown: the selected one, or else the witness at the selected finding's responsible line.
+    /// The event whose source is shown: the selected one, or else the witness at the selected finding's responsible
+    /// line.
     pub(crate) fn source_event(&self, loaded: &Loaded) -> Option<EventId> {
         let witness = || {
             let finding = loaded.report.as_ref()?.findings.get(self.finding?)?;

@@ -24,7 +24,7 @@ use crate::data::scene::Scene;
 use crate::render::layout::RowOf;
 use crate::time::timescale::Span;
 
-/// Two leaders in term 2, since an old vote was counted; and a task that waits for its own lock.
+/// A trace with two leaders in term 2, because a stale vote was counted, and a task that waits for its own lock.
 pub(crate) const TWO_LEADERS: &str = include_str!("../../../tests/app/two_leaders.jsonl");
 
 pub(crate) fn loaded(jsonl: &str) -> Loaded {
@@ -49,8 +49,8 @@ fn opened_low(loaded: &Loaded) -> State {
 fn opened_in(loaded: &Loaded, height: f32) -> State {
     let mut state = State::new(Settings::default());
     state.opened(loaded);
-    let became_others = state.measured((1000.0, height), loaded);
-    assert_eq!(became_others, !state.collapsed.is_empty());
+    let rows_changed = state.measured((1000.0, height), loaded);
+    assert_eq!(rows_changed, !state.collapsed.is_empty());
     state
 }
 
@@ -86,12 +86,12 @@ fn opening_shows_the_whole_trace_and_selects_nothing() {
 }
 
 #[test]
-fn a_verdict_frames_the_first_cause_unless_the_user_is_elsewhere_by_then() {
+fn report_zooms_to_the_root_cause_unless_the_user_has_navigated() {
     let loaded = loaded(TWO_LEADERS);
     let whole = opened(&loaded).view;
     let mut state = opened(&loaded);
     state.judged(&loaded, None);
-    let first = told(loaded.report.as_ref().expect("it is judged"))[0].finding;
+    let first = told(loaded.report.as_ref().expect("the run has a report"))[0].finding;
     assert_eq!(state.finding, Some(first));
     assert!(state.view.length() < whole.length(), "{:?} of {whole:?}", state.view);
     run(&mut state, &loaded, &[Command::Back]);
@@ -107,7 +107,7 @@ fn a_verdict_frames_the_first_cause_unless_the_user_is_elsewhere_by_then() {
 #[test]
 fn a_finding_is_framed_with_all_its_witnesses() {
     let loaded = loaded(TWO_LEADERS);
-    let report = loaded.report.as_ref().expect("it is judged");
+    let report = loaded.report.as_ref().expect("the run has a report");
     assert!(!report.findings.is_empty());
     let mut state = opened(&loaded);
     for (place, finding) in report.findings.iter().enumerate() {
@@ -120,11 +120,11 @@ fn a_finding_is_framed_with_all_its_witnesses() {
 }
 
 #[test]
-fn a_cause_is_framed_with_what_it_led_to_unless_that_is_far_off() {
+fn cause_is_shown_with_its_effects_unless_they_are_far_away() {
     let framed = |jsonl: &str| {
         let loaded = loaded(jsonl);
         let mut state = opened(&loaded);
-        let report = loaded.report.as_ref().expect("it is judged");
+        let report = loaded.report.as_ref().expect("the run has a report");
         let place = |id: &str| report.findings.iter().position(|finding| finding.id == id).expect("it is found");
         let (cause, effect) = (place("stale-reply-acted-on/1"), place("two-leaders-in-term/1"));
         assert_eq!(loaded.chains().effects(cause), [effect]);
@@ -132,16 +132,17 @@ fn a_cause_is_framed_with_what_it_led_to_unless_that_is_far_off() {
         report.findings[effect].witnesses.iter().all(|seen| state.view.contains(at(&loaded, EventId(seen.event))))
     };
     assert!(framed(TWO_LEADERS));
-    // All from the second leader on, 900 ms later.
+    // Move everything from the second leader on 900 ms later.
     let times = [("70000", "900070000"), ("80000", "900080000"), ("82000", "900082000"), ("990000", "900990000")];
-    let late = times.iter().fold(TWO_LEADERS.to_owned(), |story, (then, later)| {
-        story.replace(&format!("\"ts\":{then},"), &format!("\"ts\":{later},"))
+    let late = times.iter().fold(TWO_LEADERS.to_owned(), |trace, (then, later)| {
+        trace.replace(&format!("\"ts\":{then},"), &format!("\"ts\":{later},"))
     });
     assert!(!framed(&late));
 }
 
-/// Two peers call each other with their locks held; the second call comes 8 ms after the first, and closes the circle.
-const A_CIRCLE_CLOSES: &str = r#"
+/// Two peers call each other while holding their locks. The second call comes 8 ms after the first and closes the
+/// cycle.
+const CYCLE_CLOSES: &str = r#"
 {"ts":1000,"peer":0,"task":1,"kind":"lock.new","lock":10,"name":"raft"}
 {"ts":1100,"peer":1,"task":2,"kind":"lock.new","lock":11,"name":"raft"}
 {"ts":10000,"peer":0,"task":1,"kind":"lock.acquire","lock":10,"seq":1}
@@ -156,15 +157,15 @@ const A_CIRCLE_CLOSES: &str = r#"
 "#;
 
 #[test]
-fn a_hold_that_lasts_is_framed_with_the_circle_that_it_closes_however_much_later() {
-    let loaded = loaded(A_CIRCLE_CLOSES.trim_start());
-    let report = loaded.report.as_ref().expect("it is judged");
+fn long_hold_is_shown_with_the_later_cycle_that_it_causes() {
+    let loaded = loaded(CYCLE_CLOSES.trim_start());
+    let report = loaded.report.as_ref().expect("the run has a report");
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::NextFinding]);
     let cause = &report.findings[state.finding.expect("the root cause is selected")];
     assert_eq!(cause.detector, "lock-held-across-rpc");
-    let circle = report.findings.iter().find(|finding| finding.detector == "distributed-deadlock");
-    for seen in &circle.expect("it is found").witnesses {
+    let cycle = report.findings.iter().find(|finding| finding.detector == "distributed-deadlock");
+    for seen in &cycle.expect("it is found").witnesses {
         assert!(state.view.contains(at(&loaded, EventId(seen.event))), "{seen:?} is not in {:?}", state.view);
     }
 }
@@ -172,14 +173,14 @@ fn a_hold_that_lasts_is_framed_with_the_circle_that_it_closes_however_much_later
 #[test]
 fn findings_are_walked_in_the_order_of_their_list() {
     let loaded = loaded(TWO_LEADERS);
-    let list = told(loaded.report.as_ref().expect("it is judged"));
+    let list = told(loaded.report.as_ref().expect("the run has a report"));
     let mut state = opened(&loaded);
     for told in &list {
         run(&mut state, &loaded, &[Command::NextFinding]);
         assert_eq!(state.finding, Some(told.finding));
     }
     run(&mut state, &loaded, &[Command::NextFinding]);
-    assert_eq!(state.finding, list.first().map(|told| told.finding), "behind the last comes the first");
+    assert_eq!(state.finding, list.first().map(|told| told.finding), "it wraps around to the first");
     for told in list.iter().rev() {
         run(&mut state, &loaded, &[Command::PreviousFinding]);
         assert_eq!(state.finding, Some(told.finding));
@@ -187,9 +188,9 @@ fn findings_are_walked_in_the_order_of_their_list() {
 }
 
 #[test]
-fn witnesses_are_walked_in_the_order_of_the_proof() {
+fn witnesses_are_visited_in_order() {
     let loaded = loaded(TWO_LEADERS);
-    let report = loaded.report.as_ref().expect("it is judged");
+    let report = loaded.report.as_ref().expect("the run has a report");
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::NextFinding]);
     let proof = &report.findings[state.finding.expect("one is selected")].witnesses;
@@ -221,7 +222,7 @@ fn arrows_walk_along_a_lane_and_back() {
         assert!(event > *way.last().expect("it is not empty"));
         way.push(event);
     }
-    // Nothing on the lane is passed over.
+    // No event of the lane is skipped.
     let tracks = loaded.scene.lanes[lane].tracks.iter();
     let blocks = tracks.flat_map(|track| (0..track.len()).map(|index| track.block(index)));
     let mut all: Vec<EventId> = blocks.flat_map(|block| [Some(block.begin), block.end]).flatten().collect();
@@ -257,7 +258,7 @@ fn arrows_reach_every_lane_with_events() {
 }
 
 #[test]
-fn selecting_moves_the_view_only_to_what_is_out_of_sight() {
+fn selecting_moves_the_view_only_for_an_event_out_of_view() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::Select(EventId(3))]);
@@ -273,7 +274,7 @@ fn selecting_moves_the_view_only_to_what_is_out_of_sight() {
 }
 
 #[test]
-fn going_back_passes_over_the_small_steps_of_one_move() {
+fn back_skips_the_small_steps_of_one_move() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let whole = state.view;
@@ -290,12 +291,12 @@ fn going_back_passes_over_the_small_steps_of_one_move() {
 }
 
 #[test]
-fn a_click_moves_nothing_and_arrow_keys_go_on_along_the_lane_that_was_clicked() {
+fn click_keeps_the_view_and_arrow_keys_follow_the_clicked_lane() {
     let loaded = loaded(TWO_LEADERS);
     let is_lock = |lane: &usize| matches!(loaded.scene.lanes[*lane].subject, Subject::Lock(_));
-    let lane = (0..loaded.scene.lanes.len()).find(is_lock).expect("the story has a lock");
+    let lane = (0..loaded.scene.lanes.len()).find(is_lock).expect("the trace has a lock");
     let begun = loaded.scene.lanes[lane].tracks[0].block(0).begin;
-    // The lock's event stands on a task's lane too, and that is out of sight if the strip is low.
+    // The lock's event is also on a task's lane, which is out of view in a short strip.
     assert_ne!(loaded.scene.lane_of(loaded.run.trace(), begun), Some(lane));
     let mut state = opened_in(&loaded, 60.0);
     let last = EventId(loaded.run.trace().len() as u32 - 1);
@@ -311,7 +312,7 @@ fn a_click_moves_nothing_and_arrow_keys_go_on_along_the_lane_that_was_clicked() 
 }
 
 #[test]
-fn going_back_brings_back_what_was_selected() {
+fn back_restores_the_selection() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::NextFinding, Command::NextWitness]);
@@ -342,7 +343,7 @@ fn going_back_brings_back_what_was_selected() {
 }
 
 #[test]
-fn zooming_keeps_what_is_under_the_cursor() {
+fn zoom_keeps_the_time_under_the_pointer() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let cursor = loaded.scene.span.begin + loaded.scene.span.length() / 3;
@@ -358,7 +359,7 @@ fn zooming_keeps_what_is_under_the_cursor() {
 }
 
 #[test]
-fn what_does_not_exist_is_passed_over() {
+fn out_of_range_indexes_are_ignored() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let view = state.view;
@@ -368,7 +369,7 @@ fn what_does_not_exist_is_passed_over() {
 }
 
 #[test]
-fn without_a_run_commands_ask_or_do_nothing() {
+fn without_a_run_only_file_and_quit_commands_have_effects() {
     let mut state = State::new(Settings::default());
     for named in NAMED {
         let effect = state.apply(&named.command, None);
@@ -386,13 +387,14 @@ fn without_a_run_commands_ask_or_do_nothing() {
 }
 
 #[test]
-fn reading_again_keeps_view_and_selection_if_they_are_still_there() {
+fn reload_keeps_the_view_and_selection_if_they_still_exist() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let last = EventId(loaded.run.trace().len() as u32 - 1);
     run(&mut state, &loaded, &[Command::NextFinding, Command::Select(last), Command::ZoomIn]);
     let (view, finding) = (state.view, state.finding);
-    let id = loaded.report.as_ref().expect("it is judged").findings[finding.expect("one is selected")].id.clone();
+    let id =
+        loaded.report.as_ref().expect("the run has a report").findings[finding.expect("one is selected")].id.clone();
     state.reopened(&loaded, &loaded);
     state.judged(&loaded, Some(&id));
     assert_eq!((state.view, state.event, state.finding), (view, Some(last), finding));
@@ -405,25 +407,25 @@ fn reading_again_keeps_view_and_selection_if_they_are_still_there() {
 }
 
 #[test]
-fn reading_again_selects_no_other_event_that_has_the_number() {
-    let story = r#"
+fn reload_does_not_select_another_event_with_the_same_index() {
+    let source = r#"
         {"ts":100,"peer":0,"task":1,"kind":"lock.acquire","lock":"state","seq":1}
         {"ts":200,"peer":0,"task":1,"kind":"lock.release","lock":"state","seq":1}
     "#;
-    let before = loaded(story);
-    let kept = |story: &str| {
+    let before = loaded(source);
+    let kept = |source: &str| {
         let mut state = opened(&before);
         run(&mut state, &before, &[Command::Select(EventId(1))]);
-        state.reopened(&before, &loaded(story));
+        state.reopened(&before, &loaded(source));
         state.event
     };
-    assert_eq!(kept(story), Some(EventId(1)));
-    let grown = format!(r#"{story}{{"ts":300,"peer":0,"task":1,"kind":"lock.request","lock":"other","seq":2}}"#);
+    assert_eq!(kept(source), Some(EventId(1)));
+    let grown = format!(r#"{source}{{"ts":300,"peer":0,"task":1,"kind":"lock.request","lock":"other","seq":2}}"#);
     assert_eq!(kept(&grown), Some(EventId(1)));
     let changes = [(r#""ts":200"#, r#""ts":201"#), ("lock.release", "lock.downgrade")];
     let of_others = [(r#""peer":0"#, r#""peer":3"#), (r#""task":1"#, r#""task":2"#)];
     for (from, to) in changes.into_iter().chain(of_others) {
-        assert_eq!(kept(&story.replace(from, to)), None, "{to}");
+        assert_eq!(kept(&source.replace(from, to)), None, "{to}");
     }
 }
 
@@ -488,5 +490,5 @@ fn brackets_lead_to_the_other_end_of_a_message_and_back() {
     run(&mut state, &loaded, &[Command::LedTo]);
     assert_eq!(state.event, Some(recv));
     run(&mut state, &loaded, &[Command::ClearSelection, Command::CameFrom, Command::LedTo]);
-    assert_eq!(state.event, None, "from nothing nothing follows");
+    assert_eq!(state.event, None, "without a selection, nothing is selected");
 }

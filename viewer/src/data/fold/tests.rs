@@ -32,14 +32,14 @@ fn length((begin, end): (i64, i64)) -> i64 {
     end.saturating_sub(begin).max(0)
 }
 
-/// The same by looking at each block.
-fn plainly(blocks: &Blocks, marks: &[(usize, Severity)], visible: Span, grain: Grain) -> Vec<Piece> {
+/// The reference implementation: computes the pieces with a linear scan.
+fn linear_scan(blocks: &Blocks, marks: &[(usize, Severity)], visible: Span, grain: Grain) -> Vec<Piece> {
     let wide = grain.widen(visible);
     let (mut all, mut cell, mut open) = (Vec::<Piece>::new(), i64::MIN, false);
     let mut last_begins: Vec<i64> = Vec::new();
     for (index, (begin, end)) in blocks.iter().copied().enumerate() {
         let end = end.max(begin);
-        let own_cell = cell_plainly(blocks, index, wide, grain);
+        let own_cell = cell_by_scan(blocks, index, wide, grain);
         if !touches(begin, end, wide) {
             continue;
         }
@@ -75,8 +75,8 @@ fn plainly(blocks: &Blocks, marks: &[(usize, Severity)], visible: Span, grain: G
     all.into_iter().zip(last_begins).filter(|(piece, last)| is_seen(piece, *last)).map(|(piece, _)| piece).collect()
 }
 
-/// The cell of the widest node in which a block lies close to the others, else its own.
-fn cell_plainly(blocks: &Blocks, index: usize, wide: Span, grain: Grain) -> i64 {
+/// The cell of a block: that of the widest node around it whose blocks are close together, or else its own.
+fn cell_by_scan(blocks: &Blocks, index: usize, wide: Span, grain: Grain) -> i64 {
     // 16, 64, 256... blocks; the top level has up to 16 nodes.
     let levels =
         (0..).map(super::width_of).take_while(|width| blocks.len() > 16 && blocks.len().div_ceil(width / 4) > 16);
@@ -88,7 +88,7 @@ fn cell_plainly(blocks: &Blocks, index: usize, wide: Span, grain: Grain) -> i64 
         let (begin, last) = (begins.clone().min().unwrap_or(0), begins.max().unwrap_or(0));
         let end = node.iter().map(|block| block.1.max(block.0)).max().unwrap_or(0);
         let is_short = node.iter().all(|block| length(*block) < grain.smallest);
-        // What of a leaf takes longer than 4 s is not kept.
+        // A leaf that spans more than about 4 s has no summary.
         let busy = node.iter().fold(0_i64, |busy, block| busy.saturating_add(length(*block)));
         if width == 16 && end.saturating_sub(begin).max(busy) >= i64::from(u32::MAX) {
             continue;
@@ -106,28 +106,32 @@ fn long_blocks_stand_alone_and_short_ones_fold_by_cell() {
     // Cells are 16 ns: two short blocks in the first, one in the second, then a long one, then a point.
     let blocks = vec![(0, 2), (3, 9), (17, 20), (21, 60), (61, 61)];
     let all = pieces(&fold_of(&blocks), &blocks, Span::new(0, 100), Grain::new(10));
-    let told: Vec<_> = all.iter().map(|piece| (piece.first, piece.count, piece.longest, piece.busy)).collect();
-    assert_eq!(told, [(0, 2, 1, 8), (2, 1, 2, 3), (3, 1, 3, 39), (4, 1, 4, 0)]);
+    let summary: Vec<_> = all.iter().map(|piece| (piece.first, piece.count, piece.longest, piece.busy)).collect();
+    assert_eq!(summary, [(0, 2, 1, 8), (2, 1, 2, 3), (3, 1, 3, 39), (4, 1, 4, 0)]);
 }
 
 #[test]
-fn nothing_folds_to_nothing() {
+fn empty_and_out_of_view_tracks_yield_no_pieces() {
     assert_eq!(pieces(&Fold::default(), &Vec::new(), Span::new(0, 10), Grain::new(1)), []);
-    assert_eq!(pieces(&fold_of(&vec![(5, 6)]), &vec![(5, 6)], Span::new(6, 10), Grain::new(1)), [], "it ended before");
+    assert_eq!(
+        pieces(&fold_of(&vec![(5, 6)]), &vec![(5, 6)], Span::new(6, 10), Grain::new(1)),
+        [],
+        "it ends before the view"
+    );
     let later = vec![(10, 12)];
-    assert_eq!(pieces(&fold_of(&later), &later, Span::new(0, 10), Grain::new(1)), [], "it begins behind");
+    assert_eq!(pieces(&fold_of(&later), &later, Span::new(0, 10), Grain::new(1)), [], "it begins after the view");
     assert_eq!(pieces(&fold_of(&vec![(6, 6)]), &vec![(6, 6)], Span::new(6, 10), Grain::new(1)).len(), 1);
 }
 
 #[test]
-fn an_event_in_the_first_ns_of_a_view_is_seen_though_it_is_folded_with_earlier_ones() {
+fn merged_run_ending_at_the_first_ns_of_the_view_is_visible() {
     let blocks: Blocks = (0..20).map(|at| (1_000 + at, 1_000 + at)).collect();
     let found = pieces(&fold_of(&blocks), &blocks, Span::new(1_019, 1_100), Grain::new(64));
     assert_eq!(found.iter().map(|piece| (piece.first, piece.count)).collect::<Vec<_>>(), [(0, 20)]);
 }
 
 #[test]
-fn the_highest_grade_of_a_run_is_that_of_its_piece() {
+fn piece_has_the_highest_grade_of_its_blocks() {
     let blocks: Blocks = (0..200).map(|at| (at, at)).collect();
     let grades = |index: usize| if index == 77 { 3 } else { u8::from(index > 77) };
     let fold = fold_of(&blocks).graded((0..200).map(grades).collect());
@@ -136,27 +140,27 @@ fn the_highest_grade_of_a_run_is_that_of_its_piece() {
 }
 
 #[test]
-fn what_takes_longer_than_a_leaf_can_say_is_still_summed() {
+fn leaves_that_overflow_their_encoding_are_summed_correctly() {
     const SECOND: i64 = 1_000_000_000;
     let all = Grain { smallest: i64::MAX, cell: 40 };
-    let told = |blocks: Blocks| -> Vec<(u32, i64, i64)> {
+    let summary = |blocks: Blocks| -> Vec<(u32, i64, i64)> {
         let found = pieces(&fold_of(&blocks), &blocks, Span::new(0, 100 * SECOND), all);
         found.iter().map(|piece| (piece.count, piece.end, piece.busy)).collect()
     };
-    assert_eq!(told((0..32).map(|at| (at, at + SECOND)).collect()), [(32, 31 + SECOND, 32 * SECOND)], "all at once");
-    assert_eq!(told((0..32).map(|at| (at * SECOND, at * SECOND)).collect()), [(32, 31 * SECOND, 0)], "far apart");
+    assert_eq!(summary((0..32).map(|at| (at, at + SECOND)).collect()), [(32, 31 + SECOND, 32 * SECOND)], "all at once");
+    assert_eq!(summary((0..32).map(|at| (at * SECOND, at * SECOND)).collect()), [(32, 31 * SECOND, 0)], "far apart");
 }
 
 #[test]
-fn a_mark_of_no_block_marks_nothing() {
+fn marking_an_out_of_range_index_does_nothing() {
     let mut fold = fold_of(&vec![(0, 1), (2, 3)]);
     fold.mark(2, Severity::Error);
     assert_eq!([0, 1, 2].map(|index| fold.severity(index)), [None; 3]);
 }
 
 #[test]
-fn what_began_long_before_the_view_is_found() {
-    // A leg on its way for long, among thousands that arrived at once.
+fn block_that_began_long_before_the_view_is_found() {
+    // One slow message among thousands that arrived at once.
     let mut blocks: Blocks = (0..5_000).map(|at| (at * 10, at * 10 + 1)).collect();
     blocks[7].1 = 1_000_000;
     let found = pieces(&fold_of(&blocks), &blocks, Span::new(900_000, 900_100), Grain::new(5));
@@ -174,7 +178,7 @@ fn cost(fold: &Fold, blocks: &Blocks, visible: Span, smallest: i64) -> (usize, u
 }
 
 #[test]
-fn a_frame_costs_its_pixels_and_not_its_blocks() {
+fn cost_depends_on_pixels_and_not_on_blocks() {
     let (few, lots) = (many(1_000), many(1_000_000));
     let (few_fold, lots_fold) = (fold_of(&few), fold_of(&lots));
     for share in [1, 100, 10_000] {
@@ -185,16 +189,18 @@ fn a_frame_costs_its_pixels_and_not_its_blocks() {
         });
         for (found, visits) in costs {
             assert!(found <= 502, "{found} pieces");
-            // Nodes as long as a quarter of a cell or longer are folded whole; leaves hold 16 blocks. Then there are the ways down.
-            assert!(visits <= 502 * 16 + 200, "{visits} looked at");
+            // Nodes of at least a quarter of a cell are merged whole, and leaves hold 16 blocks. The constant covers
+            // the descents.
+            assert!(visits <= 502 * 16 + 200, "{visits} visits");
         }
         assert!(costs[1].1 <= costs[0].1.max(502 * 4) + 200, "{costs:?}");
     }
 }
 
 #[test]
-fn bursts_and_pauses_cost_no_more() {
-    // A million blocks: bursts of 1,000 within a microsecond each, a second apart; and bursts of all lengths, in pauses that grow.
+fn bursts_and_pauses_keep_the_cost_bounded() {
+    // Two sets of a million blocks: bursts of 1,000 per microsecond, a second apart, and bursts and pauses of varying
+    // length.
     let even: Blocks = (0..1_000_000).map(|at| (at / 1_000 * 1_000_000_000 + at % 1_000, at % 2)).collect();
     let mut clock = 0_i64;
     let uneven = (0..1_000_000_i64).map(|at| {
@@ -211,8 +217,8 @@ fn bursts_and_pauses_cost_no_more() {
                 let begin = whole.begin + (whole.length() - length) / 7 * part;
                 let (found, visits) = cost(&fold, &blocks, Span::new(begin, begin + length), (length / 500).max(1));
                 assert!(found <= 1_010, "{found} pieces at zoom {zoom}");
-                // Each piece leads down to a leaf at worst: that is where a burst begins or ends.
-                assert!(visits <= found * (16 + 4 * 8) + 400, "{visits} looked at for {found} at zoom {zoom}");
+                // At worst, each piece needs one descent to a leaf, where a burst begins or ends.
+                assert!(visits <= found * (16 + 4 * 8) + 400, "{visits} visits for {found} pieces at zoom {zoom}");
             }
         }
     }
@@ -232,7 +238,7 @@ fn a_violation_of_a_microsecond_among_ten_million_stays_visible() {
         let marked: Vec<_> = found.iter().filter(|piece| piece.worst == Some(Severity::Error)).collect();
         assert_eq!(marked.len(), 1, "with pieces of {smallest} ns");
         assert!(marked[0].begin <= at && at < marked[0].end);
-        assert!(found.iter().all(|piece| piece.worst != Some(Severity::Info)), "the worse one counts");
+        assert!(found.iter().all(|piece| piece.worst != Some(Severity::Info)), "the worse severity wins");
         smallest *= 8;
     }
     let bytes = size_of_val(&fold.leaves[..])
@@ -241,7 +247,7 @@ fn a_violation_of_a_microsecond_among_ten_million_stays_visible() {
 }
 
 #[test]
-fn clocks_that_disagree_do_not_make_more_pieces_than_cells() {
+fn clock_skew_does_not_give_more_pieces_than_cells() {
     // Two tasks take a lock in turns, and their clocks are 50,000 ns apart.
     let blocks: Blocks = (0..100_000).map(|at| (at * 10 + at % 2 * 50_000, at * 10 + at % 2 * 50_000 + 4)).collect();
     let found = pieces(&fold_of(&blocks), &blocks, Span::new(0, 1_100_000), Grain::new(1_000));
@@ -250,7 +256,7 @@ fn clocks_that_disagree_do_not_make_more_pieces_than_cells() {
 }
 
 #[test]
-fn pieces_stay_what_they_are_while_one_pans() {
+fn pieces_do_not_change_while_panning() {
     let blocks = many(10_000);
     let fold = fold_of(&blocks);
     let grain = Grain::new(700);
@@ -262,7 +268,7 @@ fn pieces_stay_what_they_are_while_one_pans() {
     }
 }
 
-/// Blocks in the order of their begins, nearly so, in any order; apart or overlapping; at usual or absurd times.
+/// Arbitrary blocks: sorted, nearly sorted or unsorted, disjoint or overlapping, and at ordinary or extreme times.
 fn any_blocks() -> impl Strategy<Value = Blocks> {
     let sorted = (prop::collection::vec((0_i64..60, 0_i64..40), 0..700), 0_i64..3).prop_map(|(steps, overlap)| {
         let mut at = 0;
@@ -305,7 +311,7 @@ proptest! {
     #![proptest_config(crate::test_support::seeded())]
 
     #[test]
-    fn the_tree_says_what_a_plain_walk_says(blocks in any_blocks(), view in views(), all in any::<bool>(),
+    fn tree_matches_a_linear_scan(blocks in any_blocks(), view in views(), all in any::<bool>(),
                                             marks in prop::collection::vec((any::<prop::sample::Index>(), severities()), 0..6)) {
         let (visible, smallest) = view;
         let mut grain = Grain::new(smallest);
@@ -315,7 +321,7 @@ proptest! {
         let mut fold = fold_of(&blocks);
         let marks: Vec<_> = marks.iter().filter(|_| !blocks.is_empty()).map(|(index, severity)| (index.index(blocks.len()), *severity)).collect();
         marks.iter().for_each(|(index, severity)| fold.mark(*index, *severity));
-        prop_assert_eq!(pieces(&fold, &blocks, visible, grain), plainly(&blocks, &marks, visible, grain));
+        prop_assert_eq!(pieces(&fold, &blocks, visible, grain), linear_scan(&blocks, &marks, visible, grain));
     }
 
     #[test]

@@ -5,7 +5,7 @@ use peerscope_analyzer::testing::trace_from_jsonl;
 
 use super::*;
 
-/// Which blocks of a track are marked if `event` is a witness; a block is (begin, end).
+/// The indexes of the blocks that are marked if `event` is a witness. Each block is given as (begin, end).
 fn marked(blocks: &[(u32, Option<u32>)], event: u32) -> Vec<usize> {
     let lines = (0..10).map(|ts| format!("{{\"ts\":{ts},\"kind\":\"log\",\"msg\":\"\"}}\n"));
     let trace = trace_from_jsonl(&lines.collect::<String>());
@@ -18,20 +18,20 @@ fn marked(blocks: &[(u32, Option<u32>)], event: u32) -> Vec<usize> {
 }
 
 #[test]
-fn a_witness_marks_what_it_began_and_what_it_ended() {
+fn witness_marks_the_blocks_that_it_began_or_ended() {
     let blocks = [(0, Some(2)), (2, Some(4)), (5, None)];
     assert_eq!([marked(&blocks, 0), marked(&blocks, 2), marked(&blocks, 4)], [vec![0], vec![0, 1], vec![1]]);
     assert_eq!([marked(&blocks, 3), marked(&blocks, 5)], [vec![], vec![2]]);
 }
 
 #[test]
-fn what_overlaps_is_found_however_long_ago_it_began() {
+fn witness_marks_overlapping_blocks_that_began_long_before() {
     let blocks = [(0, Some(9)), (1, Some(2)), (3, Some(4)), (5, Some(9))];
     assert_eq!(marked(&blocks, 9), [0, 3]);
 }
 
 #[test]
-fn the_first_event_since_a_time_is_found_without_a_look_at_all() {
+fn first_since_finds_the_first_event_at_or_after_a_time() {
     let lines = (0..1_000).map(|at| format!("{{\"ts\":{},\"kind\":\"log\",\"msg\":\"\"}}\n", at * 1_000));
     let trace = trace_from_jsonl(&lines.collect::<String>());
     let first = |at: i64| Times::new(&trace, 0).first_since(at).0;
@@ -39,7 +39,7 @@ fn the_first_event_since_a_time_is_found_without_a_look_at_all() {
 }
 
 #[test]
-fn mere_events_need_no_ends() {
+fn single_event_blocks_are_marked() {
     let blocks = [(1, Some(1)), (4, Some(4)), (4, Some(4))];
     assert_eq!([marked(&blocks, 4), marked(&blocks, 2)], [vec![1, 2], vec![]]);
 }

@@ -7,8 +7,8 @@ use peerscope_analyzer::model::{EventId, LockId, Trace};
 use super::known::release_behind;
 use super::material::{Material, NEVER};
 use super::{Whose, push_track, shown};
-use crate::data::label_and_tooltip::names;
 use crate::data::lane::{Block, Lane, Look, Place, Subject};
+use crate::data::words::names;
 
 /// Appends the lanes of the group's locks.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {

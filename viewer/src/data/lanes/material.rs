@@ -20,7 +20,7 @@ use super::shelf::{Shelf, shelf};
 use super::tasks::point_look;
 use super::things::Things;
 use super::{Whose, channels, operations, variables};
-use crate::data::peer_events::names;
+use crate::data::words::names;
 use crate::time::axis::Times;
 
 /// An id after all real events. It stands for the end of anything that is still open when the trace ends.
@@ -228,8 +228,8 @@ impl<'f, 't> Material<'f, 't> {
         may_lack.then(|| known::last_word(last, begin, end)).flatten()
     }
 
-    /// Whether `job` is known to be running where the trace ends: it has the last event of a task that began, never ended,
-    /// and whose end cannot be among the missing events.
+    /// Whether `job` is known to be running where the trace ends: it has the last event of a task that began, never
+    /// ended, and whose end cannot be among the missing events.
     pub fn is_alive_at_end(&self, job: Job) -> bool {
         let life = self.trace.lifetime(job.task);
         let is_whole = |begin| !self.known.may_lack(self.trace.event(begin));

@@ -1,7 +1,7 @@
 //! Decides under which peer the timeline shows each lock and each task's work.
 //!
-//! Most tasks work for one peer or for none. A pool thread, or a test that calls into its peers, serves several in turn,
-//! and is split into one [`Job`] per peer.
+//! Most tasks work for one peer or for none. A pool thread, or a test that calls into its peers, serves several in
+//! turn, and is split into one [`Job`] per peer.
 
 use std::collections::BTreeMap;
 
@@ -90,8 +90,8 @@ impl Owners {
     }
 }
 
-/// The owner of each lock. A lock that is acquired outside any peer belongs to the peer that its critical sections record
-/// events for, provided that they all agree.
+/// The owner of each lock. A lock that is acquired outside any peer belongs to the peer that its critical sections
+/// record events for, provided that they all agree.
 fn lock_owners(facts: &Facts<'_>, holds: &[Hold], writers: &[Writer]) -> Vec<Option<PeerId>> {
     let trace = facts.trace();
     let mut inside = vec![Writer::default(); trace.locks().len()];

@@ -19,9 +19,9 @@ use peerscope_analyzer::testing::{trace_and_problems, trace_from_jsonl};
 use super::render::{render, render_lane};
 use super::*;
 
-/// The scene that a story comes to must read so.
-fn check(story: &str, expected: &str) {
-    let trace = trace_from_jsonl(story);
+/// Asserts that the scene of the trace `jsonl` prints as `expected`.
+fn check(jsonl: &str, expected: &str) {
+    let trace = trace_from_jsonl(jsonl);
     let facts = Facts::new(&trace, &[]);
     let text = render(&facts, &Scene::new(&facts));
     let lines = |text: &str| text.lines().map(|line| line.trim().to_owned()).filter(|line| !line.is_empty()).collect();
@@ -127,7 +127,7 @@ fn a_lock_is_held_and_others_queue_for_it() {
 }
 
 #[test]
-fn who_waits_for_his_own_lock_waits_for_ever() {
+fn self_deadlock_shows_an_open_wait() {
     check(
         r#"
         {"ts":1,"peer":0,"task":1,"kind":"task.begin","name":"election timer"}
@@ -174,7 +174,7 @@ fn readers_share_a_lock() {
 }
 
 #[test]
-fn nested_holds_lie_below_each_other() {
+fn nested_holds_are_stacked() {
     check(
         r#"
         {"ts":1,"peer":0,"task":"a","kind":"lock.acquire","lock":"x","seq":1}
@@ -197,7 +197,7 @@ fn nested_holds_lie_below_each_other() {
 }
 
 #[test]
-fn tasks_of_one_name_that_follow_each_other_share_a_lane() {
+fn successive_tasks_with_one_name_share_a_lane() {
     let begin_and_end = |ts: u32, task: u32, name: &str, length: u32| {
         format!(
             "{{\"ts\":{ts},\"peer\":0,\"task\":{task},\"kind\":\"task.begin\",\"name\":\"{name}\"}}\n\
@@ -205,7 +205,7 @@ fn tasks_of_one_name_that_follow_each_other_share_a_lane() {
             ts + length
         )
     };
-    let story = [
+    let jsonl = [
         begin_and_end(0, 1, "vote", 3),
         begin_and_end(1, 2, "vote", 4),
         begin_and_end(4, 3, "vote", 1),
@@ -213,7 +213,7 @@ fn tasks_of_one_name_that_follow_each_other_share_a_lane() {
         begin_and_end(10, 5, "tick", 90),
         begin_and_end(100, 6, "tick", 1),
     ];
-    let mut lines: Vec<String> = story.concat().lines().map(str::to_owned).collect();
+    let mut lines: Vec<String> = jsonl.concat().lines().map(str::to_owned).collect();
     lines.sort_by_key(|line| line[6..].split(',').next().and_then(|ts| ts.parse::<u32>().ok()));
     let trace = trace_from_jsonl(&lines.join("\n"));
     let facts = Facts::new(&trace, &[]);
@@ -268,8 +268,8 @@ fn phases_and_faults_of_a_test() {
 }
 
 #[test]
-fn a_failed_test_is_marked_with_why() {
-    let story = |verdict: &str| {
+fn failed_test_is_marked_with_its_reason() {
+    let jsonl = |verdict: &str| {
         format!(
             r#"
         {{"ts":0,"test":"t","kind":"test.begin","name":"agree"}}
@@ -281,9 +281,9 @@ fn a_failed_test_is_marked_with_why() {
         )
     };
     let lane = |verdict: &str| format!("== tests\ntest agree\nmain: Phase 0-1 | Phase 1-2 | {verdict}");
-    check(&story("pass"), &lane("Phase 2-3\npoints: Other 4"));
-    check(&story("fail"), &lane("Failed 2-3\npoints: Failed 3 | Other 4"));
-    let trace = trace_from_jsonl(&story("fail"));
+    check(&jsonl("pass"), &lane("Phase 2-3\npoints: Other 4"));
+    check(&jsonl("fail"), &lane("Failed 2-3\npoints: Failed 3 | Other 4"));
+    let trace = trace_from_jsonl(&jsonl("fail"));
     let facts = Facts::new(&trace, &[]);
     let scene = Scene::new(&facts);
     let words = |track: usize, at: usize| {
@@ -334,7 +334,7 @@ fn a_run_without_tasks_has_lanes_of_its_peers() {
 }
 
 #[test]
-fn where_events_were_lost_nothing_is_claimed() {
+fn holds_and_waits_are_unknown_after_lost_events() {
     let (trace, problems) = trace_and_problems(&[r#"
         {"ts":10,"peer":0,"task":"a","kind":"lock.acquire","lock":"mu"}
         {"ts":20,"peer":0,"task":"b","kind":"lock.wait","lock":"mu"}
@@ -365,7 +365,7 @@ fn an_empty_trace_has_a_scene() {
 }
 
 #[test]
-fn peers_of_several_tests_are_told_apart() {
+fn peers_of_different_tests_have_distinct_labels() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1,"test":"b","cluster":"x","peer":1,"kind":"log","msg":"1"}
@@ -386,7 +386,7 @@ fn peers_of_several_tests_are_told_apart() {
 }
 
 #[test]
-fn what_there_is_one_of_needs_no_name() {
+fn only_test_or_cluster_is_omitted_from_labels() {
     check(
         r#"{"ts":1,"test":"a","cluster":"x","peer":1,"task":1,"kind":"log","msg":""}"#,
         "== peer 1\ntask 1\nmain: Alive 0\npoints: Line 0",
@@ -398,7 +398,7 @@ fn what_there_is_one_of_needs_no_name() {
 }
 
 #[test]
-fn every_event_of_a_lock_is_seen_on_its_lane_and_on_the_tasks() {
+fn lock_events_appear_on_the_lock_and_task_lanes() {
     let operations = ["wait", "acquire", "upgrade", "downgrade", "release"];
     let line = |(ts, operation): (usize, &str)| {
         format!("{{\"ts\":{ts},\"peer\":0,\"task\":\"a\",\"kind\":\"lock.{operation}\",\"lock\":\"mu\"}}\n")
@@ -412,13 +412,13 @@ fn every_event_of_a_lock_is_seen_on_its_lane_and_on_the_tasks() {
 }
 
 #[test]
-fn hostile_names_reach_no_label() {
+fn hostile_names_are_escaped_and_clipped_in_labels() {
     let long = "x".repeat(100_000);
-    let story = format!(
+    let jsonl = format!(
         "{{\"ts\":1,\"peer\":\"\\u001b[31m\",\"task\":1,\"kind\":\"task.begin\",\"name\":\"a\\nb\\u202e\"}}\n\
          {{\"ts\":2,\"peer\":\"\\u001b[31m\",\"task\":1,\"kind\":\"lock.acquire\",\"lock\":\"{long}\"}}\n"
     );
-    let trace = trace_from_jsonl(&story);
+    let trace = trace_from_jsonl(&jsonl);
     let facts = Facts::new(&trace, &[]);
     let scene = Scene::new(&facts);
     assert_eq!(scene.groups[0].label, "peer \\u{1b}[31m");
@@ -427,7 +427,7 @@ fn hostile_names_reach_no_label() {
 }
 
 #[test]
-fn witnesses_are_marked_where_they_stand() {
+fn witnesses_mark_their_lanes_and_blocks() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1,"peer":0,"task":"a","kind":"lock.acquire","lock":"mu"}
@@ -453,7 +453,7 @@ fn witnesses_are_marked_where_they_stand() {
     assert_eq!(worst(task), [error, error, error], "life, wait and hold");
     assert_eq!(worst(lock), [error, error], "hold and queue");
     assert_eq!(worst(lane(&scene, "b").0), [None, None]);
-    // A hint that rests on the same events, and stands before the error, makes it no less of one.
+    // An earlier `info` finding that cites the same events does not lower the severity.
     let mut hint = report.findings[0].clone();
     hint.severity = Severity::Info;
     let mut scene = Scene::new(&facts);
@@ -463,7 +463,7 @@ fn witnesses_are_marked_where_they_stand() {
 }
 
 #[test]
-fn marks_of_a_row_stand_with_their_own_group() {
+fn marks_are_indexed_by_lane_and_group() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":5,"peer":0,"term":1,"kind":"vote","for":0}

@@ -10,8 +10,8 @@ use crate::data::lane::{Block, Lane, Look, Subject};
 use crate::data::scene::{Fate, Leg, Message, fate};
 use crate::time::axis::Times;
 
-/// Task 1 of peer 0 asks peer 1, which never answers, and holds `Mutex<State>` meanwhile; task 2 waits for that for ever.
-/// Task 3 waited for `log` and had it.
+/// Task 1 of peer 0 holds `Mutex<State>` across a call to peer 1, which never replies. Task 2 waits for that lock
+/// forever. Task 3 waits for `log` and acquires it.
 const STUCK: &str = r#"
     {"ts":1000,"peer":0,"task":1,"term":2,"kind":"task.begin","name":"ticker"}
     {"ts":2000,"peer":0,"task":1,"term":2,"kind":"lock.new","lock":8,"name":"Mutex<State>"}
@@ -28,7 +28,7 @@ const STUCK: &str = r#"
     {"ts":1030000,"peer":1,"task":5,"kind":"sleep","for":5000000}
 "#;
 
-/// Peer 0 asks in term 1 and has the answer in term 2.
+/// Peer 0 sends a request in term 1 and receives the reply in term 2.
 const STALE: &str = r#"
     {"ts":1000,"peer":0,"task":1,"term":1,"kind":"role","role":"candidate","src":"raft.rs:7"}
     {"ts":2000,"peer":0,"task":1,"term":1,"kind":"rpc.send","rpc":"7","method":"RequestVote","to":1,"msg_term":1}
@@ -48,7 +48,7 @@ fn block(begin: u32, end: Option<u32>, look: Look) -> Block {
     Block::new(EventId(begin), end.map(EventId), look)
 }
 
-/// The labels of a block, one a line.
+/// The labels of a block, one per line.
 fn labels(trace: &Trace, subject: Subject, block: Block) -> String {
     block_labels(&Facts::new(trace, &[]), &lane(subject), block).join("\n")
 }
@@ -65,7 +65,7 @@ fn story(trace: &Trace, subject: Subject, block: Block) -> String {
 const PEER: Subject = Subject::Role(PeerId(0));
 
 #[test]
-fn a_role_says_its_name_at_every_length() {
+fn role_has_labels_of_several_lengths() {
     let trace = trace_from_jsonl(STALE);
     assert_eq!(
         labels(&trace, PEER, block(0, Some(5), Look::Candidate)),
@@ -80,7 +80,7 @@ fn a_role_says_its_name_at_every_length() {
 }
 
 #[test]
-fn a_wait_says_for_what_and_who_holds_it_and_why_it_never_ends() {
+fn wait_names_its_target_holder_and_chain() {
     let trace = trace_from_jsonl(STUCK);
     let own = Subject::Tasks(TaskId::from_index(2));
     assert_eq!(
@@ -104,12 +104,12 @@ fn a_wait_says_for_what_and_who_holds_it_and_why_it_never_ends() {
 }
 
 #[test]
-fn a_hold_is_called_after_its_holder_on_the_locks_lane_and_after_the_lock_on_the_tasks() {
+fn hold_is_labeled_by_holder_on_lock_lanes_and_by_lock_on_task_lanes() {
     let trace = trace_from_jsonl(STUCK);
     let held = block(4, Some(6), Look::HeldContended);
     assert_eq!(labels(&trace, Subject::Lock(LockId(1)), held), "ticker (1)\nticker");
     assert_eq!(labels(&trace, Subject::Tasks(TaskId(0)), held), "log");
-    // A part of a hold, from where somebody began to wait, is still that hold.
+    // The part of a hold after another task began to wait has the same description.
     let part = block(5, Some(6), Look::HeldContended);
     assert_eq!(labels(&trace, Subject::Lock(LockId(1)), part), "ticker (1)\nticker");
     let whole = "log held by ticker (1) of peer 0\nlasted 5 µs\ncontended by task 3\n\
@@ -124,7 +124,7 @@ fn a_hold_is_called_after_its_holder_on_the_locks_lane_and_after_the_lock_on_the
 }
 
 #[test]
-fn locks_of_one_name_are_told_apart_by_their_ids() {
+fn locks_with_one_name_are_distinguished_by_id() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1,"peer":0,"task":1,"kind":"lock.new","lock":1,"name":"Mutex<State>"}
@@ -141,7 +141,7 @@ fn locks_of_one_name_are_told_apart_by_their_ids() {
 }
 
 #[test]
-fn a_stale_reply_says_so_wherever_it_is_told() {
+fn stale_reply_is_described_as_stale_everywhere() {
     let trace = trace_from_jsonl(STALE);
     let facts = Facts::new(&trace, &[]);
     let leg = Leg {
@@ -167,7 +167,7 @@ fn a_stale_reply_says_so_wherever_it_is_told() {
 }
 
 #[test]
-fn two_holders_of_one_lock_are_no_hand_over() {
+fn simultaneous_holders_are_not_described_as_a_handoff() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":10000,"peer":0,"task":1,"kind":"lock.acquire","lock":"mu"}
@@ -191,8 +191,8 @@ fn two_holders_of_one_lock_are_no_hand_over() {
     );
 }
 
-/// Peer 0 asks peer 1; what the last line says comes of it.
-fn asked(end: &str) -> Trace {
+/// A trace in which peer 0 calls peer 1, followed by the line `end`.
+fn call_ending_with(end: &str) -> Trace {
     trace_from_jsonl(&format!(
         r#"
         {{"ts":1000,"peer":0,"task":1,"kind":"rpc.send","rpc":"7","method":"Ping","to":1}}
@@ -204,7 +204,7 @@ fn asked(end: &str) -> Trace {
 }
 
 #[test]
-fn what_became_of_an_answer_is_told_by_what_was_known_then() {
+fn reply_description_follows_the_outcome_of_the_call() {
     let reply =
         Leg { from: EventId(2), to: None, message: Message::Rpc(RpcId(0)), is_reply: true, fate: Fate::NotTaken };
     let cases = [
@@ -214,13 +214,13 @@ fn what_became_of_an_answer_is_told_by_what_was_known_then() {
     ];
     for (outcome, expected) in cases {
         let end = format!(r#"{{"ts":9000,"peer":0,"task":1,"kind":"rpc.return","rpc":"7","outcome":"{outcome}"}}"#);
-        let trace = asked(&end);
+        let trace = call_ending_with(&end);
         let facts = Facts::new(&trace, &[]);
         assert_eq!(rpc_fate(&facts, RpcId(0)), expected);
         let (to, was) = fate::of_reply(&trace, &facts.rpcs().get(RpcId(0)), EventId(2));
-        let told = leg_story(&facts, times(&trace), Leg { to, fate: was, ..reply }).join("\n");
+        let description = leg_story(&facts, times(&trace), Leg { to, fate: was, ..reply }).join("\n");
         let taken = if outcome == "timeout" { "sent in time, but not received" } else { "arrived in time" };
-        assert!(told.contains(taken), "{told}");
+        assert!(description.contains(taken), "{description}");
     }
     let trace = trace_from_jsonl(
         r#"
@@ -231,18 +231,18 @@ fn what_became_of_an_answer_is_told_by_what_was_known_then() {
     let facts = Facts::new(&trace, &[]);
     let was = fate::of_request(&facts.rpcs().get(RpcId(0)), None);
     let request = Leg { from: EventId(0), is_reply: false, fate: was, ..reply };
-    let told = leg_story(&facts, times(&trace), request).join("\n");
-    assert!(told.contains("its receipt was not recorded, but its reply was"), "{told}");
+    let description = leg_story(&facts, times(&trace), request).join("\n");
+    assert!(description.contains("its receipt was not recorded, but its reply was"), "{description}");
 }
 
 #[test]
-fn what_goes_on_where_a_trace_was_cut_off_is_not_said_to_never_end() {
+fn open_block_in_a_truncated_trace_is_unfinished_not_endless() {
     let trace = trace_from_jsonl(STUCK);
     let cut = Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: String::new() };
     let facts = Facts::new(&trace, std::slice::from_ref(&cut));
     let open = block(9, None, Look::WaitsForLock);
-    let told = block_story(&facts, times(&trace), &lane(Subject::Tasks(TaskId(2))), open);
-    assert_eq!(told[1], "unfinished when the trace stops, 1.02 ms later; the trace is incomplete");
+    let description = block_story(&facts, times(&trace), &lane(Subject::Tasks(TaskId(2))), open);
+    assert_eq!(description[1], "unfinished when the trace stops, 1.02 ms later; the trace is incomplete");
 }
 
 #[test]
@@ -263,7 +263,7 @@ fn a_task_and_a_lock_have_one_name_each() {
 }
 
 #[test]
-fn events_are_told_in_plain_words() {
+fn raft_and_rpc_events_have_plain_descriptions() {
     let trace = trace_from_jsonl(STALE);
     let facts = Facts::new(&trace, &[]);
     let texts: Vec<_> = (0..8).map(|event| event_text(&facts, EventId(event))).collect();
@@ -285,8 +285,8 @@ fn events_are_told_in_plain_words() {
 }
 
 #[test]
-fn what_tasks_share_is_told_in_plain_words() {
-    let told = [
+fn synchronization_events_have_plain_descriptions() {
+    let cases = [
         (r#""kind":"cond.new","cond":1,"name":"ended""#, "creates ended"),
         (r#""kind":"cond.notify","cond":1,"all":true,"waiters":0"#, "notifies ended, which has no waiters"),
         (r#""kind":"cond.notify","cond":1,"all":true,"waiters":3"#, "notifies all 3 waiters on ended"),
@@ -307,16 +307,16 @@ fn what_tasks_share_is_told_in_plain_words() {
         (r#""kind":"persist","durable_term":34,"vote":-1"#, "persists term 34, votedFor none"),
         (r#""kind":"log.append","first":1,"entries":[]"#, "appends no entries"),
     ];
-    let lines = told.iter().enumerate().map(|(ts, (event, _))| format!("{{\"ts\":{ts},\"task\":1,{event}}}\n"));
+    let lines = cases.iter().enumerate().map(|(ts, (event, _))| format!("{{\"ts\":{ts},\"task\":1,{event}}}\n"));
     let trace = trace_from_jsonl(&lines.collect::<String>());
     let facts = Facts::new(&trace, &[]);
-    for (event, (_, text)) in (0..).zip(told) {
+    for (event, (_, text)) in (0..).zip(cases) {
         assert_eq!(event_text(&facts, EventId(event)), text);
     }
 }
 
 #[test]
-fn what_has_no_name_is_not_called_by_a_bare_number() {
+fn unnamed_objects_get_a_noun_before_their_number() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1,"peer":0,"task":1,"kind":"lock.acquire","lock":3}
@@ -366,7 +366,7 @@ fn related_events_are_found_from_either_end() {
         let related = related(&facts, EventId(event));
         related.iter().map(|(what, event)| format!("{what} #{}", event.0)).collect::<Vec<_>>()
     };
-    // The release that let somebody in.
+    // The release that lets a waiter in.
     assert_eq!(
         related(6),
         ["its acquire #4", "the next holder #7", "Mutex<State>, held here #3", "next, same task #10",]
@@ -383,7 +383,7 @@ fn related_events_are_found_from_either_end() {
 }
 
 #[test]
-fn what_a_stranger_wrote_is_harmless_and_short() {
+fn text_from_the_trace_is_escaped_and_clipped() {
     let name = "x\u{1b}[31m\u{202e}".repeat(100);
     let line = json_string(&name);
     let trace = trace_from_jsonl(&format!(
@@ -405,23 +405,23 @@ fn what_a_stranger_wrote_is_harmless_and_short() {
     let subjects =
         [PEER, Subject::Tasks(TaskId(0)), Subject::Lock(LockId(0)), Subject::Test(None), Subject::Untasked(None)];
     for event in (0..trace.len() as u32).map(EventId) {
-        let mut said = vec![event_text(&facts, event)];
-        said.extend(event_stories(&facts, times(&trace), event).into_iter().flatten());
-        said.extend(related(&facts, event).into_iter().map(|(what, _)| what));
-        said.extend(rpc_of_event(&facts, event).into_iter().flat_map(|rpc| rpc_lines(&facts, times(&trace), rpc)));
+        let mut all_text = vec![event_text(&facts, event)];
+        all_text.extend(event_stories(&facts, times(&trace), event).into_iter().flatten());
+        all_text.extend(related(&facts, event).into_iter().map(|(what, _)| what));
+        all_text.extend(rpc_of_event(&facts, event).into_iter().flat_map(|rpc| rpc_lines(&facts, times(&trace), rpc)));
         for (look, subject) in looks.iter().chain(&more).flat_map(|look| subjects.map(|subject| (*look, subject))) {
             for end in [None, Some(event)] {
                 let block = Block { begin: event, end, look, depth: 255 };
-                said.extend(block_labels(&facts, &lane(subject), block));
-                said.extend(block_story(&facts, times(&trace), &lane(subject), block));
+                all_text.extend(block_labels(&facts, &lane(subject), block));
+                all_text.extend(block_story(&facts, times(&trace), &lane(subject), block));
             }
         }
         let fields = event_fields(&facts, event);
-        for text in said.iter().chain(fields.iter().flat_map(|(name, value)| [name, value])) {
+        for text in all_text.iter().chain(fields.iter().flat_map(|(name, value)| [name, value])) {
             assert!(!text.contains(['\u{1b}', '\u{202e}', '\n']), "{text:?}");
             assert!(text.chars().count() < 4200, "{text:?}");
         }
-        assert!(said.iter().all(|text| text.chars().count() < 1000), "{said:?}");
+        assert!(all_text.iter().all(|text| text.chars().count() < 1000), "{all_text:?}");
     }
 }
 

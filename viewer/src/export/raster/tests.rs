@@ -43,7 +43,7 @@ fn draw(raster: &Raster, clip: Rect, meshes: Vec<Mesh>, size: (u32, u32)) -> Ima
     raster.draw(&meshes.into_iter().map(primitive).collect::<Vec<_>>(), 1.0, size)
 }
 
-/// The red channel, a row a line.
+/// The red channel of each pixel, row by row.
 fn reds(image: &Image) -> Vec<Vec<u8>> {
     image
         .rgba
@@ -63,7 +63,7 @@ fn a_rectangle_covers_exactly_its_pixels() {
 
 #[test]
 fn triangles_that_share_edges_cover_each_pixel_once() {
-    // A fan whose centre and rim lie on, between and beside centres of pixels; adding light counts how often.
+    // A fan with vertices on, between and beside pixel centers. Additive blending counts how often a pixel is drawn.
     let light = Color32::from_rgba_premultiplied(60, 60, 60, 0);
     for (x, y) in [(8.0, 8.0), (7.5, 8.5), (7.3, 9.1)] {
         let rim = [pos2(0.0, 0.0), pos2(8.5, 0.0), pos2(16.0, 0.0), pos2(16.0, 16.0), pos2(5.5, 16.0), pos2(0.0, 16.0)];
@@ -93,7 +93,7 @@ fn nothing_is_drawn_outside_of_the_clip() {
 }
 
 #[test]
-fn a_texture_at_its_own_size_comes_out_as_it_is_and_a_part_of_it_can_change() {
+fn texture_is_reproduced_exactly_and_can_be_partly_updated() {
     let gray = |value: u8| Color32::from_gray(value);
     let mut raster = with_texture(ColorImage::new([2, 2], vec![gray(10), gray(20), gray(30), gray(40)]));
     let corners = [(0.0, 0.0), (2.0, 0.0), (0.0, 2.0), (2.0, 2.0)];

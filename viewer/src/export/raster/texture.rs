@@ -3,7 +3,7 @@
 use eframe::egui::epaint::ImageDelta;
 use eframe::egui::{Color32, ImageData, TextureFilter};
 
-/// A texture, sampled like the graphics card does it.
+/// A texture that is sampled as on a GPU.
 #[derive(Debug, Default)]
 pub(super) struct Texture {
     width: usize,
@@ -13,7 +13,7 @@ pub(super) struct Texture {
 }
 
 impl Texture {
-    /// Takes in a new image, or a part of one. Parts that lie outside are left out.
+    /// Replaces the whole image or a part of it. Pixels outside the texture are ignored.
     pub(super) fn change(&mut self, change: &ImageDelta) {
         let ImageData::Color(image) = &change.image;
         let [width, height] = image.size;
@@ -33,7 +33,7 @@ impl Texture {
         }
     }
 
-    /// The colour at (`u`, `v`), each channel from 0 to 255; outside of 0 to 1 that of the nearest edge.
+    /// The color at (`u`, `v`), with channels from 0 to 255. Coordinates outside 0 to 1 are clamped to the edge.
     pub(super) fn sample(&self, u: f32, v: f32) -> [f32; 4] {
         if self.pixels.is_empty() {
             return [0.0; 4];

@@ -8,7 +8,7 @@ use super::{Clip, Image};
 
 /// The number of fixed-point units per pixel.
 const PARTS: i64 = 256;
-/// No corner lies farther out, in pixels: so that products of distances fit into 64 bits.
+/// Coordinates are clamped to this many pixels, so that products of distances fit in 64 bits.
 const FARTHEST: f32 = (1 << 20) as f32;
 
 /// A corner of a triangle.
@@ -21,7 +21,7 @@ pub(super) struct Corner {
 }
 
 impl Corner {
-    /// The corner at `vertex`; `None` if that is nowhere (not a number).
+    /// Converts `vertex`. Returns `None` if its position is NaN or its texture coordinates are not finite.
     pub(super) fn new(vertex: &Vertex, pixels_per_point: f32) -> Option<Corner> {
         let part = |points: f32| {
             let pixels = points * pixels_per_point;
@@ -40,18 +40,18 @@ impl Corner {
     }
 }
 
-/// A triangle with an area; its corners go round clockwise (as the screen is seen).
+/// A triangle with a nonzero area, whose corners are in clockwise order on the screen.
 #[derive(Debug)]
 pub(super) struct Triangle {
     corners: [Corner; 3],
-    /// Twice its area, in parts of pixels squared; more than 0.
+    /// Twice its area, in fixed-point units squared. It is positive.
     area: i64,
 }
 
-/// An edge as a function that is 0 on it and grows towards the inside, at the centres of pixels.
+/// An edge function, evaluated at pixel centers. It is 0 on the edge and grows towards the inside.
 #[derive(Clone, Copy)]
 struct Edge {
-    /// At the centre of the pixel (0, 0).
+    /// The value at the center of the pixel (0, 0).
     origin: i64,
     by_x: i64,
     by_y: i64,
@@ -67,7 +67,7 @@ impl Edge {
         Edge { origin, by_x: -dy * PARTS, by_y: dx * PARTS, bias: if top_or_left { 0 } else { -1 } }
     }
 
-    /// The columns, from the first to before the last, in which the row's pixels lie inside.
+    /// Narrows the half-open column range to the pixels of `row` that are inside this edge.
     fn columns(&self, row: i64, (first, last): (i64, i64)) -> (i64, i64) {
         let start = self.origin + self.by_y * row + self.bias;
         match self.by_x {
@@ -97,7 +97,7 @@ impl Triangle {
     /// Draws it into `image` within `clip`.
     pub(super) fn draw(&self, image: &mut Image, clip: Clip, texture: &Texture) {
         let [a, b, c] = self.corners;
-        // Opposite to a, b, c: where an edge's function is great, its corner is near.
+        // The edges opposite a, b and c. Each edge function gives the barycentric weight of its corner.
         let edges = [Edge::new(b, c), Edge::new(c, a), Edge::new(a, b)];
         let pixel = |part: i64| part.div_euclid(PARTS);
         let top = pixel(a.y.min(b.y).min(c.y)).max(clip.top);
@@ -147,11 +147,11 @@ fn fill(pixels: &mut [u8], color: [f32; 4]) {
     }
 }
 
-/// Lays a premultiplied colour, channels from 0 to 255, over an opaque pixel.
+/// Blends a premultiplied color, with channels from 0 to 255, over an opaque pixel.
 fn blend(pixel: &mut [u8], color: [f32; 4]) {
     let through = 1.0 - color[3] / 255.0;
     for channel in 0..3 {
-        // A conversion of floats saturates.
+        // The cast saturates.
         pixel[channel] = (color[channel] + f32::from(pixel[channel]) * through + 0.5) as u8;
     }
 }

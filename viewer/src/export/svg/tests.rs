@@ -7,7 +7,7 @@ use super::*;
 
 const SIZE: (u32, u32) = (400, 200);
 
-/// The drawing of what `paint` paints.
+/// The SVG of the shapes that `paint` adds.
 fn drawn(mut paint: impl FnMut(&eframe::egui::Painter)) -> String {
     let context = Context::default();
     let page = Rect::from_min_size(Pos2::ZERO, vec2(SIZE.0 as f32, SIZE.1 as f32));
@@ -29,13 +29,13 @@ fn texts(svg: &str) -> Vec<String> {
 }
 
 #[test]
-fn areas_of_one_colour_become_one_path_and_rectangles_rectangles() {
+fn areas_of_one_color_become_one_path_of_polygons() {
     let red = Color32::from_rgb(255, 0, 0);
     let svg = drawn(|painter| {
         let mut mesh = Mesh::default();
         mesh.add_colored_rect(Rect::from_min_max(pos2(10.0, 20.0), pos2(30.0, 40.0)), red);
         mesh.add_colored_rect(Rect::from_min_max(pos2(50.0, 20.5), pos2(60.0, 40.0)), red);
-        // A rhombus, the other way round.
+        // A diamond with the opposite winding.
         let corners = [pos2(80.0, 20.0), pos2(70.0, 30.0), pos2(80.0, 40.0), pos2(90.0, 30.0)];
         corners.iter().for_each(|corner| mesh.colored_vertex(*corner, red));
         mesh.add_triangle(8, 9, 10);
@@ -51,7 +51,7 @@ fn areas_of_one_colour_become_one_path_and_rectangles_rectangles() {
 }
 
 #[test]
-fn what_shines_through_is_painted_piece_by_piece() {
+fn translucent_areas_are_separate_paths() {
     let veil = Color32::from_rgba_unmultiplied(0, 0, 255, 51);
     let svg = drawn(|painter| {
         for _ in 0..2 {
@@ -62,7 +62,7 @@ fn what_shines_through_is_painted_piece_by_piece() {
 }
 
 #[test]
-fn words_are_words_whatever_they_say() {
+fn text_stays_text_and_is_escaped() {
     let svg = drawn(|painter| {
         let font = FontId::monospace(12.0);
         let hostile = "</text><script>x</script> & \u{1}\u{ffff}\"";
@@ -96,7 +96,7 @@ fn each_colour_and_size_of_a_text_is_a_run_of_its_own() {
 }
 
 #[test]
-fn letters_that_are_drawn_as_one_stay_in_their_word() {
+fn ligatures_and_combining_marks_stay_in_their_word() {
     use eframe::egui::TextFormat;
     use eframe::egui::text::LayoutJob;
     let svg = drawn(|painter| {
@@ -112,7 +112,7 @@ fn letters_that_are_drawn_as_one_stay_in_their_word() {
 }
 
 #[test]
-fn what_lies_in_a_window_is_cut_at_its_edge_and_what_is_out_of_sight_is_left_out() {
+fn shapes_are_clipped_and_invisible_ones_omitted() {
     let svg = drawn(|painter| {
         let window = Rect::from_min_max(pos2(10.0, 10.0), pos2(50.0, 50.0));
         let inside = painter.with_clip_rect(window);
@@ -124,7 +124,7 @@ fn what_lies_in_a_window_is_cut_at_its_edge_and_what_is_out_of_sight_is_left_out
     let document = Document::parse(&svg).expect("it is XML");
     assert_eq!(attributes(&document, "circle", "r"), ["5", "7", "9"]);
     assert_eq!(attributes(&document, "g", "clip-path"), ["url(#c0)", "url(#c0)"]);
-    assert_eq!(attributes(&document, "clipPath", "id"), ["c0"], "it is said once");
+    assert_eq!(attributes(&document, "clipPath", "id"), ["c0"], "the clip path is defined once");
     let cut = |radius: &str| {
         let circle = document.descendants().find(|node| node.attribute("r") == Some(radius)).expect("a circle");
         circle.parent().is_some_and(|parent| parent.has_attribute("clip-path"))
@@ -133,7 +133,7 @@ fn what_lies_in_a_window_is_cut_at_its_edge_and_what_is_out_of_sight_is_left_out
 }
 
 #[test]
-fn frames_lie_where_they_are_wanted_and_corners_are_round() {
+fn inside_stroke_is_inset_and_corners_are_rounded() {
     let svg = drawn(|painter| {
         let rect = Rect::from_min_max(pos2(10.0, 10.0), pos2(50.0, 30.0));
         let stroke = Stroke::new(2.0, Color32::WHITE);
@@ -143,6 +143,6 @@ fn frames_lie_where_they_are_wanted_and_corners_are_round() {
 }
 
 #[test]
-fn no_number_breaks_a_drawing() {
+fn numbers_are_rounded_and_always_finite() {
     assert_eq!([0.0, -0.001, 1.004, 2.5, f32::NAN, f32::INFINITY].map(number), ["0", "0", "1", "2.5", "0", "0"]);
 }

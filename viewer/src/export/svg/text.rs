@@ -8,16 +8,16 @@ use eframe::egui::{Color32, FontFamily, Pos2, Vec2, pos2};
 
 use super::{Drawing, line, number, paint};
 
-/// The letters of the window, or the nearest that there are; `m` is program text.
+/// The window's fonts, with fallbacks. The class `m` is for monospace text.
 pub(super) const STYLE: &str = "text{font-family:Ubuntu,'Noto Sans','Segoe UI',Helvetica,sans-serif;font-weight:300;white-space:pre}\
      .m{font-family:Hack,'DejaVu Sans Mono',Menlo,Consolas,monospace;font-weight:400}";
 
-/// Letters in a row that look alike.
+/// Consecutive characters with the same style.
 struct Run {
     text: String,
     section: usize,
     color: Color32,
-    /// Where the first stands, and where the last ends.
+    /// The position of the first character, and the x coordinate at which the last ends.
     from: Pos2,
     to: f32,
 }
@@ -32,12 +32,12 @@ impl Drawing {
         let mut letters = Letters { galley: &shape.galley, byte: 0, section: 0 };
         for row in &shape.galley.rows {
             let by = shape.pos.to_vec2() + row.pos.to_vec2();
-            let is_behind = |vertex: usize| vertex < row.visuals.glyph_vertex_range.start;
-            self.mesh(&row.visuals.mesh, by, is_behind);
+            let is_background = |vertex: usize| vertex < row.visuals.glyph_vertex_range.start;
+            self.mesh(&row.visuals.mesh, by, is_background);
             for run in letters.runs(shape, row) {
                 self.run(&shape.galley, &run, by);
             }
-            // Lines below words and through them.
+            // Underlines and strikethroughs.
             self.mesh(&row.visuals.mesh, by, |vertex| vertex >= row.visuals.glyph_vertex_range.end);
             if !shape.underline.is_empty() {
                 let [left, right, y] = [by.x, by.x + row.size.x, by.y + row.size.y].map(number);
@@ -63,7 +63,7 @@ impl Drawing {
     }
 }
 
-/// Goes through a text letter by letter and knows to which section each belongs.
+/// Iterates over the characters of a text, tracking the section that each belongs to.
 struct Letters<'g> {
     galley: &'g Galley,
     byte: usize,
@@ -78,7 +78,7 @@ impl Letters<'_> {
             let letter = self.letter(glyph);
             self.byte += letter.len_utf8();
             let is_blank = letter.is_whitespace();
-            // Nor has the second of two letters that are drawn as one a colour of its own.
+            // Blanks have no color of their own, and neither does the second character of a ligature.
             let has_color = !is_blank && !glyph.uv_rect.is_nothing();
             let color = color(shape, row, glyph);
             let alike = |run: &&mut Run| run.section == self.section && (!has_color || run.color == color);
@@ -89,7 +89,7 @@ impl Letters<'_> {
                         run.to = glyph.pos.x + glyph.advance_width;
                     }
                 }
-                // Blanks before a run say nothing.
+                // Skip blanks before a run.
                 None if is_blank => {}
                 None => runs.push(Run {
                     text: letter.to_string(),
@@ -104,8 +104,8 @@ impl Letters<'_> {
         runs
     }
 
-    /// What stands there in the text: of letters that are drawn as one, each glyph may name the first. Only the sign at the end of a
-    /// text that was cut off is not in it.
+    /// The character that `glyph` represents. It is read from the text, because every glyph of a ligature may report
+    /// the first character. Only the ellipsis of truncated text is taken from the glyph.
     fn letter(&self, glyph: &Glyph) -> char {
         let is_end = self.galley.elided && self.galley.job.wrap.overflow_character == Some(glyph.chr);
         let there = self.galley.job.text.get(self.byte..).and_then(|rest| rest.chars().next());
@@ -120,14 +120,14 @@ impl Letters<'_> {
     }
 }
 
-/// The colour of a letter: that of its corners in the mesh, unless the shape says otherwise.
+/// The color of a glyph: that of its vertices, unless the shape overrides it.
 fn color(shape: &TextShape, row: &PlacedRow, glyph: &Glyph) -> Color32 {
     let own = row.visuals.mesh.vertices.get(glyph.first_vertex as usize).map(|vertex| vertex.color);
     let own = own.filter(|color| *color != Color32::PLACEHOLDER).unwrap_or(shape.fallback_color);
     shape.override_text_color.unwrap_or(own).gamma_multiply(shape.opacity_factor)
 }
 
-/// Text as XML takes it: what it has no letters for is a box.
+/// Escapes `text` for XML. Control characters and noncharacters become U+FFFD.
 pub(super) fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for letter in text.chars() {

@@ -27,7 +27,7 @@ fn steps(paths: Vec<PathBuf>) -> (Vec<Step>, usize) {
 }
 
 #[test]
-fn a_file_is_opened_and_then_judged() {
+fn file_is_opened_and_then_checked() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("two-leaders.jsonl");
     fs::write(&path, TRACE).expect("written");
@@ -55,7 +55,7 @@ fn a_findings_file_adds_its_findings() {
 }
 
 #[test]
-fn of_a_long_run_the_outline_comes_first() {
+fn long_run_yields_its_outline_first() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("long.pscope");
     synthetic::write(&path, 1_200_000).expect("written");
@@ -67,13 +67,13 @@ fn of_a_long_run_the_outline_comes_first() {
     assert!(outline.trace().len() < events / 100);
     let groups = |scene: &Scene| scene.groups.iter().map(|group| group.label.clone()).collect::<Vec<_>>();
     assert_eq!(groups(scene), groups(whole));
-    // Both count the same events; those at the edge of a column may count to its neighbour.
+    // Both count the same events, but one at the edge of a column may fall into the neighboring column.
     let apart = scene.activity.iter().zip(&whole.activity).map(|(one, other)| one.abs_diff(*other)).max();
     assert!(apart <= Some(*events as u32 / 2048 / 8), "{apart:?}");
 }
 
 #[test]
-fn what_cannot_be_read_fails_in_one_line() {
+fn unreadable_file_fails_with_one_line() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("no\n\u{1b}[31mtrace.jsonl");
     for write in [false, true] {
@@ -87,7 +87,7 @@ fn what_cannot_be_read_fails_in_one_line() {
 }
 
 #[test]
-fn a_panic_fails_too() {
+fn panic_is_reported_as_a_failure() {
     let (send, steps) = channel();
     let job = Job { shared: Arc::default(), send, wake: Box::new(|| ()) };
     let hook = std::panic::take_hook();
@@ -99,7 +99,7 @@ fn a_panic_fails_too() {
 }
 
 #[test]
-fn whoever_drops_a_load_hears_no_more_of_it() {
+fn dropped_load_does_not_wake_the_ui() {
     let (send, steps) = channel();
     let woken = Arc::new(Mutex::new(0));
     let count = Arc::clone(&woken);
@@ -111,14 +111,14 @@ fn whoever_drops_a_load_hears_no_more_of_it() {
 }
 
 #[test]
-fn a_check_that_nobody_waits_for_any_more_brings_no_report() {
+fn canceled_check_sends_no_report() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("two-leaders.jsonl");
     fs::write(&path, TRACE).expect("written");
     let (send, steps) = channel();
     let shared = Arc::<Shared>::default();
     let other = Arc::clone(&shared);
-    // Whoever is woken by the first step has gone on to another file.
+    // Cancel on the first step, as if the user had opened another file.
     let job = Job { shared, send, wake: Box::new(move || other.reading.stop()) };
     job.run(|job| job.load(&[path], Axis::Real, true));
     let steps: Vec<Step> = steps.iter().collect();

@@ -4,7 +4,8 @@ use eframe::egui::Color32;
 
 use super::{Palette, rgb};
 
-/// By the number of the peer, cyclic, as in the terminal: cyan, magenta, green, yellow, blue, red; in the dark and in the light.
+/// The peers' colors in the dark and the light theme, used cyclically in the same order as in the terminal: cyan,
+/// magenta, green, yellow, blue, red.
 const PEERS: [(Color32, Color32); 6] = [
     (rgb(0x5FD0E0), rgb(0x0B6170)),
     (rgb(0xE79BEA), rgb(0x8F2793)),
@@ -15,13 +16,13 @@ const PEERS: [(Color32, Color32); 6] = [
 ];
 
 impl Palette {
-    /// What is written of a peer in the log; the columns tell peers apart as well.
+    /// The color of a peer's text in the log. The columns also distinguish the peers.
     pub fn peer(&self, number: usize) -> Color32 {
         let (dark, light) = PEERS[number % PEERS.len()];
         self.pick(dark, light)
     }
 
-    /// The points that mark what was looked for.
+    /// The color of the dots that mark search matches.
     pub fn found(&self) -> Color32 {
         self.pick(rgb(0x4DE3FF), rgb(0x006D86))
     }
@@ -33,7 +34,7 @@ mod tests {
     use crate::render::colors::contrast;
 
     #[test]
-    fn what_peers_say_is_legible_also_where_it_is_selected() {
+    fn peer_colors_are_legible_on_all_backgrounds() {
         for palette in [Palette::new(true), Palette::new(false)] {
             for ground in [palette.panel(), palette.selection_background(), palette.hovered()] {
                 for color in (0..PEERS.len()).map(|peer| palette.peer(peer)) {

@@ -13,7 +13,7 @@ impl Palette {
         Palette::new(visuals.dark_mode)
     }
 
-    /// egui's widgets in these colours.
+    /// The egui widget colors for this palette.
     pub fn visuals(&self) -> Visuals {
         let mut visuals = if self.dark { Visuals::dark() } else { Visuals::light() };
         let widget = |fill: Color32, border: Color32, text: Color32| WidgetVisuals {
@@ -51,7 +51,7 @@ impl Palette {
         visuals
     }
 
-    /// Colours, sizes of text and spacing of the window. Nothing moves by itself: a picture is the same in every frame.
+    /// The window's colors, text sizes and spacing. Animations are off, so screenshots do not depend on timing.
     pub fn style(&self) -> Style {
         let mut style = Style { visuals: self.visuals(), animation_time: 0.0, ..Style::default() };
         let proportional = |size| FontId::new(size, FontFamily::Proportional);
@@ -76,7 +76,7 @@ impl Palette {
     }
 }
 
-/// Gives the window its looks, in light and in dark.
+/// Installs the light and the dark style.
 pub fn install(context: &Context) {
     context.set_style_of(Theme::Dark, Palette::new(true).style());
     context.set_style_of(Theme::Light, Palette::new(false).style());

@@ -54,7 +54,7 @@ fn both() -> [Palette; 2] {
 }
 
 #[test]
-fn what_is_written_in_a_block_is_legible() {
+fn block_labels_are_legible() {
     for palette in both() {
         for look in LOOKS {
             for (term, depth) in (0..=8).flat_map(|term| [1, 2, 3, 5, 255].map(|depth| (term, depth))) {
@@ -69,7 +69,7 @@ fn what_is_written_in_a_block_is_legible() {
 }
 
 #[test]
-fn what_is_written_in_a_channel_that_is_half_full_is_legible() {
+fn label_of_a_half_full_channel_is_legible() {
     for palette in both() {
         let text = palette.fill(Look::Stored, 0, 1).text;
         assert!(contrast(text, palette.background()) >= 4.5, "dark {}", palette.dark);
@@ -137,7 +137,7 @@ fn roles_of_a_term_differ_without_their_colour() {
 }
 
 #[test]
-fn a_term_is_one_colour_and_its_neighbours_are_others() {
+fn term_has_one_color_that_differs_from_its_neighbors() {
     for palette in both() {
         assert_eq!(palette.term(2), palette.term(10), "the hues cycle");
         assert_eq!(palette.fill(Look::Leader, 2, 1).color, palette.term(2));

@@ -18,11 +18,11 @@ use crate::render::picture::{Arrow, Picture};
 /// dashes or heads. The limit for failed messages is lower, because each hides more.
 const MANY: usize = 300;
 const MANY_WRONG: usize = 120;
-/// Up to so many are as strong as can be; of more each is fainter, down to [`FAINTEST`].
+/// Up to this many arrows are fully opaque. With more, they fade, down to [`FAINTEST`].
 const FEW: f32 = 100.0;
 const FAINTEST: f32 = 0.12;
 const FAINTEST_WRONG: f32 = 0.3;
-/// How strong messages remain with which the selected finding has nothing to do; and of those the ones that went wrong.
+/// The opacities of delivered and of failed messages that are unrelated to the selection.
 const BACK: f32 = 0.3;
 const BACK_WRONG: f32 = 0.6;
 /// Between collapsed peers, arrows cover the role bands, which matter more. These are the opacities there of delivered
@@ -30,8 +30,8 @@ const BACK_WRONG: f32 = 0.6;
 const OVER_ROLES: f32 = 0.3;
 const OVER_ROLES_WRONG: f32 = 0.85;
 const SMALL: f32 = 0.5;
-/// The most bundles that say how many they are, the most that are looked at for that, and how long they are at least, in
-/// points.
+/// Limits for the count labels of merged arrows: how many are drawn, how many candidates are examined, and the minimum
+/// arrow length in points.
 const MOST_COUNTS: usize = 12;
 const MOST_CANDIDATES: usize = 60;
 const COUNTED: f32 = 60.0;
@@ -61,7 +61,7 @@ fn is_ordinary(arrow: &Arrow) -> bool {
     arrow.fate == Fate::Arrived
 }
 
-/// Paints the messages that are haze, those that went wrong over the others.
+/// Paints the messages that are drawn as haze, with failed ones on top.
 pub(super) fn haze(painter: &Painter, picture: &Picture, palette: Palette) {
     let haze = Haze::of(&picture.arrows);
     let stands_out = |place: usize| picture.focus.arrows.contains(&place) || picture.focus.effects.contains(&place);
@@ -78,7 +78,7 @@ pub(super) fn haze(painter: &Painter, picture: &Picture, palette: Palette) {
     }
 }
 
-/// Paints the messages that are not haze; those that went wrong over the others, and the selected finding's over all.
+/// Paints the messages that are not haze. Failed ones are drawn over delivered ones, and the selected finding's on top.
 pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     let (arrows, focus) = (&picture.arrows, &picture.focus);
     let haze = Haze::of(arrows);
@@ -120,13 +120,13 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     counts(painter, picture, &order, palette);
 }
 
-/// How strong ordinary messages are, or those that went wrong, for their number.
+/// The opacity of delivered messages, or of failed ones, which falls as their number grows.
 fn strength(arrows: &[Arrow], are_ordinary: bool) -> f32 {
     let count = arrows.iter().filter(|arrow| is_ordinary(arrow) == are_ordinary).count();
     (FEW / count.max(1) as f32).clamp(if are_ordinary { FAINTEST } else { FAINTEST_WRONG }, 1.0)
 }
 
-/// Whether it goes from the heading of a collapsed peer, and to one if it arrived.
+/// Whether the arrow starts on a group heading and, if it arrived, also ends on one.
 fn is_over_roles(picture: &Picture, arrow: &Arrow) -> bool {
     let is_heading = |y: f32| {
         let mut rows = picture.rows.iter();
@@ -138,7 +138,7 @@ fn is_over_roles(picture: &Picture, arrow: &Arrow) -> bool {
     }
 }
 
-/// Both ends of a message of which a part is visible.
+/// The endpoints of an arrow, or `None` if no part of it is visible.
 fn ends(painter: &Painter, arrow: &Arrow) -> Option<(Pos2, Pos2)> {
     let (from, to) = (pos2(arrow.from.0, arrow.from.1), pos2(arrow.to.0, arrow.to.1));
     let is_seen =
@@ -162,35 +162,36 @@ fn one(
     let color = line.color.gamma_multiply(strength);
     let stroke = Stroke::new(width(arrow, strength) * size.sqrt(), color);
     let long = HEAD * size;
-    let (is_cut_off, is_cut_short) =
+    let (is_sender_hidden, is_receiver_hidden) =
         (arrow.cut.is_some_and(|cut| cut.is_sender), arrow.cut.is_some_and(|cut| !cut.is_sender));
-    let has_head =
-        !is_cut_short && arrow.arrived && (ends_well(arrow) || !matches!(arrow.fate, Fate::Dropped | Fate::Unanswered));
+    let has_head = !is_receiver_hidden
+        && arrow.arrived
+        && (ends_well(arrow) || !matches!(arrow.fate, Fate::Dropped | Fate::Unanswered));
     let ends = if has_head { to - direction * long.min(way.length() * 0.6) } else { to };
     if line.dashed && may_have_gaps {
         painter.extend(Shape::dashed_line(&[from, ends], stroke, DASH.0, DASH.1));
     } else {
         painter.line_segment([from, ends], stroke);
     }
-    if is_cut_off {
+    if is_sender_hidden {
         ring(painter, from, size, color, palette.background());
     } else {
         heads.polygon(&square(from, 2.0 * size), color);
     }
     match arrow.fate {
-        _ if is_cut_short => ring(painter, to, size, color, palette.background()),
-        // The worst of a bundle gives its colour, and so its end.
+        _ if is_receiver_hidden => ring(painter, to, size, color, palette.background()),
+        // A merged arrow takes its color and its end mark from its worst message.
         Fate::Dropped if !ends_well(arrow) => cross(painter, to, size, color, palette.background()),
         Fate::Unanswered if !ends_well(arrow) => mark(painter, to, size, color, palette.background()),
         Fate::NotTaken | Fate::Late if !arrow.arrived => bar(painter, to, direction, 5.0 * size, stroke),
-        // It was answered, or nothing is known: where it arrived is not in the trace, but nothing went wrong.
+        // The arrival was not recorded, but nothing is known to have gone wrong, so there is no end mark.
         _ if !arrow.arrived => {}
         _ => head(painter, to, direction, long.min(way.length().max(3.0)), color),
     }
     crowd(painter, arrow, to, size, line.color, palette);
 }
 
-/// How many messages end here that never arrived, if they are several, at the right of their mark.
+/// If the arrow represents several undelivered messages, draws their count to the right of its end mark.
 fn crowd(painter: &Painter, arrow: &Arrow, at: Pos2, size: f32, color: Color32, palette: Palette) {
     let count = arrow.piece.count.saturating_add(arrow.others);
     if count <= 1 || arrow.arrived || !matches!(arrow.fate, Fate::Dropped | Fate::Unanswered) {
@@ -202,18 +203,18 @@ fn crowd(painter: &Painter, arrow: &Arrow, at: Pos2, size: f32, color: Color32, 
     painter.galley(rect.min.round(), galley, color);
 }
 
-/// Whether it has a head: of a bundle some may have arrived, but what is told is the worst.
+/// Whether the arrow is a single message that arrived. A merged arrow shows its worst outcome instead.
 fn ends_well(arrow: &Arrow) -> bool {
     arrow.arrived && arrow.piece.count <= 1
 }
 
-/// A line across the end of a reply that nobody took.
+/// Draws a bar across the end of a reply that was not accepted.
 fn bar(painter: &Painter, at: Pos2, direction: Vec2, half: f32, stroke: Stroke) {
     let side = direction.rot90() * half;
     painter.line_segment([at - side, at + side], stroke);
 }
 
-/// Bundles are thicker, more so the more they are; those that are faint are not.
+/// The line width. A merged arrow gets thicker with its number of messages, unless it is faint.
 fn width(arrow: &Arrow, strength: f32) -> f32 {
     let alone = if is_ordinary(arrow) { 1.1 } else { 1.7 };
     if arrow.piece.count > 1 && strength > 0.5 {
@@ -232,7 +233,7 @@ fn head(painter: &Painter, at: Pos2, direction: Vec2, length: f32, color: Color3
     painter.add(Shape::convex_polygon(vec![at, back + side, back - side], color, Stroke::NONE));
 }
 
-/// What is not seen.
+/// Draws the ring that marks an end on a hidden lane.
 fn ring(painter: &Painter, at: Pos2, size: f32, color: Color32, ground: Color32) {
     circle(painter, at, 3.0 * size.sqrt(), ground, Stroke::new(1.2, color));
 }
@@ -257,8 +258,7 @@ fn mark(painter: &Painter, at: Pos2, size: f32, color: Color32, ground: Color32)
     painter.text(at, Align2::CENTER_CENTER, "?", FontId::proportional(11.0 * size), color);
 }
 
-/// How many messages bundles have, in their middles: of those that went wrong first, then of the largest; where that hides
-/// nothing.
+/// Labels merged arrows with their message counts, where that covers nothing. Failed and large ones have priority.
 fn counts(painter: &Painter, picture: &Picture, shown: &[(bool, bool, usize)], palette: Palette) {
     let bundles = shown.iter().map(|(_, is_wrong, place)| (*is_wrong, &picture.arrows[*place]));
     let mut bundles: Vec<(bool, &Arrow)> = bundles.filter(|(_, arrow)| arrow.piece.count > 1).collect();

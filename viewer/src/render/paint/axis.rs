@@ -23,14 +23,14 @@ pub fn axis(painter: &Painter, rect: Rect, ticks: &[Tick], palette: Palette) {
     for tick in ticks.iter().filter(|tick| !tick.label.is_empty()) {
         let galley = painter.layout_no_wrap(tick.label.clone(), FontId::proportional(11.0), palette.text_weak());
         let at = Align2::CENTER_TOP.anchor_size(pos2(tick.x, rect.top() + 1.0), galley.size());
-        // A label that would be cut off says something else than it should.
+        // Omit a label that would be clipped, because it could be misread.
         if rect.left() <= at.left() && at.right() <= rect.right() {
             painter.galley(at.min.round(), galley, palette.text_weak());
         }
     }
 }
 
-/// The line where the trace ends.
+/// Paints the dashed line at the end of the trace.
 pub(super) fn end(painter: &Painter, end: Option<f32>, palette: Palette) {
     let Some(x) = end else { return };
     let strip = painter.clip_rect();

@@ -10,9 +10,9 @@ use crate::data::lane::Look;
 use crate::render::colors::{Fill, Palette, Pattern, mix};
 use crate::render::picture::{Picture, Placed};
 
-/// How far the teeth of an open end reach into the block, and how high they are, in points.
+/// The depth and the height of the teeth on an open-ended block, in points.
 const TOOTH: (f32, f32) = (5.0, 5.0);
-/// How high the level of a channel is at least that is not empty, in points.
+/// The minimum height of the level of a non-empty channel, in points.
 const LEAST_LEVEL: f32 = 3.0;
 /// Blocks narrower than this have no pattern and no outline, which would hide their colour.
 const NARROW: f32 = 5.0;
@@ -24,7 +24,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     let dense = points::dense(&picture.blocks);
     let mut last = None;
     for (place, block) in picture.blocks.iter().enumerate() {
-        // Neighbors mostly look alike.
+        // Neighboring blocks usually have the same fill, so cache it.
         let key = (block.look, block.term, block.depth);
         last.take_if(|(other, _)| *other != key);
         let (_, fill) = *last.get_or_insert_with(|| (key, palette.fill(block.look, block.term, block.depth)));
@@ -42,14 +42,14 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
             whole(&mut canvas, block, fill, picture.end, palette);
         }
     }
-    // After all blocks: no block may hide a finding.
+    // Paint the findings' marks last, so that no block hides one.
     for block in &picture.blocks {
         severity(&mut canvas, block, palette);
     }
     canvas.paint(painter);
 }
 
-/// Whether it goes on where the trace ends, and that can be seen.
+/// Whether the block is still open at the end of the trace, and that end is visible.
 pub(super) fn is_open_here(block: &Placed, end: Option<f32>) -> bool {
     block.open && block.piece.count == 1 && end.is_some_and(|end| (block.right - end).abs() < 2.0)
 }
@@ -80,7 +80,7 @@ fn whole(canvas: &mut Canvas, block: &Placed, fill: Fill, end: Option<f32>, pale
     }
 }
 
-/// As high as the channel is full, with a line on top: together they are a line that steps. Folded ones show the most.
+/// Paints a block whose height shows a count, with a line on top. A merged block shows its maximum.
 fn level(canvas: &mut Canvas, block: &Placed, fill: Fill) {
     let rect = rect_of(block);
     let top = block.filled_to().min(rect.bottom() - LEAST_LEVEL);
@@ -100,7 +100,7 @@ fn teeth(canvas: &mut Canvas, rect: Rect, ground: Color32) {
     }
 }
 
-/// A run of blocks that are too small to be seen each: paler the less of the time they fill, with a comb on top.
+/// Paints a run of merged blocks with a comb on top. It is paler the less of its time the blocks cover.
 fn folded(canvas: &mut Canvas, block: &Placed, fill: Fill, palette: Palette) {
     let rect = rect_of(block);
     let length = block.piece.end.saturating_sub(block.piece.begin).max(1);
@@ -124,9 +124,9 @@ fn folded(canvas: &mut Canvas, block: &Placed, fill: Fill, palette: Palette) {
     }
 }
 
-/// A block that bears witness to a finding: a line below it and a small triangle at its begin, never narrower than 4 points.
+/// Marks a block that a finding cites, with an underline of at least 4 points and a small triangle at its start.
 fn severity(canvas: &mut Canvas, block: &Placed, palette: Palette) {
-    // Where a line of a log steps, the event's own mark stands below it.
+    // Step lines get no mark, because the event has its own mark below them.
     let Some(worst) = block.piece.worst.filter(|_| !block.look.is_level()) else { return };
     let color = palette.severity(worst);
     let rect = rect_of(block);

@@ -8,14 +8,14 @@ use crate::data::words;
 use crate::render::colors::Palette;
 use crate::render::picture::Break;
 
-/// How strong the ground of a break lies over what goes on through it: a lock that is held, a peer that leads.
+/// The opacity of a break over blocks that continue through it, such as a lock hold or a role.
 const GROUND: f32 = 0.7;
 /// The teeth of a torn edge, in points.
 const TOOTH: (f32, f32) = (2.5, 6.0);
 /// Narrower breaks have one torn edge in their middle.
 const NARROW: f32 = 12.0;
 
-/// Paints them over the strip; words at the bottom, where there is most often room.
+/// Paints the breaks over the strip. Labels go at the bottom, which is usually empty.
 pub(super) fn paint(painter: &Painter, breaks: &[Break], palette: Palette) {
     let strip = painter.clip_rect();
     let mut grounds = Canvas::new(painter);
@@ -29,7 +29,7 @@ pub(super) fn paint(painter: &Painter, breaks: &[Break], palette: Palette) {
         if one.right - one.left < NARROW {
             painter.add(Shape::line(torn((one.left + one.right) / 2.0, strip), stroke));
         } else {
-            // What goes on out of sight is not torn there.
+            // Do not draw a torn edge where the break continues out of view.
             let edges = [one.left, one.right].into_iter().filter(|x| strip.left() < *x && *x < strip.right());
             edges.for_each(|x| _ = painter.add(Shape::line(torn(x, strip), stroke)));
         }
@@ -50,7 +50,7 @@ fn torn(x: f32, strip: Rect) -> Vec<eframe::egui::Pos2> {
     (0..teeth).map(corner).collect()
 }
 
-/// How long nothing happened, in the middle of the break, if that is free from there on; gives up to where it is taken then.
+/// Labels a break with its duration, if the label fits to the right of `free`. Returns the next free x coordinate.
 fn length(painter: &Painter, one: &Break, free: f32, palette: Palette) -> Option<f32> {
     let strip = painter.clip_rect();
     let galley = painter.layout_no_wrap(

@@ -16,12 +16,12 @@ use crate::data::words;
 use crate::render::colors::Palette;
 use crate::render::picture::{Bundle, Picture};
 
-/// The narrowest and the broadest line, in points.
+/// The minimum and maximum line width, in points.
 const WIDTH: (f32, f32) = (2.0, 9.0);
-/// Dashes and the gaps between them, and the least that is dashed.
+/// The lengths of dashes and gaps, and the minimum length of the dashed part, in points.
 const DASH: (f32, f32) = (4.0, 3.0);
 const LEAST: f32 = 10.0;
-/// How large the dots at their ends are.
+/// The radius of the dots at a line's ends, in points.
 const END: f32 = 3.0;
 /// Up to this many bundles are opaque and labeled; more of them fade, down to [`FAINTEST`].
 const FEW: f32 = 12.0;
@@ -29,8 +29,8 @@ const FAINTEST: f32 = 0.25;
 /// The distance between candidate positions of a label, in points.
 const APART: f32 = 8.0;
 
-/// Paints the lines, below the blocks: roles and waits are to be seen through them. Of what went wrong a part is dashed, as long
-/// as its share.
+/// Paints the lines below the blocks, so that roles and waits stay visible. The dashed part of a line is proportional
+/// to the share of failed messages.
 pub(super) fn lines(painter: &Painter, picture: &Picture, palette: Palette) {
     let (ordinary, wrong) = (palette.fate(Fate::Arrived), palette.fate(Fate::Dropped));
     let strength = strength(picture);
@@ -52,7 +52,7 @@ pub(super) fn lines(painter: &Painter, picture: &Picture, palette: Palette) {
     lines.paint(painter);
 }
 
-/// Paints their ends, over the blocks: which peers they join. A cross is where some went wrong.
+/// Paints the ends over the blocks, to show which peers a line joins. A cross means that some messages failed.
 pub(super) fn ends(painter: &Painter, picture: &Picture, palette: Palette) {
     let strength = strength(picture);
     let (ordinary, wrong) = (palette.fate(Fate::Arrived), palette.fate(Fate::Dropped));
@@ -74,13 +74,13 @@ fn strength(picture: &Picture) -> f32 {
     crowded * if picture.focus.lanes.is_empty() && picture.past.is_none() { 1.0 } else { BACK }
 }
 
-/// A line is broader by as much for each doubling.
+/// The line width, which grows with the logarithm of `count`.
 fn width(count: u64) -> f32 {
     (WIDTH.0 + (count.max(1) as f32).log2() * 0.5).min(WIDTH.1)
 }
 
-/// Writes beside the lines how many messages there are a second, and how many went wrong: of those with the most that went
-/// wrong first, where that hides nothing.
+/// Labels the lines with their message rate and failure count, where that covers nothing. Bundles with more failures
+/// have priority.
 pub(super) fn words(painter: &Painter, picture: &Picture, palette: Palette) {
     // Faded bundles show their rates in the tooltip only.
     if strength(picture) < 1.0 {
@@ -103,7 +103,7 @@ fn write(painter: &Painter, picture: &Picture, bundle: &Bundle, taken: &[Rect], 
     let (top, bottom) = bundle.y;
     let beside = bundle.x + width(bundle.count) / 2.0 + 2.0;
     let middle = (top + bottom) / 2.0;
-    // From the middle on, up and down.
+    // Try positions from the middle outwards, alternately above and below.
     let places = (0..((bottom - top) / APART) as i32)
         .map(|step| middle + (step / 2 + step % 2) as f32 * APART * if step % 2 == 0 { 1.0 } else { -1.0 });
     let rect_at = |y: f32| Align2::LEFT_CENTER.anchor_size(pos2(beside, y), size);
@@ -132,7 +132,7 @@ struct Near {
 }
 
 impl Near {
-    /// How near words may come to a witness, in points.
+    /// The minimum distance between a label and a witness marker, in points.
     const ROOM: f32 = 8.0;
 
     fn new(picture: &Picture, column: Rect) -> Near {
@@ -143,7 +143,7 @@ impl Near {
         Near { blocks: blocks.collect(), witnesses: witnesses.collect() }
     }
 
-    /// Whether `words` in the column would lie over any of them.
+    /// Whether a label at `words` would cover any block or marker.
     fn is_hidden_by(&self, words: Rect) -> bool {
         self.blocks.iter().any(|block| block.intersects(words))
             || self.witnesses.iter().any(|disc| words.expand(Near::ROOM).contains(*disc))

@@ -11,7 +11,7 @@ pub(crate) struct Canvas {
 }
 
 impl Canvas {
-    /// An empty one, for shapes of this painter.
+    /// Creates an empty canvas with the scale and clip rectangle of `painter`.
     pub(crate) fn new(painter: &Painter) -> Canvas {
         Canvas {
             mesh: Mesh::default(),
@@ -26,12 +26,12 @@ impl Canvas {
         self.mesh.reserve_triangles(2 * rects);
     }
 
-    /// The part of the screen that can be seen.
+    /// The visible part of the screen.
     pub(crate) fn clip(&self) -> Rect {
         self.clip
     }
 
-    /// The nearest edge of pixels.
+    /// Rounds a coordinate to the nearest pixel boundary.
     pub(crate) fn snap(&self, points: f32) -> f32 {
         // `f32::round` is a library call on x86-64. Larger values are whole numbers already.
         let pixels = points * self.pixels_per_point;
@@ -47,7 +47,7 @@ impl Canvas {
         }
     }
 
-    /// The frame of a rectangle, within it.
+    /// The outline of a rectangle, drawn inside it.
     pub(crate) fn frame(&mut self, rect: Rect, width: f32, color: Color32) {
         let rect = self.snapped(rect);
         if rect.width() <= 2.0 * width || rect.height() <= 2.0 * width {
@@ -69,7 +69,7 @@ impl Canvas {
         self.rect(Rect::from_min_max(pos2(x.min, y), pos2(x.max, y + width)), color);
     }
 
-    /// A polygon without dents; its corners are taken as they are.
+    /// A convex polygon. Its corners are not snapped to pixels.
     pub(crate) fn polygon(&mut self, corners: &[Pos2], color: Color32) {
         let first = self.mesh.vertices.len() as u32;
         corners.iter().for_each(|corner| self.mesh.colored_vertex(*corner, color));

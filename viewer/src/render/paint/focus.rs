@@ -9,17 +9,17 @@ use crate::render::colors::Palette;
 use crate::render::layout::RowOf;
 use crate::render::picture::{Arrow, DISC, Link, Picture};
 
-/// How strong what steps back remains.
+/// The remaining opacity of dimmed content.
 pub(super) const BACK: f32 = 0.55;
-/// The length of a link's head, and how round its corner is, in points.
+/// The length of a link's arrowhead and the radius of its corner, in points.
 const HEAD: f32 = 9.0;
 const ROUND: f32 = 8.0;
-/// How strong the broad line is below what belongs to the finding.
+/// The opacity of the wide highlight under the finding's lines, and under those of its effects.
 const GLOW: f32 = 0.4;
 const GLOW_OF_EFFECTS: f32 = 0.2;
 
-/// Lays a veil over rows with which the finding has nothing to do.
-pub(super) fn step_back(painter: &Painter, picture: &Picture, palette: Palette) {
+/// Dims the rows that are unrelated to the finding.
+pub(super) fn dim(painter: &Painter, picture: &Picture, palette: Palette) {
     if picture.focus.lanes.is_empty() {
         return;
     }
@@ -43,18 +43,18 @@ pub(super) fn step_back(painter: &Painter, picture: &Picture, palette: Palette) 
     canvas.paint(painter);
 }
 
-/// What a line between two events says.
+/// The meaning of a link between two events.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Sort {
-    /// That one waits for what the other began.
+enum LinkKind {
+    /// One event waits for what the other began.
     Waits,
-    /// The same of what followed from the finding: a thinner one.
-    FollowedByWait,
-    /// That both access the same, and neither waits: it has no head.
+    /// Like `Waits`, but for an effect of the finding. It is drawn thinner.
+    EffectWaits,
+    /// The two accesses of a data race. It has no arrowhead.
     Races,
 }
 
-/// Paints frames around what witnesses began, lines from what waits to what it waits for, and lines between the two of a race.
+/// Paints frames around the blocks that witnesses began, and the links for waits and data races.
 pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     let Some(severity) = picture.markers.iter().find(|marker| marker.number.is_some()).map(|marker| marker.severity)
     else {
@@ -71,15 +71,20 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
         witness.map_or((pos2(at.0, at.1), 0.0), |marker| (pos2(marker.disc.0, marker.disc.1), DISC))
     };
     let focus = &picture.focus;
-    let links = [(&focus.effect_links, Sort::FollowedByWait), (&focus.links, Sort::Waits), (&focus.races, Sort::Races)];
-    for (links, sort) in links {
+    let links = [
+        (&focus.effect_links, LinkKind::EffectWaits),
+        (&focus.links, LinkKind::Waits),
+        (&focus.races, LinkKind::Races),
+    ];
+    for (links, kind) in links {
         for Link { from, to, from_at, to_at } in links {
-            link(painter, place(*from, *from_at), place(*to, *to_at), (color, sort), palette);
+            link(painter, place(*from, *from_at), place(*to, *to_at), (color, kind), palette);
         }
     }
 }
 
-/// Something broad and pale below a message of the finding; less of it if the message `is_own` not, but of what followed.
+/// Paints a wide, pale highlight under a message of the finding (`is_own`), or a weaker one under a message of its
+/// effect.
 pub(super) fn glow(painter: &Painter, arrow: &Arrow, color: Color32, is_own: bool) {
     let ends = [pos2(arrow.from.0, arrow.from.1), pos2(arrow.to.0, arrow.to.1)];
     let (width, strength) = if is_own { (6.0, GLOW) } else { (5.0, GLOW_OF_EFFECTS) };
@@ -88,7 +93,7 @@ pub(super) fn glow(painter: &Painter, arrow: &Arrow, color: Color32, is_own: boo
 
 /// Draws an arrow from a waiter's witness marker to the holder's. It runs back along the waiter's row and then up or
 /// down, so it avoids the labels to the right of the markers.
-fn link(painter: &Painter, from: (Pos2, f32), to: (Pos2, f32), (color, sort): (Color32, Sort), palette: Palette) {
+fn link(painter: &Painter, from: (Pos2, f32), to: (Pos2, f32), (color, kind): (Color32, LinkKind), palette: Palette) {
     let ((from, from_radius), (to, to_radius)) = (from, to);
     if (to - from).length() <= from_radius + to_radius + 2.0 {
         return;
@@ -99,7 +104,7 @@ fn link(painter: &Painter, from: (Pos2, f32), to: (Pos2, f32), (color, sort): (C
     let direction = (to - corner).normalized();
     let end = to - direction * (to_radius + 1.0);
     let head = HEAD.min((end - corner).length());
-    let neck = if sort == Sort::Races { end } else { end - direction * head * 0.8 };
+    let neck = if kind == LinkKind::Races { end } else { end - direction * head * 0.8 };
     let path = if is_straight {
         vec![from + direction * from_radius, neck]
     } else {
@@ -108,13 +113,13 @@ fn link(painter: &Painter, from: (Pos2, f32), to: (Pos2, f32), (color, sort): (C
         let bend = corner + (direction - back) * (round * 0.3);
         vec![from + back * from_radius, corner - back * round, bend, corner + direction * round, neck]
     };
-    let is_own = sort != Sort::FollowedByWait;
+    let is_own = kind != LinkKind::EffectWaits;
     if is_own {
         painter.add(Shape::line(path.clone(), Stroke::new(6.0, color.gamma_multiply(GLOW))));
     }
     painter.add(Shape::line(path.clone(), Stroke::new(4.0, palette.background())));
     painter.add(Shape::line(path, Stroke::new(if is_own { 2.0 } else { 1.2 }, color)));
-    if sort == Sort::Races {
+    if kind == LinkKind::Races {
         return;
     }
     let side = direction.rot90() * (head * 0.45);

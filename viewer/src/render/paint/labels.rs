@@ -15,25 +15,25 @@ use crate::render::colors::{Palette, mix};
 use crate::render::layout::ROLE_POINTS;
 use crate::render::picture::{DISC, Picture, Placed};
 
-/// Gives what stands in a block, longest first.
+/// Returns a block's labels, longest first.
 type Labels<'a> = dyn Fn(&Placed) -> Vec<String> + 'a;
 
-/// Blocks narrower or lower than this have no words, in points.
+/// Blocks narrower or lower than this many points get no label.
 const NARROW: f32 = 16.0;
 const LOW: f32 = 10.0;
-/// Between the block's edges and its words.
+/// The padding between a block's edges and its label.
 const MARGIN: f32 = 5.0;
-/// How far a mark of an event reaches to either side.
+/// The half-width of an event's mark.
 const MARK: f32 = 6.0;
-/// The size of the words beside marks, in points.
+/// The font size of the labels next to marks, in points.
 const SMALL: f32 = 9.5;
-/// Less room than this is not enough for a cut label.
+/// The minimum width for a truncated label.
 const CUT: f32 = 40.0;
-/// What stands at the end of a wait or a hold that goes on where the trace ends; and where that ends before the program.
+/// The text at the end of a wait or hold that is still open: in a complete trace, and in one that stops early.
 const NEVER_ENDS: &str = "never ends";
 const NOT_ENDED: &str = "not ended";
 
-/// Writes into the blocks.
+/// Paints the labels of all blocks.
 pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, labels: &Labels<'_>) {
     let numbered = picture.markers.iter().filter(|marker| marker.number.is_some());
     let discs: Vec<Pos2> = numbered.map(|marker| pos2(marker.disc.0, marker.disc.1)).collect();
@@ -46,7 +46,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, labe
         let has_words = block.piece.count == 1 && !is_low && !is_point(block);
         if has_words && block.right - block.left < NARROW {
             if let Some(last) = last_role(&picture.blocks[index..tracks[own].end]) {
-                behind(painter, picture, last, &discs, &labels(block), palette);
+                write_after(painter, picture, last, &discs, &labels(block), palette);
             }
         } else if has_words {
             let room = beside(&discs, free(picture, &tracks, own, index));
@@ -61,7 +61,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, labe
     }
 }
 
-/// Names the marks that lie in a strip of their own, each where there is room before the next one.
+/// Labels the marks that have a strip of their own, where a label fits before the next mark.
 fn marks(painter: &Painter, picture: &Picture, track: Range<usize>, palette: Palette, labels: &Labels<'_>) {
     let blocks = &picture.blocks[track];
     let next = blocks.iter().skip(1).map(|next| next.left - MARK).chain([painter.clip_rect().right()]);
@@ -94,8 +94,8 @@ fn last_role(blocks: &[Placed]) -> Option<Rect> {
     (is_last && right < role.right + NARROW).then(|| Rect { max: pos2(right, role.bottom), ..rect_of(role) })
 }
 
-/// Writes the longest label that fits behind `last`; behind the end of the trace if that is near.
-fn behind(painter: &Painter, picture: &Picture, last: Rect, discs: &[Pos2], labels: &[String], palette: Palette) {
+/// Draws the longest label that fits to the right of `last`, or of the trace's end line if that is close.
+fn write_after(painter: &Painter, picture: &Picture, last: Rect, discs: &[Pos2], labels: &[String], palette: Palette) {
     let end = picture.end.filter(|end| (last.right()..last.right() + NARROW).contains(end));
     let left = end.unwrap_or(last.right());
     let room = Rect::from_min_max(pos2(left, last.top()), pos2(painter.clip_rect().right(), last.bottom()));
@@ -110,7 +110,7 @@ fn behind(painter: &Painter, picture: &Picture, last: Rect, discs: &[Pos2], labe
     }
 }
 
-/// The blocks of each track, which follow each other from left to right: places of the first and behind the last.
+/// The index range of each track's blocks in `picture.blocks`, where they are sorted from left to right.
 fn tracks(picture: &Picture) -> Vec<Range<usize>> {
     let mut tracks: Vec<Range<usize>> = Vec::new();
     for run in
@@ -122,8 +122,8 @@ fn tracks(picture: &Picture) -> Vec<Range<usize>> {
     tracks
 }
 
-/// The widest part of a block that no later block of the lane lies over, and no mark. Of each track it looks only at the
-/// blocks that are near; `own` is the place of its own track in `tracks`.
+/// The widest part of a block that no later block or mark of its lane covers. Only nearby blocks of each track are
+/// examined. `own` is the index of the block's track in `tracks`.
 fn free(picture: &Picture, tracks: &[Range<usize>], own: usize, index: usize) -> Rect {
     let block = &picture.blocks[index];
     let rect = rect_of(block);
@@ -142,7 +142,7 @@ fn free(picture: &Picture, tracks: &[Range<usize>], own: usize, index: usize) ->
     widest(rect, &over)
 }
 
-/// The widest part of `own` between `over`, which are sorted.
+/// The widest part of `own` that is outside the sorted ranges `over`.
 fn widest(own: Rect, over: &[(f32, f32)]) -> Rect {
     let mut best = Rect::NOTHING;
     let mut left = own.left();
@@ -158,7 +158,7 @@ fn widest(own: Rect, over: &[(f32, f32)]) -> Rect {
     best
 }
 
-/// The widest part of `room` that the discs of witnesses leave.
+/// The widest part of `room` that no witness marker covers.
 fn beside(discs: &[Pos2], room: Rect) -> Rect {
     let on_row = discs.iter().filter(|at| room.y_range().contains(at.y));
     let mut over: Vec<(f32, f32)> = on_row.map(|at| (at.x - DISC, at.x + DISC)).collect();
@@ -191,8 +191,8 @@ pub(super) fn put(
     painter.galley_with_override_text_color(rect.min, text, Palette::legible(color, ground));
 }
 
-/// Writes the longest of `labels` that fits; `end` is what stands at its right if there is room for both. That is worth a
-/// shorter label, but not the shortest.
+/// Draws the longest of `labels` that fits, and `end` at the right if there is room for both. A shorter label is used
+/// to make room for `end`, but not the shortest of several.
 fn write(
     painter: &Painter,
     block: &Placed,
@@ -203,7 +203,7 @@ fn write(
     put: impl Fn(Rect, Arc<Galley>),
 ) {
     let font = FontId::proportional(if room.height() >= 18.0 { 13.0 } else { 12.0 });
-    // Words stay below the little triangle of a finding.
+    // Indent the label past the triangle that marks a finding.
     let indent = if block.piece.worst.is_some() { MARGIN + 4.0 } else { MARGIN };
     let mut left = room.left() + indent;
     let right = room.right() - MARGIN;
@@ -219,7 +219,7 @@ fn write(
         fits(worthy, right - left - 4.0 * MARGIN - end.size().x)
     });
     let written = beside.or_else(|| fits(labels, right - left));
-    // What has no short name is cut.
+    // If even the shortest label does not fit, truncate it.
     let cut = labels.last().filter(|label| right - left >= CUT && label.chars().count() > 2);
     let cut = cut.filter(|_| written.is_none()).map(|label| {
         let mut job = LayoutJob::single_section(label.clone(), TextFormat::simple(font.clone(), color));
@@ -239,8 +239,8 @@ fn write(
     }
 }
 
-/// Whether `text` is wider than `room` for certain, which saves laying it out. No ASCII letter is narrower than a fifth of
-/// the font's size.
+/// Whether `text` is wider than `room` for certain, which saves laying it out. No ASCII letter is narrower than a fifth
+/// of the font's size.
 fn is_too_long(text: &str, size: f32, room: f32) -> bool {
     text.bytes().filter(u8::is_ascii_alphanumeric).count() as f32 * size / 5.0 > room
 }
@@ -269,18 +269,18 @@ mod tests {
     }
 
     #[test]
-    fn the_widest_part_is_that_which_nothing_covers() {
+    fn widest_part_avoids_all_covered_ranges() {
         let own = Rect::from_min_max(pos2(0.0, 0.0), pos2(100.0, 20.0));
         let free = |over: &[(f32, f32)]| widest(own, over).x_range();
         assert_eq!(free(&[]), 0.0..=100.0);
         assert_eq!(free(&[(60.0, 70.0)]), 0.0..=60.0);
         assert_eq!(free(&[(-5.0, 10.0), (5.0, 40.0), (60.0, 200.0)]), 40.0..=60.0);
-        assert_eq!(free(&[(0.0, 80.0), (10.0, 20.0)]), 80.0..=100.0, "what lies within another");
+        assert_eq!(free(&[(0.0, 80.0), (10.0, 20.0)]), 80.0..=100.0, "nested ranges");
         assert!(!widest(own, &[(-1.0, 101.0)]).is_positive());
     }
 
     #[test]
-    fn words_stand_where_no_number_does() {
+    fn labels_avoid_witness_markers() {
         let room = Rect::from_min_max(pos2(0.0, 0.0), pos2(100.0, 20.0));
         let left =
             |discs: &[(f32, f32)]| beside(&discs.iter().map(|at| pos2(at.0, at.1)).collect::<Vec<_>>(), room).x_range();

@@ -9,20 +9,20 @@ use crate::data::lane::Look;
 use crate::render::colors::{Fill, Palette};
 use crate::render::picture::Placed;
 
-/// How thick lines are, in points.
+/// The line width, in points.
 const LINE: f32 = 1.5;
-/// From one dot to the next, and how wide they are, in points.
+/// The spacing and the width of dots, in points.
 const DOTS: f32 = 5.0;
 const DOT: f32 = 2.0;
-/// The most dots of a line.
+/// The maximum number of dots in a line.
 const MOST_DOTS: u32 = 2_000;
 
-/// Where the line of a block lies: the lowest one is seen as well.
+/// The y coordinate of a block's line, raised so that the lowest level stays visible.
 fn height_of(block: &Placed) -> f32 {
     block.filled_to().min(block.bottom - LINE)
 }
 
-/// Paints a part of a line; `before` is the part at its left, if it goes on there.
+/// Paints one step of a line. `before` is the previous step of the same line, if there is one.
 pub(super) fn paint(canvas: &mut Canvas, block: &Placed, before: Option<&Placed>, fill: Fill, palette: Palette) {
     let (rect, y) = (rect_of(block), height_of(block));
     let line = fill.outline.unwrap_or(fill.color);
@@ -39,7 +39,7 @@ pub(super) fn paint(canvas: &mut Canvas, block: &Placed, before: Option<&Placed>
     canvas.horizontal(rect.x_range(), y, LINE, line);
     let Some(from) = before.map(height_of) else { return };
     canvas.rect(Rect::from_min_max(pos2(rect.left(), y.min(from)), pos2(rect.left() + 1.0, y.max(from))), line);
-    // What is committed never goes back, unless something is wrong: it is marked from top to bottom.
+    // A decreasing commit index indicates a bug, so mark it at full height.
     if block.look == Look::Committed && block.piece.grade > 0 {
         let color = palette.falls();
         canvas.vertical(rect.left(), rect.y_range(), 2.0, color);

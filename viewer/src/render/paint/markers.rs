@@ -24,12 +24,12 @@ pub(super) fn paint(painter: &Painter, markers: &[Marker], palette: Palette) {
         painter.add(Shape::convex_polygon(corners.to_vec(), palette.severity(marker.severity), stroke));
     }
     let numbered = || markers.iter().filter(|marker| marker.number.is_some());
-    // All lines first: none may cross out a number.
+    // Draw all leader lines first, so that none crosses a number.
     numbered().for_each(|marker| lead(painter, marker, palette));
     numbered().for_each(|marker| disc(painter, marker, palette));
 }
 
-/// The line from a disc that stands beside its moment to that.
+/// Draws a leader line from a displaced disc to its event.
 fn lead(painter: &Painter, marker: &Marker, palette: Palette) {
     if marker.disc != marker.at {
         let (moment, at) = (pos2(marker.at.0, marker.at.1), pos2(marker.disc.0, marker.disc.1));

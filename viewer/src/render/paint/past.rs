@@ -8,17 +8,17 @@ use super::focus::BACK;
 use crate::render::colors::Palette;
 use crate::render::picture::{Picture, Stop};
 
-/// How large the dots are at the stops, and the head of a step from task to task, in points.
+/// The radius of the dots at the chain's events, and the length of an arrowhead, in points.
 const DOT: f32 = 3.0;
 const HEAD: f32 = 8.0;
-/// How strong each step to another task is beside the one after it, and the faintest.
+/// The factor by which the chain fades with each earlier step between tasks, and the minimum opacity.
 const FADES: f32 = 0.75;
 const FAINTEST: f32 = 0.3;
-/// Of steps that are shorter than this, in points, there is no head.
+/// Steps shorter than this many points get no arrowhead.
 const SHORT: f32 = 14.0;
 
-/// Lays a veil over what the selected event cannot know of.
-pub(super) fn step_back(painter: &Painter, picture: &Picture, palette: Palette) {
+/// Dims everything outside the selected event's causal past.
+pub(super) fn dim(painter: &Painter, picture: &Picture, palette: Palette) {
     let Some(past) = &picture.past else { return };
     let strip = painter.clip_rect();
     let veil = palette.background().gamma_multiply(1.0 - BACK);
@@ -29,8 +29,8 @@ pub(super) fn step_back(painter: &Painter, picture: &Picture, palette: Palette) 
     canvas.paint(painter);
 }
 
-/// Paints the way from task to task, with a dot at each event on it. The last steps are what one wants to know; those before
-/// them are fainter, so that a long way hides little.
+/// Paints the causal chain, with a dot at each event. The latest steps matter most, so earlier ones fade, and a long
+/// chain hides little.
 pub(super) fn way(painter: &Painter, picture: &Picture, palette: Palette) {
     let (ground, color) = (palette.background(), palette.accent());
     let at = |stop: &Stop| pos2(stop.at.0, stop.at.1);

@@ -6,13 +6,13 @@ use eframe::egui::{Color32, Pos2, Rect, pos2, vec2};
 use super::canvas::Canvas;
 use crate::render::colors::Pattern;
 
-/// From one slanted line to the next, and how wide they are across the screen, in points.
+/// The horizontal spacing and width of slanted lines, in points.
 const STEP: f32 = 9.0;
 const WIDTH: f32 = 3.5;
-/// The same for hatches, which are finer.
+/// The spacing and width of hatch lines, which are finer.
 const FINE_STEP: f32 = 7.0;
 const FINE_WIDTH: f32 = 1.6;
-/// From one dot to the next, and how wide they are.
+/// The spacing and width of dots.
 const DOTS: f32 = 6.0;
 const DOT: f32 = 2.0;
 

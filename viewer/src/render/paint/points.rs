@@ -9,15 +9,15 @@ use crate::data::lane::Look;
 use crate::render::colors::{Palette, mix};
 use crate::render::picture::Placed;
 
-/// Marks that are nearer to each other than this, in points, are dense, if more than a few of them stand so.
+/// Marks count as dense if more than [`FEW`] in a row are less than this many points apart.
 const NEAR: f32 = 8.0;
 const FEW: usize = 3;
-/// The height of the strip that stands for dense marks, in points.
+/// The height of the bar that replaces dense marks, in points.
 const STRIP: f32 = 3.0;
-/// So many events a point are as strong as can be.
+/// The number of events per point at which the bar reaches full intensity.
 const MOST_PER_POINT: f32 = 512.0;
 
-/// Whether it is a mere event.
+/// Whether the block is a single event.
 pub(super) fn is_point(block: &Placed) -> bool {
     use Look::{Fault, Invariant, Line, Log, Other, Read, ReplyUsed, Term, Vote, Write};
     match block.look {
@@ -27,7 +27,7 @@ pub(super) fn is_point(block: &Placed) -> bool {
     }
 }
 
-/// By block: how far the strip goes that it is drawn as, if it is one of dense marks.
+/// For each block that is a dense mark, the x coordinate at which its part of the bar ends.
 pub(super) fn dense(blocks: &[Placed]) -> Vec<Option<f32>> {
     let mut dense = vec![None; blocks.len()];
     let mut begin = 0;
@@ -48,12 +48,12 @@ fn is_near(one: &Placed, next: &Placed) -> bool {
     is_point(one) && is_point(next) && (one.lane, one.track) == (next.lane, next.track) && next.left - one.left < NEAR
 }
 
-/// Whether it stands for so many marks that one rhombus would not do.
+/// Whether the block merges marks over too wide a range for one diamond.
 fn is_folded(block: &Placed) -> bool {
     block.piece.count > 1 && block.right - block.left > 3.0
 }
 
-/// A mark: a rhombus, or a line for what the program wrote; of dense ones a part of the strip, to where it goes.
+/// Paints a mark: a diamond, a tick for a log line, or a part of the bar up to `strip_to` if it is dense.
 pub(super) fn paint(canvas: &mut Canvas, block: &Placed, strip_to: Option<f32>, palette: Palette) {
     let rect = rect_of(block);
     let color = palette.point(block.look);
@@ -71,13 +71,13 @@ pub(super) fn paint(canvas: &mut Canvas, block: &Placed, strip_to: Option<f32>, 
     let around = (rect.height() / 2.0 + 1.0).min(5.0);
     rhombus(canvas, x, y, around + 1.5, palette.background());
     rhombus(canvas, x, y, around, color);
-    // Who reads leaves things as they are.
+    // Reads are hollow, to distinguish them from writes.
     if block.look == Look::Read {
         rhombus(canvas, x, y, around - 2.0, palette.background());
     }
 }
 
-/// A rhombus around a place.
+/// Paints a diamond centered on (`x`, `y`), with the radius `around`.
 pub(super) fn rhombus(canvas: &mut Canvas, x: f32, y: f32, around: f32, color: Color32) {
     canvas.polygon(&[pos2(x - around, y), pos2(x, y - around), pos2(x + around, y), pos2(x, y + around)], color);
 }

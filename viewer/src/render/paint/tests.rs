@@ -17,7 +17,7 @@ use crate::render::picture::{Arrow, Shade};
 
 const SIZE: (u32, u32) = (400, 200);
 
-/// What a picture becomes on a screen, and how many shapes that takes.
+/// Rasterizes a picture. Returns the image and the number of shapes.
 fn painted(shown: &Picture, palette: Palette, labels: &dyn Fn(&Placed) -> Vec<String>) -> (Image, usize) {
     let context = Context::default();
     let rect = Rect::from_min_size(pos2(0.0, 0.0), vec2(SIZE.0 as f32, SIZE.1 as f32));
@@ -80,7 +80,7 @@ fn of_blocks(blocks: Vec<Placed>) -> Picture {
     Picture { blocks, ..Picture::default() }
 }
 
-fn silent(_: &Placed) -> Vec<String> {
+fn no_labels(_: &Placed) -> Vec<String> {
     Vec::new()
 }
 
@@ -89,7 +89,7 @@ fn two_leaders_of_one_term_have_one_colour_and_a_follower_has_another() {
     let leader = block(Look::Leader, 10.0, 100.0);
     let other = Placed { top: 80.0, bottom: 104.0, ..leader };
     let follower = Placed { top: 140.0, bottom: 164.0, look: Look::Follower, ..leader };
-    let (image, _) = painted(&of_blocks(vec![leader, other, follower]), dark(), &silent);
+    let (image, _) = painted(&of_blocks(vec![leader, other, follower]), dark(), &no_labels);
     assert_eq!(pixel(&image, 50, 32), dark().term(2));
     assert_eq!(pixel(&image, 50, 92), dark().term(2));
     assert_eq!(pixel(&image, 50, 152), dark().fill(Look::Follower, 2, 1).color);
@@ -97,18 +97,18 @@ fn two_leaders_of_one_term_have_one_colour_and_a_follower_has_another() {
 }
 
 #[test]
-fn a_finding_is_seen_on_the_narrowest_block_and_through_blocks_that_lie_over_it() {
+fn finding_is_visible_on_narrow_and_covered_blocks() {
     for (look, count) in [(Look::Held, 1), (Look::Held, 900), (Look::Vote, 1)] {
         let piece = Piece { worst: Some(Severity::Error), ..folded(count) };
         let small = Placed { piece, ..block(look, 50.0, 51.5) };
         let over = Placed { track: 1, ..block(Look::WaitsForLock, 40.0, 90.0) };
-        let (image, _) = painted(&of_blocks(vec![small, over]), dark(), &silent);
+        let (image, _) = painted(&of_blocks(vec![small, over]), dark(), &no_labels);
         assert!(has(&image, dark().severity(Severity::Error)), "{look:?} {count}");
     }
 }
 
 #[test]
-fn words_stand_where_they_fit() {
+fn labels_are_drawn_only_where_they_fit() {
     let asked = Cell::new(0);
     let labels = |_: &Placed| {
         asked.set(asked.get() + 1);
@@ -116,36 +116,36 @@ fn words_stand_where_they_fit() {
     };
     let narrow = block(Look::Held, 10.0, 20.0);
     let (without, _) = painted(&of_blocks(vec![narrow]), dark(), &labels);
-    assert_eq!(asked.get(), 0, "nobody is asked for words that cannot fit");
+    assert_eq!(asked.get(), 0, "no labels are requested for a narrow block");
     let fill = dark().fill(Look::Held, 2, 1);
     assert!(!has(&without, fill.text));
     let wide = block(Look::Held, 10.0, 70.0);
-    let (_, silent_shapes) = painted(&of_blocks(vec![wide]), dark(), &silent);
+    let (_, unlabeled_shapes) = painted(&of_blocks(vec![wide]), dark(), &no_labels);
     let (_, shapes) = painted(&of_blocks(vec![wide]), dark(), &labels);
-    assert_eq!(shapes, silent_shapes + 2, "the short name and its patch");
+    assert_eq!(shapes, unlabeled_shapes + 2, "the short name and its patch");
     let covered = Placed { track: 1, ..block(Look::WaitsForLock, 12.0, 68.0) };
     let (_, both) = painted(&of_blocks(vec![wide, covered]), dark(), &labels);
-    assert_eq!(both, shapes, "what is covered has no words");
+    assert_eq!(both, shapes, "a covered block has no label");
 }
 
 #[test]
-fn what_never_ends_says_so_and_what_leads_to_the_end_does_not() {
+fn open_wait_is_labeled_but_an_open_role_is_not() {
     let open = |look| Placed { open: true, ..block(look, 10.0, 300.0) };
-    let shapes = |look| painted(&of_blocks(vec![open(look)]), dark(), &silent).1;
+    let shapes = |look| painted(&of_blocks(vec![open(look)]), dark(), &no_labels).1;
     assert_eq!(shapes(Look::WaitsForLock), shapes(Look::Leader) + 2);
     let ends = Picture { end: Some(300.0), ..of_blocks(vec![open(Look::Leader)]) };
-    let (image, _) = painted(&ends, dark(), &silent);
+    let (image, _) = painted(&ends, dark(), &no_labels);
     let edge: Vec<bool> = (22..43).map(|y| pixel(&image, 298, y) == dark().background()).collect();
     assert!(edge.contains(&true) && edge.contains(&false), "the right edge has teeth: {edge:?}");
 }
 
 #[test]
-fn fates_have_their_colours_and_the_bad_ones_lie_on_top() {
+fn each_message_outcome_has_its_color() {
     for fate in [Fate::Arrived, Fate::StaleTerm, Fate::Late, Fate::Dropped, Fate::Unanswered] {
         let ordinary = arrow(Fate::Arrived, (200.0, 20.0), (200.0, 180.0));
         let shown =
             Picture { arrows: vec![arrow(fate, (100.0, 100.0), (300.0, 100.0)), ordinary], ..Picture::default() };
-        let (image, _) = painted(&shown, dark(), &silent);
+        let (image, _) = painted(&shown, dark(), &no_labels);
         assert!(has(&image, dark().fate(fate)), "{fate:?}");
     }
 }
@@ -164,12 +164,12 @@ fn blocks_and_patterns_cost_few_shapes() {
     let hatches = vec![Hatch { missing: 0, count: 1, is_faint: false, rect: [0.0, 0.0, 400.0, 200.0] }];
     let ticks = vec![Tick { x: 50.0, label: "1 ms".to_owned() }; 20];
     let shown = Picture { rows, hatches, ticks, ..of_blocks(blocks) };
-    let (_, shapes) = painted(&shown, dark(), &silent);
+    let (_, shapes) = painted(&shown, dark(), &no_labels);
     assert!(shapes <= 6, "{shapes}");
 }
 
 #[test]
-fn places_that_are_no_numbers_do_no_harm() {
+fn non_finite_coordinates_do_not_panic() {
     let odd = [f32::NAN, f32::INFINITY, -1e30, 1e30, 0.0];
     let mut shown = Picture::default();
     for (index, a) in odd.iter().enumerate() {
@@ -194,15 +194,15 @@ fn places_that_are_no_numbers_do_no_harm() {
 }
 
 #[test]
-fn lonely_marks_are_rhombs_and_dense_ones_a_thin_strip() {
+fn isolated_marks_are_diamonds_and_dense_ones_a_thin_bar() {
     let marks = |distance: f32| {
         let mark = |index: u8| {
             let left = 50.0 + f32::from(index) * distance;
             Placed { left, right: left + 1.5, ..block(Look::ReplyUsed, 0.0, 0.0) }
         };
-        painted(&of_blocks((0..10).map(mark).collect()), dark(), &silent).0
+        painted(&of_blocks((0..10).map(mark).collect()), dark(), &no_labels).0
     };
-    // The marks' middles stand at a height of 32 points.
+    // The marks are centered at y = 32.
     let (sparse, dense) = (marks(20.0), marks(4.0));
     assert_eq!(pixel(&sparse, 50, 35), dark().point(Look::ReplyUsed));
     assert_eq!(pixel(&sparse, 60, 32), dark().background(), "nothing between them");
@@ -218,10 +218,10 @@ fn many_ordinary_messages_lie_below_the_roles_and_a_lost_one_lies_above() {
     let upright = |x: f32| arrow(Fate::Arrived, (x, 0.0), (x, 200.0));
     let mut arrows: Vec<Arrow> = (0..390).map(|x| upright(x as f32 + 0.5)).collect();
     let few = Picture { arrows: vec![upright(100.5)], ..of_blocks(vec![role]) };
-    assert_ne!(pixel(&painted(&few, dark(), &silent).0, 100, 32), dark().term(2), "a single one crosses the role");
+    assert_ne!(pixel(&painted(&few, dark(), &no_labels).0, 100, 32), dark().term(2), "a single one crosses the role");
     arrows.push(arrow(Fate::Dropped, (200.5, 10.0), (200.5, 150.0)));
     let many = Picture { arrows, ..of_blocks(vec![role]) };
-    let (image, _) = painted(&many, dark(), &silent);
+    let (image, _) = painted(&many, dark(), &no_labels);
     assert_eq!(pixel(&image, 100, 32), dark().term(2));
     let (lost, red) = (pixel(&image, 200, 32), dark().fate(Fate::Dropped));
     let off = [lost.r().abs_diff(red.r()), lost.g().abs_diff(red.g()), lost.b().abs_diff(red.b())];
@@ -232,32 +232,32 @@ fn many_ordinary_messages_lie_below_the_roles_and_a_lost_one_lies_above() {
 }
 
 #[test]
-fn lost_messages_are_no_wall_before_the_roles() {
+fn many_lost_messages_do_not_hide_the_roles() {
     let role = block(Look::Leader, 0.0, 400.0);
     let lost = |x: f32| arrow(Fate::Dropped, (x, 0.0), (x, 200.0));
     let arrows = (0..390).map(|x| lost(x as f32 + 0.5)).collect();
-    let (image, _) = painted(&Picture { arrows, ..of_blocks(vec![role]) }, dark(), &silent);
+    let (image, _) = painted(&Picture { arrows, ..of_blocks(vec![role]) }, dark(), &no_labels);
     assert!((20..380).all(|x| pixel(&image, x, 32) == dark().term(2)), "the role is seen");
-    assert_ne!(pixel(&image, 100, 100), dark().background(), "and beside it, that messages were lost");
+    assert_ne!(pixel(&image, 100, 100), dark().background(), "the lost messages are visible beside the role");
 }
 
 #[test]
-fn few_bundles_say_how_many_they_are_and_only_where_that_hides_nothing() {
+fn merged_arrows_show_counts_only_where_they_cover_nothing() {
     let bundle = |index: u8, count| {
         let x = f32::from(index) * 40.0 + 20.0;
         Arrow { piece: folded(count), ..arrow(Fate::Arrived, (x, 60.0), (x, 160.0)) }
     };
     let shapes = |count, blocks: Vec<Placed>| {
         let arrows = (0..9).map(|index| bundle(index, count)).collect();
-        painted(&Picture { arrows, ..of_blocks(blocks) }, dark(), &silent).1
+        painted(&Picture { arrows, ..of_blocks(blocks) }, dark(), &no_labels).1
     };
-    assert_eq!(shapes(7, Vec::new()), shapes(1, Vec::new()) + 2 * 9, "a ground and a number each");
+    assert_eq!(shapes(7, Vec::new()), shapes(1, Vec::new()) + 2 * 9, "each has a background and a number");
     let over_the_middle = || vec![Placed { top: 100.0, bottom: 120.0, ..block(Look::Held, 0.0, 400.0) }];
     assert_eq!(shapes(7, over_the_middle()), shapes(1, over_the_middle()));
 }
 
 #[test]
-fn what_is_not_of_the_finding_steps_back_and_what_is_stands_out() {
+fn unrelated_lanes_are_dimmed_and_cited_blocks_framed() {
     let own = block(Look::Held, 100.0, 300.0);
     let other = Placed { lane: 1, top: 100.0, bottom: 124.0, ..own };
     let rows = [(0, 18.0), (1, 98.0)].map(|(lane, top)| Row { of: RowOf::Lane(lane), top, height: 28.0 }).to_vec();
@@ -271,7 +271,7 @@ fn what_is_not_of_the_finding_steps_back_and_what_is_stands_out() {
     let plain = Picture { rows, markers: vec![marker], ..of_blocks(vec![own, other]) };
     let focus = Focus { lanes: [0].into(), blocks: [0].into(), ..Focus::default() };
     let selected = Picture { focus, ..plain.clone() };
-    let (before, after) = (painted(&plain, dark(), &silent).0, painted(&selected, dark(), &silent).0);
+    let (before, after) = (painted(&plain, dark(), &no_labels).0, painted(&selected, dark(), &no_labels).0);
     let held = dark().fill(Look::Held, 2, 1).color;
     assert_eq!([pixel(&before, 200, 32), pixel(&before, 200, 112)], [held, held]);
     assert_eq!(pixel(&after, 200, 32), held);
@@ -285,38 +285,39 @@ fn what_is_not_of_the_finding_steps_back_and_what_is_stands_out() {
 }
 
 #[test]
-fn a_link_leads_from_what_waits_to_what_it_waits_for_and_around_what_is_between() {
+fn link_goes_from_waiter_to_holder_around_a_corner() {
     let link = Link { from: EventId(1), to: EventId(0), from_at: (300.0, 150.0), to_at: (100.0, 50.0) };
     let marker =
         |event, at| Marker { event: EventId(event), number: Some(event + 1), severity: Severity::Error, at, disc: at };
     let markers = vec![marker(0, link.to_at), marker(1, link.from_at)];
     let focus = Focus { lanes: [0].into(), links: vec![link], ..Focus::default() };
-    let (image, _) = painted(&Picture { markers, focus, ..Picture::default() }, dark(), &silent);
+    let (image, _) = painted(&Picture { markers, focus, ..Picture::default() }, dark(), &no_labels);
     let red = dark().severity(Severity::Error);
     let is_line =
         |x: u32, y: u32| pixel(&image, x, y) == red || pixel(&image, x, y - 1) == red || pixel(&image, x - 1, y) == red;
-    assert!(is_line(200, 150), "back along the row of what waits");
+    assert!(is_line(200, 150), "back along the waiter's row");
     assert!(is_line(100, 100), "then up");
     assert!(!is_line(200, 100), "not straight through what lies between");
 }
 
 #[test]
-fn what_races_is_joined_by_a_line_without_a_head() {
+fn data_race_link_has_no_arrowhead() {
     let link = Link { from: EventId(1), to: EventId(0), from_at: (300.0, 150.0), to_at: (100.0, 50.0) };
     let marker =
         |event, at| Marker { event: EventId(event), number: Some(event + 1), severity: Severity::Error, at, disc: at };
     let markers = vec![marker(0, link.to_at), marker(1, link.from_at)];
-    let shapes =
-        |focus: Focus| painted(&Picture { markers: markers.clone(), focus, ..Picture::default() }, dark(), &silent).1;
+    let shapes = |focus: Focus| {
+        painted(&Picture { markers: markers.clone(), focus, ..Picture::default() }, dark(), &no_labels).1
+    };
     let waits = shapes(Focus { links: vec![link], ..Focus::default() });
     assert_eq!(shapes(Focus { races: vec![link], ..Focus::default() }), waits - 1);
 }
 
 #[test]
-fn a_message_that_was_answered_ends_without_a_sign_and_a_bundle_ends_as_its_worst() {
+fn arrow_end_mark_depends_on_the_worst_outcome() {
     let shapes = |fate, arrived, count| {
         let arrow = Arrow { piece: folded(count), arrived, ..arrow(fate, (100.0, 100.0), (130.0, 100.0)) };
-        painted(&Picture { arrows: vec![arrow], ..Picture::default() }, dark(), &silent).1
+        painted(&Picture { arrows: vec![arrow], ..Picture::default() }, dark(), &no_labels).1
     };
     let bare = shapes(Fate::Arrived, false, 1);
     assert_eq!(shapes(Fate::Arrived, true, 1), bare + 1, "a head");
@@ -327,10 +328,10 @@ fn a_message_that_was_answered_ends_without_a_sign_and_a_bundle_ends_as_its_wors
 }
 
 #[test]
-fn what_is_missing_is_hatched_over_the_blocks_which_are_seen_through_it() {
+fn missing_events_are_hatched_translucently_over_blocks() {
     let hatch = Hatch { missing: 0, count: 1, is_faint: false, rect: [50.0, 20.0, 100.0, 44.0] };
     let shown = Picture { hatches: vec![hatch], ..of_blocks(vec![block(Look::Leader, 0.0, 200.0)]) };
-    let (image, _) = painted(&shown, dark(), &silent);
+    let (image, _) = painted(&shown, dark(), &no_labels);
     let term = dark().term(2);
     let row = |from: u32| -> Vec<Color32> { (from..from + 40).map(|x| pixel(&image, x, 32)).collect() };
     assert!(row(120).iter().all(|color| *color == term));
@@ -339,7 +340,7 @@ fn what_is_missing_is_hatched_over_the_blocks_which_are_seen_through_it() {
 }
 
 #[test]
-fn words_at_an_open_end_find_room_beside_a_shorter_label() {
+fn open_end_text_fits_beside_a_shorter_label() {
     let shown = |stops_early| Picture {
         stops_early,
         ..of_blocks(vec![Placed { open: true, ..block(Look::WaitsForLock, 10.0, 190.0) }])
@@ -351,22 +352,22 @@ fn words_at_an_open_end_find_room_beside_a_shorter_label() {
     let one_label = |_: &Placed| vec!["waits".to_owned()];
     let (both, two) = painted(&shown(false), dark(), &labels);
     assert_eq!(two, painted(&shown(false), dark(), &one_label).1, "a label and the end");
-    assert!(both.rgba != painted(&shown(true), dark(), &labels).0.rgba, "a cut trace says something else");
+    assert!(both.rgba != painted(&shown(true), dark(), &labels).0.rgba, "a truncated trace has a different end text");
 }
 
 #[test]
-fn the_last_role_is_named_behind_it_if_it_is_a_mere_line() {
+fn narrow_last_role_is_labeled_to_its_right() {
     let shapes = |blocks: Vec<Placed>| {
         let shown = Picture { end: Some(205.0), ..of_blocks(blocks) };
-        painted(&shown, dark(), &|_: &Placed| vec!["leader 2".to_owned()]).1 - painted(&shown, dark(), &silent).1
+        painted(&shown, dark(), &|_: &Placed| vec!["leader 2".to_owned()]).1 - painted(&shown, dark(), &no_labels).1
     };
     let leads = block(Look::Leader, 198.0, 200.0);
     assert_eq!(shapes(vec![leads]), 2);
     assert_eq!(shapes(vec![leads, block(Look::Down, 200.0, 202.0)]), 2, "the test ends, and its peers with it");
-    assert_eq!(shapes(vec![leads, block(Look::Down, 200.0, 260.0)]), 2, "only what it says itself");
+    assert_eq!(shapes(vec![leads, block(Look::Down, 200.0, 260.0)]), 2, "only the wide block has a label");
     assert_eq!(shapes(vec![leads, block(Look::Follower, 200.0, 204.0)]), 2, "only the last role");
     assert_eq!(shapes(vec![block(Look::Leader, 390.0, 392.0)]), 0, "there is no room");
-    assert_eq!(shapes(vec![block(Look::WaitsForLock, 198.0, 200.0)]), 0, "many may wait there");
+    assert_eq!(shapes(vec![block(Look::WaitsForLock, 198.0, 200.0)]), 0, "waits get no label beside them");
 }
 
 #[test]

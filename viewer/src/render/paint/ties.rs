@@ -7,16 +7,16 @@ use super::canvas::Canvas;
 use crate::render::colors::Palette;
 use crate::render::picture::{Picture, TieLine};
 
-/// From one dot to the next, how wide they are, and how long a head is, in points.
+/// The spacing and width of dots, and the length of an arrowhead, in points.
 const STEP: f32 = 4.0;
 const DOT: f32 = 1.5;
 const HEAD: f32 = 5.0;
-/// The most dots of a line.
+/// The maximum number of dots in a line.
 const MOST_DOTS: f32 = 600.0;
-/// How strong those are that do not concern what is selected.
+/// The opacity of lines that are unrelated to the selection.
 const OTHERS: f32 = 0.55;
 
-/// Paints them below the messages.
+/// Paints the lines between tasks, below the messages.
 pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     let mut canvas = Canvas::new(painter);
     let is_any_selected = picture.ties.iter().any(|tie| tie.is_own);
@@ -34,7 +34,7 @@ fn line(canvas: &mut Canvas, tie: &TieLine, color: Color32) {
         return;
     }
     let direction = way.normalized();
-    // Of a line that begins far outside only the visible part has dots.
+    // Draw dots only on the visible part, because a line may start far outside the view.
     let along = |x: f32| if way.x.abs() > 1.0 { ((x - from.x) / way.x).clamp(0.0, 1.0) } else { 0.0 };
     let is_long = way.x.abs() > 1.0;
     let (first, last) = if is_long { (along(clip.left()), along(clip.right())) } else { (0.0, 1.0) };

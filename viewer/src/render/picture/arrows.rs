@@ -9,41 +9,43 @@ use super::{Arrow, Cut, MOST_ARROWS, View};
 use crate::data::fold::{Grain, Piece};
 use crate::data::scene::{Fate, Route};
 
-/// Legs that are shorter than this many points, and begin as near to each other, become one.
+/// Legs that are shorter than this many points, and start that close together, are merged.
 const SMALLEST: f32 = 4.0;
-/// How far the arrow of a message goes that never arrived, in points: to the right, and up or down.
+/// The horizontal and vertical length of the stub for a message that never arrived, in points.
 const STUB: (f32, f32) = (14.0, 20.0);
-/// How far one goes whose other end is on a hidden lane: to the right or left, and up or down.
+/// The horizontal and vertical length of the stub for a message with one end on a hidden lane.
 const CUT: (f32, f32) = (9.0, 14.0);
 
 /// A piece with the data of its arrow that does not depend on the view, and so can be cached.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Dressed {
+pub(super) struct Resolved {
     piece: Piece,
-    /// Where it was sent, and where it was received, if it arrived: events, and places in [`crate::data::scene::Scene::lanes`].
+    /// The send event and, if it arrived, the receive event, each with its index in
+    /// [`crate::data::scene::Scene::lanes`].
     from: (EventId, usize),
     to: Option<(EventId, usize)>,
     fate: Fate,
     is_reply: bool,
 }
 
-/// The messages of which a part is visible.
-pub(super) fn place(view: &View<'_>, kept: &mut Folded<Dressed>) -> Vec<Arrow> {
+/// Computes the arrows of the messages that are at least partly visible.
+pub(super) fn place(view: &View<'_>, kept: &mut Folded<Resolved>) -> Vec<Arrow> {
     let routes: Vec<(usize, &Route)> =
         view.scene.shown_routes(view.hides_heartbeats).filter(|(_, route)| may_be_seen(view, route)).collect();
     let grain = Grain::steady(view.viewport.scale.ns(SMALLEST));
-    let dress = |index: usize, piece| dressed(view, routes[index].1, piece);
+    let resolve = |index: usize, piece| resolved(view, routes[index].1, piece);
     let sources = sources(view, &routes);
     let mut arrows = Vec::new();
-    for (&(number, route), pieces) in routes.iter().zip(kept.of(&sources, (view.visible(), grain, MOST_ARROWS), dress))
+    for (&(number, route), pieces) in
+        routes.iter().zip(kept.of(&sources, (view.visible(), grain, MOST_ARROWS), resolve))
     {
-        let seen = pieces.iter().filter(|dressed| dressed.piece.touches(view.visible()));
-        arrows.extend(seen.filter_map(|dressed| arrow(view, number, route, *dressed)));
+        let seen = pieces.iter().filter(|resolved| resolved.piece.touches(view.visible()));
+        arrows.extend(seen.filter_map(|resolved| arrow(view, number, route, *resolved)));
     }
     arrows
 }
 
-/// The legs of each route, to be folded.
+/// Wraps each route as a source for the level-of-detail cache.
 pub(super) fn sources<'a>(view: &View<'a>, routes: &[(usize, &'a Route)]) -> Vec<Source<'a>> {
     let times = view.times;
     let source = |&(number, route): &(usize, &'a Route)| Source {
@@ -54,23 +56,23 @@ pub(super) fn sources<'a>(view: &View<'a>, routes: &[(usize, &'a Route)]) -> Vec
     routes.iter().map(source).collect()
 }
 
-/// Where a peer is.
+/// The vertical position of a peer.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Whereabouts {
-    /// It is not known, or has no lanes.
+    /// The peer is unknown, or has no lanes.
     Unknown,
-    /// All its lanes are hidden; it would be at this height on the screen.
+    /// All its lanes are hidden. It would be at this screen y coordinate.
     Hidden(f32),
     /// Upper and lower edge of its first row, and the lower edge of its last, on the screen.
     Rows((f32, f32), f32),
 }
 
-/// By peer: where it is. There are routes between all pairs of peers, and a peer may have thousands of lanes: each is looked for
-/// once.
+/// Computes each peer's position once per frame, because every pair of peers may have a route and a peer may have
+/// thousands of lanes.
 pub(super) fn peers(view: &View<'_>) -> Vec<Whereabouts> {
     let mut peers = vec![Whereabouts::Unknown; view.trace.peers().len()];
     for (place, group) in view.scene.groups.iter().enumerate().filter(|(_, group)| !group.lanes.is_empty()) {
-        // Nobody's rows, and those of tests, are not those of a peer that is not known.
+        // Skip the groups without a peer. Their rows do not represent an unknown peer.
         let Some(peer) = group.peer.and_then(|peer| peers.get_mut(peer.index())) else { continue };
         *peer = match view.layout.rows_of_group(place, &group.lanes) {
             Some((first, last)) => {
@@ -87,7 +89,7 @@ pub(super) fn whereabouts(view: &View<'_>, peer: Option<PeerId>) -> Whereabouts 
     peer.and_then(|peer| view.peers.get(peer.index()).copied()).unwrap_or(Whereabouts::Unknown)
 }
 
-/// Whether an arrow of the route can cross the strip, or a piece of it stand there. Where peers are not known, it can.
+/// Whether an arrow or stub of the route can be in the strip. This is assumed if either peer is unknown.
 pub(super) fn may_be_seen(view: &View<'_>, route: &Route) -> bool {
     use Whereabouts::{Hidden, Rows, Unknown};
     if route.from.or(route.to).is_some_and(|peer| view.layout.excludes(view.trace.peers().scope(peer).test)) {
@@ -104,9 +106,9 @@ pub(super) fn may_be_seen(view: &View<'_>, route: &Route) -> bool {
     }
 }
 
-fn dressed(view: &View<'_>, route: &Route, piece: Piece) -> Option<Dressed> {
+fn resolved(view: &View<'_>, route: &Route, piece: Piece) -> Option<Resolved> {
     let (first, longest) = (route.legs.get(piece.first as usize)?, route.legs.get(piece.longest as usize)?);
-    // A bundle is drawn as its first leg, unless only another one arrived.
+    // Merged legs are drawn as the first one, or as the longest if the first never arrived.
     let leg = if first.to.is_some() { first } else { longest };
     let end = |event: EventId| Some((event, view.scene.lane_of(view.trace, event)?));
     let to = match leg.to {
@@ -114,15 +116,15 @@ fn dressed(view: &View<'_>, route: &Route, piece: Piece) -> Option<Dressed> {
         None => None,
     };
     let fate = [first.fate, longest.fate].into_iter().max().unwrap_or(first.fate).max(Fate::of_grade(piece.grade));
-    Some(Dressed { piece, from: end(leg.from)?, to, fate, is_reply: longest.is_reply })
+    Some(Resolved { piece, from: end(leg.from)?, to, fate, is_reply: longest.is_reply })
 }
 
-fn arrow(view: &View<'_>, number: usize, route: &Route, dressed: Dressed) -> Option<Arrow> {
-    let Dressed { piece, fate, is_reply, .. } = dressed;
+fn arrow(view: &View<'_>, number: usize, route: &Route, resolved: Resolved) -> Option<Arrow> {
+    let Resolved { piece, fate, is_reply, .. } = resolved;
     let (top, bottom) = view.strip();
     let scale = view.viewport.scale;
     let is_out = |y: f32| if y < top { -1 } else { i32::from(y > bottom) };
-    let (from, to) = (view.middle_of(dressed.from.1), dressed.to.map(|(_, lane)| view.middle_of(lane)));
+    let (from, to) = (view.middle_of(resolved.from.1), resolved.to.map(|(_, lane)| view.middle_of(lane)));
     let (begin, end, cut) = match (from, to) {
         (Some(from), Some(Some(to))) if is_out(from) == 0 || is_out(from) != is_out(to) => {
             ((scale.x(piece.begin), from.clamp(top, bottom)), (scale.x(piece.end), to.clamp(top, bottom)), None)
@@ -133,21 +135,21 @@ fn arrow(view: &View<'_>, number: usize, route: &Route, dressed: Dressed) -> Opt
         }
         (Some(from), Some(None)) if is_out(from) == 0 => {
             let begin = (scale.x(piece.begin), from);
-            let (event, lane) = dressed.to?;
+            let (event, lane) = resolved.to?;
             (begin, aside(view, begin, lane, 1.0)?, Some(Cut { event, is_sender: false }))
         }
         (None, Some(Some(to))) if is_out(to) == 0 => {
             let end = (scale.x(piece.end), to);
-            let (event, lane) = dressed.from;
+            let (event, lane) = resolved.from;
             (aside(view, end, lane, -1.0)?, end, Some(Cut { event, is_sender: true }))
         }
         _ => return None,
     };
-    let arrived = dressed.to.is_some();
+    let arrived = resolved.to.is_some();
     Some(Arrow { route: number as u32, piece, fate, is_reply, from: begin, to: end, arrived, others: 0, cut })
 }
 
-/// Where the arrow of a message ends that never came: a short way towards whom it was for.
+/// The end of the stub for a message that never arrived, which points towards the recipient.
 fn stub(view: &View<'_>, route: &Route, (x, y): (f32, f32)) -> (f32, f32) {
     match whereabouts(view, route.to) {
         Whereabouts::Rows((there, _), _) | Whereabouts::Hidden(there) if route.to != route.from => {
@@ -157,8 +159,8 @@ fn stub(view: &View<'_>, route: &Route, (x, y): (f32, f32)) -> (f32, f32) {
     }
 }
 
-/// Where a message is cut of which the end at `seen` is visible, and the other on `hidden`: a short way towards that, `later` or
-/// earlier. None if it is not even the time of that end that is visible.
+/// The end of the stub from the visible end `seen` towards the lane `hidden`. `later` is 1 to point right and -1 to
+/// point left. Returns `None` if `seen` is outside the visible time range.
 fn aside(view: &View<'_>, seen: (f32, f32), hidden: usize, later: f32) -> Option<(f32, f32)> {
     let (left, right) = view.viewport.scale.edges();
     let there = view.gap_of(hidden).filter(|_| left <= seen.0 && seen.0 <= right)?;

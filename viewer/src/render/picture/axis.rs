@@ -4,11 +4,10 @@
 use super::{Break, View};
 use crate::time::timescale::Tick;
 
-/// Breaks that are narrower than this, in points, are too many to be told apart: that the axis leaves something out is said
-/// beside it.
+/// Breaks narrower than this many points are not drawn. The axis caption still shows that time is skipped.
 const NARROWEST: f32 = 5.0;
 
-/// The lines. On an axis that is not to scale each says when that was which comes next there.
+/// Computes the ticks. On an axis that is not to scale, each is labeled with the clock time of what comes next.
 pub(super) fn ticks(view: &View<'_>) -> Vec<Tick> {
     let (scene, scale) = (view.scene, view.viewport.scale);
     if !scene.axis().is_adjusted() {
@@ -20,7 +19,7 @@ pub(super) fn ticks(view: &View<'_>) -> Vec<Tick> {
     })
 }
 
-/// The breaks that can be seen.
+/// Computes the visible breaks.
 pub(super) fn breaks(view: &View<'_>) -> Vec<Break> {
     let scale = view.viewport.scale;
     let Some(idle) = view.scene.idle() else { return Vec::new() };

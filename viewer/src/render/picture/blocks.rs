@@ -13,7 +13,7 @@ use crate::render::layout::extent_in_row;
 
 /// Blocks narrower than this many points are folded.
 const SMALLEST: f32 = 1.5;
-/// How narrow a piece may be drawn, in points; and one with a finding.
+/// The minimum drawn width of a piece, and of a piece that a finding cites, in points.
 const NARROWEST: f32 = 1.5;
 const NARROWEST_MARKED: f32 = 4.0;
 
@@ -28,7 +28,7 @@ struct Shown<'a> {
 
 /// A piece with the data of its block that does not depend on the view, and so can be cached.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Dressed {
+pub(super) struct Resolved {
     piece: Piece,
     look: Look,
     open: bool,
@@ -37,16 +37,16 @@ pub(super) struct Dressed {
     level: Level,
 }
 
-/// How high a block is filled.
+/// The fill level of a block.
 #[derive(Clone, Copy, Debug)]
 enum Level {
     Share(f32),
-    /// Up to an index of a log; how high that is follows from what else is visible.
+    /// A log index, whose height depends on the other visible indexes.
     Index(u32),
 }
 
 /// The blocks of all visible rows.
-pub(super) fn place<'a>(view: &View<'a>, rows: &[Row], kept: &mut Folded<Dressed>) -> Vec<Placed> {
+pub(super) fn place<'a>(view: &View<'a>, rows: &[Row], kept: &mut Folded<Resolved>) -> Vec<Placed> {
     let shown: Vec<Shown<'a>> = rows.iter().flat_map(|row| tracks_of(view, row)).collect();
     let grain = Grain::steady(view.viewport.scale.ns(SMALLEST));
     let times = view.times;
@@ -56,12 +56,12 @@ pub(super) fn place<'a>(view: &View<'a>, rows: &[Row], kept: &mut Folded<Dressed
         times: Box::new(move |index| track.times(times, index)),
     };
     let sources: Vec<_> = shown.iter().map(source).collect();
-    let dress = |index: usize, piece| Some(dressed(view, shown[index].track, piece));
-    let folded: Vec<_> = kept.of(&sources, (view.visible(), grain, MOST_BLOCKS), dress).collect();
+    let resolve = |index: usize, piece| Some(resolved(view, shown[index].track, piece));
+    let folded: Vec<_> = kept.of(&sources, (view.visible(), grain, MOST_BLOCKS), resolve).collect();
     let (scales, mut blocks) = (Scales::new(view), Vec::with_capacity(folded.iter().map(|pieces| pieces.len()).sum()));
     for (shown, pieces) in shown.iter().zip(folded) {
-        let seen = pieces.iter().filter(|dressed| dressed.piece.touches(view.visible()));
-        blocks.extend(seen.map(|dressed| placed(view, &scales, shown, *dressed)));
+        let seen = pieces.iter().filter(|resolved| resolved.piece.touches(view.visible()));
+        blocks.extend(seen.map(|resolved| placed(view, &scales, shown, *resolved)));
     }
     blocks
 }
@@ -78,19 +78,19 @@ fn tracks_of<'a>(view: &View<'a>, row: &Row) -> Vec<Shown<'a>> {
     shown.collect()
 }
 
-fn dressed(view: &View<'_>, track: &Track, piece: Piece) -> Dressed {
-    let stands = track.standing_for(piece);
-    let block = track.block(stands);
-    let term = track.term(view.trace, stands).map_or(0, |Term(term)| term);
+fn resolved(view: &View<'_>, track: &Track, piece: Piece) -> Resolved {
+    let representative = track.standing_for(piece);
+    let block = track.block(representative);
+    let term = track.term(view.trace, representative).map_or(0, |Term(term)| term);
     let (depth, share) = track.depth(piece, block);
-    // Of many steps the last one stands for all.
+    // Merged steps show the last one's value.
     let last = track.level((piece.first + piece.count) as usize - 1);
     let level = last.map_or(Level::Share(share), Level::Index);
-    Dressed { piece, look: block.look, open: block.end.is_none(), term, depth, level }
+    Resolved { piece, look: block.look, open: block.end.is_none(), term, depth, level }
 }
 
-fn placed(view: &View<'_>, scales: &Scales, shown: &Shown<'_>, dressed: Dressed) -> Placed {
-    let Dressed { piece, look, open, term, depth, level } = dressed;
+fn placed(view: &View<'_>, scales: &Scales, shown: &Shown<'_>, resolved: Resolved) -> Placed {
+    let Resolved { piece, look, open, term, depth, level } = resolved;
     let (begin, end) = view.viewport.scale.edges();
     let scale = view.viewport.scale;
     let narrowest = if piece.worst.is_some() { NARROWEST_MARKED } else { NARROWEST };

@@ -15,15 +15,15 @@ use crate::data::fold::{Grain, Piece};
 use crate::data::scene::Route;
 use crate::time::timescale::Span;
 
-/// A stretch is at least so wide, in points, and less than twice as wide.
+/// The minimum width of a time slice, in points. A slice is less than twice as wide.
 const WIDE: f32 = 90.0;
 /// A slice with up to this many messages draws each as an arrow. In a busier slice, only pairs of peers with at most
 /// [`FEW`] messages keep their arrows.
 const CLEAR: u64 = 40;
 const FEW: u64 = 4;
-/// What is left of a stretch at the edge of the strip shows nothing if it is narrower than this, in points.
+/// A slice is not drawn if its visible part is narrower than this many points.
 const NARROWEST: f32 = 12.0;
-/// The most pieces of which bundles are made.
+/// The maximum number of pieces from which bundles are built.
 const MOST: usize = 3_000;
 
 /// The consecutive legs of one route that belong to a bundle.
@@ -33,35 +33,35 @@ pub struct Strand {
     pub route: u32,
     /// Its first leg.
     pub first: u32,
-    /// How many they are.
+    /// The number of legs.
     pub count: u32,
 }
 
 /// The messages between two peers in one time slice, in both directions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Bundle {
-    /// Whose they are; the peer with the smaller id first.
+    /// The two peers, the one with the smaller id first.
     pub between: (PeerId, PeerId),
-    /// Which they are.
+    /// The legs that the bundle contains.
     pub strands: Vec<Strand>,
-    /// How many.
+    /// The number of messages.
     pub count: u64,
-    /// How many of them went wrong.
+    /// The number of failed messages.
     pub wrong: u64,
-    /// The stretch, a part of the time axis.
+    /// The time slice, on the axis.
     pub span: Span,
-    /// How long that is by the clock, in ns.
+    /// The slice's duration in clock time, in ns.
     pub lasts: i64,
-    /// Where its line stands, in points.
+    /// The x coordinate of its line, in points.
     pub x: f32,
-    /// From where to where that goes, down: from the row of one peer to that of the other, or from or to the edge of the strip.
+    /// The top and bottom of its line, which joins the two peers' rows and is clamped to the strip.
     pub y: (f32, f32),
 }
 
 /// Builds the bundles and removes their messages from `arrows`, except those that findings cite.
 pub(super) fn place(view: &View<'_>, kept: &mut Folded<Piece>, arrows: &mut Vec<Arrow>) -> Vec<Bundle> {
     let is_between = |route: &Route| route.from.is_some() && route.to.is_some() && route.from != route.to;
-    // Where a peer has no row a line would lead nowhere: its messages are cut, and each is drawn.
+    // A bundle needs a row at both ends. Messages of a hidden peer are drawn as stubs instead.
     let has_row = |peer: Option<PeerId>| peer.is_some_and(|peer| row_of(view, peer).is_some());
     let is_seen = |route: &Route| arrows::may_be_seen(view, route) && has_row(route.from) && has_row(route.to);
     let routes = view.scene.shown_routes(view.hides_heartbeats);
@@ -96,7 +96,7 @@ pub(super) fn place(view: &View<'_>, kept: &mut Folded<Piece>, arrows: &mut Vec<
     bundles
 }
 
-/// The time of a cell of the grid.
+/// The time range of a grid cell.
 fn cell_span(cell: i64, grain: Grain) -> Span {
     let edge = |cell: i128| {
         let at = cell << grain.cell.min(63);
@@ -105,8 +105,8 @@ fn cell_span(cell: i64, grain: Grain) -> Span {
     Span::new(edge(i128::from(cell)), edge(i128::from(cell) + 1))
 }
 
-/// A bundle in its place; `slot` says the how manyth of how many in its stretch it is: they stand side by side. `None` if nothing
-/// of it can be seen.
+/// Positions the bundle with the index `slot` among `all` bundles that are side by side in one slice. Returns `None` if
+/// it is not visible.
 fn bundle(
     view: &View<'_>,
     span: Span,
@@ -147,7 +147,7 @@ fn row_of(view: &View<'_>, peer: PeerId) -> Option<(f32, f32)> {
     }
 }
 
-/// Takes out of `arrows` what is in a bundle.
+/// Removes the bundled messages from `arrows`, except those that findings cite.
 fn leave_out(strands: &[Strand], arrows: &mut Vec<Arrow>) {
     let mut bundled: BTreeMap<u32, Vec<(u32, u32)>> = BTreeMap::new();
     for strand in strands {

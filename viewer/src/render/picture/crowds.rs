@@ -6,22 +6,22 @@ use std::collections::BTreeMap;
 use super::Arrow;
 use crate::data::scene::Fate;
 
-/// Ends no further to the right of another than this, in points, are one with it: there is room for a number beside it.
+/// Stubs that end within this many points to the right of another are merged into it, which leaves room for the count.
 const ROOM: f32 = 18.0;
 
-/// What ends in the same way at the same height: where it comes from and ends (in bits of points), what became of it, and if it is
-/// cut, whether at its sender.
-type Sort = (u32, u32, Fate, Option<bool>);
+/// The key of stubs that can merge: the bits of their start and end y coordinates, their outcome, and which end is
+/// hidden.
+type MergeKey = (u32, u32, Fate, Option<bool>);
 
-/// The `arrows`, in their order, without those for which another stands. Arrows of messages that arrived stay, and so does
-/// what a finding points at.
+/// Removes the stubs that another one represents, keeping the order. Complete arrows and those that a finding cites
+/// always stay.
 pub(super) fn thin(arrows: Vec<Arrow>) -> Vec<Arrow> {
-    let mut crowds: BTreeMap<Sort, Vec<usize>> = BTreeMap::new();
+    let mut crowds: BTreeMap<MergeKey, Vec<usize>> = BTreeMap::new();
     for (place, arrow) in arrows.iter().enumerate().filter(|(_, arrow)| may_join(arrow)) {
         let cut = arrow.cut.map(|cut| cut.is_sender);
         crowds.entry((arrow.from.1.to_bits(), arrow.to.1.to_bits(), arrow.fate, cut)).or_default().push(place);
     }
-    // By place: how many others it stands for; `None` if another stands for it.
+    // For each arrow, how many other messages it represents, or `None` if it was merged into another.
     let mut stands_for = vec![Some(0_u32); arrows.len()];
     for mut places in crowds.into_values() {
         places.sort_by(|one, other| arrows[*one].to.0.total_cmp(&arrows[*other].to.0).then(one.cmp(other)));
@@ -59,19 +59,19 @@ mod tests {
         Arrow { route, piece, fate: Fate::Dropped, is_reply: false, from, to, arrived: false, others: 0, cut: None }
     }
 
-    /// Where each that is left comes from, and how many others it stands for.
+    /// The start x coordinate of each remaining arrow, and how many other messages it represents.
     fn thinned(arrows: Vec<Arrow>) -> Vec<(f32, u32)> {
         thin(arrows).iter().map(|arrow| (arrow.from.0, arrow.others)).collect()
     }
 
     #[test]
-    fn one_cross_stands_for_those_beside_it_whomever_they_were_for() {
+    fn nearby_lost_messages_merge_across_routes() {
         let arrows = vec![lost(10.0, 0, 1), lost(50.0, 0, 1), lost(10.0, 1, 3), lost(28.0, 0, 1), lost(29.0, 0, 1)];
         assert_eq!(thinned(arrows), [(10.0, 4), (50.0, 0), (29.0, 0)]);
     }
 
     #[test]
-    fn what_ends_elsewhere_or_otherwise_or_bears_witness_or_arrived_stands_alone() {
+    fn differing_cited_and_delivered_arrows_do_not_merge() {
         let one = lost(10.0, 0, 1);
         let up = Arrow { to: (24.0, 80.0), ..one };
         let unanswered = Arrow { fate: Fate::Unanswered, ..one };
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_is_cut_stands_for_those_that_are_cut_beside_it_at_the_same_end() {
+    fn stubs_merge_only_if_the_same_end_is_hidden() {
         let cut = |is_sender: bool, x: f32| {
             let cut = Some(Cut { event: EventId(0), is_sender });
             Arrow { fate: Fate::Arrived, arrived: true, cut, ..lost(x, 0, 1) }
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn places_that_are_no_numbers_do_no_harm() {
+    fn non_finite_coordinates_and_huge_counts_are_handled() {
         let arrows =
             vec![lost(f32::NAN, 0, 1), lost(f32::NAN, 0, 1), lost(f32::INFINITY, 0, 1), lost(5.0, 0, u32::MAX)];
         assert_eq!(thin(arrows).len(), 4);

@@ -5,22 +5,22 @@
 use super::{Arrow, Exit, Focus, View};
 use crate::data::scene::Fate;
 
-/// So many are spoken of; and how far apart they stand at one edge, in points.
+/// The maximum number of exits at the edges, and their minimum vertical distance in points.
 const MOST: usize = 8;
 const APART: f32 = 16.0;
-/// So many that are cut are spoken of, and how far apart they stand at one height, in points.
+/// The maximum number of exits to hidden lanes, and their minimum horizontal distance in points.
 const MOST_CUT: usize = 20;
 const APART_CUT: f32 = 70.0;
 
-/// Where messages leave the strip: first those of the selected finding, then those that went wrong, then the others from top
-/// to bottom. What would stand over another is left out.
+/// Finds where arrows leave the view, omitting exits that would overlap. The selected finding's messages have priority,
+/// then failed ones, and then the rest from top to bottom.
 pub(super) fn exits(view: &View<'_>, arrows: &[Arrow], focus: &Focus) -> Vec<Exit> {
-    // Beside a finding, messages with which nothing is wrong are not worth words.
-    let is_told = |place: usize, arrow: &Arrow| {
+    // While a finding is selected, unrelated messages that arrived get no label.
+    let is_labeled = |place: usize, arrow: &Arrow| {
         focus.lanes.is_empty() || focus.arrows.contains(&place) || arrow.fate != Fate::Arrived
     };
-    let told = arrows.iter().enumerate().filter(|(place, arrow)| is_told(*place, arrow));
-    let mut found: Vec<Exit> = told.filter_map(|(place, arrow)| exit(view, place, arrow)).collect();
+    let labeled = arrows.iter().enumerate().filter(|(place, arrow)| is_labeled(*place, arrow));
+    let mut found: Vec<Exit> = labeled.filter_map(|(place, arrow)| exit(view, place, arrow)).collect();
     let is_cut = |exit: &Exit| arrows[exit.arrow].cut.is_some();
     let rank =
         |exit: &Exit| (!focus.arrows.contains(&exit.arrow), is_cut(exit), arrows[exit.arrow].fate == Fate::Arrived);

@@ -10,9 +10,9 @@ use super::{Arrow, Emphasis, Placed, View};
 use crate::data::words::names::variable_of;
 use crate::render::layout::RowOf;
 
-/// Of so many witnesses it is known what stands out; of a finding with more it is too much to be told apart.
+/// The maximum number of witnesses that are highlighted. More could not be distinguished anyway.
 pub(super) const MOST: usize = 500;
-/// Of a bundle of more messages it is not known which of them witnesses received: nobody could tell them apart.
+/// In an arrow that merges more messages than this, receipts are not matched against witnesses.
 const MOST_RECEIVED: usize = 64;
 
 /// The parts of a picture that belong to the selected finding. All other lanes are dimmed.
@@ -21,35 +21,36 @@ pub struct Focus {
     /// The lanes of the finding and its consequences, as indexes into [`crate::data::scene::Scene::lanes`]. If it is
     /// empty, no lane is dimmed.
     pub lanes: BTreeSet<u32>,
-    /// What witnesses began: places in [`super::Picture::blocks`].
+    /// The blocks that witnesses began, as indexes into [`super::Picture::blocks`].
     pub blocks: BTreeSet<usize>,
-    /// What witnesses sent or received: places in [`super::Picture::arrows`].
+    /// The messages that witnesses sent or received, as indexes into [`super::Picture::arrows`].
     pub arrows: BTreeSet<usize>,
-    /// From witnesses that wait to what they wait for.
+    /// The links from waiting witnesses to what they wait for.
     pub links: Vec<Link>,
-    /// What witnesses of the next consequence sent or received: places in [`super::Picture::arrows`].
+    /// Like `arrows`, for the witnesses of the finding's first effect.
     pub effects: BTreeSet<usize>,
     /// The links of those witnesses.
     pub effect_links: Vec<Link>,
-    /// Between witnesses that access one variable, the one right after the other and by another task: the two of a race.
+    /// The links between consecutive witnesses of different tasks that access one variable: the two sides of a data
+    /// race.
     pub races: Vec<Link>,
 }
 
-/// A witness waits for what another event began; or both access one variable.
+/// A link from a waiting witness to the event that blocks it, or between two accesses of one variable.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Link {
     /// The event that waits, or the later access.
     pub from: EventId,
     /// The event that began what is waited for, or the earlier access.
     pub to: EventId,
-    /// Where `from` stands, in points; what is above or below the strip, at its edge.
+    /// The position of `from`, in points, clamped vertically to the strip.
     pub from_at: (f32, f32),
-    /// Where `to` stands.
+    /// The position of `to`, clamped likewise.
     pub to_at: (f32, f32),
 }
 
 impl Focus {
-    /// What of a picture stands out.
+    /// Determines what to highlight for the selected finding.
     pub(super) fn new(view: &View<'_>, emphasis: Emphasis<'_>, blocks: &[Placed], arrows: &[Arrow]) -> Focus {
         if emphasis.witnesses.is_empty() {
             return Focus::default();
@@ -75,7 +76,7 @@ impl Focus {
     }
 }
 
-/// The lanes of the witnesses; of a collapsed group the one that its heading shows.
+/// The lanes of the witnesses, and the lanes that the headings of their collapsed groups show.
 fn lanes(view: &View<'_>, emphasis: Emphasis<'_>) -> BTreeSet<u32> {
     let events = emphasis.witnesses.iter().take(MOST).chain(emphasis.related.iter().take(MOST));
     let mut lanes: BTreeSet<u32> = BTreeSet::new();
@@ -87,7 +88,8 @@ fn lanes(view: &View<'_>, emphasis: Emphasis<'_>) -> BTreeSet<u32> {
     lanes
 }
 
-/// Accesses of one variable that follow each other, by different tasks, of which one writes: the later and the earlier one.
+/// Returns the pairs of consecutive accesses to one variable by different tasks, at least one of which writes. The
+/// later access comes first.
 fn races(view: &View<'_>, witnesses: &BTreeSet<EventId>) -> Vec<(EventId, EventId)> {
     let mut last: BTreeMap<VariableId, Event<'_>> = BTreeMap::new();
     let races = witnesses.iter().filter_map(|witness| {
@@ -101,7 +103,7 @@ fn races(view: &View<'_>, witnesses: &BTreeSet<EventId>) -> Vec<(EventId, EventI
 
 fn is_begun(view: &View<'_>, block: &Placed, witnesses: &BTreeSet<EventId>) -> bool {
     let track = || view.scene.lanes.get(block.lane as usize)?.tracks.get(usize::from(block.track));
-    // Only what bears witness is marked, and of a folded run nobody could tell which one it is.
+    // Only cited blocks are marked. Merged runs are skipped, because the cited block cannot be seen in them.
     block.piece.worst.is_some()
         && !block.look.is_level()
         && block.piece.count == 1
@@ -109,8 +111,8 @@ fn is_begun(view: &View<'_>, block: &Placed, witnesses: &BTreeSet<EventId>) -> b
         && track().is_some_and(|track| witnesses.contains(&track.block(block.piece.longest as usize).begin))
 }
 
-/// The messages that witnesses sent or received. It goes from the witnesses, not from the messages: a bundle may have a
-/// hundred thousand.
+/// The arrows that witnesses sent or received. The search starts from the witnesses, because one arrow can merge a
+/// hundred thousand messages.
 fn messages(view: &View<'_>, arrows: &[Arrow], witnesses: &BTreeSet<EventId>) -> BTreeSet<usize> {
     let mut sent: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
     let mut is_theirs = |arrow: &Arrow| {

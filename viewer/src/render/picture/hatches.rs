@@ -10,38 +10,38 @@ use crate::data::lane::Subject;
 use crate::data::scene::Missing;
 use crate::render::layout::RowOf;
 
-/// The narrowest hatch; and the stretches of one peer that are nearer to each other than this, in points, become one.
+/// The minimum width of a hatch, in points. Gaps of one peer that are closer than this are merged.
 const NARROWEST: f32 = 4.0;
-/// About the most hatches of a picture; with more peers each has broader columns.
+/// The approximate maximum number of hatches per frame. With more peers, the columns get wider.
 const MOST_HATCHES: f32 = 1_000.0;
 
-/// Whose rows are hatched.
+/// The rows that a hatch covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Whose {
-    Everybody,
+enum Scope {
+    All,
     Peer(PeerId),
     Lane(usize),
 }
 
-/// Stretches that may become one: those of the same rows, and as sure.
+/// The key of gaps that can merge: they cover the same rows, and are equally certain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Sort {
-    whose: Whose,
+struct MergeKey {
+    scope: Scope,
     is_faint: bool,
 }
 
-impl Sort {
-    fn of(missing: &Missing) -> Sort {
-        let whose = match (missing.lane, missing.peer) {
-            (Some(lane), _) => Whose::Lane(lane),
-            (None, Some(peer)) => Whose::Peer(peer),
-            (None, None) => Whose::Everybody,
+impl MergeKey {
+    fn of(missing: &Missing) -> MergeKey {
+        let scope = match (missing.lane, missing.peer) {
+            (Some(lane), _) => Scope::Lane(lane),
+            (None, Some(peer)) => Scope::Peer(peer),
+            (None, None) => Scope::All,
         };
-        Sort { whose, is_faint: !missing.is_placed }
+        MergeKey { scope, is_faint: !missing.is_placed }
     }
 }
 
-/// What begins in a column: the first stretch, how many, and from where to where they reach, in points.
+/// The gaps that start in one column: the first one's index, their number, and their extent in points.
 #[derive(Clone, Copy)]
 struct Column {
     missing: u32,
@@ -50,36 +50,35 @@ struct Column {
     right: f32,
 }
 
-/// The missing stretches, over the rows of those whose events are missing.
+/// Computes a hatch for each visible gap, over the rows that it affects.
 pub(super) fn hatches(view: &View<'_>, rows: &[Row]) -> Vec<Hatch> {
     let edges = edges(view, rows);
     let (left, right) = view.viewport.scale.edges();
-    let sorts: BTreeSet<Sort> =
-        view.scene.missing.iter().map(Sort::of).filter(|sort| edges.contains_key(&sort.whose)).collect();
-    let wide = NARROWEST.max((right - left) * sorts.len() as f32 / MOST_HATCHES);
-    let mut columns: BTreeMap<(Sort, u32), Column> = BTreeMap::new();
+    let keys: BTreeSet<MergeKey> =
+        view.scene.missing.iter().map(MergeKey::of).filter(|key| edges.contains_key(&key.scope)).collect();
+    let wide = NARROWEST.max((right - left) * keys.len() as f32 / MOST_HATCHES);
+    let mut columns: BTreeMap<(MergeKey, u32), Column> = BTreeMap::new();
     for (number, missing) in view.scene.missing.iter().enumerate() {
         let is_seen = missing.span.begin <= view.visible().end && missing.span.end >= view.visible().begin;
-        let sort = Sort::of(missing);
-        if !is_seen || !edges.contains_key(&sort.whose) {
+        let key = MergeKey::of(missing);
+        if !is_seen || !edges.contains_key(&key.scope) {
             continue;
         }
         let begin = view.viewport.scale.x(missing.span.begin).clamp(left, (right - NARROWEST).max(left));
         let end = view.viewport.scale.x(missing.span.end).clamp(left, right).max(begin + NARROWEST);
         let new = Column { missing: number as u32, count: 1, left: begin, right: end };
-        let place = (sort, ((begin - left) / wide) as u32);
+        let place = (key, ((begin - left) / wide) as u32);
         columns.entry(place).and_modify(|column| *column = joined(*column, new)).or_insert(new);
     }
     let mut hatches: Vec<Hatch> = Vec::new();
-    let mut last: Option<(Sort, Column)> = None;
-    for ((sort, _), column) in columns {
+    let mut last: Option<(MergeKey, Column)> = None;
+    for ((key, _), column) in columns {
         match &mut last {
-            Some((of, before)) if *of == sort && column.left < before.right + wide => *before = joined(*before, column),
-            _ => hatches
-                .extend(last.replace((sort, column)).map(|(sort, column)| hatch(sort, edges[&sort.whose], column))),
+            Some((of, before)) if *of == key && column.left < before.right + wide => *before = joined(*before, column),
+            _ => hatches.extend(last.replace((key, column)).map(|(key, column)| hatch(key, edges[&key.scope], column))),
         }
     }
-    hatches.extend(last.map(|(sort, column)| hatch(sort, edges[&sort.whose], column)));
+    hatches.extend(last.map(|(key, column)| hatch(key, edges[&key.scope], column)));
     hatches.sort_by_key(|hatch| hatch.missing);
     hatches
 }
@@ -93,23 +92,23 @@ fn joined(one: Column, other: Column) -> Column {
     }
 }
 
-fn hatch(sort: Sort, (top, bottom): (f32, f32), column: Column) -> Hatch {
-    let Sort { is_faint, .. } = sort;
+fn hatch(key: MergeKey, (top, bottom): (f32, f32), column: Column) -> Hatch {
+    let MergeKey { is_faint, .. } = key;
     Hatch { missing: column.missing, count: column.count, is_faint, rect: [column.left, top, column.right, bottom] }
 }
 
-/// By whose events are missing: the upper and the lower edge of their visible rows.
-fn edges(view: &View<'_>, rows: &[Row]) -> BTreeMap<Whose, (f32, f32)> {
+/// The top and bottom edge of the visible rows of each scope.
+fn edges(view: &View<'_>, rows: &[Row]) -> BTreeMap<Scope, (f32, f32)> {
     let (top, bottom) = view.strip();
-    let mut edges: BTreeMap<Whose, (f32, f32)> = BTreeMap::new();
+    let mut edges: BTreeMap<Scope, (f32, f32)> = BTreeMap::new();
     for row in rows {
         let (above, below) = (row.top.max(top), (row.top + row.height).min(bottom));
         if above >= below {
             continue;
         }
-        let lane = if let RowOf::Lane(lane) = row.of { Some(Whose::Lane(lane)) } else { None };
-        // Rows of a peer follow each other, and are hatched as one.
-        for of in [Some(Whose::Everybody), peer_of(view, row).map(Whose::Peer), lane].into_iter().flatten() {
+        let lane = if let RowOf::Lane(lane) = row.of { Some(Scope::Lane(lane)) } else { None };
+        // A peer's rows are adjacent, so they get one hatch.
+        for of in [Some(Scope::All), peer_of(view, row).map(Scope::Peer), lane].into_iter().flatten() {
             let rows = edges.entry(of).or_insert((above, below));
             *rows = (rows.0.min(above), rows.1.max(below));
         }

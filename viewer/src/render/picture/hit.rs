@@ -3,15 +3,16 @@
 use super::{Arrow, Bundle, Marker, Picture, Placed, Row, TieLine};
 use crate::data::lane::Look;
 
-/// How near to a line counts as on it, in points.
+/// The distance within which the pointer hits a line, in points.
 const NEAR_LINE: f32 = 2.0;
 
 impl Picture {
-    /// The block at a place, in points: the one that is drawn over the others.
+    /// The topmost block at a position, in points.
     pub fn block_at(&self, x: f32, y: f32) -> Option<&Placed> {
         let has = |block: &&Placed| {
             let is_on = match block.look {
-                // Lines of a log lie over each other: one is pointed at, the others as far as they are filled.
+                // The log progress lines overlap. The applied index is hit only near its line, and the others in their
+                // filled area.
                 Look::Applied => (block.filled_to() - y).abs() <= NEAR_LINE,
                 look if look.is_level() => block.filled_to() - NEAR_LINE <= y && y <= block.bottom,
                 _ => block.top <= y && y <= block.bottom,
@@ -21,14 +22,14 @@ impl Picture {
         self.blocks.iter().rev().find(has)
     }
 
-    /// The arrow that is nearest to a place, at most `tolerance` points from it.
+    /// The arrow nearest to a position, within `tolerance` points.
     pub fn arrow_at(&self, x: f32, y: f32, tolerance: f32) -> Option<&Arrow> {
         let distances = self.arrows.iter().map(|arrow| (arrow, distance((x, y), arrow.from, arrow.to)));
         let near = distances.filter(|(_, distance)| *distance <= tolerance);
         near.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(arrow, _)| arrow)
     }
 
-    /// The bundle whose line is nearest to a place, at most `tolerance` points from it.
+    /// The bundle whose line is nearest to a position, within `tolerance` points.
     pub fn bundle_at(&self, x: f32, y: f32, tolerance: f32) -> Option<&Bundle> {
         let is_beside = |bundle: &&Bundle| bundle.y.0 <= y && y <= bundle.y.1;
         let distances = self.bundles.iter().filter(is_beside).map(|bundle| (bundle, (bundle.x - x).abs()));
@@ -36,19 +37,19 @@ impl Picture {
         near.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(bundle, _)| bundle)
     }
 
-    /// What one task did for another whose line is nearest to a place, at most `tolerance` points from it.
+    /// The line between tasks that is nearest to a position, within `tolerance` points.
     pub fn tie_at(&self, x: f32, y: f32, tolerance: f32) -> Option<&TieLine> {
         let distances = self.ties.iter().map(|tie| (tie, distance((x, y), tie.from, tie.to)));
         let near = distances.filter(|(_, distance)| *distance <= tolerance);
         near.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(tie, _)| tie)
     }
 
-    /// The row at a height, in points on the screen.
+    /// The row at the screen coordinate `y`.
     pub fn row_at(&self, y: f32) -> Option<&Row> {
         self.rows.iter().find(|row| row.top <= y && y < row.top + row.height)
     }
 
-    /// The marker that is nearest to a place, at most `tolerance` points from it; one with a number before one without.
+    /// The marker nearest to a position, within `tolerance` points. Numbered markers have priority.
     pub fn marker_at(&self, x: f32, y: f32, tolerance: f32) -> Option<&Marker> {
         let distances = self.markers.iter().map(|marker| (marker, (marker.disc.0 - x).hypot(marker.disc.1 - y)));
         let near = distances.filter(|(_, distance)| *distance <= tolerance);
@@ -58,7 +59,7 @@ impl Picture {
     }
 }
 
-/// From a point to the line between two others.
+/// The distance from `point` to the line segment between `from` and `to`.
 fn distance(point: (f32, f32), from: (f32, f32), to: (f32, f32)) -> f32 {
     let (dx, dy) = (to.0 - from.0, to.1 - from.1);
     let length = dx * dx + dy * dy;

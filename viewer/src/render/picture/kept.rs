@@ -16,21 +16,22 @@ use crate::data::fold::{Grain, Piece};
 use crate::data::scene::Scene;
 use crate::time::timescale::Span;
 
-/// Folding a trace up to this length visits most of its blocks, and mainly decodes their times. A longer one skips whole nodes.
+/// Event times are cached for traces up to this length, where folding visits most blocks and decoding times dominates.
+/// In longer traces, folding skips whole nodes.
 const MAX_TIMES: usize = 1 << 19;
 const MAX_LABELS: usize = 4_096;
 
 /// The cache that successive pictures of one scene share.
 #[derive(Clone, Debug, Default)]
 pub struct Kept {
-    /// [`Scene::version`] of the scene that it is from.
+    /// The [`Scene::version`] of the cached scene.
     version: u64,
-    /// By event: its place on the axis. Empty for a long trace.
+    /// The axis position of each event. Empty for a long trace.
     pub(super) times: Vec<i64>,
-    /// By lane, track and block: its labels.
+    /// The labels of blocks, by lane, track and block index.
     labels: RefCell<HashMap<(u32, u16, u32), Vec<String>>>,
-    pub(super) blocks: Folded<blocks::Dressed>,
-    pub(super) arrows: Folded<arrows::Dressed>,
+    pub(super) blocks: Folded<blocks::Resolved>,
+    pub(super) arrows: Folded<arrows::Resolved>,
     pub(super) bundles: Folded<Piece>,
     pub(super) shades: Folded<Piece>,
 }
@@ -60,13 +61,14 @@ impl Kept {
 #[derive(Debug)]
 struct Walk<T> {
     pieces: Vec<Piece>,
-    dressed: OnceLock<Vec<T>>,
+    resolved: OnceLock<Vec<T>>,
 }
 
 /// A finished walk, or the limit on pieces at which it stopped.
 type Attempt<T> = Result<Arc<Walk<T>>, usize>;
 
-/// The folds of one tile. They are cached per source, because selecting an event shows or hides a lane and leaves the others.
+/// The folds of one tile. They are cached per source, because selecting an event shows or hides a lane and leaves the
+/// others.
 #[derive(Clone, Debug)]
 pub(super) struct Folded<T> {
     view: Option<(Span, Grain)>,
@@ -85,13 +87,13 @@ impl<T> Default for Folded<T> {
 }
 
 impl<T> Folded<T> {
-    /// For each source, the pieces of the tiles that `visible` touches: at most `most` in all. `dress` gets a source's index and
-    /// one of its pieces, and must depend on nothing but that source's id, the piece and the scene.
+    /// For each source, the pieces of the tiles that `visible` touches: at most `most` in all. `resolve` gets a
+    /// source's index and one of its pieces, and must depend on nothing but that source's id, the piece and the scene.
     pub(super) fn of(
         &mut self,
         sources: &[Source<'_>],
         (visible, grain, most): (Span, Grain, usize),
-        dress: impl Fn(usize, Piece) -> Option<T>,
+        resolve: impl Fn(usize, Piece) -> Option<T>,
     ) -> impl Iterator<Item = &[T]> {
         let tile = grain.tiled(visible);
         if self.view != Some((tile, grain)) {
@@ -109,15 +111,15 @@ impl<T> Folded<T> {
             self.chosen = sources.iter().zip(grains).filter_map(walk).collect();
         }
         self.chosen.iter().enumerate().map(move |(index, (_, walk))| {
-            &walk.dressed.get_or_init(|| walk.pieces.iter().filter_map(|piece| dress(index, *piece)).collect())[..]
+            &walk.resolved.get_or_init(|| walk.pieces.iter().filter_map(|piece| resolve(index, *piece)).collect())[..]
         })
     }
 
-    /// As [`Source::pieces`], cached.
+    /// A cached version of [`Source::pieces`].
     fn walk(&mut self, source: &Source<'_>, tile: Span, grain: Grain, most: usize) -> Option<Arc<Walk<T>>> {
         let walk = || {
             let pieces = source.pieces(tile, grain, most).ok_or(most)?;
-            Ok(Arc::new(Walk { pieces, dressed: OnceLock::new() }))
+            Ok(Arc::new(Walk { pieces, resolved: OnceLock::new() }))
         };
         let known = self.walks.entry((source.id, grain)).or_insert_with(walk);
         if known.as_ref().is_err_and(|exceeded| *exceeded < most) {

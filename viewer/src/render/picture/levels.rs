@@ -6,14 +6,14 @@ use peerscope_analyzer::model::PeerScope;
 use super::View;
 use crate::data::lane::{Place, Subject};
 
-/// Of more peers than this the others do not count.
+/// The maximum number of peers that contribute to the scales.
 const MOST_PEERS: usize = 64;
 
-/// By cluster: which index lies at the bottom, and which at the top.
+/// For each cluster, the log indexes at the bottom and the top of its scale.
 pub(super) struct Scales(Vec<(PeerScope, [u32; 2])>);
 
 impl Scales {
-    /// Those of what is visible of `view`, also of peers whose rows are scrolled away.
+    /// Fits the scales to the visible time range, including peers whose rows are scrolled out of view.
     pub(super) fn new(view: &View<'_>) -> Scales {
         let mut ranges: Vec<(PeerScope, [u32; 2])> = Vec::new();
         let times = view.times;
@@ -29,14 +29,14 @@ impl Scales {
             }
         }
         for (_, [low, high]) in &mut ranges {
-            // From 0 on if the differences are seen all the same; else the lowest line stands a little above the bottom.
+            // Start at 0 if differences remain visible. Otherwise start a little below the lowest line.
             let rise = (*high - *low) / 4;
             *low = if *low < *high / 2 { 0 } else { low.saturating_sub(rise.max(1)) };
         }
         Scales(ranges)
     }
 
-    /// How high `index` lies on the scale of a peer's lane, from 0 to 1.
+    /// The height of `index` on the scale of a peer's lane, from 0 to 1.
     pub(super) fn share(&self, view: &View<'_>, lane: usize, index: u32) -> f32 {
         let cluster = cluster(view, lane);
         let Some((_, [low, high])) = self.0.iter().find(|(other, _)| Some(*other) == cluster) else { return 0.0 };

@@ -11,14 +11,14 @@ use peerscope_analyzer::model::EventId;
 use super::{Beyond, DISC, Emphasis, Marker, Row, View};
 use crate::render::layout::{RowOf, middle};
 
-/// Witnesses of other findings that are nearer to each other, in points, become one.
+/// Witnesses of other findings are thinned to one per column of this width, in points.
 const NEAR: f32 = 6.0;
-/// So many places beside a witness are tried for its number.
+/// How many positions next to a witness are tried for its numbered disc.
 const MOST_STEPS: usize = 24;
-/// More witnesses of one finding than can be told apart by numbers are not drawn.
+/// The maximum number of numbered markers.
 const MOST_NUMBERED: usize = 500;
 
-/// The witnesses of the selected finding, each; and of the other findings those that stand for themselves.
+/// Computes a numbered marker for each witness of the selected finding, and thinned markers for the other findings.
 pub(super) fn markers(view: &View<'_>, rows: &[Row], emphasis: Emphasis<'_>) -> Vec<Marker> {
     let numbered = emphasis.witnesses.get(..MOST_NUMBERED).unwrap_or(emphasis.witnesses);
     let others = other_markers(view, rows, numbered);
@@ -28,11 +28,11 @@ pub(super) fn markers(view: &View<'_>, rows: &[Row], emphasis: Emphasis<'_>) -> 
         let severity = emphasis.severity.unwrap_or(mark.severity);
         Some(Marker { event: *event, number: Some(place as u32 + 1), severity, at, disc: at })
     });
-    // Numbered ones last: they lie over the others.
+    // Numbered markers come last, so that they are drawn on top.
     others.into_iter().chain(spread(numbered)).collect()
 }
 
-/// The witnesses of the selected finding whose moments are visible, and whose rows are not.
+/// The selected finding's witnesses that are in the visible time range, but whose rows are scrolled out of view.
 pub(super) fn beyond(view: &View<'_>, emphasis: Emphasis<'_>) -> Vec<Beyond> {
     let (top, bottom) = view.strip();
     let numbered = (1..).zip(emphasis.witnesses.iter().take(MOST_NUMBERED));
@@ -45,7 +45,7 @@ pub(super) fn beyond(view: &View<'_>, emphasis: Emphasis<'_>) -> Vec<Beyond> {
     beyond.collect()
 }
 
-/// Puts numbers side by side that would hide each other.
+/// Moves overlapping numbered discs apart.
 fn spread(markers: impl Iterator<Item = Marker>) -> Vec<Marker> {
     let mut spread: Vec<Marker> = Vec::new();
     for mut marker in markers {
@@ -58,7 +58,7 @@ fn spread(markers: impl Iterator<Item = Marker>) -> Vec<Marker> {
     spread
 }
 
-/// Where an event stands, if that is visible.
+/// The screen position of an event, if it is visible.
 fn position(view: &View<'_>, event: peerscope_analyzer::model::EventId, lane: u32) -> Option<(f32, f32)> {
     let at = view.times.at(event);
     let visible = view.visible();
@@ -67,7 +67,7 @@ fn position(view: &View<'_>, event: peerscope_analyzer::model::EventId, lane: u3
     (visible.begin <= at && at <= visible.end && top <= y && y <= bottom).then(|| (view.viewport.scale.x(at), y))
 }
 
-/// Of the marks that have no number, the worst in each column of a few points of a row. It looks at one mark a column, however
+/// Returns the worst unnumbered mark in each column of each row. It examines one mark per column and severity, however
 /// many there are.
 fn other_markers(view: &View<'_>, rows: &[Row], numbered: &[EventId]) -> Vec<Marker> {
     let numbered: BTreeSet<EventId> = numbered.iter().copied().collect();
@@ -79,7 +79,7 @@ fn other_markers(view: &View<'_>, rows: &[Row], numbered: &[EventId]) -> Vec<Mar
             continue;
         }
         let mut columns: BTreeMap<u32, Marker> = BTreeMap::new();
-        // The worst first: what came first into a column stays.
+        // Go from worst to mildest, because the first mark in a column wins.
         for severity in [Severity::Error, Severity::Warning, Severity::Info] {
             let marks = marks_on(view, row, severity);
             for (column, event, x) in columns_of(view, marks, &numbered) {
@@ -92,7 +92,7 @@ fn other_markers(view: &View<'_>, rows: &[Row], numbered: &[EventId]) -> Vec<Mar
     markers
 }
 
-/// The marks that a row shows: those of its lane, or of a group of which only the heading is left.
+/// The marks that a row shows: those of its lane, or all those of a collapsed group.
 fn marks_on<'a>(view: &View<'a>, row: &Row, severity: Severity) -> &'a [(i64, EventId)] {
     let marks = &view.scene.marks;
     match row.of {
@@ -102,7 +102,8 @@ fn marks_on<'a>(view: &View<'a>, row: &Row, severity: Severity) -> &'a [(i64, Ev
     }
 }
 
-/// The first of `marks`, which are sorted, in each column: the column, the event and where it is; without those in `numbered`.
+/// Yields the first of the sorted `marks` in each column, as column, event and x coordinate. It skips those in
+/// `numbered`.
 fn columns_of<'a>(
     view: &'a View<'_>,
     marks: &'a [(i64, EventId)],

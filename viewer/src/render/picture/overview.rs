@@ -8,7 +8,7 @@ use crate::data::fold::worse;
 use crate::data::scene::Scene;
 
 impl Overview {
-    /// What is shown as the whole, in so many columns.
+    /// Divides the range that "fit" shows into `columns` columns.
     pub fn new(trace: &Trace, scene: &Scene, columns: usize) -> Overview {
         let span = scene.lively;
         let mut overview = Overview { counts: vec![0; columns], worst: vec![None; columns] };
@@ -19,7 +19,7 @@ impl Overview {
             let place = (i128::from(at) - i128::from(span.begin)) * columns as i128 / i128::from(span.length());
             usize::try_from(place).ok().filter(|place| *place < columns)
         };
-        // The scene has counted, in columns of its own.
+        // Resample the scene's counts, which use a different number of columns.
         let counted = scene.activity.len().max(1) as i128;
         for (place, count) in scene.activity.iter().enumerate() {
             let into = i128::from(span.length()) * (2 * place as i128 + 1) / (2 * counted);

@@ -9,27 +9,29 @@ use super::{Arrow, Placed, View};
 use crate::analysis::past;
 use crate::data::lane::{Lane, Place, Subject};
 
-/// Of a block of which less than this is known, in points, the words stand in what is not.
+/// If less than this many points of a block are in the causal past, its label lies in the dimmed part.
 const WORDS: f32 = 24.0;
-/// How much room there is around a mere event, in points.
+/// The margin that is dimmed around a single event's mark, in points.
 const AROUND: f32 = 6.0;
 
-/// What of a picture belongs to the past of the selected event.
+/// The parts of a picture that are in the selected event's causal past.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Past {
     /// The areas to dim on lanes that are partly in the causal past, and around marks: left, top, right, bottom, in
     /// points.
     pub unknown: Vec<[f32; 4]>,
-    /// Blocks that had not begun, or just so: places in [`super::Picture::blocks`].
+    /// The blocks that are entirely or almost entirely outside the causal past, as indexes into
+    /// [`super::Picture::blocks`].
     pub later: BTreeSet<usize>,
-    /// Lanes of which something is known, as places in [`crate::data::scene::Scene::lanes`]; of the visible ones.
+    /// The visible lanes that are partly in the causal past, as indexes into [`crate::data::scene::Scene::lanes`].
     pub lanes: BTreeSet<u32>,
-    /// Messages that had arrived, or were sent and never did: places in [`super::Picture::arrows`].
+    /// The messages whose receipt is in the causal past, or whose send is if they never arrived, as indexes into
+    /// [`super::Picture::arrows`].
     pub arrows: BTreeSet<usize>,
 }
 
 impl Past {
-    /// What of the picture with these `blocks` and `arrows` is in `past`.
+    /// Determines which parts of `blocks` and `arrows` are in `past`.
     pub(super) fn new(view: &View<'_>, past: &past::Past, blocks: &[Placed], arrows: &[Arrow]) -> Past {
         let mut shown = Past::default();
         let mut first = 0;
@@ -49,10 +51,10 @@ impl Past {
         shown
     }
 
-    /// Parts the blocks of a lane, which begin at the place `first`, into what is known and what is not.
+    /// Splits a lane's blocks, which start at the index `first`, into the parts inside and outside the causal past.
     fn lane(&mut self, view: &View<'_>, past: &past::Past, lane: &Lane, blocks: &[Placed], first: usize) {
         let number = blocks[0].lane;
-        // What the test was about is true for all.
+        // A test's lane is context for every event, so it is never dimmed.
         if matches!(lane.subject, Subject::Test(_)) {
             self.lanes.insert(number);
             return;
@@ -89,11 +91,11 @@ impl Past {
     }
 }
 
-/// Up to where a block is known, in points; `None` if nothing of it is.
+/// The x coordinate up to which a block is in the causal past, or `None` if no part of it is.
 fn known_until(view: &View<'_>, past: &past::Past, lane: &Lane, placed: &Placed) -> Option<f32> {
     let x = |event: EventId| view.viewport.scale.x(view.times.at(event)) + 1.0;
     let track = lane.tracks.get(usize::from(placed.track))?;
-    // What a peer was is known as long as anything of it is.
+    // A role is in the causal past up to the peer's last event there.
     if let (Subject::Role(peer), Place::Main) = (lane.subject, track.place) {
         return past.last_of(peer).map(x);
     }
@@ -107,7 +109,7 @@ fn known_until(view: &View<'_>, past: &past::Past, lane: &Lane, placed: &Placed)
     if is_whole { Some(placed.right) } else { past.last_beside(view.trace, track.block(first).begin).map(x) }
 }
 
-/// What of `parts` none of `others` covers, from left to right.
+/// Subtracts the ranges `others` from `parts`, and returns the remainder from left to right.
 fn without(mut parts: Vec<(f32, f32)>, mut others: Vec<(f32, f32)>) -> Vec<(f32, f32)> {
     let by_left = |one: &(f32, f32), other: &(f32, f32)| one.0.total_cmp(&other.0);
     parts.sort_by(by_left);
@@ -115,7 +117,7 @@ fn without(mut parts: Vec<(f32, f32)>, mut others: Vec<(f32, f32)>) -> Vec<(f32,
     let mut left: Vec<(f32, f32)> = Vec::new();
     let (mut from, mut next) = (f32::NEG_INFINITY, 0);
     for (begin, end) in parts {
-        // What was said of parts before is not said again.
+        // Skip what earlier parts already covered.
         let mut begin = begin.max(from);
         while next < others.len() && others[next].1 <= begin {
             next += 1;
@@ -139,11 +141,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_are_what_the_others_leave_of_them() {
+    fn without_subtracts_ranges() {
         let left = |parts: &[(f32, f32)], others: &[(f32, f32)]| without(parts.to_vec(), others.to_vec());
         assert_eq!(left(&[(0.0, 9.0)], &[]), [(0.0, 9.0)]);
         assert_eq!(left(&[(5.0, 9.0), (0.0, 2.0)], &[(1.0, 6.0)]), [(0.0, 1.0), (6.0, 9.0)]);
-        assert_eq!(left(&[(0.0, 9.0), (2.0, 5.0)], &[(3.0, 4.0)]), [(0.0, 3.0), (4.0, 9.0)], "each once");
+        assert_eq!(
+            left(&[(0.0, 9.0), (2.0, 5.0)], &[(3.0, 4.0)]),
+            [(0.0, 3.0), (4.0, 9.0)],
+            "overlapping parts appear once"
+        );
         assert_eq!(left(&[(0.0, 9.0)], &[(0.0, 9.0), (3.0, 4.0)]), []);
     }
 }

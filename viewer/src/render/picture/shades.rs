@@ -13,7 +13,7 @@ use crate::render::layout::RowOf;
 
 /// Outages narrower than this many points are merged.
 const SMALLEST: f32 = 2.0;
-/// The most shades in one frame.
+/// The maximum number of shades in one frame.
 const MOST: usize = 1_500;
 
 /// An outage on the screen, or several that are too short to draw separately.

@@ -9,10 +9,10 @@ use std::ops::ControlFlow;
 use crate::data::fold::{Estimate, Fold, Grain, Piece};
 use crate::time::timescale::Span;
 
-/// A lane and track, or a route or peer and 0.
+/// Identifies a source: a lane and a track, or a route or a peer followed by 0.
 pub(super) type SourceId = (u32, u32);
 
-/// What is to be folded: an index, and when its blocks are.
+/// A sequence of blocks to fold: its index, and a function that returns each block's start and end.
 pub(super) struct Source<'a> {
     pub(super) id: SourceId,
     pub(super) fold: &'a Fold,
@@ -20,7 +20,7 @@ pub(super) struct Source<'a> {
 }
 
 impl Source<'_> {
-    /// The pieces, unless they are more than `most`.
+    /// Returns the pieces, or `None` if there are more than `most`.
     pub(super) fn pieces(&self, visible: Span, grain: Grain, most: usize) -> Option<Vec<Piece>> {
         let mut pieces = Vec::new();
         let went = self.fold.try_pieces(visible, grain, &self.times, |piece| {
@@ -45,12 +45,12 @@ pub(super) fn share(
     let fair = (most / sources.len().max(1)).max(1);
     let sparse = |source: &Source<'_>| {
         let estimate = Estimate::new(source.fold, visible);
-        // Few blocks are counted sooner than they are estimated well.
+        // With few blocks, counting the pieces is cheaper than estimating them accurately.
         let may_fit = estimate.blocks() <= (COUNTED * fair) as u64 || estimate.pieces(grain) <= fair as u64;
         may_fit.then(|| count(source, grain, fair)).flatten().ok_or(estimate)
     };
     let all: Vec<_> = sources.iter().map(sparse).collect();
-    // What the sparse ones leave goes to the dense ones.
+    // The budget that sparse sources do not use goes to the dense ones.
     let used: usize = all.iter().flatten().sum();
     let dense = all.iter().filter(|found| found.is_err()).count();
     let more = (most.saturating_sub(used) / dense.max(1)).max(fair);
@@ -61,7 +61,7 @@ pub(super) fn share(
     all.into_iter().zip(sources).map(fill).collect()
 }
 
-/// About the finest grain that gives at most `most` pieces.
+/// Finds approximately the finest grain that gives at most `most` pieces.
 fn fitting(
     visible: Span,
     grain: Grain,
@@ -69,7 +69,7 @@ fn fitting(
     most: usize,
     mut count: impl FnMut(Grain) -> Option<usize>,
 ) -> Grain {
-    // Long blocks are worth more than a fine grid; but they must not burst the budget.
+    // Keeping long blocks separate matters more than a fine grid, as long as they fit the budget.
     let widest = Grain::new(visible.length()).cell.min(grain.cell + LONG_TRIES);
     let alone = (grain.cell..widest).map(|cell| Grain { smallest: (1 << cell.min(62)).max(grain.smallest), cell });
     let folded = (grain.cell..63).map(|cell| Grain { smallest: i64::MAX, cell });
@@ -80,7 +80,7 @@ fn fitting(
     };
     // A finer grain may fit too: the estimate is high where blocks come in bursts.
     while at.cell > grain.cell && found > 0 {
-        // Halves of cells are at most twice as many.
+        // Halving the cells at most doubles the number of pieces.
         let halvings = (most / found).checked_ilog2().unwrap_or(0);
         let cell = at.cell.saturating_sub(halvings).max(grain.cell);
         let smallest = if at.smallest == i64::MAX { i64::MAX } else { (1 << cell.min(62)).max(grain.smallest) };
@@ -91,9 +91,9 @@ fn fitting(
     at
 }
 
-/// So many times more blocks than pieces are looked at rather than estimated.
+/// Pieces are counted, not estimated, if a source has at most this many blocks per piece of its budget.
 const COUNTED: usize = 4;
-/// So many times cells are doubled before long blocks are folded, too.
+/// How often the cell length is doubled before long blocks are merged too.
 const LONG_TRIES: u32 = 6;
 
 #[cfg(test)]
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn what_sparse_tracks_leave_goes_to_the_dense_one() {
+    fn unused_budget_of_sparse_tracks_goes_to_the_dense_one() {
         let sparse = vec![(0, 900), (1_000, 1_900)];
         let dense: Vec<_> = (0..100_000).map(|at| (at * 100, at * 100 + 90)).collect();
         let tracks = [sparse.clone(), dense, sparse];
@@ -128,8 +128,8 @@ mod tests {
     }
 
     #[test]
-    fn messages_that_are_long_on_their_way_do_not_burst_the_budget() {
-        // 50,000 messages, each on its way for as long as the whole view.
+    fn slow_messages_stay_within_the_budget() {
+        // There are 50,000 messages, each in flight for the length of the whole view.
         let legs: Vec<_> = (0..50_000).map(|at| (at * 20, at * 20 + 1_000_000)).collect();
         let pieces = shared(&[legs], Span::new(500_000, 1_500_000), 1_000);
         assert_eq!(counts(&pieces), [50_000]);

@@ -6,21 +6,21 @@ use peerscope_analyzer::model::EventId;
 use super::View;
 use crate::analysis::past::Past;
 
-/// A way that is narrower than this, in points, would be a mere clot.
+/// A chain narrower than this many points is not drawn, because it would be illegible.
 const NARROW: f32 = 16.0;
 
 /// An event on the causal chain.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Stop {
-    /// Which.
+    /// The event.
     pub event: EventId,
-    /// Where it stands, in points; what is above or below the strip, at its edge.
+    /// Its position, in points, clamped vertically to the strip.
     pub at: (f32, f32),
-    /// Whether it followed an event of another task: the next stop.
+    /// Whether the step to the next, earlier stop leads to another task.
     pub is_told: bool,
 }
 
-/// The events on the way, from the selected one back, as far as it can be seen.
+/// The events of the causal chain, from the selected one back to the left edge of the view.
 pub(super) fn way(view: &View<'_>, past: &Past) -> Vec<Stop> {
     let (left, right) = view.viewport.scale.edges();
     let mut stops: Vec<Stop> = Vec::new();
@@ -30,7 +30,7 @@ pub(super) fn way(view: &View<'_>, past: &Past) -> Vec<Stop> {
         }
         match place(view, event) {
             Some(at) => stops.push(Stop { event, at, is_told }),
-            // Its lane is hidden: the way leads through all the same.
+            // The event's lane is hidden, so the chain skips it.
             None => stops.last_mut().into_iter().for_each(|last| last.is_told = true),
         }
     }
@@ -40,7 +40,7 @@ pub(super) fn way(view: &View<'_>, past: &Past) -> Vec<Stop> {
     if is_seen { stops } else { Vec::new() }
 }
 
-/// Each event of the way once, and whether it followed one of another task.
+/// Lists each event of the chain once, with whether it depends on an event of another task.
 fn events(past: &Past) -> Vec<(EventId, bool)> {
     let mut events = vec![(past.of(), false)];
     for step in past.way() {

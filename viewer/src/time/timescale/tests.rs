@@ -19,19 +19,15 @@ fn labels_have_the_unit_and_the_decimals_of_their_step() {
 }
 
 #[test]
-fn a_view_is_ten_ns_long_at_least_and_crosses_the_ends_of_the_trace_by_a_tenth_of_itself_at_most() {
+fn clamping_limits_the_length_and_the_overshoot_of_a_view() {
     let whole = Span::new(0, 1_000_000);
     assert_eq!(Span::new(500, 501).clamped(whole).length(), SHORTEST_VIEW);
     assert_eq!(Span::new(i64::MIN, i64::MAX).clamped(whole), Span::new(-125_000, 1_125_000));
-    assert_eq!(Span::new(100, 200).clamped(whole), Span::new(100, 200), "what is sane stays");
+    assert_eq!(Span::new(100, 200).clamped(whole), Span::new(100, 200), "a valid view is unchanged");
     assert_eq!(Span::new(-100, 900).clamped(whole), Span::new(-100, 900));
     assert_eq!(Span::new(-101, 899).clamped(whole), Span::new(-100, 900));
     assert_eq!(Span::new(5_000_000, 5_001_000).clamped(whole), Span::new(999_100, 1_000_100));
-    assert_eq!(
-        Span::new(0, 40).clamped(Span::new(20, 21)),
-        Span::new(15, 25),
-        "a trace too short stands in the middle"
-    );
+    assert_eq!(Span::new(0, 40).clamped(Span::new(20, 21)), Span::new(15, 25), "a very short trace is centered");
 }
 
 #[test]
@@ -46,7 +42,11 @@ fn fit_and_frame_leave_room() {
 fn zooming_keeps_the_moment_in_its_place() {
     assert_eq!(Span::new(0, 1_000).zoomed(250, 0.5), Span::new(125, 625));
     let far = 9_000_000_000_000_000_001;
-    assert_eq!(Span::new(far - 8, far + 8).zoomed(far, 0.5), Span::new(far - 4, far + 4), "to the ns, however late");
+    assert_eq!(
+        Span::new(far - 8, far + 8).zoomed(far, 0.5),
+        Span::new(far - 4, far + 4),
+        "late times keep nanosecond precision"
+    );
     assert_eq!(Span::new(0, 10).zoomed(5, f64::NAN), Span::new(0, 10));
 }
 
@@ -75,7 +75,7 @@ proptest! {
             let longest = whole.length().saturating_add(whole.length() / 4);
             prop_assert!(view.length() >= SHORTEST_VIEW && view.length() <= longest.max(SHORTEST_VIEW));
             prop_assert!(view.begin < whole.end && view.end > whole.begin, "{view:?} shows nothing of {whole:?}");
-            prop_assert_eq!(view.clamped(whole), view, "what is sane stays");
+            prop_assert_eq!(view.clamped(whole), view, "clamping is idempotent");
         }
         prop_assert_eq!(view.panned(by).length(), view.length());
     }
@@ -100,7 +100,7 @@ fn a_distance_has_a_direction() {
 }
 
 #[test]
-fn before_the_start_has_a_sign_and_a_span_ends_before_its_end() {
+fn negative_times_have_a_sign_and_spans_are_half_open() {
     let span = Span::new(-1_000, 1_000);
     assert_eq!([-1_001, -1_000, 999, 1_000].map(|at| span.contains(at)), [false, true, true, false]);
     let labels: Vec<String> = labels(span, 1_000.0).into_iter().filter(|label| !label.is_empty()).collect();

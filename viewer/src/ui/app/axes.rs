@@ -12,12 +12,12 @@ use crate::input::load::Loading;
 use crate::time::axis::Axis;
 
 impl App {
-    /// Shows runs on that axis from now on, if they have it.
+    /// Sets the axis on which runs are shown from now on, if they support it.
     pub fn show_on(&mut self, axis: Axis) {
         self.axis = axis;
     }
 
-    /// Shows what is open on the next axis that it has.
+    /// Switches to the next axis that the open run supports.
     pub(super) fn next_axis(&mut self, context: &Context) {
         let Some(loaded) = &self.loaded else { return };
         if loaded.is_outline() {
@@ -31,7 +31,7 @@ impl App {
         }
     }
 
-    /// Begins to draw what is open on that axis; whoever wants the one that is shown need not wait.
+    /// Starts rebuilding the scene for `axis`. If that axis is already shown, this cancels any pending switch.
     pub(super) fn draw_on(&mut self, context: &Context, axis: Axis) {
         let Some(loaded) = &self.loaded else { return };
         self.axis = axis;
@@ -45,16 +45,16 @@ impl App {
         });
     }
 
-    /// Gives up another axis that was asked for and is not drawn yet; gives whether there was one.
+    /// Cancels a requested axis switch that has not finished. Returns whether there was one.
     pub(super) fn stays_on_axis(&mut self) -> bool {
-        let is_asked = self.redrawing.is_some() && !self.state.is_coming();
-        if let Some(loaded) = self.loaded.as_ref().filter(|_| is_asked) {
+        let is_pending = self.redrawing.is_some() && !self.state.is_coming();
+        if let Some(loaded) = self.loaded.as_ref().filter(|_| is_pending) {
             (self.axis, self.redrawing) = (loaded.scene.axis(), None);
         }
-        is_asked
+        is_pending
     }
 
-    /// Takes in what is open, drawn anew.
+    /// Replaces the open run's scene with the rebuilt one.
     pub(super) fn redrawn(&mut self, scene: Scene) {
         let Some(loaded) = &mut self.loaded else { return };
         let before = loaded.redraw(scene);

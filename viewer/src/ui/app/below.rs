@@ -10,16 +10,16 @@ use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, Settings, State};
 use crate::ui::panels::{cluster, events, log, source, statistics, waiting};
 
-/// A panel there.
+/// One of the panels below the timeline.
 struct Below {
     name: &'static str,
     is_on: fn(&Settings) -> bool,
-    /// Whether it fills its place from edge to edge.
+    /// Whether it is a table, which is drawn without margins.
     is_table: bool,
     show: fn(&mut Ui, &State, &Loaded, &mut Vec<Command>),
 }
 
-/// From left to right.
+/// The panels, from left to right.
 const ALL: &[Below] = &[
     Below { name: "events", is_on: |settings| settings.events, is_table: true, show: events::show },
     Below { name: "log", is_on: |settings| settings.log, is_table: true, show: log::show },
@@ -27,7 +27,7 @@ const ALL: &[Below] = &[
     Below { name: "statistics", is_on: |settings| settings.statistics, is_table: false, show: statistics::show },
 ];
 
-/// Shows those that are switched on.
+/// Shows the enabled panels.
 pub(super) fn show(
     places: Places,
     ui: &mut Ui,
@@ -36,9 +36,10 @@ pub(super) fn show(
     commands: &mut Vec<Command>,
     source_commands: &mut Vec<SourceCommand>,
 ) {
-    // The size depends on the run, not on the selection, so that the lanes keep their places while the user clicks around.
+    // The size depends on the run, not on the selection, so that the lanes keep their places while the user clicks
+    // around.
     let has_text = state.shows_source && loaded.sources.is_any_found();
-    // A small window gives up a line for the reason only once the user selects an event.
+    // A small window spends a line on the "no source" notice only once the user selects an event.
     if state.shows_source && !has_text && (places.is_tall() || state.event.is_some()) {
         let panel = Panel::bottom("source, heading").resizable(false).exact_size(source::HEADING + 4.0);
         whole(panel, ui, |ui| source::show(ui, state, loaded, commands, source_commands));
@@ -78,7 +79,7 @@ fn side_by_side(
     };
     let row = if source_commands.is_some() { places.source() } else { places.events() };
     whole(row.frame(frame(first, ui)), ui, |ui| {
-        // The rightmost takes its place first.
+        // egui allocates right-hand panels from right to left.
         if let Some(source_commands) = source_commands {
             let panel = Places::beside(ui, "source, beside", shown.len());
             whole(panel, ui, |ui| source::show(ui, state, loaded, commands, source_commands));

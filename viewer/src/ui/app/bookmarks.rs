@@ -1,5 +1,5 @@
-//! Synchronizes bookmarks with their file on a background thread, so that a slow disk delays no frame. Changes that cannot
-//! be saved stay in the window and are retried with the next change or reload.
+//! Synchronizes bookmarks with their file on a background thread, so that a slow disk delays no frame. Changes that
+//! cannot be saved stay in the window and are retried with the next change or reload.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::data::words::names;
 use crate::input::remedy::describe;
 use crate::ui::timeline;
 
-/// How long whoever closes the window waits for what is being written.
+/// How long closing the window waits for each pending write.
 pub(super) const PATIENCE: Duration = Duration::from_secs(3);
 
 type All = Arc<Vec<Bookmark>>;
@@ -45,14 +45,14 @@ pub(super) struct Keeper {
     known: All,
     /// Whether the run was reloaded during a job.
     is_stale: bool,
-    /// Whether the user opened or reloaded the run, and so expects to hear of its problems again.
+    /// Whether to report problems again, because the user has opened or reloaded the run.
     reports: bool,
     /// The text of the error that was shown last.
     error: Option<String>,
 }
 
 impl Keeper {
-    /// Whether something is being read or written.
+    /// Whether a job is pending.
     pub(super) fn is_busy(&self) -> bool {
         self.pending > 0
     }
@@ -96,7 +96,7 @@ fn save(traces: &[PathBuf], before: &[Bookmark], after: &[Bookmark]) -> Result<V
 }
 
 impl App {
-    /// Asks for the bookmarks of the run that was just opened, or read again.
+    /// Requests the bookmarks of the run that was just opened or reloaded.
     pub(super) fn find_bookmarks(&mut self) {
         self.keeper.reports |= !self.attempt.is_live;
         // A growing run may be reloaded faster than jobs finish.
@@ -117,14 +117,14 @@ impl App {
         self.keeper.pending += usize::from(jobs.send(job).is_ok());
     }
 
-    /// Marks the time under the pointer, or else in the middle.
+    /// Bookmarks the time under the pointer, or else the center of the view.
     pub(super) fn bookmark_time(&mut self, context: &Context) {
         let view = self.state.view;
         let at = timeline::pointed_at(context).unwrap_or(view.begin.saturating_add(view.length() / 2));
         self.apply(context, &Command::BookmarkAt(at));
     }
 
-    /// Takes in the thread's results, and reads the file again when the window gains focus.
+    /// Processes the thread's results, and reads the file again when the window gains focus.
     pub(super) fn poll_bookmarks(&mut self, context: &Context) {
         if context.input(|input| input.events.contains(&Event::WindowFocused(true))) {
             self.keep_bookmarks();

@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-/// How an editor is told to open a file at a line.
+/// The argument syntax with which an editor opens a file at a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Form {
     /// `+40 file`.
@@ -20,7 +20,7 @@ enum Form {
     Line,
 }
 
-/// Editors by their programs: how they are told the line, and whether they need a terminal.
+/// The known editors: their program names, their argument syntax, and whether they need a terminal.
 const EDITORS: &[(&[&str], Form, bool)] = &[
     (&["vim", "nvim", "vi", "nano", "micro", "kak", "joe", "ne"], Form::Plus, true),
     (&["hx", "helix"], Form::Colon, true),
@@ -33,22 +33,22 @@ const EDITORS: &[(&[&str], Form, bool)] = &[
 /// Why a line was not opened.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Refusal {
-    /// No editor is known.
+    /// No editor is configured.
     None,
-    /// This one cannot be used, for this reason.
+    /// The editor cannot be used, for this reason.
     Unfit(String),
 }
 
-/// Starts `editor`, a program with its arguments as `$EDITOR` has it, with `file` at `line`. `file` is a whole path.
+/// Opens `file`, an absolute path, at `line`. `editor` is a program with its arguments, as in `$EDITOR`.
 pub(super) fn open(editor: &str, file: &Path, line: usize) -> Result<Child, Refusal> {
-    let (program, args) = order(editor, file, line)?;
+    let (program, args) = command_line(editor, file, line)?;
     let mut command = Command::new(&program);
     command.args(args).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     command.spawn().map_err(|error| Refusal::Unfit(format!("cannot start `{program}`: {error}")))
 }
 
-/// The program and its arguments.
-fn order(editor: &str, file: &Path, line: usize) -> Result<(String, Vec<OsString>), Refusal> {
+/// Builds the editor's command line: the program and its arguments.
+fn command_line(editor: &str, file: &Path, line: usize) -> Result<(String, Vec<OsString>), Refusal> {
     let mut words = editor.split_whitespace();
     let program = words.next().ok_or(Refusal::None)?;
     let name = Path::new(program).file_stem().map(|name| name.to_string_lossy().to_lowercase()).unwrap_or_default();
@@ -57,7 +57,7 @@ fn order(editor: &str, file: &Path, line: usize) -> Result<(String, Vec<OsString
     let Some((_, form, needs_terminal)) = known else {
         return Err(Refusal::Unfit(format!("unsupported editor `{name}`")));
     };
-    // These make a window's editor one of a terminal.
+    // These flags make a graphical editor run in a terminal.
     if *needs_terminal || own.iter().any(|word| ["-nw", "--no-window-system", "-t", "--tty"].contains(word)) {
         return Err(Refusal::Unfit(format!("`{name}` needs a terminal, which the viewer cannot provide")));
     }
@@ -80,13 +80,13 @@ fn order(editor: &str, file: &Path, line: usize) -> Result<(String, Vec<OsString
 mod tests {
     use super::*;
 
-    fn told(editor: &str) -> Result<String, Refusal> {
-        let (program, args) = order(editor, Path::new("/src/a b.rs"), 40)?;
+    fn joined_args(editor: &str) -> Result<String, Refusal> {
+        let (program, args) = command_line(editor, Path::new("/src/a b.rs"), 40)?;
         Ok(args.iter().fold(program, |all, arg| format!("{all}|{}", arg.to_string_lossy())))
     }
 
     #[test]
-    fn each_editor_is_told_the_line_as_it_wants() {
+    fn each_editor_gets_its_own_line_syntax() {
         let forms = [
             ("code --wait", "code|--wait|-g|/src/a b.rs:40"),
             ("/usr/bin/emacsclient -n", "/usr/bin/emacsclient|-n|+40|/src/a b.rs"),
@@ -94,13 +94,13 @@ mod tests {
             ("kate", "kate|--line|40|/src/a b.rs"),
         ];
         for (editor, expected) in forms {
-            assert_eq!(told(editor).as_deref(), Ok(expected));
+            assert_eq!(joined_args(editor).as_deref(), Ok(expected));
         }
     }
 
     #[test]
-    fn what_would_run_nowhere_or_is_not_known_is_refused() {
-        let refused = |editor: &str| match told(editor) {
+    fn terminal_unknown_and_missing_editors_are_refused() {
+        let refused = |editor: &str| match joined_args(editor) {
             Err(Refusal::Unfit(why)) => why,
             other => panic!("{editor}: {other:?}"),
         };
@@ -108,24 +108,25 @@ mod tests {
             assert!(refused(editor).contains("needs a terminal"), "{editor}");
         }
         assert!(refused("ed").contains("`ed`"));
-        assert_eq!([told(""), told("  ")], [Err(Refusal::None), Err(Refusal::None)]);
+        assert_eq!([joined_args(""), joined_args("  ")], [Err(Refusal::None), Err(Refusal::None)]);
         let error = open("/nowhere/code", Path::new("/src/a.rs"), 1).expect_err("there is no such program");
         assert!(matches!(error, Refusal::Unfit(why) if why.contains("cannot start")));
     }
 
     #[cfg(unix)]
     #[test]
-    fn an_editor_gets_the_file_and_nothing_reads_it_as_a_command() {
+    fn file_name_is_not_interpreted_by_a_shell() {
         use std::fs;
 
         let folder = tempfile::tempdir().expect("a folder");
-        let [program, script, said] = ["code", "script", "said"].map(|name| folder.path().join(name));
-        // An editor that writes down what it is told. (A program that was just written may not run yet: others fork.)
+        let [program, script, output] = ["code", "script", "said"].map(|name| folder.path().join(name));
+        // A fake editor that records its arguments. It is a link to `sh`, because executing a freshly written file can
+        // fail while other tests fork.
         std::os::unix::fs::symlink("/bin/sh", &program).expect("a link");
-        fs::write(&script, format!("printf '%s|' \"$@\" > '{}'\n", said.display())).expect("a script");
+        fs::write(&script, format!("printf '%s|' \"$@\" > '{}'\n", output.display())).expect("a script");
         let hostile = Path::new("/src/$(touch x); rm -rf ~ `id`.rs");
         let mut editor = open(&format!("{} {}", program.display(), script.display()), hostile, 7).expect("it starts");
         assert!(editor.wait().expect("it ends").success());
-        assert_eq!(fs::read_to_string(said).expect("it was written"), "-g|/src/$(touch x); rm -rf ~ `id`.rs:7|");
+        assert_eq!(fs::read_to_string(output).expect("it was written"), "-g|/src/$(touch x); rm -rf ~ `id`.rs:7|");
     }
 }

@@ -17,7 +17,7 @@ pub(super) fn dropped(context: &Context, commands: &mut Vec<Command>) {
     }
 }
 
-/// Says what comes of files that are held over the window.
+/// Shows a hint while files are dragged over the window.
 pub(super) fn hovered(context: &Context) {
     let held = context.input(|input| input.raw.hovered_files.len());
     if held == 0 {
@@ -31,36 +31,36 @@ pub(super) fn hovered(context: &Context) {
     painter.text(area.center(), Align2::CENTER_CENTER, text, FontId::proportional(28.0), palette.text_strong());
 }
 
-/// The question for a file.
+/// The state of the "Open a trace" dialog.
 #[derive(Default)]
 pub(super) struct Asking {
     path: String,
-    /// Whether the field has had the focus once: it takes it only when it appears.
+    /// Whether the field has received the focus, which it requests only when it appears.
     focused: bool,
     no_dialog: bool,
 }
 
-/// What came of the question in this frame.
+/// The outcome of the dialog in this frame.
 pub(super) enum Answer {
-    /// Nothing yet.
+    /// It is still open.
     None,
     /// It was closed.
     Closed,
-    /// The system's dialog is wanted.
+    /// The user requested the native file dialog.
     Dialog,
-    /// This is to be opened.
+    /// The user entered this path.
     Open(PathBuf),
 }
 
-/// A path as people type it: `~` is the home folder, alone as well as before a `/`.
-pub(super) fn at_home(path: &str) -> PathBuf {
+/// Expands a leading `~` or `~/` in a typed path to the home folder.
+pub(super) fn expand_home(path: &str) -> PathBuf {
     let rest = if path == "~" { Some("") } else { path.strip_prefix("~/") };
     let home = rest.and_then(|rest| Some(std::env::home_dir()?.join(rest)));
     home.unwrap_or_else(|| PathBuf::from(path))
 }
 
 impl App {
-    /// Shows the question for a file while it is asked.
+    /// Shows the "Open a trace" dialog while it is open.
     pub(super) fn ask(&mut self, context: &Context, commands: &mut Vec<Command>) {
         let Some(asking) = &mut self.asking else { return };
         match asking.show(context) {
@@ -76,13 +76,13 @@ impl App {
 }
 
 impl Asking {
-    /// Takes note that the system's dialog gave nothing.
+    /// Records that the native file dialog returned no files.
     pub(super) fn no_dialog(&mut self) {
         self.no_dialog = true;
         self.focused = false;
     }
 
-    /// Shows it. The path can always be typed: keys alone suffice, and a system without a dialog for files does no harm.
+    /// Shows the dialog. The path can always be typed, so this works by keyboard and without a native file dialog.
     pub(super) fn show(&mut self, context: &Context) -> Answer {
         let modal = Modal::new(Id::unique("open")).show(context, |ui| {
             ui.set_width(480.0);
@@ -102,7 +102,7 @@ impl Asking {
             ui.horizontal(|ui| {
                 let path = self.path.trim();
                 if (ui.button("Open").clicked() || enter) && !path.is_empty() {
-                    answer = Answer::Open(at_home(path));
+                    answer = Answer::Open(expand_home(path));
                 }
                 if ui.button("Browse…").clicked() {
                     answer = Answer::Dialog;

@@ -18,17 +18,17 @@ use crate::input::follow::Watch;
 /// The pause after a reload, as a multiple of the reload's duration. It leaves most of the CPU to the traced program.
 const REST: u32 = 2;
 
-/// A run that grows.
+/// The state of following a growing run.
 pub(super) struct Following {
     paths: Vec<PathBuf>,
     watch: Watch,
-    /// How many bytes it had when it was last read.
+    /// The run's size in bytes at the last load.
     read: u64,
-    /// When the last reading began, and how long it took.
+    /// When the last load began, and how long it took.
     begun: Instant,
     took: Duration,
     /// A reloaded run that is waiting for its report. Both are shown together, to avoid flicker.
-    unjudged: Option<(Arc<Run>, Box<Scene>)>,
+    held_back: Option<(Arc<Run>, Box<Scene>)>,
 }
 
 impl Following {
@@ -36,10 +36,10 @@ impl Following {
         let wake = context.clone();
         let watch = Watch::start(&paths, move || wake.request_repaint());
         let read = watch.now().bytes;
-        Following { paths, watch, read, begun: Instant::now(), took: Duration::ZERO, unjudged: None }
+        Following { paths, watch, read, begun: Instant::now(), took: Duration::ZERO, held_back: None }
     }
 
-    /// Whether all that is there has been read.
+    /// Whether the run has not grown since the last load.
     pub(super) fn is_up_to_date(&self) -> bool {
         self.watch.now().bytes == self.read
     }
@@ -59,7 +59,7 @@ impl App {
         self.following = Some(following);
     }
 
-    /// Goes along with the end of the open run, or no longer.
+    /// Starts or stops following the end of the open run.
     pub(super) fn toggle_follow(&mut self, context: &Context) {
         let Some(loaded) = &self.loaded else { return };
         if self.following.is_none() {
@@ -68,13 +68,13 @@ impl App {
                 self.message = Some(Message::note("the program has exited: nothing to follow"));
                 return;
             }
-            // What came since it was opened is not shown yet.
+            // Force a reload, because the run may have grown since it was opened.
             self.following = Some(Following { read: 0, ..following });
         }
         self.state.toggle_follow(loaded);
     }
 
-    /// Reads the run again if there is more of it.
+    /// Reloads the run if it has grown.
     pub(super) fn keep_up(&mut self, context: &Context) {
         if self.loading.is_some() || self.redrawing.is_some() {
             return;
@@ -99,27 +99,29 @@ impl App {
         self.load(context, Attempt { paths, at, again, is_live: again, ..Attempt::default() });
     }
 
-    /// Takes note that a reading begins, be it one that the user asked for: what was held back of another is not wanted any more.
+    /// Records that a load begins, even one that the user requested, and discards any run held back from an earlier
+    /// load.
     pub(super) fn reads_again(&mut self) {
         if let Some(following) = &mut self.following {
-            (following.begun, following.unjudged) = (Instant::now(), None);
+            (following.begun, following.held_back) = (Instant::now(), None);
         }
     }
 
-    /// Keeps what was read until it is judged.
+    /// Holds back a reloaded run until its report arrives.
     pub(super) fn hold_back(&mut self, run: Arc<Run>, scene: Box<Scene>) {
         if let Some(following) = &mut self.following {
-            following.unjudged = Some((run, scene));
+            following.held_back = Some((run, scene));
         }
     }
 
-    /// Shows what was held back, now that there is a report; gives that, unless the user wants another picture by now.
+    /// Shows the held-back run now that its report has arrived, and returns the report. Returns `None` if the user has
+    /// switched the axis in the meantime.
     pub(super) fn caught_up(&mut self, report: Box<Report>) -> Option<Box<Report>> {
         let Some(following) = &mut self.following else { return Some(report) };
         following.took = following.begun.elapsed();
-        let Some((run, scene)) = following.unjudged.take() else { return Some(report) };
+        let Some((run, scene)) = following.held_back.take() else { return Some(report) };
         if self.redrawing.is_some() || self.axis != self.attempt.axis {
-            // It is on the axis of before: the next reading has the right one.
+            // The scene was built for the previous axis, so load it again.
             (following.read, self.loading) = (0, None);
             return None;
         }

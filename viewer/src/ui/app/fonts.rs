@@ -3,8 +3,7 @@
 
 use eframe::egui::{Context, FontDefinitions, FontFamily};
 
-/// Gives running text the signs of the font for program text, which its own font has not (arrows, circles). They are there
-/// from the next frame on.
+/// Adds the monospace font as a fallback for the proportional one. This takes effect in the next frame.
 pub(crate) fn install(context: &Context) {
     let mut fonts = FontDefinitions::default();
     let signs = fonts.families.get(&FontFamily::Monospace).and_then(|names| names.first()).cloned();
@@ -25,7 +24,7 @@ mod tests {
     use crate::control::command::{NAMED, sign};
 
     #[test]
-    fn the_letters_have_every_sign_of_a_key() {
+    fn fonts_cover_every_shortcut_symbol() {
         let mut harness = Harness::builder().build_ui(|_| ());
         install(&harness.ctx);
         harness.run();
@@ -34,9 +33,9 @@ mod tests {
             let has = |font| harness.ctx.fonts_mut(|fonts| fonts.has_glyphs(&font, &sign));
             assert!(has(FontId::monospace(12.0)) && has(FontId::proportional(12.0)), "{sign} would be an empty box");
         }
-        // Headings that fold, severities.
+        // The symbols for collapsible headings and for severities.
         assert!(harness.ctx.fonts_mut(|fonts| fonts.has_glyphs(&FontId::proportional(12.5), "▸▾⊗▲●")));
         let has = |sign| harness.ctx.fonts_mut(|fonts| fonts.has_glyph(&FontId::monospace(12.0), sign));
-        assert!(!has('\u{232b}'), "the test can tell");
+        assert!(!has('\u{232b}'), "the check detects a missing glyph");
     }
 }

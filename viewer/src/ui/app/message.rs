@@ -8,40 +8,40 @@ use peerscope_analyzer::report::escape::{clip, escape};
 use crate::control::command::Command;
 use crate::render::colors::Palette;
 
-/// Longer messages are cut.
+/// Longer messages are truncated to this many characters.
 const MAX: usize = 600;
 
-/// What is to be said.
+/// A message for the user.
 pub(super) struct Message {
-    /// In one line, harmless.
+    /// The text, on one line and escaped for display.
     pub(super) text: String,
     severity: Severity,
-    /// Whether it can be tried again.
+    /// Whether to offer a "Try again" button.
     can_retry: bool,
 }
 
 impl Message {
-    /// That files could not be opened, and why.
+    /// An error for a failed load, which can be retried.
     pub(super) fn failed(why: &str) -> Message {
         Message { text: safe(why), severity: Severity::Error, can_retry: true }
     }
 
-    /// That what was asked for is not there.
+    /// An error for a request that could not be carried out.
     pub(super) fn refused(why: &str) -> Message {
         Message { text: safe(why), severity: Severity::Error, can_retry: false }
     }
 
-    /// Whether it says that something was not possible.
+    /// Whether the message is an error.
     pub(super) fn is_failure(&self) -> bool {
         self.severity == Severity::Error
     }
 
-    /// Something to know.
+    /// A notice that is not an error.
     pub(super) fn note(text: &str) -> Message {
         Message { text: safe(text), severity: Severity::Warning, can_retry: false }
     }
 
-    /// Shows it; gives whether it is to stay.
+    /// Shows the banner. Returns `false` if the user dismissed it.
     pub(super) fn show(&self, ui: &mut Ui, commands: &mut Vec<Command>) -> bool {
         let color = Palette::of(ui.visuals()).severity(self.severity);
         let mut stays = true;

@@ -16,17 +16,17 @@ use super::message::Message;
 use crate::control::state::Loaded;
 use crate::data::words::{self, names};
 
-/// The editor, and what it came to.
+/// The editor to use, and the outcome of its last launch.
 #[derive(Default)]
 pub(super) struct Editing {
-    /// What is used in the place of what the environment names.
+    /// An override for the editor that the environment names.
     editor: Option<String>,
-    /// Why the one that was started last has failed, as soon as it has.
+    /// Receives an error message if the last launched editor fails.
     failure: Option<Receiver<String>>,
 }
 
 impl Editing {
-    /// `$VISUAL`, else `$EDITOR`, as other programs have it.
+    /// The editor command: the override, else `$VISUAL`, else `$EDITOR`.
     fn editor(&self) -> String {
         let named = |name: &str| std::env::var(name).ok().filter(|editor| !editor.trim().is_empty());
         self.editor.clone().or_else(|| named("VISUAL")).or_else(|| named("EDITOR")).unwrap_or_default()
@@ -34,14 +34,14 @@ impl Editing {
 }
 
 impl App {
-    /// Opens sources with this editor from now on, whatever the environment names.
+    /// Sets the editor for source files, overriding the environment.
     pub fn edit_with(&mut self, editor: &str) {
         self.editing.editor = Some(editor.to_owned());
     }
 
-    /// Copies what is selected: the event with all that it says, else the finding as a check tells it.
+    /// Copies the selected event with all its fields, or else the selected finding as `peerscope check` prints it.
     pub(super) fn copy(&self, context: &Context) {
-        // Whoever has marked words in a panel wants those, and egui copies them.
+        // If text is selected in a panel, egui copies that instead.
         if context.plugin_opt::<LabelSelectionState>().is_some_and(|labels| labels.lock().has_selection()) {
             return;
         }
@@ -74,7 +74,7 @@ impl App {
         };
         let why = match opened {
             Ok(mut child) => {
-                let (tell, failure) = channel();
+                let (sender, failure) = channel();
                 let wake = context.clone();
                 let end = move || {
                     let failed = match child.wait() {
@@ -82,7 +82,7 @@ impl App {
                         Ok(status) => format!("the editor `{editor}` failed with {status}"),
                         Err(error) => format!("the editor `{editor}`: {error}"),
                     };
-                    drop(tell.send(failed));
+                    drop(sender.send(failed));
                     wake.request_repaint();
                 };
                 drop(thread::Builder::new().name("editor".to_owned()).spawn(end));
@@ -97,7 +97,7 @@ impl App {
         context.copy_text(src);
     }
 
-    /// Says why an editor has failed.
+    /// Shows the error message if the editor has failed.
     pub(super) fn poll_editor(&mut self) {
         if let Some(why) = self.editing.failure.as_ref().and_then(|failure| failure.try_recv().ok()) {
             (self.editing.failure, self.message) = (None, Some(Message::refused(&why)));
@@ -105,7 +105,7 @@ impl App {
     }
 }
 
-/// The file and the line that `src` names, by the rule after which the details quote it.
+/// Resolves `src` to a file and a line, by the same rule as the source excerpts in the details panel.
 fn place(src: &str) -> Option<(PathBuf, usize)> {
     source_place(&std::env::current_dir().ok()?, src)
 }

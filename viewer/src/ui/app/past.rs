@@ -10,8 +10,8 @@ use super::App;
 use crate::analysis::past::LookingBack;
 
 impl App {
-    /// Takes in the past that was worked out, and asks for that of another event if another is selected. Until it is there the
-    /// one before stays, so that nothing flickers while one walks.
+    /// Collects a finished causal past, and starts a new computation if another event is selected. The previous result
+    /// stays until the new one is ready, so stepping through events does not flicker.
     pub(super) fn look_back(&mut self, context: &Context) {
         let wanted = self.wanted_past();
         let Some(loaded) = &mut self.loaded else { return };
@@ -19,12 +19,12 @@ impl App {
             (loaded.past, self.looking_back) = (None, None);
             return;
         }
-        let news = match &self.looking_back {
+        let result = match &self.looking_back {
             Some(looking) if self.is_patient => Some(looking.wait()),
             Some(looking) => looking.poll(),
             None => None,
         };
-        if let Some(past) = news {
+        if let Some(past) = result {
             (loaded.past, self.looking_back) = (past, None);
         }
         let known = loaded.past.as_ref().map(|past| past.of());
@@ -35,7 +35,7 @@ impl App {
         }
     }
 
-    /// The event whose past is to be seen.
+    /// The event whose causal past is needed.
     fn wanted_past(&self) -> Option<EventId> {
         let loaded = self.loaded.as_ref().filter(|loaded| !loaded.is_outline())?;
         self.state.event.filter(|event| event.index() < loaded.run.trace().len())

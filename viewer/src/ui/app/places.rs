@@ -5,29 +5,29 @@
 
 use eframe::egui::{Frame, Id, Panel, Ui};
 
-/// Narrower windows (points) leave the timeline more than half of their width.
+/// In a window narrower than this many points, side panels are limited so that the timeline keeps over half the width.
 const NARROW: f32 = 1200.0;
-/// Narrower ones have room for one column beside the timeline.
+/// In a narrower window, the findings and the details share one column.
 const ONE_COLUMN: f32 = 1800.0;
-/// Lower ones have a lower table.
+/// In a shorter window, the bottom panels are smaller.
 const LOW: f32 = 700.0;
-/// Higher ones can spare a line for a notice.
+/// A window at least this tall can spare a line for a notice.
 const TALL: f32 = 800.0;
-/// The most that the findings take of their column, unless they are resized.
+/// The maximum share of their column that the findings take, unless they are resized.
 const FINDINGS: f32 = 0.38;
-/// The shares of a narrow or low window that a column and the table take.
+/// The share of a narrow window that a side panel takes, and of a short window that the event table takes.
 const COLUMN: f32 = 0.3;
 const EVENTS: f32 = 0.22;
 /// The share of the window's height that the source pane takes, unless it is resized.
 const SOURCE: f32 = 0.36;
-/// The least sizes, in points.
+/// The minimum panel sizes, in points.
 const LEAST_WIDTH: f32 = 150.0;
 const LEAST_HEIGHT: f32 = 80.0;
-/// Sizes in a window that is large enough for them, in points.
+/// The default panel sizes in a large window, in points.
 const WIDTH: f32 = 330.0;
 const HEIGHT_OF_EVENTS: f32 = 220.0;
 
-/// The places of the panels in a window.
+/// The panel layout for one window size.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Places {
     width: f32,
@@ -35,13 +35,13 @@ pub(super) struct Places {
 }
 
 impl Places {
-    /// Those in the window that `ui` fills.
+    /// The layout for the window that contains `ui`.
     pub(super) fn of(ui: &Ui) -> Places {
         let window = ui.ctx().content_rect();
         Places { width: window.width(), height: window.height() }
     }
 
-    /// Whether findings and details stand one above the other.
+    /// Whether the findings and the details are stacked in one column.
     pub(super) fn is_one_column(self) -> bool {
         self.width < ONE_COLUMN
     }
@@ -61,7 +61,7 @@ impl Places {
         self.at(Panel::right, ["details", "details, narrow"])
     }
 
-    /// Both, at the left.
+    /// The column with both the findings and the details, at the left.
     pub(super) fn column(self) -> Panel {
         self.at(Panel::left, ["column", "column, narrow"])
     }
@@ -85,14 +85,14 @@ impl Places {
         Panel::bottom("events").resizable(true).default_size(HEIGHT_OF_EVENTS).size_range(LEAST_HEIGHT..=most)
     }
 
-    /// The same place while it holds source text, which needs more lines than the tables do.
+    /// The bottom panel while it contains source text, which needs more lines than the tables do.
     pub(super) fn source(self) -> Panel {
         let (id, most) = if self.height < LOW { ("source, low", SOURCE) } else { ("source", 0.7) };
         let [size, most] = [SOURCE, most].map(|share| (self.height * share).max(LEAST_HEIGHT));
         Panel::bottom(id).resizable(true).default_size(size).size_range(LEAST_HEIGHT..=most)
     }
 
-    /// One of the panels below the timeline, with so many others at its left.
+    /// A panel below the timeline that has `others` panels to its left.
     pub(super) fn beside(ui: &Ui, name: &'static str, others: usize) -> Panel {
         let width = ui.available_width();
         let most = (width * 0.8 / others as f32).max(LEAST_WIDTH);
@@ -100,8 +100,8 @@ impl Places {
         Panel::right(name).resizable(true).default_size(size).size_range(LEAST_WIDTH..=most)
     }
 
-    /// A panel beside the timeline. In a narrow window it is another one, so that what it has to give up there is not
-    /// remembered.
+    /// A side panel. It has a different id in a narrow window, so that shrinking there does not overwrite its saved
+    /// size.
     fn at(self, side: fn(&'static str) -> Panel, names: [&'static str; 2]) -> Panel {
         if self.width < NARROW {
             let most = (self.width * COLUMN).clamp(LEAST_WIDTH, WIDTH);

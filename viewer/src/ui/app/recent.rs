@@ -10,56 +10,56 @@ use eframe::egui::Context;
 use super::App;
 use crate::control::recent::Recent;
 
-/// The look that goes on.
+/// The check in progress, if any.
 #[derive(Default)]
 pub(super) struct Looking(Option<Receiver<Vec<Recent>>>);
 
 impl Looking {
-    /// Whether it is not known yet what is there.
+    /// Whether a check is in progress.
     pub(super) fn is_busy(&self) -> bool {
         self.0.is_some()
     }
 }
 
 impl App {
-    /// Remembers what was just opened.
+    /// Adds the run that was just opened to the recent list.
     pub(super) fn remember(&mut self) {
-        // What is read again is there already.
+        // A reloaded run is already in the list.
         if !self.is_patient && !self.attempt.again {
             self.state.settings.remember(&self.attempt.paths);
             self.look_for_recent();
         }
     }
 
-    /// Asks which of them are there.
+    /// Starts checking which recent traces still exist.
     pub(super) fn look_for_recent(&mut self) {
         let mut recent = self.state.settings.recent.clone();
         if recent.is_empty() || self.is_patient {
             return;
         }
-        let ((tell, told), context) = (channel(), self.context.clone());
-        let look = move || {
+        let ((sender, receiver), context) = (channel(), self.context.clone());
+        let check = move || {
             for one in &mut recent {
                 one.is_gone = one.paths.iter().any(|path| !Path::new(path).exists());
             }
-            // Whoever closed the window does not want to know.
-            drop(tell.send(recent));
+            // Sending fails only if the result is no longer needed.
+            drop(sender.send(recent));
             context.iter().for_each(Context::request_repaint);
         };
-        // Without a thread they are taken to be there; opening them tells.
-        drop(thread::Builder::new().name("recent".to_owned()).spawn(look));
-        self.looking = Looking(Some(told));
+        // If the thread cannot be spawned, the entries keep their state. Opening a missing one reports the error.
+        drop(thread::Builder::new().name("recent".to_owned()).spawn(check));
+        self.looking = Looking(Some(receiver));
     }
 
-    /// Takes in what is there.
+    /// Applies the result of a finished check.
     pub(super) fn poll_recent(&mut self, context: &Context) {
         if self.context.is_none() {
-            // It is the first frame.
+            // This is the first frame.
             self.context = Some(context.clone());
             self.look_for_recent();
         }
-        let Some(told) = &self.looking.0 else { return };
-        match told.try_recv() {
+        let Some(receiver) = &self.looking.0 else { return };
+        match receiver.try_recv() {
             Err(TryRecvError::Empty) => return,
             Err(TryRecvError::Disconnected) => {}
             Ok(looked) => self.state.settings.has_looked(&looked),

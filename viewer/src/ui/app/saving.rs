@@ -11,21 +11,21 @@ use peerscope_analyzer::report::escape::escape;
 
 use super::App;
 use super::bookmarks::PATIENCE;
-use super::files::at_home;
+use super::files::expand_home;
 use super::message::Message;
 use crate::ui::screenshot;
 
 /// The progress of saving a screenshot.
 #[derive(Default)]
 pub(super) enum Saving {
-    /// None is wanted.
+    /// No screenshot is requested.
     #[default]
     No,
     /// The path that is being typed, and whether the field has had the focus.
     Asking(String, bool),
-    /// The next frame is wanted for this file; the one in which that was said still shows the question.
+    /// The next frame will be saved to this file. The current frame still shows the dialog.
     Due(PathBuf),
-    /// It is being written.
+    /// The file is being written.
     Writing(Written),
 }
 
@@ -39,7 +39,7 @@ impl Drop for Written {
     }
 }
 
-/// Catches what a frame shows, as egui gives it to whoever paints.
+/// An egui plugin that captures the output shapes of one frame.
 #[derive(Default)]
 struct Catcher {
     wanted: Option<Sender<Vec<ClippedShape>>>,
@@ -51,37 +51,37 @@ impl Plugin for Catcher {
     }
 
     fn output_hook(&mut self, _: &Context, output: &mut FullOutput) {
-        // Who does not wait any more has closed the window.
+        // Sending fails only if the writing thread is gone.
         self.wanted.take().into_iter().for_each(|wanted| drop(wanted.send(output.shapes.clone())));
     }
 }
 
 impl App {
-    /// Asks where to.
+    /// Opens the dialog that asks for the screenshot's path.
     pub(super) fn save_picture(&mut self) {
         if self.is_saving() {
-            // Two that are written at once would spoil each other.
+            // Two concurrent writes would corrupt each other.
             self.message = Some(Message::note("the previous screenshot is still being saved"));
             return;
         }
-        // `.` and `..` have no name that a picture could have.
+        // `.` and `..` have no file name from which to derive one.
         let first = self.loaded.as_ref().and_then(|loaded| loaded.paths.first());
         let first = first.filter(|first| first.file_name().is_some());
         let path = first.map_or_else(|| PathBuf::from("peerscope.png"), |first| first.with_extension("png"));
         self.saving = Saving::Asking(unused(&path).to_string_lossy().into_owned(), false);
     }
 
-    /// Whether the question for the path is on the screen.
+    /// Whether the path dialog is open.
     pub(super) fn asks_for_picture(&self) -> bool {
         matches!(self.saving, Saving::Asking(..))
     }
 
-    /// Whether a picture is on its way.
+    /// Whether a screenshot is being captured or written.
     pub(super) fn is_saving(&self) -> bool {
         matches!(self.saving, Saving::Due(_) | Saving::Writing(_))
     }
 
-    /// Shows the question, catches the frame that is wanted, and says what came of it.
+    /// Advances the saving by one frame: shows the dialog, captures the frame, or reports the outcome.
     pub(super) fn poll_saving(&mut self, context: &Context) {
         self.saving = match std::mem::take(&mut self.saving) {
             Saving::No => Saving::No,
@@ -92,10 +92,11 @@ impl App {
             }
             Saving::Writing(written) => match written.0.try_recv() {
                 Err(TryRecvError::Empty) => Saving::Writing(written),
-                told => {
-                    // A thread that never began, or broke off, tells nothing.
-                    let said = told.unwrap_or_else(|_| Err("cannot render the screenshot".to_owned()));
-                    self.message = Some(said.map_or_else(|why| Message::refused(&why), |said| Message::note(&said)));
+                received => {
+                    // The channel disconnects without a result if the thread failed to start or panicked.
+                    let outcome = received.unwrap_or_else(|_| Err("cannot render the screenshot".to_owned()));
+                    self.message =
+                        Some(outcome.map_or_else(|why| Message::refused(&why), |outcome| Message::note(&outcome)));
                     Saving::No
                 }
             },
@@ -103,7 +104,7 @@ impl App {
     }
 }
 
-/// `path`, or if that is there already the next of that name: "run-2.png".
+/// Returns `path`, or the first unused numbered variant if it exists: "run-2.png".
 fn unused(path: &Path) -> PathBuf {
     let numbered = |number: u32| {
         let (name, ending) = (path.file_stem().unwrap_or_default(), path.extension().unwrap_or_default());
@@ -132,7 +133,7 @@ fn ask(context: &Context, mut path: String, had_focus: bool) -> Saving {
     match modal.inner {
         (true, _) => {
             context.request_repaint();
-            Saving::Due(at_home(path.trim()))
+            Saving::Due(expand_home(path.trim()))
         }
         (_, true) => Saving::No,
         _ if modal.should_close() => Saving::No,
@@ -140,19 +141,19 @@ fn ask(context: &Context, mut path: String, had_focus: bool) -> Saving {
     }
 }
 
-/// Has this frame drawn into `file` as soon as it is there.
+/// Captures the current frame, and writes it to `file` on a background thread.
 fn catch(context: &Context, file: PathBuf, traces: Vec<PathBuf>) -> Written {
-    let ((wanted, caught), (tell, done)) = (channel(), channel());
+    let ((wanted, caught), (sender, done)) = (channel(), channel());
     context.add_plugin(Catcher::default());
     context.with_plugin(|catcher: &mut Catcher| catcher.wanted = Some(wanted));
     let wake = context.clone();
     let work = move || {
-        // The window was closed before it showed anything.
+        // The window was closed before the frame was captured.
         let Ok(shapes) = caught.recv() else { return };
         let saved = screenshot::save(&wake, shapes, &file, &traces);
-        drop(tell.send(saved.map(|()| format!("saved as {}", escape(&Path::new(&file).to_string_lossy())))));
-        // Nobody waits for more.
-        drop(tell);
+        drop(sender.send(saved.map(|()| format!("saved as {}", escape(&Path::new(&file).to_string_lossy())))));
+        // Disconnect, so that dropping `Written` does not wait for another result.
+        drop(sender);
         wake.request_repaint();
     };
     drop(thread::Builder::new().name("picture".to_owned()).spawn(work));

@@ -14,31 +14,31 @@ use crate::control::state::Loaded;
 use crate::data::words::names;
 use crate::ui::panels::search::Line;
 
-/// The line, if it is shown, and the search that it asked for.
+/// The search bar, if it is shown, and its search.
 #[derive(Default)]
 pub(super) struct Searching {
     pub(super) line: Option<Line>,
     search: Option<Search>,
-    /// The run that was searched, by its place in memory.
+    /// The address of the run that was searched.
     run: usize,
-    /// The number of the hit to which one went last.
+    /// The 1-based number of the match that was visited last.
     place: Option<usize>,
 }
 
 impl Searching {
-    /// Whether another run has taken the place of the one that was searched.
+    /// Whether the run that was searched has been replaced.
     pub(super) fn is_stale(&self, loaded: Option<&Loaded>) -> bool {
         self.line.is_some() && self.run != place(loaded)
     }
 
-    /// Looks for what stands in the line now, and has it marked.
+    /// Starts a search for the current query, and highlights its matches.
     pub(super) fn seek(&mut self, context: &Context, loaded: Option<&Loaded>, commands: &mut Vec<Command>) {
-        self.look(context, loaded);
+        self.restart(context, loaded);
         let found = self.search.as_ref().map(|search| search.found().clone());
         commands.push(Command::ShowFound(found.unwrap_or_default()));
     }
 
-    fn look(&mut self, context: &Context, loaded: Option<&Loaded>) {
+    fn restart(&mut self, context: &Context, loaded: Option<&Loaded>) {
         (self.search, self.place, self.run) = (None, None, place(loaded));
         let (Some(line), Some(loaded)) = (&mut self.line, loaded) else { return };
         line.result.clear();
@@ -53,8 +53,8 @@ impl Searching {
         }
     }
 
-    /// Says how many are found so far.
-    pub(super) fn tell(&mut self) {
+    /// Updates the match count in the search bar.
+    pub(super) fn update_count(&mut self) {
         let (Some(line), Some(search)) = (&mut self.line, &self.search) else { return };
         let (count, is_done) = search.so_far();
         let place = self.place.map_or_else(String::new, |place| format!("{} of ", names::grouped(place)));
@@ -79,12 +79,12 @@ impl App {
         context.request_repaint();
     }
 
-    /// Goes to the next event that was found.
+    /// Selects the next or previous match.
     pub(super) fn hit(&mut self, context: &Context, forward: bool) {
         let Some(found) = self.searching.search.as_ref().map(|search| search.found().clone()) else { return };
         if let Some((event, place)) = found.next(self.state.event, forward) {
             self.searching.place = Some(place);
-            // Something else may have been marked since.
+            // Other events may have been highlighted since the search.
             self.apply(context, &Command::ShowFound(found));
             self.apply(context, &Command::Select(event));
         }

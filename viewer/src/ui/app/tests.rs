@@ -13,7 +13,7 @@ use crate::data::words::names;
 use crate::time::timescale::Span;
 
 const TWO_LEADERS: &str = include_str!("../../../tests/app/two_leaders.jsonl");
-/// Kinds that an outline has; the first and the last event it has whatever they are.
+/// The event kinds that an outline keeps. A real outline also keeps the first and last event.
 const KINDS: [&str; 7] = ["peer.start", "role", "term", "test.begin", "test.phase", "fault", "process.end"];
 
 fn run(jsonl: &str) -> Arc<Run> {
@@ -31,13 +31,13 @@ fn whole() -> Step {
     opened(TWO_LEADERS)
 }
 
-/// A window that has come so far with a load.
+/// A window that has received these steps of a load.
 fn window(steps: impl IntoIterator<Item = Step>) -> Harness<'static, App> {
     // Threads ask for frames whenever they are done.
     let builder = Harness::builder().with_size([1400.0, 900.0]).with_max_steps(64);
     let mut harness = builder.build_ui_state(|ui, app: &mut App| app.show(ui), App::new(Settings::default()));
     harness.run();
-    steps.into_iter().for_each(|step| harness.state_mut().take_in(step));
+    steps.into_iter().for_each(|step| harness.state_mut().handle_step(step));
     harness.run();
     harness
 }
@@ -49,7 +49,7 @@ fn press(harness: &mut Harness<'_, App>, keys: &[Key]) {
     }
 }
 
-/// The selected event: when, who, what.
+/// The selected event's timestamp, peer and kind.
 fn selected(app: &App) -> Option<(u64, Option<String>, String)> {
     let trace = app.loaded.as_ref()?.run.trace();
     let event = trace.event(app.state.event?);
@@ -57,7 +57,7 @@ fn selected(app: &App) -> Option<(u64, Option<String>, String)> {
 }
 
 #[test]
-fn an_outline_says_what_it_is_and_nothing_of_what_it_lacks() {
+fn outline_is_labeled_and_claims_nothing_about_missing_data() {
     let mut harness = window([outline()]);
     let events = names::grouped(12_345_678);
     harness.get_by_label(&format!(
@@ -71,7 +71,7 @@ fn an_outline_says_what_it_is_and_nothing_of_what_it_lacks() {
     }
     press(&mut harness, &[Key::Num5]);
     harness.get_by_label("statistics are available once the trace has loaded");
-    // A role can be selected; of the events around it nobody knows yet.
+    // A role can be selected, but its neighboring events are not loaded yet.
     press(&mut harness, &[Key::U, Key::ArrowDown, Key::ArrowRight]);
     let event = selected(harness.state()).expect("there is a role");
     harness.get_by_label("Available once the trace has loaded.");
@@ -80,7 +80,7 @@ fn an_outline_says_what_it_is_and_nothing_of_what_it_lacks() {
 }
 
 #[test]
-fn the_whole_takes_the_place_of_its_outline_and_nothing_moves() {
+fn full_run_replaces_its_outline_without_moving_the_view() {
     let mut harness = window([outline()]);
     press(&mut harness, &[Key::ArrowDown, Key::ArrowRight, Key::ArrowRight, Key::W, Key::D]);
     let before = |harness: &Harness<'_, App>| {
@@ -91,11 +91,11 @@ fn the_whole_takes_the_place_of_its_outline_and_nothing_moves() {
     };
     let there = before(&harness);
     assert!(there.2.is_some() && !there.3.is_empty(), "{there:?}");
-    harness.state_mut().take_in(whole());
+    harness.state_mut().handle_step(whole());
     harness.run();
     assert_eq!(before(&harness), there);
     assert!(harness.query_by_label_contains("Outline of").is_none());
-    // The way back leads through what was seen of the outline.
+    // The history includes the views of the outline.
     press(&mut harness, &[Key::Backspace, Key::Backspace, Key::Backspace]);
     let (_, _, event, _) = before(&harness);
     assert!(event.is_none(), "{event:?}");
@@ -104,47 +104,47 @@ fn the_whole_takes_the_place_of_its_outline_and_nothing_moves() {
 }
 
 #[test]
-fn a_place_that_was_asked_for_waits_for_the_whole() {
+fn requested_position_waits_for_the_full_run() {
     let run = run(TWO_LEADERS);
     let last = run.trace().len() - 1;
     let mut harness = window([]);
     harness.state_mut().at = Some(At::Event(last as u32));
-    harness.state_mut().take_in(outline());
+    harness.state_mut().handle_step(outline());
     harness.run();
     assert_eq!((harness.state().state.event, harness.state().message()), (None, None));
-    harness.state_mut().take_in(whole());
+    harness.state_mut().handle_step(whole());
     harness.run();
     assert_eq!(harness.state().state.event.map(Dense::index), Some(last));
 }
 
 #[test]
-fn a_load_that_fails_after_its_outline_leaves_that_and_says_so() {
+fn failed_load_keeps_the_outline_and_reports_the_error() {
     let mut harness = window([outline(), Step::Failed("no more memory".into())]);
     harness.get_by_label_contains("tasks, locks and messages were not loaded");
     assert_eq!(harness.state().failure(), Some("no more memory"));
-    // Reading again brings the whole into its place.
+    // A reload replaces the outline with the full run.
     harness.state_mut().attempt.again = true;
-    harness.state_mut().take_in(whole());
+    harness.state_mut().handle_step(whole());
     harness.run();
     assert!(harness.query_by_label_contains("were not loaded").is_none());
 }
 
 #[test]
-fn findings_are_framed_once_the_whole_is_judged_unless_the_user_has_gone_elsewhere() {
-    let judged = |keys: &[Key]| {
+fn report_selects_a_finding_unless_the_user_has_navigated() {
+    let finding_after = |keys: &[Key]| {
         let mut harness = window([outline()]);
         press(&mut harness, keys);
         let report = report::check(run(TWO_LEADERS).trace(), &[], &Options::default());
-        harness.state_mut().take_in(whole());
-        harness.state_mut().take_in(Step::Checked(Box::new(report)));
+        harness.state_mut().handle_step(whole());
+        harness.state_mut().handle_step(Step::Checked(Box::new(report)));
         harness.run();
         harness.state().state.finding
     };
-    assert!(judged(&[]).is_some());
-    assert_eq!(judged(&[Key::W]), None);
+    assert!(finding_after(&[]).is_some());
+    assert_eq!(finding_after(&[Key::W]), None);
 }
 
-/// Two peers under a simulator: what takes a second there takes a microsecond.
+/// Two peers under a simulator, where a simulated second takes about a microsecond of real time.
 const SIMULATED: &str = r#"
     {"ts":1000,"sim":1000000000,"peer":0,"task":1,"term":1,"kind":"role","role":"leader"}
     {"ts":2000,"sim":2000000000,"peer":1,"task":2,"term":1,"kind":"role","role":"leader"}
@@ -157,7 +157,7 @@ fn opened(jsonl: &str) -> Step {
     Step::Opened(run, Box::new(scene), Vec::new())
 }
 
-/// Shows frames until nothing is on its way: what is drawn anew is made by a thread.
+/// Runs frames until the background thread has rebuilt the scene.
 fn settle(harness: &mut Harness<'_, App>) {
     while harness.state().redrawing.is_some() {
         harness.step();
@@ -170,7 +170,7 @@ fn axis(harness: &Harness<'_, App>) -> Axis {
     harness.state().loaded.as_ref().expect("it is open").scene.axis()
 }
 
-/// Goes to the next axis so many times.
+/// Switches to the next axis `times` times.
 fn go_round(harness: &mut Harness<'_, App>, times: usize) {
     for _ in 0..times {
         press(harness, &[Key::C]);
@@ -209,7 +209,7 @@ fn a_run_in_virtual_time_is_not_labeled_real_time() {
 }
 
 #[test]
-fn round_all_axes_one_comes_back_to_where_one_was() {
+fn cycling_through_all_axes_restores_the_view() {
     let mut harness = window([whole()]);
     press(&mut harness, &[Key::ArrowDown, Key::ArrowRight, Key::ArrowRight, Key::W, Key::W]);
     let place = |harness: &Harness<'_, App>| (axis(harness), harness.state().state.view, harness.state().state.event);
@@ -222,10 +222,10 @@ fn round_all_axes_one_comes_back_to_where_one_was() {
     go_round(&mut harness, 1);
     harness.get_by_label("time axis: in causal order, not to scale");
     let causal = place(&harness);
-    assert_eq!(causal.2, there.2, "what is selected stays so");
+    assert_eq!(causal.2, there.2, "the selection is kept");
     go_round(&mut harness, 1);
     assert_eq!(place(&harness), there);
-    // The way back leads over the axes, and to the same places on them.
+    // The history goes back through the axes, to the same view on each.
     press(&mut harness, &[Key::Backspace]);
     settle(&mut harness);
     assert_eq!(place(&harness), causal);
@@ -243,7 +243,7 @@ fn a_moment_means_the_same_on_each_axis() {
         harness.state_mut().at = Some(At::Time(82_000));
         let run = run(TWO_LEADERS);
         let scene = run.facts(|facts| Scene::on(axis, facts));
-        harness.state_mut().take_in(Step::Opened(run, Box::new(scene), Vec::new()));
+        harness.state_mut().handle_step(Step::Opened(run, Box::new(scene), Vec::new()));
         harness.run();
         let app = harness.state();
         let (loaded, moment) = (app.loaded.as_ref().expect("it is open"), app.state.moment.expect("it is marked"));
@@ -253,11 +253,11 @@ fn a_moment_means_the_same_on_each_axis() {
 }
 
 #[test]
-fn what_a_run_has_not_is_no_axis_of_it() {
+fn unsupported_axis_is_refused() {
     for (wanted, has) in [(Axis::Simulated, TWO_LEADERS), (Axis::Compressed, SIMULATED)] {
         let mut harness = window([]);
         harness.state_mut().show_on(wanted);
-        harness.state_mut().take_in(opened(has));
+        harness.state_mut().handle_step(opened(has));
         assert_eq!(harness.state().message(), Some(wanted.refusal()));
         go_round(&mut harness, 4);
         assert!(harness.state().is_settled() && axis(&harness) != wanted);
@@ -265,49 +265,49 @@ fn what_a_run_has_not_is_no_axis_of_it() {
 }
 
 #[test]
-fn what_is_drawn_anew_of_one_run_is_never_shown_of_the_next() {
+fn rebuilt_scene_of_one_run_is_never_shown_for_the_next() {
     let mut harness = window([whole()]);
     let context = harness.ctx.clone();
     harness.state_mut().draw_on(&context, Axis::Causal);
-    harness.state_mut().take_in(outline());
+    harness.state_mut().handle_step(outline());
     settle(&mut harness);
     assert_eq!(axis(&harness), Axis::Real);
     assert!(harness.state().loaded.as_ref().is_some_and(Loaded::is_outline));
 }
 
 #[test]
-fn what_could_not_be_read_while_it_grew_is_shown_once_it_can_be_though_nobody_follows_it() {
+fn retry_after_a_failed_live_reload_is_shown_without_following() {
     let mut harness = window([whole()]);
     let context = harness.ctx.clone();
     let app = harness.state_mut();
     app.attempt = Attempt { again: true, is_live: true, ..Attempt::default() };
-    app.take_in(Step::Failed("it was cut short".to_owned()));
+    app.handle_step(Step::Failed("it was cut short".to_owned()));
     app.apply(&context, &Command::Reload);
     app.loading = None;
-    app.take_in(opened("{\"ts\":1,\"task\":1,\"kind\":\"log\",\"msg\":\"\"}"));
+    app.handle_step(opened("{\"ts\":1,\"task\":1,\"kind\":\"log\",\"msg\":\"\"}"));
     assert_eq!(app.loaded.as_ref().map(Loaded::events), Some(1));
 }
 
 #[test]
-fn whoever_turns_round_on_the_way_to_another_axis_is_on_his_way_no_more() {
+fn choosing_the_current_axis_cancels_a_pending_switch() {
     let mut harness = window([whole()]);
     go_round(&mut harness, 2);
     let context = harness.ctx.clone();
     let app = harness.state_mut();
     app.apply(&context, &Command::Back);
     assert!(app.state.is_coming() && app.redrawing.is_some());
-    // The next one is that which is still shown.
+    // The next axis is the one that is still shown.
     app.apply(&context, &Command::NextAxis);
     assert!(!app.state.is_coming() && app.redrawing.is_none());
 }
 
 #[test]
-fn whoever_chooses_another_axis_while_a_run_is_read_again_gets_it() {
+fn axis_chosen_during_a_reload_is_applied() {
     let mut harness = window([whole()]);
     go_round(&mut harness, 1);
-    // What is read now was asked for before that.
+    // This reload was requested before the switch.
     harness.state_mut().attempt = Attempt { again: true, axis: Axis::Real, ..Attempt::default() };
-    harness.state_mut().take_in(whole());
+    harness.state_mut().handle_step(whole());
     settle(&mut harness);
     assert_eq!((axis(&harness), harness.state().message()), (Axis::Compressed, None));
 }

@@ -7,7 +7,7 @@ use crate::control::state::State;
 use crate::input::load::Progress;
 use crate::ui::panels::bar;
 
-/// Shows it in `ui`; `progress` is that of a load that goes on.
+/// Shows the start screen, or the `progress` of a load if one is running.
 pub(super) fn show(ui: &mut Ui, state: &State, progress: Option<Progress>, commands: &mut Vec<Command>) {
     let height = ui.available_height();
     let recent = &state.settings.recent;

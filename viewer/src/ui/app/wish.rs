@@ -10,10 +10,10 @@ use crate::control::state::Loaded;
 use crate::data::words;
 use crate::time::timescale::Span;
 
-/// So many events before and after the one that was asked for are shown with it.
+/// How many events before and after the requested one are shown with it.
 const AROUND: u32 = 100;
 
-/// What leads to `at` in a run that was just opened.
+/// The commands that navigate to `at` in a newly opened run.
 pub(super) fn commands(loaded: &Loaded, at: &At) -> Result<Vec<Command>, String> {
     match at {
         At::Finding(id) => Ok(vec![finding(loaded, id)?]),
@@ -38,18 +38,18 @@ pub(super) fn commands(loaded: &Loaded, at: &At) -> Result<Vec<Command>, String>
     }
 }
 
-/// The time of the events around `event`: in all of a long trace nobody would see it.
+/// The time range of the events around `event`, which would be invisible in the full view of a long trace.
 fn around(loaded: &Loaded, event: EventId) -> Span {
     let trace = loaded.run.trace();
     let Some(last) = (trace.len() as u32).checked_sub(1) else { return loaded.scene.span };
     let times = loaded.scene.times(trace);
     let at = |event: u32| times.at(EventId(event.min(last)));
-    // Clocks of tasks disagree by a little, so that an earlier event may have a later time.
+    // With clock skew, an earlier event can have a later timestamp.
     let (before, after) = (at(event.0.saturating_sub(AROUND)), at(event.0.saturating_add(AROUND)));
     Span::new(before.min(after), before.max(after)).framed()
 }
 
-/// The command that goes to the finding `id`, or a sentence with the ids that there are.
+/// The command that selects the finding `id`, or an error message that lists the existing ids.
 fn finding(loaded: &Loaded, id: &str) -> Result<Command, String> {
     loaded.report.as_ref().unwrap_or(&Report::default()).position_of(id).map(Command::SelectFinding)
 }

@@ -20,16 +20,16 @@ use crate::data::words::{self, names};
 use crate::input::load::Progress;
 use crate::render::colors::Palette;
 
-/// How often the progress of a load is shown anew.
+/// How often the load progress is repainted.
 const PROGRESS: Duration = Duration::from_millis(150);
-/// A longer file name is cut.
+/// Longer file names are truncated.
 const MAX_NAME: usize = 60;
-/// A longer reason why a test failed is cut; whoever points at it reads it in full.
+/// A longer reason for a test failure is truncated. The tooltip shows more of it.
 const MAX_WHY: usize = 50;
-/// So many problems are told to whoever points at their chip; the details of the run tell more.
+/// The maximum number of problems in their chip's tooltip. The details panel lists more.
 const MAX_PROBLEMS: usize = 12;
 
-/// The menus: a title, and the names of the commands that stand in it; an empty name is a line between.
+/// The menus, each with a title and the names of its commands. An empty name is a separator.
 const MENUS: &[(&str, &[&str])] = &[
     ("File", &["open", "reload", "save-picture", "", "copy", "open-source", "", "quit"]),
     (
@@ -109,7 +109,7 @@ const MENUS: &[(&str, &[&str])] = &[
     ("Help", &["toggle-legend", "toggle-help"]),
 ];
 
-/// Shows it in `ui`; `progress` is that of a load that goes on.
+/// Shows the menu bar. `progress` is that of a running load.
 pub fn show(
     ui: &mut Ui,
     state: &State,
@@ -120,7 +120,7 @@ pub fn show(
     show_all(ui, state, loaded, progress, commands, &mut Vec::new());
 }
 
-/// As [`show`], and also returns the commands of the source pane's menu.
+/// Like [`show`], but also collects the commands from the source pane's menu.
 pub(crate) fn show_all(
     ui: &mut Ui,
     state: &State,
@@ -145,7 +145,7 @@ pub(crate) fn show_all(
         }
         if let Some(progress) = progress {
             ui.label(doing(progress));
-            // Often enough to be followed; more would take from the load what a frame costs.
+            // Repainting more often would take CPU time from the load.
             ui.ctx().request_repaint_after(PROGRESS);
         }
         if state.live {
@@ -157,7 +157,7 @@ pub(crate) fn show_all(
     });
 }
 
-/// That the run grows, and whether the view goes along.
+/// Shows the chip for a growing run, which toggles following its end.
 fn live(ui: &mut Ui, state: &State, commands: &mut Vec<Command>) {
     let text = if state.at_end { "live, following" } else { "live" };
     let chip = Button::new(text).selected(state.at_end);
@@ -187,7 +187,7 @@ fn menu(ui: &mut Ui, names: &[&str], state: &State, loaded: Option<&Loaded>, com
     }
 }
 
-/// Something that was opened before: a click opens it again.
+/// Shows a button that reopens a recent trace.
 pub(crate) fn recent(ui: &mut Ui, recent: &Recent, commands: &mut Vec<Command>) {
     let name = RichText::new(recent.name());
     let name = if recent.is_gone { name.weak().strikethrough() } else { name };
@@ -198,7 +198,7 @@ pub(crate) fn recent(ui: &mut Ui, recent: &Recent, commands: &mut Vec<Command>) 
     }
 }
 
-/// What the menu calls the command; where it changes one thing into another, with what that is now.
+/// The menu title of a command. Commands that cycle through values also show the current one.
 fn title(named: &Named, state: &State) -> String {
     if named.command == Command::NextGrouping {
         return format!("{}: now {}", named.title, state.settings.grouping.name());
@@ -212,7 +212,7 @@ fn title(named: &Named, state: &State) -> String {
     format!("{}: now {now}", named.title)
 }
 
-/// Whether the command shows something that is shown already.
+/// Whether the command is a toggle that is currently on.
 fn is_on(named: &Named, state: &State, loaded: Option<&Loaded>) -> bool {
     match named.command {
         Command::ToggleFindings => state.settings.findings,
@@ -235,7 +235,7 @@ fn is_on(named: &Named, state: &State, loaded: Option<&Loaded>) -> bool {
     }
 }
 
-/// What the files are called: short, and in full.
+/// The names of the open files: a short form, and the full paths.
 fn name(loaded: &Loaded) -> (String, String) {
     let all: Vec<String> = loaded.paths.iter().map(|path| escape(&path.to_string_lossy()).into_owned()).collect();
     let first = loaded.paths.first().map(|path| path.file_name().unwrap_or(path.as_os_str()).to_string_lossy());
@@ -244,7 +244,7 @@ fn name(loaded: &Loaded) -> (String, String) {
     (short, clip(&all.join("\n"), 2_000).into_owned())
 }
 
-/// How far a load is, in words: "reads the files… 40 %".
+/// Formats the progress of a load: its stage, and a percentage if that is known.
 pub fn doing(progress: Progress) -> String {
     match progress.share {
         Some(share) => format!("{}… {:.0} %", progress.doing, (share * 100.0).clamp(0.0, 100.0)),
@@ -293,7 +293,7 @@ fn chips(ui: &mut Ui, loaded: &Loaded, commands: &mut Vec<Command>) {
     }
 }
 
-/// That tests failed: in short, and with the reason in full of the first.
+/// Describes the failed tests with the first one's reason, in a short and a long form.
 fn failure(trace: &Trace, ends: &[EventId]) -> (String, String) {
     let why = ends.first().and_then(|end| match trace.event(*end).body() {
         Body::TestEnd(body) => body.why,
@@ -311,7 +311,7 @@ fn one_problem(problem: &Problem) -> String {
     clip(&escape(&format!("{}: {}", words::problem(problem.kind), problem.detail)), 300).into_owned()
 }
 
-/// What a report says, in a few words.
+/// Summarizes a report in a few words.
 pub fn verdict(report: &Report) -> String {
     summary(report, &told(report))
 }
@@ -345,7 +345,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_name_in_a_menu_is_a_command_and_every_command_is_in_one() {
+    fn menus_contain_every_command_exactly_once() {
         let in_menus: Vec<&str> =
             MENUS.iter().flat_map(|(_, names)| *names).copied().filter(|name| !name.is_empty()).collect();
         for named in NAMED {
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn clean_is_said_only_of_what_could_be_looked_at_in_full() {
+    fn verdict_is_clean_only_with_full_coverage() {
         let mut report = Report::default();
         assert_eq!(verdict(&report), "clean");
         let torn = ProblemNote { what: "truncated", detail: String::new() };

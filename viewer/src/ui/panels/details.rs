@@ -16,13 +16,13 @@ use super::focus;
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 
-/// What the panel showed in the last frame: an event, a finding. Whoever goes to another begins to read at its top.
+/// The event and finding shown in the last frame. A new selection scrolls back to the top.
 type Shown = (Option<EventId>, Option<usize>);
 
-/// Shows it in `ui`. With a finding and an event selected, each has half of the height and scrolls by itself, so that one
-/// can walk along the proof and read each event.
+/// Shows the details panel. If both a finding and an event are selected, each gets half the height and scrolls
+/// separately, so the user can step through the witnesses and read each event.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
-    // Many short lines: closer together than buttons need.
+    // The panel has many short lines, so use tighter spacing than for buttons.
     ui.spacing_mut().item_spacing.y = 2.0;
     ui.spacing_mut().interact_size.y = 17.0;
     let report = loaded.report.as_ref();

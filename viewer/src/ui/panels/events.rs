@@ -16,7 +16,7 @@ use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::data::words::names::{name, peer};
 
-/// Shows it in `ui`.
+/// Shows the event table.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let id = Id::unique("table of events");
     let Some(rows) = Rows::new(ui, id, state, loaded) else { return };
@@ -65,13 +65,13 @@ fn row(
         let top = area.center().y - galley.size().y / 2.0;
         ui.painter().galley(pos2(column.left, top), galley, color);
     }
-    // What had no room is shown whole to whoever points at the row.
+    // The tooltip shows the full text of truncated cells.
     if response.hovered() && !whole.is_empty() {
         response.show_tooltip_text(whole.join("\n"));
     }
 }
 
-/// What the row is called for those who hear it: `#812 vote peer 0`.
+/// The row's label for screen readers, such as `#812 vote peer 0`.
 fn label(facts: &Facts<'_>, row: Row<'_>) -> String {
     let event = facts.trace().event(row.event);
     let of = event.peer().map_or_else(String::new, |of| format!(" {}", peer(event.trace(), of)));

@@ -24,29 +24,29 @@ use crate::data::words::{self, names};
 use crate::render::colors::Palette;
 use crate::time::clock::Clock;
 
-/// Titles are the detectors' words with the trace's names in them; a hostile name must not fill the screen.
+/// The maximum title length. Titles contain names from the trace, which can be arbitrarily long.
 const MAX_TITLE: usize = 400;
-/// So many gaps are shown; a hostile trace may have thousands.
+/// The maximum number of listed coverage gaps. A malformed trace can have thousands.
 const MAX_ROWS: usize = 1_000;
-/// A gap that names many peers must not fill the panel: so many rows of it are shown.
+/// The maximum number of lines for one gap, so that a gap that names many peers does not fill the panel.
 const GAP_ROWS: usize = 4;
-/// A consequence stands so far to the right of its cause, in points.
+/// The indent of a consequence relative to its cause, in points.
 const INDENT: f32 = 14.0;
 /// Deeper chains do not move further to the right.
 const MAX_DEPTH: usize = 6;
 
-/// The lines of the list and where they stand, kept from frame to frame.
+/// The lines of the list and their heights, cached between frames.
 #[derive(Default)]
 struct Kept {
     /// What the lines were made from.
     from: (u64, Grouping, Arc<BTreeSet<String>>),
     lines: Vec<Line>,
     heights: Heights,
-    /// The finding that was selected when the list was last shown: after that the user may scroll it away.
+    /// The finding that was selected in the last frame. The list scrolls to a selection only when it changes.
     selected: Option<usize>,
 }
 
-/// Shows it in `ui`.
+/// Shows the findings panel.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     ui.horizontal(|ui| {
         ui.heading("Findings");
@@ -73,14 +73,14 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     });
 }
 
-/// About the height that the panel needs at this `width`, in points. Lists too long for any window are not measured in full.
+/// Estimates the height that the panel needs at this `width`, in points. Only the first 12 findings are counted.
 pub fn height(loaded: &Loaded, width: f32) -> f32 {
     let bugs = loaded.told().iter().take(12).map(|told| guess(loaded, Line::Finding(*told), width));
     let has_gaps = loaded.report.as_ref().is_some_and(|report| !report.gaps.is_empty());
     (bugs.sum::<f32>() + 40.0).max(120.0) + if has_gaps { 90.0 } else { 0.0 }
 }
 
-/// By what the findings are grouped.
+/// Shows the drop-down list that selects the grouping.
 fn chooser(ui: &mut Ui, state: &State, commands: &mut Vec<Command>) {
     let now = state.settings.grouping;
     let text = |by: Grouping| RichText::new(by.name()).size(12.0);
@@ -103,7 +103,7 @@ fn list(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>
     let groups = loaded.finding_groups(from.1);
     if kept.from != from {
         let lines = lines(groups, &from.2);
-        // A run that has grown has mostly the same ones: then nothing moves.
+        // A reloaded live run usually has the same lines. Keep their heights, so that nothing moves.
         let heights = if kept.lines == lines { std::mem::take(&mut kept.heights) } else { Heights::default() };
         *kept = Kept { from, lines, heights, selected: kept.selected };
     }
@@ -122,7 +122,7 @@ fn list(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>
     });
 }
 
-/// How high a line is about, in points: by the letters of its title.
+/// Estimates a line's height, in points, from the length of its title.
 fn guess(loaded: &Loaded, line: Line, width: f32) -> f32 {
     const LETTER: f32 = 6.3;
     const LINE: f32 = 16.0;
@@ -133,7 +133,7 @@ fn guess(loaded: &Loaded, line: Line, width: f32) -> f32 {
     44.0 + LINE * (title.min(MAX_TITLE) as f32 * LETTER / room).ceil()
 }
 
-/// What findings have in common, and how many there are; a click folds them, or shows them again.
+/// Shows a group's heading and size. A click collapses or expands the group.
 fn heading(ui: &mut Ui, state: &State, group: &FindingGroup, commands: &mut Vec<Command>) {
     let palette = Palette::of(ui.visuals());
     let is_folded = state.folded_findings.contains(&group.title);
@@ -157,10 +157,10 @@ fn rest(ui: &mut Ui, all: usize, what: &str) {
     }
 }
 
-/// What a finding is in its chain.
+/// A finding's role in a chain of causes.
 #[derive(Clone, Copy)]
 enum Chain {
-    /// Others follow from it, and it from none.
+    /// A root cause that has consequences.
     Cause,
     Consequence,
     None,
@@ -196,7 +196,7 @@ fn row(ui: &mut Ui, state: &State, loaded: &Loaded, told: Told, is_followed: boo
     ui.add_space(2.0);
 }
 
-/// An icon of its own shape for each severity: no meaning hangs on colour alone.
+/// The icon for a severity. The shapes differ, so that no meaning depends on color alone.
 fn icon(severity: Severity) -> &'static str {
     match severity {
         Severity::Error => "⊗",
@@ -205,7 +205,7 @@ fn icon(severity: Severity) -> &'static str {
     }
 }
 
-/// What stands in a row, and what a screen reader reads.
+/// The text of a finding's row, which is also its label for screen readers.
 fn text(ui: &Ui, finding: &FindingNote, summary: &str, role: Chain, width: f32) -> LayoutJob {
     let palette = Palette::of(ui.visuals());
     let mut job = LayoutJob::default();
@@ -227,7 +227,7 @@ fn text(ui: &Ui, finding: &FindingNote, summary: &str, role: Chain, width: f32) 
     job
 }
 
-/// When, how often, and whom it concerns.
+/// Summarizes a finding's time, number of occurrences, peers and term.
 fn facts_of(finding: &FindingNote, group: &Group, clock: Clock) -> String {
     let mut facts = format!("at {}", words::on_clock(clock, finding.ts, finding.sim));
     if group.count > 1 {
@@ -266,7 +266,7 @@ fn gaps(ui: &mut Ui, report: &Report) {
     rest(ui, reasons.len(), "reasons");
 }
 
-/// The reason first: a long list of detectors must not push it out of sight.
+/// Formats a gap with its reason first, so that a long list of detectors cannot push the reason out of view.
 fn gap_text(gap: &GapNote, blind: &[&str]) -> String {
     words::plain(&clip(&escape(&format!("{} ({})", gap.why, blind.join(", "))), MAX_TITLE))
 }
@@ -304,7 +304,7 @@ mod tests {
     use crate::control::state::finding;
     use crate::ui::panels::details::tests::{Bench, loaded};
 
-    /// So many findings of two detectors, each about a lock of its own.
+    /// A report with `count` findings from two detectors, each about a different lock.
     fn many(count: usize) -> Report {
         let finding = |number: usize| FindingNote {
             detector: if number.is_multiple_of(2) { "self-deadlock" } else { "lost-update" },
@@ -317,11 +317,11 @@ mod tests {
     fn harness(count: usize) -> Harness<'static, Bench> {
         let mut bench = Bench::new(loaded("", false));
         bench.loaded.judge(many(count));
-        let mut has_letters = false;
+        let mut has_fonts = false;
         let show = move |ui: &mut Ui, bench: &mut Bench| {
-            // They are there from the next frame on.
-            if !std::mem::replace(&mut has_letters, true) {
-                return crate::ui::app::install_letters(ui.ctx());
+            // The fonts take effect in the next frame.
+            if !std::mem::replace(&mut has_fonts, true) {
+                return crate::ui::app::install_fonts(ui.ctx());
             }
             bench.commands.clear();
             show(ui, &bench.state, &bench.loaded, &mut bench.commands);
@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn ten_thousand_findings_are_walked_and_a_few_are_laid_out() {
+    fn only_visible_rows_of_ten_thousand_findings_are_laid_out() {
         let mut harness = harness(10_000);
         let shown = |harness: &Harness<'_, Bench>| harness.query_all_by_label_contains("error defect/").count();
         assert!((5..40).contains(&shown(&harness)), "{}", shown(&harness));
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn the_choice_above_groups_them_and_headings_fold() {
+    fn chooser_regroups_findings_and_headings_collapse() {
         let mut harness = harness(4);
         harness.get_by_value("by cause").click();
         harness.run();

@@ -4,10 +4,10 @@ use eframe::egui::{Color32, Context, Stroke, StrokeKind, Ui, vec2};
 
 /// How far the ring is from the widget, in points.
 const APART: f32 = 2.0;
-/// So much beside the widget comes into sight with it, in points.
+/// The margin that is scrolled into view above and below the widget, in points.
 const BESIDE: f32 = 12.0;
 
-/// Draws the ring. A text field shows by itself that it has the focus.
+/// Draws the focus ring. Text fields get none, because they show their focus themselves.
 pub fn ring(context: &Context, color: Color32) {
     let focused = context.memory(|memory| memory.focused()).filter(|_| !context.text_edit_focused());
     let Some(widget) = focused.and_then(|id| context.read_response(id)) else { return };

@@ -5,7 +5,7 @@ use eframe::egui::{Context, Grid, Id, Modal, RichText, ScrollArea};
 use crate::control::command::{Command, NAMED, sign};
 use crate::control::source::SOURCE_COMMANDS;
 
-/// What the mouse does; keys follow from the registry of commands.
+/// The mouse gestures. The keyboard shortcuts come from the table of commands.
 const MOUSE: &[(&str, &str)] = &[
     ("wheel", "scroll the lanes; zoom if all of them are visible"),
     ("Ctrl + wheel, pinch", "zoom at the cursor"),
@@ -21,11 +21,11 @@ const MOUSE: &[(&str, &str)] = &[
     ("drop files", "open them as one run"),
 ];
 
-/// A window that is wider than this has room for two columns, and how wide one and two are, in points.
+/// The window width from which two columns are used, and the dialog's width with one and two columns, in points.
 const WIDE: f32 = 900.0;
 const WIDTHS: [f32; 2] = [490.0, 840.0];
 
-/// Shows it above everything else.
+/// Shows the help as a modal dialog.
 pub fn show(context: &Context, commands: &mut Vec<Command>) {
     let modal = Modal::new(Id::unique("help")).show(context, |ui| {
         let screen = ui.ctx().content_rect();
@@ -58,7 +58,7 @@ pub fn show(context: &Context, commands: &mut Vec<Command>) {
     }
 }
 
-/// What is pressed, and what that does: keys, then the mouse.
+/// Each shortcut and mouse gesture, with its description.
 fn lines(is_mac: bool) -> Vec<(String, &'static str)> {
     let named = NAMED.iter().map(|named| (named.title, named.keys));
     let keys = named.chain(SOURCE_COMMANDS.iter().map(|(title, _, keys)| (*title, *keys))).map(|(title, keys)| {

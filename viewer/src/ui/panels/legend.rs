@@ -17,35 +17,35 @@ use crate::time::timescale::Span;
 
 /// The size of a sample, in points.
 const SAMPLE: (f32, f32) = (104.0, 18.0);
-/// The width of it all, in points; at 1000 points nothing is cut.
+/// The dialog's width, in points, which fits a window of 1000 points.
 const WIDTH: f32 = 880.0;
 
-/// What is drawn.
+/// The kind of a sample.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Sample {
-    /// A block, with words in it.
+    /// A block with a label.
     Block(Look, &'static str),
-    /// A block that goes on where the trace ends.
+    /// A block that is still open when the trace ends.
     Endless(Look, &'static str),
     /// A role during an outage.
     Shaded(OutageKind),
-    /// Many blocks as one.
+    /// A merged run of blocks.
     Folded(Look),
-    /// A block to which a finding points.
+    /// A block that a finding cites.
     Blamed(Look),
-    /// A mere event.
+    /// A single event.
     Point(Look),
-    /// So many messages as one, and whether it is a reply.
+    /// An arrow: its outcome, its number of messages, and whether it is a reply.
     Message(Fate, u32, bool),
     /// A message whose other end is on a hidden lane.
     Cut,
-    /// So many messages between two peers, and how many of them went wrong.
+    /// A bundle: its number of messages, and how many of them failed.
     Bundle(u64, u64),
-    /// What one task does for another.
+    /// A line between tasks.
     Tied,
-    /// Where events are missing.
+    /// The hatching where events are missing.
     Missing,
-    /// Where the axis leaves out idle time.
+    /// A break in the compressed axis.
     Break,
     /// A witness, of the selected finding if it has a number.
     Witness(Option<u32>),
@@ -53,7 +53,7 @@ enum Sample {
 
 use Sample::{Blamed, Block, Break, Bundle, Cut, Endless, Folded, Message, Missing, Point, Shaded, Tied, Witness};
 
-/// Roles, tasks, locks.
+/// The left column: roles, tasks, locks and other blocks.
 const BLOCKS: &[(Sample, &str)] = &[
     (Block(Look::Leader, "leader · term 2"), "leader; a term has the same color on every peer"),
     (Block(Look::Candidate, "candidate"), "candidate in an election"),
@@ -84,7 +84,7 @@ const BLOCKS: &[(Sample, &str)] = &[
     (Folded(Look::Held), "comb: many blocks, too small to draw separately"),
 ];
 
-/// Messages, events, findings.
+/// The right column: messages, events and findings.
 const REST: &[(Sample, &str)] = &[
     (Message(Fate::Arrived, 1, false), "a delivered request or message"),
     (Message(Fate::Arrived, 1, true), "dashed: a reply"),
@@ -114,7 +114,7 @@ const REST: &[(Sample, &str)] = &[
     (Blamed(Look::Held), "corner and line: involved in a finding"),
 ];
 
-/// Shows it above everything else.
+/// Shows the legend as a modal dialog.
 pub fn show(context: &Context, commands: &mut Vec<Command>) {
     let modal = Modal::new(Id::unique("legend")).show(context, |ui| {
         let screen = ui.ctx().content_rect();
@@ -255,13 +255,13 @@ mod tests {
     #[test]
     fn every_fate_of_a_message_is_explained() {
         for fate in Fate::ALL {
-            let is_told = REST.iter().any(|(sample, _)| matches!(sample, Message(of, ..) if *of == fate));
-            assert!(is_told, "{fate:?}");
+            let is_explained = REST.iter().any(|(sample, _)| matches!(sample, Message(of, ..) if *of == fate));
+            assert!(is_explained, "{fate:?}");
         }
     }
 
     #[test]
-    fn all_of_it_is_seen_at_once_in_a_small_window() {
+    fn legend_fits_a_small_window() {
         let size = vec2(1000.0, 600.0);
         let show_if = |ui: &mut Ui, is_open: &mut bool| {
             if *is_open {
@@ -269,7 +269,7 @@ mod tests {
             }
         };
         let mut harness = Harness::builder().with_size(size).build_ui_state(show_if, false);
-        // Letters and spaces are the window's, and have been for some frames when it opens: so it is measured as there.
+        // Install the app's style some frames before the dialog opens, so that it is measured as in the real window.
         crate::render::colors::install(&harness.ctx);
         harness.run();
         *harness.state_mut() = true;
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn every_sample_shows_something_within_its_place() {
+    fn every_sample_draws_something_inside_its_rect() {
         let rect = Rect::from_min_size(Default::default(), vec2(SAMPLE.0, SAMPLE.1));
         for (sample, words) in BLOCKS.iter().chain(REST) {
             let picture = picture(*sample, rect);

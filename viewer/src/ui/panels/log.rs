@@ -20,26 +20,26 @@ use crate::control::state::{Loaded, State};
 use crate::data::words::names;
 use crate::render::colors::Palette;
 
-/// A column has at least so much room, in points.
+/// The minimum column width, in points.
 const LEAST: f32 = 130.0;
-/// Between two columns, in points.
+/// The gap between columns, in points.
 const GAP: f32 = 8.0;
-/// How wide a letter of the time is, in points.
+/// The width of one character of the timestamp, in points.
 const LETTER: f32 = 7.0;
 
-/// Which peer has which column, and which columns are in sight; kept from frame to frame.
+/// The order of the peers' columns and their scroll position, kept between frames.
 #[derive(Debug, Default)]
 struct Columns {
-    /// Of which run, by its scene.
+    /// The version of the scene that the columns were built for.
     version: u64,
-    /// From left to right.
+    /// The peers, from left to right.
     peers: Vec<PeerId>,
-    /// By peer: its place there.
+    /// The column index of each peer.
     places: Vec<usize>,
     first: usize,
-    /// What the wheel has turned beyond whole columns, in points.
+    /// The wheel movement that has not yet added up to a whole column, in points.
     rest: f32,
-    /// The event whose column was last brought into sight: after that the user may turn away from it.
+    /// The event whose column was last scrolled into view. The user can then scroll away from it.
     followed: Option<EventId>,
 }
 
@@ -54,9 +54,9 @@ impl Columns {
         self.places.get(peer.index()).copied().unwrap_or(0)
     }
 
-    /// The columns in sight where there is room for so many, after the wheel has turned by so many points, and with that of
-    /// `event`, which `peer` wrote, if it was just selected.
-    fn in_sight(&mut self, room: usize, turned: f32, event: Option<(EventId, PeerId)>) -> Range<usize> {
+    /// Returns the visible columns, given that `room` columns fit and the wheel has moved by `turned` points. If
+    /// `event` was just selected, its peer's column is scrolled into view.
+    fn visible(&mut self, room: usize, turned: f32, event: Option<(EventId, PeerId)>) -> Range<usize> {
         self.rest -= turned;
         let whole = (self.rest / LEAST).trunc();
         self.rest -= whole * LEAST;
@@ -73,7 +73,7 @@ impl Columns {
     }
 }
 
-/// Shows it in `ui`.
+/// Shows the log panel.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let id = Id::unique("log in columns");
     let pointed = ui.rect_contains_pointer(ui.available_rect_before_wrap());
@@ -83,7 +83,7 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     let mut columns = kept.lock().unwrap_or_else(PoisonError::into_inner);
     if columns.version != loaded.scene.version() {
         let new = Columns::new(loaded.scene.version(), by_column(trace, trace.peers().ids()));
-        // A run that has grown, or is on another axis, has mostly the same ones: then nothing moves.
+        // After a reload or an axis switch the peers are usually the same, so keep the scroll position.
         let (first, followed) = if new.peers == columns.peers { (columns.first, columns.followed) } else { (0, None) };
         *columns = Columns { first, followed, ..new };
     }
@@ -94,8 +94,8 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     let turned = if pointed { ui.input(|input| input.smooth_scroll_delta().x) } else { 0.0 };
     let selected = state.event.filter(|event| event.index() < trace.len());
     let selected = selected.and_then(|event| Some((event, trace.event(event).peer()?)));
-    let in_sight = columns.in_sight(((width / LEAST) as usize).max(1), turned, selected);
-    let page = Page { columns: &columns, wide: width / in_sight.len().max(1) as f32, in_sight, left, width };
+    let visible = columns.visible(((width / LEAST) as usize).max(1), turned, selected);
+    let page = Page { columns: &columns, wide: width / visible.len().max(1) as f32, visible, left, width };
     page.heading(ui, loaded, rows.area);
     loaded.run.facts(|facts| {
         for (event, area) in rows.events() {
@@ -104,11 +104,11 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     });
 }
 
-/// The columns in their places.
+/// The screen positions of the visible columns.
 struct Page<'c> {
     columns: &'c Columns,
-    in_sight: Range<usize>,
-    /// Where the first begins, how wide all are together, and how wide each is, in points.
+    visible: Range<usize>,
+    /// The left edge of the first column, their total width, and the width of each, in points.
     left: f32,
     width: f32,
     wide: f32,
@@ -116,22 +116,22 @@ struct Page<'c> {
 
 impl Page<'_> {
     fn column(&self, place: usize) -> f32 {
-        self.left + (place - self.in_sight.start) as f32 * self.wide
+        self.left + (place - self.visible.start) as f32 * self.wide
     }
 
     fn heading(&self, ui: &Ui, loaded: &Loaded, area: Rect) {
         let (trace, palette) = (loaded.run.trace(), Palette::of(ui.visuals()));
         let middle = area.top() + ROW / 2.0;
         line(ui, pos2(area.left() + MARKS, middle), "ms", LEAST, palette.text_weak());
-        for place in self.in_sight.clone() {
+        for place in self.visible.clone() {
             let peer = self.columns.peers[place];
-            // How many more there are at either side.
-            let (before, behind) = (self.in_sight.start, self.columns.peers.len() - self.in_sight.end);
-            let is_first = place == self.in_sight.start && before > 0;
-            let is_last = place + 1 == self.in_sight.end && behind > 0;
+            // Show how many columns are out of view on each side.
+            let (before, after) = (self.visible.start, self.columns.peers.len() - self.visible.end);
+            let is_first = place == self.visible.start && before > 0;
+            let is_last = place + 1 == self.visible.end && after > 0;
             let before = if is_first { format!("← {before}   ") } else { String::new() };
-            let behind = if is_last { format!("   {behind} →") } else { String::new() };
-            let title = format!("{before}{}{behind}", names::peer(trace, peer));
+            let after = if is_last { format!("   {after} →") } else { String::new() };
+            let title = format!("{before}{}{after}", names::peer(trace, peer));
             line(ui, pos2(self.column(place), middle), &title, self.wide - GAP, palette.peer(peer.index()));
         }
         let y = area.top() + ROW - 0.5;
@@ -149,15 +149,15 @@ impl Page<'_> {
         let time = events::time(facts, row.loaded.scene.clock_times(trace), row.event);
         line(ui, pos2(area.left() + MARKS, middle), &time, LEAST, palette.text_weak());
         let is_whole = match event.peer().map(|peer| (self.columns.place_of(peer), palette.peer(peer.index()))) {
-            // What belongs to no peer (the test, the network) is a line across all columns.
+            // An event without a peer, such as one of the test or the network, spans all columns.
             None => line(ui, pos2(self.left, middle), &format!("-- {text}"), self.width, palette.text_strong()),
-            Some((place, color)) if self.in_sight.contains(&place) => {
-                // Nobody else says anything in this line: it may run on over the columns behind its own.
+            Some((place, color)) if self.visible.contains(&place) => {
+                // A row has only one event, so its text may extend over the columns to the right.
                 let room = self.left + self.width - self.column(place);
                 line(ui, pos2(self.column(place), middle), &text, room, color)
             }
             Some((place, _)) => {
-                let (at, align) = match place < self.in_sight.start {
+                let (at, align) = match place < self.visible.start {
                     true => (pos2(self.left, middle), Align2::LEFT_CENTER),
                     false => (pos2(self.left + self.width, middle), Align2::RIGHT_CENTER),
                 };
@@ -174,7 +174,7 @@ impl Page<'_> {
     }
 }
 
-/// Writes `text` behind `at`, the middle of its left edge; gives whether all of it has room.
+/// Draws `text` with the middle of its left edge at `at`. Returns whether it fits without truncation.
 fn line(ui: &Ui, at: Pos2, text: &str, width: f32, color: Color32) -> bool {
     let mut job = LayoutJob::simple_singleline(text.to_owned(), FontId::monospace(11.5), color);
     job.wrap = TextWrapping::truncate_at_width(width.max(1.0));
@@ -193,18 +193,18 @@ mod tests {
     use crate::ui::panels::details::tests::{Bench, loaded};
 
     #[test]
-    fn the_column_of_what_is_selected_comes_into_sight_once() {
+    fn selected_column_is_scrolled_into_view_once() {
         let mut columns = Columns::new(1, (0..20).rev().map(PeerId::from_index).collect());
         let event = |event: u32, peer: usize| Some((EventId(event), PeerId::from_index(peer)));
-        assert_eq!(columns.in_sight(4, 0.0, None), 0..4);
-        assert_eq!(columns.in_sight(4, 0.0, event(7, 9)), 8..12, "peer 9 has the column at 10");
-        assert_eq!(columns.in_sight(4, 2.0 * LEAST, event(7, 9)), 6..10, "the user may turn away");
-        assert_eq!(columns.in_sight(4, -1e6, event(7, 9)), 16..20);
-        assert_eq!(columns.in_sight(40, 0.0, None), 0..20);
+        assert_eq!(columns.visible(4, 0.0, None), 0..4);
+        assert_eq!(columns.visible(4, 0.0, event(7, 9)), 8..12, "peer 9 has the column at 10");
+        assert_eq!(columns.visible(4, 2.0 * LEAST, event(7, 9)), 6..10, "the user can scroll away");
+        assert_eq!(columns.visible(4, -1e6, event(7, 9)), 16..20);
+        assert_eq!(columns.visible(40, 0.0, None), 0..20);
     }
 
     #[test]
-    fn each_peer_has_a_column_and_the_words_are_those_of_the_log() {
+    fn each_peer_has_a_column_with_the_text_of_the_log_command() {
         const TALK: &str = r#"
             {"ts":1000,"peer":0,"task":1,"kind":"log","msg":"asks {n} peers","args":{"n":2}}
             {"ts":2000,"peer":1,"task":2,"kind":"vote","for":0}

@@ -17,34 +17,35 @@ use crate::control::state::{Loaded, State};
 use crate::data::scene::Group;
 use crate::data::words::names;
 
-/// So many places are offered.
+/// The maximum number of entries.
 const MOST: usize = 40;
-/// The height of an offer, in points.
+/// The height of an entry, in points.
 const ROW: f32 = 22.0;
 
 /// An entry in the palette's list of matches.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Offer {
-    /// What it is called.
+    /// The entry's title.
     pub title: String,
-    /// What it is, or its keys.
+    /// A short description, or the command's shortcut.
     pub about: String,
-    /// What is done.
+    /// The command that the entry runs.
     pub command: Command,
 }
 
-/// What was typed, and which offer is chosen; kept while it is open.
+/// The query and the highlighted entry, kept while the palette is open.
 #[derive(Clone, Debug, Default)]
 struct Typed {
     text: String,
     chosen: usize,
-    /// What was offered last, and for what: to look through the names of all lanes takes longer than a frame may.
+    /// The cached entries and their key, because searching all lane names takes longer than a frame.
     offers: Arc<Vec<Offer>>,
     of: Option<(String, [usize; 3])>,
 }
 
 impl Typed {
-    /// What is offered for the text, looked for only if that, the run, its axis, findings or bookmarks are others than before.
+    /// The entries for the query. They are recomputed only if the query, the scene, the findings or the bookmarks
+    /// changed.
     fn offers(&mut self, state: &State, loaded: Option<&Loaded>, is_mac: bool) -> Arc<Vec<Offer>> {
         let run = loaded.map_or((0, 0), |loaded| (loaded.scene.version() as usize, loaded.told().len()));
         let bookmarks = state.bookmarks.as_ref().map_or(0, |all| Arc::as_ptr(all) as usize);
@@ -56,7 +57,7 @@ impl Typed {
     }
 }
 
-/// Shows it above everything else.
+/// Shows the palette as a modal dialog.
 pub fn show(context: &Context, state: &State, loaded: Option<&Loaded>, commands: &mut Vec<Command>) {
     let id = Id::unique("palette");
     let kept = context.data(|data| data.get_temp::<Typed>(id));
@@ -64,7 +65,7 @@ pub fn show(context: &Context, state: &State, loaded: Option<&Loaded>, commands:
     let mut typed = kept.unwrap_or_default();
     let modal = Modal::new(id).show(context, |ui| {
         ui.set_width(560.0_f32.min(ui.ctx().content_rect().width() - 40.0));
-        // Before the text field, which would move its cursor.
+        // Consume these keys first, or the text field would move its cursor.
         let [down, up, enter] = [Key::ArrowDown, Key::ArrowUp, Key::Enter]
             .map(|key| ui.input_mut(|input| input.count_and_consume_key(Modifiers::NONE, key)));
         let field = TextEdit::singleline(&mut typed.text).desired_width(f32::INFINITY);
@@ -87,7 +88,7 @@ pub fn show(context: &Context, state: &State, loaded: Option<&Loaded>, commands:
             for (place, offer) in offers.iter().enumerate() {
                 let row = row(ui, offer, place == typed.chosen, down + up > 0);
                 if row.gained_focus() {
-                    // Tab leads from row to row as well as the arrows do.
+                    // Tab moves the highlight, as the arrow keys do.
                     typed.chosen = place;
                 }
                 if row.clicked() {
@@ -100,19 +101,20 @@ pub fn show(context: &Context, state: &State, loaded: Option<&Loaded>, commands:
     if modal.inner.is_some() || modal.should_close() {
         context.data_mut(|data| data.remove::<Typed>(id));
         commands.push(Command::TogglePalette);
-        // The palette itself is gone already.
+        // The palette has just been closed, so do not toggle it again.
         commands.extend(modal.inner.map(|offer| offer.command).filter(|command| *command != Command::TogglePalette));
     } else {
         context.data_mut(|data| data.insert_temp(id, typed));
     }
 }
 
-/// Forgets what was typed, once it is not shown: who closed it by its key begins anew as well.
+/// Clears the query. Call this while the palette is closed, so that it also starts empty after being closed by its
+/// shortcut.
 pub fn forget(context: &Context) {
     context.data_mut(|data| data.remove::<Typed>(Id::unique("palette")));
 }
 
-/// Shows an offer.
+/// Shows one entry.
 fn row(ui: &mut Ui, offer: &Offer, is_chosen: bool, has_moved: bool) -> Response {
     let (rect, response) = ui.allocate_exact_size(vec2(ui.available_width(), ROW), Sense::click());
     let label = format!("{}, {}", offer.title, offer.about);
@@ -140,24 +142,24 @@ fn row(ui: &mut Ui, offer: &Offer, is_chosen: bool, has_moved: bool) -> Response
 pub fn offers(text: &str, state: &State, loaded: Option<&Loaded>, is_mac: bool) -> Vec<Offer> {
     let text = text.trim().to_lowercase();
     let words: Vec<&str> = text.split_whitespace().collect();
-    let is_meant = |name: &str| {
+    let is_match = |name: &str| {
         let name = name.to_lowercase();
         words.iter().all(|word| name.contains(word))
     };
     let mut found: Vec<Offer> = loaded.map(|loaded| places(&text, loaded)).unwrap_or_default();
-    let named = NAMED.iter().filter(|named| is_meant(named.title) || is_meant(named.name));
+    let named = NAMED.iter().filter(|named| is_match(named.title) || is_match(named.name));
     found.extend(named.map(|named| Offer {
         title: named.title.to_owned(),
         about: named.keys.first().map_or_else(String::new, |key| sign(key, is_mac)),
         command: named.command.clone(),
     }));
     if !words.is_empty() {
-        found.extend(recent(state, &is_meant));
+        found.extend(recent(state, &is_match));
     }
     if let Some(loaded) = loaded.filter(|_| !words.is_empty()) {
-        found.extend(bookmarks(state, loaded, &is_meant));
-        found.extend(findings(loaded, &is_meant));
-        let lanes = lanes(loaded, &is_meant);
+        found.extend(bookmarks(state, loaded, &is_match));
+        found.extend(findings(loaded, &is_match));
+        let lanes = lanes(loaded, &is_match);
         let is_new = |offer: &Offer| !found.contains(offer);
         let new: Vec<Offer> = lanes.into_iter().filter(is_new).collect();
         found.extend(new);
@@ -166,7 +168,8 @@ pub fn offers(text: &str, state: &State, loaded: Option<&Loaded>, is_mac: bool) 
     found
 }
 
-/// `12.5 ms`, `term 3`, `peer 2`, `#812`; what a number alone may be, if it is there.
+/// The entries for a position such as `12.5 ms`, `term 3`, `peer 2` or `#812`. A bare number matches each kind that
+/// exists.
 fn places(text: &str, loaded: &Loaded) -> Vec<Offer> {
     let number = |name: &str| text.strip_prefix(name).unwrap_or(text).trim().parse::<u64>().ok();
     let event = text.strip_prefix('#').map_or_else(|| number("event "), |number| number.parse().ok());
@@ -181,7 +184,7 @@ fn event_of(loaded: &Loaded, number: u64) -> Option<Offer> {
     Some(go_to(loaded, EventId(event), format!("event {number}")))
 }
 
-/// Where some peer was the first to be in that term.
+/// The entry for the first role change in `term`.
 fn begin_of(loaded: &Loaded, term: u64) -> Option<Offer> {
     let trace = loaded.run.trace();
     let of_term = |event: &EventId| trace.event(*event).term().is_some_and(|of| of.0 == term);
@@ -194,7 +197,7 @@ fn go_to(loaded: &Loaded, event: EventId, title: String) -> Offer {
     Offer { title, about: at, command: Command::Select(event) }
 }
 
-/// A moment with its unit, as the axis says it; without one it is in ms, as there.
+/// The entry for a time. The unit defaults to ms, as on the axis.
 fn moment(text: &str, loaded: &Loaded) -> Option<Offer> {
     let text = text.replace(' ', "");
     let time = duration::parse(&text).or_else(|| duration::parse(&format!("{text}ms")))?;
@@ -203,7 +206,7 @@ fn moment(text: &str, loaded: &Loaded) -> Option<Offer> {
     Some(Offer { title: crate::data::words::moment(at, 1_000.0), about: "time".into(), command: Command::Mark(place) })
 }
 
-/// Peers that are called so, or have that number: whoever types a whole name means no finding that speaks of it.
+/// The entries for peers with exactly this name or number, which rank above findings that mention the peer.
 fn peers(text: &str, loaded: &Loaded) -> Vec<Offer> {
     let groups = loaded.scene.groups.iter().filter(|group| {
         let name = group.label.to_lowercase();
@@ -222,9 +225,9 @@ fn first_of(loaded: &Loaded, lane: usize) -> Option<EventId> {
     tracks.map(|track| track.block(0).begin).min()
 }
 
-/// What was opened before, by its name.
-fn recent(state: &State, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
-    let recent = state.settings.recent.iter().filter(|recent| is_meant(&format!("open recent {}", recent.name())));
+/// The entries for recent traces, matched by name.
+fn recent(state: &State, is_match: &dyn Fn(&str) -> bool) -> Vec<Offer> {
+    let recent = state.settings.recent.iter().filter(|recent| is_match(&format!("open recent {}", recent.name())));
     let offer = |recent: &Recent| Offer {
         title: format!("Open recent: {}", recent.name()),
         about: recent.place(),
@@ -233,11 +236,11 @@ fn recent(state: &State, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
     recent.map(offer).collect()
 }
 
-/// Bookmarks by their notes; those without one by what they are on.
-fn bookmarks(state: &State, loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
+/// The entries for bookmarks, matched by their note, or by their event if they have no note.
+fn bookmarks(state: &State, loaded: &Loaded, is_match: &dyn Fn(&str) -> bool) -> Vec<Offer> {
     let all = state.bookmarks.iter().flat_map(|all| all.iter()).enumerate();
     let (trace, scene) = (loaded.run.trace(), &loaded.scene);
-    // By the clock, whatever the axis shows.
+    // Show clock time on every axis.
     let at = |bookmark: &Bookmark| match bookmark.event.filter(|event| (event.0 as usize) < trace.len()) {
         Some(event) => scene.clock_times(trace).at(event),
         None => scene.moment(trace, bookmark.on_axis(trace, scene)),
@@ -245,7 +248,7 @@ fn bookmarks(state: &State, loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) ->
     let offer = |(place, bookmark): (usize, &Bookmark)| {
         let what = bookmark.what.as_deref().unwrap_or("a point in time");
         let title = if bookmark.note.is_empty() { what } else { &bookmark.note };
-        is_meant(&format!("bookmark {title}")).then(|| Offer {
+        is_match(&format!("bookmark {title}")).then(|| Offer {
             title: title.to_owned(),
             about: format!("bookmark, {}", crate::data::words::moment(at(bookmark), 1_000.0)),
             command: Command::GoToBookmark(place),
@@ -254,11 +257,11 @@ fn bookmarks(state: &State, loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) ->
     all.filter_map(offer).collect()
 }
 
-fn findings(loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
+fn findings(loaded: &Loaded, is_match: &dyn Fn(&str) -> bool) -> Vec<Offer> {
     let Some(report) = &loaded.report else { return Vec::new() };
     let offer = |&place: &usize| {
         let finding = report.findings.get(place)?;
-        is_meant(&format!("{} {}", finding.id, finding.title)).then(|| Offer {
+        is_match(&format!("{} {}", finding.id, finding.title)).then(|| Offer {
             title: names::safe(&finding.title, names::MAX_TEXT),
             about: finding.id.clone(),
             command: Command::SelectFinding(place),
@@ -270,14 +273,14 @@ fn findings(loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
     bugs().map(|bug| &bug.shown).chain(others).filter_map(offer).take(MOST).collect()
 }
 
-/// Groups and lanes by their names; one goes to the first thing that stands there.
-fn lanes(loaded: &Loaded, is_meant: &dyn Fn(&str) -> bool) -> Vec<Offer> {
+/// The entries for groups and lanes, matched by name. Each selects the first event there.
+fn lanes(loaded: &Loaded, is_match: &dyn Fn(&str) -> bool) -> Vec<Offer> {
     let scene = &loaded.scene;
     let mut found = Vec::new();
     for group in &scene.groups {
-        found.extend(is_meant(&group.label).then(|| of_group(loaded, group)).flatten());
+        found.extend(is_match(&group.label).then(|| of_group(loaded, group)).flatten());
         for lane in group.lanes.clone() {
-            let Some(what) = scene.lanes.get(lane).filter(|what| is_meant(&format!("{} {}", group.label, what.label)))
+            let Some(what) = scene.lanes.get(lane).filter(|what| is_match(&format!("{} {}", group.label, what.label)))
             else {
                 continue;
             };
@@ -302,7 +305,7 @@ mod tests {
     use crate::control::state::tests::{TWO_LEADERS, loaded};
     use crate::data::scene::Scene;
 
-    /// What is offered to whoever has set nothing.
+    /// The entries with default settings.
     fn offers(text: &str, loaded: Option<&Loaded>, is_mac: bool) -> Vec<Offer> {
         super::offers(text, &State::new(Settings::default()), loaded, is_mac)
     }
@@ -320,13 +323,13 @@ mod tests {
             commands.filter(|command| matches!(command, Command::GoToBookmark(_))).collect()
         };
         assert_eq!(found("old vote"), [Command::GoToBookmark(1)]);
-        assert_eq!(found("rpc.send"), [Command::GoToBookmark(0)], "without a note, by what it is on");
+        assert_eq!(found("rpc.send"), [Command::GoToBookmark(0)], "a bookmark without a note is found by its event");
         assert_eq!(found("bookmark"), [Command::GoToBookmark(0), Command::GoToBookmark(1)]);
         assert_eq!(found(""), []);
     }
 
     #[test]
-    fn bookmarks_say_their_time_by_the_clock_on_each_axis() {
+    fn bookmarks_show_clock_time_on_every_axis() {
         let mut loaded = loaded(TWO_LEADERS);
         let mut state = State::new(Settings::default());
         state.bookmarks.replace(Arc::new(vec![Bookmark::on(loaded.run.trace(), EventId(8))]));
@@ -341,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_typed_may_mean_a_command_a_place_or_a_finding() {
+    fn query_matches_commands_positions_and_findings() {
         let loaded = loaded(TWO_LEADERS);
         let first = |text: &str| offers(text, Some(&loaded), false).into_iter().next();
         let command = |text: &str| first(text).map(|offer| offer.command);
@@ -353,19 +356,19 @@ mod tests {
         let Some(Command::Select(event)) = command("term 2") else { panic!("{:?}", first("term 2")) };
         assert_eq!(loaded.run.trace().event(event).term().map(|term| term.0), Some(2));
         let title = |text: &str| first(text).map(|offer| offer.title);
-        assert_eq!(title("peer 1").as_deref(), Some("peer 1"), "not a finding that speaks of it");
+        assert_eq!(title("peer 1").as_deref(), Some("peer 1"), "the peer ranks above findings that mention it");
         assert_eq!(title("event 3").as_deref(), Some("event 3"));
-        // The axis says it so.
+        // Times can be typed with a unit or in ms.
         assert_eq!(command("900 µs"), Some(Command::Mark(900_000)));
         assert_eq!(command("0.9"), Some(Command::Mark(900_000)));
         let titles: Vec<String> = offers("2", Some(&loaded), false).into_iter().map(|offer| offer.title).collect();
-        assert_eq!(titles[..3], ["event 2", "term 2", "peer 2"], "a number may be each of them");
+        assert_eq!(titles[..3], ["event 2", "term 2", "peer 2"], "a bare number matches each kind");
         assert_eq!(first("no such thing at all"), None);
         assert_eq!(first("#99999999"), None);
     }
 
     #[test]
-    fn without_a_run_there_are_the_commands() {
+    fn without_a_run_only_commands_are_offered() {
         assert_eq!(offers("", None, false).len(), NAMED.len().min(MOST));
         assert_eq!(offers("term 2", None, false), []);
     }

@@ -8,7 +8,7 @@ use crate::data::words::prose;
 /// The fixed-width font looks larger than the other one at the same size.
 const CODE: f32 = 0.92;
 
-/// Appends `text`; what stands between backticks looks like code.
+/// Appends `text`, styling the parts between backticks as code.
 pub(super) fn append(job: &mut LayoutJob, ui: &Ui, text: &str, size: f32, color: Color32) {
     for (part, is_code) in prose(text) {
         let format = if is_code {
@@ -21,7 +21,7 @@ pub(super) fn append(job: &mut LayoutJob, ui: &Ui, text: &str, size: f32, color:
     }
 }
 
-/// A label of such text, over as many lines as it needs.
+/// Shows `text` as a wrapping label, styled as by [`append`].
 pub(super) fn label(ui: &mut Ui, text: &str, size: f32, color: Color32) {
     let mut job = LayoutJob::default();
     append(&mut job, ui, text, size, color);

@@ -6,17 +6,17 @@
 use eframe::egui::style::ScrollAnimation;
 use eframe::egui::{Align, Rect, Ui, UiBuilder, pos2, vec2};
 
-/// Rows that are no further out of sight than this are laid out, in points: Tab leads from row to row.
+/// Rows within this many points of the view are laid out too, so that Tab can reach them.
 const NEAR: f32 = 120.0;
-/// Heights that differ by less are the same, in points.
+/// Heights that differ by less than this many points count as equal.
 const SAME: f32 = 0.5;
 
-/// Where all rows stand, as far as that is known.
+/// The measured or estimated positions of all rows.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Heights {
-    /// For which width, in points.
+    /// The width at which the heights are valid, in points.
     width: f32,
-    /// The upper end of each row, in points from the first, and where the last one ends.
+    /// The top of each row, in points from the first, followed by the bottom of the last.
     tops: Vec<f32>,
 }
 
@@ -51,10 +51,10 @@ impl Heights {
         let mut seen = Vec::new();
         while first + seen.len() < count && ui.cursor().top() <= near.max {
             let (number, top) = (first + seen.len(), ui.cursor().top());
-            // Rows have ids of their own: which others are laid out changes nothing.
+            // Give each row a stable id that does not depend on which other rows are laid out.
             let id = ui.scope_id().with(("row", number));
             ui.scope_builder(UiBuilder::new().scope_id(id), |ui| {
-                // The list has the room between two rows, not each of them once more.
+                // The list already adds the spacing between rows.
                 ui.spacing_mut().item_spacing.y = 0.0;
                 row(ui, number);
             });
@@ -66,15 +66,16 @@ impl Heights {
         self.learn(ui, first, &seen, clip.top() - begin);
     }
 
-    /// Takes note of how high the rows from `first` on are; `sight` is the upper edge of what is visible, in points from the
+    /// Records the measured heights of the rows from `first` on. `view_top` is the top of the view, in points from the
     /// first row.
-    fn learn(&mut self, ui: &Ui, first: usize, seen: &[f32], sight: f32) {
+    fn learn(&mut self, ui: &Ui, first: usize, seen: &[f32], view_top: f32) {
         let height = |tops: &[f32], number: usize| tops[number + 1] - tops[number];
         let is_known = |(place, seen): (usize, &f32)| (height(&self.tops, first + place) - seen).abs() < SAME;
         if seen.iter().enumerate().all(is_known) {
             return;
         }
-        let above = self.tops[first..].iter().skip(1).take(seen.len()).take_while(|bottom| **bottom <= sight).count();
+        let above =
+            self.tops[first..].iter().skip(1).take(seen.len()).take_while(|bottom| **bottom <= view_top).count();
         let before = self.tops[first + above];
         self.replace(|number, height| {
             number.checked_sub(first).and_then(|place| seen.get(place)).copied().unwrap_or(height)
@@ -83,12 +84,12 @@ impl Heights {
         if moved.abs() >= SAME {
             ui.scroll_with_delta_animation(vec2(0.0, -moved), ScrollAnimation::none());
         }
-        // What was drawn here stood by guesses.
+        // This frame was laid out with estimated heights, so redo it.
         ui.ctx().request_discard("the heights of rows are known now");
         ui.ctx().request_repaint();
     }
 
-    /// Gives each row the height that `of` says for its number and its height until now.
+    /// Sets each row's height to the result of `of`, which receives the row's index and its current height.
     fn replace(&mut self, of: impl Fn(usize, f32) -> f32) {
         let (mut top, mut old_top) = (0.0, 0.0);
         for number in 0..self.tops.len().saturating_sub(1) {
@@ -107,7 +108,7 @@ mod tests {
 
     use super::*;
 
-    /// What a frame laid out, and what is there.
+    /// The state of the test list, and what the last frame laid out.
     struct Shown {
         /// The heights of the rows, in points.
         heights: Vec<f32>,
@@ -117,9 +118,9 @@ mod tests {
         width: f32,
         /// The rows that were laid out, and where.
         laid_out: Vec<(usize, f32)>,
-        /// The most rows that one frame laid out.
+        /// The largest number of rows laid out in one frame.
         most: usize,
-        /// The height of it all.
+        /// The total height of the content.
         whole: f32,
         /// The id of the last row.
         last_id: Option<Id>,
@@ -188,12 +189,12 @@ mod tests {
         assert!(harness.state().laid_out.iter().any(|(number, top)| *number == 3 && (0.0..400.0).contains(top)));
         harness.state_mut().wanted = Some(9_999);
         harness.run();
-        assert_eq!(harness.state().last_id, id, "it is what it was");
+        assert_eq!(harness.state().last_id, id, "the row keeps its id");
         assert!(harness.state().most < 40, "{}", harness.state().most);
     }
 
     #[test]
-    fn what_is_read_stays_where_it_is_while_rows_above_become_known() {
+    fn visible_rows_do_not_jump_when_rows_above_are_measured() {
         let mut harness = harness(uneven(1_000));
         harness.state_mut().scroll = Some(20_000.0);
         harness.run();
@@ -201,7 +202,7 @@ mod tests {
             let middle = |shown: &Shown| shown.laid_out[shown.laid_out.len() / 2];
             let (number, before) = middle(harness.state());
             harness.hover_at(pos2(10.0, 100.0));
-            // Upwards, where no row has been seen yet.
+            // Scroll up, into rows that have not been measured yet.
             let up = eframe::egui::Event::MouseWheel {
                 unit: eframe::egui::MouseWheelUnit::Point,
                 delta: vec2(0.0, 30.0),
@@ -217,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_of_other_heights_or_another_width_are_measured_anew() {
+    fn rows_are_remeasured_when_heights_or_width_change() {
         let mut harness = harness(vec![30.0; 100]);
         let before = harness.state().laid_out.len();
         harness.state_mut().heights = vec![60.0; 100];

@@ -4,14 +4,14 @@ use eframe::egui::{Button, EventFilter, Key, Modifiers, TextEdit, Ui, WidgetInfo
 
 use crate::control::command::Command;
 
-/// What stands in the line.
+/// The contents of the search bar.
 #[derive(Clone, Debug, Default)]
 pub struct Line {
-    /// What was typed.
+    /// The query.
     pub text: String,
-    /// What came of it: how many events, or what makes no sense.
+    /// The number of matches, or the reason why the query is invalid.
     pub result: String,
-    /// Whether it was just opened, and takes the keys.
+    /// Whether the bar was just opened and should take the focus.
     pub is_new: bool,
 }
 
@@ -20,7 +20,7 @@ pub fn show(ui: &mut Ui, line: &mut Line, commands: &mut Vec<Command>) -> bool {
     ui.horizontal(|ui| {
         let [back, on, close] =
             [(Modifiers::SHIFT, Key::Enter), (Modifiers::NONE, Key::Enter), (Modifiers::NONE, Key::Escape)].map(
-                // Only while the field has them: elsewhere they are keys of the timeline.
+                // Consume these keys only while the field has the focus. Otherwise they belong to the timeline.
                 |(held, key)| {
                     let is_here = ui.memory(|memory| memory.has_focus(ui.scope_id().with("query")));
                     is_here && ui.input_mut(|input| input.consume_key(held, key))
@@ -30,7 +30,7 @@ pub fn show(ui: &mut Ui, line: &mut Line, commands: &mut Vec<Command>) -> bool {
         let field = ui.add(field.hint_text("kind:lock.wait  peer:2  >5ms  or words"));
         field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "find events"));
         if field.has_focus() {
-            // Escape closes the line; without this it would merely leave the field.
+            // Escape closes the search bar. Without this filter it would only leave the field.
             let keeps = EventFilter { horizontal_arrows: true, vertical_arrows: true, escape: true, tab: false };
             ui.memory_mut(|memory| memory.set_focus_lock_filter(field.id, keeps));
         }

@@ -20,20 +20,20 @@ use crate::data::words::{duration, names};
 use crate::render::colors::Palette;
 use crate::ui::latest::Latest;
 
-/// Histograms stand beside each other if each has so much room, in points.
+/// The minimum width of a histogram when several are side by side, in points.
 const WIDTH: f32 = 230.0;
-/// The height of the tallest bar, and that of the lengths below, in points.
+/// The height of the tallest bar, and of the axis below it, in points.
 const BARS: f32 = 56.0;
 const AXIS: f32 = 13.0;
-/// Bars are not wider, in points.
+/// The maximum bar width, in points.
 const WIDEST: f32 = 26.0;
-/// The height of a line in a list to choose from, in points; and so many are seen at once.
+/// The height of a drop-down entry, in points, and the number of entries visible at once.
 const CHOICE: f32 = 20.0;
 const MOST_CHOICES: f32 = 14.0;
 
 type Kept = Arc<Mutex<Latest<Wish, Statistics>>>;
 
-/// Shows it in `ui`.
+/// Shows the statistics panel.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let counted = if loaded.is_outline() { None } else { counted(ui, state, loaded) };
     ui.horizontal_wrapped(|ui| {
@@ -75,7 +75,7 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     });
 }
 
-/// What is to be counted now.
+/// The statistics request for the current filters and view.
 fn wished(state: &State, loaded: &Loaded) -> Wish {
     let Counted { is_visible, peer, term } = state.counted;
     let times = loaded.scene.times(loaded.run.trace());
@@ -84,7 +84,7 @@ fn wished(state: &State, loaded: &Loaded) -> Wish {
     Wish { events, peer, term, clock: loaded.scene.clock() }
 }
 
-/// What was counted last, and for which wish.
+/// The most recently computed statistics, with the request that they answer.
 fn counted(ui: &Ui, state: &State, loaded: &Loaded) -> Option<(Wish, Arc<Statistics>)> {
     let id = Id::unique("statistics");
     let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Kept>(id)));
@@ -97,7 +97,7 @@ fn counted(ui: &Ui, state: &State, loaded: &Loaded) -> Option<(Wish, Arc<Statist
     kept.of(ui.ctx(), &loaded.run, wish, count)
 }
 
-/// What of the run is counted, each as a list to choose from.
+/// Shows the drop-down filters for the time range, the peer and the term.
 fn choices(ui: &mut Ui, state: &State, loaded: &Loaded, statistics: &Statistics, commands: &mut Vec<Command>) {
     let now = state.counted;
     let mut put = |chosen: Counted| commands.push(Command::Count(chosen));
@@ -131,8 +131,7 @@ fn choices(ui: &mut Ui, state: &State, loaded: &Loaded, statistics: &Statistics,
     }
 }
 
-/// A button that says what is chosen `now`, and opens a list; gives what was chosen there. Of thousands only the visible ones
-/// are laid out.
+/// Shows a drop-down list labeled `now`, and returns the index that the user chose. Only visible entries are laid out.
 fn choice(ui: &mut Ui, now: &str, count: usize, name: impl Fn(usize) -> String) -> Option<usize> {
     let list = |ui: &mut Ui| {
         let mut chosen = None;
@@ -153,7 +152,7 @@ fn choice(ui: &mut Ui, now: &str, count: usize, name: impl Fn(usize) -> String) 
     ui.menu_button(RichText::new(format!("{now} ▾")).size(12.0), list).inner.flatten()
 }
 
-/// "34 calls, median below 2 ms; 3 more unfinished".
+/// Summarizes a histogram: "34 calls, median below 2 ms; 3 more unfinished".
 fn summary(histogram: &Histogram, thing: &str) -> String {
     let Histogram { count, endless, .. } = *histogram;
     let half = histogram.half_within().filter(|_| count > 1).map(|ns| format!(", median below {}", length(ns)));
@@ -170,7 +169,7 @@ fn length(ns: u64) -> String {
     duration(i64::try_from(ns).unwrap_or(i64::MAX))
 }
 
-/// The bars of a histogram side by side. How high they are is logarithmic: a lonely one is still to be seen beside thousands.
+/// Draws the bars of a histogram. Heights are logarithmic, so a count of one is visible next to thousands.
 fn bars(ui: &mut Ui, state: &State, histogram: &Histogram, thing: &str, commands: &mut Vec<Command>) {
     if histogram.bars.is_empty() {
         return;
@@ -212,7 +211,7 @@ fn bars(ui: &mut Ui, state: &State, histogram: &Histogram, thing: &str, commands
     }
 }
 
-/// Marks all that the bar counts, and goes to the longest; from one of them to the next.
+/// Highlights the bar's events and selects the longest, or the next one if one of them is already selected.
 fn walk(state: &State, bar: &Bar, commands: &mut Vec<Command>) {
     let here = state.event.and_then(|event| bar.members.iter().position(|other| *other == event));
     let next = here.map_or(0, |here| (here + 1) % bar.members.len());
@@ -222,7 +221,7 @@ fn walk(state: &State, bar: &Bar, commands: &mut Vec<Command>) {
     }
 }
 
-/// The locks that keep tasks waiting, the worst first.
+/// Lists the contended locks, by descending total wait time.
 fn locks(ui: &mut Ui, loaded: &Loaded, statistics: &Statistics, commands: &mut Vec<Command>) {
     if statistics.locks.is_empty() {
         return;
@@ -244,7 +243,8 @@ fn locks(ui: &mut Ui, loaded: &Loaded, statistics: &Statistics, commands: &mut V
     }
 }
 
-/// "raft  1.2 s in 34 waits, 1 without an end; the longest 400 ms, while ticker (3) of peer 0 had it".
+/// Describes a contended lock: its name, its total wait time, its number of waits, and its longest wait with the
+/// holder.
 fn text(ui: &Ui, lock: &Contended) -> LayoutJob {
     let palette = Palette::of(ui.visuals());
     let mut job = LayoutJob::default();

@@ -24,24 +24,24 @@ use crate::time::timescale::Span;
 
 /// The height of a row, in points.
 pub(super) const ROW: f32 = 18.0;
-/// The width of the bar at the right, in points.
+/// The width of the scroll bar, in points.
 const BAR: f32 = 10.0;
-/// A row's first points are for the marks of witnesses.
+/// The left margin of a row, which holds the witness marks, in points.
 pub(super) const MARKS: f32 = 22.0;
 
-/// What the rows follow: a moment that was asked for, the selected event, the selected finding, the visible time.
+/// The state that the list follows: the marked time, the selected event, the selected finding and the visible range.
 type Followed = (Option<i64>, Option<EventId>, Option<usize>, Span);
 
 /// The rows that a frame shows.
 pub(super) struct Rows {
-    /// Where they stand, with the heading above them.
+    /// The area of the rows and their heading.
     pub(super) area: Rect,
-    /// The numbers of their events.
+    /// The indexes of the visible events.
     events: Range<usize>,
 }
 
 impl Rows {
-    /// Takes all that is left of `ui`. If there is nothing to list, that is said, and there are no rows.
+    /// Takes the remaining space of `ui`. If there is nothing to list, shows the reason and returns `None`.
     pub(super) fn new(ui: &mut Ui, id: Id, state: &State, loaded: &Loaded) -> Option<Rows> {
         let trace = loaded.run.trace();
         let rect = ui.available_rect_before_wrap();
@@ -68,11 +68,11 @@ impl Rows {
         place.first = place.first.min(trace.len().saturating_sub(rows));
         ui.data_mut(|data| data.insert_temp(id, place));
         ui.set_clip_rect(ui.clip_rect().intersect(rect));
-        // One more than fits: its upper part fills what is left below.
+        // Include one more row, which is partly visible at the bottom.
         Some(Rows { area, events: place.first..(place.first + rows + 1).min(trace.len()) })
     }
 
-    /// The events, and where the row of each stands.
+    /// The visible events, each with the rectangle of its row.
     pub(super) fn events(&self) -> impl Iterator<Item = (EventId, Rect)> {
         let area = self.area;
         let row = move |line: usize| pos2(area.left(), area.top() + ROW * (line + 1) as f32);
@@ -81,31 +81,31 @@ impl Rows {
     }
 }
 
-/// Where the rows are; kept from frame to frame.
+/// The scroll position, kept between frames.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 struct Place {
-    /// The first.
+    /// The index of the first visible row.
     first: usize,
-    /// What the wheel has turned beyond whole rows, in points.
+    /// The wheel movement that has not yet added up to a whole row, in points.
     rest: f32,
-    /// What they last followed.
+    /// The state that the list last scrolled to.
     followed: Option<Followed>,
 }
 
 impl Place {
-    /// Goes where the selection or the visible time has gone since the last frame.
+    /// Scrolls to follow the selection or the visible range, if either has changed since the last frame.
     fn follow(&mut self, loaded: &Loaded, state: &State, rows: usize) {
         let now = (state.moment, state.event, state.finding, state.view);
         let before = self.followed.replace(now);
         if before != Some(now) {
-            // What was just selected is to be read, also if it began before the visible time.
+            // Show a newly selected event even if it is outside the visible range.
             let is_new = state.event.is_some() && before.is_none_or(|(_, event, ..)| event != state.event);
             self.settle(loaded, state, rows, is_new);
         }
     }
 
-    /// Shows what comes next after the moment that was asked for, else the selected event if it `is_new` or the timeline shows
-    /// it; else the first witness of the selected finding; else the beginning of the visible time.
+    /// Scrolls to the marked time, or else to the selected event or the selected finding's first witness. An event
+    /// counts only if it `is_new` or in the visible range. The fallback is the start of that range.
     fn settle(&mut self, loaded: &Loaded, state: &State, rows: usize, is_new: bool) {
         let trace = loaded.run.trace();
         let seen = |event: &EventId| {
@@ -129,7 +129,7 @@ impl Place {
         self.rest = 0.0;
     }
 
-    /// Moves by so many points of the wheel; more than 0 is up.
+    /// Scrolls by `points` of wheel movement. Positive values scroll up.
     fn turn(&mut self, points: f32, len: usize, rows: usize) {
         if points == 0.0 {
             return;
@@ -141,7 +141,7 @@ impl Place {
         self.first = self.first.saturating_add_signed(whole as isize).min(most);
     }
 
-    /// The bar at the right: shows where the rows are, and takes them where it is dragged.
+    /// Draws the scroll bar and handles dragging it.
     fn drag(&mut self, ui: &Ui, id: Id, bar: Rect, len: usize, rows: usize) {
         let most = len.saturating_sub(rows);
         if most == 0 {
@@ -172,8 +172,8 @@ pub(super) struct Row<'s> {
 }
 
 impl Row<'_> {
-    /// What lies behind the words: whether the event is selected, pointed at, in the visible time, and a witness. `label` is
-    /// what the row is called for those who hear it. A click selects the event, two frame it.
+    /// Paints the row's background and marks, and handles clicks: one selects the event, and a double click zooms to
+    /// it. `label` is the row's label for screen readers.
     pub(super) fn ground(&self, ui: &Ui, id: Id, area: Rect, label: &str, commands: &mut Vec<Command>) -> Response {
         let response = ui.interact(area, id, Sense::click());
         let selected = self.is_selected();
@@ -194,7 +194,7 @@ impl Row<'_> {
             ui.painter().rect_stroke(area, CornerRadius::ZERO, visuals.selection.stroke, StrokeKind::Inside);
         }
         self.mark(ui, area);
-        // The second click of two quick ones may be on another row than the first.
+        // The second click of a double click may land on another row than the first.
         if response.clicked() {
             commands.push(Command::Select(self.event));
         }
@@ -209,8 +209,8 @@ impl Row<'_> {
         self.state.event == Some(self.event)
     }
 
-    /// The mark of a witness: its number in the selected finding's proof, or a bar in the colour of another's; and a point
-    /// for what was looked for.
+    /// Paints the row's marks: a triangle for a search match, a colored bar for a witness, and its number if the
+    /// selected finding cites it.
     fn mark(&self, ui: &Ui, area: Rect) {
         let palette = Palette::of(ui.visuals());
         if self.state.found.has(self.event) {
@@ -223,7 +223,7 @@ impl Row<'_> {
             let place = finding.witnesses.iter().position(|witness| witness.event == self.event.0)?;
             Some((place + 1, finding.severity))
         });
-        // The same colour as in the proof and on the timeline: that of the finding that is told.
+        // Use the selected finding's color, as the details panel and the timeline do.
         let Some(severity) = number.map(|(_, severity)| severity).or_else(|| self.severity()) else { return };
         let color = palette.severity(severity);
         let bar = Rect::from_min_size(area.min, vec2(3.0, area.height()));
@@ -245,14 +245,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_stay_within_the_trace() {
+    fn scroll_position_stays_within_the_trace() {
         let mut place = Place::default();
         place.turn(1e9, 100, 10);
         assert_eq!(place.first, 0);
         place.turn(-1e9, 100, 10);
         assert_eq!(place.first, 90);
         place.turn(9.0, 100, 10);
-        assert_eq!(place.first, 90, "half a row is no row");
+        assert_eq!(place.first, 90, "half a row does not scroll");
         place.turn(9.0, 100, 10);
         assert_eq!(place.first, 89);
         place.turn(-1e9, 3, 10);

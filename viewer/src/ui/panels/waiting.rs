@@ -24,16 +24,16 @@ use crate::ui::latest::Latest;
 /// The size of a box, in points.
 const WIDTH: f32 = 200.0;
 const HEIGHT: f32 = 38.0;
-/// The room between two boxes of a row, and between two rows.
+/// The horizontal and vertical gap between boxes.
 const BESIDE: f32 = 32.0;
 const BELOW: f32 = 22.0;
-/// So much room a circle has around it.
+/// The margin around a cycle.
 const AROUND: f32 = 11.0;
 
-/// The last drawing, by the event after which it is so; kept from frame to frame.
+/// The latest layout, keyed by its event and kept between frames.
 type Kept = Arc<Mutex<Latest<EventId, Waiting>>>;
 
-/// Shows it in `ui`.
+/// Shows the wait-for graph panel.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let Some(event) = state.cursor(loaded) else {
         ui.weak("the wait-for graph is available once the trace has loaded");
@@ -54,7 +54,7 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     });
 }
 
-/// The drawing of that moment; until it is there, the one before, and of which moment that is.
+/// The layout at `event`, or the previous layout until that is ready, together with the event that it is for.
 fn kept(ui: &Ui, loaded: &Loaded, event: EventId) -> Option<(EventId, Arc<Waiting>)> {
     let id = Id::unique("who waits for whom");
     let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Kept>(id)));
@@ -73,13 +73,13 @@ fn summary(waiting: &Waiting) -> String {
         0 => String::new(),
         cycles => format!(", {}", names::count(cycles, "unconfirmed cycle")),
     };
-    let circles = match &certain[..] {
+    let deadlocks = match &certain[..] {
         [] => String::new(),
-        [circle] => format!(", {} of them in a deadlock cycle", circle.len()),
+        [cycle] => format!(", {} of them in a deadlock cycle", cycle.len()),
         several => format!(", {} deadlock cycles", several.len()),
     };
     let more = if waiting.left_out == 0 { String::new() } else { format!("; {} are not drawn", waiting.left_out) };
-    format!("{tasks}{circles}{possible}{more}")
+    format!("{tasks}{deadlocks}{possible}{more}")
 }
 
 fn draw(ui: &mut Ui, state: &State, waiting: &Waiting, commands: &mut Vec<Command>) {
@@ -97,15 +97,15 @@ fn draw(ui: &mut Ui, state: &State, waiting: &Waiting, commands: &mut Vec<Comman
     let color_of = |cycle: &Range<usize>| {
         palette.severity(if waiting.is_deadlock(cycle) { Severity::Error } else { Severity::Info })
     };
-    for circle in &waiting.circles {
-        let around = waiting.nodes[circle.clone()].iter().map(area).fold(Rect::NOTHING, Rect::union);
-        painter.rect_stroke(around.expand(AROUND - 1.0), 6.0, Stroke::new(1.5, color_of(circle)), StrokeKind::Inside);
+    for cycle in &waiting.circles {
+        let around = waiting.nodes[cycle.clone()].iter().map(area).fold(Rect::NOTHING, Rect::union);
+        painter.rect_stroke(around.expand(AROUND - 1.0), 6.0, Stroke::new(1.5, color_of(cycle)), StrokeKind::Inside);
     }
     for (place, node) in waiting.nodes.iter().enumerate() {
-        let cycle = waiting.circles.iter().find(|circle| circle.contains(&place));
+        let cycle = waiting.circles.iter().find(|cycle| cycle.contains(&place));
         let color = cycle.map_or(palette.text_weak(), color_of);
-        if let Some(whom) = node.waits_for {
-            arrow(&painter, area(node), area(&waiting.nodes[whom]), Stroke::new(1.5, color));
+        if let Some(blocker) = node.waits_for {
+            arrow(&painter, area(node), area(&waiting.nodes[blocker]), Stroke::new(1.5, color));
         }
     }
     for (place, node) in waiting.nodes.iter().enumerate() {
@@ -124,7 +124,7 @@ fn draw(ui: &mut Ui, state: &State, waiting: &Waiting, commands: &mut Vec<Comman
     }
 }
 
-/// A box: who, and what it does. What becomes of the task shows in the bar at its left and in its words.
+/// Paints a task's box with its name and activity. The bar at its left shows its state.
 fn paint(painter: &Painter, palette: Palette, node: &Node, rect: Rect, is_selected: bool, is_near: bool) {
     let bar = match node.outlook {
         Outlook::Hopeless => palette.severity(Severity::Error),
@@ -142,18 +142,19 @@ fn paint(painter: &Painter, palette: Palette, node: &Node, rect: Rect, is_select
     line(painter, at + vec2(0.0, 16.0), &node.deed, 11.0, palette.text());
 }
 
-/// As much of `text` in one line as a box has room for.
+/// Draws one line of `text`, truncated to the width of a box.
 fn line(painter: &Painter, at: Pos2, text: &str, size: f32, color: Color32) {
     let mut job = LayoutJob::single_section(text.to_owned(), TextFormat::simple(FontId::proportional(size), color));
     job.wrap = TextWrapping::truncate_at_width(WIDTH - 16.0);
     painter.galley(at, painter.layout_job(job), color);
 }
 
-/// From a box to the one for whom it waits: beside it, above or below it; else at its left and further up.
+/// Draws an arrow from a waiter's box to its blocker's: straight if that is above, below or to the right, and otherwise
+/// with a bend to the left.
 fn arrow(painter: &Painter, from: Rect, to: Rect, stroke: Stroke) {
     let way = to.center() - from.center();
     let (path, way) = if way.x == 0.0 {
-        // Two that wait for each other have two arrows between them.
+        // Offset the two directions, so that the arrows of a two-task cycle do not overlap.
         let (way, share) = if way.y > 0.0 { (Vec2::DOWN, 0.35) } else { (Vec2::UP, 0.65) };
         let x = from.left() + from.width() * share;
         let (begin, end) = if way.y > 0.0 { (from.bottom(), to.top()) } else { (from.top(), to.bottom()) };
@@ -170,7 +171,7 @@ fn arrow(painter: &Painter, from: Rect, to: Rect, stroke: Stroke) {
     head(painter, end, way, stroke.color);
 }
 
-/// The point of an arrow that goes this way.
+/// Draws an arrowhead that points in the direction `way`.
 fn head(painter: &Painter, at: Pos2, way: Vec2, color: Color32) {
     let (back, beside) = (at - way * 7.0, way.rot90() * 4.0);
     let corners = vec![at, back + beside, back - beside];

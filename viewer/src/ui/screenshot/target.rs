@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::report::escape::escape;
 
-/// So a file is called that may be a trace in a folder of traces.
+/// The extensions of trace files in a folder of traces.
 const TRACES: [&str; 2] = ["pscope", "jsonl"];
 
-/// The file to which `file` leads, through links if there are any; `traces` are what the picture is made from.
+/// Resolves the output path `file`, following symbolic links. `traces` are the screenshot's inputs.
 ///
 /// # Errors
-/// If there is something that is no regular file, or one of the traces, or a link to nothing.
+/// Fails if `file` exists and is not a regular file, is one of the traces, or is a dangling link.
 pub(super) fn of(file: &Path, traces: &[PathBuf]) -> io::Result<PathBuf> {
     let Ok(link) = fs::symlink_metadata(file) else { return named(file) };
     let Ok(target) = fs::canonicalize(file) else {
@@ -45,7 +45,7 @@ fn named(file: &Path) -> io::Result<PathBuf> {
         .ok_or_else(|| io::Error::other("not a file name; expected FILE.png or FILE.svg"))
 }
 
-/// Whether `trace` is that file, or a folder with it as one of its traces.
+/// Whether `target` is `trace` itself, or a trace file in the folder `trace`.
 fn is_read(trace: &Path, target: &Path, there: &Metadata) -> bool {
     let Ok(what) = fs::metadata(trace) else { return false };
     if what.is_dir() {
@@ -62,7 +62,7 @@ fn is_same(one: &Metadata, other: &Metadata) -> bool {
     (one.dev(), one.ino()) == (other.dev(), other.ino())
 }
 
-/// Without numbers of files only their names can be compared.
+/// Without inode numbers, only the paths can be compared.
 #[cfg(not(unix))]
 fn is_same(_: &Metadata, _: &Metadata) -> bool {
     false
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn traces_are_never_replaced_by_whatever_name() {
+    fn traces_are_never_overwritten_under_any_name() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = |name: &str| folder.path().join(name);
         fs::write(path("a.jsonl"), "{}").expect("written");
@@ -82,7 +82,7 @@ mod tests {
         let traces = [path("a.jsonl")];
         let same = [path("a.jsonl"), path("hard.png"), path("./a.jsonl"), folder.path().to_owned()];
         for file in same {
-            let why = of(&file, &traces).expect_err("it would be gone").to_string();
+            let why = of(&file, &traces).expect_err("the trace must not be overwritten").to_string();
             assert!(!why.contains('\n'), "{why}");
         }
         assert!(of(&path("a.jsonl"), &[folder.path().to_owned()]).is_err(), "a trace in the folder");

@@ -8,23 +8,23 @@ use crate::data::scene::Fate;
 use crate::data::words;
 use crate::render::picture::{Bundle, Strand};
 
-/// A story, and of what it is: which scene, which messages, in how much time.
-type Told = ((u64, Vec<Strand>, i64), Vec<String>);
+/// A cached tooltip and its key: the scene's version, the messages and the duration.
+type Cached = ((u64, Vec<Strand>, i64), Vec<String>);
 
 /// Returns the tooltip's lines. They take a scan of all the bundle's messages, possibly a million, so the last result
 /// is cached.
 pub(super) fn story(timeline: &Timeline<'_>, context: &Context, bundle: &Bundle) -> Vec<String> {
     let id = Id::unique("story of a bundle");
     let of = (timeline.loaded.scene.version(), bundle.strands.clone(), bundle.lasts);
-    if let Some((_, lines)) = context.data(|data| data.get_temp::<Told>(id)).filter(|(told, _)| *told == of) {
+    if let Some((_, lines)) = context.data(|data| data.get_temp::<Cached>(id)).filter(|(key, _)| *key == of) {
         return lines;
     }
-    let lines = tell(timeline, bundle);
-    context.data_mut(|data| data.insert_temp::<Told>(id, (of, lines.clone())));
+    let lines = describe(timeline, bundle);
+    context.data_mut(|data| data.insert_temp::<Cached>(id, (of, lines.clone())));
     lines
 }
 
-fn tell(timeline: &Timeline<'_>, bundle: &Bundle) -> Vec<String> {
+fn describe(timeline: &Timeline<'_>, bundle: &Bundle) -> Vec<String> {
     let mut fates = [0; Fate::ALL.len()];
     let (mut overtaken, mut copies) = (0, 0);
     for strand in &bundle.strands {

@@ -10,12 +10,12 @@ use super::Timeline;
 use crate::control::command::Command;
 use crate::data::words::names;
 
-/// How large its letters are, in points.
-const LETTERS: f32 = 11.0;
-/// Nobody types more letters than this.
+/// The font size, in points.
+const FONT_SIZE: f32 = 11.0;
+/// The maximum length of the filter, in characters.
 const MOST_LETTERS: usize = 200;
 
-/// Lets the user type lane filter.
+/// Gives the focus to the lane filter's field.
 pub(crate) fn ask_for_lanes(context: &Context) {
     context.memory_mut(|memory| memory.request_focus(field()));
 }
@@ -24,7 +24,7 @@ fn field() -> Id {
     Id::unique("lane filter")
 }
 
-/// Shows it beside the overview.
+/// Shows the corner, to the left of the overview.
 pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Command>) {
     let (gutter, overview) = (timeline.parts.gutter, timeline.parts.overview);
     let corner = Rect::from_min_max(gutter.min, pos2(gutter.right() - 1.0, overview.bottom()));
@@ -35,7 +35,7 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Comm
     find(timeline, &mut ui, commands);
     let hidden = timeline.state.layout.hidden();
     if hidden > 0 {
-        let chip = RichText::new(format!("{} hidden", names::count(hidden, "lane"))).size(LETTERS);
+        let chip = RichText::new(format!("{} hidden", names::count(hidden, "lane"))).size(FONT_SIZE);
         let chip = ui.add(Button::new(chip).truncate()).on_hover_text("Show all lanes (Shift+X)");
         if chip.clicked() {
             commands.push(Command::ShowAllLanes);
@@ -43,29 +43,29 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Comm
     }
 }
 
-/// The field, if it has the keys or something stands in it; else a button that leads there.
+/// Shows the filter field if it has the focus or any text, and otherwise a button that opens it.
 fn find(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Command>) {
     let id = field();
     let mut text = timeline.state.arranged.text.to_string();
     let has_focus = ui.memory(|memory| memory.has_focus(id));
     if !has_focus && text.is_empty() {
-        let button = Button::new(RichText::new("Filter lanes…").size(LETTERS).color(timeline.palette.text_weak()));
+        let button = Button::new(RichText::new("Filter lanes…").size(FONT_SIZE).color(timeline.palette.text_weak()));
         let button = ui.add(button.frame(false)).on_hover_text("Filter lanes by name (V)");
         if button.clicked() {
             commands.push(Command::AskForLanes);
         }
         return;
     }
-    let is_over = has_focus && ui.input_mut(|input| input.consume_key(Modifiers::NONE, Key::Escape));
+    let is_canceled = has_focus && ui.input_mut(|input| input.consume_key(Modifiers::NONE, Key::Escape));
     let edit = TextEdit::singleline(&mut text).id(id).char_limit(MOST_LETTERS).desired_width(f32::INFINITY);
-    let edit = ui.add(edit.font(FontId::proportional(LETTERS)).hint_text("raft  -ticker"));
+    let edit = ui.add(edit.font(FontId::proportional(FONT_SIZE)).hint_text("raft  -ticker"));
     edit.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "lane filter"));
     if edit.has_focus() {
-        // Escape shows all lanes; without this it would merely leave the field.
+        // Escape clears the filter. Without this, it would only leave the field.
         let keeps = EventFilter { horizontal_arrows: true, vertical_arrows: true, escape: true, tab: false };
         ui.memory_mut(|memory| memory.set_focus_lock_filter(id, keeps));
     }
-    if is_over {
+    if is_canceled {
         edit.surrender_focus();
         text.clear();
     }

@@ -6,10 +6,10 @@ use super::Timeline;
 use crate::control::command::Command;
 use crate::render::paint::Canvas;
 
-/// How far a frame scrolls while the pointer is above or below the lanes, in points.
+/// The scroll distance per frame while the pointer is above or below the lanes, in points.
 const SCROLL: f64 = 12.0;
 
-/// Shows where `group` would come to stand, and puts it there once it is let go.
+/// Shows where the dragged `group` would be dropped, and moves it there on release.
 pub(super) fn on(timeline: &Timeline<'_>, ui: &Ui, group: usize, heading: &Response, commands: &mut Vec<Command>) {
     let Some(at) = heading.interact_pointer_pos().filter(|_| heading.dragged() || heading.drag_stopped()) else {
         return;
@@ -27,7 +27,7 @@ pub(super) fn on(timeline: &Timeline<'_>, ui: &Ui, group: usize, heading: &Respo
         commands.push(Command::ScrollBy(SCROLL));
     }
     let all = Rect::from_min_max(pos2(timeline.parts.gutter.left(), strip.top()), strip.max);
-    // Over all headings, also those that are painted later.
+    // Use the foreground layer, so that headings painted later do not cover the line.
     let painter = ui.ctx().layer_painter(LayerId::new(Order::Foreground, Id::unique("a group that is moved")));
     let painter = painter.with_clip_rect(all);
     let mut canvas = Canvas::new(&painter);

@@ -11,17 +11,17 @@ use crate::data::lane::Look;
 use crate::data::words;
 use crate::render::picture::{Arrow, Beyond, Exit, Picture, Placed};
 
-/// The most letters of one.
+/// The maximum length of a label, in characters.
 const MOST_LETTERS: usize = 60;
-/// The most witnesses that are spoken of at one edge, and how far from it, in points.
+/// The maximum number of witness labels at one edge, and their distance from it, in points.
 const MOST_WITNESSES: usize = 6;
 const FROM_EDGE: f32 = 11.0;
-/// Where the words of a message may stand, in points below the place at which it leaves the strip: where they hide nothing.
+/// The vertical offsets that are tried for a message's label until it covers nothing, in points.
 const ASIDE: [f32; 5] = [0.0, 10.0, -10.0, 20.0, -20.0];
-/// Between two of them.
+/// The gap between witness labels, in points.
 const GAP: f32 = 6.0;
 
-/// Shows them over the strip.
+/// Shows the labels over the strip.
 pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, picture: &Picture, commands: &mut Vec<Command>) {
     let painter = ui.painter_at(timeline.parts.strip);
     messages(timeline, ui, &painter, picture, commands);
@@ -41,14 +41,14 @@ fn messages(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter, picture: &Pictu
     let mut taken: Vec<Rect> = Vec::new();
     for exit in &picture.exits {
         let arrow = &picture.arrows[exit.arrow];
-        let Some(text) = told(timeline, arrow, exit) else { continue };
+        let Some(text) = exit_label(timeline, arrow, exit) else { continue };
         let is_right = arrow.cut.map_or(exit.at.0 > strip.center().x, |cut| cut.is_sender);
         let (align, x) =
             if is_right { (Align2::RIGHT_CENTER, exit.at.0 - 6.0) } else { (Align2::LEFT_CENTER, exit.at.0 + 6.0) };
         let text = shortened(text, MOST_LETTERS);
         let size = size(timeline, painter, &text);
         let places = ASIDE.map(|aside| align.anchor_size(pos2(x, exit.at.1 + aside), size));
-        // What the finding is about is told even where it hides something.
+        // A message of the selected finding is labeled even if that covers something.
         let is_wanted = picture.focus.arrows.contains(&exit.arrow);
         let is_free = |rect: &Rect| {
             strip.contains_rect(*rect) && !hides(picture, *rect) && !taken.iter().any(|other| other.intersects(*rect))
@@ -62,8 +62,8 @@ fn messages(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter, picture: &Pictu
     }
 }
 
-/// Where a message leads: "→ handler (12) of peer 2, 12 ms later"; to a hidden lane: "→ peer 2".
-fn told(timeline: &Timeline<'_>, arrow: &Arrow, exit: &Exit) -> Option<String> {
+/// The label of an exit: "→ handler (12) of peer 2, 12 ms later", or "→ peer 2" for a hidden lane.
+fn exit_label(timeline: &Timeline<'_>, arrow: &Arrow, exit: &Exit) -> Option<String> {
     let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());
     let route = scene.route(arrow.route)?;
     if let Some(cut) = arrow.cut {
@@ -74,7 +74,7 @@ fn told(timeline: &Timeline<'_>, arrow: &Arrow, exit: &Exit) -> Option<String> {
     Some(timeline.loaded.run.facts(|facts| words::leg_exit(facts, scene.clock_times(trace), leg, exit.event)))
 }
 
-/// Whether words there would lie over a block that has some.
+/// Whether a label at `words` would cover a block that has its own label.
 fn hides(picture: &Picture, words: Rect) -> bool {
     let has_words = |block: &&Placed| block.look != Look::Alive && block.bottom - block.top >= 10.0;
     let mut blocks = picture.blocks.iter().filter(has_words);
@@ -82,7 +82,7 @@ fn hides(picture: &Picture, words: Rect) -> bool {
         .any(|block| Rect::from_min_max(pos2(block.left, block.top), pos2(block.right, block.bottom)).intersects(words))
 }
 
-/// The witnesses that are beyond one edge, side by side from the first on.
+/// Shows the labels of the witnesses beyond one edge, from left to right.
 fn witnesses<'a>(
     timeline: &Timeline<'_>,
     ui: &Ui,
@@ -112,14 +112,14 @@ fn witnesses<'a>(
     }
 }
 
-/// How much room a link needs, in points.
+/// The size of a label, in points.
 fn size(timeline: &Timeline<'_>, painter: &Painter, text: &str) -> Vec2 {
     let galley = painter.layout_no_wrap(text.to_owned(), FontId::proportional(11.0), timeline.palette.text());
     galley.size() + vec2(8.0, 2.0)
 }
 
-/// Words on a ground of their own, in `colors` of both; a click selects `event`.
-#[expect(clippy::too_many_arguments, reason = "what it says, where, and where it leads")]
+/// Draws a label with the given text and background colors. A click selects `event`.
+#[expect(clippy::too_many_arguments, reason = "a label needs its text, position, colors and target")]
 fn link(
     timeline: &Timeline<'_>,
     ui: &Ui,

@@ -15,12 +15,12 @@ use crate::time::timescale::Span;
 
 /// The size of a flag's cloth, in points.
 const CLOTH: (f32, f32) = (8.0, 6.0);
-/// Flags that are nearer to each other than this, in points, become one.
+/// Flags closer than this many points are merged.
 const NEAR: f32 = 5.0;
-/// So many notes are told at one place.
+/// The maximum number of notes in one tooltip.
 const MOST_NOTES: usize = 6;
 
-/// Shows the flags on the axis, and the note that is being written.
+/// Shows the flags on the axis, and the note editor if it is open.
 pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, commands: &mut Vec<Command>) {
     let (scale, axis) = (timeline.scale, timeline.parts.axis);
     let painter = ui.painter_at(axis);
@@ -33,7 +33,7 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, commands: &mut Vec<Command>
     canvas.paint(&painter);
     let noted = timeline.state.noting.and_then(|noting| Some((noting, all(timeline).get(noting.place)?)));
     let Some((noting, bookmark)) = noted else {
-        // Another run may have taken the place of that in which somebody wrote: the next field begins anew.
+        // Discard any draft, because the run may have been replaced while a note was being edited.
         return ui.data_mut(|data| data.remove::<(i64, String)>(note()));
     };
     let (left, right) = scale.edges();
@@ -41,12 +41,12 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, commands: &mut Vec<Command>
     write(ui, noting, bookmark, pos2(x, axis.bottom() + 4.0), commands);
 }
 
-/// Under this what was written so far is kept.
+/// The id under which the draft of a note is stored.
 fn note() -> Id {
     Id::unique("note of a bookmark")
 }
 
-/// The notes of the bookmarks of that time.
+/// The tooltip lines for the bookmarks within `then`.
 pub(super) fn notes(timeline: &Timeline<'_>, then: Span) -> Vec<String> {
     let own = all(timeline).iter().filter(|bookmark| then.contains(on_axis(timeline, bookmark)));
     own.take(MOST_NOTES).map(|bookmark| clipped(format!("bookmark: {}", title(timeline, bookmark)))).collect()
@@ -69,7 +69,7 @@ fn on_axis(timeline: &Timeline<'_>, bookmark: &Bookmark) -> i64 {
     bookmark.on_axis(timeline.loaded.run.trace(), &timeline.loaded.scene)
 }
 
-/// Where flags stand from left to right, and for which bookmarks each does.
+/// The x coordinate of each flag from left to right, with the indexes of the bookmarks that it represents.
 fn crowds(timeline: &Timeline<'_>) -> Vec<(f32, Vec<usize>)> {
     let places = all(timeline).iter().map(|bookmark| on_axis(timeline, bookmark)).enumerate();
     let mut seen: Vec<(i64, usize)> =
@@ -86,7 +86,8 @@ fn crowds(timeline: &Timeline<'_>) -> Vec<(f32, Vec<usize>)> {
     crowds
 }
 
-/// What is at the flag of these bookmarks: it tells their notes; a click goes to the first, two let its note be changed.
+/// Handles the flag of these bookmarks. Its tooltip shows their notes, a click goes to the first, and a double click
+/// edits that one's note.
 fn one(timeline: &Timeline<'_>, ui: &Ui, cloth: Rect, own: &[usize], commands: &mut Vec<Command>) {
     let bookmarks = || own.iter().take(MOST_NOTES).filter_map(|place| all(timeline).get(*place));
     let Some((first, bookmark)) = own.first().copied().zip(bookmarks().next()) else { return };
@@ -110,7 +111,7 @@ fn one(timeline: &Timeline<'_>, ui: &Ui, cloth: Rect, own: &[usize], commands: &
     });
 }
 
-/// Its note, or else when it is.
+/// The bookmark's note, or its time if it has none.
 fn title(timeline: &Timeline<'_>, bookmark: &Bookmark) -> String {
     match bookmark.note.is_empty() {
         true => moment::at(timeline, timeline.scale, on_axis(timeline, bookmark)),
@@ -118,7 +119,7 @@ fn title(timeline: &Timeline<'_>, bookmark: &Bookmark) -> String {
     }
 }
 
-/// When it is, and on what; and whether that is still so.
+/// Describes the bookmark's time and event, and whether the trace still contains that event.
 fn place(timeline: &Timeline<'_>, bookmark: &Bookmark) -> String {
     let at = moment::at(timeline, timeline.scale, on_axis(timeline, bookmark));
     match &bookmark.what {
@@ -130,7 +131,7 @@ fn place(timeline: &Timeline<'_>, bookmark: &Bookmark) -> String {
     }
 }
 
-/// The field for the note. Enter and a click elsewhere keep what was written; Escape does not.
+/// Shows the note editor. Enter or a click elsewhere saves the note, and Escape cancels.
 fn write(ui: &Ui, noting: Noting, bookmark: &Bookmark, at: Pos2, commands: &mut Vec<Command>) {
     let id = note();
     // The draft is keyed by time, because bookmarks from another window shift the index.
@@ -141,7 +142,7 @@ fn write(ui: &Ui, noting: Noting, bookmark: &Bookmark, at: Pos2, commands: &mut 
         let framed = Frame::popup(ui.style()).show(ui, |ui| {
             ui.horizontal(|ui| {
                 let pressed = |key: Key| ui.input_mut(|input| input.consume_key(Modifiers::NONE, key));
-                // Elsewhere Enter works what has the focus.
+                // Without the focus, Enter belongs to the focused widget.
                 let has_focus = ui.memory(|memory| memory.has_focus(id.with("field")));
                 let (is_left, is_done) = (pressed(Key::Escape), has_focus && pressed(Key::Enter));
                 let field = TextEdit::singleline(&mut text).id(id.with("field")).char_limit(MAX_NOTE);
@@ -168,7 +169,7 @@ fn write(ui: &Ui, noting: Noting, bookmark: &Bookmark, at: Pos2, commands: &mut 
         });
         framed.inner
     });
-    // The click that opened it is elsewhere.
+    // Ignore the click that opened the editor, which also counts as a click elsewhere.
     let is_over = is_open && shown.response.clicked_elsewhere();
     let command = shown.inner.or_else(|| is_over.then(|| Command::WriteNote(Some(text.clone()))));
     match command {

@@ -9,15 +9,15 @@ use super::Timeline;
 use crate::render::paint::Canvas;
 use crate::time::timescale::TimeScale;
 
-/// Marks in the overview and on the axis are so far apart, in points.
+/// The spacing of marks in the overview and on the axis, in points.
 const APART: f32 = 3.0;
-/// More in sight than these are marked on the axis only.
+/// If more matches than this are visible, they are marked only on the axis.
 const MOST_ON_LANES: usize = 1_000;
 /// Half the width of a mark, and its height, in points.
 const HALF: f32 = 3.5;
 const HIGH: f32 = 6.0;
 
-/// Marks them in the overview, whose `scale` shows the whole trace.
+/// Marks the matches in the overview, whose `scale` shows the whole trace.
 pub(super) fn in_overview(timeline: &Timeline<'_>, canvas: &mut Canvas, scale: TimeScale) {
     let times = timeline.loaded.scene.times(timeline.loaded.run.trace());
     let floor = timeline.parts.overview.bottom();
@@ -26,7 +26,7 @@ pub(super) fn in_overview(timeline: &Timeline<'_>, canvas: &mut Canvas, scale: T
     }
 }
 
-/// Marks them on the axis and on their lanes.
+/// Marks the matches on the axis and on their lanes.
 pub(super) fn paint(timeline: &Timeline<'_>, axis: &Painter, strip: &Painter) {
     let (found, parts) = (&timeline.state.found, timeline.parts);
     let (trace, scene) = (timeline.loaded.run.trace(), &timeline.loaded.scene);
@@ -44,7 +44,7 @@ pub(super) fn paint(timeline: &Timeline<'_>, axis: &Painter, strip: &Painter) {
         let Some(row) = row else { continue };
         let bottom = row.top + f64::from(row.height) - timeline.state.scroll;
         let place = (timeline.scale.x(times.at(event)), parts.strip.top() + bottom as f32 - 1.0);
-        // Those that would hide each other are drawn once.
+        // Draw marks at the same position only once.
         if parts.strip.y_range().contains(place.1) && drawn.insert((place.0.round() as i32, place.1.round() as i32)) {
             point(&mut canvas, place.0, place.1, timeline);
         }
@@ -52,11 +52,11 @@ pub(super) fn paint(timeline: &Timeline<'_>, axis: &Painter, strip: &Painter) {
     canvas.paint(strip);
 }
 
-/// A point that stands on `floor` and shows up to its moment.
+/// Draws a triangle that stands on `floor` and points up at `x`.
 fn point(canvas: &mut Canvas, x: f32, floor: f32, timeline: &Timeline<'_>) {
     let corners =
         |more: f32| [pos2(x - HALF - more, floor), pos2(x, floor - HIGH - 1.5 * more), pos2(x + HALF + more, floor)];
-    // With a rim, so that it is seen on any block.
+    // The outline keeps it visible on any block.
     canvas.polygon(&corners(1.5), timeline.palette.background());
     canvas.polygon(&corners(0.0), timeline.palette.found());
 }

@@ -16,17 +16,17 @@ use crate::render::paint::Canvas;
 use crate::render::picture::{Picture, Row};
 use crate::time::axis::Axis;
 
-/// How wide it is at first, and the least, in points.
+/// The default width, in points.
 const WIDTH: f32 = 180.0;
-/// Of a narrow timeline it takes no more than this share, unless it is dragged.
+/// The maximum default share of a narrow timeline, and the minimum width in points.
 const SHARE: f32 = 0.28;
 const LEAST: f32 = 80.0;
-/// What a click on the name of the axis does.
+/// The tooltip of the axis caption.
 const NEXT: &str = "Click to switch the axis: real, simulated, compressed or causal";
 /// How wide the edge is that can be dragged.
 const EDGE: f32 = 6.0;
 
-/// How wide the gutter is in `all`; whoever drags its edge changes that.
+/// Returns the gutter's width within `all`, and lets the user drag its edge.
 pub(super) fn width(ui: &mut Ui, all: Rect) -> f32 {
     let id = ui.scope_id().with("gutter width");
     let most = (all.width() * 0.5).max(LEAST);
@@ -57,7 +57,7 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, picture: &Picture, comm
     for row in &picture.rows {
         let rect = Rect::from_min_size(pos2(gutter.left(), row.top), vec2(gutter.width() - 1.0, row.height));
         match row.of {
-            // It stands at the top already.
+            // The sticky heading is drawn after this loop.
             RowOf::Group(group) if sticky.is_some_and(|(of, _)| of == group) => {}
             RowOf::Group(group) => heading(timeline, ui, &painter, group, rect, rows, commands),
             RowOf::Lane(lane) => name(timeline, ui, &painter, picture, row, lane, rect, rows, commands),
@@ -69,7 +69,7 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, picture: &Picture, comm
     }
 }
 
-/// Beside the axis: what it shows; one that is not to scale stands out. A click shows the next one.
+/// Shows the axis caption, highlighted if the axis is not to scale. A click switches to the next axis.
 fn axis(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter, commands: &mut Vec<Command>) {
     if timeline.loaded.is_outline() {
         return;
@@ -101,8 +101,8 @@ fn axis(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter, commands: &mut Vec<
     }
 }
 
-/// The uppermost visible group if its heading is scrolled out of sight, at least in part, and where it stands instead: at
-/// the top, unless the next heading pushes it out.
+/// Returns the topmost visible group if its heading is at least partly scrolled out of view, and the y coordinate for
+/// its sticky heading. That is the top, unless the next heading pushes it up.
 pub(super) fn sticky(timeline: &Timeline<'_>, picture: &Picture, top: f32) -> Option<(usize, f32)> {
     let first = picture.rows.first().filter(|row| row.top < top || matches!(row.of, RowOf::Lane(_)))?;
     let scene = &timeline.loaded.scene;
@@ -132,7 +132,7 @@ fn heading(
         .widget_info(|| WidgetInfo::selected(Role::DisclosureTriangle, true, is_open, format!("group {}", what.label)));
     let mut canvas = Canvas::new(painter);
     canvas.rect(rect, if response.hovered() { palette.hovered() } else { palette.raised() });
-    // Below stands how far the peer is with its log.
+    // The lower part shows the peer's log progress.
     let (title, below) = rect
         .split_top_bottom_at_y(rect.top() + 2.0 * middle(&timeline.loaded.scene, RowOf::Group(group), rect.height()));
     triangle(&mut canvas, pos2(rect.left() + 12.0, title.center().y), is_open, palette.text_weak());
@@ -172,8 +172,10 @@ fn name(
     let sense = if is_site { Sense::click() } else { Sense::CLICK };
     let response = ui.interact(rect.intersect(rows), ui.scope_id().with(("lane", lane)), sense);
     response.widget_info(|| match is_site {
-        true => WidgetInfo::selected(Role::DisclosureTriangle, true, is_open, said(timeline, picture, lane)),
-        false => WidgetInfo::labeled(Role::Label, true, said(timeline, picture, lane)),
+        true => {
+            WidgetInfo::selected(Role::DisclosureTriangle, true, is_open, accessible_label(timeline, picture, lane))
+        }
+        false => WidgetInfo::labeled(Role::Label, true, accessible_label(timeline, picture, lane)),
     });
     let mut canvas = Canvas::new(painter);
     if response.hovered() {
@@ -204,27 +206,28 @@ fn name(
     });
 }
 
-/// "log 7 · commit 5 · applied 5": how far a peer is with its log at the cursor if that is in view, or else where the view ends.
+/// Describes a peer's log progress, such as "log 7 · commit 5 · applied 5". This is at the cursor if it is in view, and
+/// otherwise at the end of the view.
 fn levels(timeline: &Timeline<'_>, lane: usize) -> Option<String> {
     let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());
     let (times, visible) = (scene.times(trace), timeline.scale.visible);
     let selected = timeline.state.cursor(timeline.loaded).map(|event| times.at(event));
     let at = selected.filter(|at| visible.contains(*at)).unwrap_or(visible.end.min(scene.span.end));
     let levels = scene.lanes.get(lane)?.tracks.iter().filter(|track| track.place == Place::Levels);
-    let mut told: Vec<(Look, u32)> =
+    let mut indexes: Vec<(Look, u32)> =
         levels.filter_map(|track| Some((track.block(0).look, track.level_at(times, at)?))).collect();
-    told.sort_unstable();
-    let words = told.iter().map(|(look, index)| match look {
+    indexes.sort_unstable();
+    let words = indexes.iter().map(|(look, index)| match look {
         Look::LogLength => format!("log {index}"),
         Look::Committed => format!("commit {index}"),
         _ => format!("applied {index}"),
     });
-    (!told.is_empty()).then(|| words.collect::<Vec<_>>().join(" · "))
+    (!indexes.is_empty()).then(|| words.collect::<Vec<_>>().join(" · "))
 }
 
-/// What a lane is to whoever cannot see it: "lane role, peer 0, 3 blocks, at 0.8 ms: leader, term 2". It speaks of the moment
-/// of the selected event, or else of the view's begin.
-fn said(timeline: &Timeline<'_>, picture: &Picture, lane: usize) -> String {
+/// The lane's label for screen readers: "lane role, peer 0, 3 blocks, at 0.8 ms: leader, term 2". It describes the time
+/// of the selected event, or else the start of the view.
+fn accessible_label(timeline: &Timeline<'_>, picture: &Picture, lane: usize) -> String {
     let (scene, run) = (&timeline.loaded.scene, &timeline.loaded.run);
     let Some(what) = scene.lanes.get(lane) else { return String::new() };
     let group = scene.groups.partition_point(|group| group.lanes.end <= lane);
@@ -249,7 +252,7 @@ fn said(timeline: &Timeline<'_>, picture: &Picture, lane: usize) -> String {
     format!("lane {}, {group}, {} blocks{there}", what.label, own.count())
 }
 
-/// Writes into `room`, in one line, as much as fits.
+/// Draws one line of text in `room`, truncated to fit.
 fn text(painter: &Painter, room: Rect, text: &str, size: f32, color: Color32) {
     let format = TextFormat::simple(FontId::proportional(size), color);
     let mut job = LayoutJob::single_section(clipped(text.to_owned()), format);

@@ -11,20 +11,20 @@ use crate::data::scene::{Fate, Leg, Route};
 use crate::data::words;
 use crate::render::picture::{Arrow, Break, Picture, Placed, Shade};
 
-/// So many messages of a bundle are looked at to tell how they fared.
-const MOST_TOLD: usize = 20_000;
-/// The most lines of a story.
+/// The maximum number of a merged arrow's messages whose outcomes are counted.
+const MAX_COUNTED: usize = 20_000;
+/// The maximum number of lines in a tooltip.
 const MOST_LINES: usize = 14;
-/// The most letters of each: a chain of waits is told to its end.
+/// The maximum length of each line, which is enough for a whole chain of waits.
 const MOST_LETTERS: usize = 600;
 
-/// How what is left out comes back.
+/// The hint in the tooltip of a break.
 const LEFT_OUT: &str = "This period is omitted from the axis. Press C to switch axes.";
 
-/// Shows the story of what the pointer is on.
+/// Shows the tooltip for the item under the pointer.
 pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, strip: Response) {
     let Some(at) = strip.hover_pos().filter(|_| !strip.dragged()) else { return };
-    // Whoever goes on by keys looks at what they lead to, and not at what comes to lie under the mouse.
+    // After keyboard navigation, show no tooltip until the pointer moves.
     if timeline.state.resting == Some((at.x, at.y)) {
         return;
     }
@@ -52,7 +52,7 @@ pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, strip: Response) 
     lines.extend(picture.shade_at(at.x, at.y).map(|shade| outage(timeline, shade)));
     let lines = if lines.is_empty() { idle(picture, at.x) } else { lines };
     if !lines.is_empty() {
-        strip.on_hover_ui_at_pointer(|ui| tell(ui, lines));
+        strip.on_hover_ui_at_pointer(|ui| show_lines(ui, lines));
     }
 }
 
@@ -69,7 +69,7 @@ fn outage(timeline: &Timeline<'_>, shade: &Shade) -> String {
     }
 }
 
-/// What a break in the axis leaves out.
+/// The tooltip of a break in the axis.
 fn idle(picture: &Picture, x: f32) -> Vec<String> {
     let found = picture.breaks.iter().find(|one| one.left <= x && x <= one.right);
     let words = |one: &Break| vec![format!("Idle for {}", words::duration(one.length)), LEFT_OUT.to_owned()];
@@ -80,7 +80,7 @@ fn is_in([left, top, right, bottom]: [f32; 4], x: f32, y: f32) -> bool {
     left <= x && x <= right && top <= y && y <= bottom
 }
 
-fn tell(ui: &mut Ui, lines: Vec<String>) {
+fn show_lines(ui: &mut Ui, lines: Vec<String>) {
     let mut lines = lines.into_iter().take(MOST_LINES).map(|line| shortened(words::plain(&line), MOST_LETTERS));
     if let Some(title) = lines.next() {
         ui.strong(title);
@@ -90,15 +90,15 @@ fn tell(ui: &mut Ui, lines: Vec<String>) {
     });
 }
 
-/// What the selected finding, or the first that names the event, says of it.
+/// The event's description in the selected finding, or else in the first finding that cites it.
 fn witness(timeline: &Timeline<'_>, event: u32) -> Vec<String> {
     let Some(report) = &timeline.loaded.report else { return Vec::new() };
     let selected = timeline.state.finding.and_then(|place| report.findings.get(place));
-    let said = selected.into_iter().chain(&report.findings).find_map(|finding| {
+    let lines_of_finding = selected.into_iter().chain(&report.findings).find_map(|finding| {
         let place = finding.witnesses.iter().position(|witness| witness.event == event)?;
         Some(vec![format!("{}. {}", place + 1, finding.witnesses[place].text), finding.title.clone()])
     });
-    said.unwrap_or_default()
+    lines_of_finding.unwrap_or_default()
 }
 
 fn message(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
@@ -118,7 +118,7 @@ fn message(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
         return story.into_iter().chain(overtook).chain(copy).collect();
     }
     let count = arrow.piece.count.saturating_add(arrow.others);
-    // The others may be of other routes: one of its own is told.
+    // The other messages may be on other routes, so describe only one of this arrow's own.
     let fates = match arrow.others {
         0 => fates(route, arrow),
         _ => format!("The worst are {}. One of them:", words::fared(arrow.fate)),
@@ -127,7 +127,7 @@ fn message(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
     iter::once(title).chain(story).collect()
 }
 
-/// Of a bundle the first message that fared worst, whose colour it has; otherwise the longest.
+/// The leg that represents a merged arrow: the longest if it has the arrow's outcome, otherwise the first that does.
 pub(super) fn worst(route: &Route, arrow: &Arrow) -> Option<Leg> {
     let longest = route.legs.get(arrow.piece.longest as usize)?;
     let is_it = longest.fate == arrow.fate;
@@ -136,18 +136,19 @@ pub(super) fn worst(route: &Route, arrow: &Arrow) -> Option<Leg> {
 
 fn legs<'a>(route: &'a Route, arrow: &Arrow) -> impl Iterator<Item = Leg> + 'a {
     let first = arrow.piece.first as usize;
-    route.legs.within(first..first + (arrow.piece.count as usize).min(MOST_TOLD))
+    route.legs.within(first..first + (arrow.piece.count as usize).min(MAX_COUNTED))
 }
 
-/// "98 arrived, 2 lost. The worst:": how many messages of a bundle fared how.
+/// Counts a merged arrow's messages by outcome: "2 lost, 98 arrived. One of the worst:".
 fn fates(route: &Route, arrow: &Arrow) -> String {
     let mut counts: BTreeMap<Fate, usize> = BTreeMap::new();
     legs(route, arrow).for_each(|leg| *counts.entry(leg.fate).or_default() += 1);
-    let of = if arrow.piece.count as usize > MOST_TOLD { format!(" of the first {MOST_TOLD}") } else { String::new() };
-    let told = counts.iter().rev().map(|(fate, count)| format!("{count} {}", words::fared(*fate)));
-    let told = told.collect::<Vec<String>>().join(", ");
+    let of =
+        if arrow.piece.count as usize > MAX_COUNTED { format!(" of the first {MAX_COUNTED}") } else { String::new() };
+    let parts = counts.iter().rev().map(|(fate, count)| format!("{count} {}", words::fared(*fate)));
+    let parts = parts.collect::<Vec<String>>().join(", ");
     let which = if counts.len() > 1 { "One of the worst" } else { "The longest" };
-    format!("{told}{of}. {which}:")
+    format!("{parts}{of}. {which}:")
 }
 
 fn story(timeline: &Timeline<'_>, placed: &Placed) -> Vec<String> {

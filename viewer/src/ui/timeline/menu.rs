@@ -6,7 +6,7 @@ use super::Timeline;
 use crate::control::command::Command;
 use crate::render::layout::RowOf;
 
-/// Shows it while it is open; `name` is what was clicked.
+/// Shows the context menu while it is open. `name` is the response of the clicked name.
 pub(super) fn show(timeline: &Timeline<'_>, name: &Response, row: RowOf, commands: &mut Vec<Command>) {
     name.context_menu(|ui| {
         for (title, command) in offers(timeline, row) {

@@ -5,10 +5,10 @@ use super::Timeline;
 use crate::data::words;
 use crate::time::timescale::TimeScale;
 
-/// So many points beside the place it is looked how fast time goes there.
+/// The distance over which the local time scale is measured, in points.
 const BESIDE: f32 = 8.0;
 
-/// The time at `place`, a place on the axis that `scale` shows, with as many digits as tell it from those beside it.
+/// Formats the clock time at the axis position `place`, with enough digits to distinguish it from its neighbors.
 pub(super) fn at(timeline: &Timeline<'_>, scale: TimeScale, place: i64) -> String {
     let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());
     if !scene.axis().is_adjusted() {

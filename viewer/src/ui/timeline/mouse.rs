@@ -12,17 +12,17 @@ use crate::control::command::Command;
 use crate::render::picture::Picture;
 use crate::time::timescale::Span;
 
-/// How near to an arrow, a marker, a narrow block counts as on it, in points.
+/// The hit tolerances for arrows, markers, bundles and lines between tasks, in points.
 pub(super) const NEAR_ARROW: f32 = 3.5;
 pub(super) const NEAR_MARKER: f32 = 9.0;
 pub(super) const NEAR_BUNDLE: f32 = 6.0;
 pub(super) const NEAR_TIE: f32 = 2.5;
-/// So many points of the wheel double the visible time.
+/// The wheel distance that doubles the visible range, in points.
 const WHEEL_TO_DOUBLE: f32 = 120.0;
-/// Whoever drags less far than this, in points, has merely clicked with an unsteady hand.
+/// A drag shorter than this many points is treated as accidental, and marks no range.
 const LEAST_MARKED: f32 = 3.0;
 
-/// Takes in what the mouse does on the strip.
+/// Handles mouse input on the strip.
 pub(super) fn on_strip(
     timeline: &Timeline<'_>,
     ui: &Ui,
@@ -33,7 +33,7 @@ pub(super) fn on_strip(
     wheel(timeline, ui, strip, commands);
     drag(timeline, ui, strip, commands);
     let Some(at) = strip.interact_pointer_pos() else { return };
-    // A bundle is no event: whoever clicks on it wants to see what it has.
+    // A bundle is not an event, so a click zooms in on its messages.
     if let Some(span) = bundle_at(picture, at).filter(|_| strip.clicked()) {
         commands.push(Command::Show(span));
     } else if strip.double_clicked() {
@@ -48,21 +48,21 @@ pub(super) fn on_strip(
     }
 }
 
-/// The end on a hidden lane of a message that is cut there: a click brings it back.
+/// The hidden end of the message at `at`, if it has one. Selecting it unhides its lane.
 fn hidden_at(picture: &Picture, at: Pos2) -> Option<EventId> {
     let is_marker = picture.marker_at(at.x, at.y, NEAR_MARKER).is_some();
     let arrow = picture.arrow_at(at.x, at.y, NEAR_ARROW).filter(|_| !is_marker)?;
     arrow.cut.map(|cut| cut.event)
 }
 
-/// The time of the bundle there, if nothing else is nearer.
+/// The time range of the bundle at `at`, unless a marker or an arrow is there too.
 fn bundle_at(picture: &Picture, at: Pos2) -> Option<Span> {
     let is_other =
         picture.marker_at(at.x, at.y, NEAR_MARKER).is_some() || picture.arrow_at(at.x, at.y, NEAR_ARROW).is_some();
     picture.bundle_at(at.x, at.y, NEAR_BUNDLE).filter(|_| !is_other).map(|bundle| bundle.span)
 }
 
-/// The event that a click there selects, and the lane if it stands on one.
+/// The event that a click at `at` selects, and its lane if a block was clicked.
 fn event_at(timeline: &Timeline<'_>, picture: &Picture, at: Pos2) -> Option<(EventId, Option<usize>)> {
     if let Some(marker) = picture.marker_at(at.x, at.y, NEAR_MARKER) {
         return Some((marker.event, None));

@@ -6,25 +6,25 @@ use eframe::egui::{FontId, Painter, Rect, Role, Sense, Ui, WidgetInfo, pos2, vec
 use super::Timeline;
 use crate::data::words::names;
 
-/// How far above the strip's lower edge it stands, in points.
+/// The notice's distance from the bottom of the strip, in points.
 const ABOVE: f32 = 12.0;
 
-/// Says so in the strip.
-pub(super) fn say(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter) {
+/// Shows the notice in the strip.
+pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter) {
     let (strip, palette) = (timeline.parts.strip, timeline.palette);
     let title = format!("Outline of {} events: tests and peer roles", names::grouped(timeline.loaded.events()));
     let rest = match timeline.loaded.is_given_up() {
         false => "tasks, locks and messages are still loading",
         true => "tasks, locks and messages were not loaded",
     };
-    let said = format!("{title}; {rest}");
+    let label = format!("{title}; {rest}");
     let title = painter.layout_no_wrap(title, FontId::proportional(13.0), palette.text_strong());
     let rest = painter.layout_no_wrap(rest.to_owned(), FontId::proportional(12.0), palette.text());
     let size = vec2(title.size().x.max(rest.size().x), title.size().y + rest.size().y);
     let corner = pos2(strip.center().x - size.x / 2.0, strip.bottom() - ABOVE - size.y).round();
     let ground = Rect::from_min_size(corner, size).expand2(vec2(12.0, 6.0));
     let response = ui.interact(ground, ui.scope_id().with("outline"), Sense::hover());
-    response.widget_info(|| WidgetInfo::labeled(Role::Label, true, &said));
+    response.widget_info(|| WidgetInfo::labeled(Role::Label, true, &label));
     painter.rect_filled(ground, 4.0, palette.raised());
     let below = corner + vec2(0.0, title.size().y);
     for (at, line) in [(corner, title), (below, rest)] {

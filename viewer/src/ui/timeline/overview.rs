@@ -18,24 +18,24 @@ use crate::time::timescale::{Span, TimeScale};
 
 /// How wide a column is, in points.
 const COLUMN: f32 = 2.0;
-/// Free at both ends, so that the frame hides nothing of the trace.
+/// The margin at both ends, so that the frame does not cover the trace.
 const MARGIN: f32 = 7.0;
 
-/// Stretches without events are spoken of if they are so much of what is shown, or go on behind its end: a hang.
+/// A period without events is labeled if it takes at least this share of the overview's width.
 const MUCH: f32 = 0.25;
 
-/// So near to the pointer, in points, findings are told; and so many of them.
+/// The tooltip covers this many points on each side of the pointer, and lists at most [`MOST_TITLES`] findings.
 const NEAR: f32 = 4.0;
 const MOST_TITLES: usize = 4;
 
-/// What an overview was made from: it is made again if that changes.
+/// The cache key of an overview.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Key {
     version: u64,
     columns: usize,
 }
 
-/// Shows it; whoever clicks or drags goes there.
+/// Shows the overview bar. A click or a drag centers the view there.
 pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Command>) {
     let rect = timeline.parts.overview;
     let response = ui.interact(rect, ui.scope_id().with("overview"), Sense::click_and_drag());
@@ -67,7 +67,7 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Comm
     paint(timeline, ui, &overview);
 }
 
-/// The titles of findings that have a witness then; how many more there are.
+/// The titles of the findings with a witness within `then`, followed by a count of any that are omitted.
 fn findings(timeline: &Timeline<'_>, then: Span) -> Vec<String> {
     let trace = timeline.loaded.run.trace();
     let times = timeline.loaded.scene.times(trace);
@@ -83,12 +83,12 @@ fn findings(timeline: &Timeline<'_>, then: Span) -> Vec<String> {
     titles
 }
 
-/// Where the trace lies in the overview.
+/// The part of the overview that the trace occupies.
 fn inner(rect: Rect) -> Rect {
     rect.shrink2(vec2(MARGIN.min(rect.width() / 4.0), 0.0))
 }
 
-/// The whole trace, there.
+/// The scale that maps the whole trace to the overview.
 fn scale(timeline: &Timeline<'_>) -> TimeScale {
     let inner = inner(timeline.parts.overview);
     TimeScale { visible: timeline.loaded.scene.lively, left: inner.left(), width: inner.width().max(1.0) }
@@ -112,14 +112,14 @@ fn paint(timeline: &Timeline<'_>, ui: &Ui, overview: &Overview) {
     let painter = ui.painter_at(rect);
     let mut canvas = Canvas::new(&painter);
     canvas.rect(rect, palette.background());
-    let mut still = Vec::new();
+    let mut idle_periods = Vec::new();
     let most = f64::from(overview.counts.iter().copied().max().unwrap_or(0)).ln_1p().max(f64::MIN_POSITIVE);
     let columns = overview.counts.len().max(1) as f32;
     let inner = inner(rect);
     let x = |column: usize| inner.left() + column as f32 / columns * inner.width();
     let floor = rect.bottom() - 3.0;
     for (column, count) in overview.counts.iter().enumerate().filter(|(_, count)| **count > 0) {
-        // Logarithmic: a lonely event is still to be seen beside thousands.
+        // Heights are logarithmic, so a single event is visible next to thousands.
         let share = (f64::from(*count).ln_1p() / most) as f32;
         let high = (share * (rect.height() - 12.0)).max(2.0);
         canvas.rect(Rect::from_min_max(pos2(x(column), floor - high), pos2(x(column + 1), floor)), palette.density());
@@ -127,7 +127,7 @@ fn paint(timeline: &Timeline<'_>, ui: &Ui, overview: &Overview) {
     for stretch in &timeline.loaded.scene.quiet {
         let (left, right) = (scale(timeline).x(stretch.begin), scale(timeline).x(stretch.end));
         if right - left >= MUCH * inner.width() {
-            still.push((left, right.min(inner.right()), stretch.length()));
+            idle_periods.push((left, right.min(inner.right()), stretch.length()));
         }
     }
     let place = |at: i64| scale(timeline).x(at).clamp(inner.left(), inner.right());
@@ -153,12 +153,12 @@ fn paint(timeline: &Timeline<'_>, ui: &Ui, overview: &Overview) {
     found::in_overview(timeline, &mut canvas, scale(timeline));
     canvas.frame(Rect::from_min_max(pos2(left, rect.top()), pos2(right, rect.bottom())), 2.0, palette.accent());
     canvas.paint(&painter);
-    for (left, right, length) in still {
+    for (left, right, length) in idle_periods {
         quiet(&painter, (left, right), rect.bottom() - 5.0, length, palette);
     }
 }
 
-/// Says in the middle of a stretch that nothing happens there, and for how long, if there is room.
+/// Labels a period without events with its duration, if there is room.
 pub(super) fn quiet(painter: &Painter, (left, right): (f32, f32), bottom: f32, length: i64, palette: Palette) {
     let whole = format!("{} without events", words::duration(length));
     for words in [whole, format!("{} idle", words::duration(length)), words::duration(length)] {

@@ -13,22 +13,22 @@ use crate::render::paint::Canvas;
 use crate::render::picture::{Picture, Placed};
 use crate::time::timescale::TimeScale;
 
-/// How strong the line at the pointer is, and the glow around the message that it is on.
+/// The opacity of the line at the pointer, and of the highlight around a hovered message.
 const LINE: f32 = 0.25;
 const GLOW: f32 = 0.35;
 
-/// The moment that the pointer is on, if it is on the strip.
+/// The axis position under the pointer, if the pointer is over the strip.
 pub(crate) fn pointed_at(context: &Context) -> Option<i64> {
     let (strip, scale) = context.data(|data| data.get_temp::<(Rect, TimeScale)>(strip()))?;
     context.pointer_hover_pos().filter(|at| strip.contains(*at)).map(|at| scale.at(at.x))
 }
 
-/// Under this the last strip is remembered.
+/// The id under which the last frame's strip and scale are stored.
 fn strip() -> Id {
     Id::unique("the strip and its time")
 }
 
-/// Paints it over the strip.
+/// Paints the pointer feedback over the strip.
 pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, picture: &Picture, strip: &Response) {
     ui.data_mut(|data| data.insert_temp(self::strip(), (timeline.parts.strip, timeline.scale)));
     let Some(at) = strip.hover_pos() else { return };
@@ -58,14 +58,14 @@ fn time(timeline: &Timeline<'_>, ui: &Ui, at: Pos2) {
     let text = moment::at(timeline, timeline.scale, timeline.scale.at(at.x));
     let galley = painter.layout_no_wrap(text, FontId::proportional(11.0), palette.text_strong());
     let room = Align2::CENTER_TOP.anchor_size(pos2(at.x, axis.top() + 1.0), galley.size()).expand2(vec2(5.0, 1.0));
-    // Beside the edges it moves no further than it can be read.
+    // Keep the label inside the axis near the edges.
     let left = room.left().min(axis.right() - room.width()).max(axis.left());
     let room = Rect::from_min_size(pos2(left, room.top()), room.size());
     painter.rect_filled(room, 3.0, palette.hovered());
     painter.galley(room.shrink2(vec2(5.0, 1.0)).min.round(), galley, palette.text_strong());
 }
 
-/// Frames around who holds and who waits for the lock that `pointed` is about, while it is so.
+/// Draws frames around the holds of and waits for the lock of `pointed` that overlap it in time.
 fn lock(timeline: &Timeline<'_>, painter: &Painter, facts: &Facts<'_>, picture: &Picture, pointed: &Placed) {
     let Some(lock) = lock_of(timeline, facts, pointed) else { return };
     let mut canvas = Canvas::new(painter);

@@ -8,10 +8,10 @@ use crate::data::words::{self, names};
 use crate::render::paint::Canvas;
 use crate::time::timescale::Span;
 
-/// How far below the upper edge of the strip its length stands, in points.
+/// The label's distance from the top of the strip, in points.
 const BELOW: f32 = 12.0;
 
-/// Shows it over the strip.
+/// Shows the marked range over the strip.
 pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui) {
     let Some(range) = timeline.state.range else { return };
     let (strip, palette) = (timeline.parts.strip, timeline.palette);
@@ -27,16 +27,16 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui) {
     canvas.vertical(right, rect.y_range(), 1.0, palette.accent());
     canvas.horizontal(rect.x_range(), strip.top() + BELOW, 1.0, palette.accent());
     canvas.paint(&painter);
-    // By the clock, whatever the axis shows.
+    // Show the duration in clock time on every axis.
     let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());
     let lasts = match timeline.state.between.filter(|(at, _)| *at == range) {
         Some((_, lasts)) => lasts,
         None => Span::new(scene.moment(trace, range.begin), scene.moment(trace, range.end)),
     };
-    let text = said(lasts, events(timeline, range));
+    let text = describe(lasts, events(timeline, range));
     let galley = painter.layout_no_wrap(text.clone(), FontId::proportional(12.0), palette.text_strong());
     let size = galley.size() + vec2(12.0, 2.0);
-    // What of it is out of sight has no middle that could be read.
+    // Center the label on the visible part of the range.
     let middle = (left.max(strip.left()) + right.min(strip.right())) / 2.0;
     let middle = middle.min(strip.right() - size.x / 2.0).max(strip.left() + size.x / 2.0);
     let words = Align2::CENTER_CENTER.anchor_size(pos2(middle, strip.top() + BELOW), size);
@@ -47,22 +47,22 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui) {
     label.on_hover_text("F zooms to the range, Esc clears it");
 }
 
-/// How many events there are then; of an outline nobody knows.
+/// The number of events in `range`, or `None` for an outline.
 fn events(timeline: &Timeline<'_>, range: Span) -> Option<usize> {
     let times = timeline.loaded.scene.times(timeline.loaded.run.trace());
     let (first, end) = (times.first_since(range.begin).0, times.first_since(range.end).0);
     (!timeline.loaded.is_outline()).then(|| end.saturating_sub(first) as usize)
 }
 
-/// "1.204 ms, 60 events, 49 834 a second".
-fn said(range: Span, events: Option<usize>) -> String {
+/// Formats the label: "1.204 ms, 60 events, 49 834 per second".
+fn describe(range: Span, events: Option<usize>) -> String {
     let length = words::duration(range.length());
     let Some(events) = events else { return length };
     let rate = events as f64 * 1e9 / range.length() as f64;
     let rate = if rate < 10.0 { format!("{rate:.1}") } else { names::grouped(rate.round() as usize) };
     match events {
         0 => format!("{length}, no events"),
-        // One alone has no rate.
+        // A single event has no rate.
         1 => format!("{length}, 1 event"),
         _ => format!("{length}, {}, {rate} per second", names::count(events, "event")),
     }
@@ -73,12 +73,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_told_with_what_it_holds_and_how_often() {
-        let told = |length: i64, events| said(Span::new(500, 500 + length), events);
-        assert_eq!(told(1_204_000, Some(60)), "1.204 ms, 60 events, 49 834 per second");
-        assert_eq!(told(2_000_000_000, Some(5)), "2 s, 5 events, 2.5 per second");
-        assert_eq!(told(2_000, Some(1)), "2 µs, 1 event");
-        assert_eq!(told(2_000, Some(0)), "2 µs, no events");
-        assert_eq!(told(2_000, None), "2 µs");
+    fn range_label_has_duration_count_and_rate() {
+        let label_of = |length: i64, events| describe(Span::new(500, 500 + length), events);
+        assert_eq!(label_of(1_204_000, Some(60)), "1.204 ms, 60 events, 49 834 per second");
+        assert_eq!(label_of(2_000_000_000, Some(5)), "2 s, 5 events, 2.5 per second");
+        assert_eq!(label_of(2_000, Some(1)), "2 µs, 1 event");
+        assert_eq!(label_of(2_000, Some(0)), "2 µs, no events");
+        assert_eq!(label_of(2_000, None), "2 µs");
     }
 }

@@ -6,10 +6,10 @@ use super::Timeline;
 use crate::control::command::Command;
 use crate::render::paint::Canvas;
 
-/// The least height of the handle, in points.
+/// The minimum height of the handle, in points.
 const LEAST: f32 = 24.0;
 
-/// Shows it; whoever drags it scrolls.
+/// Shows the scroll bar, and handles clicks and drags on it.
 pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, rect: Rect, commands: &mut Vec<Command>) {
     let response = ui.interact(rect, ui.scope_id().with("scroll bar"), Sense::click_and_drag());
     response.widget_info(|| WidgetInfo::labeled(Role::Slider, true, "scroll the lanes"));
@@ -26,7 +26,7 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, rect: Rect, commands: &
         commands.push(Command::ScrollBy(wanted - timeline.state.scroll));
     }
     let palette = timeline.palette;
-    // With the corner above it, beside overview and axis.
+    // The background extends up beside the overview and the axis.
     let column = Rect::from_min_max(pos2(rect.left(), timeline.parts.overview.top()), rect.max);
     let painter = ui.painter_at(column);
     let mut canvas = Canvas::new(&painter);

@@ -7,7 +7,7 @@ use super::Timeline;
 use crate::render::paint::Canvas;
 use crate::render::picture::Picture;
 
-/// Paints it over the strip.
+/// Paints the selection over the strip.
 pub(super) fn paint(timeline: &Timeline<'_>, painter: &Painter, picture: &Picture) {
     if let Some(at) = timeline.state.moment.filter(|at| timeline.scale.visible.contains(*at)) {
         let mut canvas = Canvas::new(painter);

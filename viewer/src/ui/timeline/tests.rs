@@ -27,7 +27,7 @@ fn loaded() -> Loaded {
     fixtures::loaded(TWO_LEADERS)
 }
 
-/// A timeline that somebody moves a mouse over.
+/// A timeline with simulated mouse input.
 struct Desk {
     context: Context,
     loaded: Loaded,
@@ -51,7 +51,7 @@ impl Desk {
         desk
     }
 
-    /// What the timeline asks for in a frame with these events. The state stays as it is.
+    /// Runs a frame with these input events, and returns the commands without applying them.
     fn frame(&mut self, events: Vec<Event>) -> Vec<Command> {
         self.frames += 1;
         let modifiers = events.iter().find_map(|event| match event {
@@ -101,7 +101,7 @@ impl Desk {
         commands
     }
 
-    /// All words on the screen after the pointer has rested there for a while.
+    /// All text on the screen after the pointer has rested at `at` for a second.
     fn words_at(&mut self, at: Pos2) -> Vec<String> {
         self.frame(vec![Event::PointerMoved(at)]);
         (0..60).for_each(|_| drop(self.frame(Vec::new())));
@@ -132,7 +132,7 @@ impl Desk {
         Palette::of(&self.context.global_style().visuals)
     }
 
-    /// Selects the first finding of this sort.
+    /// Selects the first finding of this detector.
     fn select(&mut self, detector: &str) {
         let report = self.loaded.report.as_ref().expect("it was checked");
         let place = report.findings.iter().position(|finding| finding.detector == detector).expect("it was found");
@@ -200,7 +200,7 @@ fn the_wheel_with_control_zooms_at_the_pointer() {
     let middle = (desk.state.view.begin + desk.state.view.end) / 2;
     for command in commands {
         let Command::ZoomAt { at, factor } = command else { panic!("{command:?}") };
-        assert!(factor < 1.0, "up is nearer: {factor}");
+        assert!(factor < 1.0, "scrolling up zooms in: {factor}");
         assert!((at - middle).abs() <= desk.state.view.length() / 100, "{at} {middle}");
     }
 }
@@ -249,14 +249,14 @@ fn the_wheel_with_shift_goes_through_time_in_both_directions() {
     assert!(later as f64 > least && (earlier as f64) < -least, "{later} {earlier}");
 }
 
-/// By how much these commands pan, if they do nothing else.
+/// The total distance of these commands, which must all be pans.
 fn panned(commands: &[Command]) -> i64 {
     let by = |command: &Command| if let Command::PanBy(by) = command { *by } else { panic!("{command:?}") };
     commands.iter().map(by).sum()
 }
 
 #[test]
-fn the_overview_goes_where_one_clicks() {
+fn click_on_the_overview_goes_there() {
     let mut desk = Desk::new(LARGE);
     let overview = desk.parts().overview;
     let commands = desk.click(overview.center());
@@ -302,22 +302,22 @@ fn middle(block: &Placed) -> Pos2 {
 }
 
 #[test]
-fn what_the_pointer_rests_on_tells_its_story() {
+fn hovering_shows_a_tooltip() {
     let mut desk = Desk::new(LARGE);
     desk.select("self-deadlock");
-    let says = |desk: &mut Desk, at: Pos2, words: &str| {
+    let assert_shows = |desk: &mut Desk, at: Pos2, words: &str| {
         let seen = desk.words_at(at);
         assert!(seen.iter().any(|line| line.contains(words)), "{words} is not in {seen:?}");
     };
     let picture = desk.picture();
     let wait = picture.blocks.iter().find(|block| block.look == Look::WaitsForLock).expect("a wait");
-    says(&mut desk, middle(wait), "never ended");
-    assert!(desk.has(desk.palette().glow()), "all of its lock stand out");
+    assert_shows(&mut desk, middle(wait), "never ended");
+    assert!(desk.has(desk.palette().glow()), "the blocks of the same lock are highlighted");
     let witness = picture.markers.iter().find(|marker| marker.number == Some(2)).expect("a witness");
-    says(&mut desk, pos2(witness.disc.0, witness.disc.1), "2. task");
+    assert_shows(&mut desk, pos2(witness.disc.0, witness.disc.1), "2. task");
     assert!(!desk.has(desk.palette().glow()));
     let overview = desk.parts().overview;
-    says(&mut desk, overview.center(), "events around");
+    assert_shows(&mut desk, overview.center(), "events around");
     let lane = |row: &Row| match row.of {
         RowOf::Lane(lane) => Some((lane, row.top)),
         RowOf::Group(_) => None,
@@ -325,7 +325,7 @@ fn what_the_pointer_rests_on_tells_its_story() {
     let (lane, top) = picture.rows.iter().find_map(lane).expect("a lane");
     let about = desk.loaded.scene.lanes[lane].about.clone();
     let label = pos2(desk.parts().gutter.left() + 40.0, top + 8.0);
-    says(&mut desk, label, &about);
+    assert_shows(&mut desk, label, &about);
     desk.state.apply(&Command::ClearSelection, Some(&desk.loaded));
     desk.state.apply(&Command::Show(Span::new(15_000, 75_000)), Some(&desk.loaded));
     desk.frame(Vec::new());
@@ -333,13 +333,13 @@ fn what_the_pointer_rests_on_tells_its_story() {
     let on_it = |share: f32| {
         pos2(arrow.from.0 + (arrow.to.0 - arrow.from.0) * share, arrow.from.1 + (arrow.to.1 - arrow.from.1) * share)
     };
-    // Somewhere a witness may stand on it.
-    let told = [0.3, 0.45, 0.7].map(|share| desk.words_at(on_it(share)));
-    assert!(told.iter().flatten().any(|line| line.contains("RequestVote")), "{told:?}");
+    // Try several points, because a witness marker may cover one.
+    let texts = [0.3, 0.45, 0.7].map(|share| desk.words_at(on_it(share)));
+    assert!(texts.iter().flatten().any(|line| line.contains("RequestVote")), "{texts:?}");
 }
 
 #[test]
-fn the_pointers_time_is_that_of_the_log() {
+fn axis_shows_the_time_at_the_pointer() {
     let mut desk = Desk::new(LARGE);
     let strip = desk.parts().strip;
     let scale = TimeScale { visible: desk.state.view, left: strip.left(), width: strip.width() };
@@ -350,7 +350,7 @@ fn the_pointers_time_is_that_of_the_log() {
 }
 
 #[test]
-fn a_selected_finding_leaves_its_lanes_and_those_of_what_follows_in_front() {
+fn lanes_of_the_selected_finding_and_its_effects_are_not_dimmed() {
     let mut desk = Desk::new(LARGE);
     assert_eq!(desk.picture().focus, Focus::default(), "nothing is selected");
     desk.select("stale-reply-acted-on");
@@ -358,15 +358,15 @@ fn a_selected_finding_leaves_its_lanes_and_those_of_what_follows_in_front() {
     let scene = &desk.loaded.scene;
     let roles = scene.lanes.iter().enumerate().filter(|(_, lane)| matches!(lane.subject, Subject::Role(_)));
     let kept: Vec<bool> = roles.map(|(lane, _)| !focus.steps_back(lane as u32)).collect();
-    assert_eq!(kept[..2], [true, true], "peers 0 and 1 lead in one term: that followed");
+    assert_eq!(kept[..2], [true, true], "peers 0 and 1 lead in one term, which is an effect");
     let stuck =
         scene.lanes.iter().position(|lane| lane.label.contains("task 22")).expect("a task that waits for itself");
-    assert!(focus.steps_back(stuck as u32), "that is another story");
+    assert!(focus.steps_back(stuck as u32), "this lane belongs to an unrelated finding");
     assert!(!focus.arrows.is_empty(), "the stale reply");
 }
 
 #[test]
-fn what_waits_for_a_lock_is_linked_to_who_holds_it() {
+fn lock_waiter_is_linked_to_the_holder() {
     let mut desk = Desk::new(LARGE);
     desk.select("self-deadlock");
     let picture = desk.picture();
@@ -381,7 +381,7 @@ fn what_waits_for_a_lock_is_linked_to_who_holds_it() {
 }
 
 #[test]
-fn the_label_of_a_lane_says_what_is_there() {
+fn accessible_lane_label_describes_the_current_block() {
     let mut desk = Desk::new(LARGE);
     desk.state.apply(&Command::Show(Span::new(75_000, 100_000)), Some(&desk.loaded));
     let Desk { state, loaded, .. } = desk;
@@ -405,12 +405,16 @@ fn the_name_of_the_uppermost_group_stays_in_sight() {
     desk.state.apply(&Command::ScrollBy(30.0), Some(&desk.loaded));
     let above = desk.state.layout.visible(0.0, 1.0).len();
     assert!(above > 0 && desk.state.scroll > 20.0, "the heading is above the strip");
-    assert!(words(&mut desk).contains(&first), "and its name is there");
-    assert_eq!(desk.click(pos2(60.0, strip.top() + 6.0)), [Command::ToggleGroup(0)], "and folds it");
+    assert!(words(&mut desk).contains(&first), "its name is still shown");
+    assert_eq!(
+        desk.click(pos2(60.0, strip.top() + 6.0)),
+        [Command::ToggleGroup(0)],
+        "a click on the name collapses the group"
+    );
 }
 
 #[test]
-fn a_witness_to_which_one_has_to_scroll_is_told_at_the_edge_and_a_click_goes_there() {
+fn witness_out_of_view_has_a_clickable_label_at_the_edge() {
     let mut desk = Desk::new(LOW);
     desk.state.apply(&Command::ToggleAllGroups, Some(&desk.loaded));
     desk.select("two-leaders-in-term");
@@ -418,8 +422,9 @@ fn a_witness_to_which_one_has_to_scroll_is_told_at_the_edge_and_a_click_goes_the
     let beyond = desk.picture().beyond;
     let below = beyond.first().expect("two leaders do not fit into so low a strip");
     assert!(below.is_below);
-    let told = desk.words_at(Pos2::ZERO).into_iter().find(|words| words.contains("↓")).expect("it is told");
-    assert!(told.starts_with(&format!("{} ↓ peer ", below.number)), "{told}");
+    let texts =
+        desk.words_at(Pos2::ZERO).into_iter().find(|words| words.contains("↓")).expect("the witness has a label");
+    assert!(texts.starts_with(&format!("{} ↓ peer ", below.number)), "{texts}");
     let strip = desk.parts().strip;
     assert_eq!(desk.click(pos2(below.x, strip.bottom() - 11.0)), [Command::Select(below.event)]);
     desk.state.apply(&Command::Select(below.event), Some(&desk.loaded));

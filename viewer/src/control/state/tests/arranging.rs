@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// The names of the rows from top to bottom; those of lanes with that of their group before them.
+/// The names of the rows from top to bottom. A lane's name is prefixed with its group's.
 fn rows(state: &State, loaded: &Loaded) -> Vec<String> {
     let name = |row: &crate::render::layout::RowPlace| match row.of {
         RowOf::Group(group) => loaded.scene.groups[group].label.clone(),
@@ -14,7 +14,7 @@ fn rows(state: &State, loaded: &Loaded) -> Vec<String> {
     state.layout.rows().iter().map(name).collect()
 }
 
-/// Those of `all` that `is`.
+/// The names in `all` for which `is` returns true.
 fn only(all: &[String], is: impl Fn(&str) -> bool) -> Vec<String> {
     all.iter().filter(|name| is(name)).cloned().collect()
 }
@@ -33,7 +33,7 @@ fn one_key_hides_lane_after_lane_and_another_shows_them_all_again() {
     let mut state = opened(&loaded);
     let all = rows(&state, &loaded);
     run(&mut state, &loaded, &[Command::HideSelected]);
-    assert_eq!(rows(&state, &loaded), all, "first it selects what it will hide");
+    assert_eq!(rows(&state, &loaded), all, "the first press only selects");
     let first = state.lane.expect("something is selected");
     run(&mut state, &loaded, &[Command::HideSelected]);
     assert_eq!(state.layout.row_of_lane(first), None);
@@ -42,12 +42,12 @@ fn one_key_hides_lane_after_lane_and_another_shows_them_all_again() {
     assert_eq!(state.layout.row_of_lane(second), None);
     assert_eq!(state.layout.hidden(), 2);
     run(&mut state, &loaded, &[Command::Back]);
-    assert_eq!((state.layout.hidden(), state.lane), (1, Some(second)), "each is a step on the way back");
+    assert_eq!((state.layout.hidden(), state.lane), (1, Some(second)), "each hide is a history step");
     run(&mut state, &loaded, &[Command::Forward, Command::ShowAllLanes]);
     assert_eq!((rows(&state, &loaded), state.layout.hidden()), (all.clone(), 0));
     run(&mut state, &loaded, &[Command::Back]);
-    assert_eq!(state.layout.hidden(), 2, "that too");
-    // Until nothing is left.
+    assert_eq!(state.layout.hidden(), 2, "showing all lanes is a history step too");
+    // Hide lanes until none is left.
     for _ in 0..all.len() {
         run(&mut state, &loaded, &[Command::HideSelected]);
     }
@@ -56,7 +56,7 @@ fn one_key_hides_lane_after_lane_and_another_shows_them_all_again() {
 }
 
 #[test]
-fn a_group_or_all_but_one_are_hidden_and_a_folded_one_goes_whole() {
+fn hiding_works_on_groups_on_all_others_and_on_collapsed_groups() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let all = rows(&state, &loaded);
@@ -74,7 +74,7 @@ fn a_group_or_all_but_one_are_hidden_and_a_folded_one_goes_whole() {
 }
 
 #[test]
-fn what_is_typed_leaves_the_lanes_that_say_it_and_unfolds_their_peers() {
+fn filter_keeps_matching_lanes_and_expands_their_peers() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened_low(&loaded);
     let folded = state.collapsed.clone();
@@ -87,13 +87,13 @@ fn what_is_typed_leaves_the_lanes_that_say_it_and_unfolds_their_peers() {
     assert_eq!(state.layout.hidden(), 0);
     assert_eq!(state.collapsed, folded);
     run(&mut state, &loaded, &[Command::Back]);
-    assert_eq!(&*state.arranged.text, "raft", "who cleared the field gets it back");
+    assert_eq!(&*state.arranged.text, "raft", "clearing the filter can be undone");
     run(&mut state, &loaded, &[Command::FilterLanes("nothing is called so".into())]);
     assert_eq!((rows(&state, &loaded).len(), state.layout.hidden()), (0, loaded.scene.lanes.len()));
 }
 
 #[test]
-fn whoever_goes_to_a_hidden_lane_sees_it() {
+fn navigating_to_a_hidden_lane_shows_it() {
     let loaded = loaded(TWO_LEADERS);
     let trace = loaded.run.trace();
     for event in (0..trace.len() as u32).map(EventId) {
@@ -113,11 +113,11 @@ fn whoever_goes_to_a_hidden_lane_sees_it() {
         assert!(state.layout.row_of_lane(lane).is_some(), "a finding brings back its witnesses");
     }
     run(&mut state, &loaded, &[Command::ToggleAlone, Command::ShowAllLanes]);
-    assert_eq!((rows(&state, &loaded), state.alone), (all, false), "whatever hid them");
+    assert_eq!((rows(&state, &loaded), state.alone), (all, false), "all lanes are shown, however they were hidden");
 }
 
 #[test]
-fn groups_move_over_those_that_are_seen_and_the_selection_goes_with_them() {
+fn groups_move_past_visible_groups_and_keep_the_selection() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let before = headings(&state, &loaded);
@@ -125,14 +125,14 @@ fn groups_move_over_those_that_are_seen_and_the_selection_goes_with_them() {
     run(&mut state, &loaded, &[Command::Hide(RowOf::Group(group(&loaded, &second)))]);
     let moved = group(&loaded, &first);
     run(&mut state, &loaded, &[Command::MoveGroup { group: moved, down: true }]);
-    assert_eq!(headings(&state, &loaded)[..2], [third.clone(), first.clone()], "one step, not one that nobody sees");
+    assert_eq!(headings(&state, &loaded)[..2], [third.clone(), first.clone()], "the hidden group is skipped");
     run(&mut state, &loaded, &[Command::MoveGroup { group: moved, down: false }, Command::ShowAllLanes]);
     assert_eq!(only(&headings(&state, &loaded), |name| name != second)[..2], [first.clone(), third]);
     run(&mut state, &loaded, &[Command::PutGroup { group: moved, before: None }]);
     assert_eq!(headings(&state, &loaded).last(), Some(&first));
     run(&mut state, &loaded, &[Command::Back]);
     assert_ne!(headings(&state, &loaded).last(), Some(&first));
-    // Keys move the peer of what is selected, and go on from row to row as they are seen.
+    // The keys move the selected event's peer, and navigation follows the displayed order.
     run(&mut state, &loaded, &[Command::Select(EventId(8)), Command::MoveUp, Command::MoveUp, Command::MoveUp]);
     assert_eq!((headings(&state, &loaded)[0].as_str(), state.event), ("peer 1", Some(EventId(8))));
     run(&mut state, &loaded, &[Command::LaneAbove, Command::LaneAbove, Command::LaneAbove]);
@@ -142,7 +142,7 @@ fn groups_move_over_those_that_are_seen_and_the_selection_goes_with_them() {
 }
 
 #[test]
-fn the_row_at_which_one_looks_stays_where_it_is_when_others_go() {
+fn visible_row_stays_in_place_when_others_are_hidden() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened_in(&loaded, 60.0);
     run(&mut state, &loaded, &[Command::ToggleAllGroups, Command::ScrollBy(120.0)]);
@@ -156,8 +156,8 @@ fn the_row_at_which_one_looks_stays_where_it_is_when_others_go() {
 }
 
 #[test]
-fn a_run_that_was_read_again_has_the_same_lanes_hidden_and_its_groups_in_the_same_order() {
-    let story = |peers: &[u32]| {
+fn reload_keeps_hidden_lanes_and_group_order() {
+    let run_of = |peers: &[u32]| {
         let line = |peer: &u32| {
             format!(
                 "{{\"ts\":2,\"peer\":{peer},\"task\":{peer},\"kind\":\"role\",\"role\":\"follower\",\"term\":1}}\n\
@@ -166,7 +166,7 @@ fn a_run_that_was_read_again_has_the_same_lanes_hidden_and_its_groups_in_the_sam
         };
         loaded(&peers.iter().map(line).collect::<String>())
     };
-    let (before, after) = (story(&[3, 5, 7]), story(&[1, 3, 5, 7]));
+    let (before, after) = (run_of(&[3, 5, 7]), run_of(&[1, 3, 5, 7]));
     let mut state = opened(&before);
     let role = RowOf::Lane(before.scene.groups[group(&before, "peer 5")].lanes.start);
     let commands = [
@@ -177,7 +177,7 @@ fn a_run_that_was_read_again_has_the_same_lanes_hidden_and_its_groups_in_the_sam
     run(&mut state, &before, &commands);
     let was = rows(&state, &before);
     state.reopened(&before, &after);
-    assert_eq!(headings(&state, &after), ["peer 1", "peer 7", "peer 5"], "what is new is seen");
+    assert_eq!(headings(&state, &after), ["peer 1", "peer 7", "peer 5"], "the new peer is visible");
     assert_eq!(only(&rows(&state, &after), |name| !name.starts_with("peer 1")), was);
     run(&mut state, &after, &[Command::ShowAllLanes, Command::FilterLanes("peer 5".into())]);
     state.reopened(&after, &before);
@@ -185,7 +185,7 @@ fn a_run_that_was_read_again_has_the_same_lanes_hidden_and_its_groups_in_the_sam
 }
 
 #[test]
-fn a_marked_time_is_framed_unless_something_was_selected_since_and_escape_forgets_it_first() {
+fn marked_range_is_zoomed_to_if_chosen_last_and_is_cleared_first() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::Select(EventId(3))]);
@@ -206,29 +206,29 @@ fn a_marked_time_is_framed_unless_something_was_selected_since_and_escape_forget
 }
 
 #[test]
-fn whoever_wants_the_lanes_of_a_finding_alone_has_all_of_them_also_when_the_run_has_grown() {
+fn finding_only_mode_shows_all_its_lanes_and_survives_a_live_reload() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let whole = state.view;
-    let findings = &loaded.report.as_ref().expect("it is judged").findings;
+    let findings = &loaded.report.as_ref().expect("the run has a report").findings;
     let place = findings.iter().position(|finding| finding.detector == "two-leaders-in-term").expect("it is found");
     run(&mut state, &loaded, &[Command::SelectFinding(place), Command::NextWitness]);
     let mut lanes = super::super::selection::lanes_of_witnesses(&loaded, place).into_iter();
     let other = lanes.find(|lane| Some(*lane) != state.lane).expect("two peers lead");
     run(&mut state, &loaded, &[Command::Hide(RowOf::Lane(other)), Command::ToggleAlone]);
-    assert!(state.layout.row_of_lane(other).is_some(), "it was hidden");
+    assert!(state.layout.row_of_lane(other).is_some(), "the hidden witness lane is shown");
     let alone = rows(&state, &loaded);
     state.live = true;
     state.reopened(&loaded, &loaded);
     state.judged(&loaded, Some(&findings[place].id));
     assert_eq!((rows(&state, &loaded), state.finding), (alone, Some(place)));
-    // The way back is still there.
+    // The history survives the reload.
     (0..4).for_each(|_| run(&mut state, &loaded, &[Command::Back]));
     assert_eq!((state.view, state.alone, state.layout.hidden()), (whole, false, 0));
 }
 
 #[test]
-fn a_lane_to_which_one_went_stays_when_the_run_is_read_again() {
+fn visited_lane_stays_visible_after_a_reload() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::FilterLanes("raft".into()), Command::Select(EventId(8))]);
@@ -239,7 +239,7 @@ fn a_lane_to_which_one_went_stays_when_the_run_is_read_again() {
 }
 
 #[test]
-fn keys_lead_on_from_an_event_whose_lane_is_not_seen_any_more() {
+fn keys_work_when_the_selected_lane_is_hidden() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::Select(EventId(8)), Command::FilterLanes("raft".into())]);
@@ -250,13 +250,13 @@ fn keys_lead_on_from_an_event_whose_lane_is_not_seen_any_more() {
 }
 
 #[test]
-fn the_lanes_of_a_finding_alone_stay_where_they_are_when_the_run_has_grown() {
+fn finding_only_mode_keeps_its_scroll_position_after_a_live_reload() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
-    let findings = &loaded.report.as_ref().expect("it is judged").findings;
+    let findings = &loaded.report.as_ref().expect("the run has a report").findings;
     let place = findings.iter().position(|finding| finding.detector == "two-leaders-in-term").expect("it is found");
     run(&mut state, &loaded, &[Command::SelectFinding(place), Command::ToggleAlone]);
-    // Now they are higher than the window.
+    // Make the window shorter than the lanes.
     state.measured((1000.0, 40.0), &loaded);
     let heading = state.layout.place_of(RowOf::Group(group(&loaded, "peer 1"))).expect("it leads");
     let down = heading.top - state.scroll;

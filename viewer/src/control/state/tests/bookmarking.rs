@@ -11,8 +11,8 @@ fn ready(loaded: &Loaded) -> State {
     state
 }
 
-/// What `command` asks for.
-fn does(state: &mut State, loaded: &Loaded, command: Command) -> Option<Effect> {
+/// Applies `command` and returns its effect.
+fn effect_of(state: &mut State, loaded: &Loaded, command: Command) -> Option<Effect> {
     let effect = state.apply(&command, Some(loaded));
     assert_sane(state, loaded, &command);
     effect
@@ -23,54 +23,61 @@ fn notes(state: &State) -> Vec<&str> {
 }
 
 #[test]
-fn a_bookmark_is_set_on_what_is_selected_and_gets_its_note() {
+fn bookmark_is_set_on_the_selection_and_gets_a_note() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = ready(&loaded);
     run(&mut state, &loaded, &[Command::Select(EventId(6))]);
-    assert_eq!(does(&mut state, &loaded, Command::Bookmark), Some(Effect::KeepBookmarks));
+    assert_eq!(effect_of(&mut state, &loaded, Command::Bookmark), Some(Effect::KeepBookmarks));
     assert_eq!(state.noting, Some(Noting { place: 0, is_new: true }));
     assert_eq!(
-        does(&mut state, &loaded, Command::WriteNote(Some(" the old\nvote ".into()))),
+        effect_of(&mut state, &loaded, Command::WriteNote(Some(" the old\nvote ".into()))),
         Some(Effect::KeepBookmarks)
     );
     assert_eq!((notes(&state), state.noting), (vec!["the old\\nvote"], None));
-    assert_eq!(does(&mut state, &loaded, Command::Bookmark), None, "there is one already: its note is asked for");
+    assert_eq!(effect_of(&mut state, &loaded, Command::Bookmark), None, "the existing bookmark's note is edited");
     assert_eq!(state.noting, Some(Noting { place: 0, is_new: false }));
-    assert_eq!(does(&mut state, &loaded, Command::WriteNote(None)), None, "and may stay");
+    assert_eq!(effect_of(&mut state, &loaded, Command::WriteNote(None)), None, "canceling keeps the note");
     run(&mut state, &loaded, &[Command::Back, Command::Back]);
-    assert_eq!(notes(&state), ["the old\\nvote"], "the way back takes nothing away that was written");
-    assert_eq!(does(&mut state, &loaded, Command::DropBookmark(0)), Some(Effect::KeepBookmarks));
+    assert_eq!(notes(&state), ["the old\\nvote"], "going back does not discard notes");
+    assert_eq!(effect_of(&mut state, &loaded, Command::DropBookmark(0)), Some(Effect::KeepBookmarks));
     assert_eq!(notes(&state), [""; 0]);
     let nothing = [Command::DropBookmark(0), Command::GoToBookmark(9), Command::EditNote(3), Command::NextBookmark];
     run(&mut state, &loaded, &nothing);
-    assert_eq!(does(&mut state, &loaded, Command::WriteNote(Some("x".into()))), None);
+    assert_eq!(effect_of(&mut state, &loaded, Command::WriteNote(Some("x".into()))), None);
 }
 
 #[test]
-fn where_nothing_is_selected_in_sight_a_time_is_marked() {
+fn time_is_bookmarked_if_no_selection_is_in_view() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = ready(&loaded);
-    assert_eq!(does(&mut state, &loaded, Command::Bookmark), Some(Effect::BookmarkTime));
+    assert_eq!(effect_of(&mut state, &loaded, Command::Bookmark), Some(Effect::BookmarkTime));
     run(&mut state, &loaded, &[Command::Select(EventId(20)), Command::Show(Span::new(0, 30_000))]);
-    assert_eq!(does(&mut state, &loaded, Command::Bookmark), Some(Effect::BookmarkTime), "it is out of sight");
+    assert_eq!(
+        effect_of(&mut state, &loaded, Command::Bookmark),
+        Some(Effect::BookmarkTime),
+        "the selected event is out of view"
+    );
     run(&mut state, &loaded, &[Command::Mark(25_000)]);
-    assert_eq!(does(&mut state, &loaded, Command::Bookmark), Some(Effect::KeepBookmarks));
+    assert_eq!(effect_of(&mut state, &loaded, Command::Bookmark), Some(Effect::KeepBookmarks));
     let all = state.bookmarks.clone().expect("they are there");
     assert_eq!(*all, [Bookmark { at: 25_000, ..Bookmark::default() }]);
-    assert_eq!(does(&mut state, &loaded, Command::BookmarkAt(25_000)), None);
+    assert_eq!(effect_of(&mut state, &loaded, Command::BookmarkAt(25_000)), None);
     assert_eq!(state.noting.map(|noting| noting.is_new), Some(false));
     state.bookmarks = Some(Arc::new(vec![Bookmark::default(); crate::control::bookmarks::MOST]));
-    assert!(matches!(does(&mut state, &loaded, Command::BookmarkAt(1)), Some(Effect::Say(_))));
+    assert!(matches!(effect_of(&mut state, &loaded, Command::BookmarkAt(1)), Some(Effect::Say(_))));
     state.bookmarks = None;
-    assert!(matches!(does(&mut state, &loaded, Command::Bookmark), Some(Effect::Say(_))), "nothing unread is replaced");
+    assert!(
+        matches!(effect_of(&mut state, &loaded, Command::Bookmark), Some(Effect::Say(_))),
+        "bookmarks cannot be added before they have loaded"
+    );
 }
 
 #[test]
-fn bookmarks_are_walked_in_the_order_of_time_from_where_one_is() {
+fn bookmarks_are_visited_in_time_order_from_the_current_position() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = ready(&loaded);
     let trace = loaded.run.trace();
-    // The second and the third are of one moment.
+    // The second and third have the same time.
     let time = Bookmark { at: 41_000, ..Bookmark::default() };
     let all =
         vec![Bookmark::on(trace, EventId(3)), Bookmark::on(trace, EventId(8)), time, Bookmark::on(trace, EventId(20))];
@@ -97,7 +104,7 @@ fn bookmarks_are_walked_in_the_order_of_time_from_where_one_is() {
 }
 
 #[test]
-fn one_whose_event_is_elsewhere_by_now_or_gone_gets_its_note_where_it_is_seen() {
+fn moved_or_lost_bookmark_is_edited_where_it_is_shown() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = ready(&loaded);
     let moved = Bookmark { at: 5, ..Bookmark::on(loaded.run.trace(), EventId(6)) };
@@ -105,22 +112,22 @@ fn one_whose_event_is_elsewhere_by_now_or_gone_gets_its_note_where_it_is_seen() 
     let last = Bookmark::on(loaded.run.trace(), EventId(20));
     state.has_bookmarks(vec![moved, gone("one"), gone("another"), last]);
     run(&mut state, &loaded, &[Command::Select(EventId(6))]);
-    assert_eq!(does(&mut state, &loaded, Command::Bookmark), None);
+    assert_eq!(effect_of(&mut state, &loaded, Command::Bookmark), None);
     assert_eq!(state.noting, Some(Noting { place: 0, is_new: false }));
     run(&mut state, &loaded, &[Command::WriteNote(None), Command::NextBookmark]);
     assert_eq!(state.moment, Some(41_000));
-    assert_eq!(does(&mut state, &loaded, Command::Bookmark), None);
+    assert_eq!(effect_of(&mut state, &loaded, Command::Bookmark), None);
     assert_eq!(state.noting, Some(Noting { place: 1, is_new: false }));
     run(&mut state, &loaded, &[Command::WriteNote(None), Command::NextBookmark]);
-    assert_eq!(state.event, Some(EventId(20)), "two at one place do not hold one up");
+    assert_eq!(state.event, Some(EventId(20)), "two bookmarks at one position take one step");
 }
 
 #[test]
-fn whoever_writes_a_note_goes_on_with_it_when_the_run_has_grown() {
+fn note_editing_survives_a_reload() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = ready(&loaded);
     run(&mut state, &loaded, &[Command::Select(EventId(6))]);
-    does(&mut state, &loaded, Command::Bookmark);
+    effect_of(&mut state, &loaded, Command::Bookmark);
     state.reopened(&loaded, &loaded);
     let own = state.bookmarks.as_ref().expect("they are read")[0].clone();
     state.has_bookmarks(vec![Bookmark::default(), own]);

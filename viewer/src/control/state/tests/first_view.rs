@@ -5,8 +5,8 @@ use peerscope_analyzer::detect::finding::Severity;
 use super::super::selection::{lanes_of_witnesses, witnesses};
 use super::*;
 
-/// A test that starts at `start` ns. Each peer runs 30 overlapping tasks from two sites. If it is `buggy`, the first and last
-/// peer lead the same term, and a task of the last one deadlocks.
+/// A test that starts at `start` ns. Each peer runs 30 overlapping tasks from two sites. If it is `buggy`, the first
+/// and last peer lead the same term, and a task of the last one deadlocks.
 fn lab(test: &str, start: u32, peers: u32, buggy: bool, verdict: &str) -> String {
     let mut lines = vec![(0, format!(r#""kind":"test.begin","name":"{test}""#))];
     for peer in 0..peers {

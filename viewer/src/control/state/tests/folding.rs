@@ -12,24 +12,24 @@ fn peers(loaded: &Loaded) -> BTreeSet<usize> {
 }
 
 #[test]
-fn a_run_that_is_higher_than_the_strip_opens_with_its_peers_folded_and_another_does_not() {
+fn peers_start_collapsed_only_if_the_lanes_do_not_fit() {
     let loaded = loaded(TWO_LEADERS);
     assert!(opened(&loaded).collapsed.is_empty());
     let mut low = opened_low(&loaded);
     assert_eq!(*low.collapsed, peers(&loaded));
     assert!(low.measured((1000.0, 4_000.0), &loaded));
     assert!(low.collapsed.is_empty());
-    // The strip of the run before is known already.
+    // The strip's size is already known from the previous run.
     low.measured((1000.0, 120.0), &loaded);
     low.opened(&loaded);
     assert_eq!(*low.collapsed, peers(&loaded));
 }
 
 #[test]
-fn folded_peers_stand_apart_where_there_is_room_for_the_messages_between_them() {
+fn collapsed_peers_get_gaps_if_there_is_spare_height() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened_in(&loaded, 10.0);
-    // Between a folded peer and the row below it.
+    // The gaps below the collapsed peers.
     let gaps = |state: &State| -> Vec<f64> {
         let pairs = state.layout.rows().windows(2);
         let folded = pairs.filter(|pair| matches!(pair[0].of, RowOf::Group(group) if state.collapsed.contains(&group)));
@@ -39,10 +39,10 @@ fn folded_peers_stand_apart_where_there_is_room_for_the_messages_between_them() 
     let height = state.layout.height() as f32;
     assert!(state.measured((1000.0, height + 20.0), &loaded), "the rows moved");
     assert!(gaps(&state).iter().all(|gap| (1.0..20.0).contains(gap)), "they share it: {:?}", gaps(&state));
-    assert!(state.layout.height() <= f64::from(height) + 20.0, "all are still seen");
+    assert!(state.layout.height() <= f64::from(height) + 20.0, "all rows still fit");
     assert!(state.measured((1000.0, 4_000.0), &loaded));
     assert!(gaps(&state).iter().all(|gap| (20.0..40.0).contains(gap)), "but not far apart: {:?}", gaps(&state));
-    assert!(!state.measured((1000.0, 4_000.0), &loaded), "and stay there");
+    assert!(!state.measured((1000.0, 4_000.0), &loaded), "the same size changes nothing");
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn going_to_an_event_pins_only_its_lane() {
 }
 
 #[test]
-fn what_the_user_folds_or_unfolds_by_hand_stays_so() {
+fn manual_collapsing_and_expanding_persists() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened_low(&loaded);
     let last = *peers(&loaded).last().expect("there are peers");
@@ -77,9 +77,9 @@ fn what_the_user_folds_or_unfolds_by_hand_stays_so() {
     }
     for _ in 0..40 {
         run(&mut state, &loaded, &[Command::Back]);
-        assert!(state.collapsed.contains(&last), "on the way back too");
+        assert!(state.collapsed.contains(&last), "going back does not expand it");
     }
-    // All at once is another beginning.
+    // Toggling all groups overrides the manual choices.
     run(&mut state, &loaded, &[Command::ToggleAllGroups]);
     if !state.collapsed.is_empty() {
         run(&mut state, &loaded, &[Command::ToggleAllGroups]);
@@ -102,38 +102,38 @@ fn keys_walk_into_folded_groups() {
 }
 
 #[test]
-fn a_run_that_was_read_again_folds_the_peers_that_were_folded_though_another_came_first() {
-    let story = |peers: &[u32]| {
+fn reload_keeps_the_same_peers_collapsed_when_indexes_shift() {
+    let run_of = |peers: &[u32]| {
         let line =
             |peer: &u32| format!("{{\"ts\":1,\"peer\":{peer},\"kind\":\"role\",\"role\":\"follower\",\"term\":1}}\n");
         loaded(&peers.iter().map(line).collect::<String>())
     };
-    let (before, after, less) = (story(&[3, 5, 7]), story(&[1, 3, 5, 7]), story(&[5, 9]));
+    let (before, after, less) = (run_of(&[3, 5, 7]), run_of(&[1, 3, 5, 7]), run_of(&[5, 9]));
     let place = |loaded: &Loaded, name: &str| loaded.scene.groups.iter().position(|group| group.label == name);
     let five = |loaded: &Loaded| BTreeSet::from([place(loaded, "peer 5").expect("it is there")]);
     let mut state = opened(&before);
     run(&mut state, &before, &[Command::ToggleGroup(place(&before, "peer 5").expect("it is there"))]);
     state.reopened(&before, &after);
     assert_eq!(*state.collapsed, five(&after));
-    // It was done by hand, and stays so when all else changes.
+    // A manual choice survives changes to all other groups.
     run(&mut state, &after, &[Command::ToggleGroup(0), Command::ToggleGroup(0)]);
     state.reopened(&after, &less);
     assert_eq!(*state.collapsed, five(&less));
 }
 
 #[test]
-fn a_finding_is_seen_alone_and_the_way_back_leads_to_all() {
+fn finding_only_mode_hides_other_lanes_and_is_in_the_history() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let all = state.layout.rows().len();
     run(&mut state, &loaded, &[Command::ToggleAlone]);
-    assert!(!state.alone, "without a finding there is nothing to be alone");
+    assert!(!state.alone, "the mode needs a selected finding");
     run(&mut state, &loaded, &[Command::NextFinding, Command::ToggleAlone]);
     let alone = state.layout.rows().len();
     assert!(alone < all, "{alone} of {all} rows");
     run(&mut state, &loaded, &[Command::NextWitness]);
     assert!(state.alone, "its witnesses are there");
-    // An event that it has nothing to do with brings all lanes back.
+    // Selecting an unrelated event shows all lanes again.
     let trace = loaded.run.trace();
     let hidden = (0..trace.len() as u32).map(EventId).find(|event| {
         let lane = loaded.scene.lane_of(trace, *event);

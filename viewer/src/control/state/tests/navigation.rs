@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn earlier_is_to_the_left_up_is_up_and_zooming_in_shows_less() {
+fn pan_scroll_and_zoom_go_in_the_expected_directions() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened_in(&loaded, 100.0);
     run(&mut state, &loaded, &[Command::ToggleAllGroups, Command::ScrollDown]);
@@ -11,7 +11,7 @@ fn earlier_is_to_the_left_up_is_up_and_zooming_in_shows_less() {
     run(&mut state, &loaded, &[Command::ScrollUp]);
     assert_eq!(state.scroll, 0.0);
     run(&mut state, &loaded, &[Command::ScrollBy(10.0), Command::ScrollBy(f64::NAN)]);
-    assert_eq!(state.scroll, 10.0, "what is no number scrolls nowhere");
+    assert_eq!(state.scroll, 10.0, "NaN does not scroll");
     let whole = state.view;
     run(&mut state, &loaded, &[Command::ZoomIn]);
     let near = state.view;
@@ -26,7 +26,7 @@ fn earlier_is_to_the_left_up_is_up_and_zooming_in_shows_less() {
 }
 
 #[test]
-fn zooming_out_leads_to_the_widest_view_and_then_stands_still() {
+fn zooming_out_stops_at_the_widest_view() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let whole = loaded.scene.span;
@@ -51,7 +51,7 @@ fn a_marked_moment_stays_until_something_is_selected() {
 }
 
 #[test]
-fn the_way_back_has_an_end_and_a_new_step_leaves_no_way_forward() {
+fn history_is_bounded_and_a_new_step_clears_forward() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let selects = |event: u32| Command::Select(EventId(event % 2));
@@ -68,13 +68,13 @@ fn the_way_back_has_an_end_and_a_new_step_leaves_no_way_forward() {
     assert_eq!(steps, 200);
     run(&mut state, &loaded, &[Command::Select(EventId(3)), Command::Forward]);
     assert_eq!(state.event, Some(EventId(3)));
-    // What changes nothing is no step.
+    // A command that changes nothing adds no history entry.
     run(&mut state, &loaded, &[Command::Select(EventId(4)), Command::Select(EventId(4)), Command::Back]);
     assert_eq!(state.event, Some(EventId(3)));
 }
 
 #[test]
-fn each_switch_switches_its_own() {
+fn each_toggle_changes_only_its_own_setting() {
     let mut state = State::new(Settings { events: true, ..Settings::default() });
     let mut after = |command: Command| {
         assert_eq!(state.apply(&command, None), None);
@@ -101,7 +101,7 @@ fn each_switch_switches_its_own() {
 }
 
 #[test]
-fn reading_again_forgets_the_way_back_and_what_the_report_said() {
+fn reload_clears_the_history_and_the_selected_finding() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::SelectFinding(0), Command::Select(EventId(1))]);
@@ -110,15 +110,15 @@ fn reading_again_forgets_the_way_back_and_what_the_report_said() {
     let there = state.view;
     run(&mut state, &loaded, &[Command::Back]);
     assert_eq!((state.event, state.view), (Some(EventId(1)), there));
-    let findings = &loaded.report.as_ref().expect("it is judged").findings;
+    let findings = &loaded.report.as_ref().expect("the run has a report").findings;
     let last = findings.len() - 1;
     state.judged(&loaded, Some(&findings[last].id));
     assert_eq!(state.finding, Some(last), "the one with that id");
 }
 
 #[test]
-fn who_walked_back_to_where_it_came_from_comes_forward_on_the_same_way() {
-    // Task 1 tells 2 and then 3; what 3 heard last led elsewhere first.
+fn going_to_the_effect_retraces_the_step_to_the_cause() {
+    // Task 1 spawns tasks 2 and 3. The first effect of the second spawn is event 3, not event 4.
     let loaded = loaded(
         r#"
         {"ts":1000,"task":1,"kind":"task.spawn","child":2}
@@ -135,26 +135,26 @@ fn who_walked_back_to_where_it_came_from_comes_forward_on_the_same_way() {
     };
     assert_eq!(after(&[Command::Select(EventId(4)), Command::CameFrom]), Some(1));
     assert_eq!(after(&[Command::LedTo]), Some(4), "not to where task 3 begins");
-    assert_eq!(after(&[Command::LedTo]), Some(4), "nobody heard of that");
-    // Whoever was elsewhere in between has left the way.
+    assert_eq!(after(&[Command::LedTo]), Some(4), "no other task depends on this event");
+    // Selecting another event in between discards the trail.
     assert_eq!(after(&[Command::CameFrom, Command::PreviousEvent, Command::LedTo]), Some(2));
 }
 
 #[test]
-fn whoever_asks_for_the_past_of_nothing_sees_that_of_the_last_witness() {
+fn causal_past_without_a_selected_event_selects_the_last_witness() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::SelectFinding(0), Command::TogglePast]);
     let last = loaded.report.as_ref().and_then(|report| report.findings[0].witnesses.last()).map(|it| it.event);
     assert_eq!((state.settings.past, state.event.map(|event| event.0)), (true, last));
     run(&mut state, &loaded, &[Command::Select(EventId(1)), Command::TogglePast]);
-    assert_eq!((state.settings.past, state.event), (false, Some(EventId(1))), "what is selected stays so");
+    assert_eq!((state.settings.past, state.event), (false, Some(EventId(1))), "the selection is kept");
     run(&mut state, &loaded, &[Command::ClearSelection, Command::ClearSelection, Command::TogglePast]);
-    assert!(state.event.is_some(), "where keys begin");
+    assert!(state.event.is_some(), "the first visible event is selected");
 }
 
 #[test]
-fn a_marked_time_is_the_same_when_the_axis_leaves_out_more() {
+fn marked_range_keeps_its_times_when_the_axis_skips_more() {
     let bursts = |begins: &[i64]| {
         let times = begins.iter().flat_map(|&begin| (0..10_i64).map(move |event| begin + event * 10_000));
         let line = |ts: i64| format!("{{\"ts\":{ts},\"task\":1,\"kind\":\"log\",\"msg\":\"\"}}\n");
@@ -172,7 +172,7 @@ fn a_marked_time_is_the_same_when_the_axis_leaves_out_more() {
     run(&mut state, &before, &[Command::Measure(Some(marked(&before)))]);
     state.reopened(&before, &after);
     assert_eq!(state.range, Some(marked(&after)));
-    // So it is with one on the way back through a run that grows.
+    // The same holds for a range in the history of a live run.
     let mut state = opened(&before);
     state.live = true;
     run(&mut state, &before, &[Command::Measure(Some(marked(&before))), Command::ClearSelection]);
@@ -186,23 +186,23 @@ fn the_time_between_two_events_is_measured_by_a_key() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::Select(EventId(2)), Command::MeasureSince]);
-    assert_eq!(state.range, None, "there was none before");
+    assert_eq!(state.range, None, "there is no previous selection");
     run(&mut state, &loaded, &[Command::Select(EventId(9)), Command::MeasureSince]);
     let ts = |event: u32| loaded.run.trace().event(EventId(event)).ts() as i64;
     assert_eq!(state.range, Some(Span::new(ts(2), ts(9))));
     run(&mut state, &loaded, &[Command::Select(EventId(2)), Command::MeasureSince, Command::FitSelection]);
-    assert_eq!(state.range, Some(Span::new(ts(2), ts(9))), "whichever comes first");
+    assert_eq!(state.range, Some(Span::new(ts(2), ts(9))), "the order of the two events does not matter");
     assert!(state.view.contains(ts(2)) && state.view.contains(ts(9)));
 }
 
 #[test]
-fn the_time_between_two_events_is_that_of_the_clock_also_where_the_axis_shows_causes() {
-    // The first three know nothing of each other: they share a step.
+fn measured_duration_is_clock_time_on_the_causal_axis() {
+    // The first three events are concurrent, so they share a step.
     let line = |(ts, task): (u64, u64)| format!("{{\"ts\":{ts},\"task\":{task},\"kind\":\"log\",\"msg\":\"\"}}\n");
     let lines = [(1_000, 1), (2_000, 2), (9_000, 3), (10_000, 1)].map(line).concat();
-    let told = Arc::new(Run::new(trace_from_jsonl(&lines), Vec::new()));
-    let scene = told.facts(|facts| Scene::on(crate::time::axis::Axis::Causal, facts));
-    let loaded = Loaded::new(Vec::new(), told, scene);
+    let causal_run = Arc::new(Run::new(trace_from_jsonl(&lines), Vec::new()));
+    let scene = causal_run.facts(|facts| Scene::on(crate::time::axis::Axis::Causal, facts));
+    let loaded = Loaded::new(Vec::new(), causal_run, scene);
     let mut state = opened(&loaded);
     run(&mut state, &loaded, &[Command::Select(EventId(2)), Command::Select(EventId(0)), Command::MeasureSince]);
     let (place, lasts) = state.between.expect("it is measured");

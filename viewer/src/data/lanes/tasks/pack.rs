@@ -46,8 +46,8 @@ impl LanePool {
     }
 }
 
-/// Distributes `jobs`, sorted by their first events, over as few lanes as possible. A lane is free once its job, and what that
-/// held, has ended both in the trace's order and by the clock. A job that never ends has a lane of its own.
+/// Distributes `jobs`, sorted by their first events, over as few lanes as possible. A lane is free once its job, and
+/// what that held, has ended both in the trace's order and by the clock. A job that never ends has a lane of its own.
 pub(super) fn pack(material: &Material<'_, '_>, jobs: &[Job]) -> Vec<Vec<Job>> {
     let mut lanes: Vec<Vec<Job>> = Vec::new();
     let mut pool = LanePool::default();

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn of_a_hang_that_somebody_ended_late_the_beginning_is_shown_as_the_whole() {
+fn default_view_of_a_hang_shows_the_initial_activity() {
     let work = (0..40).map(|at| format!("{{\"ts\":{},\"task\":1,\"kind\":\"log\",\"msg\":\"x\"}}\n", 1_000 + at * 10));
     let end = "{\"ts\":900000,\"task\":2,\"kind\":\"process.end\",\"how\":\"exit 1\"}".to_owned();
     let trace = trace_from_jsonl(&work.chain([end]).collect::<String>());
@@ -11,7 +11,7 @@ fn of_a_hang_that_somebody_ended_late_the_beginning_is_shown_as_the_whole() {
     assert_eq!(scene.span, Span::new(1_000, 900_000));
     assert!(scene.lively.begin == 1_000 && (1_400..1_600).contains(&scene.lively.end), "{:?}", scene.lively);
     let busy = scene.activity.iter().filter(|count| **count > 0).count();
-    assert_eq!(busy, 41, "its columns tell the events apart, and the last one has what came later");
+    assert_eq!(busy, 41, "each event has its own column, and the last column counts the late one");
 }
 
 #[test]

@@ -85,8 +85,8 @@ prop_compose! {
     }
 }
 
-/// What holds of every scene.
-fn assert_whole(trace: &Trace, facts: &Facts<'_>, scene: &Scene) {
+/// Asserts the invariants of a scene.
+fn assert_invariants(trace: &Trace, facts: &Facts<'_>, scene: &Scene) {
     for track in scene.lanes.iter().flat_map(|lane| &lane.tracks) {
         assert!(!track.is_empty());
         let blocks: Vec<_> = (0..track.len()).map(|at| track.block(at)).collect();
@@ -131,11 +131,11 @@ proptest! {
     #![proptest_config(crate::test_support::seeded())]
 
     #[test]
-    fn no_trace_is_too_strange(lines in prop::collection::vec(line(), 0..40)) {
+    fn arbitrary_traces_give_valid_scenes(lines in prop::collection::vec(line(), 0..40)) {
         let (trace, problems) = trace_and_problems(&[&lines.concat()]);
         let facts = Facts::new(&trace, &problems);
         let mut scene = Scene::new(&facts);
-        assert_whole(&trace, &facts, &scene);
+        assert_invariants(&trace, &facts, &scene);
         let before = render(&facts, &scene);
         scene.mark(&trace, &check_facts(&facts, &Options::default()));
         prop_assert!(scene.marks.all().is_sorted_by_key(|mark| mark.event));
@@ -144,7 +144,7 @@ proptest! {
 }
 
 #[test]
-fn ids_of_other_traces_are_passed_over() {
+fn witness_ids_of_another_trace_are_ignored() {
     let trace = trace_from_jsonl(r#"{"ts":1,"peer":0,"kind":"log","msg":"only"}"#);
     let facts = Facts::new(&trace, &[]);
     let mut scene = Scene::new(&facts);

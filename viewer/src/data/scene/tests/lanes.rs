@@ -4,8 +4,8 @@
 use super::*;
 
 /// The labels of all groups and lanes, in their order.
-fn labels(story: &str) -> Vec<String> {
-    let trace = trace_from_jsonl(story);
+fn labels(jsonl: &str) -> Vec<String> {
+    let trace = trace_from_jsonl(jsonl);
     let scene = Scene::new(&Facts::new(&trace, &[]));
     let of_group = |group: &Group| {
         let lanes = scene.lanes[group.lanes.clone()].iter().map(|lane| lane.label.clone());
@@ -15,7 +15,7 @@ fn labels(story: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_task_whose_hold_or_wait_goes_on_leaves_its_lane_to_no_other() {
+fn task_with_an_open_hold_or_wait_keeps_its_lane() {
     let first = |held: &str| {
         labels(&format!(
             r#"
@@ -44,7 +44,7 @@ fn a_task_is_split_unless_it_mostly_works_for_one_peer() {
         let begin = "{\"ts\":0,\"task\":\"t\",\"kind\":\"task.begin\"}\n".to_owned();
         labels(&(begin + &peers.iter().enumerate().map(line).collect::<String>()))
     };
-    assert_eq!(owner(&["0"]), ["peer 0", "t"], "that it begins outside of the peer says nothing");
+    assert_eq!(owner(&["0"]), ["peer 0", "t"], "beginning outside the peer does not count");
     assert_eq!(owner(&["0", ""]), ["peer 0", "t"]);
     assert_eq!(owner(&["0", "", ""]), ["peer 0", "t", "no peer", "t"]);
     assert_eq!(owner(&["0", "1"]), ["peer 0", "t", "peer 1", "t", "no peer", "t"]);
@@ -87,9 +87,9 @@ fn pool_work_and_locks_are_under_the_peer_they_serve() {
 }
 
 #[test]
-fn the_label_of_a_lock_says_who_made_it_and_how_often_it_was_taken() {
-    let about = |story: &str| {
-        let trace = trace_from_jsonl(story);
+fn lock_tooltip_has_its_creation_site_and_counts() {
+    let about = |jsonl: &str| {
+        let trace = trace_from_jsonl(jsonl);
         let scene = Scene::new(&Facts::new(&trace, &[]));
         lane(&scene, "mu").1.about.clone()
     };
@@ -107,7 +107,7 @@ fn the_label_of_a_lock_says_who_made_it_and_how_often_it_was_taken() {
 }
 
 #[test]
-fn two_who_have_an_exclusive_lock_at_once_are_seen_to() {
+fn simultaneous_holders_of_an_exclusive_lock_are_shown() {
     check(
         r#"
         {"ts":1,"peer":0,"task":"a","kind":"lock.acquire","lock":"mu"}
@@ -152,43 +152,43 @@ fn readers_that_overlap_are_contended_together_and_unknown_once_events_are_lost(
     assert_eq!(readers(waits), contended);
 }
 
-/// What the lane of a test shows of these faults; a `test.end` follows if it `ends`.
+/// Prints the test lane for these faults. If `ends` is set, a `test.end` event follows them.
 fn faults(faults: &[&str], ends: bool) -> String {
     let line = |(ts, fault): (usize, &&str)| {
         let (what, peers) = fault.split_once(' ').unwrap_or((fault, ""));
         format!("{{\"ts\":{ts},\"test\":\"t\",\"kind\":\"fault\",\"what\":\"{what}\",\"peers\":[{peers}]}}\n")
     };
-    let mut story: String = faults.iter().enumerate().map(line).collect();
+    let mut jsonl: String = faults.iter().enumerate().map(line).collect();
     if ends {
-        story.push_str("{\"ts\":99,\"test\":\"t\",\"kind\":\"test.end\"}\n");
+        jsonl.push_str("{\"ts\":99,\"test\":\"t\",\"kind\":\"test.end\"}\n");
     }
-    let trace = trace_from_jsonl(&story);
+    let trace = trace_from_jsonl(&jsonl);
     let scene = Scene::new(&Facts::new(&trace, &[]));
     render_lane(&trace, &scene.lanes[0]).lines().skip(1).map(str::trim).collect::<Vec<_>>().join("; ")
 }
 
 #[test]
-fn a_fault_lasts_until_it_is_taken_back() {
+fn fault_lasts_until_it_is_undone() {
     assert_eq!(faults(&["crash 0", "restart 0"], false), "strip 0: Fault 0-1");
     assert_eq!(faults(&["crash 0", "restart 1"], false), "strip 0: Fault 0..; points: Fault 1");
-    assert_eq!(faults(&["crash", "restart 0"], false), "strip 0: Fault 0-1", "a crash that names nobody");
+    assert_eq!(faults(&["crash", "restart 0"], false), "strip 0: Fault 0-1", "a crash that names no peer");
     assert_eq!(faults(&["partition 0", "partition 1"], false), "strip 0: Fault 0-1 | Fault 1..");
     assert_eq!(faults(&["partition 0", "crash 0"], true), "strip 0: Fault 0-2; strip 1: Fault 1-2");
-    assert_eq!(faults(&["delay 0"], false), "points: Fault 0", "nobody took it back: it may have been a moment");
+    assert_eq!(faults(&["delay 0"], false), "points: Fault 0", "a delay that is never undone is a single event");
     assert_eq!(faults(&["delay 0", "heal"], false), "strip 0: Fault 0-1");
     let most = vec!["crash 0"; 65];
-    let told = faults(&most, false);
-    assert!(told.ends_with("points: Fault 64"), "more than 64 at once do not last: {told}");
+    let text = faults(&most, false);
+    assert!(text.ends_with("points: Fault 64"), "faults beyond 64 open ones are single events: {text}");
 }
 
 #[test]
-fn a_test_failed_however_that_is_written() {
+fn failure_verdict_is_recognized_in_any_spelling() {
     let look = |verdict: &str| {
-        let story = format!(
+        let jsonl = format!(
             "{{\"ts\":0,\"test\":\"t\",\"kind\":\"test.begin\",\"name\":\"t\"}}\n\
              {{\"ts\":1,\"test\":\"t\",\"kind\":\"test.end\",\"verdict\":\"{verdict}\"}}"
         );
-        let trace = trace_from_jsonl(&story);
+        let trace = trace_from_jsonl(&jsonl);
         Scene::new(&Facts::new(&trace, &[])).lanes[0].tracks[0].block(0).look
     };
     use crate::data::lane::Look::{Failed, Phase};
@@ -196,7 +196,7 @@ fn a_test_failed_however_that_is_written() {
 }
 
 #[test]
-fn an_async_task_is_seen_to_run_from_poll_to_poll() {
+fn async_task_shows_a_block_for_each_poll() {
     check(
         r#"
         {"ts":0,"peer":0,"task":"a","kind":"task.poll","seq":1}

@@ -5,8 +5,8 @@ use super::*;
 use crate::data::lane::{Look, Place};
 
 /// The lines of the first peer, without their names.
-fn lines(story: &str) -> Vec<String> {
-    let trace = trace_from_jsonl(story);
+fn lines(jsonl: &str) -> Vec<String> {
+    let trace = trace_from_jsonl(jsonl);
     let scene = Scene::new(&Facts::new(&trace, &[]));
     let lane = scene.lane_of_role(trace.peers().ids().next().expect("a peer")).expect("a role");
     let text = render_lane(&trace, &scene.lanes[lane]);
@@ -47,13 +47,13 @@ fn a_peer_that_stops_keeps_its_log_and_forgets_what_is_committed() {
 }
 
 #[test]
-fn what_is_committed_is_unknown_once_events_are_lost() {
+fn step_lines_end_when_events_are_lost() {
     let lost = r#"{"ts":9,"kind":"lost","events":5}"#;
     assert!(lines(&format!("{ENTRIES}{lost}")).iter().all(|line| line.ends_with("-5")));
 }
 
 #[test]
-fn a_snapshot_brings_a_peer_forward_and_an_empty_log_has_no_lines() {
+fn snapshot_advances_all_lines_and_an_empty_log_has_none() {
     let snapshot = r#"{"ts":9,"peer":0,"term":1,"kind":"snapshot","last_index":7,"how":"installed"}"#;
     let ends = lines(&format!("{ENTRIES}{snapshot}"));
     let last = |line: &String| line.rsplit(" | ").next().map(str::to_owned);
@@ -65,7 +65,7 @@ fn a_snapshot_brings_a_peer_forward_and_an_empty_log_has_no_lines() {
 }
 
 #[test]
-fn what_goes_back_is_seen_however_far_one_zooms_out() {
+fn decreasing_commit_index_is_visible_at_any_zoom() {
     let commit = |at: u32| {
         let index = if at == 777 { 3 } else { at };
         format!("{{\"ts\":{at},\"peer\":0,\"term\":1,\"kind\":\"commit\",\"index\":{index}}}\n")

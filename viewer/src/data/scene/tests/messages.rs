@@ -2,9 +2,9 @@
 
 use super::*;
 
-/// An RPC by its events: only the routes matter, and peers that name no task have one lane each.
-fn check_routes(story: &str, expected: &str) {
-    let trace = trace_from_jsonl(story);
+/// Asserts that the routes of the trace `jsonl` print as `expected`.
+fn check_routes(jsonl: &str, expected: &str) {
+    let trace = trace_from_jsonl(jsonl);
     let facts = Facts::new(&trace, &[]);
     let text = crate::data::scene::render::render_routes(&trace, &Scene::new(&facts));
     let lines = |text: &str| text.lines().map(|line| line.trim().to_owned()).filter(|line| !line.is_empty()).collect();
@@ -34,7 +34,7 @@ fn a_call_that_is_never_answered() {
 }
 
 #[test]
-fn duplicates_arrive_twice_and_one_answer_is_taken() {
+fn duplicates_arrive_twice_and_one_reply_is_accepted() {
     check_routes(
         r#"
         {"ts":1,"peer":0,"kind":"rpc.send","rpc":1,"to":1}
@@ -50,7 +50,7 @@ fn duplicates_arrive_twice_and_one_answer_is_taken() {
 }
 
 #[test]
-fn dropped_there_and_dropped_back() {
+fn dropped_request_and_dropped_reply() {
     check_routes(
         r#"
         {"ts":1,"peer":0,"kind":"rpc.send","rpc":1,"to":1}
@@ -84,7 +84,7 @@ fn late_and_stale_replies() {
 }
 
 #[test]
-fn what_has_no_beginning_in_the_trace_has_none_on_the_screen() {
+fn legs_without_a_recorded_send_have_no_length() {
     check_routes(
         r#"
         {"ts":1,"peer":1,"kind":"rpc.recv","rpc":1,"from":0}
@@ -140,7 +140,7 @@ fn the_stale_reply_of_a_finding_is_marked() {
 }
 
 #[test]
-fn a_stale_reply_is_one_whether_or_not_the_request_carries_its_term() {
+fn stale_reply_is_detected_without_a_term_in_the_request() {
     check_routes(
         r#"
         {"ts":1,"peer":0,"term":1,"kind":"rpc.send","rpc":1,"to":1}
@@ -154,7 +154,7 @@ fn a_stale_reply_is_one_whether_or_not_the_request_carries_its_term() {
 }
 
 #[test]
-fn late_is_only_what_was_sent_too_late() {
+fn only_replies_sent_after_the_timeout_are_late() {
     check_routes(
         r#"
         {"ts":1,"peer":0,"kind":"rpc.send","rpc":1,"to":1}
@@ -169,7 +169,7 @@ fn late_is_only_what_was_sent_too_late() {
 }
 
 #[test]
-fn an_error_is_an_answer() {
+fn error_counts_as_a_reply() {
     check_routes(
         r#"
         {"ts":1,"peer":0,"kind":"rpc.send","rpc":1,"to":1}
@@ -219,17 +219,17 @@ fn a_lost_copy_is_lost_though_others_arrive() {
 }
 
 #[test]
-fn what_a_request_says_of_its_term_counts_and_no_answer_is_stale_by_an_earlier_one() {
-    let answered = |says: u32, now: u32, expected: &str| {
-        let story = format!(
+fn reply_is_stale_only_if_the_term_exceeds_that_of_the_request() {
+    let answered = |msg_term: u32, now: u32, expected: &str| {
+        let jsonl = format!(
             r#"
-            {{"ts":1,"peer":0,"term":2,"kind":"rpc.send","rpc":1,"to":1,"msg_term":{says}}}
+            {{"ts":1,"peer":0,"term":2,"kind":"rpc.send","rpc":1,"to":1,"msg_term":{msg_term}}}
             {{"ts":2,"peer":1,"kind":"rpc.recv","rpc":1,"from":0}}
             {{"ts":3,"peer":1,"kind":"rpc.reply","rpc":1}}
             {{"ts":4,"peer":0,"term":{now},"kind":"rpc.return","rpc":1,"outcome":"ok"}}
             "#
         );
-        check_routes(&story, &format!("0 -> 1: 0>1\n1 -> 0: reply 2>3{expected}"));
+        check_routes(&jsonl, &format!("0 -> 1: 0>1\n1 -> 0: reply 2>3{expected}"));
     };
     answered(1, 2, " StaleTerm");
     answered(2, 2, "");
@@ -237,7 +237,7 @@ fn what_a_request_says_of_its_term_counts_and_no_answer_is_stale_by_an_earlier_o
 }
 
 #[test]
-fn what_was_received_was_not_lost_on_the_way_and_what_was_not_sent_yet_not_taken() {
+fn received_request_is_not_dropped_and_reply_after_return_is_not_accepted() {
     check_routes(
         r#"
         {"ts":1,"peer":0,"kind":"rpc.send","rpc":1,"to":1}
@@ -254,7 +254,7 @@ fn what_was_received_was_not_lost_on_the_way_and_what_was_not_sent_yet_not_taken
 }
 
 #[test]
-fn calls_that_share_an_id_have_no_answer_of_their_own() {
+fn calls_that_share_an_id_get_no_implied_reply() {
     check_routes(
         r#"
         {"ts":1,"peer":0,"kind":"rpc.send","rpc":7,"to":1}
@@ -267,7 +267,7 @@ fn calls_that_share_an_id_have_no_answer_of_their_own() {
 }
 
 #[test]
-fn what_one_end_does_not_say_the_other_does() {
+fn missing_peers_are_taken_from_the_other_end() {
     check_routes(
         r#"
         {"ts":1,"peer":0,"kind":"msg.send","msg":"a","to":1}
@@ -280,14 +280,14 @@ fn what_one_end_does_not_say_the_other_does() {
 }
 
 #[test]
-fn a_leg_is_marked_by_who_received_it_and_by_what_names_no_peer() {
-    let story = r#"
+fn leg_is_marked_by_its_receipt_and_by_events_without_a_peer() {
+    let jsonl = r#"
         {"ts":1,"kind":"msg.send","msg":"a","from":0,"to":1}
         {"ts":2,"peer":1,"kind":"msg.recv","msg":"a","from":0}
         {"ts":3,"peer":0,"kind":"msg.send","msg":"b","to":1}
         {"ts":4,"peer":1,"kind":"log","msg":"so peer 1 is known"}
     "#;
-    let trace = trace_from_jsonl(story);
+    let trace = trace_from_jsonl(jsonl);
     for (witness, expected) in [(0, [true, false]), (1, [true, false]), (2, [false, true]), (3, [false, false])] {
         let mut scene = Scene::new(&Facts::new(&trace, &[]));
         routes::mark(&trace, &mut scene.routes, &[(EventId(witness), Severity::Error)]);
@@ -298,7 +298,7 @@ fn a_leg_is_marked_by_who_received_it_and_by_what_names_no_peer() {
 }
 
 #[test]
-fn messages_that_came_in_another_order_or_once_more_are_known() {
+fn reordered_and_duplicated_messages_are_counted() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1,"peer":0,"kind":"msg.send","msg":"a","to":1}

@@ -11,18 +11,18 @@ fn problem(kind: ProblemKind) -> Problem {
     Problem { source: Some(SourceId(0)), kind, offset: None, detail: String::new() }
 }
 
-/// The label of the lane that a gap is of, if it is of one; its peer, its span, and whether its place is known.
+/// A gap: the label of its lane if it has one, its peer, its span, and whether its position is known.
 type Gap = (Option<String>, Option<u32>, (i64, i64), bool);
 
-/// The scene of `story`, of which reading said that it has `problems`.
-fn scene(story: &str, problems: &[ProblemKind]) -> Scene {
-    let trace = trace_from_jsonl(story);
+/// The scene of the trace `jsonl`, with these read `problems`.
+fn scene(jsonl: &str, problems: &[ProblemKind]) -> Scene {
+    let trace = trace_from_jsonl(jsonl);
     let problems: Vec<Problem> = problems.iter().copied().map(problem).collect();
     Scene::new(&Facts::new(&trace, &problems))
 }
 
-fn gaps(story: &str, problems: &[ProblemKind]) -> Vec<Gap> {
-    let scene = scene(story, problems);
+fn gaps(jsonl: &str, problems: &[ProblemKind]) -> Vec<Gap> {
+    let scene = scene(jsonl, problems);
     let gap = |gap: &Missing| {
         let lane = gap.lane.map(|lane| scene.lanes[lane].label.clone());
         (lane, gap.peer.map(|peer| peer.0), (gap.span.begin, gap.span.end), gap.is_placed)
@@ -31,79 +31,79 @@ fn gaps(story: &str, problems: &[ProblemKind]) -> Vec<Gap> {
 }
 
 #[test]
-fn what_was_lost_before_the_first_event_is_missing_since_the_beginning() {
-    let story = r#"
+fn gap_before_the_first_event_of_a_peer_starts_with_the_run() {
+    let jsonl = r#"
         {"ts":10,"peer":0,"task":1,"kind":"log","msg":"a"}
         {"ts":30,"peer":1,"task":2,"kind":"lost","events":3}
         {"ts":50,"peer":1,"task":2,"kind":"log","msg":"x"}
     "#;
-    assert_eq!(gaps(story, &[]), [(None, Some(1), (10, 30), true)]);
+    assert_eq!(gaps(jsonl, &[]), [(None, Some(1), (10, 30), true)]);
 }
 
 #[test]
-fn what_a_task_of_no_peer_lost_concerns_its_lane_alone() {
-    let story = r#"
+fn gap_of_a_task_without_a_peer_affects_only_its_lane() {
+    let jsonl = r#"
         {"ts":5,"task":"one","kind":"log","msg":"a"}
         {"ts":30,"task":"two","kind":"log","msg":"b"}
         {"ts":50,"task":"two","kind":"lost","events":5}
         {"ts":80,"peer":0,"task":"three","kind":"log","msg":"p0"}
     "#;
-    assert_eq!(gaps(story, &[]), [(Some("two".to_owned()), None, (30, 50), true)]);
+    assert_eq!(gaps(jsonl, &[]), [(Some("two".to_owned()), None, (30, 50), true)]);
 }
 
 #[test]
-fn what_a_damaged_file_lacks_may_be_missing_anywhere() {
-    let story = r#"
+fn damaged_file_has_a_gap_of_unknown_position() {
+    let jsonl = r#"
         {"ts":10,"peer":0,"task":1,"kind":"log","msg":"a"}
         {"ts":110,"peer":0,"task":1,"kind":"log","msg":"b"}
     "#;
-    assert_eq!(gaps(story, &[ProblemKind::Corrupt]), [(None, None, (10, 110), false)]);
-    let behind = (None, None, (110, 112), true);
-    assert_eq!(gaps(story, &[ProblemKind::Truncated]), [(None, None, (10, 110), false), behind.clone()]);
-    assert_eq!(gaps(story, &[ProblemKind::CutOff]), [behind]);
-    assert_eq!(gaps(story, &[ProblemKind::Unexpected]), []);
+    assert_eq!(gaps(jsonl, &[ProblemKind::Corrupt]), [(None, None, (10, 110), false)]);
+    let at_end = (None, None, (110, 112), true);
+    assert_eq!(gaps(jsonl, &[ProblemKind::Truncated]), [(None, None, (10, 110), false), at_end.clone()]);
+    assert_eq!(gaps(jsonl, &[ProblemKind::CutOff]), [at_end]);
+    assert_eq!(gaps(jsonl, &[ProblemKind::Unexpected]), []);
 }
 
 #[test]
-fn it_is_said_how_much_is_missing_and_why_each_thing_once() {
+fn gap_text_gives_the_count_and_each_reason_once() {
     let lost = |events: u32| format!("{{\"ts\":9,\"peer\":0,\"kind\":\"lost\",\"events\":{events}}}");
-    let why = |story: &str, problems: &[ProblemKind]| -> Vec<String> {
-        scene(story, problems).missing.into_iter().map(|gap| gap.why).collect()
+    let why = |jsonl: &str, problems: &[ProblemKind]| -> Vec<String> {
+        scene(jsonl, problems).missing.into_iter().map(|gap| gap.why).collect()
     };
     assert_eq!(
         [0, 1, 2].map(|events| why(&lost(events), &[]).join("")),
         ["", "1 event is missing", "2 events are missing"]
     );
-    let story = r#"{"ts":1,"kind":"log","msg":""}"#;
+    let jsonl = r#"{"ts":1,"kind":"log","msg":""}"#;
     let damaged = "the file is damaged: events may be missing anywhere";
-    assert_eq!(why(story, &[ProblemKind::Corrupt; 3]), [damaged]);
+    assert_eq!(why(jsonl, &[ProblemKind::Corrupt; 3]), [damaged]);
     let cut = "the file is truncated: events may be missing anywhere";
-    assert_eq!(why(story, &[ProblemKind::Truncated]), [cut, "the file is truncated"]);
+    assert_eq!(why(jsonl, &[ProblemKind::Truncated]), [cut, "the file is truncated"]);
 }
 
 #[test]
-fn what_names_neither_peer_nor_task_was_lost_since_the_files_event_before() {
-    let story = r#"
+fn gap_without_peer_or_task_starts_at_the_previous_event_of_the_file() {
+    let jsonl = r#"
         {"ts":10,"peer":0,"kind":"log","msg":"a"}
         {"ts":30,"peer":1,"kind":"log","msg":"b"}
         {"ts":50,"kind":"lost","events":5}
     "#;
-    assert_eq!(gaps(story, &[]), [(None, None, (30, 50), true)]);
+    assert_eq!(gaps(jsonl, &[]), [(None, None, (30, 50), true)]);
 }
 
-/// The story's lanes and what is said of one of its events, if its file is damaged.
-fn torn(story: &str, event: u32) -> (String, String) {
-    let (trace, problems) = (trace_from_jsonl(story), [problem(ProblemKind::Corrupt)]);
+/// Prints the lanes of `jsonl` and the description of one event, treating the file as damaged.
+fn torn(jsonl: &str, event: u32) -> (String, String) {
+    let (trace, problems) = (trace_from_jsonl(jsonl), [problem(ProblemKind::Corrupt)]);
     let facts = Facts::new(&trace, &problems);
     let scene = Scene::new(&facts);
     let lines = |text: String| text.lines().map(str::trim).collect::<Vec<_>>().join("\n");
-    let told = event_stories(&facts, scene.times(&trace), EventId(event)).concat();
-    (lines(render(&facts, &scene)), told.join("; "))
+    let description = event_stories(&facts, scene.times(&trace), EventId(event)).concat();
+    (lines(render(&facts, &scene)), description.join("; "))
 }
 
 #[test]
-fn of_a_damaged_file_a_role_is_known_up_to_the_last_word_of_its_peer() {
-    let (lanes, told) = torn(
+fn role_in_a_damaged_file_is_known_up_to_the_last_event_of_its_peer() {
+    let (lanes, description) = torn(
         r#"
         {"ts":0,"peer":0,"kind":"role","role":"follower","term":3}
         {"ts":100000,"peer":0,"kind":"role","role":"candidate","term":4}
@@ -124,30 +124,30 @@ fn of_a_damaged_file_a_role_is_known_up_to_the_last_word_of_its_peer() {
          == peer 1\nrole\nmain: Leader t4 3-6 | OtherRole 6..\nno task\npoints: Line 6"
     );
     assert_eq!(
-        told,
+        description,
         "peer 0 is candidate in term 4; known for 50 µs; then events are missing; began: becomes candidate in term 4; \
          last known: asks"
     );
 }
 
 #[test]
-fn of_a_damaged_file_it_is_known_that_a_peer_was_down_if_no_life_of_it_is_missing() {
-    let story = |next: u32| {
-        let story = format!(
+fn downtime_in_a_damaged_file_is_known_if_incarnations_are_consecutive() {
+    let jsonl = |next: u32| {
+        let jsonl = format!(
             r#"
             {{"ts":1,"peer":0,"inc":0,"kind":"peer.stop","how":"crashed"}}
             {{"ts":5,"peer":0,"inc":{next},"kind":"peer.start","how":"restarted"}}
             "#
         );
-        torn(&story, 0).0
+        torn(&jsonl, 0).0
     };
-    assert_eq!(story(1), "== peer 0\nrole\nmain: Down 0-1 | OtherRole 1..");
-    assert_eq!(story(2), "== peer 0\nrole\nmain: Down 0 | OtherRole 0-1 | OtherRole 1..");
+    assert_eq!(jsonl(1), "== peer 0\nrole\nmain: Down 0-1 | OtherRole 1..");
+    assert_eq!(jsonl(2), "== peer 0\nrole\nmain: Down 0 | OtherRole 0-1 | OtherRole 1..");
 }
 
 #[test]
-fn of_a_damaged_file_holds_and_waits_are_known_if_they_were_seen_to_end() {
-    let (lanes, told) = torn(
+fn holds_and_waits_in_a_damaged_file_are_known_if_their_end_was_recorded() {
+    let (lanes, description) = torn(
         r#"
         {"ts":0,"peer":0,"task":"a","kind":"lock.acquire","lock":"seen","seq":1}
         {"ts":1000,"peer":0,"task":"b","kind":"lock.acquire","lock":"unseen","seq":1}
@@ -173,16 +173,16 @@ fn of_a_damaged_file_holds_and_waits_are_known_if_they_were_seen_to_end() {
          unseen\nmain: HeldContended 1-5 | Missing 5-6 | Held 6-8\nstrip 0: Queue 4-6 | Missing 9-10"
     );
     assert_eq!(
-        told,
+        description,
         "unseen held by b of peer 0; known for 4 µs; then events are missing; contended by a; \
          released no later than when a of peer 0 acquired the lock"
     );
 }
 
 #[test]
-fn what_one_file_lacks_makes_nothing_unknown_in_another() {
-    let story = |peer| format!("{{\"ts\":1,\"peer\":{peer},\"kind\":\"role\",\"role\":\"leader\",\"term\":2}}\n");
-    let (trace, mut problems) = trace_and_problems(&[&story(0), &story(1)]);
+fn damage_in_one_file_does_not_affect_another() {
+    let jsonl = |peer| format!("{{\"ts\":1,\"peer\":{peer},\"kind\":\"role\",\"role\":\"leader\",\"term\":2}}\n");
+    let (trace, mut problems) = trace_and_problems(&[&jsonl(0), &jsonl(1)]);
     problems.push(problem(ProblemKind::Truncated));
     let facts = Facts::new(&trace, &problems);
     let bands: Vec<_> = Scene::new(&facts).lanes.iter().map(|lane| render_lane(&trace, lane)).collect();

@@ -4,8 +4,8 @@
 use super::*;
 
 #[test]
-fn an_outline_shows_tests_and_roles_and_says_what_else_there_may_be() {
-    let story = r#"
+fn outline_has_tests_roles_and_placeholder_rows() {
+    let jsonl = r#"
         {"ts":1,"test":"t","kind":"test.begin","name":"election"}
         {"ts":2,"test":"t","peer":0,"task":7,"term":1,"kind":"role","role":"leader"}
         {"ts":3,"test":"t","peer":0,"task":7,"term":1,"kind":"lock.acquire","lock":"mu"}
@@ -13,7 +13,7 @@ fn an_outline_shows_tests_and_roles_and_says_what_else_there_may_be() {
         {"ts":5,"test":"t","peer":0,"task":7,"term":2,"kind":"term"}
         {"ts":9,"test":"t","kind":"test.end","verdict":"pass"}
     "#;
-    let trace = trace_from_jsonl(story);
+    let trace = trace_from_jsonl(jsonl);
     let facts = Facts::new(&trace, &[]);
     let scene = Scene::outline(&facts, &[3, 0, 3]);
     let expected = "== tests

@@ -3,9 +3,9 @@
 use super::*;
 use crate::data::lane::Look;
 
-/// The band of the only peer of a story.
-fn band(story: &str) -> String {
-    let trace = trace_from_jsonl(story);
+/// Prints the role track of the trace's first peer.
+fn band(jsonl: &str) -> String {
+    let trace = trace_from_jsonl(jsonl);
     let facts = Facts::new(&trace, &[]);
     let scene = Scene::new(&facts);
     let lane = scene.lane_of_role(trace.peers().ids().next().expect("a peer")).expect("a band");
@@ -15,8 +15,8 @@ fn band(story: &str) -> String {
 }
 
 #[test]
-fn what_is_known_ends_where_events_were_lost() {
-    let story = r#"
+fn role_becomes_unknown_where_events_were_lost() {
+    let jsonl = r#"
         {"ts":0,"peer":0,"task":1,"kind":"role","role":"leader","term":2}
         {"ts":30,"peer":0,"task":1,"kind":"log","msg":"a"}
         {"ts":50,"peer":0,"task":1,"kind":"lost","events":700}
@@ -24,11 +24,11 @@ fn what_is_known_ends_where_events_were_lost() {
         {"ts":90,"peer":0,"task":1,"kind":"log","msg":"x","term":3}
         {"ts":95,"peer":0,"task":1,"kind":"role","role":"follower","term":3}
     "#;
-    assert_eq!(band(story), "Leader t2 0-2 | OtherRole 2-4 | OtherRole t3 4-5 | Follower t3 5..");
+    assert_eq!(band(jsonl), "Leader t2 0-2 | OtherRole 2-4 | OtherRole t3 4-5 | Follower t3 5..");
 }
 
 #[test]
-fn losses_of_a_file_concern_its_peers_and_losses_of_nothing_nobody() {
+fn only_nonempty_losses_of_the_file_or_the_peer_end_a_role() {
     let lost = |lost: &str| {
         band(&format!(
             "{{\"ts\":0,\"peer\":0,\"kind\":\"role\",\"role\":\"leader\",\"term\":2}}\n{{\"ts\":5,{lost}}}\n\
@@ -42,15 +42,15 @@ fn losses_of_a_file_concern_its_peers_and_losses_of_nothing_nobody() {
 }
 
 #[test]
-fn a_term_that_becomes_known_is_no_rise() {
-    let said_apart = r#"
+fn learning_the_term_does_not_end_a_role() {
+    let term_recorded_separately = r#"
         {"ts":0,"peer":0,"kind":"role","role":"follower","term":1}
         {"ts":10,"peer":0,"kind":"term","term":2}
         {"ts":20,"peer":0,"kind":"role","role":"candidate"}
         {"ts":40,"peer":0,"kind":"role","role":"leader"}
         {"ts":60,"peer":0,"kind":"commit","index":1,"term":2}
     "#;
-    assert_eq!(band(said_apart), "Follower t1 0-1 | Follower t2 1-2 | Candidate t2 2-3 | Leader t2 3..");
+    assert_eq!(band(term_recorded_separately), "Follower t1 0-1 | Follower t2 1-2 | Candidate t2 2-3 | Leader t2 3..");
     let late = r#"
         {"ts":0,"peer":0,"kind":"role","role":"leader"}
         {"ts":60,"peer":0,"kind":"commit","index":1,"term":2}
@@ -60,7 +60,7 @@ fn a_term_that_becomes_known_is_no_rise() {
 }
 
 #[test]
-fn the_band_says_what_the_roles_say() {
+fn role_blocks_follow_role_and_term_events() {
     let in_a_request = r#"
         {"ts":0,"peer":0,"task":1,"kind":"role","role":"leader","term":2}
         {"ts":30,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"method":"AE","to":1,"term":3}
@@ -83,8 +83,8 @@ fn the_band_says_what_the_roles_say() {
 }
 
 #[test]
-fn who_does_not_say_which_incarnation_it_is_is_no_zombie() {
-    let story = |inc: &str| {
+fn event_without_an_incarnation_is_not_ignored() {
+    let jsonl = |inc: &str| {
         format!(
             r#"
         {{"ts":0,"peer":0,"kind":"peer.start","how":"fresh","inc":0}}
@@ -98,12 +98,12 @@ fn who_does_not_say_which_incarnation_it_is_is_no_zombie() {
         )
     };
     let before = "OtherRole 0-1 | Leader t2 1-2 | Down 2-3 | OtherRole 3-4";
-    assert_eq!(band(&story("")), format!("{before} | Follower t2 4-5 | Leader t3 5-6 | OtherRole t4 6.."));
-    assert_eq!(band(&story(",\"inc\":0")), format!("{before} | Follower t2 4-6 | Follower t4 6.."));
+    assert_eq!(band(&jsonl("")), format!("{before} | Follower t2 4-5 | Leader t3 5-6 | OtherRole t4 6.."));
+    assert_eq!(band(&jsonl(",\"inc\":0")), format!("{before} | Follower t2 4-6 | Follower t4 6.."));
 }
 
 #[test]
-fn short_leaderships_stand_for_what_is_too_small_to_be_drawn_each() {
+fn brief_leader_blocks_represent_merged_pieces() {
     let line = |at: u32| {
         let (ts, role) = (at / 2 * 1_000 + at % 2, if at.is_multiple_of(2) { "leader" } else { "follower" });
         format!("{{\"ts\":{ts},\"peer\":0,\"kind\":\"role\",\"role\":\"{role}\",\"term\":{}}}\n", at / 2)
@@ -119,15 +119,19 @@ fn short_leaderships_stand_for_what_is_too_small_to_be_drawn_each() {
         100_000,
         |at| track.times(times, at),
         |piece| {
-            let stands = track.standing_for(piece);
-            seen.push((piece.count > 1, track.block(stands).look, track.term(&trace, stands).is_some()));
+            let representative = track.standing_for(piece);
+            seen.push((
+                piece.count > 1,
+                track.block(representative).look,
+                track.term(&trace, representative).is_some(),
+            ));
         },
     );
     assert!(!seen.is_empty() && seen.iter().all(|seen| *seen == (true, Look::Leader, true)), "{seen:?}");
 }
 
 #[test]
-fn another_incarnation_begins_another_life_whatever_says_so_first() {
+fn any_event_of_a_new_incarnation_ends_the_role() {
     check(
         r#"
         {"ts":1,"peer":0,"inc":0,"term":1,"kind":"role","role":"leader"}
@@ -141,7 +145,7 @@ fn another_incarnation_begins_another_life_whatever_says_so_first() {
 }
 
 #[test]
-fn a_role_too_short_to_be_seen_stands_for_more_than_the_one_around_it() {
+fn highest_priority_role_represents_a_merged_piece() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":0,"peer":0,"term":1,"kind":"role","role":"candidate"}
@@ -155,7 +159,7 @@ fn a_role_too_short_to_be_seen_stands_for_more_than_the_one_around_it() {
     );
     let scene = Scene::new(&Facts::new(&trace, &[]));
     let (band, times) = (&scene.lanes[0].tracks[0], scene.times(&trace));
-    let stands = |begin: i64, end: i64| {
+    let representative = |begin: i64, end: i64| {
         let mut found = Vec::new();
         band.fold().pieces(
             Span::new(begin, end),
@@ -166,7 +170,7 @@ fn a_role_too_short_to_be_seen_stands_for_more_than_the_one_around_it() {
         found.iter().map(|piece| band.block(band.standing_for(*piece)).look).collect::<Vec<_>>()
     };
     use crate::data::lane::Look::Leader;
-    assert_eq!(stands(0, 1_001), [Leader]);
+    assert_eq!(representative(0, 1_001), [Leader]);
     let piece = |first: u32, count: u32, longest: u32, grade: u8| crate::data::fold::Piece {
         first,
         count,
@@ -177,8 +181,8 @@ fn a_role_too_short_to_be_seen_stands_for_more_than_the_one_around_it() {
         worst: None,
         grade,
     };
-    assert_eq!(band.standing_for(piece(2, 3, 2, 1)), 3, "that it was down weighs more than that it followed");
-    assert_eq!(band.standing_for(piece(4, 3, 5, 0)), 5, "where all weigh the same, the longest stands for them");
+    assert_eq!(band.standing_for(piece(2, 3, 2, 1)), 3, "being down has priority over being a follower");
+    assert_eq!(band.standing_for(piece(4, 3, 5, 0)), 5, "with equal priority, the longest block is chosen");
 }
 
 #[test]

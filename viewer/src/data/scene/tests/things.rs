@@ -3,20 +3,20 @@
 
 use super::*;
 
-/// What the first lane with this label shows, without its name.
-fn shown(story: &str, label: &str) -> String {
-    let trace = trace_from_jsonl(story);
+/// Prints the tracks of the first lane with this label.
+fn shown(jsonl: &str, label: &str) -> String {
+    let trace = trace_from_jsonl(jsonl);
     let scene = Scene::new(&Facts::new(&trace, &[]));
     let text = render_lane(&trace, lane(&scene, label).1);
     text.lines().skip(1).map(str::trim).collect::<Vec<_>>().join("; ")
 }
 
-fn about(story: &str, label: &str) -> String {
-    let trace = trace_from_jsonl(story);
+fn about(jsonl: &str, label: &str) -> String {
+    let trace = trace_from_jsonl(jsonl);
     lane(&Scene::new(&Facts::new(&trace, &[])), label).1.about.clone()
 }
 
-/// A producer is faster than its consumer; `made` is how the channel is made.
+/// A trace in which a producer is faster than its consumer. `made` has extra fields for `chan.new`.
 fn producer(made: &str) -> String {
     format!(
         r#"
@@ -34,7 +34,7 @@ fn producer(made: &str) -> String {
 }
 
 #[test]
-fn a_channel_is_as_full_as_sends_and_receives_say() {
+fn queue_length_follows_sends_and_receives() {
     let full = "main: Stored 1-2 | Stored x2 2-4 | Stored 4-5 | Stored x2 5-6 | Stored 6-7; \
                 strip 0: WaitToSend 3-5; strip 1: WaitToReceive 8..";
     assert_eq!(shown(&producer(",\"capacity\":2"), "channel work"), full);
@@ -45,27 +45,27 @@ fn a_channel_is_as_full_as_sends_and_receives_say() {
 }
 
 #[test]
-fn where_values_go_from_hand_to_hand_each_receive_is_marked() {
+fn unbuffered_and_broadcast_channels_mark_each_receive() {
     let marks = "main: WaitToSend 3-5; strip 0: WaitToReceive 8..; points: Read 4 | Read 6 | Read 7";
     assert_eq!(shown(&producer(",\"capacity\":0"), "channel work"), marks);
     assert_eq!(shown(&producer(",\"flavor\":\"broadcast\""), "channel work"), marks);
-    let told = about(&producer(",\"flavor\":\"broadcast\""), "channel work");
-    assert!(told.ends_with("Queue length unknown: every receiver gets every value."), "{told}");
+    let actual = about(&producer(",\"flavor\":\"broadcast\""), "channel work");
+    assert!(actual.ends_with("Queue length unknown: every receiver gets every value."), "{actual}");
 }
 
 #[test]
-fn how_full_a_channel_is_is_unknown_if_nobody_saw_it_made_or_events_are_lost() {
+fn queue_length_is_unknown_without_a_creation_event_or_after_a_loss() {
     let unmade = producer("").replacen("chan.new", "log", 1);
     assert!(shown(&unmade, "channel work").starts_with("main: Missing 1..;"), "{}", shown(&unmade, "channel work"));
     let lost = r#"{"ts":4,"task":"x","kind":"lost","events":9}"#;
-    let story = producer("").replacen("{\"ts\":5", &format!("{lost}\n{{\"ts\":5"), 1);
-    let told = shown(&story, "channel work");
-    assert!(told.starts_with("main: Stored 1-2 | Stored x2 2-4 | Missing 4..;"), "{told}");
+    let jsonl = producer("").replacen("{\"ts\":5", &format!("{lost}\n{{\"ts\":5"), 1);
+    let actual = shown(&jsonl, "channel work");
+    assert!(actual.starts_with("main: Stored 1-2 | Stored x2 2-4 | Missing 4..;"), "{actual}");
 }
 
 #[test]
-fn a_value_that_is_received_before_its_send_is_written_is_in_no_channel() {
-    let story = r#"
+fn receive_recorded_before_its_send_adds_no_queue_length() {
+    let jsonl = r#"
         {"ts":1,"task":"p","kind":"chan.new","chan":"pipe"}
         {"ts":2,"task":"c","kind":"chan.received","chan":"pipe","seq":1,"item":1}
         {"ts":3,"task":"p","kind":"chan.sent","chan":"pipe","item":1}
@@ -73,14 +73,14 @@ fn a_value_that_is_received_before_its_send_is_written_is_in_no_channel() {
         {"ts":5,"task":"p","kind":"chan.close","chan":"pipe"}
     "#;
     assert_eq!(
-        shown(story, "channel pipe"),
+        shown(jsonl, "channel pipe"),
         "main: Stored 3-4; points: Other 4",
-        "what nobody received is gone with the channel"
+        "unreceived values end with the channel"
     );
 }
 
 #[test]
-fn a_channel_for_each_request_does_not_take_a_lane_for_each() {
+fn per_request_channels_share_a_lane() {
     let request = |at: u32| {
         let line = |ts: u32, rest: &str| format!("{{\"ts\":{ts},\"peer\":0,\"task\":1,\"chan\":{at},{rest}}}\n");
         line(at * 10, "\"kind\":\"chan.new\",\"name\":\"reply\"")
@@ -91,29 +91,29 @@ fn a_channel_for_each_request_does_not_take_a_lane_for_each() {
     let trace = trace_from_jsonl(&(0..3).map(request).collect::<String>());
     let scene = Scene::new(&Facts::new(&trace, &[]));
     let (place, _) = lane(&scene, "channel reply ×3");
-    assert_eq!(scene.groups[0].label, "peer 0", "it is the peer's, whose events they are");
+    assert_eq!(scene.groups[0].label, "peer 0", "the channel belongs to the peer that recorded its events");
     for event in trace.events() {
         assert!(scene.lanes_of(&trace, event.id()).contains(&place), "{event:?}");
     }
 }
 
 #[test]
-fn lanes_are_called_what_they_are_and_never_the_same() {
+fn channel_labels_are_distinct() {
     let made = |at: usize, named: &str| {
         format!(
             "{{\"ts\":{at},\"kind\":\"chan.new\",\"chan\":{at}{named}}}\n{{\"ts\":{at},\"kind\":\"chan.sent\",\"chan\":{at}}}\n"
         )
     };
     let names = ["", ",\"name\":\"work\"", ",\"name\":\"work\"", ",\"name\":\"done\""];
-    let story: String = names.iter().enumerate().map(|(at, named)| made(at + 1, named)).collect();
-    let scene = Scene::new(&Facts::new(&trace_from_jsonl(&story), &[]));
+    let jsonl: String = names.iter().enumerate().map(|(at, named)| made(at + 1, named)).collect();
+    let scene = Scene::new(&Facts::new(&trace_from_jsonl(&jsonl), &[]));
     let labels: Vec<&str> = scene.lanes.iter().map(|lane| lane.label.as_str()).collect();
     assert_eq!(labels, ["no task", "channel 1", "channel work (2)", "channel work (3)", "channel done"]);
 }
 
 #[test]
-fn a_variable_shows_each_access_and_what_it_holds_meanwhile() {
-    let story = r#"
+fn variable_shows_each_access_and_its_value() {
+    let jsonl = r#"
         {"ts":1,"peer":0,"task":"a","kind":"var.write","var":"count","value":0}
         {"ts":2,"peer":0,"task":"a","kind":"var.read","var":"count","value":0}
         {"ts":3,"peer":0,"task":"b","kind":"var.read","var":"count","value":0}
@@ -123,17 +123,17 @@ fn a_variable_shows_each_access_and_what_it_holds_meanwhile() {
     "#;
     let points = "points: Write 0 | Read 1 | Read 2 | Write 3 | Write 4 | Read 5";
     let expected = format!("main: Value 0-3 | Value 3-4; {points}");
-    assert_eq!(shown(story, "variable count"), expected, "the last write does not say what it wrote");
-    assert_eq!(about(story, "variable count"), "Variable count: 3 reads, 3 writes, by 2 tasks.");
-    let trace = trace_from_jsonl(story);
+    assert_eq!(shown(jsonl, "variable count"), expected, "the last write records no value");
+    assert_eq!(about(jsonl, "variable count"), "Variable count: 3 reads, 3 writes, by 2 tasks.");
+    let trace = trace_from_jsonl(jsonl);
     let scene = Scene::new(&Facts::new(&trace, &[]));
     let both = [lane(&scene, "b").0, lane(&scene, "variable count").0];
-    assert_eq!(scene.lanes_of(&trace, EventId(2)), both, "each access is seen on its task as well");
+    assert_eq!(scene.lanes_of(&trace, EventId(2)), both, "each access also appears on its task's lane");
 }
 
 #[test]
-fn what_a_variable_holds_is_unknown_once_events_are_lost() {
-    let story = |lost: &str| {
+fn value_is_unknown_once_events_are_lost() {
+    let jsonl = |lost: &str| {
         format!(
             r#"{{"ts":1,"task":"a","kind":"var.write","var":"x","value":1}}
             {lost}
@@ -141,12 +141,12 @@ fn what_a_variable_holds_is_unknown_once_events_are_lost() {
             {{"ts":4,"task":"a","kind":"var.read","var":"x"}}"#
         )
     };
-    assert!(shown(&story(""), "variable x").starts_with("main: Value 0-2;"));
+    assert!(shown(&jsonl(""), "variable x").starts_with("main: Value 0-2;"));
     let lost = r#"{"ts":2,"task":"b","kind":"lost","events":3}"#;
-    assert!(shown(&story(lost), "variable x").starts_with("main: Value 0-1;"));
+    assert!(shown(&jsonl(lost), "variable x").starts_with("main: Value 0-1;"));
 }
 
-/// Two clients; the second one gives up an answer, and has none in the end.
+/// Two clients. The second abandons one operation, and its last one gets no response.
 const CLIENTS: &str = r#"
     {"ts":1,"task":1,"kind":"op.call","client":1,"model":"kv","op":"put","key":"x","args":1,"src":"kv.rs:7"}
     {"ts":2,"task":1,"kind":"op.call","client":2,"model":"kv","op":"get","key":"x"}
@@ -160,18 +160,22 @@ const CLIENTS: &str = r#"
 "#;
 
 #[test]
-fn a_client_has_its_operations_from_call_to_answer() {
+fn client_operations_last_from_call_to_response() {
     assert_eq!(shown(CLIENTS, "client 1"), "main: Operation 0-2 | Operation 3-4");
     assert_eq!(shown(CLIENTS, "client 2"), "main: OperationUnclear 1-5 | OperationUnclear 5-6 | Operation 7..");
     assert_eq!(about(CLIENTS, "client 1"), "Client 1: 2 operations.");
     assert_eq!(about(CLIENTS, "client 2"), "Client 2: 3 operations, 3 of them unsuccessful.");
     let trace = trace_from_jsonl(CLIENTS);
     let scene = Scene::new(&Facts::new(&trace, &[]));
-    assert_eq!(scene.lane_of(&trace, EventId(2)), Some(lane(&scene, "client 1").0), "and not on that of its task");
+    assert_eq!(
+        scene.lane_of(&trace, EventId(2)),
+        Some(lane(&scene, "client 1").0),
+        "the event is on the client's lane, not the task's"
+    );
 }
 
 #[test]
-fn operations_say_what_was_asked_and_what_came_of_it() {
+fn operation_labels_give_the_call_and_its_result() {
     let trace = trace_from_jsonl(CLIENTS);
     let facts = Facts::new(&trace, &[]);
     let scene = Scene::new(&facts);
@@ -185,8 +189,8 @@ fn operations_say_what_was_asked_and_what_came_of_it() {
     assert_eq!(words("client 2", 1), ["append x+=2 · fail", "append x+=2", "append"]);
     assert_eq!(words("client 2", 2), ["lock"]);
     let put = lane(&scene, "client 1").1;
-    let story = crate::data::words::block_story(&facts, scene.times(&trace), put, put.tracks[0].block(0));
-    assert_eq!(story, ["client 1: put x=1", "lasted 2 ns", "served by peer 0", "called by task 1", "kv.rs:7"]);
+    let tooltip = crate::data::words::block_story(&facts, scene.times(&trace), put, put.tracks[0].block(0));
+    assert_eq!(tooltip, ["client 1: put x=1", "lasted 2 ns", "served by peer 0", "called by task 1", "kv.rs:7"]);
     let text = |event: u32| crate::data::words::event_text(&facts, EventId(event));
     assert_eq!(
         [0, 2, 4, 6].map(text),

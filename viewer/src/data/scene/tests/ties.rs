@@ -3,8 +3,8 @@
 use super::*;
 use crate::data::scene::Tie;
 
-/// A task starts another and waits for its lock and its end; a third one takes a lock that is free.
-const STORY: &str = r#"
+/// A task spawns another, waits for its lock and joins it. A third task acquires the lock uncontended.
+const TRACE: &str = r#"
     {"ts":0,"task":1,"kind":"task.spawn","child":2}
     {"ts":1,"task":2,"kind":"task.begin"}
     {"ts":2,"task":2,"kind":"lock.acquire","lock":"mu","seq":1}
@@ -24,8 +24,8 @@ fn pairs(ties: impl IntoIterator<Item = Tie>) -> Vec<(u32, u32)> {
 }
 
 #[test]
-fn starts_ends_and_locks_that_were_waited_for_are_tied() {
-    let trace = trace_from_jsonl(STORY);
+fn spawns_joins_and_contended_handoffs_have_ties() {
+    let trace = trace_from_jsonl(TRACE);
     let scene = Scene::new(&Facts::new(&trace, &[]));
     let within = |begin: i64, end: i64, most: usize| {
         scene.ties.within(scene.times(&trace), Span::new(begin, end), most).map(pairs)

@@ -20,7 +20,7 @@ fn seen(axis: Axis, visible: Span) -> Picture {
     let trace = trace_from_jsonl(RESTS);
     let scene = Scene::on(axis, &Facts::new(&trace, &[]));
     let layout = Layout::new(&scene, &Shown::default());
-    Told { trace, scene, layout }.view(visible, 0.0, 800.0, &[])
+    Fixture { trace, scene, layout }.view(visible, 0.0, 800.0, &[])
 }
 
 fn ticks(picture: &Picture) -> Vec<(f32, &str)> {
@@ -28,22 +28,22 @@ fn ticks(picture: &Picture) -> Vec<(f32, &str)> {
 }
 
 #[test]
-fn idle_time_is_a_narrow_break_that_says_how_long_it_was() {
+fn idle_time_is_a_narrow_break_with_its_duration() {
     let picture = seen(Axis::Compressed, Span::new(0, 1_000));
     assert_eq!(picture.breaks, [Break { left: 400.0, right: 416.0, length: 999_700 }]);
-    let told = [(100.0, "0.00000 ms"), (300.0, "0.00020 ms"), (500.0, "1.00008 ms"), (700.0, "1.00028 ms")];
-    assert_eq!(ticks(&picture)[..4], told, "what the clock says, on either side");
+    let labels = [(100.0, "0.00000 ms"), (300.0, "0.00020 ms"), (500.0, "1.00008 ms"), (700.0, "1.00028 ms")];
+    assert_eq!(ticks(&picture)[..4], labels, "ticks show clock time on both sides");
     assert_eq!(seen(Axis::Compressed, Span::new(0, 10_000)).breaks, [], "too narrow to be seen");
     assert_eq!(seen(Axis::Real, Span::new(0, 1_000)).breaks, []);
 }
 
 #[test]
-fn in_causal_order_each_event_stands_behind_all_that_it_knows_of() {
+fn causal_axis_places_each_event_after_its_causes() {
     let picture = seen(Axis::Causal, Span::new(0, 7 * STEP));
     let lines: BTreeSet<i32> = picture.blocks.iter().map(|block| (block.left - 100.0).round() as i32).collect();
-    // Spawn; a line beside the begin of the other task; its own lines.
+    // The steps are the spawn, then a log line concurrent with the other task's start, then that task's log lines.
     let steps = [0, 1, 2, 3, 4, 5].map(|step| (step * 1_000 + 3) / 7);
     assert!(lines.is_subset(&BTreeSet::from(steps)), "{lines:?}");
-    let told: Vec<&str> = ticks(&picture).iter().map(|(_, label)| *label).collect();
-    assert_eq!(told[..4], ["0.000000 ms", "0.000100 ms", "0.000300 ms", "1.000000 ms"]);
+    let labels: Vec<&str> = ticks(&picture).iter().map(|(_, label)| *label).collect();
+    assert_eq!(labels[..4], ["0.000000 ms", "0.000100 ms", "0.000300 ms", "1.000000 ms"]);
 }

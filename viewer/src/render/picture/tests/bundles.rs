@@ -3,7 +3,7 @@
 use super::*;
 use crate::render::arrangement::Arrangement;
 
-/// Peer 0 tells peer 1 something each 100 ns; every tenth message never comes.
+/// Peer 0 sends peer 1 a message every 100 ns. Every tenth one never arrives.
 fn talk(count: u32) -> String {
     let message = |number: u32| {
         let ts = number * 100;
@@ -16,9 +16,9 @@ fn talk(count: u32) -> String {
 }
 
 #[test]
-fn far_away_messages_of_two_peers_are_one_bundle_and_near_by_each_is_an_arrow() {
-    let told = Told::new(&talk(100), &[]);
-    let far = told.view(Span::new(0, 100_000), 0.0, 800.0, &[]);
+fn dense_messages_are_a_bundle_zoomed_out_and_arrows_zoomed_in() {
+    let fixture = Fixture::new(&talk(100), &[]);
+    let far = fixture.view(Span::new(0, 100_000), 0.0, 800.0, &[]);
     assert_eq!(far.arrows, []);
     let [bundle] = &far.bundles[..] else { panic!("{:?}", far.bundles) };
     assert_eq!((bundle.count, bundle.wrong, bundle.between.0.0, bundle.between.1.0), (100, 10, 0, 1));
@@ -28,40 +28,40 @@ fn far_away_messages_of_two_peers_are_one_bundle_and_near_by_each_is_an_arrow() 
     let middle = (bundle.y.0 + bundle.y.1) / 2.0;
     assert_eq!(far.bundle_at(bundle.x + 2.0, middle, 3.0), Some(bundle));
     assert_eq!(far.bundle_at(bundle.x, bundle.y.1 + 1.0, 3.0), None);
-    let near = told.view(Span::new(0, 2_000), 0.0, 800.0, &[]);
+    let near = fixture.view(Span::new(0, 2_000), 0.0, 800.0, &[]);
     assert_eq!((near.bundles, near.arrows.len()), (vec![], 20));
     assert!(near.arrows.iter().all(|arrow| arrow.piece.count == 1));
 }
 
 #[test]
-fn what_a_finding_points_at_is_seen_beside_the_bundle() {
-    let mut told = Told::new(&talk(100), &[]);
-    let route = told.scene.routes.iter().position(|route| route.legs.len() == 100).expect("all go one way");
-    told.scene.routes[route].fold.mark(50, Severity::Error);
-    let far = told.view(Span::new(0, 100_000), 0.0, 800.0, &[]);
+fn cited_message_stays_an_arrow_beside_the_bundle() {
+    let mut fixture = Fixture::new(&talk(100), &[]);
+    let route = fixture.scene.routes.iter().position(|route| route.legs.len() == 100).expect("all go one way");
+    fixture.scene.routes[route].fold.mark(50, Severity::Error);
+    let far = fixture.view(Span::new(0, 100_000), 0.0, 800.0, &[]);
     let left: Vec<_> = far.arrows.iter().map(|arrow| arrow.piece.worst).collect();
     assert_eq!((far.bundles.len(), left), (1, vec![Some(Severity::Error)]));
 }
 
 #[test]
 fn at_the_edge_of_the_strip_a_bundle_stays_in_sight() {
-    let told = Told::new(&talk(1_000), &[]);
+    let fixture = Fixture::new(&talk(1_000), &[]);
     let x = |begin: i64| {
-        let seen = told.view(Span::new(begin, begin + 100_000), 0.0, 800.0, &[]);
+        let seen = fixture.view(Span::new(begin, begin + 100_000), 0.0, 800.0, &[]);
         seen.bundles.first().map(|bundle| (bundle.span.begin, bundle.x.round()))
     };
     assert_eq!(x(0), Some((0, 182.0)));
-    assert_eq!(x(10_000), Some((0, 132.0)), "in the middle of what is left");
+    assert_eq!(x(10_000), Some((0, 132.0)), "centered in the visible part");
     assert_eq!(x(16_000), Some((16_384, 186.0)), "4 points are too few");
 }
 
 #[test]
 fn messages_to_a_hidden_peer_are_cut_and_not_lost_in_a_bundle() {
-    let mut told = Told::new(&talk(100), &[]);
-    let hidden = told.scene.groups[told.group(1)].lanes.clone().collect();
+    let mut fixture = Fixture::new(&talk(100), &[]);
+    let hidden = fixture.scene.groups[fixture.group(1)].lanes.clone().collect();
     let arranged = Arrangement { hidden: Arc::new(hidden), ..Arrangement::default() };
-    told.layout = Layout::new(&told.scene, &Shown { arranged, ..Shown::default() });
-    let far = told.view(Span::new(0, 100_000), 0.0, 800.0, &[]);
+    fixture.layout = Layout::new(&fixture.scene, &Shown { arranged, ..Shown::default() });
+    let far = fixture.view(Span::new(0, 100_000), 0.0, 800.0, &[]);
     assert_eq!(far.bundles, []);
     assert!(far.arrows.iter().any(|arrow| arrow.cut.is_some()), "{:?}", far.arrows);
 }

@@ -26,17 +26,17 @@ const FAULTS: &str = r#"
 #[test]
 fn outages_shade_the_band_of_their_peer_whether_collapsed_or_not() {
     for collapsed in [&[][..], &[1, 2]] {
-        let told = Told::new(FAULTS, collapsed);
-        let picture = told.view(Span::new(0, 1_000), 0.0, 600.0, &[]);
+        let fixture = Fixture::new(FAULTS, collapsed);
+        let picture = fixture.view(Span::new(0, 1_000), 0.0, 600.0, &[]);
         let kinds = |peer| {
-            let lane = told.scene.lane_of_role(peer).expect("a role lane") as u32;
+            let lane = fixture.scene.lane_of_role(peer).expect("a role lane") as u32;
             let band = picture.blocks.iter().find(|block| block.lane == lane).expect("a band");
             let kind = |step: u8| Some(picture.shade_at(150.0 + f32::from(step) * 100.0, band.top + 1.0)?.kind);
             (0..10).filter_map(|step| Some((step, kind(step)?))).collect::<Vec<_>>()
         };
-        let found: Vec<_> = told.trace.peers().ids().map(kinds).collect();
+        let found: Vec<_> = fixture.trace.peers().ids().map(kinds).collect();
         assert_eq!(found, [vec![(1, Disconnected), (2, Down), (3, Disconnected)], vec![(5, Partitioned), (7, Down)]]);
-        let inside = told.view(Span::new(540, 541), 0.0, 600.0, &[]).shades;
+        let inside = fixture.view(Span::new(540, 541), 0.0, 600.0, &[]).shades;
         assert_eq!(Vec::from_iter(inside.iter().map(|shade| (shade.rect[0], shade.rect[2]))), [(100.0, 1_100.0)]);
     }
 }
@@ -46,8 +46,8 @@ fn brief_outages_merge_and_shade_by_their_share_of_the_time() {
     let fault = |ts: u32, what| format!("{{\"ts\":{ts},\"kind\":\"fault\",\"what\":\"{what}\",\"peers\":[0]}}\n");
     let faults: String =
         (0..5_000).map(|at| fault(at * 100, "disconnect") + &fault(at * 100 + 25, "connect")).collect();
-    let told = Told::new(&format!("{{\"ts\":0,\"peer\":0,\"kind\":\"peer.start\"}}\n{faults}"), &[]);
-    let shades = told.view(Span::new(0, 500_000), 0.0, 600.0, &[]).shades;
+    let fixture = Fixture::new(&format!("{{\"ts\":0,\"peer\":0,\"kind\":\"peer.start\"}}\n{faults}"), &[]);
+    let shades = fixture.view(Span::new(0, 500_000), 0.0, 600.0, &[]).shades;
     assert_eq!(shades.iter().map(|shade| shade.count).sum::<u32>(), 5_000);
     assert!(shades.len() <= 1_000 && (0.2..0.35).contains(&shades[9].coverage), "{:?}", shades[9]);
 }
@@ -61,19 +61,20 @@ const HEARTBEAT: &str = r#"
 "#;
 
 /// The number of arrows with and without routine heartbeats.
-fn arrows(told: &Told) -> [usize; 2] {
+fn arrows(fixture: &Fixture) -> [usize; 2] {
     let scale = TimeScale { visible: Span::new(0, 1_000), left: 100.0, width: 1_000.0 };
     let (viewport, mut kept) = (Viewport { scale, top: 50.0, height: 600.0, scroll: 0.0 }, Kept::default());
     [false, true].map(|hides_heartbeats| {
         let emphasis = Emphasis { hides_heartbeats, ..Emphasis::default() };
-        let arrows = Picture::new(&told.trace, &told.scene, &told.layout, viewport, emphasis, &mut kept).arrows;
-        arrows.iter().filter(|arrow| told.scene.route(arrow.route).is_some()).count()
+        let arrows =
+            Picture::new(&fixture.trace, &fixture.scene, &fixture.layout, viewport, emphasis, &mut kept).arrows;
+        arrows.iter().filter(|arrow| fixture.scene.route(arrow.route).is_some()).count()
     })
 }
 
 #[test]
 fn only_routine_heartbeats_are_hidden() {
-    assert_eq!(arrows(&Told::new(HEARTBEAT, &[])), [2, 0]);
+    assert_eq!(arrows(&Fixture::new(HEARTBEAT, &[])), [2, 0]);
     for (from, to) in [
         (r#""count":0"#, r#""count":1"#),
         (r#","count":0"#, ""),
@@ -82,7 +83,7 @@ fn only_routine_heartbeats_are_hidden() {
         (r#"return","term":1"#, r#"return","term":2"#),
         (r#""ok""#, r#""dropped""#),
     ] {
-        assert_eq!(arrows(&Told::new(&HEARTBEAT.replace(from, to), &[])), [2, 2], "{from} -> {to}");
+        assert_eq!(arrows(&Fixture::new(&HEARTBEAT.replace(from, to), &[])), [2, 2], "{from} -> {to}");
     }
 }
 
@@ -98,18 +99,18 @@ fn a_lost_heartbeat_is_routine_only_during_an_outage() {
         {"ts":700,"peer":0,"task":1,"kind":"msg.send","msg":5,"to":1,"prev_index":0,"count":3}
         {"ts":800,"peer":0,"task":1,"kind":"rpc.send","rpc":6,"to":1,"prev_index":0,"count":3}
     "#;
-    assert_eq!(arrows(&Told::new(trace, &[])), [6, 2]);
+    assert_eq!(arrows(&Fixture::new(trace, &[])), [6, 2]);
 }
 
 #[test]
 fn a_heartbeat_that_a_finding_cites_is_never_hidden() {
     let failure = r#"{"ts":600,"test":"t","kind":"test.end","verdict":"fail"}"#;
     for witness in 0..5 {
-        let mut told = Told::new(&format!("{HEARTBEAT}{failure}"), &[]);
-        let mut report = report::check_facts(&Facts::new(&told.trace, &[]), &Options::default());
+        let mut fixture = Fixture::new(&format!("{HEARTBEAT}{failure}"), &[]);
+        let mut report = report::check_facts(&Facts::new(&fixture.trace, &[]), &Options::default());
         report.findings[0].witnesses[0].event = witness;
-        told.scene.mark(&told.trace, &report);
-        assert_eq!(arrows(&told), [2, 2], "witness {witness}");
+        fixture.scene.mark(&fixture.trace, &report);
+        assert_eq!(arrows(&fixture), [2, 2], "witness {witness}");
     }
 }
 

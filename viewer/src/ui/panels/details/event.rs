@@ -14,7 +14,7 @@ use crate::data::words::{self, names};
 use crate::render::colors::Palette;
 use crate::time::clock::Clock;
 
-/// So many findings that an event bears witness to are named.
+/// The maximum number of listed findings that cite the event.
 const MAX_FINDINGS: usize = 8;
 
 pub(super) fn show(
@@ -45,7 +45,7 @@ pub(super) fn show(
         }
         commands.push(Command::OpenSource);
     }
-    // Of an outline nobody can tell what belongs to the event.
+    // An outline lacks the data to find related events.
     if loaded.is_outline() {
         heading(ui, "Related events");
         weak(ui, "Available once the trace has loaded.");
@@ -80,7 +80,7 @@ fn moment(trace: &Trace, clock: Clock, event: EventId) -> String {
     words::on_clock(clock, event.ts(), event.sim())
 }
 
-/// What happened, who did it, when.
+/// Shows the event's author, description, id, kind and time.
 fn head(ui: &mut Ui, facts: &Facts<'_>, clock: Clock, event: EventId) {
     let trace = facts.trace();
     let what = format!("{}: {}", names::author(trace, event), words::event_text(facts, event));
@@ -110,8 +110,8 @@ fn source(ui: &mut Ui, src: Option<&str>) -> bool {
     wants_editor
 }
 
-/// The line of the program that `src` names, if it stands below the folder where the viewer was started. The line that was
-/// shown last is not read again in each frame.
+/// The source line at `src`, if its file is under the working directory. The last result is cached, so the file is not
+/// read in every frame.
 fn quoted(ui: &Ui, src: &str) -> Option<String> {
     type Quoted = (String, Option<String>);
     let id = Id::unique("line of a program");
@@ -125,7 +125,7 @@ fn quoted(ui: &Ui, src: &str) -> Option<String> {
     line
 }
 
-/// The RPC as one object, with its events as rows.
+/// Shows a summary of the event's RPC, with a row for each of its events.
 fn rpc(ui: &mut Ui, facts: &Facts<'_>, loaded: &Loaded, event: EventId, commands: &mut Vec<Command>) {
     let Some(rpc) = words::rpc_of_event(facts, event) else { return };
     heading(ui, "RPC");
@@ -135,13 +135,13 @@ fn rpc(ui: &mut Ui, facts: &Facts<'_>, loaded: &Loaded, event: EventId, commands
     }
 }
 
-/// How it came to the event: back over the tasks, from each to the one from which it heard last.
+/// Shows the causal chain that led to the event, going back from each task to the one that it last depended on.
 fn past(ui: &mut Ui, facts: &Facts<'_>, loaded: &Loaded, event: EventId, commands: &mut Vec<Command>) {
-    /// So many steps are shown; from the last of them one goes on.
+    /// The maximum number of steps shown. Selecting the last one continues the chain.
     const MOST: usize = 6;
     let (trace, clock) = (facts.trace(), loaded.scene.clock());
     let steps: Vec<_> = match loaded.past.as_ref().filter(|past| past.of() == event) {
-        // Each step may take a look at thousands of events: once is enough.
+        // Reuse the computed chain, because each step may scan thousands of events.
         Some(past) => past.way().iter().take(MOST).map(|step| (step.taker, step.giver)).collect(),
         None => {
             let back = std::iter::successors(trace.learned_from(event), |(_, giver)| trace.learned_from(*giver));
@@ -153,7 +153,7 @@ fn past(ui: &mut Ui, facts: &Facts<'_>, loaded: &Loaded, event: EventId, command
     }
     heading(ui, "Causal chain");
     for (taker, giver) in steps {
-        // What the task did in between belongs to it.
+        // Also list the event at which the task received this dependency.
         if taker != event {
             link(ui, facts, clock, "which followed", taker, false, commands);
         }
@@ -161,10 +161,10 @@ fn past(ui: &mut Ui, facts: &Facts<'_>, loaded: &Loaded, event: EventId, command
     }
 }
 
-/// The other end of a one-way message. The facts do not pair those, the scene's arrows do.
+/// The other end of a one-way message. This comes from the scene's routes, because the facts do not pair such events.
 fn one_way(event: EventId, facts: &Facts<'_>, loaded: &Loaded) -> Vec<(String, EventId)> {
-    /// So many messages that were sent before are looked at for each pair of peers.
-    const MAX_LOOK: usize = 1_000;
+    /// How many earlier messages of each route are searched.
+    const MAX_SEARCHED: usize = 1_000;
     let kind = facts.trace().event(event).kind();
     if !matches!(kind, Some(Kind::MsgSend | Kind::MsgRecv)) {
         return Vec::new();
@@ -178,14 +178,14 @@ fn one_way(event: EventId, facts: &Facts<'_>, loaded: &Loaded) -> Vec<(String, E
             let legs = route.legs.within(sent);
             found.extend(legs.filter_map(|leg| Some(("its arrival".to_owned(), leg.to?))));
         } else if route.to == peer {
-            let leg = route.legs.within(0..sent.start).rev().take(MAX_LOOK).find(|leg| leg.to == Some(event));
+            let leg = route.legs.within(0..sent.start).rev().take(MAX_SEARCHED).find(|leg| leg.to == Some(event));
             found.extend(leg.map(|leg| ("its send".to_owned(), leg.from)));
         }
     }
     found
 }
 
-/// An event that can be gone to: what it is to this one, when, who, what.
+/// Shows a clickable row for a related event: the relation `what`, its time, author and description.
 fn link(
     ui: &mut Ui,
     facts: &Facts<'_>,
@@ -205,9 +205,9 @@ fn link(
     }
 }
 
-/// The findings that the event bears witness to.
+/// Lists the findings that cite the event.
 fn witness_of(ui: &mut Ui, event: EventId, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
-    // The marks are sorted, the witnesses of all findings are not: most events end here.
+    // Check the sorted marks first, which avoids a scan of all findings for most events.
     if loaded.scene.marks.of(event).is_none() {
         return;
     }

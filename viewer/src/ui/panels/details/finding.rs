@@ -14,18 +14,18 @@ use crate::data::words::{self, names};
 use crate::render::colors::Palette;
 use crate::time::clock::Clock;
 
-/// So many witnesses are listed; a proof that is longer is no story any more.
+/// The maximum number of listed witnesses.
 const MAX_WITNESSES: usize = 200;
-/// So many causes, and so many consequences.
+/// The maximum number of listed causes, consequences or other occurrences.
 const MAX_LINKS: usize = 20;
 
-/// A finding as it is shown.
+/// The finding to show.
 pub(super) struct Proof<'r> {
     pub(super) report: &'r Report,
-    /// Its place in the report.
+    /// Its index in the report.
     pub(super) place: usize,
     pub(super) note: &'r FindingNote,
-    /// Whether another event was just selected: its row is brought into view.
+    /// Whether the selected event has just changed, so that its row should be scrolled into view.
     pub(super) to_witness: bool,
 }
 
@@ -61,7 +61,7 @@ impl Proof<'_> {
             heading(ui, "Suggested fix");
             text(ui, &names::safe(&note.fix, 1000));
         }
-        // Those after the selected one come first, so that a long list can be walked through.
+        // List the occurrences after the selected one first, so that the user can step through a long list.
         let all = loaded.chains().group(place).map_or(&[][..], |group| &group.occurrences);
         let (before, after) = all.split_at(all.partition_point(|other| *other < place));
         let others: Vec<usize> = after.iter().skip(1).chain(before).take(MAX_LINKS).copied().collect();
@@ -79,13 +79,13 @@ impl Proof<'_> {
             head.extend(event.task().map(|task| names::task(event.trace(), task)));
         }
         head.extend(witness.src.as_ref().map(|src| names::name(names::file_name(src))));
-        let (head, said) = (head.join(" · "), names::safe(&witness.text, 600));
+        let (head, description) = (head.join(" · "), names::safe(&witness.text, 600));
         let code = witness.excerpt.as_ref().map_or_else(String::new, |code| names::safe(code.trim(), 200));
-        let label = format!("{} {} #{}", number + 1, words::plain(&said), witness.event);
+        let label = format!("{} {} #{}", number + 1, words::plain(&description), witness.event);
         let color = Palette::of(ui.visuals()).severity(self.note.severity);
         let selected = state.event == Some(event);
         let number = Some((number + 1, color));
-        let response = Link { number, head: &head, text: &said, code: &code, label: &label, selected }.show(ui);
+        let response = Link { number, head: &head, text: &description, code: &code, label: &label, selected }.show(ui);
         if selected && self.to_witness {
             response.scroll_to_me(None);
         }
@@ -95,7 +95,7 @@ impl Proof<'_> {
     }
 }
 
-/// How sure it is, when, in which test and phase.
+/// Describes the finding's certainty, time, phase, test and cluster.
 fn circumstances(note: &FindingNote, clock: Clock) -> String {
     let sure = match note.class {
         Class::Happened => "happened: observed in the trace",
@@ -110,7 +110,7 @@ fn circumstances(note: &FindingNote, clock: Clock) -> String {
     parts.join(" · ")
 }
 
-/// Other findings that can be gone to.
+/// Shows clickable rows for other findings, under the heading `what`.
 fn links(ui: &mut Ui, what: &str, report: &Report, places: &[usize], commands: &mut Vec<Command>) {
     for (row, &place) in places.iter().take(MAX_LINKS).enumerate() {
         if row == 0 {
@@ -126,7 +126,7 @@ fn links(ui: &mut Ui, what: &str, report: &Report, places: &[usize], commands: &
     }
 }
 
-/// What the detector says of its defect in general.
+/// Shows the detector's general explanation of this kind of bug.
 fn explanation(ui: &mut Ui, name: &str) {
     let Some(detector) = DETECTORS.iter().find(|detector| detector.name == name) else { return };
     heading(ui, &format!("About {name}"));
@@ -141,7 +141,7 @@ fn explanation(ui: &mut Ui, name: &str) {
     for (part, words) in parts {
         CollapsingHeader::new(RichText::new(part).size(12.0)).id_salt((name, part)).show(ui, |ui| {
             for line in words.lines() {
-                // What is indented is a program or a sequence of events.
+                // Indented lines are code or a sequence of events.
                 if line.starts_with(' ') {
                     ui.add(Label::new(RichText::new(line).size(11.5).monospace()).wrap());
                 } else {

@@ -9,16 +9,16 @@ use eframe::egui::{
 
 use crate::ui::panels::prose;
 
-/// How far the texts of rows stand in, so that there is room for a number, in points.
+/// The indent that leaves room for a row's number, in points.
 const INDENT: f32 = 24.0;
-/// The most lines of a row, including its heading and source line. A Go task's name alone can take three.
+/// The maximum number of lines in a row, including its heading and source line. A Go task's name alone can take three.
 const MAX_LINES: usize = 10;
 /// The height of a row of three lines, in points.
 const USUAL_HEIGHT: f32 = 43.0;
-/// The column of names, in points.
+/// The width of the column of field names, in points.
 const NAMES: f32 = 84.0;
 
-/// A small heading with some air above.
+/// A small heading with space above it.
 pub(super) fn heading(ui: &mut Ui, text: &str) {
     ui.add_space(8.0);
     ui.label(RichText::new(text).size(11.0).strong());
@@ -30,23 +30,23 @@ pub(super) fn text(ui: &mut Ui, text: &str) {
     prose::label(ui, text, 12.0, ui.visuals().text_color());
 }
 
-/// The sentence above all else.
+/// The title at the top of the panel.
 pub(super) fn title(ui: &mut Ui, text: &str) {
     prose::label(ui, text, 14.0, ui.visuals().strong_text_color());
 }
 
-/// A line of a program.
+/// A line of source code.
 pub(super) fn code(ui: &mut Ui, line: &str) {
     let text = RichText::new(line).size(11.5).monospace().background_color(ui.visuals().code_bg_color);
     ui.add(Label::new(text).wrap());
 }
 
-/// Running text that steps back.
+/// Secondary running text.
 pub(super) fn weak(ui: &mut Ui, text: &str) {
     prose::label(ui, text, 12.0, ui.visuals().weak_text_color());
 }
 
-/// A story: its title, and below it what else there is to say.
+/// A description: its first line as a title, and the other lines indented below.
 pub(super) fn story(ui: &mut Ui, lines: &[String]) {
     let Some((title, rest)) = lines.split_first() else { return };
     text(ui, title);
@@ -58,7 +58,7 @@ pub(super) fn story(ui: &mut Ui, lines: &[String]) {
     }
 }
 
-/// A name with its value; what of the value has no room is shown to whoever points at it, and a click copies it.
+/// A field's name and value. The tooltip shows the full value, and a click copies it.
 pub(super) fn field(ui: &mut Ui, name: &str, value: &str) {
     ui.horizontal(|ui| {
         ui.allocate_ui_with_layout(vec2(NAMES, 16.0), Layout::left_to_right(Align::Center), |ui| {
@@ -77,24 +77,24 @@ pub(super) fn field(ui: &mut Ui, name: &str, value: &str) {
     });
 }
 
-/// What stands on a row that leads somewhere.
+/// A clickable row that leads to an event or a finding.
 pub(super) struct Link<'a> {
     /// A number in a circle, and its colour.
     pub(super) number: Option<(usize, Color32)>,
-    /// The small line above: when, who.
+    /// The small line at the top, such as the time and the task.
     pub(super) head: &'a str,
     /// What happened.
     pub(super) text: &'a str,
-    /// A line of a program, or nothing.
+    /// A line of source code, or an empty string.
     pub(super) code: &'a str,
-    /// What it is called for those who hear it.
+    /// The label for screen readers.
     pub(super) label: &'a str,
-    /// Whether it is where one is.
+    /// Whether the row is the current selection.
     pub(super) selected: bool,
 }
 
 impl Link<'_> {
-    /// Shows it over the whole width of `ui`.
+    /// Shows the row at the full width of `ui`.
     pub(super) fn show(&self, ui: &mut Ui) -> Response {
         let width = ui.available_width();
         let allocate = |ui: &mut Ui, height: f32| {

@@ -8,9 +8,9 @@ use super::rows::{field, heading, text, weak};
 use crate::control::state::Loaded;
 use crate::data::words::{self, duration, names};
 
-/// So many files, problems and gaps are told each.
+/// The maximum number of files, of problems and of coverage gaps that are listed.
 const MAX_LISTED: usize = 20;
-/// A reason is told in so many characters; `peerscope check` tells all of it.
+/// Longer reasons are truncated. `peerscope check` prints them in full.
 const MAX_WHY: usize = 240;
 
 pub(super) fn show(ui: &mut Ui, loaded: &Loaded) {
@@ -23,7 +23,7 @@ pub(super) fn show(ui: &mut Ui, loaded: &Loaded) {
     weak(ui, "Select an event or a finding to see its details.");
     ui.add_space(4.0);
     field(ui, "events", &names::grouped(loaded.events()));
-    // An outline names but some of them.
+    // An outline has only some of the peers, tasks and locks.
     if !loaded.is_outline() {
         field(ui, "peers", &names::grouped(trace.peers().len()));
         field(ui, "tasks", &names::grouped(trace.tasks().len()));
@@ -67,7 +67,7 @@ fn more(ui: &mut Ui, all: usize) {
 
 fn coverage(ui: &mut Ui, report: &Report, bugs: usize) {
     text(ui, &verdict(report, bugs));
-    // The same reason often keeps several detectors from judging; it is told once.
+    // Several detectors are often blocked for the same reason, which is listed once.
     let reasons = report.not_checked();
     if !reasons.is_empty() {
         heading(ui, &format!("Coverage gaps ({})", reasons.len()));
@@ -96,7 +96,7 @@ fn coverage(ui: &mut Ui, report: &Report, bugs: usize) {
     }
 }
 
-/// What the check came to, in one sentence; where something could not be looked at, it does not say that all is well.
+/// Summarizes the check in one sentence, which never claims full coverage if there are gaps.
 fn verdict(report: &Report, bugs: usize) -> String {
     let found = match bugs {
         0 => "No findings".to_owned(),

@@ -17,14 +17,14 @@ use crate::control::state::{Loaded, Settings, State};
 use crate::data::run::Run;
 use crate::data::scene::Scene;
 
-/// The run that these lines tell, judged or not yet.
-pub(crate) fn loaded(jsonl: &str, is_judged: bool) -> Loaded {
+/// Loads the trace `jsonl`, with a report if `is_checked`.
+pub(crate) fn loaded(jsonl: &str, is_checked: bool) -> Loaded {
     let (trace, problems) = trace_and_problems(&[jsonl]);
-    with_problems(trace, problems, is_judged)
+    with_problems(trace, problems, is_checked)
 }
 
-fn with_problems(trace: peerscope_analyzer::model::Trace, problems: Vec<Problem>, is_judged: bool) -> Loaded {
-    let report = is_judged.then(|| report::check(&trace, &problems, &Options::default()));
+fn with_problems(trace: peerscope_analyzer::model::Trace, problems: Vec<Problem>, is_checked: bool) -> Loaded {
+    let report = is_checked.then(|| report::check(&trace, &problems, &Options::default()));
     let run = Arc::new(Run::new(trace, problems));
     let scene = run.facts(Scene::new);
     let mut loaded = Loaded::new(vec![PathBuf::from("run.jsonl")], run, scene);
@@ -34,7 +34,7 @@ fn with_problems(trace: peerscope_analyzer::model::Trace, problems: Vec<Problem>
     loaded
 }
 
-/// A panel alone in a window, with what it asked for.
+/// The state of a panel that is tested alone, and the commands that it issued.
 pub(crate) struct Bench {
     pub(crate) state: State,
     pub(crate) loaded: Loaded,
@@ -54,7 +54,7 @@ impl Bench {
     }
 }
 
-/// Task 1 locks itself out with task 2 behind it.
+/// Task 1 deadlocks on its own lock, and task 2 waits for the same lock.
 const RELOCK: &str = r#"
     {"ts":1000,"peer":0,"task":1,"kind":"lock.new","lock":1,"name":"raft"}
     {"ts":10000,"peer":0,"task":1,"kind":"lock.acquire","lock":1,"seq":1,"src":"src/raft.rs:40"}
@@ -70,7 +70,7 @@ fn bench(event: Option<u32>, finding: Option<usize>) -> Bench {
 }
 
 #[test]
-fn an_event_leads_to_what_it_has_to_do_with() {
+fn event_links_to_related_events() {
     let mut harness = bench(Some(2), None).harness(320.0);
     harness.get_by_label("task 2 of peer 0: waits for raft");
     harness.get_by_label("task 2 of peer 0 waits for raft");
@@ -98,19 +98,19 @@ fn a_one_way_message_leads_from_either_end_to_the_other() {
 }
 
 #[test]
-fn an_event_says_of_which_findings_it_is_a_witness() {
+fn event_lists_the_findings_that_cite_it() {
     let mut harness = bench(Some(3), None).harness(320.0);
     harness.get_by_label("self-deadlock/1").click();
     harness.run();
     let finding = |id: &str| {
-        let report = harness.state().loaded.report.as_ref().expect("it is judged");
+        let report = harness.state().loaded.report.as_ref().expect("the run has a report");
         report.findings.iter().position(|finding| finding.id == id).expect("it is found")
     };
     assert_eq!(harness.state().commands, [Command::SelectFinding(finding("self-deadlock/1"))]);
 }
 
 #[test]
-fn a_finding_shows_its_proof_and_what_it_led_to() {
+fn finding_shows_its_witnesses_and_effects() {
     let mut harness = bench(None, Some(0)).harness(320.0);
     harness.get_by_label("task 1 of peer 0 waits for lock raft, which it already holds");
     harness.get_by_label("1 task 1 of peer 0 acquires lock raft #1");
@@ -123,7 +123,7 @@ fn a_finding_shows_its_proof_and_what_it_led_to() {
 }
 
 #[test]
-fn whoever_goes_to_another_event_begins_to_read_at_its_top() {
+fn selecting_another_event_scrolls_to_the_top() {
     let mut bench = Bench::new(loaded(RELOCK, true));
     bench.state.event = Some(EventId(2));
     let builder = Harness::builder().with_size(vec2(320.0, 120.0));
@@ -147,7 +147,7 @@ fn whoever_goes_to_another_event_begins_to_read_at_its_top() {
 }
 
 #[test]
-fn a_run_that_is_not_judged_yet_says_so_and_gaps_are_no_success() {
+fn pending_check_and_coverage_gaps_are_reported() {
     let harness = Bench::new(loaded(RELOCK, false)).harness(300.0);
     harness.get_by_label("The check is running.");
     let quiet = r#"

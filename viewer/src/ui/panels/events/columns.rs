@@ -8,99 +8,99 @@ use crate::data::words::{self, names};
 use crate::time::axis::Times;
 use crate::ui::panels::table::MARKS;
 
-/// A column in its place.
+/// A column with its position.
 pub(super) struct Column {
-    /// What stands above it.
+    /// The column's heading.
     pub(super) title: &'static str,
     /// Its left edge, in points on the screen.
     pub(super) left: f32,
     /// Its width, in points.
     pub(super) width: f32,
-    /// What it says of an event.
+    /// Returns the cell text for an event.
     pub(super) text: fn(&Facts<'_>, Times<'_>, EventId) -> String,
-    /// Whether it steps back behind the others.
+    /// Whether it uses the secondary text color.
     pub(super) is_weak: bool,
-    /// Whether its digits stand below each other.
+    /// Whether it uses the monospace font.
     pub(super) is_monospace: bool,
 }
 
-/// A sort of column: title, width, how soon it gives way, what it says.
-struct Sort {
+/// The definition of a column.
+struct ColumnSpec {
     title: &'static str,
-    /// In points; that of "event" is what the others leave.
+    /// The width in points. The "event" column instead takes the remaining space.
     width: f32,
-    /// The columns with the highest rank are the first to go where there is no room.
+    /// Columns with the highest rank are dropped first when space runs out.
     rank: u8,
     text: fn(&Facts<'_>, Times<'_>, EventId) -> String,
     is_weak: bool,
     is_monospace: bool,
 }
 
-const SORTS: &[Sort] = &[
-    Sort { title: "#", width: 64.0, rank: 1, text: number, is_weak: true, is_monospace: true },
-    Sort { title: "ms", width: 84.0, rank: 0, text: time, is_weak: true, is_monospace: true },
-    Sort { title: "peer", width: 52.0, rank: 2, text: peer, is_weak: false, is_monospace: false },
-    Sort { title: "task", width: 132.0, rank: 3, text: task, is_weak: false, is_monospace: false },
-    Sort { title: "term", width: 32.0, rank: 6, text: term, is_weak: false, is_monospace: true },
-    Sort { title: "event", width: 0.0, rank: 0, text: what, is_weak: false, is_monospace: false },
-    Sort { title: "kind", width: 96.0, rank: 5, text: kind, is_weak: true, is_monospace: true },
-    Sort { title: "source", width: 132.0, rank: 4, text: source, is_weak: true, is_monospace: true },
+const SPECS: &[ColumnSpec] = &[
+    ColumnSpec { title: "#", width: 64.0, rank: 1, text: number, is_weak: true, is_monospace: true },
+    ColumnSpec { title: "ms", width: 84.0, rank: 0, text: time, is_weak: true, is_monospace: true },
+    ColumnSpec { title: "peer", width: 52.0, rank: 2, text: peer, is_weak: false, is_monospace: false },
+    ColumnSpec { title: "task", width: 132.0, rank: 3, text: task, is_weak: false, is_monospace: false },
+    ColumnSpec { title: "term", width: 32.0, rank: 6, text: term, is_weak: false, is_monospace: true },
+    ColumnSpec { title: "event", width: 0.0, rank: 0, text: what, is_weak: false, is_monospace: false },
+    ColumnSpec { title: "kind", width: 96.0, rank: 5, text: kind, is_weak: true, is_monospace: true },
+    ColumnSpec { title: "source", width: 132.0, rank: 4, text: source, is_weak: true, is_monospace: true },
 ];
 
-/// Between two columns, in points.
+/// The gap between columns, in points.
 const GAP: f32 = 8.0;
-/// What happened is to have so much room, before anything less needful is shown.
+/// The width that the "event" column needs before optional columns are shown.
 const WHAT: f32 = 190.0;
 
-/// Tasks have so much of what is beyond that, and no more than so many points in all.
+/// The "task" column gets this share of any extra width, up to [`TASK`] points in total.
 const TASK_SHARE: f32 = 0.25;
 const TASK: f32 = 210.0;
-/// So many letters fit into the column of sources.
+/// The number of characters that fit in the "source" column.
 const MOST_SOURCE: usize = 18;
 
-/// The columns of a table that begins at `left` and is `width` points wide; those of what the trace does not have are left
-/// out. `end` is the time of the latest event, in ns.
+/// Lays out the columns of a table that starts at `left` and is `width` points wide. Columns for which the trace has no
+/// data are omitted. `end` is the time of the latest event, in ns.
 pub(super) fn columns(trace: &Trace, end: i64, left: f32, width: f32) -> Vec<Column> {
     // As wide as the longest number, at 7 points a digit.
     let wide = |longest: usize| longest as f32 * 7.0 + 4.0;
     let last = end / 1_000_000;
-    let own = |sort: &Sort| match sort.title {
+    let own = |spec: &ColumnSpec| match spec.title {
         "#" => wide(trace.len().to_string().len()).max(28.0),
         "ms" => wide(last.to_string().len() + 4).max(48.0),
-        _ => sort.width,
+        _ => spec.width,
     };
-    let is_there = |sort: &&Sort| match sort.title {
+    let is_there = |spec: &&ColumnSpec| match spec.title {
         "peer" => !trace.peers().is_empty(),
         "task" => !trace.tasks().is_empty(),
         "term" => trace.has_terms(),
         _ => true,
     };
-    let mut shown: Vec<&Sort> = SORTS.iter().filter(is_there).collect();
-    let fixed = |shown: &[&Sort]| shown.iter().map(|sort| own(sort) + GAP).sum::<f32>() + MARKS;
+    let mut shown: Vec<&ColumnSpec> = SPECS.iter().filter(is_there).collect();
+    let fixed = |shown: &[&ColumnSpec]| shown.iter().map(|spec| own(spec) + GAP).sum::<f32>() + MARKS;
     while fixed(&shown) + WHAT > width
-        && let Some(least) = shown.iter().map(|sort| sort.rank).max().filter(|rank| *rank > 0)
+        && let Some(least) = shown.iter().map(|spec| spec.rank).max().filter(|rank| *rank > 0)
     {
-        shown.retain(|sort| sort.rank != least);
+        shown.retain(|spec| spec.rank != least);
     }
     let rest = (width - fixed(&shown)).max(40.0);
-    let has_tasks = shown.iter().any(|sort| sort.title == "task");
+    let has_tasks = shown.iter().any(|spec| spec.title == "task");
     let more = if has_tasks { ((rest - WHAT) * TASK_SHARE).clamp(0.0, TASK - 132.0) } else { 0.0 };
     let mut x = left + MARKS;
-    let place = |sort: &Sort| {
-        let width = match sort.title {
+    let place = |spec: &ColumnSpec| {
+        let width = match spec.title {
             "event" => rest - more,
-            "task" => own(sort) + more,
-            _ => own(sort),
+            "task" => own(spec) + more,
+            _ => own(spec),
         };
         let left = x;
         x += width + GAP;
         Column {
-            title: sort.title,
+            title: spec.title,
             left,
             width,
-            text: sort.text,
-            is_weak: sort.is_weak,
-            is_monospace: sort.is_monospace,
+            text: spec.text,
+            is_weak: spec.is_weak,
+            is_monospace: spec.is_monospace,
         }
     };
     shown.into_iter().map(place).collect()
@@ -138,11 +138,11 @@ fn what(facts: &Facts<'_>, _: Times<'_>, event: EventId) -> String {
     words::event_text(facts, event)
 }
 
-/// The end of the path, where the file's name and the line stand.
+/// The file name and line number, without the folder.
 fn source(facts: &Facts<'_>, _: Times<'_>, event: EventId) -> String {
     let src = facts.trace().event(event).src().unwrap_or_default();
     let file = names::name(names::file_name(src));
-    // The number of the line, at the end, matters more than how the file's name begins.
+    // Truncate at the front, because the line number matters more than the start of the file name.
     let letters = file.chars().count();
     if letters <= MOST_SOURCE {
         file

@@ -18,7 +18,7 @@ const ELECTION: &str = r#"
     {"ts":3000,"peer":0,"task":1,"term":1,"kind":"role","role":"leader"}
 "#;
 
-/// So many lines of a program, a microsecond apart.
+/// A trace with `count` log events, a microsecond apart.
 fn lines(count: u32) -> String {
     (0..count)
         .map(|line| format!("{{\"ts\":{},\"peer\":0,\"kind\":\"log\",\"msg\":\"x\"}}\n", u64::from(line) * 1000))
@@ -49,14 +49,14 @@ fn a_row_is_found_by_its_name_and_selects_its_event() {
 }
 
 #[test]
-fn the_table_goes_where_the_timeline_goes() {
+fn table_follows_the_timeline() {
     let mut harness = harness(Bench::new(loaded(&lines(5000), false)));
     harness.get_by_label("#0 log peer 0");
     harness.state_mut().state.view = Span::new(3_000_500, 3_100_000);
     harness.run();
     harness.get_by_label("#3001 log peer 0");
     assert!(harness.query_by_label("#3000 log peer 0").is_none());
-    // A selected event that can be seen leads.
+    // The table follows a selected event that is in the visible range.
     harness.state_mut().state.event = Some(EventId(3050));
     harness.run();
     harness.get_by_label("#3050 log peer 0");
@@ -68,11 +68,11 @@ fn the_table_goes_where_the_timeline_goes() {
     harness.state_mut().state.event = Some(EventId(3052));
     harness.run();
     assert_eq!(harness.get_by_label("#3048 log peer 0").rect(), top);
-    // One that cannot be seen does not: then the visible time leads.
+    // If the selected event is out of view, the table follows the visible range.
     harness.state_mut().state.view = Span::new(0, 100_000);
     harness.run();
     harness.get_by_label("#0 log peer 0");
-    // Whoever asked for a moment reads on from there, whatever was selected before.
+    // A marked time takes precedence over the selection.
     harness.state_mut().state.view = Span::new(3_000_000, 3_200_000);
     harness.state_mut().state.moment = Some(3_099_500);
     harness.run();
@@ -98,14 +98,14 @@ fn the_wheel_moves_the_table_by_whole_rows_and_it_stays_there() {
 }
 
 #[test]
-fn an_empty_trace_is_said_to_be_empty() {
+fn empty_trace_issues_no_commands() {
     let mut harness = harness(Bench::new(loaded("", false)));
     harness.run();
     assert!(harness.state().commands.is_empty());
 }
 
 #[test]
-fn what_happened_has_the_room_and_kind_and_term_give_way_first() {
+fn event_column_keeps_its_width_and_term_and_kind_are_dropped_first() {
     let titles = |trace: &str, width: f32| {
         let columns = columns(&trace_from_jsonl(trace), 3_000, 0.0, width);
         columns.iter().map(|column| column.title).collect::<Vec<_>>().join(" ")
@@ -113,7 +113,7 @@ fn what_happened_has_the_room_and_kind_and_term_give_way_first() {
     assert_eq!(titles(ELECTION, 1000.0), "# ms peer task term event kind source");
     assert_eq!(titles(ELECTION, 660.0), "# ms peer task event source");
     assert_eq!(titles(ELECTION, 520.0), "# ms peer task event");
-    assert_eq!(titles(ELECTION, 200.0), "ms event", "the time and what happened stay");
+    assert_eq!(titles(ELECTION, 200.0), "ms event", "the time and event columns stay");
     let alone = r#"{"ts":1000,"task":1,"kind":"log","msg":""}"#;
     assert_eq!(titles(alone, 1000.0), "# ms task event kind source");
     for width in [200.0, 520.0, 660.0, 1000.0, 3000.0] {

@@ -29,7 +29,7 @@ const MARGIN: f32 = 20.0;
 const GAP: f32 = 16.0;
 /// The share of the pane above a line that is scrolled to. The lines that led to it matter more than those after it.
 const ABOVE: f32 = 0.6;
-/// The most values beside one line, and the most characters of a name or value there. The tooltip has more.
+/// The maximum number of values beside one line, and of characters in a name or value there. The tooltip has more.
 const MAX_VALUES: usize = 12;
 const MAX_VALUE: usize = 48;
 

@@ -28,7 +28,7 @@ impl Pane {
         let frame = |ui: &mut Ui, Bench { state, loaded, commands }: &mut Bench| {
             if ui.ctx().cumulative_pass_nr() == 0 {
                 // The buttons' arrows need the viewer's fonts, which apply from the next frame on.
-                crate::ui::app::install_letters(ui.ctx());
+                crate::ui::app::install_fonts(ui.ctx());
                 return ui.ctx().request_repaint();
             }
             let mut source_commands = Vec::new();

@@ -4,7 +4,7 @@
 use super::*;
 
 #[test]
-fn a_heading_that_is_dragged_puts_its_group_there() {
+fn dragging_a_heading_moves_its_group() {
     let mut desk = Desk::new(LARGE);
     let strip = desk.parts().strip;
     let headings = desk.state.layout.rows().iter().filter(|row| matches!(row.of, RowOf::Group(_)));
@@ -14,11 +14,11 @@ fn a_heading_that_is_dragged_puts_its_group_there() {
     assert_eq!(drag(tops[0], tops[2] + 3.0), [Command::PutGroup { group: 0, before: Some(2) }]);
     assert_eq!(drag(tops[2], tops[0] - 30.0), [Command::PutGroup { group: 2, before: Some(0) }]);
     assert_eq!(drag(tops[0], strip.bottom() - 5.0), [Command::PutGroup { group: 0, before: None }]);
-    assert!(desk.has(desk.palette().accent()), "a line shows where it will stand");
+    assert!(desk.has(desk.palette().accent()), "a line shows the drop position");
 }
 
 #[test]
-fn who_drags_a_heading_beyond_the_lanes_scrolls_them() {
+fn dragging_a_heading_past_the_edge_scrolls() {
     let mut desk = Desk::new(LOW);
     desk.state.apply(&Command::ToggleAllGroups, Some(&desk.loaded));
     let strip = desk.parts().strip;
@@ -43,7 +43,7 @@ fn dragging_with_shift_measures_a_time_in_either_direction() {
     let (event, lane) = (None, None);
     let still =
         desk.drag(pos2(left.x, strip.bottom() - 3.0), pos2(left.x + 1.0, strip.bottom() - 3.0), Modifiers::SHIFT);
-    assert_eq!(still, [Command::Click { event, lane }], "a hand that shakes marks nothing");
+    assert_eq!(still, [Command::Click { event, lane }], "a tiny drag marks no range");
     desk.state.apply(&Command::Measure(Some(Span::new(10_000, 40_000))), Some(&desk.loaded));
     let words = desk.words_at(Pos2::ZERO);
     assert!(words.iter().any(|words| words == "30 µs, 7 events, 233 333 per second"), "{words:?}");
@@ -53,7 +53,7 @@ fn dragging_with_shift_measures_a_time_in_either_direction() {
 fn a_message_to_a_hidden_peer_names_it_and_a_click_goes_there() {
     let mut desk = Desk::new(LARGE);
     let group = desk.loaded.scene.groups.iter().position(|group| group.label == "peer 2").expect("it is there");
-    // Witnesses would lie over it.
+    // Remove the witness markers, which would cover the arrow.
     desk.loaded.scene.marks = Default::default();
     let commands = [Command::Hide(RowOf::Group(group)), Command::Show(Span::new(0, 100_000))];
     commands.iter().for_each(|command| drop(desk.state.apply(command, Some(&desk.loaded))));
@@ -62,9 +62,9 @@ fn a_message_to_a_hidden_peer_names_it_and_a_click_goes_there() {
     let request = picture.arrows.iter().find(|arrow| arrow.cut.is_some_and(|cut| !cut.is_sender)).expect("it is cut");
     let there = request.cut.expect("it is cut").event;
     let (from, to) = (pos2(request.from.0, request.from.1), pos2(request.to.0, request.to.1));
-    let told = desk.words_at(from + (to - from) * 0.5);
-    assert!(told.contains(&"→ peer 2".to_owned()) && told.contains(&"← peer 2".to_owned()), "{told:?}");
-    assert!(told.iter().any(|line| line.contains("on a hidden lane")), "{told:?}");
+    let texts = desk.words_at(from + (to - from) * 0.5);
+    assert!(texts.contains(&"→ peer 2".to_owned()) && texts.contains(&"← peer 2".to_owned()), "{texts:?}");
+    assert!(texts.iter().any(|line| line.contains("on a hidden lane")), "{texts:?}");
     assert_eq!(desk.click(from + (to - from) * 0.5), [Command::Select(there)], "on the line");
     assert_eq!(desk.click(to + vec2(20.0, 0.0)), [Command::Select(there)], "on the name");
     desk.state.apply(&Command::Select(there), Some(&desk.loaded));

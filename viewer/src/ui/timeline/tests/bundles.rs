@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Peer 0 tells peer 1 something each 100 ns; one in a hundred messages never comes.
+/// Peer 0 sends peer 1 a message every 100 ns. One in a hundred never arrives.
 fn talk() -> Loaded {
     let message = |number: u32| {
         let ts = number * 100;
@@ -17,14 +17,14 @@ fn talk() -> Loaded {
 }
 
 #[test]
-fn a_bundle_tells_how_its_messages_fared_and_a_click_shows_less_of_them() {
+fn bundle_tooltip_lists_outcomes_and_a_click_zooms_in() {
     let mut desk = Desk::of(LARGE, talk());
     let bundles = desk.picture().bundles;
     let bundle = &bundles[bundles.len() / 2];
     let at = pos2(bundle.x, (bundle.y.0 + bundle.y.1) / 2.0);
-    let told = desk.words_at(at).join("\n");
+    let tooltip = desk.words_at(at).join("\n");
     for words in ["messages between peer 0 and peer 1", "without a reply", "arrived"] {
-        assert!(told.contains(words), "{words} is missing in {told}");
+        assert!(tooltip.contains(words), "{words} is missing in {tooltip}");
     }
     assert_eq!(desk.click(at), [Command::Show(bundle.span)]);
     assert!(bundle.span.length() < desk.state.view.length() / 4);
