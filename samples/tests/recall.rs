@@ -31,16 +31,16 @@ fn record(folder: &Path, kernel: &Kernel, variant: &str) -> PathBuf {
     path
 }
 
-/// What is said of one run.
+/// The analyzer's results for one run.
 struct Judged {
-    /// The tasks that still waited, and those of which a finding that matters says that they are stuck.
+    /// The tasks that were still waiting, and those that an error or warning reports as stuck.
     hang: BTreeSet<TaskId>,
     named: BTreeSet<TaskId>,
     /// Whether `check` exits 1.
     has_error: bool,
-    /// The detectors of findings that matter and have no cause.
+    /// The detectors of the errors and warnings that are root causes.
     roots: BTreeSet<&'static str>,
-    /// All findings, whatever they are worth, and gaps.
+    /// All findings of any severity, and the coverage gaps.
     said: Vec<String>,
 }
 
@@ -62,7 +62,7 @@ fn judge(path: &Path, thresholds: &Thresholds) -> Judged {
 }
 
 impl Judged {
-    /// Whether all that hang are named, and nobody else; where nobody does, whether the cause is.
+    /// Whether exactly the hung tasks are reported. For a kernel that does not hang, whether the cause is.
     fn is_found(&self, kernel: &Kernel) -> bool {
         match kernel.category.hangs() {
             true => self.has_error && !self.hang.is_empty() && self.named == self.hang,
@@ -76,7 +76,7 @@ impl Judged {
 }
 
 #[test]
-fn every_kernel_is_found_and_none_when_repaired() {
+fn every_buggy_kernel_is_reported_and_no_fixed_one() {
     let folder = tempfile::tempdir().expect("a folder for traces");
     let mut wrong = Vec::new();
     for kernel in KERNELS {
@@ -94,9 +94,9 @@ fn every_kernel_is_found_and_none_when_repaired() {
     assert!(wrong.is_empty(), "{} wrong verdicts:\n{}", wrong.len(), wrong.join("\n"));
 }
 
-/// What goes well by luck is found in a run in which it does; what must go well, and looks the same, is not.
+/// A bug is predicted from a run that succeeds by luck, and nothing is reported for its safe twin.
 #[test]
-fn luck_is_told_from_order() {
+fn bugs_are_predicted_from_lucky_runs_but_not_for_safe_twins() {
     let folder = tempfile::tempdir().expect("a folder for traces");
     let mut wrong = Vec::new();
     for program in LUCK {
@@ -118,7 +118,7 @@ fn luck_is_told_from_order() {
 
 /// The first plan for a prediction makes the bug happen, and causes no error or hang in the fixed program.
 #[test]
-fn what_is_predicted_is_provoked() {
+fn predicted_bugs_can_be_provoked() {
     for kernel in LUCK {
         let [lucky, provoked] = [(); 2].map(|()| tempfile::tempdir().expect("a folder for traces"));
         let path = record(lucky.path(), kernel, "buggy");

@@ -11,7 +11,7 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace is above its member")
 }
 
-/// All Rust sources of the workspace and beside it, with their texts; build output and this file left out.
+/// Returns the paths and contents of all Rust sources in the repository, except build output and this file.
 fn sources() -> Vec<(String, String)> {
     let mut found = Vec::new();
     let mut folders: Vec<PathBuf> =
@@ -38,7 +38,7 @@ fn code(text: &str) -> impl Iterator<Item = (usize, &str)> {
     lines.filter(|(_, line)| !line.starts_with("//"))
 }
 
-/// Says where one of `words` stands in the code of a file below `folder`.
+/// Returns the places where the code of a file under `folder` contains one of `words`.
 fn uses(folder: &str, but: &[&str], words: &[&str]) -> Vec<String> {
     let mut found = Vec::new();
     let sources = sources();
@@ -60,7 +60,7 @@ const NOWHERE: [String; 0] = [];
 #[test]
 fn imports_run_one_way() {
     let not_public = ["peerscope_format", "peerscope_dprintf", "peerscope_samples", "use peerscope::"];
-    assert_eq!(uses("viewer/", &[], &not_public), NOWHERE, "the viewer sees only what the analyzer shows to all");
+    assert_eq!(uses("viewer/", &[], &not_public), NOWHERE, "the viewer uses only the analyzer's public API");
     assert_eq!(uses("", &["viewer/"], &["peerscope_viewer", "eframe", "egui"]), NOWHERE, "nobody else opens a window");
 
     let ours = ["use peerscope::", "peerscope_analyzer", "peerscope_samples", "peerscope_dprintf"];
@@ -150,7 +150,7 @@ fn only_the_guard_of_tests_links_the_emitter() {
     let emitter: Vec<_> =
         built.lines().filter(|line| line.contains("peerscope ") || line.contains(":peerscope\"")).collect();
     assert_eq!(emitter, ["testing = [\"dep:peerscope\"]", "peerscope = { workspace = true, optional = true }"]);
-    assert!(!viewer.contains("\"testing\"") && analyzer.contains("default = [\"cli\"]"), "nobody gets it unasked");
+    assert!(!viewer.contains("\"testing\"") && analyzer.contains("default = [\"cli\"]"), "the feature is opt-in");
 }
 
 #[test]
@@ -189,7 +189,7 @@ fn the_model_knows_neither_files_nor_screens() {
     assert_eq!(uses("analyzer/src/model", &[], &banned), NOWHERE);
 }
 
-/// The viewer's files whose concern is something else: tests may name colours and set up any state.
+/// The viewer's tests are exempt: they may name colours and set up any state.
 const VIEWER_TESTS: &str = "viewer/tests/";
 
 fn is_test_of_viewer(line: &str) -> bool {
@@ -204,7 +204,7 @@ fn viewer_uses(but: &[&str], words: &[&str]) -> Vec<String> {
 
 #[test]
 fn one_file_of_the_viewer_names_colours() {
-    // Who writes pictures into files takes the colours that others named.
+    // The image exporters only convert colours that are defined elsewhere.
     let but = ["viewer/src/render/colors", "viewer/src/export/raster", "viewer/src/export/svg"];
     let named = ["Color32::", "Rgba::", "Hsva::", "hex_color!", "from_rgb"];
     assert_eq!(viewer_uses(&but, &named), NOWHERE);
@@ -212,7 +212,7 @@ fn one_file_of_the_viewer_names_colours() {
 
 #[test]
 fn one_file_of_the_viewer_turns_time_into_pixels() {
-    // Whoever divides by a span, or makes points of its ends, does what `TimeScale` is for.
+    // Code that divides by a time span, or converts its ends to pixels, duplicates `TimeScale`.
     let but = ["viewer/src/time/timescale", "viewer/benches/"];
     let by_hand = ["/ self.visible.length()", "visible.begin as f", "visible.end as f", ".begin as f32", "ts() as f32"];
     assert_eq!(viewer_uses(&but, &by_hand), NOWHERE);
@@ -233,8 +233,8 @@ fn the_state_of_the_viewer_changes_by_commands() {
 }
 
 #[test]
-fn the_viewer_judges_without_a_clock() {
-    // A bench has one, and what waits for another thread or program.
+fn the_viewer_reads_no_clock() {
+    // Benchmarks may read the clock, and so may code that waits for another thread or program.
     let but = ["viewer/benches/", "viewer/src/ui/app/following.rs", "viewer/src/input/load", "viewer/src/ui/window.rs"];
     assert_eq!(viewer_uses(&but, &["Instant::now", "SystemTime"]), NOWHERE);
 }
@@ -258,7 +258,7 @@ fn every_lane_and_every_panel_has_its_row() {
 }
 
 #[test]
-fn nobody_builds_a_window_unasked() {
+fn the_default_build_excludes_the_viewer() {
     let cargo = fs::read_to_string(root().join("Cargo.toml")).expect("the workspace");
     let line =
         |key: &str| cargo.lines().find(|line| line.starts_with(key)).unwrap_or_else(|| panic!("{key} is missing"));
@@ -273,8 +273,8 @@ fn nobody_builds_a_window_unasked() {
 }
 
 #[test]
-fn every_module_says_what_it_is() {
-    // What is included into a module cannot bear its documentation; it says so itself.
+fn every_module_has_a_doc_comment() {
+    // A file for `include!` cannot have a module doc, so it starts with an "Included" comment instead.
     let says = |text: &str| text.starts_with("//!") || text.starts_with("// Included ");
     let silent = |(name, text): (String, String)| (!says(text.trim_start())).then_some(name);
     let twin = "samples/tests/twin/";
@@ -290,7 +290,7 @@ fn files_stay_short() {
 }
 
 #[test]
-fn nothing_is_left_for_later() {
+fn there_are_no_unfinished_markers_or_ignored_tests() {
     for (name, text) in sources() {
         assert!(!["FIXME", "TODO", "XXX"].iter().any(|marker| text.contains(marker)), "{name} has unfinished work");
     }
@@ -298,7 +298,7 @@ fn nothing_is_left_for_later() {
     // CI runs these.
     let reasons = ["needs a display; .ci/run gives it one", "needs `chromium` on PATH; .ci/run installs it"];
     let in_ci = |line: &String| {
-        // A fixture has one for the simulator to report.
+        // A fixture has an ignored test for the simulator to report.
         ["analyzer/tests/simulate.rs:", "samples/flaky/"].iter().any(|path| line.starts_with(path))
             && line.contains("#[ignore = ")
             || reasons.iter().any(|reason| line.contains(reason))
@@ -306,7 +306,7 @@ fn nothing_is_left_for_later() {
     let left: Vec<_> = uses("", &[], &banned).into_iter().filter(|line| !in_ci(line)).collect();
     assert_eq!(left, NOWHERE);
     let ci = fs::read_to_string(root().join(".ci/run")).expect("what CI does");
-    assert!(ci.contains("-- --ignored"), "CI runs what others pass over");
+    assert!(ci.contains("-- --ignored"), "CI runs the ignored tests");
 }
 
 #[test]

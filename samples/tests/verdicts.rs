@@ -19,7 +19,7 @@ fn record(folder: &Path, sample: &str, variant: &str, seed: u64) -> PathBuf {
     run(folder, sample, variant, seed).0
 }
 
-/// As [`record`], with what the program says of its run.
+/// As [`record`], and also returns the program's output.
 fn run(folder: &Path, sample: &str, variant: &str, seed: u64) -> (PathBuf, String) {
     let path = folder.join(format!("{sample}.{variant}.{seed}.pscope"));
     let run = Command::new(PROGRAM)
@@ -72,7 +72,7 @@ fn every_variant_has_exactly_its_findings() {
     }
 }
 
-/// The lecture's story, as its user must read it: both elections, and the vote in between.
+/// The report of the lecture's bug must show both elections, and the vote in between.
 #[test]
 fn the_two_leaders_are_proved_with_both_elections_and_the_vote_in_between() {
     let folder = tempfile::tempdir().expect("a folder for traces");
@@ -100,7 +100,7 @@ fn seeds() -> Range<u64> {
     ends.unwrap_or_else(|| panic!("RAFT_SEEDS is {wish:?}, and not like 100..200"))
 }
 
-/// Under faults, with each seed in another way. All seeds run, so that one learns how often something goes wrong.
+/// Each seed injects different faults. All seeds run even after a failure, to show the failure rate.
 #[test]
 fn the_correct_raft_is_clean_under_faults() {
     let folder = tempfile::tempdir().expect("a folder for traces");
@@ -117,7 +117,7 @@ fn the_correct_raft_is_clean_under_faults() {
 }
 
 #[test]
-fn the_demo_tells_the_story() {
+fn the_demo_reports_the_two_leaders() {
     let folder = tempfile::tempdir().expect("a folder for traces");
     let demo = Command::new(PROGRAM).args(["demo", "-o"]).arg(folder.path()).output().expect("the demo runs");
     let text = String::from_utf8(demo.stdout).expect("text");
@@ -128,7 +128,7 @@ fn the_demo_tells_the_story() {
 }
 
 #[test]
-fn a_wrong_call_says_what_would_be_right() {
+fn invalid_arguments_print_a_hint() {
     for (arguments, hint) in [
         (&["run", "no-such-sample"][..], "peerscope-samples list"),
         (&["run", "raft-relock", "--variant", "odd"], "buggy, fixed"),

@@ -15,7 +15,7 @@ use peerscope::thread;
 use common::{marked, recorded};
 
 #[test]
-fn each_access_says_its_ordering_and_value() {
+fn each_access_records_its_ordering_and_value() {
     let trace = recorded(|| {
         let votes = AtomicI32::named("votes", 1);
         votes.store(-2, Release); // line: stored
@@ -36,7 +36,7 @@ fn each_access_says_its_ordering_and_value() {
 }
 
 #[test]
-fn who_spins_says_once_what_it_reads() {
+fn a_spin_loop_records_a_repeated_read_once() {
     let trace = recorded(|| {
         static READY: AtomicBool = AtomicBool::new(false);
         let spinner = thread::spawn(|| {
@@ -50,14 +50,14 @@ fn who_spins_says_once_what_it_reads() {
         spinner.join().expect("it ends well");
     });
     let mut reads: Vec<_> = trace.story(trace.children()[0], &["var"]).into_iter().map(|(says, _)| says).collect();
-    // Whether it comes before the other has written is their own business.
+    // A read may or may not precede the other thread's write, so ignore those that saw `false`.
     reads.retain(|line| !line.contains("value=false"));
     assert_eq!(reads.len(), 1, "{reads:?}");
     assert!(reads[0].ends_with("value=true atomic=acquire"), "{reads:?}");
 }
 
 #[test]
-fn who_has_written_says_anew_what_it_reads() {
+fn a_read_after_a_write_is_recorded_again() {
     let trace = recorded(|| {
         let busy = AtomicBool::named("busy", false);
         for _ in 0..2 {

@@ -98,7 +98,7 @@ pub fn is_always_recorded(kind: Kind) -> bool {
     frame.contains(&kind) || kind.name().ends_with(".new")
 }
 
-/// A filter.
+/// A parsed filter, which selects events by topic, level and peer.
 #[derive(Clone, Debug, PartialEq)]
 #[doc(hidden)]
 pub struct Filter {
@@ -109,7 +109,7 @@ pub struct Filter {
 }
 
 impl Default for Filter {
-    /// The filter that leaves out nothing.
+    /// Returns the filter that accepts all events.
     fn default() -> Self {
         Filter { rest: Level::Trace, topics: Vec::new(), peers: Vec::new() }
     }
@@ -123,7 +123,7 @@ pub enum Wanted {
     Never,
     /// All peers.
     Always,
-    /// That depends on the peer: ask [`Filter::wants`].
+    /// Only some peers. Call [`Filter::wants`] for each one.
     ByPeer,
 }
 
@@ -151,7 +151,7 @@ impl Filter {
         (filter, troubles)
     }
 
-    /// Whether it leaves out nothing.
+    /// Whether the filter accepts all events.
     pub fn is_all(&self) -> bool {
         let mut levels = self.topics.iter().map(|(_, level)| level).chain(self.peers.iter().map(|(_, level)| level));
         self.rest == Level::Trace && levels.all(|level| *level == Level::Trace)
@@ -265,11 +265,11 @@ impl<'a> Part<'a> {
 mod tests {
     use super::*;
 
-    /// Which of some topics (with a level) and peers the filter lets pass: `vote`, and `vote@2` of peer 2.
+    /// Returns whether `filter` accepts each of `events`. An event is `topic`, `topic=level` or `topic@peer`.
     fn passes(filter: &str, events: &[&str]) -> Vec<bool> {
         let (filter, troubles) = Filter::parse(filter);
         assert_eq!(troubles, [""; 0]);
-        assert_eq!(Filter::parse(&filter.to_string()), (filter.clone(), Vec::new()), "{filter} reads as itself");
+        assert_eq!(Filter::parse(&filter.to_string()), (filter.clone(), Vec::new()), "{filter} round-trips");
         let pass = |event: &&str| {
             let (topic, peer) = event.split_once('@').map_or((*event, None), |(topic, peer)| (topic, Some(peer)));
             let (topic, level) = topic.split_once('=').unwrap_or((topic, "debug"));
@@ -286,7 +286,7 @@ mod tests {
     const NO: bool = false;
 
     #[test]
-    fn what_is_named_is_on_and_the_rest_is_off() {
+    fn named_topics_are_on_and_the_rest_is_off() {
         assert_eq!(passes("vote", &["vote", "vote=trace", "log", "log=error"]), [YES, YES, NO, NO]);
         assert_eq!(passes("log=info", &["log=info", "log=debug", "vote"]), [YES, NO, NO]);
         assert_eq!(passes("debug,vote=trace", &["vote=trace", "log", "lock=trace"]), [YES, YES, NO]);
@@ -313,7 +313,7 @@ mod tests {
     fn a_topic_stands_for_the_paths_below_it_and_the_longest_name_wins() {
         let events = ["raft", "raft::log", "raft::log::disk=trace", "rafter", "raft::net=trace"];
         assert_eq!(passes("raft=debug,raft::log=trace", &events), [YES, YES, YES, NO, NO]);
-        assert_eq!(passes("vote=off,vote=debug", &["vote"]), [YES], "the last word counts");
+        assert_eq!(passes("vote=off,vote=debug", &["vote"]), [YES], "the last directive wins");
     }
 
     #[test]
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn bad_parts_are_named_and_the_good_ones_used() {
+    fn invalid_directives_are_reported_and_valid_ones_used() {
         let (filter, troubles) = Filter::parse("vote=debgu, log=debug,=info,peer.=off,lock.wait=off,a;b, ,peer");
         assert_eq!(
             troubles,
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_names_an_object_or_frames_a_task_is_ever_left_out() {
+    fn object_declarations_and_task_boundaries_are_never_filtered_out() {
         for kind in Kind::ALL.iter().copied().filter(|kind| is_always_recorded(*kind)) {
             assert_eq!(Filter::parse("off").0.wanted_kind(kind), Wanted::Always, "{kind:?}");
         }

@@ -13,7 +13,7 @@ use proptest::prelude::*;
 
 fn through_a_file(image: &Image) -> Image {
     let mut file = Vec::new();
-    image.write_to(&mut file).expect("memory takes all");
+    image.write_to(&mut file).expect("writes to memory succeed");
     let (image, problems) = Image::read(&mut Cursor::new(file)).expect("a trace that was just written");
     assert_eq!(problems, []);
     image
@@ -51,12 +51,12 @@ proptest! {
             prop_assert_eq!(common::meaning(back), common::meaning(written));
         }
         prop_assert_eq!(&common::to_json(&image), &text);
-        // And from there through the native file.
+        // The result must also survive a round trip through the native format.
         prop_assert_eq!(whole(&through_a_file(&image)), back);
     }
 
     #[test]
-    fn every_line_is_json_and_says_what_the_event_says(written in any_events()) {
+    fn every_line_is_json_and_has_the_fields_of_its_event(written in any_events()) {
         for (line, event) in common::to_json(&build(&written)).lines().skip(1).zip(&written) {
             let parsed: serde_json::Value = serde_json::from_str(line).expect("JSON");
             prop_assert_eq!(parsed["ts"].as_u64(), Some(event.head.ts));
@@ -87,7 +87,7 @@ fn full_header() -> TraceHeader {
 }
 
 #[test]
-fn the_header_comes_back() {
+fn the_header_round_trips() {
     let image = ImageBuilder::new(full_header()).finish();
     assert_eq!(through_a_file(&image).header, full_header());
     #[cfg(feature = "json")]
@@ -119,7 +119,7 @@ fn the_largest_event_passes_and_a_larger_one_is_refused() {
     assert_eq!(whole(&through_a_file(&builder.finish())).len(), 1);
 }
 
-/// Simulated times of events in turn, as a recorder writes them: at their heads.
+/// Successive simulated times, written in control records as the recorder does.
 #[cfg(feature = "json")]
 #[test]
 fn simulated_times_survive_both_forms() {
@@ -139,9 +139,9 @@ fn simulated_times_survive_both_forms() {
     assert_eq!((problems.as_slice(), common::to_json(&image)), (&[][..], text));
 }
 
-/// What was never written reads as zeros, and zeros are no records.
+/// Unwritten space reads as zeros, which must not decode as records.
 #[test]
-fn zeros_are_damage_and_no_simulated_time() {
+fn zeros_are_damage_and_not_a_simulated_time() {
     let mut image = build(&[]);
     image.chunks.push(peerscope_format::wire::EventChunk { offset: 0, base_ticks: 0, payload: [0; 16].into() });
     let (_, errors) = events(&image);

@@ -65,13 +65,13 @@ impl Layout {
     note = "use `format!(\"{{value:?}}\")`, or `dprintf!`, which accepts any `Debug` or `Display` value"
 )]
 pub trait Arg: sealed::Sealed {
-    /// How it is written.
+    /// The layout in which the argument is written.
     const LAYOUT: Layout;
-    /// The most bytes that [`Arg::put`] will write.
+    /// An upper bound on the number of bytes that [`Arg::put`] writes.
     fn max_len(&self) -> usize;
-    /// Writes it as [`Arg::LAYOUT`] says.
+    /// Writes the argument in the layout [`Arg::LAYOUT`].
     fn put(&self, sink: &mut impl Sink);
-    /// Writes it in the self-describing form, for lists; at most one byte longer.
+    /// Writes the argument in the self-describing form that lists use. This takes at most one extra byte.
     fn put_any(&self, sink: &mut impl Sink) {
         match Self::LAYOUT {
             Layout::U64 => sink.put(3),
@@ -89,9 +89,9 @@ pub trait Arg: sealed::Sealed {
 pub(crate) use self::sealed::Sealed;
 
 mod sealed {
-    /// Keeps [`super::Args`] to this crate.
+    /// Prevents other crates from implementing [`super::Args`].
     pub trait SealedArgs {}
-    /// Keeps [`super::Arg`] to this crate.
+    /// Prevents other crates from implementing [`super::Arg`].
     pub trait Sealed {}
     macro_rules! sealed {
         ($($ty:ty)*) => { $(impl Sealed for $ty {})* };
@@ -325,7 +325,7 @@ macro_rules! rpc_ids {
         }
     )* };
 }
-// `i32` is what a bare literal is.
+// `i32` is included because it is the default type of an integer literal.
 rpc_ids!(u8 u16 u32 u64 usize i32 i64);
 impl From<&str> for RpcId {
     fn from(id: &str) -> Self {
@@ -386,7 +386,7 @@ impl<D: Arg> Arg for LogEntry<D> {
 
 /// All arguments of an event.
 pub trait Args: sealed::SealedArgs {
-    /// How they are written.
+    /// The layout of each argument.
     const LAYOUTS: &'static [Layout];
     /// A number that differs for different [`Args::LAYOUTS`].
     const SIGNATURE: u64 = {
@@ -398,9 +398,9 @@ pub trait Args: sealed::SealedArgs {
         }
         signature
     };
-    /// The most bytes that [`Args::put`] will write.
+    /// An upper bound on the number of bytes that [`Args::put`] writes.
     fn max_len(&self) -> usize;
-    /// Writes them one after the other.
+    /// Writes the arguments in order.
     fn put(&self, sink: &mut impl Sink);
 }
 
@@ -458,7 +458,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_sources_of_crates_are_told_without_their_place_on_this_machine() {
+    fn registry_source_paths_omit_the_local_directory() {
         let of_crate = "/home/me/.cargo/registry/src/index-1949cf8c/turmoil-0.7.2/src/top.rs";
         assert_eq!(source_line(of_crate, 346), "turmoil-0.7.2/src/top.rs:346");
         assert_eq!(source_line(&of_crate.replace('/', r"\"), 346), r"turmoil-0.7.2\src\top.rs:346");
@@ -466,7 +466,7 @@ mod tests {
         assert_eq!(source_line("/work/app/src/main.rs", 2), "/work/app/src/main.rs:2");
     }
 
-    fn honest(arg: &(impl Arg + ?Sized)) {
+    fn assert_max_len(arg: &(impl Arg + ?Sized)) {
         let (mut plain, mut any) = (Vec::new(), Vec::new());
         arg.put(&mut plain);
         arg.put_any(&mut any);
@@ -476,39 +476,39 @@ mod tests {
 
     #[test]
     fn no_argument_is_longer_than_announced() {
-        honest(&u64::MAX);
-        honest(&i64::MIN);
-        honest(&u8::MAX);
-        honest(&true);
-        honest(&f64::MAX);
-        honest(&1.5_f32);
-        honest("");
-        honest(&TextId(u32::MAX));
-        honest("text");
-        honest("x".repeat(MAX_TEXT).as_str());
-        honest("x".repeat(MAX_TEXT + 1).as_str());
-        honest("\u{1f980}".repeat(MAX_TEXT).as_str());
-        honest(&String::from("text"));
-        honest(&Some(u64::MAX));
-        honest(&None::<u64>);
-        honest(&[u64::MAX; 7]);
-        honest(&vec![vec!["text"; 3]; 3]);
-        honest(&Id::Number(u64::MAX));
-        honest(&Id::Negative(i64::MIN));
-        honest(&Id::Text("candidate"));
-        honest(&LogEntry { term: u64::MAX, digest: u64::MAX });
-        honest(&EntryList::new([LogEntry { term: u64::MAX, digest: "digest" }; 9]));
-        honest(&EntryList::new([LogEntry { term: 1, digest: 2_u64 }; 0]));
-        honest(&Shown::new(&u64::MAX));
-        honest(&Shown::new(&i64::MIN));
-        honest(&Shown::new(&true));
-        honest(&Shown::new(&""));
-        honest(&Shown::new(&"x".repeat(2 * MAX_TEXT)));
-        honest(&Formatted::new(format_args!("{:?}", Some("x".repeat(2 * MAX_TEXT)))));
+        assert_max_len(&u64::MAX);
+        assert_max_len(&i64::MIN);
+        assert_max_len(&u8::MAX);
+        assert_max_len(&true);
+        assert_max_len(&f64::MAX);
+        assert_max_len(&1.5_f32);
+        assert_max_len("");
+        assert_max_len(&TextId(u32::MAX));
+        assert_max_len("text");
+        assert_max_len("x".repeat(MAX_TEXT).as_str());
+        assert_max_len("x".repeat(MAX_TEXT + 1).as_str());
+        assert_max_len("\u{1f980}".repeat(MAX_TEXT).as_str());
+        assert_max_len(&String::from("text"));
+        assert_max_len(&Some(u64::MAX));
+        assert_max_len(&None::<u64>);
+        assert_max_len(&[u64::MAX; 7]);
+        assert_max_len(&vec![vec!["text"; 3]; 3]);
+        assert_max_len(&Id::Number(u64::MAX));
+        assert_max_len(&Id::Negative(i64::MIN));
+        assert_max_len(&Id::Text("candidate"));
+        assert_max_len(&LogEntry { term: u64::MAX, digest: u64::MAX });
+        assert_max_len(&EntryList::new([LogEntry { term: u64::MAX, digest: "digest" }; 9]));
+        assert_max_len(&EntryList::new([LogEntry { term: 1, digest: 2_u64 }; 0]));
+        assert_max_len(&Shown::new(&u64::MAX));
+        assert_max_len(&Shown::new(&i64::MIN));
+        assert_max_len(&Shown::new(&true));
+        assert_max_len(&Shown::new(&""));
+        assert_max_len(&Shown::new(&"x".repeat(2 * MAX_TEXT)));
+        assert_max_len(&Formatted::new(format_args!("{:?}", Some("x".repeat(2 * MAX_TEXT)))));
     }
 
     #[test]
-    fn a_signature_tells_layouts_apart() {
+    fn different_layouts_have_different_signatures() {
         assert_ne!(<(u64, bool)>::SIGNATURE, <(bool, u64)>::SIGNATURE);
         assert_ne!(<(u64,)>::SIGNATURE, <(u64, u64)>::SIGNATURE);
         assert_eq!(<(u64,)>::SIGNATURE, <(&u32,)>::SIGNATURE);

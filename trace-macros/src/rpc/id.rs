@@ -32,7 +32,7 @@ impl Id {
         let process = match RPC_PREFIX.load(Ordering::Relaxed) {
             0 => {
                 let drawn = 1 + RandomState::new().build_hasher().finish() % (PROCESSES - 1);
-                // Another thread may have been quicker.
+                // If another thread has set the prefix first, use its value.
                 RPC_PREFIX.compare_exchange(0, drawn, Ordering::Relaxed, Ordering::Relaxed).err().unwrap_or(drawn)
             }
             known => known,
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_count_up_within_a_process_and_bear_its_mark() {
+    fn ids_count_up_and_share_the_process_prefix() {
         let (one, other) = (u64::from(Id::new()), u64::from(Id::new()));
         assert!(one < other && one / OF_A_PROCESS == other / OF_A_PROCESS);
         assert!((1..PROCESSES).contains(&(one / OF_A_PROCESS)));

@@ -10,7 +10,7 @@ use peerscope_format::vocabulary::Kind;
 use crate::common::stage::{Ended, hear, tell};
 use crate::common::{Stage, Trace};
 
-/// Of each talker; more than the first stretch of a file holds.
+/// The number of lines per thread. They need more than the first stretch of the file.
 const LINES: u64 = 150_000;
 
 fn talk() {
@@ -19,7 +19,7 @@ fn talk() {
     talkers.into_iter().for_each(|talker| talker.join().expect("it ends well"));
 }
 
-/// From now on, and for threads that begin later, the system answers this call with this error.
+/// Makes this system call fail with `error`, for this thread and the threads that it spawns later.
 fn refuse(call: libc::c_long, error: i32) {
     let step = |code: u32, jt, jf, k| libc::sock_filter { code: code as u16, jt, jf, k };
     let mut steps = [
@@ -37,17 +37,17 @@ fn refuse(call: libc::c_long, error: i32) {
     }
 }
 
-/// All that was emitted by `talk` is there or counted, and much is there.
+/// Asserts that every event of `talk` is in the trace or counted as lost, and that many are in the trace.
 fn assert_counted(trace: &Trace) {
     let lost = trace.image.lost_events;
     let found = trace.events().len() as u64;
-    // Of each talker: spawn, begin, lines, end, join, joined; of the scenario begin and end, and the process's end.
+    // Per thread: spawn, begin, its lines, end, join, joined. Then the scenario's begin and end, and the process's end.
     assert_eq!(found + lost, 2 * (LINES + 5) + 3, "{lost} lost");
     assert!(lost > 0 && found > 5_000, "{lost} lost, {found} there");
 }
 
 fn assert_said_once(ended: &Ended, what: &str) {
-    assert!(ended.status.success(), "the program goes on: {} {}", ended.status, ended.stderr);
+    assert!(ended.status.success(), "the program continues: {} {}", ended.status, ended.stderr);
     assert!(ended.stderr.lines().count() == 1 && ended.stderr.contains(what), "{}", ended.stderr);
 }
 
@@ -69,7 +69,7 @@ fn out_of_disk_when_the_file_must_grow() {
         let stage = Stage::new(|| {
             assert!(peerscope::is_recording());
             let call = std::env::var("CALL").expect("which call fails").parse().expect("a number");
-            // The first stretch is there; with the other call, half of what was promised.
+            // The first stretch already exists. For `pwritev`, fill part of it before the failures start.
             if call == libc::SYS_pwritev {
                 (0..5_000).for_each(|_| dprintf!("early"));
             }
@@ -91,7 +91,7 @@ fn out_of_disk_when_the_file_must_grow() {
 fn out_of_address_space() {
     let stage = Stage::new(|| {
         assert!(peerscope::is_recording());
-        // The threads' stacks come first.
+        // Allocate the threads' stacks before limiting the address space.
         thread::spawn(|| ()).join().expect("it ends well");
         let pages = fs::read_to_string("/proc/self/statm").expect("a system with /proc");
         let pages: u64 = pages.split(' ').next().and_then(|pages| pages.parse().ok()).expect("a number");
@@ -99,8 +99,8 @@ fn out_of_address_space() {
         let limit = libc::rlimit { rlim_cur: room, rlim_max: room };
         // SAFETY: the pointer leads to a valid `rlimit`.
         assert_eq!(unsafe { libc::setrlimit(libc::RLIMIT_AS, &raw const limit) }, 0);
-        // What the recorder would need is taken.
-        // SAFETY: memory that nobody uses.
+        // Use up the address space that the recorder would need.
+        // SAFETY: these are new mappings that nothing uses.
         let taken = (0..64).filter(|_| unsafe {
             let (access, sort) = (libc::PROT_NONE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
             libc::mmap(std::ptr::null_mut(), 1 << 20, access, sort, -1, 0) != libc::MAP_FAILED
@@ -113,7 +113,7 @@ fn out_of_address_space() {
     assert!(trace.image.lost_events > 10_000 && trace.count(Kind::Log) > 5_000);
 }
 
-/// A disk that is full for a while: what comes then is lost and counted, and what comes later is there.
+/// Events are lost and counted while the disk is full, and are recorded again afterwards.
 #[test]
 fn out_of_disk_for_a_while() {
     let stage = Stage::new(|| {
@@ -137,7 +137,7 @@ fn out_of_disk_for_a_while() {
 }
 
 #[test]
-fn a_file_that_somebody_cuts_short_takes_nobody_with_it() {
+fn truncating_the_trace_file_does_not_crash_the_program() {
     for len in [0, 5_000, 200_000] {
         let stage = Stage::new(|| {
             (0..10_000).for_each(|number| dprintf!("line {number}"));
@@ -151,12 +151,12 @@ fn a_file_that_somebody_cuts_short_takes_nobody_with_it() {
         file.set_len(len).expect("it is cut");
         actor.say("go on");
         assert_said_once(&actor.wait(), "was truncated or replaced");
-        assert_eq!(file.metadata().expect("the file").len(), len, "nothing more is put there");
+        assert_eq!(file.metadata().expect("the file").len(), len, "the file does not grow");
     }
 }
 
 #[test]
-fn a_file_in_whose_place_somebody_puts_another_stays_that_one() {
+fn a_replaced_trace_file_is_left_unchanged() {
     let stage = Stage::new(|| {
         dprintf!("begin");
         tell("replace it");
@@ -172,46 +172,46 @@ fn a_file_in_whose_place_somebody_puts_another_stays_that_one() {
     assert_eq!(fs::read_to_string(stage.trace_file()).expect("a text"), thesis);
 }
 
-/// What a store into a mapping of the program's own does whose file is gone.
+/// Causes a SIGBUS, by storing into a mapping of the program's own file beyond its end.
 fn fault(path: PathBuf) {
     let file = fs::File::options().read(true).write(true).create_new(true).open(path).expect("a file");
     file.set_len(4096).expect("a page");
     let map = memmap2::MmapOptions::new().len(4096).map_raw(&file).expect("a mapping");
     file.set_len(0).expect("it is cut");
-    // SAFETY: the mapping is there, and this is about what happens if the file is not.
+    // SAFETY: the mapping is valid. The fault from its missing file contents is intended.
     unsafe { map.as_mut_ptr().write_volatile(1) };
 }
 
 #[test]
-fn the_programs_own_faults_are_its_own() {
+fn a_sigbus_of_the_program_is_handled_as_without_the_recorder() {
     extern "C" fn handler(_: i32) {
-        // SAFETY: it ends the process, as a handler may.
+        // SAFETY: `_exit` is async-signal-safe.
         unsafe { libc::_exit(42) };
     }
     let mut stage = Stage::new(|| {
-        let deed = std::env::var("DEED").expect("what to do");
-        if deed.starts_with("handled") {
-            // SAFETY: the handler does only what one may do.
+        let case = std::env::var("CASE").expect("what to do");
+        if case.starts_with("handled") {
+            // SAFETY: the handler is async-signal-safe.
             unsafe { libc::signal(libc::SIGBUS, handler as *const () as usize) };
         }
         dprintf!("the recorder begins");
-        match &*deed {
+        match &*case {
             // SAFETY: a signal to this thread.
             "sent" | "handled, sent" => drop(unsafe { libc::raise(libc::SIGBUS) }),
             _ => fault("own".into()),
         }
         dprintf!("not reached");
     });
-    for deed in ["fault", "sent", "handled", "handled, sent"] {
-        stage = stage.env("DEED", deed);
+    for case in ["fault", "sent", "handled", "handled, sent"] {
+        stage = stage.env("CASE", case);
         let mut ends = ["", "trace.pscope"].map(|trace| {
             let _ = fs::remove_file(stage.path("own"));
             stage.run_traced_as(trace).status.to_string()
         });
-        assert_eq!(ends[0], ends[1], "{deed}: as if nothing were recorded");
-        let expected = if deed.starts_with("handled") { "exit status: 42" } else { "signal: 7 (SIGBUS) (core dumped)" };
+        assert_eq!(ends[0], ends[1], "{case}: as if nothing were recorded");
+        let expected = if case.starts_with("handled") { "exit status: 42" } else { "signal: 7 (SIGBUS) (core dumped)" };
         // The standard library's own handler swallows a signal that was sent.
-        if deed != "sent" {
+        if case != "sent" {
             assert_eq!(
                 std::mem::take(&mut ends[0]).replace(" (core dumped)", ""),
                 expected.replace(" (core dumped)", "")

@@ -15,9 +15,9 @@ use peerscope_format::vocabulary::Kind;
 use crate::common::stage::tell;
 use crate::common::{Event, Stage, Trace, eventually};
 
-/// Runs `child` in a forked child that ends by `exit`, and returns its id when it has ended well.
+/// Runs `child` in a forked process that ends with `exit`. Asserts that it succeeds, and returns its id.
 fn forked(child: impl FnOnce()) -> u32 {
-    // SAFETY: what the child needs of this program works after a fork: that is what is tested.
+    // SAFETY: the child uses only code that must work after a fork, which is what these tests check.
     forked_by(|| unsafe { libc::fork() }, child)
 }
 
@@ -26,8 +26,8 @@ fn forked_by(fork: impl FnOnce() -> libc::pid_t, child: impl FnOnce()) -> u32 {
     assert!(id >= 0, "it forks");
     if id == 0 {
         let ends_well = std::panic::catch_unwind(std::panic::AssertUnwindSafe(child)).is_ok();
-        // Not by way of the standard library, which takes a lock of its own that a thread may have held at the fork.
-        // SAFETY: it runs what was registered for the end of the process, and comes back never.
+        // Avoid `std::process::exit`, which takes a lock that another thread may have held at the fork.
+        // SAFETY: this runs the exit handlers, and never returns.
         unsafe { libc::exit(if ends_well { 0 } else { 9 }) }
     }
     let mut status = 0;
@@ -42,7 +42,7 @@ fn trace_of(stage: &Stage, id: u32) -> Trace {
     Trace::of(&stage.path(&format!("trace.{id}.pscope")))
 }
 
-/// What the scenario told, as the ids of processes.
+/// Returns the process ids that the scenario sent to the test.
 fn ids(stage: &Stage) -> Vec<u32> {
     let mut actor = stage.start();
     let told = actor.heard();
@@ -86,7 +86,7 @@ fn a_forked_child_has_a_file_of_its_own_and_knows_what_it_holds() {
         ["task.spawn child=2", "task.end how=ok"]
     );
     assert_eq!(child.lines_of("process"), ["process.end how=exit 0"]);
-    assert!(child.of_topic("log")[..10_000].iter().all(|line| line.whose() == "//1.0"), "in the name of the same peer");
+    assert!(child.of_topic("log")[..10_000].iter().all(|line| line.whose() == "//1.0"), "attributed to the same peer");
     let header = |trace: &Trace| (trace.image.header.pid, trace.image.header.meta("parent").cloned());
     assert_eq!(header(&child), (Some(ids[0].into()), parent.image.header.pid.map(Value::U64)));
     assert_eq!(child.image.header.monotonic_start(), parent.image.header.monotonic_start(), "their times are the same");
@@ -126,7 +126,7 @@ fn a_child_remaps_several_chunks_of_slots_in_whole_16_kib_pages() {
 }
 
 #[test]
-fn a_child_finds_its_place_by_the_same_words_or_by_its_own() {
+fn a_child_uses_the_inherited_path_pattern_or_its_own_path() {
     let stage = Stage::new(|| {
         dprintf!("parent");
         let named = forked(|| dprintf!("child"));
@@ -148,11 +148,11 @@ fn a_child_finds_its_place_by_the_same_words_or_by_its_own() {
 }
 
 #[test]
-fn a_child_that_says_nothing_leaves_no_file_and_lets_its_parents_go() {
+fn a_child_without_events_leaves_no_file_and_unlocks_the_parent_trace() {
     let stage = Stage::new(|| {
         dprintf!("parent");
         forked(|| ());
-        // Such a child is what a program with `pre_exec` runs in until it calls exec.
+        // With `pre_exec`, `Command` forks, and the child runs until it calls `exec`.
         let mut command = Command::new("true");
         // SAFETY: it does nothing.
         unsafe { command.pre_exec(|| Ok(())) };
@@ -170,12 +170,12 @@ fn a_child_that_says_nothing_leaves_no_file_and_lets_its_parents_go() {
     std::fs::write(stage.path("here"), "").expect("a file");
     stage.run_ok();
     let file = std::fs::File::open(stage.trace_file()).expect("the trace");
-    assert!(file.try_lock_shared().is_ok(), "nobody writes it any more");
+    assert!(file.try_lock_shared().is_ok(), "the trace is no longer locked");
     std::fs::remove_file(stage.path("here")).expect("the file");
     assert_eq!(stage.files(), [stage.trace_file()]);
 }
 
-/// Threads that are not in the child may have held any lock, and may have been anywhere in their files.
+/// The parent's other threads do not exist in the child. They may have held any lock, or been in mid-record.
 #[test]
 fn a_process_may_fork_while_its_threads_record() {
     const FORKS: usize = 100;
@@ -187,7 +187,7 @@ fn a_process_may_fork_while_its_threads_record() {
                 thread::spawn(move || {
                     let mut said = 0_u64;
                     while !done.load(Ordering::Relaxed) {
-                        // What is new each time needs the locks of the tables.
+                        // Defining a new peer and lock each time takes the locks of the recorder's tables.
                         let _in = Peer::builder(said).cluster(talker).start().enter();
                         let own = Mutex::named("own", ());
                         let _both = (own.lock(), locks.lock());
@@ -231,7 +231,7 @@ fn a_process_may_fork_while_its_threads_record() {
 }
 
 #[test]
-fn a_lock_that_a_thread_held_at_the_fork_is_held_in_the_child_for_ever() {
+fn a_lock_held_by_another_thread_at_the_fork_stays_held_in_the_child() {
     let stage = Stage::new(|| {
         let lock = Arc::new(Mutex::named("state", ()));
         let (held, path) = (lock.clone(), peerscope::trace_path().expect("it is recorded"));
@@ -243,7 +243,7 @@ fn a_lock_that_a_thread_held_at_the_fork_is_held_in_the_child_for_ever() {
             })
             .expect("a thread");
         eventually("the hold", || (Trace::of_slots(&path).count(Kind::LockAcquire) == 1).then_some(()));
-        let child = forked(|| assert!(lock.try_lock().is_err(), "nobody is there to let it go"));
+        let child = forked(|| assert!(lock.try_lock().is_err(), "its holder does not exist here"));
         tell(&child.to_string());
     });
     let trace = trace_of(&stage, ids(&stage)[0]);
@@ -255,17 +255,17 @@ fn a_lock_that_a_thread_held_at_the_fork_is_held_in_the_child_for_ever() {
     );
 }
 
-/// What began before the fork ends in both processes, each in its own file.
+/// A task that began before the fork ends in both processes, each in its own file.
 #[test]
 fn a_thread_that_forks_ends_twice() {
     let stage = Stage::new(|| {
         let thread = thread::spawn(|| {
-            // SAFETY: the child goes on with what works after a fork.
+            // SAFETY: the child uses only code that works after a fork.
             let child = unsafe { libc::fork() };
             dprintf!("goes on");
             child
         });
-        // Only the parent has the thread that waits here; in the child the last thread ends, and so does the process.
+        // Only the parent has this joining thread. In the child, the process ends with its only thread.
         let child = thread.join().expect("it ends well");
         let mut status = 0;
         // SAFETY: `status` outlives the call.
@@ -287,7 +287,7 @@ fn a_thread_that_forks_ends_twice() {
 fn a_child_by_a_bare_system_call_notices_and_records_nothing() {
     let stage = Stage::new(|| {
         dprintf!("parent");
-        // SAFETY: as `fork`, past the C library.
+        // SAFETY: as for `fork`. The raw system call bypasses the C library's fork handlers.
         let clone = || unsafe { libc::syscall(libc::SYS_clone, libc::SIGCHLD, 0, 0, 0, 0) as libc::pid_t };
         forked_by(clone, || {
             assert!(!peerscope::is_recording());
@@ -301,7 +301,7 @@ fn a_child_by_a_bare_system_call_notices_and_records_nothing() {
 }
 
 #[test]
-fn a_program_that_becomes_another_leaves_its_trace_and_begins_a_new_one() {
+fn exec_keeps_the_old_trace_and_starts_a_new_one() {
     for pattern in ["trace.pscope", "run.%p.pscope", "run/"] {
         let stage = Stage::new(|| {
             let round: u32 = std::env::var("ROUND").map_or(0, |round| round.parse().expect("a number"));

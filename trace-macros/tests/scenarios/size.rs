@@ -28,13 +28,13 @@ fn beyond_the_size_limit_events_are_counted() {
     assert!(ended.status.success() && ended.stderr.is_empty(), "{}", ended.stderr);
     let trace = Trace::of(&stage.trace_file());
 
-    // Of each talker: spawn, begin, lines, end, join, joined; the same of the late thread, with one peer. Of the main task:
-    // begin, the late line, its end and the process's end.
+    // Per thread: spawn, begin, its lines, end, join, joined. The late thread has the same, with one peer instead of
+    // lines. The main task has its begin, the late line, its end and the process's end.
     let emitted = TALKERS * (LINES + 5) + (1 + 5) + 4;
     assert_eq!(trace.events().len() as u64 + trace.image.lost_events, emitted);
     assert!(trace.image.lost_events > 0 && trace.image.lost_bytes > 0);
     assert!(trace.bytes.len() as u64 <= LIMIT, "{} bytes", trace.bytes.len());
-    assert!(trace.bytes.len() as u64 > LIMIT - (64 << 10), "the room is used up first");
+    assert!(trace.bytes.len() as u64 > LIMIT - (64 << 10), "the file is filled first");
     let mut last: BTreeMap<u64, u64> = BTreeMap::new();
     for event in trace.of_topic("log") {
         let Some(Value::U64(number)) = event.arg("number") else { continue };
@@ -75,9 +75,9 @@ fn a_long_log_becomes_several_events_that_follow_each_other() {
     assert_eq!((next, trace.image.lost_events), (10_007, 0));
 }
 
-/// Nothing that a list announces may wrap around: the recorder trusts it.
+/// A list's maximum length must not overflow, because the recorder relies on it.
 #[test]
-fn a_list_without_end_of_things_without_size_is_counted_as_lost() {
+fn a_huge_list_of_zero_sized_items_is_counted_as_lost() {
     let trace = recorded(|| {
         let peer = Peer::new(1);
         let list: Vec<[u64; 0]> = vec![[]; usize::MAX / 8];

@@ -24,7 +24,7 @@ pub(super) fn scan(text: &str, line: &mut Line) -> Option<()> {
     }
 }
 
-/// The value with which `text` begins, and what follows it.
+/// Parses the value at the start of `text`, and returns it with the remaining text.
 #[inline]
 fn value(text: &str) -> Option<(ValueRef<'_>, &str)> {
     match text.as_bytes().first()? {
@@ -36,7 +36,7 @@ fn value(text: &str) -> Option<(ValueRef<'_>, &str)> {
     }
 }
 
-/// The text in quotes with which `text` begins.
+/// Parses the quoted string at the start of `text`, and returns it with the remaining text.
 #[inline]
 fn quoted(text: &str) -> Option<(&str, &str)> {
     let text = text.strip_prefix('"')?;
@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     /// The parts of a line that end up in the trace.
-    fn said(line: &Line) -> impl PartialEq + std::fmt::Debug {
+    fn contents(line: &Line) -> impl PartialEq + std::fmt::Debug {
         let mut context = Vec::new();
         line.context(&mut context);
         let values = (line.values().0.to_vec(), line.values().1.to_vec());
@@ -79,12 +79,12 @@ mod tests {
             let (mut plain, mut parsed) = (Line::default(), Line::default());
             assert_eq!(scan(text, &mut plain), Some(()), "{text}");
             parsed.parse(text).expect("an object");
-            assert_eq!(said(&plain), said(&parsed), "{text}");
+            assert_eq!(contents(&plain), contents(&parsed), "{text}");
         }
     }
 
     #[test]
-    fn all_else_is_left_to_the_parser() {
+    fn other_lines_fall_back_to_the_parser() {
         let others = [
             "",
             "{}",

@@ -14,7 +14,7 @@ use super::{
 use crate::shape::{Encoding, Field, Shape};
 use crate::value::Value;
 
-/// A chunk that is put together here is closed once it holds this much.
+/// The payload size at which a chunk that is built here is closed.
 const PAYLOAD: usize = 1 << 20;
 
 /// Builds event chunks from `kept` and `pins`. If the ring has `lost` events, a `lost` event is inserted before all
@@ -29,8 +29,8 @@ pub(super) fn put_back(
         let begin = pins.iter().map(|pin| pin.ticks).min().unwrap_or(lost.until).min(lost.until);
         kept.iter_mut().filter(|kept| kept.ticks <= lost.until).for_each(|kept| kept.ticks = kept.ticks.min(begin));
         kept.sort_by_key(|kept| kept.ticks);
-        let behind = kept.partition_point(|kept| kept.ticks <= begin);
-        pins.extend(kept.drain(behind..));
+        let after = kept.partition_point(|kept| kept.ticks <= begin);
+        pins.extend(kept.drain(after..));
         kept.push(lost_event(tables, begin, lost));
     } else {
         kept.sort_by_key(|kept| kept.ticks);

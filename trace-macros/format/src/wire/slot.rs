@@ -22,13 +22,14 @@ pub const SLOT: usize = 1216;
 pub mod slot_offset {
     /// `more:u32`: the number of the task's holds that found no free pin.
     pub const MORE: usize = 0;
-    /// `task:u64`: whose slot it is. It changes only while all pins are empty.
+    /// `task:u64`: the task that owns the slot. It changes only while all pins are empty.
     pub const TASK: usize = 8;
     /// The task's first record.
     pub const BEGIN: usize = 64;
-    /// What it waits for, [`super::WAITS`] pins; its last record, if it ended while it held something.
+    /// The [`super::WAITS`] pins for the task's waits. If the task ended while holding something, they store its last
+    /// record.
     pub const WAITS: usize = 192;
-    /// What it holds, and the request that it handles: [`super::HOLDS`] pins.
+    /// The [`super::HOLDS`] pins for the task's holds, and for the request that it is handling.
     pub const HOLDS: usize = 704;
 }
 /// How many waits a slot keeps: the cases of one select.
@@ -52,7 +53,7 @@ pub const OWN_TASK: u32 = 1 << 31;
 /// A marker in the state of a full pin, which a damaged empty pin is unlikely to have.
 const FULL: u64 = 0xa5 << 8;
 
-/// The state of a pin of a record of that time, whose values have `len` bytes.
+/// Returns the state word of a full pin, for a record at time `ticks` with `len` bytes of values.
 #[inline]
 pub fn pin_state(len: u8, ticks: u64) -> u64 {
     ticks << 32 | FULL | u64::from(len)
@@ -63,7 +64,7 @@ pub fn pin_state(len: u8, ticks: u64) -> u64 {
 pub(super) struct Found {
     /// Each record with its file offset. The records are not validated yet.
     pub(super) kept: Vec<(u64, Kept)>,
-    /// What cannot be read, with its place.
+    /// The pins that could not be decoded, each with its file offset.
     pub(super) damaged: Vec<(u64, Corrupt)>,
     /// How many holds found no pin.
     pub(super) more: u64,
@@ -72,7 +73,7 @@ pub(super) struct Found {
 impl Found {
     /// Adds the slots that were read from `offset` of `file`. Other threads may be changing them concurrently.
     pub(super) fn take_in(&mut self, file: &mut (impl Read + Seek), offset: u64, slots: &[u8]) -> io::Result<()> {
-        let (second, third) = (look(file, offset, slots.len())?, look(file, offset, slots.len())?);
+        let (second, third) = (read_at(file, offset, slots.len())?, read_at(file, offset, slots.len())?);
         for (number, slot) in slots.chunks_exact(SLOT).enumerate() {
             for (at, size) in pins() {
                 let (here, place) = (number * SLOT + at, offset + (number * SLOT + at) as u64);
@@ -100,7 +101,7 @@ pub fn pins() -> impl Iterator<Item = (usize, usize)> {
 }
 
 /// Reads `len` bytes at `offset`. Bytes beyond the end of the file read as zeros, which is an empty pin.
-fn look(file: &mut (impl Read + Seek), offset: u64, len: usize) -> io::Result<Vec<u8>> {
+fn read_at(file: &mut (impl Read + Seek), offset: u64, len: usize) -> io::Result<Vec<u8>> {
     // Order this read after the earlier ones.
     fence(Ordering::Acquire);
     let mut now = Vec::with_capacity(len);
@@ -128,13 +129,13 @@ fn decode_again(
     const LOOKS: usize = 64;
     let (mut before, mut same, mut task) = (Vec::new(), 0, 0);
     for _ in 0..LOOKS {
-        let now = look(file, slot + at as u64, size)?;
+        let now = read_at(file, slot + at as u64, size)?;
         same = if now == before { same + 1 } else { 1 };
         if same == 3 {
             return Ok(decode(&now, task));
         }
         before = now;
-        task = word(&look(file, slot + slot_offset::TASK as u64, 8)?, 0);
+        task = word(&read_at(file, slot + slot_offset::TASK as u64, 8)?, 0);
     }
     Ok(Ok(None))
 }
@@ -170,7 +171,7 @@ pub fn own_task(values: &[u8]) -> Result<(u64, &[u8]), Corrupt> {
     Ok((task, &values[cursor.position()..]))
 }
 
-/// `kept`, if it is one record and nothing else.
+/// Returns `kept` if it contains exactly one valid record.
 pub(super) fn checked(kept: Kept, tables: &Tables) -> Result<Kept, Corrupt> {
     let mut records = Records::new(&kept.bytes, kept.ticks, tables);
     match records.next() {
@@ -193,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pin_is_the_record_that_it_keeps() {
+    fn a_pin_decodes_to_its_record() {
         // Control records: context 1, term 2, task 9; record: shape 5, the same time, two bytes of values.
         for (task, bytes) in [(9, &[1, 1, 3, 3, 9, 5, 0, 1, 2][..]), (0, &[1, 1, 3, 5, 0, 1, 2])] {
             let kept = decode(&pin(), task).expect("whole").expect("full");
@@ -239,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pin_that_changes_is_looked_at_until_it_stands_still() {
+    fn a_changing_pin_is_reread_until_it_is_stable() {
         for (changes, kept) in [(0, 1), (5, 1), (200, 0)] {
             let mut slot = vec![0; SLOT];
             slot[slot_offset::HOLDS..][..SHORT_PIN].copy_from_slice(&pin());

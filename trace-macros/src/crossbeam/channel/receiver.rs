@@ -16,19 +16,19 @@ use crate::tracking::seen::{Line, Seen};
 /// As [`crossbeam_channel::Receiver`].
 pub struct Receiver<T>(pub(super) Source<T>);
 
-/// Where values come from.
+/// The source of a receiver's values.
 pub(super) enum Source<T> {
-    /// From senders.
+    /// A channel with senders.
     Channel {
-        // First, so that it has recorded the close before senders can see it.
+        // Declared first, so that its drop records the close before senders can observe it.
         end: ReceivingEnd,
         inner: crossbeam_channel::Receiver<Item<T>>,
     },
-    /// From a clock.
+    /// A timer, as created by `after`, `at` or `tick`.
     Timer { timer: Timer, inner: crossbeam_channel::Receiver<T> },
 }
 
-/// Evaluates `$ask` with the original as `$inner`, whatever it carries.
+/// Evaluates `$ask` with the original receiver bound to `$inner`, for either kind of source.
 macro_rules! original {
     ($receiver:expr, $inner:ident => $ask:expr) => {
         match &$receiver.0 {
@@ -112,7 +112,7 @@ impl<T> Receiver<T> {
         match &self.0 {
             Source::Channel { end, inner } => {
                 provoke::delay(seen, Point::Channel);
-                end.comes(seen);
+                end.note_receiver(seen);
                 let result = receive(inner, deadline, seen.map(|seen| move || end.waits(seen)));
                 result.map(|item| end.one_received(seen, item, None)).inspect_err(|error| {
                     let outcome = if error.is_timeout() { "timeout" } else { "closed" };
@@ -140,7 +140,7 @@ impl<T> Receiver<T> {
     fn try_recv_as(&self, seen: Option<Seen>) -> Result<T, TryRecvError> {
         match &self.0 {
             Source::Channel { end, inner } => {
-                end.comes(seen);
+                end.note_receiver(seen);
                 inner.try_recv().map(|item| end.one_received(seen, item, None)).inspect_err(|error| {
                     let outcome = if error.is_empty() { "empty" } else { "closed" };
                     refused(end, seen, outcome);

@@ -27,11 +27,11 @@ pub(crate) const CHUNK_SIZE: usize = 32 << 10;
 const TRY_AGAIN: u64 = 4096;
 
 thread_local! {
-    /// This thread is recording the end of the process.
+    /// Whether this thread is recording the end of the process.
     static IS_EXITING: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The file of a recorder. Its mappings live as long as the process: a thread may write until the very end.
+/// The recorder's trace file. Its mappings are never removed, because threads may write until the process is gone.
 #[cfg_attr(not(unix), expect(dead_code, reason = "only a forked child reads some fields"))]
 pub(crate) struct TraceFile {
     path: Mutex<PathBuf>,
@@ -55,8 +55,8 @@ pub(crate) struct TraceFile {
     closed_until: AtomicU64,
 }
 
-// SAFETY: the pointers lead into shared mappings that are never unmapped; chunks are handed out under the lock, each
-// once, and the head's counters are only touched as atomics.
+// SAFETY: the pointers point into shared mappings that are never unmapped. Each chunk is handed out once, under the
+// lock, and the header's counters are only accessed atomically.
 unsafe impl Send for TraceFile {}
 // SAFETY: as above.
 unsafe impl Sync for TraceFile {}
@@ -102,8 +102,8 @@ impl TraceFile {
 
     /// In a forked child, gives up the inherited handle to the lock on the parent's file.
     #[cfg(unix)]
-    pub(super) fn let_go(&self) {
-        os::let_go(&self.lock);
+    pub(super) fn release_inherited_lock(&self) {
+        os::close_keeping_descriptor(&self.lock);
     }
 
     /// In a forked child, switches to a new file at `path`, or under a similar name. The old mappings stay, because
@@ -131,7 +131,7 @@ impl TraceFile {
     /// Chunks are not page-aligned everywhere, so this also replaces the edges of both neighbors. Definitions must have
     /// been copied already, and adjacent chunks must be replaced by adjacent chunks.
     #[cfg(unix)]
-    pub(super) fn put_over(&self, old: &Chunk, new: &Chunk) -> io::Result<()> {
+    pub(super) fn remap_chunk(&self, old: &Chunk, new: &Chunk) -> io::Result<()> {
         let number = new.u32_at(chunk_offset::NUMBER).load(Ordering::Relaxed);
         os::map_over(old.start, CHUNK_SIZE, &self.file, offset_of(number))
     }
@@ -139,7 +139,7 @@ impl TraceFile {
     /// Takes a new chunk; `None` if the file is full or closed, or cannot grow.
     pub(crate) fn take_chunk(&self, role: ChunkRole, (base_ticks, base_ns): (u64, u64)) -> Option<Chunk> {
         let mut growing = self.lock();
-        if growing.closed || !self.is_whole(&mut growing) {
+        if growing.closed || !self.is_intact(&mut growing) {
             self.full.store(true, Ordering::Relaxed);
             return None;
         }
@@ -155,7 +155,7 @@ impl TraceFile {
                 self.full.store(true, Ordering::Relaxed);
                 return None;
             }
-            Err(error) => return self.complain(&mut growing, &error),
+            Err(error) => return self.warn_full(&mut growing, &error),
         };
         let mut head = ChunkHead {
             role,
@@ -191,7 +191,7 @@ impl TraceFile {
 
     /// Whether the file is still as the recorder left it. If not, prints a warning once. A user who truncates the file
     /// wants the space back or wants other contents there, so nothing more is written to it.
-    fn is_whole(&self, growing: &mut Growing) -> bool {
+    fn is_intact(&self, growing: &mut Growing) -> bool {
         let is_long_enough = || self.file.metadata().is_ok_and(|file| file.len() >= growing.len);
         // Check the header last: if it is gone, reading it replaces it with anonymous memory.
         let is_ours = || self.u32_at(HEAD_CRC_OFFSET).load(Ordering::Relaxed) == growing.head_crc;
@@ -217,13 +217,13 @@ impl TraceFile {
         if let Some(ring) = growing.ring.as_mut().filter(|_| is_event) {
             ring.chunks -= 1;
         }
-        self.complain(growing, error)
+        self.warn_full(growing, error)
     }
 
     /// Marks the file as full, and warns once that it cannot grow. Space may become available later.
-    fn complain(&self, growing: &mut Growing, error: &io::Error) -> Option<Chunk> {
+    fn warn_full(&self, growing: &mut Growing, error: &io::Error) -> Option<Chunk> {
         self.full.store(true, Ordering::Relaxed);
-        if !std::mem::replace(&mut growing.has_complained, true) {
+        if !std::mem::replace(&mut growing.has_warned, true) {
             let path = self.path.lock().unwrap_or_else(PoisonError::into_inner);
             os::warn(format_args!(
                 "{} cannot grow: {error}; events are dropped and counted until space is available",
@@ -237,7 +237,7 @@ impl TraceFile {
     fn take_again(&self, oldest: Closed, generation: u64, (base_ticks, base_ns): (u64, u64)) -> Chunk {
         let Closed { chunk, contents } = oldest;
         let overwritten = |place: usize| self.u64_at(OVERWRITTEN_OFFSET + 8 * place);
-        // This comes first. From now on, readers drop all events up to this time, in whichever chunk they are.
+        // Store the time first. From now on, readers drop all events up to this time, in whichever chunk they are.
         overwritten(2).fetch_max(contents.last_ticks, Ordering::Release);
         overwritten(1).fetch_add(contents.len as u64, Ordering::Relaxed);
         overwritten(0).fetch_add(u64::from(contents.records), Ordering::Release);
@@ -259,7 +259,7 @@ impl TraceFile {
     }
 
     /// Whether a record from time `ticks` may be in another chunk than one written now, and so be overwritten earlier.
-    pub(super) fn may_part_from(&self, ticks: u64) -> bool {
+    pub(super) fn may_be_in_older_chunk(&self, ticks: u64) -> bool {
         self.closed_until.load(Ordering::Relaxed) >= ticks
     }
 
@@ -331,7 +331,7 @@ impl TraceFile {
         self.lock().reserve_exit_chunks();
     }
 
-    /// Hands out no more chunks and gives the unused rest of the file back. Chunks in use stay usable.
+    /// Stops handing out chunks, and truncates the unused end of the file. Chunks that are in use stay usable.
     pub(crate) fn close(&self) {
         self.complete.store(true, Ordering::Relaxed);
         let mut growing = self.lock();
@@ -378,15 +378,15 @@ pub(crate) struct Chunk {
     start: *mut u8,
 }
 
-// SAFETY: a chunk is a region of a shared mapping that lives as long as the process; it is not cloned, so it has one
-// owner at a time, and handing it over goes through a lock.
+// SAFETY: a chunk is a region of a shared mapping that lives as long as the process. It is never cloned, so it has one
+// owner at a time, and it changes owner only under a lock.
 unsafe impl Send for Chunk {}
 
 impl Chunk {
     /// The capacity for records, in bytes.
     pub(crate) const ROOM: usize = CHUNK_SIZE - CHUNK_HEAD;
 
-    /// Where records begin; [`Chunk::ROOM`] bytes are there.
+    /// Returns the start of the chunk's records, which have [`Chunk::ROOM`] bytes of space.
     pub(crate) fn payload(&self) -> *mut u8 {
         self.start.wrapping_add(CHUNK_HEAD)
     }
@@ -408,8 +408,8 @@ impl Chunk {
 
     #[inline]
     fn u32_at(&self, offset: usize) -> &AtomicU32 {
-        // SAFETY: the chunk's head is mapped for the life of the process, and its fields are aligned to 4 bytes, since
-        // stretches begin at pages and chunks are multiples of pages long.
+        // SAFETY: the chunk's header is mapped for the life of the process. Its fields are aligned to 4 bytes, because
+        // stretches start on page boundaries and the chunk size is a multiple of 4 KiB.
         unsafe { AtomicU32::from_ptr(self.start.add(offset).cast()) }
     }
 }

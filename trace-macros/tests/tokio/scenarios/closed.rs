@@ -11,10 +11,10 @@ use peerscope_format::vocabulary::Kind;
 use super::recorded_async;
 use crate::common::marked;
 
-/// A sender that waits for the end, and what ends it.
+/// A sender's wait for the channel to close, and the action that closes it.
 type Case = (Pin<Box<dyn Future<Output = ()> + Send>>, Box<dyn FnOnce()>);
 
-/// A sender of each sort of channel. One receiver stays, but takes nothing more.
+/// One case for each sort of channel. One receiver stays alive, and only closes its channel.
 fn cases() -> [(&'static str, Case); 6] {
     let (jobs, job) = mpsc::channel::<u8>(1);
     let (orders, mut order) = mpsc::named_unbounded_channel::<u8>("orders");
@@ -58,7 +58,7 @@ fn the_last_receiver_of_any_channel_is_waited_for() {
 }
 
 #[test]
-fn a_wait_for_the_last_receiver_stands_at_its_line() {
+fn a_wait_for_the_last_receiver_has_its_source_line() {
     let trace = recorded_async(async {
         let (sender, mut receiver) = mpsc::channel::<u8>(1); // line: made
         let waiter = tokio::spawn(async move { sender.closed().await }); // line: closed
@@ -72,7 +72,7 @@ fn a_wait_for_the_last_receiver_stands_at_its_line() {
 }
 
 #[test]
-fn who_finds_nobody_does_not_wait_and_who_has_enough_gives_up() {
+fn closed_returns_at_once_without_receivers_and_can_be_cancelled() {
     let trace = recorded_async(async {
         let (sender, receiver) = watch::named_channel("level", 0);
         select! {
@@ -82,7 +82,7 @@ fn who_finds_nobody_does_not_wait_and_who_has_enough_gives_up() {
         }
         drop(receiver);
         sender.closed().await;
-        // Who comes now is another one, and the next wait is for him.
+        // A receiver that subscribes now is new, so the next wait is for that one.
         let later = sender.subscribe();
         let waiter = tokio::spawn(async move { sender.closed().await });
         task::yield_now().await;

@@ -24,9 +24,9 @@ fn ends(trace: &Trace) -> Vec<(u64, String)> {
     ends
 }
 
-/// A trace grows with its ring, not with the number of tasks that there ever were.
+/// A ring's size does not depend on how many tasks ever existed.
 #[test]
-fn tasks_that_have_come_and_gone_leave_nothing() {
+fn finished_tasks_do_not_grow_the_ring() {
     const TASKS: u64 = 50_000;
     const RING: usize = 256 << 10;
     let stage = Stage::new(|| {
@@ -77,7 +77,7 @@ fn a_task_is_announced_polled_woken_ended_and_joined() {
             "task.poll by=1 seq=1",
             "log msg=before",
             "task.pend",
-            // The runtime brings back those that yielded, as nobody's deed but the thread's.
+            // The runtime itself wakes a task that yielded, so the wakeup is attributed to the thread.
             "task.wake by=1",
             "task.poll by=1 seq=2",
             "log msg=behind",
@@ -103,7 +103,7 @@ fn a_panic_is_the_end_of_its_task_and_passed_on() {
         dprintf!("whoever joined goes on as itself");
     });
     assert_eq!(ends(&trace), [(2, "panic: number 7".into()), (3, "panic: blocked".into())]);
-    let last = trace.of_topic("log").pop().expect("what the joining task says, behind the panics themselves");
+    let last = trace.of_topic("log").pop().expect("the joining task's line, after the panics");
     assert_eq!((last.task(), last.says()), (1, "log msg=whoever joined goes on as itself".into()));
 }
 
@@ -115,7 +115,7 @@ where
     tokio::spawn(future)
 }
 
-/// Says something when it is dropped.
+/// Logs a line when it is dropped.
 struct LastWords(&'static str);
 
 impl Drop for LastWords {
@@ -125,7 +125,7 @@ impl Drop for LastWords {
 }
 
 #[test]
-fn what_is_aborted_is_dropped_in_its_own_name() {
+fn an_aborted_future_is_dropped_inside_its_task() {
     let trace = recorded_async(async {
         let work = async {
             let _words = LastWords("of the child");
@@ -135,7 +135,7 @@ fn what_is_aborted_is_dropped_in_its_own_name() {
         task::yield_now().await;
         child.abort();
         assert!(child.await.expect_err("it was aborted").is_cancelled());
-        // One that never began: its captures are dropped all the same.
+        // A task that never started still drops its captures.
         let words = LastWords("of one that never began");
         let never = tokio::spawn(async move { drop(words) });
         never.abort();
@@ -192,7 +192,7 @@ fn a_task_works_for_the_peer_that_spawned_it_and_never_for_another() {
 }
 
 #[test]
-fn what_a_local_task_has_entered_is_its_own() {
+fn a_scope_entered_by_a_local_task_affects_only_that_task() {
     let trace = recorded(|| {
         let local = LocalSet::new();
         run(local.run_until(async {
@@ -211,7 +211,7 @@ fn what_a_local_task_has_entered_is_its_own() {
         }));
     });
     let mut logs: Vec<_> = trace.of_topic("log").iter().map(|event| (event.task(), event.whose())).collect();
-    // Whom tokio polls first is its own business.
+    // The order in which tokio polls the tasks is unspecified.
     logs.sort();
     let expected = [(1, "//"), (2, "//5.0"), (2, "//5.0"), (3, "//6.0"), (3, "//6.0")];
     assert_eq!(logs, expected.map(|(task, whose)| (task, whose.to_owned())));
@@ -253,10 +253,10 @@ fn a_task_is_the_same_on_every_thread() {
             .filter(|event| event.kind() == Kind::Log && event.whose() == whose && event.arg("round").is_some())
             .collect();
         let task = rounds[0].task();
-        assert!(rounds.iter().all(|event| event.task() == task), "one task says all rounds of peer {peer}");
+        assert!(rounds.iter().all(|event| event.task() == task), "one task logs all rounds of peer {peer}");
         let numbers: Vec<_> = rounds.iter().map(|event| event.arg("round").expect("a round")).collect();
         assert_eq!(numbers, (0..ROUNDS).map(peerscope_format::value::Value::U64).collect::<Vec<_>>());
-        // Its polls are numbered without a gap, whichever thread made them, and each but the last pends.
+        // Its polls are numbered without gaps on any thread, and each but the last returns `Pending`.
         let mine: Vec<_> = events.iter().filter(|event| event.task() == task).collect();
         let polls: Vec<u64> = mine.iter().filter_map(|event| event.field("seq")).collect();
         assert_eq!(polls, (1..=polls.len() as u64).collect::<Vec<_>>());
@@ -272,7 +272,7 @@ fn a_task_is_the_same_on_every_thread() {
 }
 
 #[test]
-fn only_the_first_wake_between_two_polls_is_told() {
+fn only_the_first_wake_between_two_polls_is_recorded() {
     let trace = recorded_async(async {
         let (waker, mut wakers) = tokio::sync::mpsc::unbounded_channel();
         let mut polls = 0;
@@ -355,7 +355,7 @@ fn all_tasks_of_a_set_that_is_shut_down_have_ended_before_it_has() {
 fn a_future_that_another_spawns_is_tracked_if_asked() {
     let trace = recorded(|| {
         let runtime = runtime::Builder::new_current_thread().build().expect("a runtime");
-        // As another library does that knows nothing of this one.
+        // Spawn through tokio's own runtime type, as a library that does not use Peerscope would.
         let original: &::tokio::runtime::Runtime = &runtime;
         let child = original.spawn(task::tracked("ticker", async { dprintf!("tick") })); // line: tracked
         runtime.block_on(child).expect("it ends well");
@@ -413,7 +413,7 @@ fn the_future_of_a_block_on_is_polled_as_its_thread() {
 }
 
 #[test]
-fn a_task_that_is_a_peers_future_belongs_to_it_from_its_first_word_to_its_last() {
+fn an_instrumented_task_belongs_to_its_peer_from_first_event_to_last() {
     let trace = recorded_async(async {
         let peer = Peer::new(7);
         tokio::spawn(peer.instrument(async { task::yield_now().await })).await.expect("it ends well");
@@ -430,7 +430,7 @@ fn a_task_that_is_a_peers_future_belongs_to_it_from_its_first_word_to_its_last()
 }
 
 #[test]
-fn who_blocks_a_thread_in_the_midst_of_a_poll_says_which() {
+fn blocking_inside_a_poll_records_the_thread() {
     use peerscope::sync::mpsc;
     use peerscope::thread;
     use std::sync::Arc;
@@ -447,7 +447,7 @@ fn who_blocks_a_thread_in_the_midst_of_a_poll_says_which() {
             });
             receiver.recv().expect("it is sent");
             other.join().expect("it ends well").expect("it is received");
-            // Whoever has a thread of his own keeps nobody waiting.
+            // A closure on the blocking pool has its own thread, so it blocks no other task.
             task::spawn_blocking(|| thread::sleep(Duration::ZERO)).await.expect("it ends well");
             let lock = Arc::new(tokio::sync::Mutex::new(()));
             let held = lock.clone().lock_owned().await;
@@ -471,7 +471,7 @@ fn who_blocks_a_thread_in_the_midst_of_a_poll_says_which() {
 }
 
 #[test]
-fn a_task_that_nobody_can_wake_says_so() {
+fn a_task_without_wakers_is_recorded_as_such() {
     let trace = recorded_async(async {
         let forgets = tokio::spawn(std::future::pending::<()>());
         let woken_at_once = tokio::spawn(async {

@@ -42,7 +42,7 @@ struct Place {
 }
 
 impl Objects {
-    /// The most bytes of values that can be pinned, with the task before them.
+    /// The maximum size of the values in a pin, in bytes. The task id before them takes up to 10 more.
     pub(in crate::recording::recorder) const ROOM: usize = LONG_PIN - PIN_HEAD - 10;
 
     /// Creates the state for a ring of `bytes` bytes.
@@ -83,10 +83,10 @@ impl Objects {
     pub(in crate::recording::recorder) fn forget(&self, recorder: &Recorder, kind: Kind, id: u64) {
         let mut pinned = self.lock();
         if let Some((since, place)) = pinned.known.remove(&(kind, id)) {
-            if recorder.file.may_part_from(since) {
+            if recorder.file.may_be_in_older_chunk(since) {
                 pinned.gone.push_back((recorder.clock.ticks(), place));
             } else {
-                pinned.let_go(place);
+                pinned.free_pin(place);
             }
         }
     }
@@ -96,11 +96,11 @@ impl Pinned {
     /// Frees the pins of objects that were dropped by time `until`. No remaining event mentions them.
     fn forget_until(&mut self, until: u64) {
         while let Some((_, place)) = self.gone.pop_front_if(|(since, _)| *since <= until) {
-            self.let_go(place);
+            self.free_pin(place);
         }
     }
 
-    fn let_go(&mut self, place: Place) {
+    fn free_pin(&mut self, place: Place) {
         protocol::empty(place.slot.u64_at(place.at));
         self.free_again(place);
     }
@@ -109,7 +109,7 @@ impl Pinned {
         if place.size == LONG_PIN { self.free_long.push(place) } else { self.free.push(place) }
     }
 
-    /// A free pin for `len` bytes of values.
+    /// Takes a free pin with space for `len` bytes of values.
     fn take(&mut self, recorder: &Recorder, len: usize) -> Option<Place> {
         let is_short = len <= SHORT_PIN - PIN_HEAD;
         if self.free_long.is_empty() && (!is_short || self.free.is_empty()) {
