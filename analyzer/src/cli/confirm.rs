@@ -14,7 +14,7 @@ use super::args::selection::Selection;
 use super::args::{self, ReportFormat};
 use super::launch::launcher::detailed;
 use super::launch::{cache, go, simulation};
-use super::search::{self, schedules};
+use super::search::{self, saved::Saved};
 use super::{Exit, Failure, output};
 
 const HELP: &str = "\
@@ -53,7 +53,7 @@ pub(super) struct Args {
     /// Also end each step of the comparison after N runs
     #[arg(short = 'n', value_name = "N", value_parser = args::count)]
     runs: Option<usize>,
-    /// Start from this schedule or saved failure [default: the saved failures of the project]
+    /// Start from this schedule or saved failure [default: that of the latest search, and the saved ones]
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
     /// Save the old version's failure in peerscope-failures/, so that later runs try it first
@@ -95,7 +95,7 @@ pub(super) struct Args {
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let (repeated, settings) = (args.selection.words(), args.selection.settings()?);
-    let given = args.schedule.map(|path| schedules::load(&path).map(|schedule| (path, schedule))).transpose()?;
+    let given = args.schedule.as_deref().map(Saved::load).transpose()?;
     let versions = match &args.patch {
         Some(patch) => versions::Versions::with_patch(patch)?,
         None => versions::Versions::against(&args.against)?,
@@ -113,6 +113,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         most_runs: args.runs.unwrap_or(usize::MAX),
         jobs: args.jobs.unwrap_or_else(args::cores),
         seed: simulation::Args { simulate: true, seed: args.seed }.choose_seed(),
+        uses_latest: args.seed.is_none(),
         directory: std::path::absolute(&directory).map_err(Failure::at(&directory))?,
         values: args.values,
         save: args.save,

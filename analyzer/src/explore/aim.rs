@@ -75,7 +75,7 @@ pub struct Aim {
     failing_lines: Vec<String>,
     entries: Vec<Entry>,
     /// The plan that found the failure, before it was shrunk. It is empty if that is not known.
-    origin: Vec<Injection>,
+    pub origin: Vec<Injection>,
     /// The lines of each function of the program, not of a test, that the schedule names and that still exists.
     functions: BTreeMap<String, Vec<String>>,
     /// The lines of the functions that the change has edited.
@@ -127,8 +127,8 @@ impl Aim {
 
     /// Adds the plan that found the failure. Shrinking keeps the right lines, but only that plan shows how many of their
     /// arrivals must be held up for a new seed to fail too.
-    pub fn found_by(self, plan: &Schedule, sources: Sources<'_>) -> Aim {
-        Aim { origin: Aim::new(plan, sources, &Change::default()).exact(), ..self }
+    pub fn found_by(self, plan: Option<&Schedule>, sources: Sources<'_>) -> Aim {
+        Aim { origin: plan.map_or(Vec::new(), |plan| Aim::new(plan, sources, &Change::default()).exact()), ..self }
     }
 
     /// The test that failed.
@@ -338,7 +338,7 @@ mod tests {
             vec![Injection::from(rule)]
         };
         let (origin, new) = (Schedule::of(1, true, &plan("a.go:7"), &|_| Some(OLD.into())), format!("\n{OLD}"));
-        let aim = aim_at(&new).found_by(&origin, &|_| Some(new.clone()));
+        let aim = aim_at(&new).found_by(Some(&origin), &|_| Some(new.clone()));
         let repeats = (0..90).filter(|recipe| aim.plan(&mut Random(*recipe), 77, &Seen::default()) == plan("a.go:8"));
         assert!((15..45).contains(&repeats.count()));
     }

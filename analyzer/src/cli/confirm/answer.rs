@@ -12,8 +12,8 @@ use serde_json::json;
 use super::runs::Tally;
 use crate::cli::launch::launcher::{Launcher, detailed};
 use crate::cli::launch::results::Results;
+use crate::cli::search::Provocation;
 use crate::cli::search::series::{Done, Others};
-use crate::cli::search::{Provocation, schedules};
 use crate::cli::{Exit, Failure, os};
 
 /// A failure of the old version.
@@ -35,7 +35,7 @@ impl Known {
     pub(super) fn new(done: &Done, launcher: &Launcher) -> Result<Option<Known>, Failure> {
         let (cause, provocation, (old, new)) =
             (done.verdict.cause(), done.verdict.provocation.clone(), Default::default());
-        let origin = Schedule::of(0, true, &done.origin, &schedules::sources(launcher.source_root()));
+        let origin = done.origin(launcher);
         Ok(done.to_saved(launcher)?.map(|saved| Known {
             saved,
             origin,

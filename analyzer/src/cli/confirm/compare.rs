@@ -28,6 +28,7 @@ use crate::cli::Failure;
 use crate::cli::launch::launcher::{Launcher, Options, Run, detailed};
 use crate::cli::launch::place::Place;
 use crate::cli::launch::{go, supervisor::End};
+use crate::cli::search::saved::Saved;
 use crate::cli::search::series::{Done, Next, Series};
 use crate::cli::search::{self, Provoker, causes, retry, saved, schedules};
 
@@ -56,6 +57,8 @@ pub(super) struct Setup {
     /// The limit of each step.
     pub(super) most_runs: usize,
     pub(super) seed: Option<u64>,
+    /// Whether to try the failure of the latest search. With a given seed, the result must not depend on the cache.
+    pub(super) uses_latest: bool,
     pub(super) directory: PathBuf,
     pub(super) values: detailed::When,
     pub(super) save: bool,
@@ -81,7 +84,7 @@ impl Version<'_> {
     }
 
     fn aim_at_known(&self, known: &Known, change: &Change) -> Aim {
-        self.aim(&known.saved, change).found_by(&known.origin, &schedules::sources(self.launcher.source_root()))
+        self.aim(&known.saved, change).found_by(Some(&known.origin), &schedules::sources(self.launcher.source_root()))
     }
 }
 
@@ -90,11 +93,7 @@ fn share(end: Instant, share: f64) -> Instant {
     Instant::now() + end.saturating_duration_since(Instant::now()).mul_f64(share)
 }
 
-pub(super) fn compare(
-    setup: &Setup,
-    versions: &Versions,
-    given: Option<(PathBuf, Schedule)>,
-) -> Result<Answer, Failure> {
+pub(super) fn compare(setup: &Setup, versions: &Versions, given: Option<Saved>) -> Result<Answer, Failure> {
     let mut answer = Answer { names: versions.names.clone(), ..Answer::default() };
     if versions.new.is_empty() {
         let advice = "if the fix is committed, name an earlier commit with --against, such as HEAD~1";
@@ -103,7 +102,13 @@ pub(super) fn compare(
     }
     // A new version that does not compile should not cost a search first.
     let new = setup.build(versions, "new", slice::from_ref(&versions.new), false)?.0;
-    let saved = given.map_or_else(|| saved::find(&new.launcher), |given| Ok(vec![given]))?;
+    let saved = match given {
+        Some(given) => vec![given],
+        None => {
+            let latest = saved::latest(&new.source_root).filter(|_| setup.uses_latest);
+            Vec::from_iter(latest.into_iter().chain(saved::find(&new.launcher)?))
+        }
+    };
     drop(new);
 
     let forms = versions.old_forms();
@@ -176,7 +181,7 @@ impl Setup {
     fn examine_old(
         &self,
         old: &Version<'_>,
-        saved: &[(PathBuf, Schedule)],
+        saved: &[Saved],
         (change, end): (&Change, Instant),
         answer: &mut Answer,
     ) -> Result<u64, Failure> {
@@ -206,7 +211,12 @@ impl Setup {
             let (aims, deadline) =
                 ([old.aim_at_known(&known, change)], share(end, if index == 0 { 0.35 } else { 0.1 }));
             known.old = runs.direct("measuring the old version", deadline, (&aims, &[]), is_enough)?.swap_remove(0);
+            let is_slow = known.old.any.runs < MEASURED_RUNS.min(self.most_runs as u64) / 2;
             answer.known.push(known);
+            // The new version needs all the remaining runs of a slow test for one failure.
+            if is_slow {
+                break;
+            }
         }
         if answer.known.is_empty() {
             let advice = "select the test that fails, or allow more time with --for";
@@ -239,11 +249,14 @@ impl Setup {
             // Once the new version has failed, the only question left is which of the old failures are gone.
             let old = Vec::from_iter(known.iter().map(|known| known.old.clone()));
             let has_failed = || !runs.failures().is_empty();
+            // If the evidence is still too weak at the usual end, it gets most of the time of the suite's search.
+            let usual_end = share(end, 0.7);
             let is_enough = |index: usize, new: &Tally| match has_failed() {
+                false if Instant::now() > usual_end => old[index].any.is_gone_in(new.any),
                 false => new.any.runs >= old[index].any.runs_to_confirm(),
                 true => has_recurred(&aims[index]) || new.any.runs >= 2 * old[index].any.runs.max(MEASURED_RUNS),
             };
-            let tallies = runs.direct("trying the new version", share(end, 0.75), (&aims, &old), is_enough)?;
+            let tallies = runs.direct("trying the new version", share(end, 0.93), (&aims, &old), is_enough)?;
             known.iter_mut().zip(tallies).for_each(|(known, tally)| known.new = tally);
         }
         if runs.failures().is_empty() && !launcher.is_interrupted() {

@@ -1,11 +1,9 @@
 //! Tries saved failures before any other run: first the exact schedule, and then some directed runs around it.
 
-use std::path::PathBuf;
-
 use peerscope_analyzer::explore::aim::Aim;
 use peerscope_analyzer::explore::change::Change;
-use peerscope_analyzer::explore::schedule::Schedule;
 
+use super::saved::Saved;
 use super::schedules;
 use super::series::{Done, Next, Series};
 use crate::cli::Failure;
@@ -16,15 +14,12 @@ const MAX_RUNS: usize = 60;
 const MAX_EVENTS: usize = 500_000;
 
 /// Returns the first run that fails. `notes` gets a line for each saved failure that the command concerns.
-pub(crate) fn all(
-    series: &Series<'_>,
-    saved: &[(PathBuf, Schedule)],
-    notes: &mut Vec<String>,
-) -> Result<Option<Done>, Failure> {
+pub(crate) fn all(series: &Series<'_>, saved: &[Saved], notes: &mut Vec<String>) -> Result<Option<Done>, Failure> {
     let launcher = series.launcher;
-    for (path, schedule) in saved {
-        let aim = Aim::new(schedule, &schedules::sources(launcher.source_root()), &Change::default());
-        let mut note = |text: String| notes.push(format!("saved failure {} {text}", path.display()));
+    for Saved { name, schedule, origin } in saved {
+        let sources = schedules::sources(launcher.source_root());
+        let aim = Aim::new(schedule, &sources, &Change::default()).found_by(origin.as_ref(), &sources);
+        let mut note = |text: String| notes.push(format!("{name} {text}"));
         match aim.test() {
             Some(test) if launcher.lacks_test(test) => note(format!("no longer applies: there is no test {test}")),
             Some(test) if !launcher.selects_test(test) => {}

@@ -2,6 +2,8 @@
 //!
 //! The paths in a file are relative to the directory that holds `peerscope-failures`. A command that runs in another
 //! directory of the project, such as `go test ./...`, therefore translates them.
+//!
+//! The failure of a project's latest search is also kept in the cache, so that `confirm` need not find it again.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
@@ -16,6 +18,21 @@ use crate::cli::launch::outcome::Outcome;
 use crate::cli::{Failure, input};
 
 const DIRECTORY: &str = "peerscope-failures";
+
+/// A failure that an earlier command has found.
+pub(crate) struct Saved {
+    /// What a report calls it.
+    pub(crate) name: String,
+    pub(crate) schedule: Schedule,
+    /// The plan that found it, if that is known.
+    pub(crate) origin: Option<Schedule>,
+}
+
+impl Saved {
+    pub(crate) fn load(path: &Path) -> Result<Saved, Failure> {
+        Ok(Saved { name: format!("saved failure {}", path.display()), schedule: schedules::load(path)?, origin: None })
+    }
+}
 
 /// Adds to the `schedule` of a run how it failed.
 pub(crate) fn describe(schedule: Schedule, failure: (Cause, String), launcher: &Launcher, run: &Outcome) -> Schedule {
@@ -41,7 +58,7 @@ pub(crate) fn save(source_root: &Path, saved: &Schedule) -> Result<PathBuf, Fail
 }
 
 /// The saved failures that may concern the command, with paths that are relative to its source root.
-pub(crate) fn find(launcher: &Launcher) -> Result<Vec<(PathBuf, Schedule)>, Failure> {
+pub(crate) fn find(launcher: &Launcher) -> Result<Vec<Saved>, Failure> {
     let Some(root) = launcher.source_root() else { return Ok(Vec::new()) };
     let module = root.ancestors().position(|directory| directory.join("go.mod").is_file()).unwrap_or(0);
     let mut holders = Vec::from_iter(root.ancestors().take(module + 1));
@@ -52,12 +69,31 @@ pub(crate) fn find(launcher: &Launcher) -> Result<Vec<(PathBuf, Schedule)>, Fail
         let mut files = Vec::from_iter(entries.filter(|file| file.extension().is_some_and(|it| it == "toml")));
         files.sort();
         for file in files {
-            let mut saved = schedules::load(&file)?;
-            saved.rename_files(|name| relative(root, &holder.join(name)));
-            all.push((file.strip_prefix(root).unwrap_or(&file).to_owned(), saved));
+            let mut schedule = schedules::load(&file)?;
+            schedule.rename_files(|name| relative(root, &holder.join(name)));
+            let name = format!("saved failure {}", file.strip_prefix(root).unwrap_or(&file).display());
+            all.push(Saved { name, schedule, origin: None });
         }
     }
     Ok(all)
+}
+
+/// The files in the cache for the latest failure of a project, and for the plan that found it.
+fn latest_files(source_root: &Path) -> Result<[PathBuf; 2], Failure> {
+    let (directory, key) = (cache::directory("latest-failures")?, cache::key(source_root));
+    Ok(["failure", "origin"].map(|part| directory.join(format!("{key}-{part}.toml"))))
+}
+
+/// Replaces the latest failure of a project. Errors are ignored, because `confirm` can also search for it.
+pub(crate) fn set_latest(source_root: &Path, failure: &Schedule, origin: &Schedule) {
+    for (file, schedule) in latest_files(source_root).into_iter().flatten().zip([failure, origin]) {
+        let _ = fs::write(file, schedule.to_text());
+    }
+}
+
+pub(crate) fn latest(source_root: &Path) -> Option<Saved> {
+    let [failure, origin] = latest_files(source_root).ok()?.map(|file| schedules::load(&file).ok());
+    Some(Saved { name: "the failure of your latest search".into(), schedule: failure?, origin })
 }
 
 /// The path that leads from the directory `from` to `to`. Both are absolute, and no link is followed.

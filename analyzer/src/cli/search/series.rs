@@ -38,8 +38,8 @@ pub(crate) struct Done {
     pub(crate) verdict: Verdict,
     pub(crate) folder: PathBuf,
     pub(crate) seed: Option<u64>,
-    /// Its plan before shrinking. It is empty if the run followed a schedule, whose arrivals suit only that seed.
-    pub(crate) origin: Vec<Injection>,
+    /// Its plan before shrinking. For a run that followed a schedule, it is the plan that found that failure.
+    origin: Vec<Injection>,
 }
 
 impl Done {
@@ -54,6 +54,11 @@ impl Done {
         let Some((failure, seed)) = self.verdict.failure.clone().zip(self.seed) else { return Ok(None) };
         let schedule = self.schedule()?.map_or_else(|| Schedule::of(seed, true, &[], &|_| None), |(_, it)| it);
         Ok(Some(saved::describe(schedule, failure, launcher, &self.outcome)))
+    }
+
+    /// The plan that found this run's failure.
+    pub(crate) fn origin(&self, launcher: &Launcher) -> Schedule {
+        Schedule::of(0, true, &self.origin, &schedules::sources(launcher.source_root()))
     }
 
     /// Repeats the run with its values recorded, and prepares its report.
@@ -132,7 +137,7 @@ impl<'l> Series<'l> {
         };
         let folder = self.directory.join((index + 1).to_string());
         let run = Run { seed: self.first.seed.and(Some(seed)), test, ..self.first };
-        let origin = if matches!(next, Next::Exact(_)) { Vec::new() } else { plan.clone() };
+        let origin = if let Next::Exact(aim) = next { aim.origin.clone() } else { plan.clone() };
         let (outcome, verdict) = self.provoker.execute(self.launcher, &folder, &run, seed, plan)?;
         Ok(Done { outcome, verdict, folder, seed: run.seed, origin })
     }

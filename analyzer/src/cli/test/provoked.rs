@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Write};
 use std::ops::ControlFlow;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use peerscope_analyzer::explore::plan::Injection;
-use peerscope_analyzer::explore::schedule::{self, Schedule};
+use peerscope_analyzer::explore::schedule;
 use peerscope_analyzer::explore::search::Means;
 use peerscope_analyzer::explore::steering::Strategy;
 use peerscope_analyzer::report::Report;
@@ -36,7 +36,7 @@ pub(super) fn search(
     launcher: &Launcher,
     args: search::Args,
     (directory, seed): (&Path, Option<u64>),
-    (failures, budget): (&[(PathBuf, Schedule)], Option<Option<Duration>>),
+    (failures, budget): (&[saved::Saved], Option<Option<Duration>>),
     wanted: &Wanted,
 ) -> Result<ControlFlow<Exit, Printed>, Failure> {
     let first = Run { seed, echo: wanted.verbose, jobs: launcher.always_splits().then(args::cores), ..Run::default() };
@@ -55,8 +55,12 @@ pub(super) fn search(
         others.write_excused(&mut printed.after)?;
         return Ok(ControlFlow::Continue(printed));
     };
-    if let Some(failure) = done.to_saved(launcher)?.filter(|_| wanted.save && done.outcome.build_failure.is_none()) {
-        saved::save(launcher.source_root().unwrap_or(Path::new(".")), &failure)?;
+    if let Some(failure) = done.to_saved(launcher)?.filter(|_| done.outcome.build_failure.is_none()) {
+        let source_root = launcher.source_root().unwrap_or(Path::new("."));
+        saved::set_latest(source_root, &failure, &done.origin(launcher));
+        if wanted.save {
+            saved::save(source_root, &failure)?;
+        }
     }
     let folder = done.folder.clone();
     let (results, verdict) = done.report(launcher, wanted.values)?;
