@@ -1,7 +1,7 @@
 //! Runs a panel's slow computation on a background thread, so that it does not delay a frame. The panel keeps showing
 //! the previous result until the new one is ready.
 
-use std::sync::mpsc::{Receiver, channel};
+use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::sync::{Arc, Weak};
 use std::thread;
 
@@ -19,11 +19,13 @@ pub(crate) struct Latest<K, T> {
     run: Weak<Run>,
     done: Option<(K, Arc<T>)>,
     underway: Option<(K, Receiver<T>)>,
+    /// The last key whose thread panicked or could not be started. It is not tried again in every frame.
+    failed: Option<K>,
 }
 
 impl<K, T> Default for Latest<K, T> {
     fn default() -> Self {
-        Latest { run: Weak::new(), done: None, underway: None }
+        Latest { run: Weak::new(), done: None, underway: None, failed: None }
     }
 }
 
@@ -40,10 +42,14 @@ impl<K: Clone + PartialEq, T: Send + 'static> Latest<K, T> {
         if Weak::as_ptr(&self.run) != Arc::as_ptr(run) {
             *self = Latest { run: Arc::downgrade(run), ..Latest::default() };
         }
-        if let Some(result) = self.underway.as_ref().and_then(|(_, result)| result.try_recv().ok()) {
-            self.done = self.underway.take().map(|(key, _)| (key, Arc::new(result)));
+        if let Some((of, receiver)) = self.underway.take() {
+            match receiver.try_recv() {
+                Ok(result) => self.done = Some((of, Arc::new(result))),
+                Err(TryRecvError::Empty) => self.underway = Some((of, receiver)),
+                Err(TryRecvError::Disconnected) => self.failed = Some(of),
+            }
         }
-        let is_known = self.done.as_ref().is_some_and(|(of, _)| *of == key);
+        let is_known = self.done.as_ref().is_some_and(|(of, _)| *of == key) || self.failed.as_ref() == Some(&key);
         if is_known || self.underway.is_some() {
             return self.done.clone();
         }
@@ -104,6 +110,17 @@ mod tests {
         while latest.of(&context, &run, 2, |_| panic!("the result is cached or in progress")) != second {
             thread::yield_now();
         }
+    }
+
+    #[test]
+    fn later_keys_are_computed_after_a_panic() {
+        let (context, run) = (Context::default(), run(AT_ONCE + 1));
+        let mut latest: Latest<u32, u32> = Latest::default();
+        assert_eq!(latest.of(&context, &run, 1, |_| panic!("as intended")), None);
+        while latest.of(&context, &run, 2, |_| 20).is_none() {
+            thread::yield_now();
+        }
+        assert_eq!(latest.failed, Some(1));
     }
 
     #[test]
