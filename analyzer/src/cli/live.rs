@@ -82,7 +82,7 @@ pub(super) fn running(path: &Path) -> (Vec<PathBuf>, Writers) {
 
 /// Prints `report` to stderr, fitted to the terminal's width. A single write keeps the program's own output from
 /// interleaving with it.
-pub(super) fn tell(report: &StuckReport) {
+pub(super) fn print_hang(report: &StuckReport) {
     let width = os::terminal_size(io::stderr()).map_or(stuck::WIDTH, |(columns, _)| columns);
     let style = super::output::style_of(&io::stderr());
     let mut text = Vec::new();

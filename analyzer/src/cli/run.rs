@@ -176,7 +176,7 @@ fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> E
     let (mut supervisor, begin) = (Supervisor::new(args.stall), Instant::now());
     let stacks_too = |job: &os::Job| {
         if args.native_stacks {
-            stacks::tell(&place.files_of_running(), job, signals);
+            stacks::print(&place.files_of_running(), job, signals);
         }
     };
     loop {
@@ -204,7 +204,7 @@ fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> E
             None => {
                 if let Some(report) = supervisor.poll(place) {
                     head("stalled");
-                    live::tell(&report);
+                    live::print_hang(&report);
                     stacks_too(&family.job);
                 }
             }
@@ -218,7 +218,7 @@ fn report(place: &Place) {
     match live::report(&files) {
         Ok(Some(report)) => {
             head("running");
-            live::tell(&report);
+            live::print_hang(&report);
         }
         Ok(None) => say("nothing recorded yet: is the program instrumented with peerscope?"),
         Err(why) => say(&why),

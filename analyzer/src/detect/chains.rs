@@ -87,7 +87,7 @@ pub(crate) fn chain(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId) -> Strin
         text.push_str(if text.is_empty() { "waits " } else { ", which waits " });
         let what = words.wait(facts, stuck.wait.on, facts.trace().event(stuck.wait.begin).peer());
         text.push_str(special_wait(facts, graph, &stuck.wait).unwrap_or(&what));
-        text.push_str(&by_whom(stuck, |event| words.author(event)));
+        text.push_str(&describe_blockers(stuck, |event| words.author(event)));
     };
     // Describe the first few waits, and the last one, which is at the root of the chain.
     let first = if waits > MAX_HOPS { MAX_HOPS - 1 } else { waits - 1 };
@@ -136,7 +136,7 @@ fn cycle_text(facts: &Facts<'_>, graph: &WaitGraph, cycle: &Cycle, last: &Stuck,
 
 /// Describes the task that could end the wait, as in `, held by task 3 of peer 1`. `name` returns the name of a task,
 /// given one of its events.
-pub(crate) fn by_whom(stuck: &Stuck, name: impl Fn(EventId) -> String) -> String {
+pub(crate) fn describe_blockers(stuck: &Stuck, name: impl Fn(EventId) -> String) -> String {
     match stuck.via {
         Some(Blocker::Holder { task, .. }) if task == Some(stuck.wait.task) => ", which it already holds".into(),
         Some(Blocker::Holder { acquire, .. }) => format!(", held by {}", name(acquire)),
@@ -160,11 +160,11 @@ pub(crate) fn shows_all_of(facts: &Facts<'_>, file: SourceId) -> bool {
 
 /// The class of a finding that is valid only if the task hangs.
 pub(crate) fn class_if_hung(facts: &Facts<'_>, stuck: &Stuck) -> Class {
-    if is_for_ever(facts, stuck) { Class::Happened } else { Class::Suspected }
+    if is_blocked_forever(facts, stuck) { Class::Happened } else { Class::Suspected }
 }
 
 /// Whether it is certain that the task can never continue.
-pub(crate) fn is_for_ever(facts: &Facts<'_>, stuck: &Stuck) -> bool {
+pub(crate) fn is_blocked_forever(facts: &Facts<'_>, stuck: &Stuck) -> bool {
     facts.outlook(facts.wait_graph(), stuck.wait.task) == Outlook::Hung
 }
 

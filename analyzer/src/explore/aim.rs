@@ -21,7 +21,8 @@ use super::source::{self, Anchor, Sources};
 use super::steering::Random;
 use crate::model::Trace;
 
-/// A delay of up to this many times an added sleep only undoes that sleep.
+/// A delay of up to this many times an added sleep only undoes that sleep. It must be longer than the sleep to reopen
+/// the window, but a much longer one could break a test that has a sound timeout.
 const DELAY_PER_SLEEP: u64 = 3;
 
 /// What the runs of one version have executed.
@@ -189,6 +190,7 @@ impl Aim {
 
     /// The plan of a directed run. `usual_ns` is a length of delay that suits the program's timers.
     pub(super) fn plan(&self, random: &mut Random, usual_ns: u64, seen: &Seen) -> Vec<Injection> {
+        // These odds only have to give each kind of plan some runs. The caller repeats the recipes that fail.
         if random.below(3) == 0 && !self.origin.is_empty() {
             return self.origin.clone();
         }
@@ -259,6 +261,7 @@ fn widened(rule: Rule, random: &mut Random, seen: &Seen) -> Rule {
     let events = rule.at.as_ref().and_then(|at| seen.lines.get(at)).map_or(1, |events| *events);
     // Holding up every arrival would shift all tasks alike, and reorder nothing.
     let per_million = Some((1_000_000 * expected / events.max(1)).clamp(1, 500_000));
+    // In a small test, the same arrival is often the right one with any seed.
     let keeps_arrival = random.below(4) == 0 && rule.nth.is_some();
     let rule = Rule { cluster: None, peer: None, incarnation: None, ..rule };
     if keeps_arrival { rule } else { Rule { nth: None, per_million, limit: Some(2 * expected), ..rule } }

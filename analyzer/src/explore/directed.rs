@@ -51,6 +51,7 @@ pub(super) fn plans(trace: &Trace, finding: &FindingNote) -> Vec<Vec<Rule>> {
     let duration_ns = (ms - ms % 10u64.pow(ms.ilog10() - 1)) * MILLISECOND;
     let exact = Vec::from_iter(steps.iter().map(|(event, point)| exact(trace.event(*event), *point, duration_ns)));
     // Arrivals are numbered differently in each run of a busy line, and the tasks may come in another order.
+    // The limit of 16 delays keeps such a run within seconds.
     let wide = |per_million, duration_ns| {
         let mut rules = Vec::new();
         for Rule { at, point, test, .. } in exact.iter().cloned() {
@@ -59,6 +60,7 @@ pub(super) fn plans(trace: &Trace, finding: &FindingNote) -> Vec<Vec<Rule>> {
         }
         rules
     };
+    // The tasks may be further apart in the next run than in this one.
     let longer = (4 * duration_ns).min(LONGEST);
     let held_back = &exact[..exact.len() - 1];
     vec![

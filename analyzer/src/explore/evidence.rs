@@ -3,7 +3,8 @@
 //! They do only if the old version fails often enough under the same search. Every counted run has a seed of its own, so
 //! the runs are treated as independent samples.
 
-/// A comparison counts if its result would be this unlikely with a change that does nothing.
+/// A comparison counts if its result would be this unlikely with a change that does nothing. It is stricter than the
+/// usual 5%, because users try many wrong changes before the right one.
 const SIGNIFICANCE: f64 = 0.01;
 /// Fewer runs cannot tell a fix from a change that makes the failure ten times rarer, even if the old version always fails.
 const MIN_RUNS: u64 = 30;

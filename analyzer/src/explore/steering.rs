@@ -47,9 +47,9 @@ struct Place {
 
 impl Place {
     fn weight(&self) -> f64 {
-        // A recorder refuses to delay a tester.
-        // The square roots let a busy line or one that was often tried lose weight slowly, so that none is ruled out.
+        // A recorder refuses to delay a tester, so a point at which two tries had no effect is seldom tried again.
         let is_refused = self.hits == 0 && self.tries >= 2;
+        // The square roots let a busy line or one that was often tried lose weight slowly, so that none is ruled out.
         let rarity = 1.0 + 4.0 / (self.arrivals as f64).sqrt();
         let weight = self.promise * rarity * f64::from(2 + self.discoveries.min(6)) / f64::from(2 + self.tries).sqrt();
         if is_refused { weight / 50.0 } else { weight }
@@ -171,6 +171,7 @@ impl Steering {
             let boost = |src: &String| if self.predicted.contains(src) { 8.0 } else { 1.0 };
             let mut weights: Vec<_> = test.places.iter().map(|((src, ..), it)| it.weight() * boost(src)).collect();
             let timers = Vec::from_iter(test.timers.values().copied());
+            // Most concurrency bugs need at most three orderings, and more delays mostly stall the test.
             for _ in 0..=random.below(3) {
                 let Some(index) = random.weighted(&weights) else { break };
                 let Some(((src, point, effect), place)) = test.places.iter_mut().nth(index) else { break };

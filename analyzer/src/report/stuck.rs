@@ -466,7 +466,7 @@ fn note(
             Some(task) if in_cycle => words.tasks(&[task]),
             _ => words.author(event),
         };
-        format!("{wait}{}", chains::by_whom(stuck, name))
+        format!("{wait}{}", chains::describe_blockers(stuck, name))
     };
     TaskNote {
         task: trace.tasks().id(task).to_string(),

@@ -72,7 +72,7 @@ pub(super) fn run(suite: &Suite, args: &Args, plan: Option<(&str, String)>) -> R
         };
         if let (End::Hung(_), Ok(Some(report))) = (end, live::report(&own.files())) {
             super::head("hung");
-            live::tell(&report);
+            live::print_hang(&report);
         }
         for trace in own.files() {
             let target =

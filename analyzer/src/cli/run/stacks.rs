@@ -20,7 +20,7 @@ const DEBUGGERS: &[(&str, &[&str])] =
     &[("gdb", &["-nx", "-q", "-batch", "-ex", "thread apply all backtrace", "-p"]), ("eu-stack", &["-i", "-p"])];
 
 /// Writes the stacks of all processes that record into `files` to stderr.
-pub(super) fn tell(files: &[PathBuf], job: &Job, signals: &Signals) {
+pub(super) fn print(files: &[PathBuf], job: &Job, signals: &Signals) {
     for process in live::processes(files) {
         // A program in a container has its own PID namespace, so its ID may belong to an unrelated process here.
         if !job.contains(process) {

@@ -76,7 +76,7 @@ mod tests {
                 return None;
             }
         }
-        panic!("it goes on for ever: {:?}", region.centre);
+        panic!("it never ends: {:?}", region.centre);
     }
 
     #[test]

@@ -136,7 +136,7 @@ mod tests {
     fn an_unsatisfiable_cycle_is_named() {
         let rule = |from, to, by| Rule { from, to, by };
         let rules = [rule(0, 1, 5.0), rule(1, 2, -1.0), rule(3, 0, 9.0), rule(2, 1, 2.0), rule(2, 0, -9.0)];
-        let mut cycle = raise(&mut [0.0; 4], &rules, 0.0).expect_err("it goes round for ever");
+        let mut cycle = raise(&mut [0.0; 4], &rules, 0.0).expect_err("it is a cycle");
         cycle.sort_unstable();
         assert_eq!(cycle, [1, 3]);
         assert_eq!(raise(&mut [0.0; 4], &rules[..3], 0.0), Ok(()));

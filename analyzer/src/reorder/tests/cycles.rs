@@ -50,6 +50,6 @@ fn it_finds_each_cycle_that_this_order_has() {
         assert_eq!(found, all.iter().filter(is_least).cloned().collect(), "in\n{}", run.jsonl);
         cycles += found.len();
     }
-    println!("{cycles} circles of {programs} programs");
-    assert!(cycles > 100, "only {cycles} circles: that proves little");
+    println!("{cycles} cycles in {programs} programs");
+    assert!(cycles > 100, "only {cycles} cycles: that proves little");
 }

@@ -10,7 +10,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
-use crate::detect::chains::{finish, is_for_ever};
+use crate::detect::chains::{finish, is_blocked_forever};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
@@ -168,7 +168,7 @@ fn report(facts: &Facts<'_>, peer: PeerId, hold: &Hold, wait: &Wait, requests: &
     let fix = format!("release {lock} before waiting {for_what}");
     // If the trace ends during a call, the reply may still have been in flight.
     let stuck = facts.wait_graph().of(wait.task).filter(|stuck| hold.is_open() && stuck.wait.begin == wait.begin);
-    let is_hung = stuck.is_some_and(|stuck| is_for_ever(facts, stuck));
+    let is_hung = stuck.is_some_and(|stuck| is_blocked_forever(facts, stuck));
     let nature = if is_hung { Nature::Violation } else { Nature::Habit };
     let first = requests[0];
     let mut finding = Finding::new(Class::Happened, nature, first.wait.begin, title, fix);

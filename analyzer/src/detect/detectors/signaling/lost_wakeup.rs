@@ -59,7 +59,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let too_late: Vec<_> = too_late.collect();
     let writes = Writes::of(facts, &too_late.iter().flat_map(|(.., looks)| looks.variables()).collect());
     // Beside another hang, a wait without a notify may be that of an idle worker.
-    let hung = facts.wait_graph().stuck().iter().filter(|stuck| chains::is_for_ever(facts, stuck));
+    let hung = facts.wait_graph().stuck().iter().filter(|stuck| chains::is_blocked_forever(facts, stuck));
     let objects: FxHashSet<_> =
         hung.map(|stuck| stuck.wait.on).filter(|on| !matches!(on, WaitOn::Join(_) | WaitOn::Group(_))).collect();
     let findings = too_late.iter().filter_map(|(wait, condition, notified, looks)| {

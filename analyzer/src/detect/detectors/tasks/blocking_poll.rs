@@ -106,7 +106,7 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
             let doubt = chains::doubt(facts, &graph.cycles()[place]);
             (chains::class(doubt), Nature::Violation, doubt)
         }
-        _ if chains::is_for_ever(facts, blocker) => (Class::Happened, Nature::Violation, None),
+        _ if chains::is_blocked_forever(facts, blocker) => (Class::Happened, Nature::Violation, None),
         _ if chains::is_idle(facts, blocker.wait.task) => return None,
         _ if graph.causes().stalled.contains(&blocker.wait.task) => {
             (Class::Suspected, Nature::Violation, Some("something else can still run"))
