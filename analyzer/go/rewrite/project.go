@@ -131,7 +131,9 @@ func (p *project) installRuntime(source string) error {
 			if p.simulated {
 				src = simulationTag.ReplaceAll(src, []byte("${1}go1.22"))
 			}
-			files[name] = functionStart.ReplaceAll(src, []byte("//go:norace\n//go:nocheckptr\n$0"))
+			if files[name] = src; filepath.Base(name) != "visible.go" {
+				files[name] = functionStart.ReplaceAll(src, []byte("//go:norace\n//go:nocheckptr\n$0"))
+			}
 		}
 	}
 	installed, _ := os.ReadDir(p.runtimeDir())

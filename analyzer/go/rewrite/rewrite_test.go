@@ -144,6 +144,12 @@ func TestRaceDetectorIsUnaffected(t *testing.T) {
 	if out, _ := f.trace("test", "-race", "-run", "Race"); !strings.Contains(out, "DATA RACE") || !strings.Contains(out, f.lineOf("suite_test.go", "shared++")) {
 		t.Error("the planted race was not found")
 	}
+	out, _ := f.trace("test", "-race", "-run", "SendBesideClose")
+	for _, code := range []string{"results <- 77", "close(results)"} {
+		if !strings.Contains(out, f.lineOf("suite_test.go", code)+" +0x") {
+			t.Errorf("the race report lacks the line of `%s`:\n%s", code, out)
+		}
+	}
 	out, events := f.trace("test", "-race", "-run", "Correct")
 	if strings.Contains(out, "DATA RACE") {
 		t.Error("a correct program has a race")

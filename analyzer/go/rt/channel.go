@@ -62,8 +62,7 @@ func Escape[C any](site *Site, ch C) C {
 	return ch
 }
 
-// Close replaces close.
-func Close[T any](site *Site, ch chan<- T) {
+func beforeClose[T any](site *Site, ch chan<- T) {
 	site.pause(beforeChannel)
 	g := Current()
 	rec.Lock()
@@ -72,7 +71,6 @@ func Close[T any](site *Site, ch chan<- T) {
 		g.record(site, chanClose, o.id)
 	}
 	rec.Unlock()
-	close(ch)
 }
 
 // channelOp is a send, a receive or a case of a select.
@@ -222,23 +220,16 @@ type Sender[T any] struct {
 
 func Send[T any](site *Site, ch chan<- T) Sender[T] { return Sender[T]{site, ch} }
 
-func (s Sender[T]) Value(value T) {
+func (s Sender[T]) begin(value T) *singleOp {
 	s.site.pause(beforeChannel)
 	g := Current()
 	if g.Scope.Lab != nil {
 		beforeSend(g, s.site, value)
 	}
-	op := g.begin(sendOp(s.site, s.ch))
-	defer op.end()
-	select {
-	case s.ch <- value:
-	default:
-		op.wait()
-		defer op.resume()
-		s.ch <- value
-	}
-	op.ok = true
+	return g.begin(sendOp(s.site, s.ch))
 }
+
+func (op *singleOp) succeed() { op.ok = true }
 
 // SendResult replaces a send whose value has the element type, or implements it.
 func SendResult[T, V any](site *Site, ch chan<- T, value V) {

@@ -1,8 +1,9 @@
 // Package rt records a Peerscope trace of a program that the rewriter has instrumented.
 //
 // The race detector must neither report the runtime nor derive happens-before edges from it. The
-// rewriter therefore marks every top-level function here //go:norace, and shared state avoids what
-// the Go runtime reports regardless: maps, copy and growing appends. This file has the replacements.
+// rewriter therefore marks every top-level function outside visible.go //go:norace, and shared state
+// avoids what the Go runtime reports regardless: maps, copy and growing appends. This file has the
+// replacements.
 package rt
 
 import "sync"

@@ -146,3 +146,12 @@ func TestReusedAddresses(t *testing.T) {
 		runtime.GC()
 	}
 }
+
+func TestSendBesideClose(t *testing.T) {
+	results := make(chan int, 1)
+	go func() {
+		results <- 77
+	}()
+	time.Sleep(20 * time.Millisecond)
+	close(results)
+}
