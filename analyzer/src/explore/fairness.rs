@@ -106,16 +106,18 @@ pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources:
     }
     let test = test_name(failure);
     let clocks = clocks::read(trace).remove(&test)?;
-    if delays.iter().any(|delay| delay.field("own") == Some(true) && is_assertion(failure)) {
-        return Some(Doubt::TestDelayed);
-    }
+    let is_test_delayed = is_assertion(failure) && delays.iter().any(|delay| delay.field("own") == Some(true));
     let since_start = |ts: u64| ts.saturating_sub(clocks.start);
     let spans = Vec::from_iter(delays.iter().map(|delay| since_start(delay.ts())..since_start(end_of(*delay))));
     let plain = baseline.0.get(&test).cloned().unwrap_or_default();
     let changed = clocks.decisions.changed(&plain, &spans, since_start(failure.ts()));
     let changed =
         changed.map(|(at, is_comparison)| if is_comparison { Doubt::Deadline } else { Doubt::Timeout }(at.into()));
-    sleep_before(failure, &delays, &clocks, sources).or(changed).or_else(|| rust_clock_reading(failure, sources))
+    // The weakest doubt comes last, because `confirm` may dismiss it.
+    sleep_before(failure, &delays, &clocks, sources)
+        .or(changed)
+        .or_else(|| rust_clock_reading(failure, sources))
+        .or(is_test_delayed.then_some(Doubt::TestDelayed))
 }
 
 fn reports_wait(finding: &FindingNote) -> bool {

@@ -117,6 +117,8 @@ fn a_wait_in_a_library_is_a_sleep_unless_a_task_ended_it() {
 fn an_assertion_of_a_delayed_test_is_in_doubt_and_none_without_a_delay_is() {
     let (go, own) = (r#""language":"go""#, DELAY.1.replace(r#""task":2"#, r#""task":1,"own":true"#));
     assert_eq!(doubt_in(go, &[(1, &own)], &[], "wrong"), Some(Doubt::TestDelayed));
+    let timeout = [&[(1, &*own)], &select(1, 500, EXPIRES)[..]].concat();
+    assert!(matches!(doubt_in(go, &timeout, &[], "timed out"), Some(Doubt::Timeout(_))));
     assert_eq!(doubt_in(go, &select(1, 500, EXPIRES), &[], "timed out"), None);
 }
 
