@@ -105,10 +105,12 @@ impl Baton {
         self.queue.now
     }
 
+    /// Gives way in half of the cases. On a machine with a free processor, a yield returns at once and orders nothing.
     pub(crate) fn yield_now(&mut self) -> isize {
         self.locate(None);
         self.advance(YIELD_STEPS, false);
-        if self.queue.has_ready() || self.queue.has_rival() {
+        let gives_way = self.me().random.next() & 1 == 0;
+        if gives_way && (self.queue.has_ready() || self.queue.has_rival()) {
             self.requeue(true);
         }
         0

@@ -44,19 +44,10 @@ impl Change {
 
     /// The sleeps that the change adds or edits, as "file:line" after the change.
     pub(super) fn added_sleeps(&self) -> Vec<String> {
-        self.added_calls(&SLEEPS)
-    }
-
-    /// The yields that the change adds, as "file:line" after the change.
-    pub fn added_yields(&self) -> Vec<String> {
-        self.added_calls(&YIELDS)
-    }
-
-    fn added_calls(&self, functions: &[&str]) -> Vec<String> {
         let added = self.files.iter().flat_map(|(name, [before, after])| {
             let old = bodies(before);
             let is_new = move |line: &Line<'_>| old.get(&line.function).is_none_or(|body| !body.contains(&line.text));
-            code(after).filter(is_new).filter(|line| calls(line.text, functions)).map(move |line| (name, line.number))
+            code(after).filter(is_new).filter(|line| calls(line.text, &SLEEPS)).map(move |line| (name, line.number))
         });
         added.map(|(name, number)| format!("{name}:{number}")).collect()
     }
@@ -171,9 +162,9 @@ mod tests {
         let sleep = [("\"sync\"", "(\n\"sync\"\n\"time\"\n)"), ("\tcheck()", "\ttime.Sleep(d)\n\tcheck()")];
         let change = edit("a.go", PROGRAM, &sleep);
         assert!(change.is_only_waiting() && change.added_sleeps() == ["a.go:9"]);
-        assert!(change.reversed().added_sleeps().is_empty() && change.added_yields().is_empty());
+        assert!(change.reversed().added_sleeps().is_empty());
         let retry = edit("a.go", PROGRAM, &[("\tcheck()", "\tcheck()\n\truntime.Gosched()\n\tcheck()")]);
-        assert!(!retry.is_only_waiting() && retry.added_yields() == ["a.go:7"]);
+        assert!(!retry.is_only_waiting() && retry.added_sleeps().is_empty());
         for other in ["\tfor !ready() {\n\t\ttime.Sleep(d)\n\t}", "\tcheck() // A comment.", "\t<-ready"] {
             assert!(!edit("a.go", PROGRAM, &[("\tcheck()", other)]).is_only_waiting(), "{other}");
         }

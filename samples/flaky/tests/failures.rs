@@ -112,3 +112,13 @@ fn rare_race_after_equal_sleeps() {
     scope(|scope| (0..2).for_each(|_| drop(scope.spawn(increment))));
     assert_eq!(count.into_inner(), 2);
 }
+
+#[test]
+fn rare_failure_despite_a_yield() {
+    let count = AtomicU32::new(0);
+    scope(|scope| {
+        scope.spawn(|| count.store(1, SeqCst));
+        std::thread::yield_now();
+        assert_eq!(count.load(SeqCst), 1); // rare_failure_despite_a_yield
+    });
+}

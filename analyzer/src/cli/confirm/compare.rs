@@ -257,11 +257,6 @@ impl Setup {
                 .next(),
             not_reached.map(|function| format!("the test no longer runs `{function}`, which took part in the failure")),
             change.is_only_waiting().then(|| "the change only adds or edits sleeps, which guarantee no order".into()),
-            // A real scheduler may ignore a yield. The simulator does not, so it can hide the failure from the search.
-            change
-                .added_yields()
-                .first()
-                .map(|at| format!("the change adds a yield at {at}, which guarantees no order")),
         ];
         answer.doubt = doubts.into_iter().flatten().next();
         answer.notes.extend(change.is_only_tests().then(|| "only tests have changed; the program is the same".into()));
