@@ -8,6 +8,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use crate::protocol::{POINTS, hash, mix};
+use crate::queue::ThreadId;
 
 const MAX_RANK: u64 = 1_000_000;
 
@@ -38,7 +39,7 @@ struct Rule {
     per_million: u64,
     limit: u64,
     duration: u64,
-    /// Drawn for each arrival if it is 0.
+    /// Random if it is 0.
     rank: u64,
     fired: u64,
 }
@@ -57,6 +58,8 @@ pub(crate) struct Plan {
     /// By [`key`] and arrival, either with 0 for any. A shrinking plan has thousands of rules for single arrivals.
     rules: BTreeMap<(u64, u64), Vec<Rule>>,
     arrivals: BTreeMap<u64, u64>,
+    /// The random rank of each thread's latest arrival.
+    ranks: BTreeMap<ThreadId, u64>,
     /// A program that records itself can give its tests any names, so rules for all tests apply.
     pub(crate) ignores_tests: bool,
 }
@@ -97,13 +100,28 @@ impl Plan {
         Some(plan)
     }
 
+    /// The random rank of the `nth` arrival at the point with the key `here`.
+    ///
+    /// With half of the seeds, a thread keeps its rank, and draws another only with probability 1/(2n). It can then stay
+    /// ahead throughout a loop, and be overtaken at a line that it seldom reaches.
+    fn rank(&mut self, thread: ThreadId, here: u64, nth: u64) -> u64 {
+        let draw = mix(mix(mix(self.seed, here), 0), nth);
+        let new = 1 + (draw >> 32) % MAX_RANK;
+        let rank = self.ranks.entry(thread).or_insert(new);
+        if mix(self.seed, 1) & 1 == 0 || draw.checked_rem(2 * nth) == Some(0) {
+            *rank = new;
+        }
+        *rank
+    }
+
     /// Counts an arrival at the line with this hash, and returns the first rule that applies to it.
-    pub(crate) fn arrive(&mut self, line: u64, point: Point, effect: Effect) -> Option<Injection> {
+    pub(crate) fn arrive(&mut self, thread: ThreadId, line: u64, point: Point, effect: Effect) -> Option<Injection> {
         if self.rules.is_empty() {
             return None;
         }
         let (here, anywhere) = (key(line, point as usize, effect), key(0, point as usize, effect));
         let nth = *self.arrivals.entry(here).and_modify(|count| *count += 1).or_insert(1);
+        let random_rank = if effect == Effect::Preempt { self.rank(thread, here, nth) } else { 0 };
         // The draw of a delay does not depend on the line of its rule, which edits change. That of a preemption is the
         // same whether its rule names one line or all, which shrinking changes.
         let draw = |rule: &Rule| {
@@ -120,7 +138,7 @@ impl Plan {
         let (group, (position, rule)) = candidates.min_by_key(|(_, (_, rule))| rule.index)?;
         let amount = match effect {
             Effect::Delay => rule.duration,
-            Effect::Preempt if rule.rank == 0 => 1 + (draw(rule) >> 32) % MAX_RANK,
+            Effect::Preempt if rule.rank == 0 => random_rank,
             Effect::Preempt => rule.rank,
         };
         let rule = &mut self.rules.get_mut(&group)?[position];

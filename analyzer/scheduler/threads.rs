@@ -124,14 +124,14 @@ impl Baton {
         let values = |it: &Injection| [Record::rule(it.rule, point as usize), it.nth, it.amount];
         // A delay of the test itself shows nothing about the program.
         if !site.place.is_tracked && running != self.leader {
-            if let Some(delay) = self.plan.arrive(line, point, Effect::Delay) {
+            if let Some(delay) = self.plan.arrive(running, line, point, Effect::Delay) {
                 self.record(Kind::Delay, values(&delay));
                 let until = self.queue.now.saturating_add(delay.amount);
                 self.suspend(Wait { on: Awaited::Time, object: 0, since: 0, until, limit: delay.amount });
                 self.switch();
             }
         }
-        let preemption = self.plan.arrive(line, point, Effect::Preempt);
+        let preemption = self.plan.arrive(running, line, point, Effect::Preempt);
         if let Some(preemption) = preemption.filter(|it| self.queue.would_overtake(it.amount)) {
             self.record(Kind::Preempt, values(&preemption));
             self.me().overtaken_by_write = None;
