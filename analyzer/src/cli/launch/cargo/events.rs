@@ -42,7 +42,7 @@ struct Thread {
     /// Whether the recorder has its own events for the thread's start and end, and whether it has seen async tasks on it.
     is_recorded: bool,
     runs_tasks: bool,
-    /// Whether its last wait is outside the user's code, as that of a pool's idle worker.
+    /// Whether its last wait is outside the user's code, as that of a pool's idle worker, and no thread joins it.
     is_idle: bool,
     wait: Option<Wait>,
     /// The lock that it has released to wait on a condition variable.
@@ -101,6 +101,9 @@ impl<'a> Translator<'a> {
                 }
                 _ => {}
             }
+        }
+        for join in records.iter().filter(|it| it.kind == Kind::Block && it.values[0] == Awaited::Thread as u64) {
+            threads.entry(join.values[1] as u32).and_modify(|joined| joined.is_idle = false);
         }
         if let Some(leader) = threads.get_mut(&u32::from(test.is_some())) {
             (leader.name, leader.is_idle) = (Some(test.unwrap_or("main").into()), false);
