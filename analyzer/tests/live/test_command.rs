@@ -113,6 +113,7 @@ fn a_failed_or_unchecked_command_never_exits_with_zero() {
         ("test go test", "exit 3", 1, &["recorded nothing"]),
         ("test go test", "", 2, &["nothing was checked"]),
         ("test go test", "echo 'testing: warning: no tests to run'", 2, &["no test matches"]),
+        ("soak --for 60min go test", "echo 'testing: warning: no tests to run'", 2, &["no test matches"]),
         ("test go test", broken, 2, &["a.go:3: undefined: x", "the build failed"]),
         ("soak go test", broken, 2, &["a.go:3: undefined: x", "the build failed"]),
         ("test go test -json", broken_json, 2, &["# lab\na.go:3: undefined: x\n", "the build failed"]),

@@ -28,7 +28,7 @@ use crate::cli::Failure;
 pub(crate) const CHILDREN: &str = "children";
 
 /// Why a command that passed has recorded nothing.
-pub(super) const NO_MATCH: &str = "no test matches the filter";
+pub(crate) const NO_MATCH: &str = "no test matches the filter";
 
 /// One execution of a test.
 pub(crate) struct Test {
@@ -229,7 +229,7 @@ impl Checker {
     fn compare(&self, transcript: &Transcript, recorded: &Recorded, outcome: &mut Outcome) {
         outcome.unrecorded = recorded.missing(transcript, self.packages.as_ref(), self.is_test);
         if outcome.end == End::Status(0) && outcome.unrecorded.is_empty() && outcome.tests.is_empty() {
-            if transcript.has_unmatched_filter && transcript.packages.is_empty() {
+            if transcript.matches_nothing() {
                 outcome.unrecorded.push(Unrecorded { cause: NO_MATCH.into(), ..Unrecorded::default() });
             } else if self.is_test && outcome.reports.is_empty() {
                 outcome.unrecorded.push(Recorded::nothing());

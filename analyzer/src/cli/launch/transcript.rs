@@ -28,7 +28,8 @@ pub(super) struct Transcript {
     pub(super) packages: Vec<PackageRun>,
     /// Rust's test harness prints its results but does not record them.
     pub(super) rust_tests: BTreeMap<String, Verdict>,
-    pub(super) has_unmatched_filter: bool,
+    has_unmatched_filter: bool,
+    has_run_rust_tests: bool,
     pub(super) has_build_failure: bool,
     /// The first messages of the Go compiler.
     pub(super) compiler_messages: Vec<String>,
@@ -42,6 +43,11 @@ pub(super) struct Transcript {
 impl Transcript {
     pub(super) fn read(directory: &Path) -> Transcript {
         Transcript::of(captured::lines(directory))
+    }
+
+    /// Whether a filter has left out all tests.
+    pub(super) fn matches_nothing(&self) -> bool {
+        self.has_unmatched_filter && self.packages.is_empty() && !self.has_run_rust_tests
     }
 
     fn of(lines: impl Iterator<Item = Line>) -> Transcript {
@@ -97,6 +103,10 @@ impl Transcript {
     }
 
     fn add_rust_output(&mut self, line: &str) {
+        if let Some(counts) = line.strip_prefix("test result: ") {
+            self.has_run_rust_tests |= !counts.starts_with("ok. 0 passed;");
+            self.has_unmatched_filter |= !counts.contains("; 0 filtered out");
+        }
         let Some((name, result)) = line.strip_prefix("test ").and_then(|rest| rest.split_once(" ... ")) else { return };
         let verdict = match result {
             "ok" => Verdict::Passed,
@@ -130,6 +140,16 @@ mod tests {
         );
         let runs = transcript.packages.iter().map(|run| format!("{} {:?} {}", run.path, run.tests, run.is_aborted));
         assert_eq!(Vec::from_iter(runs), [r#"m/a {"TestA"} false"#, r#"m/b {"TestB"} true"#]);
+    }
+
+    #[test]
+    fn a_rust_filter_matches_nothing_if_no_binary_runs_a_test() {
+        let result = |passed, filtered| {
+            format!("test result: ok. {passed} passed; 0 failed; 0 ignored; 0 measured; {filtered} filtered out\n")
+        };
+        assert!(parse(&(result(0, 10) + &result(0, 0))).matches_nothing());
+        assert!(!parse(&(result(0, 10) + &result(1, 2))).matches_nothing());
+        assert!(!parse(&result(0, 0)).matches_nothing());
     }
 
     proptest! {

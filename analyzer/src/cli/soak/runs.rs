@@ -14,7 +14,7 @@ use super::journal::{Journal, Record};
 use super::layout;
 use super::summary::Summary;
 use crate::cli::launch::launcher::{Launcher, Run};
-use crate::cli::launch::outcome::Outcome;
+use crate::cli::launch::outcome::{NO_MATCH, Outcome};
 use crate::cli::launch::place::Place;
 use crate::cli::launch::private;
 use crate::cli::launch::replay::Replay;
@@ -176,6 +176,10 @@ impl Soak<'_> {
             }
             fs::remove_dir_all(&folder).map_err(unusable)?;
             return Err(Failure::Input("the build failed; fix the errors above".into()));
+        }
+        if outcome.unrecorded.iter().any(|tests| tests.cause == NO_MATCH) {
+            fs::remove_dir_all(&folder).map_err(unusable)?;
+            return Err(Failure::Input(format!("{NO_MATCH}; check the test names in the command")));
         }
         let mut record = self.evaluate(number, &outcome, &folder);
         if let Some(Verdict { failure, replay, provocation }) = provoked.filter(|_| outcome.unreadable.is_none()) {

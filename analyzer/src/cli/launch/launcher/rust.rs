@@ -97,9 +97,6 @@ impl Launcher {
         let mut outcome = self.run_units(rust, &possible, place, run)?;
         outcome.left_out = rust.by_cause(&selected, |cause| self.options.refusal(cause, &self.command));
         if selected.is_empty() && rust.suite.doc_tests.passed + rust.suite.doc_tests.failed.len() == 0 {
-            if self.options.first.is_some() {
-                return Err(Failure::Input(NO_MATCH.into()));
-            }
             outcome.unrecorded.push(Unrecorded { cause: NO_MATCH.into(), ..Unrecorded::default() });
         }
         Ok(outcome)
