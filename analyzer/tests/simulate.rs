@@ -116,10 +116,12 @@ fn a_search_finds_races_of_atomics_and_of_locks() {
 }
 
 #[test]
-fn threads_that_sleep_equally_long_can_overtake_each_other() {
-    let search = "peerscope soak -o \"$OUT\" -j 1 -n 100 --until-failure --simulate --provoke --stage order";
-    let line = marked("tests/failures.rs", "rare_race_after_equal_sleeps");
-    shell(&format!("{search} -- cargo test --test failures equal_sleeps"), &[]).expect(1, &[&line]);
+fn a_thread_is_overtaken_after_equal_sleeps_and_after_a_long_lead() {
+    let search = "peerscope soak -o \"$OUT\" -j 1 -n 500 --until-failure --simulate --provoke --stage order";
+    for test in ["rare_race_after_equal_sleeps", "rare_race_after_a_long_lead"] {
+        let line = marked("tests/failures.rs", test);
+        shell(&format!("{search} -- cargo test --test failures {test}"), &[]).expect(1, &[&line]);
+    }
 }
 
 #[test]
@@ -140,6 +142,7 @@ fn each_kind_of_failure_shows_its_line() {
     for (test, words) in [
         ("missed_signal", "waits on condition `Condvar`"),
         ("silent_sender", "waits in `Receiver::recv()`"),
+        ("join_of_a_library_thread", "waits to join"),
         ("leaked_guard_beside_a_ticker", "lock-never-released"),
         ("endless_polling", "did not finish"),
         ("endless_spinning", "spins"),
@@ -173,6 +176,10 @@ fn doc_tests_run_in_real_time() {
 #[test]
 fn a_run_that_tests_nothing_is_an_error() {
     simulate("", "--lib no_such_test").expect(2, &["no test matches the filter"]);
+    for options in ["", "--simulate", "--simulate --provoke"] {
+        let soak = format!("peerscope soak -o \"$OUT\" --for 60min {options} -- cargo test --test system no_such_test");
+        shell(&soak, &[]).expect(2, &["no test matches the filter"]);
+    }
     simulate("", "--test no_such_file").expect(2, &["no test target named", "the build failed"]);
     simulate("", "--target aarch64-apple-darwin").expect(2, &["only on Linux with glibc"]);
     shell("peerscope test --simulate -- cargo build", &[]).expect(2, &["`cargo test`"]);
@@ -217,6 +224,13 @@ fn a_program_that_records_itself_gets_one_trace() {
     simulate("", &format!("{tests} untracked_lock")).expect(1, &["root cause: deadlock-cycle", "verified"]);
     let quiet = choices(&format!("{tests} choices"), 1, &[]);
     assert_eq!(quiet, choices(&format!("{tests} choices"), 1, &[("FLAKY_VERBOSE", "1")]), "`dprintf!` changed the run");
+}
+
+#[test]
+#[ignore = "builds the peerscope crate with tokio"]
+fn the_recorder_delays_in_virtual_time_beside_tokio() {
+    let search = "peerscope soak -o \"$OUT\" -j 1 -n 5 --simulate --provoke --stage delays";
+    shell(&format!("{search} -- cargo test --all-features --test recorded choices"), &[]).expect(0, &["none failed"]);
 }
 
 #[test]

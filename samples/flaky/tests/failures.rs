@@ -51,6 +51,11 @@ fn silent_sender() {
 }
 
 #[test]
+fn join_of_a_library_thread() {
+    assert!(spawn(std::thread::park).join().is_ok()); // join_of_a_library_thread
+}
+
+#[test]
 fn leaked_guard_beside_a_ticker() {
     start_ticker();
     let state = Arc::new(Mutex::new(0));
@@ -120,5 +125,16 @@ fn rare_failure_despite_a_yield() {
         scope.spawn(|| count.store(1, SeqCst));
         std::thread::yield_now();
         assert_eq!(count.load(SeqCst), 1); // rare_failure_despite_a_yield
+    });
+}
+
+#[test]
+fn rare_race_after_a_long_lead() {
+    let (count, is_open) = (AtomicU32::new(0), AtomicBool::new(false));
+    scope(|scope| {
+        scope.spawn(|| assert!(!is_open.load(SeqCst))); // rare_race_after_a_long_lead
+        (0..500).for_each(|_| _ = count.fetch_add(1, SeqCst));
+        is_open.store(true, SeqCst);
+        is_open.store(false, SeqCst);
     });
 }
