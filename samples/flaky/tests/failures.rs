@@ -112,10 +112,10 @@ fn rare_race_after_equal_sleeps() {
     let count = AtomicU32::new(0);
     let increment = || {
         sleep(Duration::from_secs(1));
-        count.store(count.load(SeqCst) + 1, SeqCst); // rare_race_after_equal_sleeps
+        count.store(count.load(SeqCst) + 1, SeqCst);
     };
     scope(|scope| (0..2).for_each(|_| drop(scope.spawn(increment))));
-    assert_eq!(count.into_inner(), 2);
+    assert_eq!(count.into_inner(), 2); // rare_race_after_equal_sleeps
 }
 
 #[test]
