@@ -104,6 +104,7 @@ fn a_failed_or_unchecked_command_never_exits_with_zero() {
     let stage = Stage::new();
     write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[])]);
     let broken = r"printf 'a.go:3: undefined: x\nFAIL\tlab [build failed]\n'; exit 1";
+    let unmatched = r"printf 'testing: warning: no tests to run\nPASS\nok  \tlab\t0.1s\n'";
     let broken_json = r##"printf '%s\n' '{"Action":"build-output","Output":"# lab\n"}' \
         '{"Action":"build-output","Output":"a.go:3: undefined: x\n"}' \
         '{"Action":"output","Output":"FAIL\tlab [build failed]\n"}'; seq 50000; exit 1"##;
@@ -113,7 +114,8 @@ fn a_failed_or_unchecked_command_never_exits_with_zero() {
         ("test go test", "exit 3", 1, &["recorded nothing"]),
         ("test go test", "", 2, &["nothing was checked"]),
         ("test go test", "echo 'testing: warning: no tests to run'", 2, &["no test matches"]),
-        ("soak --for 60min go test", "echo 'testing: warning: no tests to run'", 2, &["no test matches"]),
+        ("test go test", unmatched, 2, &["no test matches"]),
+        ("soak --for 60min go test", unmatched, 2, &["no test matches"]),
         ("test go test", broken, 2, &["a.go:3: undefined: x", "the build failed"]),
         ("soak go test", broken, 2, &["a.go:3: undefined: x", "the build failed"]),
         ("test go test -json", broken_json, 2, &["# lab\na.go:3: undefined: x\n", "the build failed"]),

@@ -18,6 +18,8 @@ pub(super) struct PackageRun {
     /// The tests that the launcher did not select, which Go prints as skipped.
     unselected: BTreeSet<String>,
     pub(super) is_verbose: bool,
+    /// It warned that it has no tests to run. Without a list of packages, `go test` does not repeat that in the result.
+    is_empty: bool,
     /// It crashed or exited early, so some selected tests may not have run.
     pub(super) is_aborted: bool,
     pub(super) is_cached: bool,
@@ -47,7 +49,7 @@ impl Transcript {
 
     /// Whether a filter has left out all tests.
     pub(super) fn matches_nothing(&self) -> bool {
-        self.has_unmatched_filter && self.packages.is_empty() && !self.has_run_rust_tests
+        self.has_unmatched_filter && self.packages.iter().all(|run| run.is_empty) && !self.has_run_rust_tests
     }
 
     fn of(lines: impl Iterator<Item = Line>) -> Transcript {
@@ -89,7 +91,8 @@ impl Transcript {
         } else if line.starts_with("panic: ") || line.starts_with("fatal error: ") {
             self.open.entry(package).or_default().is_aborted = true;
         } else if line == "testing: warning: no tests to run" {
-            self.open.entry(package).or_default().is_verbose = true;
+            let run = self.open.entry(package).or_default();
+            (run.is_verbose, run.is_empty) = (true, true);
         } else if let Some(rest) = line.strip_prefix("ok  \t").or_else(|| line.strip_prefix("FAIL\t")) {
             let mut run = self.open.remove(&package).unwrap_or_default();
             if rest.ends_with("[build failed]") || rest.ends_with("[setup failed]") {
@@ -143,7 +146,10 @@ mod tests {
     }
 
     #[test]
-    fn a_rust_filter_matches_nothing_if_no_binary_runs_a_test() {
+    fn a_filter_matches_nothing_if_no_binary_runs_a_test() {
+        let empty = "testing: warning: no tests to run\nPASS\nok  \tm\t0.1s\n";
+        assert!(parse(empty).matches_nothing());
+        assert!(!parse(&format!("{empty}--- PASS: ExampleA (0.00s)\nok  \tm/a\t0.1s\n")).matches_nothing());
         let result = |passed, filtered| {
             format!("test result: ok. {passed} passed; 0 failed; 0 ignored; 0 measured; {filtered} filtered out\n")
         };
