@@ -8,9 +8,9 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Raised;
 use crate::describe::Words;
-use crate::diagnose::finding::{Object, Witness};
+use crate::diagnose::finding::{Class, Object, Witness};
 use crate::facts::{Facts, Outlook, Root, Stuck, Wait, WaitGraph, WaitOn};
-use crate::model::{Event, TaskId, TestId};
+use crate::model::{Event, EventId, TaskId, TestId};
 use crate::text::{duration, enumerate};
 
 /// One second, in ns: a wait or a stall of this length is no longer ordinary contention. The other time thresholds of
@@ -120,8 +120,71 @@ pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witnes
     waits.map(witness).collect()
 }
 
-/// If a test waits to receive from a channel while its worker tasks are blocked too, makes the workers the cause. The
-/// test only waits for their results, so the bug is where they are blocked.
+/// What the trace shows about the channel, condition or group on which a hung test waits.
+#[derive(Default)]
+struct Awaited<'t> {
+    created: Option<EventId>,
+    /// The source files that use it.
+    files: FxHashSet<&'t str>,
+    /// The lines that started the other tasks which used it.
+    users: FxHashSet<&'t str>,
+}
+
+impl<'t> Awaited<'t> {
+    fn by(facts: &Facts<'t>, wait: &Wait) -> Awaited<'t> {
+        let (trace, mut awaited) = (facts.trace(), Awaited::default());
+        let (field, kinds): (_, &[Kind]) = match wait.on {
+            WaitOn::Channel { .. } => {
+                ("chan", &[Kind::ChanNew, Kind::ChanSend, Kind::ChanSent, Kind::ChanRecv, Kind::ChanReceived])
+            }
+            WaitOn::Condition(_) => ("cond", &[Kind::CondWait, Kind::CondNotify]),
+            WaitOn::Group(_) => ("group", &[Kind::GroupAdd, Kind::GroupDone, Kind::GroupWait]),
+            _ => return awaited,
+        };
+        let object = |event: Event<'t>| (event.source(), event.field::<u64>(field), event.field::<&str>(field));
+        let own = object(trace.event(wait.begin));
+        for event in trace.events_of(kinds).filter(|event| object(*event) == own) {
+            awaited.files.extend(event.src().map(file));
+            if event.kind() == Some(Kind::ChanNew) {
+                awaited.created = Some(event.id());
+            } else if let Some(task) = event.task().filter(|task| *task != wait.task) {
+                awaited.users.extend(started_at(facts, task));
+            }
+        }
+        awaited
+    }
+
+    /// Whether there is reason to think that the task of `wait` would use the object if it could continue.
+    fn depends_on(&self, facts: &Facts<'t>, wait: &Wait) -> bool {
+        let start = started_at(facts, wait.task);
+        if start.is_some_and(|start| self.users.contains(start)) {
+            return true;
+        }
+        let may_have_it = self.created.is_none_or(|created| facts.precedes(created, wait.begin));
+        // Any background task waits to receive, so that wait counts only if its code is beside the object's.
+        let lines = [start, facts.trace().event(wait.begin).src()];
+        let is_near = self.files.is_empty() || lines.iter().any(|it| it.is_none_or(|it| self.files.contains(file(it))));
+        may_have_it && (is_near || !is_receive(wait))
+    }
+}
+
+fn file(src: &str) -> &str {
+    src.rsplit_once(':').map_or(src, |(file, _)| file)
+}
+
+fn started_at<'t>(facts: &Facts<'t>, task: TaskId) -> Option<&'t str> {
+    facts.trace().event(facts.trace().lifetime(task).spawn?).src()
+}
+
+fn is_receive(wait: &Wait) -> bool {
+    matches!(wait.on, WaitOn::Channel { sends: false, .. })
+}
+
+/// Decides which of the other blocked tasks of a hung test count as its cause.
+///
+/// If a test waits to receive from a channel while its worker tasks are blocked too, the workers are the cause. The
+/// test only waits for their results, so the bug is where they are blocked. Nothing shows that the test depends on a
+/// bystander, such as an idle ticker, so that is no cause.
 pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
     // How many workers the title names; the rest are counted. The title must stay one readable sentence, yet show
     // whether the workers are blocked in different places.
@@ -141,7 +204,12 @@ pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
     };
     let awaited: FxHashMap<TestId, WaitOn> =
         tests.iter().filter_map(|(task, test)| Some((*test, awaited(task)?))).collect();
+    let end = |task: &TaskId| graph.end(*task).map(|(last, _)| last.wait);
+    let ends = tests.iter().filter_map(|(task, test)| Some((*test, end(task)?)));
+    let ends: FxHashMap<TestId, _> = ends.map(|(test, end)| (test, (end, Awaited::by(facts, &end)))).collect();
     let mut workers: FxHashMap<TestId, Vec<Wait>> = FxHashMap::default();
+    // Each bystander's wait, and the one that holds up its test.
+    let mut bystanders: FxHashMap<Object, (Wait, Wait)> = FxHashMap::default();
     for Stuck { wait, root, via, .. } in graph.stuck() {
         let begin = trace.event(wait.begin);
         let is_worker = *root == Root::Standstill
@@ -150,12 +218,24 @@ pub(super) fn blame_workers(facts: &Facts<'_>, raised: &mut [Raised]) {
             && !tests.contains_key(&wait.task)
             && blocked.contains(&Object::Task(wait.task))
             && facts.outlook(graph, wait.task) == Outlook::Hung;
-        if let Some(test) = begin.test().filter(|test| is_worker && awaited.get(test).is_some_and(|on| *on != wait.on))
-        {
+        let Some(test) = begin.test().filter(|_| is_worker) else { continue };
+        let Some((end, object)) = ends.get(&test).filter(|(end, _)| end.on != wait.on) else { continue };
+        if !object.depends_on(facts, wait) {
+            bystanders.insert(Object::Task(wait.task), (*wait, *end));
+        } else if awaited.contains_key(&test) {
             workers.entry(test).or_default().push(*wait);
         }
     }
     for Raised { finding, .. } in raised {
+        if let Some((wait, end)) = finding.affects().iter().find_map(|object| bystanders.get(object)) {
+            if finding.affects().contains(&Object::Task(end.task)) {
+                finding.suffers.retain(|(object, _)| !bystanders.contains_key(object));
+                finding.deed = end.begin;
+            } else if finding.affects().len() == 1 && finding.deed == wait.begin && is_receive(wait) {
+                // It may only be waiting for work, or for the test to stop it.
+                finding.class = Class::Suspected;
+            }
+        }
         let of_test = |object: &Object| match object {
             Object::Task(task) => Some((*object, workers.get(tests.get(task)?)?)),
             _ => None,

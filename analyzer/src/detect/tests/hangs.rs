@@ -2,7 +2,9 @@
 //! same waits must be harmless once the trace shows something that could end them.
 
 use crate::detect::finding::Severity;
+use crate::model::Trace;
 use crate::read::{Problem, ProblemKind};
+use crate::report::{self, Options};
 use crate::test_support::fixture::detect_all;
 use crate::testing::trace_from_jsonl;
 
@@ -10,9 +12,8 @@ use crate::testing::trace_from_jsonl;
 pub(crate) const LATER: &str = r#""stopped_at":5000000000,"stopped_why":"observed""#;
 const TICKER: &str = "99 sleep; 99 sleep; 99 sleep";
 
-/// Checks the root errors of a killed run. Events are `TASK KIND FIELD=VALUE...`, separated by semicolons.
-#[track_caller]
-pub(crate) fn assert_roots(meta: &str, events: &str, expected: &[&str]) {
+/// Events are `TASK KIND FIELD=VALUE...`, separated by semicolons.
+fn killed_run(meta: &str, events: &str) -> (Trace, [Problem; 1]) {
     let mut lines = vec![format!(r#"{{"peerscope":1,"unit":"ns","meta":{{{meta}}}}}"#)];
     for (ts, event) in events.split(';').enumerate() {
         let words: Vec<_> = event.split_whitespace().collect();
@@ -22,8 +23,14 @@ pub(crate) fn assert_roots(meta: &str, events: &str, expected: &[&str]) {
         });
         lines.push(format!(r#"{{"ts":{ts},"task":{},"kind":"{}"{}}}"#, words[0], words[1], fields.collect::<String>()));
     }
-    let trace = trace_from_jsonl(&lines.join("\n"));
-    let killed = [Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: String::new() }];
+    let killed = Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: String::new() };
+    (trace_from_jsonl(&lines.join("\n")), [killed])
+}
+
+/// Checks the root errors of a [`killed_run`].
+#[track_caller]
+pub(crate) fn assert_roots(meta: &str, events: &str, expected: &[&str]) {
+    let (trace, killed) = killed_run(meta, events);
     let findings = detect_all(&trace, &killed).findings;
     let roots = findings.iter().filter(|it| it.finding.severity() == Severity::Error && it.caused_by.is_empty());
     assert_eq!(roots.map(|it| it.detector).collect::<Vec<_>>(), expected);
@@ -130,4 +137,27 @@ fn a_dropped_signal_is_the_cause_unless_the_receiver_checked_afterwards() {
     assert_roots("", &checked, &["channel-without-partner"]);
     // A buffer that is full holds a signal already.
     assert_roots("", &missed.replace("capacity=0", "capacity=1"), &["channel-without-partner"]);
+}
+
+/// The line of the first finding, where task 1 is a hung test and task 2 is blocked too.
+fn first_line(events: &str) -> String {
+    let events = format!("1 test.begin name=t; {events}").replace(';', " test=t;") + " test=t";
+    let (trace, killed) = killed_run(r#""tasks":"all""#, &events);
+    let report = report::check(&trace, &killed, &Options::default());
+    report.findings[report.groups()[0].shown].src().unwrap_or_default().into()
+}
+
+#[test]
+fn a_blocked_task_is_the_cause_of_a_hung_test_only_if_the_test_may_depend_on_it() {
+    let (new, wait) = ("1 chan.new chan=done capacity=0 src=a.go:1", "1 chan.recv chan=done src=a.go:3");
+    let idle = |file| format!("1 task.spawn child=2 src={file}:2; 2 task.begin; 2 chan.recv chan=jobs src={file}:9");
+    let (near, far) = (idle("a.go"), idle("b.go"));
+    assert_eq!(first_line(&format!("{new}; {near}; {wait}")), "a.go:9");
+    // It cannot have the channel, or its code has nothing to do with it.
+    assert_eq!(first_line(&format!("{near}; {new}; {wait}")), "a.go:3");
+    assert_eq!(first_line(&format!("{new}; {far}; {wait}")), "a.go:3");
+    assert_eq!(first_line(&format!("{far}; 1 cond.wait cond=c src=a.go:3")), "a.go:3");
+    assert_eq!(first_line(&format!("{far}; {new}; 1 chan.send chan=done src=a.go:3")), "a.go:3");
+    // A task that cannot send is not idle.
+    assert_eq!(first_line(&format!("{new}; {}; {wait}", far.replace("chan.recv", "chan.send"))), "b.go:9");
 }
