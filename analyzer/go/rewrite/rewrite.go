@@ -5,6 +5,7 @@ package main
 
 import (
 	"fmt"
+	"go/ast"
 	"go/token"
 	"go/types"
 	"os"
@@ -96,11 +97,8 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 		}
 		general()
 	}
-	if r.detailed {
-		if err = r.attempt(p, u, rewritten, func() { complete(); r.addValues(p) }); err == nil {
-			return true
-		}
-		fmt.Fprintf(os.Stderr, "the values of package %s are not recorded, because its rewritten form does not compile (%v)\n", p.Path, err)
+	if r.detailed && r.attemptValues(p, u, rewritten, complete) {
+		return true
 	}
 	for _, edit := range []func(){
 		complete,
@@ -116,10 +114,31 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 	return true
 }
 
-// addValues makes a package record its statements and values. Without that, a story ends where it enters the package.
-func (r *rewriter) addValues(p *Package) {
-	if !p.Quiet {
-		recordValues(p, &r.statements, func(other *types.Package) bool { return other != nil && r.traced[other.Path()] })
+// maxLeftOut bounds the attempts for one package, each of which type-checks it.
+const maxLeftOut = 16
+
+// attemptValues makes a package record its statements and values, after the other edits. Without that, a story ends
+// where it enters the package. A function whose detailed form does not compile is therefore left out alone.
+func (r *rewriter) attemptValues(p *Package, u unit, rewritten *view, edit func()) bool {
+	const notice = "the values of %s are not recorded, because its rewritten form does not compile (%v)\n"
+	known, leftOut, notices := r.statements, map[*ast.FuncDecl]bool{}, ""
+	for {
+		err := r.attempt(p, u, rewritten, func() {
+			if edit(); !p.Quiet {
+				recordValues(p, &r.statements, leftOut, func(other *types.Package) bool { return other != nil && r.traced[other.Path()] })
+			}
+		})
+		if err == nil {
+			fmt.Fprint(os.Stderr, notices)
+			return true
+		}
+		r.statements = known
+		fn := functionAt(p, err)
+		if fn == nil || leftOut[fn] || len(leftOut) == maxLeftOut {
+			fmt.Fprintf(os.Stderr, notice, "package "+p.Path, err)
+			return false
+		}
+		leftOut[fn], notices = true, notices+fmt.Sprintf(notice, "function "+fn.Name.Name, err)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"go/ast"
+	"go/scanner"
 	"go/token"
 	"go/types"
 	"path/filepath"
@@ -76,12 +77,13 @@ type detailer struct {
 	earlier    []edit // Those of the other passes.
 }
 
-func recordValues(p *Package, table *statementTable, isDetailed func(*types.Package) bool) {
+// recordValues instruments the functions of p, except those that are left out.
+func recordValues(p *Package, table *statementTable, leftOut map[*ast.FuncDecl]bool, isDetailed func(*types.Package) bool) {
 	for _, f := range p.Files {
 		earlier := f.edits[:len(f.edits):len(f.edits)]
 		for _, decl := range f.AST.Decls {
 			fn, ok := decl.(*ast.FuncDecl)
-			if !ok || fn.Body == nil || p.Info.Defs[fn.Name] == nil || isLogging(p.Info.Defs[fn.Name]) {
+			if !ok || leftOut[fn] || fn.Body == nil || p.Info.Defs[fn.Name] == nil || isLogging(p.Info.Defs[fn.Name]) {
 				continue
 			}
 			d := detailer{File: f, pkg: p, table: table, isDetailed: isDetailed, function: fn.Name.Name, earlier: earlier}
@@ -89,6 +91,25 @@ func recordValues(p *Package, table *statementTable, isDetailed func(*types.Pack
 			d.body(p.Info.Defs[fn.Name].Type().(*types.Signature), fn.Type, fn.Body)
 		}
 	}
+}
+
+// functionAt returns the function of p that a compile error is in, or nil. Rewriting keeps the numbers of lines.
+func functionAt(p *Package, err error) *ast.FuncDecl {
+	var at token.Position
+	switch err := err.(type) {
+	case types.Error:
+		at = err.Fset.PositionFor(err.Pos, false)
+	case scanner.ErrorList:
+		at = err[0].Pos
+	}
+	for _, f := range p.Files {
+		for _, decl := range f.AST.Decls {
+			if fn, ok := decl.(*ast.FuncDecl); ok && f.Path == at.Filename && f.line(fn.Pos()) <= at.Line && at.Line <= f.line(fn.End()) {
+				return fn
+			}
+		}
+	}
+	return nil
 }
 
 func (d *detailer) newStatement(pos token.Pos, kind string) *statement {
@@ -225,13 +246,18 @@ func (d *detailer) forStatement(n *ast.ForStmt, loop *statement, label string) {
 	}
 	round := d.newStatement(n.Pos(), "round")
 	round.Loop = loop.id
+	calls := append([]string{round.step()}, definitions...)
+	// A post statement is not recorded, so rounds that look the same might not be.
+	if n.Post == nil {
+		calls[0] = fmt.Sprintf("_ps.Round(%d)", round.id)
+	}
 	if n.Cond == nil {
-		d.Insert(n.Body.Lbrace+1, "_ = "+condition(append([]string{round.step()}, definitions...)...)+"true;")
+		d.Insert(n.Body.Lbrace+1, "_ = "+condition(calls...)+"true;")
 		d.rounds(round, label, n.Body, guard{Statement: loop.id, Outcome: round.id})
 		return
 	}
 	// The variables are defined again in each round, with the flow of their first values.
-	d.branch(round, n.Cond, append([]string{round.step()}, definitions...))
+	d.branch(round, n.Cond, calls)
 	d.rounds(round, label, n.Body, guard{Statement: round.id, Outcome: 1})
 }
 

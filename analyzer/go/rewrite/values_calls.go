@@ -55,7 +55,16 @@ func (d *detailer) call(n *ast.CallExpr) *flow {
 
 func (d *detailer) lend(function string, arg ast.Expr, value, output *flow) {
 	id := d.addOperand(strings.TrimPrefix(types.ExprString(arg), "&"), output)
-	d.wrapOutside(arg, fmt.Sprintf("_ps.%s(%d, ", function, id), ")")
+	wrap := d.wrapPointer
+	switch n := stripParens(arg).(type) {
+	case *ast.CallExpr:
+		wrap = d.wrapOutside // The wrap that records its result is there too.
+	case *ast.UnaryExpr:
+		if n.Op == token.ARROW {
+			wrap = d.wrapOutside // The wrap of another pass is what receives.
+		}
+	}
+	wrap(arg, fmt.Sprintf("_ps.%s(%d, ", function, id), ")")
 	d.current.Targets = append(d.current.Targets, value.Target)
 }
 

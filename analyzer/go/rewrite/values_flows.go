@@ -63,11 +63,13 @@ func (d *detailer) isReplaced(node ast.Node) bool {
 	return false
 }
 
-// isAddressable is false for a field of a struct that another edit passes through a function.
+// isAddressable is false for a method value, and for a field of a struct that another edit passes through a function.
 func (d *detailer) isAddressable(e ast.Expr) bool {
 	selector, isSelector := stripParens(e).(*ast.SelectorExpr)
-	if isSelector && d.pkg.Info.Selections[selector] != nil {
-		if _, isStruct := d.pkg.Info.TypeOf(selector.X).Underlying().(*types.Struct); isStruct {
+	if selection := d.pkg.Info.Selections[selector]; isSelector && selection != nil {
+		if selection.Kind() != types.FieldVal {
+			return false
+		} else if _, isStruct := d.pkg.Info.TypeOf(selector.X).Underlying().(*types.Struct); isStruct {
 			return !d.isWrapped(selector.X) && d.isAddressable(selector.X)
 		}
 	}
@@ -85,18 +87,30 @@ func (d *detailer) isWrapped(node ast.Node) bool {
 
 // wrapOutside is Wrap, but goes around the earlier wraps of the node.
 func (d *detailer) wrapOutside(node ast.Node, before, after string) {
-	if size, n := int(node.End()-node.Pos()), len(d.edits); !d.isReplaced(node) {
-		d.add(node.Pos(), node.Pos(), before, [3]int{openingEdit, -size, -n})
-		d.add(node.End(), node.End(), after, [3]int{closingEdit, size, n})
+	d.wrapAt(-len(d.edits), node, before, after)
+}
+
+// ownWraps orders this pass's inner wraps of a node inside those of wrapPointer, and both inside those of other passes.
+const ownWraps = 1 << 28
+
+// wrapAt wraps a node. The lower its depth, the further out a wrap is among those of the same node.
+func (d *detailer) wrapAt(depth int, node ast.Node, before, after string) {
+	if size := int(node.End() - node.Pos()); !d.isReplaced(node) {
+		d.add(node.Pos(), node.Pos(), before, [3]int{openingEdit, -size, depth})
+		d.add(node.End(), node.End(), after, [3]int{closingEdit, size, -depth})
 	}
+}
+
+// wrapPointer goes around this pass's wraps of a pointer, but inside those of other passes, which may turn it into an
+// interface.
+func (d *detailer) wrapPointer(node ast.Node, before, after string) {
+	d.wrapAt(ownWraps-len(d.edits), node, before, after)
 }
 
 // inPlace passes the address of e through a function of the runtime. The result is as addressable as e.
 func (d *detailer) inPlace(function string, e ast.Expr, stored *flow) int {
 	id := d.newOperand(e, stored)
-	if !d.isReplaced(e) {
-		d.Wrap(e, fmt.Sprintf("(*_ps.%s(%d, &", function, id), "))")
-	}
+	d.wrapAt(ownWraps+len(d.edits), e, fmt.Sprintf("(*_ps.%s(%d, &", function, id), "))")
 	return id
 }
 
@@ -381,6 +395,10 @@ func (d *detailer) await(receive *ast.UnaryExpr) {
 	if t, ok := d.pkg.Info.TypeOf(receive.X).Underlying().(*types.Chan); ok {
 		d.current.Awaits = append(d.current.Awaits, channelTarget(t))
 	}
+	// As in <-time.After(d), its arguments can decide how long the wait is.
+	if call, ok := stripParens(receive.X).(*ast.CallExpr); ok {
+		d.call(call)
+	}
 }
 
 func (d *detailer) unary(n *ast.UnaryExpr) *flow {
@@ -394,7 +412,7 @@ func (d *detailer) unary(n *ast.UnaryExpr) *flow {
 		// Following a pointer to its target is implicit in all flows.
 		result := d.place(n.X)
 		result.Operand = d.newOperand(n.X, nil)
-		d.wrapOutside(n, fmt.Sprintf("_ps.Read(%d, ", result.Operand), ")")
+		d.wrapPointer(n, fmt.Sprintf("_ps.Read(%d, ", result.Operand), ")")
 		return result
 	}
 	return &flow{Kind: "compute", Parts: d.expressions(n.X)}
@@ -403,7 +421,7 @@ func (d *detailer) unary(n *ast.UnaryExpr) *flow {
 // created instruments an expression that allocates an object with this value.
 func (d *detailer) created(e ast.Expr, value *flow) *flow {
 	id := d.addOperand("", value)
-	d.wrapOutside(e, fmt.Sprintf("_ps.Created(%d, ", id), ")")
+	d.wrapPointer(e, fmt.Sprintf("_ps.Created(%d, ", id), ")")
 	return &flow{Kind: "load", Operand: id}
 }
 

@@ -3,6 +3,8 @@
 package main
 
 import (
+	"encoding/binary"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -40,5 +42,44 @@ func TestValuesOfAllKindsOfStatementsCompile(t *testing.T) {
 		if detailed == 0 {
 			t.Errorf("%s has no detailed file", dir)
 		}
+	}
+}
+
+func TestValuesLeaveOutOnlyTheFunctionThatDoesNotCompile(t *testing.T) {
+	out := t.TempDir()
+	if _, _, err := prepare("testdata/wrapped", "testdata/wrapped", out, "../rt", options{simulated: true, detailed: true}); err != nil {
+		t.Fatal(err)
+	}
+	var table statementTable
+	text, _ := os.ReadFile(filepath.Join(out, "statements.json"))
+	if err := json.Unmarshal(text, &table); err != nil {
+		t.Fatal(err)
+	}
+	var recorded []string
+	for _, s := range table.Statements {
+		if s.Kind == "enter" {
+			recorded = append(recorded, s.Function)
+		}
+	}
+	if got := strings.Join(recorded, " "); got != "Start Run Submit Save Load Method" {
+		t.Errorf("the recorded functions are %s", got)
+	}
+}
+
+func TestValuesOfABusyWaitAreRecordedOnlyAFewTimes(t *testing.T) {
+	_, events := binaryOf(t, "testdata/values", options{simulated: true})("PEERSCOPE_SEED=1", "-test.run=BusyWait")
+	prefix := filepath.Join(t.TempDir(), "values")
+	t.Setenv("PEERSCOPE_VALUES", prefix+" 1000000")
+	_, again := binaryOf(t, "testdata/values", options{simulated: true, detailed: true})("PEERSCOPE_SEED=1", "-test.run=BusyWait")
+	if !reflect.DeepEqual(events, again) {
+		t.Errorf("the run differs:\n%v\n%v", events, again)
+	}
+	written, _ := filepath.Glob(prefix + ".*.records")
+	if len(written) != 1 {
+		t.Fatalf("the logs are %v", written)
+	}
+	log, _ := os.ReadFile(written[0])
+	if count := binary.LittleEndian.Uint64(log); count < 50 || count > 500 {
+		t.Errorf("the log has %d records", count)
 	}
 }

@@ -45,6 +45,7 @@ type valueLog struct {
 	types    int // The descriptor of the file that describes them.
 	stacks   table[*valueStack]
 	current  *valueStack
+	changes  uint64 // The count of assignments.
 }
 
 var values = openValues(os.Getenv(valuesEnv))
@@ -85,6 +86,8 @@ func openValues(setting string) *valueLog {
 type valueStack struct {
 	descriptor uint64
 	top        *Frame
+	unused     *Frame // Ended calls, linked by their callers. Nothing collects garbage during a replay.
+	spin       spin
 }
 
 // Frame is one call of an instrumented function.
@@ -92,6 +95,7 @@ type Frame struct {
 	stack             *valueStack
 	caller            *Frame
 	first, last, step uint64
+	entry, skipped    uint32 // Its first statement, and its last one if a spin kept that out of the log.
 	isLeftOut         bool
 	pending           []pendingWrite
 	maps              []uint64 // Those whose keys are being evaluated.
@@ -122,7 +126,7 @@ func topFrame() *Frame {
 	if values == nil {
 		return nil
 	}
-	if top := values.stack().top; top != nil && !top.isLeftOut {
+	if top := values.stack().top; top != nil && !top.isLeftOut && !top.stack.spin.isSkipping {
 		return top
 	}
 	return nil
@@ -143,7 +147,12 @@ func (f *Frame) add(kind uint64, id uint32, a, b, c, d uint64) uint64 {
 }
 
 func (f *Frame) addStep(kind uint64, statement uint32) uint64 {
-	var caller, task uint64
+	var caller, task, rounds uint64
+	if kind == enterRecord {
+		f.first = values.records[0][0] + 1
+	} else if s := &f.stack.spin; statement == s.round {
+		rounds, s.skipped = s.skipped, 0
+	}
 	if f.caller != nil {
 		caller = f.caller.step
 	}
@@ -151,11 +160,12 @@ func (f *Frame) addStep(kind uint64, statement uint32) uint64 {
 	if g := knownTask(); g != nil {
 		task = g.ID
 	}
-	return f.add(kind, statement, caller<<32|f.first, task, now(), 0)
+	return f.add(kind, statement, caller<<32|f.first, task, now(), rounds)
 }
 
 func (f *Frame) addValue(kind uint64, operand uint32, address uint64, at unsafe.Pointer, of *valueType) {
 	shown, number, text := of.summarize(at)
+	f.stack.spin.digest = mix(f.stack.spin.digest, number)
 	f.add(kind, operand, uint64(of.id)<<48|address, number, text[0], text[1]&(1<<48-1)|uint64(shown.id)<<48)
 }
 
@@ -166,6 +176,7 @@ func (f *Frame) flush(byCall bool) {
 		if byCall && !w.byCall {
 			kept = push(kept, w)
 		} else if !w.ifDiffer || w.before != hashBytes(w.address, w.of.size) {
+			values.changes++
 			f.addValue(writeRecord, w.operand, addressKey(w.address), w.address, w.of)
 		}
 	}
@@ -178,27 +189,52 @@ func Enter(statement uint32) *Frame {
 		return nil
 	}
 	stack := values.stack()
-	f := &Frame{stack: stack, caller: stack.top, first: values.records[0][0] + 1}
+	isSkipped, f := stack.skips(statement), stack.unused
+	if f == nil {
+		f = &Frame{}
+	}
+	stack.unused = f.caller
+	*f = Frame{stack: stack, caller: stack.top, entry: statement, pending: f.pending[:0], maps: f.maps[:0]}
 	stack.top = f
 	for i := 1; i < len(values.leftOut); i += 2 {
 		f.isLeftOut = f.isLeftOut || values.leftOut[i-1] <= uint64(statement) && uint64(statement) <= values.leftOut[i]
 	}
-	f.addStep(enterRecord, statement)
+	if !isSkipped {
+		f.addStep(enterRecord, statement)
+	}
 	return f
 }
 
 // Leave ends a call.
 func (f *Frame) Leave() {
-	if f != nil {
+	if f == nil {
+		return
+	}
+	stack := f.stack
+	if stack.spin.frame == f {
+		stack.resume()
+		stack.spin.frame = nil
+	}
+	if f.first != 0 {
 		f.flush(false)
 		f.add(leaveRecord, 0, 0, 0, 0, 0)
-		f.stack.top = f.caller
 	}
+	stack.top, f.caller, stack.unused = f.caller, stack.unused, f
 }
 
 // Statement begins a step. It returns true, so that it fits into a condition.
 func Statement(statement uint32) bool {
-	if f := topFrame(); f != nil {
+	if values == nil {
+		return true
+	}
+	switch f := values.stack().top; {
+	case f == nil || f.isLeftOut:
+	case f.stack.skips(statement):
+		f.skipped = statement
+	default:
+		if s := &f.stack.spin; s.frame == f && statement < s.round {
+			s.frame = nil // The loop has ended, and the one around it goes on.
+		}
 		f.flush(false)
 		f.maps = f.maps[:0]
 		f.addStep(stepRecord, statement)
@@ -277,6 +313,7 @@ func Keyed[T any](operand uint32, isWrite bool, key T) T {
 		kind := uint64(readEntryRecord)
 		if isWrite {
 			kind = writeEntryRecord
+			values.changes++
 		}
 		f.addValue(kind, operand, pop(&f.maps), unsafe.Pointer(&key), typeOf((*T)(nil)))
 	}

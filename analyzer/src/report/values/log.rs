@@ -84,6 +84,11 @@ impl Record {
         self.0[4]
     }
 
+    /// Of a round, how many before it were left out because they only repeated themselves.
+    pub(super) fn skipped_rounds(self) -> usize {
+        self.0[5] as u32 as usize
+    }
+
     /// Of a value, where it is stored; of an entry, its map.
     pub(super) fn address(self) -> u64 {
         self.0[2] & ADDRESS_MASK

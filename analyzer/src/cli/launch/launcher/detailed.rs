@@ -167,11 +167,14 @@ impl Launcher {
         let original = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
         let record = |alone: bool, extent: &Extent| {
             let run = Run { test: alone.then_some(&test.name), echo: false, has_started: None, jobs: None, ..*run };
-            let file = self.record(&build, &run, (directory, &test.id), extent)?;
+            let (file, end) = self.record(&build, &run, (directory, &test.id), extent)?;
             // Where real time ended a run, its events are not comparable. Further replays are of the same program.
             let is_compared = !matches!(outcome.end, End::TookTooLong(_)) && extent.last.is_none();
             match is_compared.then(|| compare::difference(&original, slice::from_ref(&file), Some(&test.id))).flatten()
             {
+                Some(_) if matches!(end, End::TookTooLong(_)) => {
+                    Err(format!("the replay was stopped after {} s, before the failure", TIME_LIMIT.as_secs()))
+                }
                 Some(difference) => Err(format!("the replay differed: {difference}")),
                 None => Ok(file),
             }
@@ -204,14 +207,15 @@ impl Launcher {
         }
     }
 
-    /// Runs `build`, and leaves the trace and the values of the process with this test in `directory`. Returns the trace.
+    /// Runs `build`, and leaves the trace and the values of the process with this test in `directory`. Returns the trace,
+    /// and how the run ended.
     fn record(
         &self,
         build: &Build,
         run: &Run<'_>,
         (directory, test): (&Path, &str),
         extent: &Extent,
-    ) -> Result<PathBuf, String> {
+    ) -> Result<(PathBuf, End), String> {
         let unusable = |error: io::Error| format!("{}: {error}", directory.display());
         let _ = fs::remove_dir_all(directory);
         let place = Place::new(Some(directory), Path::new(""))?;
@@ -245,7 +249,7 @@ impl Launcher {
         let left = fs::read_dir(directory).map_err(unusable)?.flatten().map(|entry| entry.path());
         left.filter(|it| it.file_name().is_some_and(|it| it.to_string_lossy().starts_with("process.")) && *it != file)
             .for_each(|file| _ = fs::remove_file(file));
-        Ok(file)
+        Ok((file, attempt.end))
     }
 }
 
