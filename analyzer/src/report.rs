@@ -380,14 +380,19 @@ impl Report {
         text::without_coverage(self, aside, out, style)
     }
 
-    /// The lines of the program that [`Report::write_story_with`] shows before its aside.
+    /// The lines of the program that [`Report::write_story_with`] shows before its aside, and those of the further
+    /// errors that may have caused the failure just as well. The aside leaves room for both.
     #[doc(hidden)]
     pub fn lines_before_aside(&self) -> std::collections::BTreeSet<&str> {
         let groups = self.groups();
         let first = groups.chunk_by(|_, next| next.depth > 0).next().unwrap_or_default();
         let mut bug = first.iter().map(|group| &self.findings[group.shown]).peekable();
         let proven = bug.peek().copied().filter(|it| !it.fix.starts_with(crate::diagnose::finding::CAUSE_UNKNOWN));
-        let witnesses = proven.into_iter().flat_map(|it| &it.witnesses).filter_map(|it| it.src.as_deref());
+        let others = groups.iter().filter(|group| group.depth == 0 && !group.is_unrelated);
+        let others = others.map(|group| &self.findings[group.shown]);
+        let others = others.filter(|it| proven.is_some() && !values::is_symptom(it));
+        let witnesses =
+            proven.into_iter().chain(others).flat_map(|it| &it.witnesses).filter_map(|it| it.src.as_deref());
         witnesses.chain(bug.filter_map(FindingNote::src)).filter(|src| !src.contains("_test.go:")).collect()
     }
 

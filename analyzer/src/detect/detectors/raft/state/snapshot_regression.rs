@@ -63,6 +63,13 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     finding.witness(from.event, recorded(from.event, from.index));
     finding.witness(advance.to.event, recorded(advance.to.event, advance.to.index));
+    // The log may be replaced on one line, and the index moved back on another.
+    let next = trace.next_in_line(advance.to.event).map(|event| trace.event(event));
+    if let Some(commit) =
+        next.filter(|it| it.kind() == Some(Kind::Commit) && it.field("index") == Some(advance.to.index))
+    {
+        finding.witness(commit.id(), format!("{peer} sets commitIndex to {}", advance.to.index));
+    }
     finding.acts = vec![Object::Progress(advance.peer)];
     finding
 }
@@ -100,6 +107,22 @@ mod tests {
             "error snapshot-regression: peer 2 compacts its log up to entry 50, although its last snapshot reached entry 55
                raft.rs:110 peer 2 compacts its log up to entry 55
                raft.rs:120 peer 2 compacts its log up to entry 50",
+        );
+    }
+
+    #[test]
+    fn the_line_that_moves_the_commit_index_back_is_shown() {
+        check_ended(
+            r#"
+            {"ts":1,"peer":2,"term":2,"kind":"commit","index":60,"src":"raft.rs:99"}
+            {"ts":3,"peer":2,"term":2,"kind":"snapshot","how":"installed","last_index":50,"last_term":1,"src":"raft.rs:120"}
+            {"ts":4,"peer":2,"term":2,"kind":"commit","index":50,"src":"raft.rs:128"}
+
+            error snapshot-regression: peer 2 installs a snapshot up to entry 50, although it had already reached entry 60
+              raft.rs:99 peer 2 commits up to index 60 in term 2
+              raft.rs:120 peer 2 installs a snapshot up to entry 50
+              raft.rs:128 peer 2 sets commitIndex to 50
+            "#,
         );
     }
 
