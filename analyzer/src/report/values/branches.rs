@@ -38,6 +38,20 @@ impl Search<'_> {
         }
     }
 
+    /// Leads to the checks that could have ended the call of `step` before it, however deeply it is nested.
+    pub(super) fn follow_checks(&mut self, step: Number, trail: Trail) {
+        let (log, Some(statement)) = (self.log, self.log.statement(step)) else { return };
+        let is_check = |it: &&Guard| {
+            it.avoided && log.program.statement(it.statement).is_some_and(|it| it.kind == StatementKind::If)
+        };
+        for (rank, guard) in (0..).zip(statement.guards.iter().rev().filter(is_check)) {
+            let is_branch = |it: &Number| log.get(*it).is_some_and(|it| it.id() == guard.statement);
+            if let Some(branch) = log.back_in_call(step).take(MAX_STEPS).find(is_branch) {
+                self.lead(branch, Ask::Inputs, trail.plus(rank * DETOUR / 2));
+            }
+        }
+    }
+
     /// Leads to the nearest branches in the call of `step`. If none contains it, returns the cost of looking further.
     pub(super) fn follow_branches(&mut self, step: Number, trail: Trail) -> Option<u32> {
         let log = self.log;
@@ -106,7 +120,7 @@ impl Search<'_> {
             // A definition of a variable makes a new one.
             let changes = statement.targets.iter().any(|it| it == target)
                 && matches!(statement.kind, StatementKind::Simple | StatementKind::Case);
-            if changes && self.missed.insert((id, object.map(|it| it.0))) {
+            if changes && self.note_missed(id, object.map(|it| it.0), trail) {
                 self.follow_absent(id, within.clone(), object, trail, 0);
             }
         }
@@ -151,8 +165,12 @@ impl Search<'_> {
                 continue;
             };
             let blocks = |step: &&Number| self.outcome(**step).is_some_and(|it| (it == guard.outcome) == guard.avoided);
-            let blocked = Vec::from_iter(steps.iter().filter(blocks));
-            if !branch.awaits.is_empty() {
+            // A select can still be waiting where the records end.
+            let is_decided = |step: &&Number| log.next_in_call(**step).is_none_or(|next| next < within.end);
+            let blocked = steps.iter().filter(blocks).filter(|it| branch.awaits.is_empty() || is_decided(it));
+            let blocked = Vec::from_iter(blocked);
+            let was_reached = log.first() > 1 || !log.steps_of_statement(guard.statement, 0..within.end).is_empty();
+            if !branch.awaits.is_empty() && was_reached {
                 let case = blocked.first().and_then(|last| log.next_in_call(**last));
                 // If the statement updates a variable of this loop, the other case may have had to do so too.
                 let other = case.and_then(|case| self.first_in_case(case)).filter(|_| depth == 0 && goal.is_local());
@@ -165,11 +183,14 @@ impl Search<'_> {
                 }
                 awaited = &branch.awaits;
                 break;
+            } else if branch.kind == StatementKind::Round && blocked.len() < steps.len() {
+                // A loop that had rounds and then ended kept nothing from running.
+                return;
             } else if let Some(last) = blocked.first() {
                 let note = obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src);
                 // That a switch took another case is to be expected.
                 let trail = trail.plus(if branch.kind == StatementKind::Switch { 2 * DETOUR } else { 0 });
-                return self.show(**last, Ask::Inputs, trail.with_obstacle(true), note);
+                return self.show(**last, Ask::Inputs, trail.with_obstacle(true).lasting(within.end), note);
             } else if !steps.is_empty() {
                 return;
             }
@@ -184,7 +205,7 @@ impl Search<'_> {
         for (other, _) in program.statements().filter(|(_, it)| depth < MAX_DEPTH && enables(it)) {
             // Another object can send to this one.
             let object = object.filter(|_| awaited.is_empty());
-            if self.missed.insert((other, object.map(|it| it.0))) {
+            if self.note_missed(other, object.map(|it| it.0), trail) {
                 self.follow_obstacle(wanted, other, within.clone(), object, trail.plus(SHORT_DETOUR), depth + 1);
             }
         }

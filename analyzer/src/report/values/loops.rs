@@ -7,6 +7,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use peerscope_format::vocabulary::Kind;
+
 use super::branches::{MAX_STEPS, obstacle_note};
 use super::log::{Number, Record};
 use super::program::{Flow, FlowKind, StatementKind};
@@ -43,9 +45,7 @@ impl Search<'_> {
         current.sort_by_cached_key(|step| Reverse(*step));
         let now = current.first().and_then(|step| log.get(*step)).map_or(0, Record::ts);
         for (top, record) in current.iter().filter_map(|top| Some((*top, log.get(*top)?))).collect::<Vec<_>>() {
-            let sends = log
-                .statement(top)
-                .is_some_and(|it| it.awaits.is_empty() && it.targets.iter().any(|it| it.starts_with("chan ")));
+            let sends = log.statement(top).is_some_and(|it| it.awaits.is_empty() && it.sends());
             if sends && !self.is_tester(top) && now.saturating_sub(record.ts()) >= MIN_BLOCKED_NS {
                 self.show(top, Ask::Nothing, trail.plus(DETOUR), "still waits to send".into());
             }
@@ -54,6 +54,11 @@ impl Search<'_> {
         // A call that began before the log does may have been the tester's too.
         let is_cut_off = |step| log.get(step).is_some_and(|it| (1..log.first()).contains(&it.caller()));
         current.retain(|top| log.stack(*top).any(|step| self.is_tester(step) || is_cut_off(step)));
+        // The handler of a request works for its caller.
+        let caller = |top: Number| self.links.rpc(Kind::RpcRecv, log.stack(top).last()?)?.caller;
+        let handlers =
+            all.iter().filter(|top| !current.contains(top) && caller(**top).is_some_and(|it| current.contains(&it)));
+        current.extend(Vec::from_iter(handlers));
         let loops = Vec::from_iter(current.iter().flat_map(|top| log.stack(*top)).flat_map(|step| self.retries(step)));
         let longest = loops.iter().map(|it| it.waited_ns).max().unwrap_or(0);
         if loops.is_empty() {
@@ -81,9 +86,10 @@ impl Search<'_> {
         let waits = log.statement(top).is_some_and(|it| !it.awaits.is_empty() || it.call(&TIMERS).is_some());
         let is_computed = |call: &Flow| call.parts.get(1).is_some_and(|it| it.kind != FlowKind::Constant);
         let mut earlier = log.back_in_call(top).take(MAX_COMPARED).filter(|_| waits && !self.is_tester(top));
-        let timer = earlier.find(|step| log.statement(*step).and_then(|it| it.call(&TIMERS)).is_some_and(is_computed));
-        if let Some(timer) = timer {
-            self.show(timer, Ask::Inputs, trail, "its goroutine is still waiting at the failure".into());
+        let call = |step| log.statement(step)?.call(&TIMERS).filter(|it| is_computed(it));
+        if let Some((timer, call)) = earlier.find_map(|step| Some((step, call(step)?))) {
+            let note = "its goroutine is still waiting at the failure".into();
+            self.show(timer, Ask::Flow(call, Vec::new()), trail, note);
         }
     }
 
@@ -126,7 +132,7 @@ impl Search<'_> {
             earliest = earlier;
             if statement.kind == StatementKind::Round {
                 let (count, _, start) = loops.entry(record.id()).or_insert((0, earlier, None));
-                *count += usize::from(start.is_none());
+                *count += if start.is_none() { 1 + record.skipped_rounds() } else { 0 };
             } else if statement.kind == StatementKind::Loop {
                 let own = loops
                     .iter_mut()
@@ -165,24 +171,25 @@ impl Search<'_> {
         }
     }
 
-    /// Of the executions of a condition, the latest of the rarest kind among those that got furthest in it. A clerk's
-    /// last reply is usually a follower's, and the leader's says more.
-    fn most_telling(&self, steps: &[&Number]) -> Option<Number> {
+    /// Of the executions of a condition, from the latest, picks the rarest kind among those that got furthest in it. A
+    /// clerk's last reply is usually a follower's, and the leader's says more. Returns its last and first executions.
+    fn most_telling(&self, steps: &[&Number]) -> Option<(Number, Number)> {
         let log = self.log;
         let is_plain = |it: &Record| {
             log.program.type_of(it.shown_type()).is_some_and(|it| ["string", "bool"].contains(&&*it.kind))
         };
+        let kind = |step| Vec::from_iter(log.values(step).map(|(_, it)| it).filter(is_plain).map(Record::summary));
         let mut kinds = BTreeMap::<Vec<u64>, (usize, Number)>::new();
         for step in steps.iter().take(MAX_COMPARED) {
-            let values = log.values(**step).map(|(_, it)| it).filter(is_plain).map(Record::summary).collect();
-            kinds.entry(values).or_insert((0, **step)).0 += 1;
+            kinds.entry(kind(**step)).or_insert((0, **step)).0 += 1;
         }
-        let best = kinds.into_iter().max_by_key(|(values, (count, step))| (values.len(), Reverse(*count), *step));
-        best.map(|(_, (_, step))| step)
+        let (best, (_, last)) =
+            kinds.into_iter().max_by_key(|(values, (count, step))| (values.len(), Reverse(*count), *step))?;
+        Some((last, **steps.iter().rfind(|step| kind(***step) == best)?))
     }
 
     /// As [`Search::follow_absent`], within one call.
-    fn follow_exit(&mut self, exit: u32, within: Range<Number>, frame: Option<Number>, trail: Trail) {
+    pub(super) fn follow_exit(&mut self, exit: u32, within: Range<Number>, frame: Option<Number>, trail: Trail) {
         let (log, Some(goal)) = (self.log, self.log.program.statement(exit)) else { return };
         for guard in goal.guards.iter().rev() {
             let steps = log.steps_of_statement(guard.statement, within.clone()).iter().rev().take(MAX_STEPS);
@@ -190,16 +197,21 @@ impl Search<'_> {
             let blocked = Vec::from_iter(
                 steps.filter(|it| self.outcome(**it).is_some_and(|it| (it == guard.outcome) == guard.avoided)),
             );
-            if let Some((last, branch)) =
-                self.most_telling(&blocked).and_then(|last| Some((last, log.statement(last)?)))
-            {
-                return self.show(
-                    last,
-                    Ask::Inputs,
-                    trail,
-                    obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src),
-                );
+            let Some(((last, first), branch)) = self.most_telling(&blocked).zip(log.program.statement(guard.statement))
+            else {
+                continue;
+            };
+            self.show(
+                last,
+                Ask::Inputs,
+                trail,
+                obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src),
+            );
+            // Later rounds often get a stored copy of what the first one got, which is then nearer to its origin.
+            for flow in branch.flows.iter().filter(|_| first != last) {
+                self.lead(first, Ask::Again(flow), trail);
             }
+            return;
         }
     }
 }

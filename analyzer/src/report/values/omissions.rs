@@ -2,21 +2,22 @@
 //!
 //! No value leads to a statement that was never written, so these leads go to its neighbors. Each looks for one shape
 //! near a step that already matters: a branch without an effect, a loop that ends early, a field that is left alone where
-//! its usual companion changes, and a result that is dropped. The notes say what ran, not that it is wrong.
+//! its usual companion changes, an assignment that only some paths make, and a result that is dropped. The notes say what
+//! ran, not that it is wrong.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::ops::Range;
 
 use super::branches::{MAX_STEPS, line_from};
-use super::log::{Number, Record};
-use super::program::{Flow, FlowKind, Statement, StatementKind};
+use super::log::{Kind, Number, Record};
+use super::program::{Flow, FlowKind, Guard, Statement, StatementKind};
 use super::search::{Ask, Search, Trail};
 
 /// How many statements apart two changes can be, and still belong together.
 const NEAR: u32 = 6;
-/// How many steps after a loop over a map a sort is looked for.
-const MAX_STEPS_TO_SORT: usize = 2_000;
+/// How many later steps of a call are searched.
+const MAX_STEPS_AHEAD: usize = 2_000;
 
 /// A statement that changes a field without the field that usually changes with it.
 #[derive(Clone, Copy)]
@@ -92,7 +93,7 @@ impl<'r> Search<'r> {
         let is_member = |it: Record| log.program.operand(it.id())?.flow.as_ref().map(|it| it.kind == FlowKind::Member);
         let mut head = [Some(step), log.next_in_call(step)].into_iter().flatten();
         head.find(|step| log.values(*step).any(|(_, record)| is_member(record) == Some(true)))?;
-        let after = |step| successors(Some(step), |step| log.next_in_call(*step)).take(MAX_STEPS_TO_SORT);
+        let after = |step| successors(Some(step), |step| log.next_in_call(*step)).take(MAX_STEPS_AHEAD);
         let comparison = log.stack(step).take(2).flat_map(after).find_map(|step| self.comparison(step, 1))?;
         let note = format!("sorts what {} took from a map, in random order", log.statement(step)?.src);
         self.show(comparison, Ask::Nothing, trail, note);
@@ -102,11 +103,11 @@ impl<'r> Search<'r> {
     /// The last result that a callback computed for untraced code, which `step` called within `depth` further calls.
     fn comparison(&self, step: Number, depth: u32) -> Option<Number> {
         let (log, statement) = (self.log, self.log.statement(step)?);
-        log.calls_of(step).iter().rev().take(MAX_STEPS_TO_SORT).find_map(|call| {
+        log.calls_of(step).iter().rev().take(MAX_STEPS_AHEAD).find_map(|call| {
             if statement.call(&[&log.statement(*call)?.function, ""]).is_some()
                 && statement.function != log.statement(*call)?.function
             {
-                let steps = successors(Some(*call), |step| log.next_in_call(*step)).take(MAX_STEPS_TO_SORT);
+                let steps = successors(Some(*call), |step| log.next_in_call(*step)).take(MAX_STEPS_AHEAD);
                 return steps.filter(|_| depth > 0).find_map(|step| self.comparison(step, depth - 1));
             }
             let is_computed = |flow: &Flow| matches!(flow.kind, FlowKind::Compute | FlowKind::And | FlowKind::Or);
@@ -176,6 +177,61 @@ impl<'r> Search<'r> {
             alone.into_iter().map(move |(id, _)| Deviant { id, companion, example })
         });
         deviants.collect()
+    }
+
+    /// `step` creates a value whose `field` stays zero. If one arm of a later `if` in its call assigns that field, leads
+    /// to the end of the other arm, which ran.
+    pub(super) fn follow_other_arm(&mut self, step: Number, field: &str, trail: Trail) -> Option<()> {
+        let (log, program) = (self.log, &self.log.program);
+        let (id, function) = (log.get(step)?.id(), &log.statement(step)?.function);
+        let later = (id..).map_while(|id| program.statement(id).filter(|it| it.function == *function));
+        let assigns = |it: &&Statement| it.targets.iter().any(|it| it.contains('.') && field_name(it) == field);
+        let steps = Vec::from_iter(successors(Some(step), |step| log.next_in_call(*step)).take(MAX_STEPS_AHEAD));
+        let (last, writer) = later.filter(assigns).find_map(|writer| {
+            let guard = writer.guards.iter().rfind(|guard| !guard.avoided)?;
+            let is_other = |it: &Guard| it.statement == guard.statement && it.outcome != guard.outcome && !it.avoided;
+            let is_in_arm = |step: &&Number| log.statement(**step).is_some_and(|it| it.guards.iter().any(is_other));
+            Some((*steps.iter().rfind(is_in_arm)?, writer))
+        })?;
+        let line = line_from(&writer.src, &log.statement(last)?.src);
+        self.show(last, Ask::Sequel, trail, format!("this branch ends without assigning `{field}`, as {line} does"));
+        Some(())
+    }
+
+    /// `step` found no entry for `key` in the map of `flow`. If an earlier execution looked for the same one, leads to
+    /// the branch that then kept its call from adding it.
+    pub(super) fn follow_skipped_entry(&mut self, step: Number, flow: &Flow, key: Record, trail: Trail) -> Option<()> {
+        let log = self.log;
+        let is_same = |(_, it): (Number, Record)| it.address() == key.address() && it.summary() == key.summary();
+        let mut earlier = log.steps_of_statement(log.get(step)?.id(), 0..step).iter().rev().take(MAX_STEPS);
+        let earlier = *earlier.find(|it| log.value(**it, flow.key).is_some_and(is_same))?;
+        self.follow_skipped_write(earlier, &flow.target, trail)
+    }
+
+    /// `step` read the field `target`, which did not change within these records, and another field of the same object,
+    /// which did. Leads to the branch that kept `target` from changing in the same call.
+    pub(super) fn follow_skipped_update(&mut self, step: Number, target: &str, within: Range<Number>, trail: Trail) {
+        let log = self.log;
+        let Some(object) = self.receiver(step).filter(|_| log.statement(step).is_some_and(|it| it.owns(target))) else {
+            return;
+        };
+        let reads = log.values(step).filter(|(_, it)| it.is(Kind::Read) && self.is_inside(object, it.address()));
+        let writes = reads.filter_map(|(number, it)| log.writes_to(it.address()..it.address() + 1, number).next());
+        let changes = writes.filter_map(|write| Some(log.get(write.number)?.step())).filter(|it| within.contains(it));
+        for change in BTreeSet::from_iter(changes) {
+            self.follow_skipped_write(change, target, trail);
+        }
+    }
+
+    /// Leads to the branch that kept a later statement in the call of `step` from changing `target`.
+    fn follow_skipped_write(&mut self, step: Number, target: &str, trail: Trail) -> Option<()> {
+        let (log, program) = (self.log, &self.log.program);
+        let (record, function) = (log.get(step)?, &log.statement(step)?.function);
+        let later =
+            (record.id()..).map_while(|id| Some((id, program.statement(id).filter(|it| it.function == *function)?)));
+        let (writer, _) = { later }.find(|(_, it)| it.targets.iter().any(|it| it == target))?;
+        self.follow_exit(writer, step..log.leave(record.frame())?, Some(record.frame()), trail);
+        Some(())
     }
 
     /// Leads to the last call before `moment` whose result is dropped, although other calls of the function use theirs.

@@ -12,6 +12,8 @@ use super::search::{Ask, DETOUR, Part, SHORT_DETOUR, Search, Trail};
 
 /// How many writes to the parts of a struct or map are followed when all of it matters.
 const MAX_PARTIAL_WRITES: usize = 3;
+/// After this many equal results, a flag is taken to say little about any one of them.
+const MIN_STEADY: usize = 30;
 /// Bounds the walks through types, which a damaged file could make circular.
 const MAX_NESTING: usize = 16;
 
@@ -94,8 +96,10 @@ impl<'r> Search<'r> {
                     rounds += i64::from(log.get(*earlier).map(Record::id) == id);
                     log.get(*earlier).is_some_and(|record| record.id() == start)
                 });
-                // The order of a map's entries is a decision of its own.
-                if flow.kind == FlowKind::Member {
+                if let Some((first, key)) = first.zip(self.key_of_round(step, flow)) {
+                    return self.follow_first(first, flow, &joined([Part::Key(key)], path), trail);
+                } else if flow.kind == FlowKind::Member {
+                    // The order of a map's entries is a decision of its own.
                     self.decides = true;
                     self.follow_sort(step, trail.plus(SHORT_DETOUR));
                 }
@@ -126,6 +130,14 @@ impl<'r> Search<'r> {
         }
     }
 
+    /// If `flow` is that of the value in a round of a loop over a map, returns the key.
+    fn key_of_round(&self, step: Number, flow: &Flow) -> Option<u64> {
+        let stored = |it: Record| self.log.program.operand(it.id())?.flow.as_ref();
+        let mut variables = self.log.values(step).map(|(_, record)| record);
+        let (key, value) = (variables.next()?, variables.next()?);
+        (flow.kind == FlowKind::Member && std::ptr::eq(stored(value)?, flow)).then(|| key.summary())
+    }
+
     fn compute(&mut self, step: Number, flow: &'r Flow, trail: Trail) {
         self.decides = true;
         let parts = flow.parts.iter().filter(|part| part.kind != FlowKind::Constant);
@@ -135,6 +147,7 @@ impl<'r> Search<'r> {
     /// Only the branches that led here can explain more.
     fn end_at_constant(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
         if let (Some(Part::Field(name)), FlowKind::Zero | FlowKind::Literal) = (path.first(), flow.kind) {
+            self.follow_other_arm(step, name, trail);
             self.notes.push(format!("`{name}` starts with its zero value here"));
         }
         self.decides = true;
@@ -196,7 +209,12 @@ impl<'r> Search<'r> {
                 None => self.is_cut_off |= self.log.first() > 1,
             }
         }
-        self.follow_absent_writes(step, &flow.target, written.unwrap_or(0)..number, trail);
+        // A task that waits after its check is still held up by the value, for as long as that does not change.
+        let mut later = self.log.writes_to(record.address()..record.address() + 1, trail.until);
+        let lasts = trail.is_obstacle && trail.until > number && later.next().is_none_or(|it| it.number < number);
+        let end = if lasts { trail.until } else { number };
+        self.follow_absent_writes(step, &flow.target, written.unwrap_or(0)..end, trail);
+        self.follow_skipped_update(step, &flow.target, written.unwrap_or(0)..number, trail.plus(SHORT_DETOUR));
     }
 
     /// Follows a value that was read from memory. Returns the last write to it.
@@ -211,6 +229,12 @@ impl<'r> Search<'r> {
         if shown.kind == "ptr" && read.summary() != 0 && !path.is_empty() {
             let target = Location { address: read.summary(), of: shown.element, moment };
             if let Some(write) = self.follow_location(target, path, trail) {
+                return Some(write);
+            }
+        } else if let ("map", Some((Part::Key(key), rest))) = (&*shown.kind, path.split_first()) {
+            let write = self.log.writes_to_map(read.summary(), moment).find(|(_, it)| it.summary() == *key);
+            if let Some((write, record)) = write {
+                self.lead(record.step(), Ask::Write(write, rest.to_vec()), trail);
                 return Some(write);
             }
         } else if shown.kind == "map" {
@@ -317,7 +341,8 @@ impl<'r> Search<'r> {
         let write = self.log.writes_to_map(key.address(), number).find(|(_, it)| it.summary() == key.summary());
         match write {
             Some((write, record)) => self.lead(record.step(), Ask::Write(write, path.to_vec()), trail),
-            None => self.follow_first(step, flow, &[], trail.plus(2 * DETOUR)),
+            // The map may have been decoded from another one, which had the entry.
+            None => self.follow_first(step, flow, &joined([Part::Key(key.summary())], path), trail.plus(2 * DETOUR)),
         }
         let is_deleted = |(_, it): (Number, Record)| {
             self.log
@@ -330,12 +355,13 @@ impl<'r> Search<'r> {
         let is_missing = write.map_or(self.log.first() == 1, is_deleted);
         // Deletions have a target of their own, since they cannot add what is missing.
         if !is_missing {
-            self.follow_absent_writes(
-                step,
-                &format!("{} deleted", flow.target),
-                write.map_or(0, |it| it.0)..number,
-                trail,
-            );
+            // A local variable may only be another name for the map that the entry was stored in.
+            let stored = write.and_then(|(_, it)| self.log.statement(it.step())?.targets.first());
+            let target = stored.filter(|_| flow.target.contains('@')).unwrap_or(&flow.target);
+            self.follow_absent_writes(step, &format!("{target} deleted"), write.map_or(0, |it| it.0)..number, trail);
+        }
+        if is_missing {
+            self.follow_skipped_entry(step, flow, key, trail);
         }
         let trail = trail.with_obstacle(trail.is_obstacle || is_missing);
         self.follow_absent_writes(step, &flow.target, write.map_or(0, |it| it.0)..number, trail);
@@ -344,6 +370,7 @@ impl<'r> Search<'r> {
     fn follow_call(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
         let log = self.log;
         let end = log.value(step, flow.operand).map_or(Number::MAX, |(number, _)| number);
+        let trail = trail.plus(if self.is_steady_flag(step, flow) { 2 * DETOUR } else { 0 });
         let is_callee =
             |call: &&Number| log.statement(**call).is_some_and(|it| flow.name.is_empty() || it.function == flow.name);
         let call = log.calls_of(step).iter().filter(|call| **call < end).rfind(is_callee);
@@ -364,6 +391,18 @@ impl<'r> Search<'r> {
             }
             _ => self.compute(step, flow, trail),
         }
+    }
+
+    /// Whether `call` has no arguments and has long given its statement the same truth value, as a check for shutdown does.
+    fn is_steady_flag(&self, step: Number, call: &Flow) -> bool {
+        let log = self.log;
+        let is_bool = |it: &Record| log.program.type_of(it.shown_type()).is_some_and(|it| it.kind == "bool");
+        let result = |step| log.value(step, call.operand).map(|(_, it)| it).filter(is_bool).map(Record::summary);
+        let Some((record, own)) = log.get(step).zip(result(step)).filter(|_| call.parts.len() == 1) else {
+            return false;
+        };
+        let earlier = log.steps_of_statement(record.id(), 0..step).iter().rev().take(MIN_STEADY);
+        earlier.filter(|it| result(**it) == Some(own)).count() == MIN_STEADY
     }
 
     fn is_guarded(&self, step: Number) -> bool {
@@ -407,6 +446,12 @@ impl<'r> Search<'r> {
             self.decides = true;
             return self.notes.push("no handler replied to this call".into());
         };
+        self.follow_reply(handler, moment, path, trail);
+    }
+
+    /// Follows what the call `handler` of an RPC had put in its reply by the record `moment`.
+    pub(super) fn follow_reply(&mut self, handler: Number, moment: Number, path: &[Part<'r>], trail: Trail) {
+        let log = self.log;
         let reply = log.values(handler).filter(|(_, it)| self.parameter_index(*it) == Some(2)).last();
         let of = reply.and_then(|(_, it)| log.program.type_of(it.shown_type())).map_or(0, |it| it.element);
         let place = Location { address: reply.map_or(0, |(_, it)| it.summary()), of, moment };

@@ -198,6 +198,11 @@ impl Statement {
         !self.targets.is_empty() && self.targets.iter().all(|target| target.contains('@'))
     }
 
+    /// Whether it can send on a channel.
+    pub(super) fn sends(&self) -> bool {
+        self.targets.iter().any(|target| target.starts_with("chan "))
+    }
+
     /// Whether `target` is a field of its method's receiver.
     pub(super) fn owns(&self, target: &str) -> bool {
         target.rsplit_once('.').is_some_and(|(owner, _)| owner == self.receiver) && !target.contains(' ')

@@ -5,7 +5,7 @@
 
 use peerscope_format::vocabulary::Kind;
 
-use super::log::Number;
+use super::log::{Number, Record};
 use super::search::{Ask, DETOUR, SHORT_DETOUR, Search, Trail};
 use super::{Question, Replay, links};
 use crate::detect::finding::{Class, Severity, TEST_FAILED};
@@ -30,7 +30,7 @@ pub fn is_symptom(finding: &FindingNote) -> bool {
 
 /// The last witness on the responsible line. Of two executions that conflict, the second breaks the rule.
 fn breach(finding: &FindingNote) -> Option<EventId> {
-    let responsible = finding.witnesses.iter().find(|it| it.is_responsible).or(finding.witnesses.last())?;
+    let responsible = finding.responsible()?;
     let same = finding.witnesses.iter().filter(|it| it.src == responsible.src && it.kind == responsible.kind);
     same.map(|it| EventId(it.event)).max()
 }
@@ -52,6 +52,9 @@ fn start(search: &mut Search<'_>, step: Number) -> Number {
     let is_message = search.log.statement(step).is_some_and(|it| search.is_tester(step) && !it.guards.is_empty());
     search.lead(step, Ask::Inputs, Trail::default().plus(if is_message { 3 * DETOUR } else { 0 }));
     search.lead(step, Ask::Guards, Trail::default());
+    if !search.is_tester(step) {
+        search.follow_checks(step, Trail::default().plus(DETOUR / 2));
+    }
     step + 1
 }
 
@@ -156,8 +159,19 @@ impl Replay {
         // A run that was stopped ends at an event like any other.
         let is_telling = !is_symptom || !facts.panics().is_empty() || event.kind() == Some(Kind::TestEnd);
         let step = asserted.and_then(|src| self.last_step_at(src, moment));
+        // A failure without a message is reported at the test's first line. The test's last statement is what failed.
+        let step = step.map(|step| log.last_step(step).unwrap_or(step));
         let step = step.or_else(|| links::cause_of(log, event).filter(|_| is_telling));
-        let moment = step.map_or(moment, |step| start(search, step).max(if asserted.is_some() { 0 } else { moment }));
+        // A reply is recorded at its handler's first line, but the question is what the handler put in it.
+        let handler = step.filter(|_| event.kind() == Some(Kind::RpcReply)).and_then(|step| log.get(step));
+        let moment = match (step, handler.map(Record::frame)) {
+            (_, Some(handler)) => {
+                search.follow_reply(handler, log.leave(handler).unwrap_or(moment), &[], trail);
+                moment
+            }
+            (Some(step), _) => start(search, step).max(if asserted.is_some() { 0 } else { moment }),
+            (None, _) => moment,
+        };
         // What else was going on has little bearing on a wrong value, and none on a panic.
         if step.is_none_or(|step| search.is_tester(step)) {
             let has_waited = step.is_none_or(|step| !is_symptom || search.has_waited(step));

@@ -34,6 +34,8 @@ const MAX_TESTER_PLACES: usize = 1;
 pub(super) enum Part<'r> {
     Field(&'r str),
     Index(Option<i64>),
+    /// The entry of a map, by the summary of its key.
+    Key(u64),
 }
 
 /// What to ask of a step.
@@ -43,6 +45,8 @@ pub(super) enum Ask<'r> {
     Flow(&'r Flow, Vec<Part<'r>>),
     /// Where this part of the value of one of its writes came from.
     Write(Number, Vec<Part<'r>>),
+    /// Where the value of a condition came from, whose line is shown with a later execution that saw the same.
+    Again(&'r Flow),
     /// Where all that it read came from.
     Inputs,
     /// Why it ran.
@@ -51,6 +55,8 @@ pub(super) enum Ask<'r> {
     Call,
     /// Nothing; it is only shown.
     Nothing,
+    /// Nothing; it completes the place that led to it, and is shown right after it.
+    Sequel,
 }
 
 #[derive(Clone)]
@@ -76,6 +82,8 @@ pub(super) struct Trail {
     parent: Option<usize>,
     /// Whether the value kept something from happening, so that it matters why it did not change.
     pub(super) is_obstacle: bool,
+    /// Of an obstacle, the record up to which it kept something from happening.
+    pub(super) until: Number,
     /// Whether it starts at a wait. Otherwise, what did not happen is a side question.
     is_wait: bool,
     /// Whether it has left the package of the first place.
@@ -89,6 +97,10 @@ impl Trail {
 
     pub(super) fn of_wait(self) -> Trail {
         Trail { is_wait: true, ..self }
+    }
+
+    pub(super) fn lasting(self, until: Number) -> Trail {
+        Trail { until, ..self }
     }
 
     pub(super) fn cost(self) -> u32 {
@@ -116,8 +128,8 @@ pub(super) struct Search<'r> {
     /// Whether that step does more than pass a value on.
     pub(super) decides: bool,
     pub(super) notes: Vec<String>,
-    /// The statements whose absence has been looked into, with the object that they would have run on.
-    pub(super) missed: FxHashSet<(u32, Option<u64>)>,
+    /// The statements whose absence has been looked into, with the object that they would have run on, and at what cost.
+    missed: FxHashMap<(u32, Option<u64>), u32>,
     /// By field, the statements that change what usually changes with it, and leave it alone.
     pub(super) deviants: FxHashMap<String, Vec<Deviant<'r>>>,
     /// Whether a value was last written before the log begins.
@@ -132,6 +144,14 @@ impl<'r> Search<'r> {
 
     pub(super) fn is_tester(&self, step: Number) -> bool {
         self.log.statement(step).is_some_and(|statement| (self.is_tester)(&statement.src))
+    }
+
+    /// Notes that the absence of statement `id` is looked into. Returns false if it already was, at no higher cost.
+    pub(super) fn note_missed(&mut self, id: u32, object: Option<u64>, trail: Trail) -> bool {
+        let lowest = self.missed.entry((id, object)).or_insert(u32::MAX);
+        let is_cheaper = trail.cost < *lowest;
+        *lowest = trail.cost.min(*lowest);
+        is_cheaper
     }
 
     pub(super) fn lead(&mut self, step: Number, ask: Ask<'r>, trail: Trail) {
@@ -150,17 +170,19 @@ impl<'r> Search<'r> {
         let (mut last, mut home) = ((0, None), None);
         while found.len() < most && leads.len() < MAX_LEADS {
             for mut lead in self.fresh.drain(..) {
-                (lead.trail.cost, lead.trail.parent) = (lead.trail.cost + last.0, last.1.or(lead.trail.parent));
+                let cost = if matches!(lead.ask, Ask::Sequel) { 0 } else { last.0 };
+                (lead.trail.cost, lead.trail.parent) = (lead.trail.cost + cost, last.1.or(lead.trail.parent));
                 queue.push(Reverse((lead.trail.cost, leads.len())));
                 leads.push(lead);
             }
             let Some(Reverse((_, index))) = queue.pop() else { break };
             let Lead { step, ask, trail, note } = leads[index].clone();
             let (Some(record), Some(statement)) = (self.log.get(step), self.log.statement(step)) else { continue };
-            // A service's story would otherwise fill up with the lines of its Raft.
+            // A service's story would otherwise fill up with the lines of its Raft. The working directory's package is
+            // the one under test, so coming back to it is free.
             if !trail.is_abroad
                 && !self.is_tester(step)
-                && *home.get_or_insert(statement.package()) != statement.package()
+                && ![*home.get_or_insert(statement.package()), ""].contains(&statement.package())
             {
                 leads[index].trail = Trail { is_abroad: true, ..trail.plus(4 * DETOUR) };
                 queue.push(Reverse((leads[index].trail.cost, index)));
@@ -174,6 +196,7 @@ impl<'r> Search<'r> {
             if !seen.insert((step, std::mem::discriminant(&ask), key, trail.is_obstacle, note.is_some())) {
                 continue;
             }
+            let is_again = matches!(ask, Ask::Again(_));
             self.decides = note.is_some();
             self.notes = Vec::from_iter(note);
             self.examine(step, ask, trail);
@@ -195,12 +218,19 @@ impl<'r> Search<'r> {
                 }
                 // Another execution of a line explains the one that is shown only in part.
                 let is_same = is_tester || trail.parent == Some(known) || found[known].step == step;
-                last = (if is_same { PASSED } else { SHOWN + 2 * DETOUR }, Some(known));
+                let cost = if is_again { SHOWN } else { SHOWN + 2 * DETOUR };
+                last = (if is_same { PASSED } else { cost }, Some(known));
             } else if !is_tester || tester_places < MAX_TESTER_PLACES + usize::from(!self.notes.is_empty()) {
                 tester_places += usize::from(is_tester);
                 places.insert(&statement.src, found.len());
-                let is_aside = trail.is_obstacle && !trail.is_wait;
-                last = (if is_tester { PASSED } else { SHOWN + u32::from(is_aside) * 2 * DETOUR }, Some(found.len()));
+                // What did not happen is the main question of a wait, and a side question otherwise.
+                let cost = match (trail.is_obstacle, trail.is_wait) {
+                    _ if is_tester => PASSED,
+                    (true, true) if !self.notes.is_empty() => SHOWN / 2,
+                    (true, false) => SHOWN + 2 * DETOUR,
+                    _ => SHOWN,
+                };
+                last = (cost, Some(found.len()));
                 found.push(Found { step, parent: trail.parent, notes: std::mem::take(&mut self.notes) });
             }
         }
@@ -213,6 +243,18 @@ impl<'r> Search<'r> {
         entry.is_some_and(|entry| entry.receiver.is_empty() && entry.targets.contains(&flow.target))
     }
 
+    /// Whether `statement` depends on an `if` or a `switch`.
+    fn is_chosen(&self, statement: &Statement) -> bool {
+        let mut branches = statement.guards.iter().filter_map(|guard| self.log.program.statement(guard.statement));
+        branches.any(|it| matches!(it.kind, StatementKind::If | StatementKind::Switch))
+    }
+
+    /// Whether another statement of its function changes what `statement` does.
+    fn has_alternative(&self, statement: &Statement) -> bool {
+        let is_like = |it: &Statement| it.function == statement.function && it.targets == statement.targets;
+        self.log.program.statements().filter(|(_, it)| is_like(it)).count() > 1
+    }
+
     fn examine(&mut self, step: Number, ask: Ask<'r>, trail: Trail) {
         match ask {
             Ask::Flow(flow, path) => {
@@ -220,21 +262,26 @@ impl<'r> Search<'r> {
                 let returned = self.log.statement(step).filter(|it| it.kind == StatementKind::Return);
                 let is_helper = returned.is_some() && self.returns_argument(step, flow);
                 self.decides |= !is_helper && returned.is_some_and(|it| it.guards.iter().any(|it| !it.avoided));
+                // Likewise of several sends.
+                let sent = self.log.statement(step).filter(|it| it.sends() && it.kind == StatementKind::Simple);
+                self.decides |= sent.is_some_and(|it| self.is_chosen(it) && self.has_alternative(it));
                 self.follow(step, flow, &path, trail);
                 if !self.decides && returned.is_some() {
                     self.follow_branches(step, trail.plus(if is_helper { 4 * DETOUR } else { DETOUR }));
                 }
             }
+            Ask::Again(flow) => {
+                self.decides = true;
+                return self.follow(step, flow, &[], trail);
+            }
             Ask::Write(write, path) => self.follow_write(write, &path, trail),
             Ask::Inputs => self.follow_inputs(step, trail),
             Ask::Guards => return self.follow_guards(step, trail),
             Ask::Call => {
-                let mut guards = self.log.statement(step).into_iter().flat_map(|it| &it.guards);
-                let is_choice = |it: &Statement| matches!(it.kind, StatementKind::If | StatementKind::Switch);
-                self.decides = guards.any(|it| self.log.program.statement(it.statement).is_some_and(is_choice));
+                self.decides = self.log.statement(step).is_some_and(|it| self.is_chosen(it));
                 return self.follow_guards(step, trail);
             }
-            Ask::Nothing => return,
+            Ask::Nothing | Ask::Sequel => return,
         }
         if self.decides {
             self.follow_guards(step, trail.plus(DETOUR / 2));
