@@ -200,7 +200,11 @@ impl<'r> Search<'r> {
         if let Some(index) = flow.parts.get(1).filter(|index| index.kind != FlowKind::Constant) {
             self.follow(step, index, &[], trail.plus(DETOUR / 2));
         }
-        let written = self.follow_record(number, record, path, trail);
+        // A task that waits after its check is still held up by the value, for as long as that does not change.
+        let mut later = self.log.writes_to(record.address()..record.address() + 1, trail.until);
+        let lasts = trail.is_obstacle && trail.until > number && later.next().is_none_or(|it| it.number < number);
+        // Why it did not change then matters more than where it came from.
+        let written = self.follow_record(number, record, path, trail.plus(if lasts { DETOUR / 2 } else { 0 }));
         if written.is_none() {
             let index = Part::Index(self.recorded(step, flow.key));
             let names = flow.names.iter().map(|name| if name == "[]" { index } else { Part::Field(name) });
@@ -209,9 +213,6 @@ impl<'r> Search<'r> {
                 None => self.is_cut_off |= self.log.first() > 1,
             }
         }
-        // A task that waits after its check is still held up by the value, for as long as that does not change.
-        let mut later = self.log.writes_to(record.address()..record.address() + 1, trail.until);
-        let lasts = trail.is_obstacle && trail.until > number && later.next().is_none_or(|it| it.number < number);
         let end = if lasts { trail.until } else { number };
         self.follow_absent_writes(step, &flow.target, written.unwrap_or(0)..end, trail);
         self.follow_skipped_update(step, &flow.target, written.unwrap_or(0)..number, trail.plus(SHORT_DETOUR));

@@ -163,8 +163,10 @@ impl Replay {
         let step = step.map(|step| log.last_step(step).unwrap_or(step));
         let step = step.or_else(|| links::cause_of(log, event).filter(|_| is_telling));
         // A reply is recorded at its handler's first line, but the question is what the handler put in it.
-        let handler = step.filter(|_| event.kind() == Some(Kind::RpcReply)).and_then(|step| log.get(step));
-        let moment = match (step, handler.map(Record::frame)) {
+        let calls = step.into_iter().flat_map(|step| log.stack(step)).filter_map(|step| log.get(step));
+        let is_handler = |call: &Number| log.statement(*call).map(|it| &*it.src) == event.src();
+        let handler = calls.map(Record::frame).find(is_handler).filter(|_| event.kind() == Some(Kind::RpcReply));
+        let moment = match (step, handler) {
             (_, Some(handler)) => {
                 search.follow_reply(handler, log.leave(handler).unwrap_or(moment), &[], trail);
                 moment
