@@ -24,8 +24,8 @@ const (
 	minSpinRepeats = 4
 	// After this many skipped rounds, the loop is taken to have no effect in untraced code either.
 	minIdleRounds = 1 << 16
-	// The weight that the rewriter gives a loop without a post statement, and the sum at which Loop takes a step.
-	spinWeight, stepWeight = 256, 1 << 16
+	// The weight that the rewriter gives a loop without a post statement.
+	spinWeight = 256
 )
 
 // progress grows with each assignment and event of any goroutine.
@@ -77,11 +77,11 @@ func (s *spin) skipRound() {
 		return
 	}
 	// Any other difference means that the last round took a step.
-	if s.idle >= minIdleRounds && g.loopWork == s.loopWork+spinWeight {
-		rounds := (stepWeight - 1 - g.loopWork) / spinWeight
-		g.loopWork, s.skipped = g.loopWork+rounds*spinWeight, s.skipped+uint64(rounds)
+	if s.idle >= minIdleRounds && g.loop.work == s.loopWork+spinWeight {
+		rounds := (workPerStep - 1 - g.loop.work) / spinWeight
+		g.loop.work, s.skipped = g.loop.work+rounds*spinWeight, s.skipped+uint64(rounds)
 	}
-	s.loopWork = g.loopWork
+	s.loopWork = g.loop.work
 }
 
 // resume ends the skipping. It records where each open call is, without values, so that what follows has its context.
