@@ -143,7 +143,7 @@ impl Answer {
                 out,
                 "  With 95% confidence, fewer than {bound:.2}% of such runs fail now. This is evidence, not proof."
             )?;
-            writeln!(out, "  A search of all tests found no failure in {} further runs.", self.suite_runs)?;
+            writeln!(out, "  A search of all selected tests found no failure in {} further runs.", self.suite_runs)?;
         }
         match self.failure.as_ref().and_then(|failure| failure.is_in_old) {
             Some(true) => writeln!(out, "  The old version has this failure too, so the change did not introduce it.")?,
@@ -179,6 +179,17 @@ impl Answer {
             writeln!(out)?;
             results.write(out, Some(folder), false)?;
         }
+        self.write_excused(out)
+    }
+
+    fn write_excused(&self, out: &mut dyn Write) -> io::Result<()> {
+        if !self.others.excused.is_empty() {
+            let version = if self.known.is_empty() { "old" } else { "new" };
+            writeln!(
+                out,
+                "\nThe search's own delays can explain these failures of the {version} version, so they do not count."
+            )?;
+        }
         self.others.write_excused(out)
     }
 
@@ -191,7 +202,7 @@ impl Answer {
             markdown::block(out, "text", |out| provocation.write(out, ""))?;
             results.write_markdown(out, Some(folder))?;
         }
-        markdown::block(out, "text", |out| self.others.write_excused(out))
+        markdown::block(out, "text", |out| self.write_excused(out))
     }
 
     pub(super) fn write_json(&self, out: &mut dyn Write) -> io::Result<()> {

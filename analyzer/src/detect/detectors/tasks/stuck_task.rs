@@ -127,7 +127,7 @@ fn standstill(facts: &Facts<'_>, asleep: &[&Stuck]) -> Finding {
     }
     let left = if chains::shows_all(facts, asleep[0]) { "no task" } else { "no recorded task" };
     let title = format!("{}, and {left} can end the wait", enumerate(&parts));
-    let fix = "find the task that should have sent, notified or called `done`, and check why it ended or blocked first";
+    let fix = "find the task that should have sent, notified or called `done`, and check whether it did so too early, ended or blocked";
     let fix = socket_fix(facts, asleep).map_or_else(|| chains::or_mark(facts, asleep[0], fix), String::from);
     let key_event = asleep.iter().map(|stuck| stuck.wait.begin).max().unwrap_or(EventId(0));
     let mut finding = Finding::new(chains::class_if_hung(facts, asleep[0]), Nature::Violation, key_event, title, fix);

@@ -179,7 +179,7 @@ fn report(facts: &Facts<'_>, panic: &Panic<'_>, left: &Left, cause: Option<(Obje
     let title = format!("{who} {panicked}{last}{message}{it}{seen}");
     let place = trace.event(key_event).src().map_or_else(String::new, |src| format!(" at {src}"));
     let fix = match is_go {
-        true => format!("check the values used{place}, and the callers that passed them"),
+        true => format!("check the values used{place}, and where they came from"),
         false => format!("fix the panic{place}; for invalid external input, return an error instead"),
     };
     let mut finding = Finding::new(class, Nature::Violation, key_event, title, fix);
