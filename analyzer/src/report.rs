@@ -391,9 +391,13 @@ impl Report {
         let others = groups.iter().filter(|group| group.depth == 0 && !group.is_unrelated);
         let others = others.map(|group| &self.findings[group.shown]);
         let others = others.filter(|it| proven.is_some() && !values::is_symptom(it));
-        let witnesses =
-            proven.into_iter().chain(others).flat_map(|it| &it.witnesses).filter_map(|it| it.src.as_deref());
-        witnesses.chain(bug.filter_map(FindingNote::src)).filter(|src| !src.contains("_test.go:")).collect()
+        let witnesses = proven.into_iter().chain(others).flat_map(|it| &it.witnesses);
+        let lines = witnesses.flat_map(|it| it.src.iter().chain(it.via.iter().map(|(src, _)| src)));
+        lines
+            .map(String::as_str)
+            .chain(bug.filter_map(FindingNote::src))
+            .filter(|src| !src.contains("_test.go:"))
+            .collect()
     }
 
     /// Writes one finding, given by its index in [`Report::findings`], with its witnesses and fix but without its

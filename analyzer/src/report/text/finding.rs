@@ -179,6 +179,7 @@ mod tests {
         for line in ["double-vote at a.go:1", "at b.go:2, called from a.go:1", "at c.go:3, called from b.go:2"] {
             assert_eq!(text.matches(line).count(), 1, "{text}");
         }
+        assert_eq!(Vec::from_iter(report.lines_before_aside()), ["a.go:1", "b.go:2", "c.go:3"]);
         assert!(json.contains(r#""src":"a.go:1","via":["b.go:2","c.go:3"]"#), "{json}");
     }
 }
