@@ -132,13 +132,6 @@ fn a_yield_does_not_always_let_another_thread_run() {
 }
 
 #[test]
-fn a_yield_does_not_always_let_another_thread_run() {
-    let done = shell("peerscope soak -o \"$OUT\" -n 20 --simulate -- cargo test --test failures despite_a_yield", &[]);
-    let done = done.expect(1, &[&marked("tests/failures.rs", "rare_failure_despite_a_yield")]);
-    assert!(!done.text.contains("20 failed"), "{}", done.text);
-}
-
-#[test]
 fn a_failure_that_needs_a_delay_does_not_count() {
     let search = "peerscope soak -o \"$OUT\" -j 1 -n 20 --simulate --provoke --stage delays";
     shell(&format!("{search} -- cargo test --test time a_reply"), &[]).expect(0, &["fails only with delays"]);

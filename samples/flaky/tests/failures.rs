@@ -138,13 +138,3 @@ fn rare_race_after_a_long_lead() {
         is_open.store(false, SeqCst);
     });
 }
-
-#[test]
-fn rare_failure_despite_a_yield() {
-    let count = AtomicU32::new(0);
-    scope(|scope| {
-        scope.spawn(|| count.store(1, SeqCst));
-        std::thread::yield_now();
-        assert_eq!(count.load(SeqCst), 1); // rare_failure_despite_a_yield
-    });
-}
