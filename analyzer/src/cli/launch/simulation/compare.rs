@@ -1,7 +1,7 @@
 //! Finds the first event at which two simulated runs differ.
 
-use std::collections::{HashMap, HashSet};
-use std::fmt::Write;
+use std::borrow::Cow;
+use std::hash::{Hash, Hasher};
 use std::path::PathBuf;
 use std::slice;
 use std::sync::LazyLock;
@@ -11,7 +11,9 @@ use peerscope_analyzer::model::{Event, Trace};
 use peerscope_analyzer::report::duration;
 use peerscope_analyzer::vocabulary::Kind;
 use peerscope_analyzer::{read, words};
+use peerscope_format::value::{FromValue, Id, ValueRef};
 use regex::Regex;
+use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 
 use crate::cli::launch::processes::{Process, process_of};
 
@@ -76,8 +78,8 @@ struct Step<'t> {
     event: Event<'t>,
     /// Since the start of the test.
     at_ns: u64,
-    /// Equal for the same event of two runs.
-    key: String,
+    /// A hash that is equal for the same event of two runs.
+    key: u64,
 }
 
 impl Step<'_> {
@@ -96,16 +98,15 @@ fn steps<'t>(trace: &'t Trace, test: Option<&str>) -> impl Iterator<Item = Step<
     let events = trace.events().filter(move |event| {
         begin.is_none_or(|begin| event.test() == begin.test()) && end.is_none_or(|end| event.id() <= end.id())
     });
-    let field = |event: Event<'_>, name| event.record().fields().find(|it| it.0 == name).map(|it| it.2.to_string());
-    let onces: HashSet<_> = trace.events_of(&[Kind::OnceBegin]).filter_map(|event| field(event, "once")).collect();
+    let onces: FxHashSet<Id<'_>> = trace.events_of(&[Kind::OnceBegin]).filter_map(|it| it.field("once")).collect();
     // Only the first test to use a global object introduces or initializes it.
     let is_first_use = move |event: &Event<'_>| {
         let kind = event.kind_name();
         kind.ends_with(".new")
             || kind.starts_with("once.")
-            || kind.starts_with("lock.") && field(*event, "lock").is_some_and(|lock| onces.contains(&lock))
+            || kind.starts_with("lock.") && event.field::<Id<'_>>("lock").is_some_and(|lock| onces.contains(&lock))
     };
-    let mut numbers = HashMap::new();
+    let mut numbers = FxHashMap::default();
     events.filter(move |event| !is_first_use(event)).map(move |event| {
         let at_ns = event.ts().saturating_sub(begin.map_or(0, Event::ts));
         Step { event, at_ns, key: key(event, at_ns, &mut numbers) }
@@ -113,23 +114,30 @@ fn steps<'t>(trace: &'t Trace, test: Option<&str>) -> impl Iterator<Item = Step<
 }
 
 /// `numbers` renumbers tasks and objects in the order of their appearance.
-fn key<'t>(event: Event<'t>, at_ns: u64, numbers: &mut HashMap<(&'t str, String), usize>) -> String {
-    static POINTER: LazyLock<Regex> = LazyLock::new(|| Regex::new("0x[0-9a-f]{6,}").expect("a valid pattern"));
-    let trace = event.trace();
+fn key<'t>(event: Event<'t>, at_ns: u64, numbers: &mut FxHashMap<(&'t str, Id<'t>), usize>) -> u64 {
+    let (trace, mut key) = (event.trace(), FxHasher::default());
     let mut number = |sort, id| {
         let next = numbers.len();
         *numbers.entry((sort, id)).or_insert(next)
     };
-    let task = event.task().map(|task| number("child", trace.tasks().id(task).to_string()));
-    let peer = event.peer().map(|peer| trace.peers().id(peer).to_string());
-    let mut key = format!("{at_ns} {} {:?} {task:?} {peer:?} {:?}", event.kind_name(), event.src(), event.term());
+    let task = event.task().map(|task| number("child", trace.tasks().id(task)));
+    let peer = event.peer().map(|peer| trace.peers().id(peer));
+    (at_ns, event.kind_name(), event.src(), task, peer, event.term()).hash(&mut key);
     // Messages can hold anything, such as the name of a temporary file. A global object's `seq` spans all tests.
     let fields = event.record().fields().filter(|_| event.kind() != Some(Kind::Log));
     for (name, _, value) in fields.filter(|(name, ..)| !matches!(*name, "seq" | "why" | "rule")) {
-        let _ = match IDS.contains(&name) {
-            true => write!(key, " {name}={}", number(name, value.to_string())),
-            false => write!(key, " {name}={value}"),
-        };
+        name.hash(&mut key);
+        match (IDS.contains(&name).then(|| Id::from_value(value)).flatten(), value) {
+            (Some(id), _) => number(name, id).hash(&mut key),
+            (None, ValueRef::U64(count)) => count.hash(&mut key),
+            (None, ValueRef::Text(text)) => without_pointers(text).hash(&mut key),
+            (None, other) => without_pointers(&other.to_string()).hash(&mut key),
+        }
     }
-    if key.contains("0x") { POINTER.replace_all(&key, "0x").into_owned() } else { key }
+    key.finish()
+}
+
+fn without_pointers(text: &str) -> Cow<'_, str> {
+    static POINTER: LazyLock<Regex> = LazyLock::new(|| Regex::new("0x[0-9a-f]{6,}").expect("a valid pattern"));
+    if text.contains("0x") { POINTER.replace_all(text, "0x") } else { text.into() }
 }
