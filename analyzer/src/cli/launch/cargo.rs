@@ -14,3 +14,5 @@ mod protocol;
 pub(crate) mod suite;
 mod symbols;
 mod toolchain;
+mod unused;
+mod workspace;

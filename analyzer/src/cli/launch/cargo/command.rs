@@ -35,6 +35,11 @@ pub(super) fn toolchain(command: &[OsString]) -> Option<&str> {
     command.get(1)?.to_str()?.strip_prefix('+')
 }
 
+/// Whether the command passes `flag` to Cargo, and not to the program.
+pub(super) fn has_flag(command: &[OsString], flag: &str) -> bool {
+    command.iter().take_while(|word| *word != "--").any(|word| word == flag)
+}
+
 /// Returns the command without one of Cargo's options, and the option's values.
 pub(super) fn without_option(command: &[OsString], name: &str) -> (Vec<OsString>, Vec<OsString>) {
     let (mut rest, mut values, mut words) = (Vec::new(), Vec::new(), command.iter().cloned());

@@ -5,15 +5,15 @@
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::{env, fs, io};
 
 use peerscope_analyzer::report::verdicts::Verdict;
-use serde::Deserialize;
 
-use super::command;
 use super::symbols::Symbols;
 use super::toolchain::{self, TARGET, Toolchain};
+use super::workspace::Workspace;
+use super::{command, unused};
 use crate::cli::launch::captured::{OUTPUT, Tail};
 use crate::cli::launch::transcript::Transcript;
 use crate::cli::launch::{cache, private};
@@ -60,13 +60,6 @@ pub(crate) struct Suite {
     pub(crate) build_failure: Option<String>,
 }
 
-/// A part of `cargo metadata`.
-#[derive(Deserialize)]
-struct Workspace {
-    workspace_root: PathBuf,
-    target_directory: PathBuf,
-}
-
 impl Suite {
     /// Builds `command`. Call it before signals are blocked, so that Ctrl-C ends a long build.
     pub(crate) fn build(command: &[OsString], runs_doc_tests: bool) -> Result<Suite, Failure> {
@@ -80,27 +73,30 @@ impl Suite {
             ]);
         }
         let (command, own_directory) = command::without_option(command, "--target-dir");
-        let workspace = match workspace(&command)? {
+        let workspace = match Workspace::of(&command).map_err(Failure::at(command[0].as_ref()))? {
             Ok(workspace) => workspace,
             Err(messages) => return Ok(Suite { build_failure: Some(messages), ..Suite::default() }),
         };
+        let mut unused = unused::packages(&workspace, &command);
         let target = own_directory.last().map_or(workspace.target_directory, PathBuf::from);
         // Cargo would take the builds of two versions of one package in one directory for each other.
-        let is_copy =
-            cache::directory(cache::COPIES)?.canonicalize().is_ok_and(|it| workspace.workspace_root.starts_with(it));
-        let target = if is_copy { workspace.workspace_root.join("target") } else { target };
-        let directory = build_directory(&target, &toolchain).map_err(|error| unusable(&target, &error))?;
-        let calls = cache::Temporary::new("calls")?;
-        let mut cargo = Command::new(&command[0]);
-        cargo.args(&command[1..]).env("CARGO_TARGET_DIR", &directory).env("CARGO_BUILD_BUILD_DIR", &directory);
-        cargo.envs((!runs_doc_tests).then_some(("RUSTDOC", "true"))).env("CARGO_TERM_COLOR", "never");
-        toolchain.apply(&mut cargo, calls.path());
-        let output = private::create(&calls.path().join(OUTPUT)).map_err(|error| unusable(calls.path(), &error))?;
-        cargo.stdin(Stdio::null()).stdout(output.try_clone().map_err(|error| unusable(calls.path(), &error))?);
-        let status = progress::timed("compiling", || cargo.stderr(output).status());
-        let status = status.map_err(|error| unusable(command[0].as_ref(), &error))?;
+        let is_copy = cache::directory(cache::COPIES)?.canonicalize().is_ok_and(|it| workspace.root.starts_with(it));
+        let target = if is_copy { workspace.root.join("target") } else { target };
+        let directory = build_directory(&target, &toolchain).map_err(Failure::at(&target))?;
+        let (calls, cargo, status) = loop {
+            let calls = cache::Temporary::new("calls")?;
+            let mut cargo = Command::new(&command[0]);
+            cargo.args(&command[1..]).env("CARGO_TARGET_DIR", &directory).env("CARGO_BUILD_BUILD_DIR", &directory);
+            cargo.envs((!runs_doc_tests).then_some(("RUSTDOC", "true"))).env("CARGO_TERM_COLOR", "never");
+            toolchain.apply(&mut cargo, calls.path(), &unused);
+            let status = run_captured(&mut cargo, calls.path())?;
+            if status.success() || unused.is_empty() || !toolchain::lacked_package(calls.path()) {
+                break (calls, cargo, status);
+            }
+            unused.clear();
+        };
         let doc_tests = DocTests::read(calls.path());
-        let mut suite = Suite { root: workspace.workspace_root, doc_tests, ..Suite::default() };
+        let mut suite = Suite { root: workspace.root, doc_tests, ..Suite::default() };
         if !status.success() && suite.doc_tests.failed.is_empty() {
             return Ok(Suite { build_failure: Some(Tail::read(calls.path()).0), ..suite });
         }
@@ -148,7 +144,7 @@ impl Suite {
     fn list(&self, call: &Unit) -> Result<Vec<String>, Failure> {
         let path = &self.binaries[call.binary].path;
         let done = self.command(call, &[], None).arg("--list").stdin(Stdio::null()).output();
-        let done = done.map_err(|error| unusable(path, &error))?;
+        let done = done.map_err(Failure::at(path))?;
         if !done.status.success() {
             let why = String::from_utf8_lossy(&done.stderr);
             return Err(Failure::Input(format!("cannot list the tests of {}: {}", path.display(), why.trim())));
@@ -210,16 +206,11 @@ impl Call {
     }
 }
 
-/// The workspace of `command`, or Cargo's messages.
-fn workspace(command: &[OsString]) -> Result<Result<Workspace, String>, Failure> {
-    let mut cargo = Command::new(&command[0]);
-    cargo.args(command::toolchain(command).map(|name| format!("+{name}")));
-    cargo.args(["metadata", "--no-deps", "--format-version=1"]);
-    for option in ["--manifest-path", "--config"] {
-        command::without_option(command, option).1.iter().for_each(|value| _ = cargo.arg(option).arg(value));
-    }
-    let done = cargo.stdin(Stdio::null()).output().map_err(|error| unusable(command[0].as_ref(), &error))?;
-    Ok(serde_json::from_slice(&done.stdout).map_err(|_| String::from_utf8_lossy(&done.stderr).into_owned()))
+/// Runs `cargo` with its output in `directory`.
+fn run_captured(cargo: &mut Command, directory: &Path) -> Result<ExitStatus, Failure> {
+    let output = private::create(&directory.join(OUTPUT)).map_err(Failure::at(directory))?;
+    cargo.stdin(Stdio::null()).stdout(output.try_clone().map_err(Failure::at(directory))?).stderr(output);
+    progress::timed("compiling", || cargo.status()).map_err(Failure::at(cargo.get_program().as_ref()))
 }
 
 /// A directory beside the user's own builds. Cargo does not know the wrapper's flags, so it is emptied when they change.
@@ -243,8 +234,4 @@ fn has_harness(binary: &Path) -> bool {
 pub(super) fn crate_name(binary: &Path) -> String {
     let name = binary.file_name().unwrap_or_default().to_string_lossy();
     name.rsplit_once('-').filter(|(_, hash)| hash.len() == 16).map_or(&*name, |(name, _)| name).to_owned()
-}
-
-fn unusable(path: &Path, error: &io::Error) -> Failure {
-    Failure::Input(format!("{}: {error}", path.display()))
 }

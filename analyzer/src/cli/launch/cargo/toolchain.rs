@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
-use crate::cli::launch::{cache, private};
+use crate::cli::launch::{cache, captured, private};
 use crate::cli::{Failure, input};
 
 /// The files of `analyzer/scheduler`, by relative path.
@@ -24,11 +24,25 @@ const ATOMICS: [&str; 3] =
     ["-Cpasses=tsan", "-Cllvm-args=-tsan-instrument-func-entry-exit=0", "-Cllvm-args=-tsan-instrument-memintrinsics=0"];
 
 /// With `--target`, Cargo passes that option only for the program, not for build scripts and procedural macros.
+///
+/// An unused library gets empty files as a placeholder. Its dep-info file names the variable that marks it as unused, so
+/// Cargo builds it once that variable is gone. A build script that tests the compiler passes no `extra-filename`.
 const WRAPPER: &str = r#"#!/bin/sh
-debug=-Cdebuginfo=1 is_program=
+debug=-Cdebuginfo=1 is_program= previous= types= out= suffix=
 for word; do
-  case $word in --target | --target=*) is_program=1 ;; debuginfo=2 | -Cdebuginfo=2 | -g) debug= ;; esac
+  case $previous in --out-dir) out=$word ;; --crate-type) types=$types$word ;; esac
+  case $word in
+    --target | --target=*) is_program=1 ;;
+    debuginfo=2 | -Cdebuginfo=2 | -g) debug= ;;
+    extra-filename=*) suffix=${word#*=} ;;
+  esac
+  previous=$word
 done
+unused=PEERSCOPE_UNUSED_$(printf %s "$CARGO_PKG_NAME" | tr - _) name=$CARGO_CRATE_NAME$suffix
+if [ -n "$is_program" ] && [ -n "$suffix" ] && [ "${types#r}" = lib ] && printenv "$unused" >/dev/null; then
+  : >"$out/lib$name.rmeta" && : >"$out/lib$name.rlib" && echo '#' "env-dep:$unused=1" >"$out/$name.d"
+  exit
+fi
 [ -z "$is_program" ] || set -- "$@" $debug -Cforce-frame-pointers=yes -Cstrip=none -Csplit-debuginfo=off \
   -L "native=${0%/*}" -l dylib=peerscope_scheduler $PEERSCOPE_RUSTFLAGS
 exec ${PEERSCOPE_RUSTC_WRAPPER:+"$PEERSCOPE_RUSTC_WRAPPER"} "$@"
@@ -86,7 +100,9 @@ impl Toolchain {
     }
 
     /// Makes a Cargo command compile with the scheduler, and save its calls of binaries in the directory `calls`.
-    pub(super) fn apply(&self, cargo: &mut Command, calls: &Path) {
+    /// The `unused` packages are not compiled.
+    pub(super) fn apply(&self, cargo: &mut Command, calls: &Path, unused: &[String]) {
+        cargo.envs(unused.iter().map(|package| (format!("PEERSCOPE_UNUSED_{}", package.replace('-', "_")), "1")));
         let own_libraries =
             env::var_os("LIBRARY_PATH").into_iter().flat_map(|all| Vec::from_iter(env::split_paths(&all)));
         cargo.env("CARGO_BUILD_TARGET", TARGET);
@@ -100,6 +116,11 @@ impl Toolchain {
         // Rustdoc links doc tests without the wrapper.
         cargo.env("LIBRARY_PATH", env::join_paths(own_libraries.chain([self.directory.clone()])).unwrap_or_default());
     }
+}
+
+/// Whether the output in `directory` shows that the compiler could not load a crate, as happens with a placeholder.
+pub(super) fn lacked_package(directory: &Path) -> bool {
+    captured::lines(directory).any(|line| ["E0463", "E0786"].iter().any(|code| line.text.contains(code)))
 }
 
 pub(super) fn unsupported(target: &str) -> Failure {

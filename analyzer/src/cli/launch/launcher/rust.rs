@@ -82,7 +82,7 @@ impl Launcher {
     /// Simulates the tests that `run` selects, apart from those that cannot be simulated.
     pub(super) fn simulate_rust(&self, rust: &Rust, place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
         if let Some(messages) = &rust.suite.build_failure {
-            fs::write(place.path().join(OUTPUT), messages).map_err(|error| unusable(place.path(), &error))?;
+            fs::write(place.path().join(OUTPUT), messages).map_err(Failure::at(place.path()))?;
             return Ok(Outcome { build_failure: Some(Tail(messages.clone())), ..Outcome::new(FAILED) });
         }
         run.has_started.inspect(|flag| flag.store(true, Relaxed));
@@ -145,7 +145,7 @@ impl Launcher {
         let run_one = |position: usize| {
             let (own, index) = (folders.create(position)?, units[position]);
             let ending = self.run_unit(rust, index, &own, &Run { spent: begin.elapsed(), ..*run });
-            let end = match ending.map_err(|error| unusable(own.path(), &error))? {
+            let end = match ending.map_err(Failure::at(own.path()))? {
                 Ending::Recorded(end) => Some(end),
                 Ending::Refused(cause) => rust.refused().insert(index, cause).and(None),
             };
@@ -214,8 +214,4 @@ impl Launcher {
         }
         Ok(ending)
     }
-}
-
-fn unusable(path: &Path, error: &io::Error) -> Failure {
-    Failure::Input(format!("{}: {error}", path.display()))
 }
