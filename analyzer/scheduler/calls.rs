@@ -1,8 +1,6 @@
 //! Dispatches each intercepted system call to the module that simulates it. Calls arrive from the replaced C functions
 //! in [`crate::exports`], and from the seccomp filter in [`crate::traps`].
 
-use core::ffi::CStr;
-
 use crate::baton::Baton;
 use crate::clock::{MONOTONIC, REALTIME, SECOND};
 use crate::kernel::{self, *};
@@ -19,7 +17,7 @@ pub(crate) const SIMULATED: &[usize] = &[
     TIMERFD_SETTIME, GETRANDOM, SCHED_GETAFFINITY, SCHED_SETAFFINITY, POLL, PPOLL, EPOLL_WAIT, EPOLL_PWAIT, EPOLL_PWAIT2,
     EPOLL_CTL, READ, READV, WRITE, WRITEV, SENDTO, RECVFROM, SENDMSG, RECVMSG, ACCEPT, ACCEPT4, SOCKET, BIND, CONNECT,
     LISTEN, SHUTDOWN, GETSOCKNAME, GETPEERNAME, SETSOCKOPT, GETSOCKOPT, CLOSE, DUP2, DUP3, OPEN, OPENAT, STATX, SENDFILE,
-    SPLICE, CLONE3,
+    SPLICE, CLONE3, MKDIR, UNLINK,
 ];
 
 /// The calls through which something outside the simulation could affect it.
@@ -121,11 +119,8 @@ impl Baton {
                     self.wake_pollers();
                     result
                 }
-                OPEN | OPENAT => match if number == OPEN { a } else { b } {
-                    path if path != 0 && crate::files::is_hidden(CStr::from_ptr(path as _)) => ENOENT,
-                    _ => kernel::call(number, arguments),
-                },
-                STATX => self.file_status(arguments),
+                OPEN | MKDIR | UNLINK => self.file_call(number, arguments, a),
+                OPENAT | STATX => self.file_call(number, arguments, b),
                 // Callers fall back to calls that we can inspect.
                 SENDFILE | SPLICE | CLONE3 => ENOSYS,
                 KILL | TKILL if matches!(b as u32, 0 | ABORT) => kernel::call(number, arguments),

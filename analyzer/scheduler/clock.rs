@@ -5,7 +5,7 @@ use alloc::collections::BTreeMap;
 use crate::baton::Baton;
 use crate::kernel::{self, Arguments, input, load, output, store};
 use crate::protocol::{Awaited, mix};
-use crate::queue::{NEVER, TIMER_SLACK, Timer};
+use crate::queue::{NEVER, STEP, TIMER_SLACK, Timer};
 use crate::simulation::Simulation;
 
 pub(crate) const SECOND: u64 = 1_000_000_000;
@@ -23,6 +23,13 @@ pub(crate) type Timespec = [u64; 2];
 /// A time that is centuries away becomes [`NEVER`].
 pub(crate) fn ns([seconds, ns]: Timespec) -> u64 {
     Some(seconds.saturating_mul(SECOND).saturating_add(ns)).filter(|it| *it < 1 << 62).unwrap_or(NEVER)
+}
+
+/// Moves a real time to before the start of the wall clock. The order of times stays the same.
+pub(crate) fn before_start(real: u64) -> u64 {
+    // This factor fits 270 years into the last day.
+    const FACTOR: u64 = 100_000;
+    real.checked_sub(WALL_START - DAY).map_or(real, |since| WALL_START - DAY + since / FACTOR)
 }
 
 /// A `timerfd`. The descriptor is really an `eventfd`, which is read in the same way.
@@ -119,7 +126,14 @@ impl Simulation {
 impl Baton {
     /// What `clock` reads, in ns.
     pub(crate) fn time(&mut self, clock: usize) -> u64 {
-        self.read_clock() + self.clock.start(clock)
+        const PROCESS_CPU: u32 = 2;
+        const THREAD_CPU: u32 = 3;
+        let now = self.read_clock();
+        match clock as u32 {
+            PROCESS_CPU => self.steps * STEP,
+            THREAD_CPU => self.me().steps * STEP,
+            _ => now + self.clock.start(clock),
+        }
     }
 
     /// `clock_nanosleep`.

@@ -6,6 +6,7 @@ use core::ffi::CStr;
 
 use crate::clock::{self, REALTIME, SECOND, Timespec};
 use crate::kernel::{self, Arguments, load, output, store};
+use crate::protocol::Header;
 use crate::simulation::Simulation;
 
 /// What a descriptor refers to.
@@ -36,7 +37,7 @@ pub(crate) fn file_type(descriptor: usize) -> FileType {
 
 /// Whether the program must not see this file. Control groups would limit its number of processors, and the kernel's
 /// states of threads say nothing about simulated ones.
-pub(crate) fn is_hidden(path: &CStr) -> bool {
+fn is_hidden(path: &CStr) -> bool {
     matches!(path.to_bytes(), b"/proc/self/cgroup" | b"/proc/self/task")
 }
 
@@ -61,27 +62,59 @@ impl Files {
 }
 
 impl Simulation {
+    /// Notes a use of the file or socket with this name, unless it belongs to the system.
+    pub(crate) fn note_use(&self, name: &[u8]) {
+        if !self.is_in_harness() && ![&b"/proc/"[..], b"/sys/"].iter().any(|start| name.starts_with(start)) {
+            self.log.set(Header::HasUsedFiles, 1);
+        }
+    }
+
+    /// Makes a call that has the name of a file at `path`.
+    ///
+    /// # Safety
+    /// The arguments must be valid for the call.
+    pub(crate) unsafe fn file_call(&mut self, number: usize, arguments: Arguments, path: usize) -> isize {
+        // SAFETY: the caller's promise.
+        unsafe {
+            let path = if path == 0 { c"" } else { CStr::from_ptr(path as _) };
+            self.note_use(path.to_bytes());
+            match number {
+                kernel::STATX => self.file_status(arguments),
+                _ if is_hidden(path) => kernel::ENOENT,
+                _ => kernel::call(number, arguments),
+            }
+        }
+    }
+
     pub(crate) fn note_change(&mut self, inode: u64) {
         self.files.changed.insert(inode, self.queue.now);
     }
 
     /// `statx`. A file that changed during the run in a way that we do not see gets the time of its first `statx`.
+    /// One that is older than the run is also older than the virtual clock.
     ///
     /// # Safety
     /// The arguments must be valid for the call.
-    pub(crate) unsafe fn file_status(&mut self, arguments: Arguments) -> isize {
+    unsafe fn file_status(&mut self, arguments: Arguments) -> isize {
         const INODE: usize = 32;
-        const TIMES: [usize; 4] = [64, 80, 96, 112];
+        const CHANGE_TIME: usize = 96;
+        const TIMES: [usize; 4] = [64, 80, CHANGE_TIME, 112];
         // SAFETY: the caller's promise. The offsets are those of `struct statx`, which the kernel has just written.
         unsafe {
             let (result, status, run) =
                 (kernel::call(kernel::STATX, arguments), arguments[4], self.files.real_start..=real_time());
+            let read = |address| load(address).map_or(0, clock::ns);
+            let is_unchanged = result == 0 && read(status + CHANGE_TIME) < *run.start();
             for time in TIMES.map(|offset| status + offset).into_iter().filter(|_| result == 0) {
-                if load(time).is_some_and(|time| run.contains(&clock::ns(time))) {
-                    let inode = load(status + INODE).unwrap_or(0);
-                    let ns = *self.files.changed.entry(inode).or_insert(self.queue.now) + self.clock.start(REALTIME);
-                    store(time, [ns / SECOND, ns % SECOND]);
-                }
+                let ns = match read(time) {
+                    real if run.contains(&real) => {
+                        let inode = load(status + INODE).unwrap_or(0);
+                        *self.files.changed.entry(inode).or_insert(self.queue.now) + self.clock.start(REALTIME)
+                    }
+                    real if is_unchanged && real < *run.start() => clock::before_start(real),
+                    _ => continue,
+                };
+                store(time, [ns / SECOND, ns % SECOND]);
             }
             result
         }

@@ -42,6 +42,7 @@ mod stack;
 mod start;
 mod threads;
 mod traps;
+mod wakers;
 
 // The precompiled `alloc` refers to these, although nothing here unwinds.
 core::arch::global_asm!(

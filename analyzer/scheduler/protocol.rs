@@ -6,9 +6,10 @@
 
 #![allow(dead_code, reason = "each side uses its half")]
 
-/// Is set if the process is to be simulated.
+/// Is set if the process is to be simulated. It has the command's process ID, and then its descriptors for the log, the
+/// questions and the answers. The numbers are padded with spaces, so that the size of the environment never changes.
 pub(crate) const VARIABLE: &str = "PEERSCOPE_SCHEDULER";
-/// These are high, so that the program's own descriptors have their usual numbers.
+/// The scheduler's copies of those descriptors. They are high, so that the program's own have their usual numbers.
 pub(crate) const LOG_DESCRIPTOR: i32 = 200;
 pub(crate) const QUESTION_DESCRIPTOR: i32 = 201;
 pub(crate) const ANSWER_DESCRIPTOR: i32 = 202;
@@ -45,6 +46,10 @@ pub(crate) enum Header {
     Threads,
     /// How much virtual time was added because the program never paused.
     Slowed,
+    /// 1 if a write has found a socket's buffer full. TCP's buffers are larger.
+    HasFilledBuffer,
+    /// 1 if the program has used a file or a named Unix socket, which another process could use too.
+    HasUsedFiles,
 }
 
 /// Declares an enum that is stored as a number.
@@ -76,6 +81,17 @@ numbered! {
         Wait,
         Notify,
         Channel,
+    }
+}
+
+numbered! {
+    /// What is being done to an async task. Of nested calls, the one that is listed later counts.
+    WakerCall {
+        None,
+        Drop,
+        /// Cancelling a task ends its wait too.
+        Wake,
+        Clone,
     }
 }
 
@@ -112,6 +128,9 @@ numbered! {
         Unanswered,
         /// No more locks and waits follow, except for those that a [`Kind::Stop`] finds.
         Truncate,
+        /// An async task that is suspended at a [`Kind::Stop`]: since when, 1 if its waker was its thread's first, and 1
+        /// if its poll was seen to return.
+        Await,
         /// A [`Hang`].
         Stop,
         /// A [`Refusal`], and the number of the system call.
@@ -141,6 +160,8 @@ numbered! {
         Deadlock,
         /// Threads only read memory that nobody writes.
         Spinning,
+        /// The same, but their local variables keep changing. It may be a long computation that checks a flag.
+        Reading,
         /// The test keeps running.
         Endless,
     }
@@ -171,6 +192,7 @@ pub(crate) struct Place {
     pub(crate) column: u16,
     /// The outermost one inside the user's code that is not [`Operation::Plain`].
     pub(crate) operation: Operation,
+    pub(crate) waker: WakerCall,
     /// Whether it is code for printing or bookkeeping, which must not affect the schedule.
     pub(crate) is_quiet: bool,
     /// Whether it is a primitive of the `peerscope` crate, which records and delays itself.
@@ -182,6 +204,7 @@ impl Place {
     pub(crate) fn called_from(self, outer: Place) -> Place {
         Place {
             operation: if outer.operation == Operation::Plain { self.operation } else { outer.operation },
+            waker: self.waker.max(outer.waker),
             is_quiet: self.is_quiet || outer.is_quiet,
             is_tracked: self.is_tracked || outer.is_tracked,
             ..outer
@@ -189,13 +212,21 @@ impl Place {
     }
 
     pub(crate) fn encode(self) -> [u64; 2] {
-        let flags = u64::from(self.is_quiet) | u64::from(self.is_tracked) << 1;
+        let flags = u64::from(self.is_quiet) | u64::from(self.is_tracked) << 1 | (self.waker as u64) << 2;
         [self.line, u64::from(self.column) << 16 | (self.operation as u64) << 8 | flags]
     }
 
     pub(crate) fn decode([line, rest]: [u64; 2]) -> Place {
         let operation = Operation::from_number(rest >> 8 & 0xff).unwrap_or_default();
-        Place { line, column: (rest >> 16) as u16, operation, is_quiet: rest & 1 != 0, is_tracked: rest & 2 != 0 }
+        let waker = WakerCall::from_number(rest >> 2 & 3).unwrap_or_default();
+        Place {
+            line,
+            column: (rest >> 16) as u16,
+            operation,
+            waker,
+            is_quiet: rest & 1 != 0,
+            is_tracked: rest & 2 != 0,
+        }
     }
 }
 

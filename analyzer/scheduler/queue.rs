@@ -19,7 +19,7 @@ pub(crate) type ThreadId = u32;
 pub(crate) const NEVER: u64 = u64::MAX;
 
 /// In ns, as for an unoptimized program on an idle machine.
-const STEP: u64 = 100;
+pub(crate) const STEP: u64 = 100;
 pub(crate) const WAKE_UP: Range<u64> = 2_000..20_000;
 pub(crate) const START_UP: Range<u64> = 20_000..120_000;
 pub(crate) const TIMER_SLACK: Range<u64> = 50_000..150_000;

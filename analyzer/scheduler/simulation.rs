@@ -18,6 +18,7 @@ use crate::protocol::{Awaited, DETAILED_RECORDS, Hang, Header, Kind, Origin, Rec
 use crate::queue::{NEVER, Next, Queue, Random, ThreadId, Timer, WAKE_UP};
 use crate::sockets::Sockets;
 use crate::stack::{Places, Site};
+use crate::wakers::{Cloned, Wakers};
 
 /// A test is endless once it has run for as long as `go test` allows by default, and this many timers have fired. A
 /// test that sleeps for days has few timers, and one with many timers is short.
@@ -45,7 +46,8 @@ pub(crate) struct Thread {
     /// For the schedule, and for the program.
     pub(crate) random: Random,
     pub(crate) entropy: Random,
-    /// The steps that are left of its slice.
+    /// The steps that it has taken, and those that are left of its slice.
+    pub(crate) steps: u64,
     pub(crate) slice: u64,
     /// Its latest step, and the address that it accesses there.
     pub(crate) site: Site,
@@ -53,6 +55,7 @@ pub(crate) struct Thread {
     /// While it is preempted: whether another thread has written that address, if any has accessed it.
     pub(crate) overtaken_by_write: Option<bool>,
     pub(crate) call: Option<Call>,
+    pub(crate) cloned: Cloned,
     pub(crate) wait: Option<Wait>,
     pub(crate) has_timed_out: bool,
     /// As in [`Record::tasks`], when it last ran.
@@ -68,11 +71,13 @@ impl Thread {
             stack: 0..0,
             random: Random(mix(seed, 1)),
             entropy: Random(mix(seed, 2)),
+            steps: 0,
             slice: 1,
             site,
             address: 0,
             overtaken_by_write: None,
             call: None,
+            cloned: Cloned::default(),
             wait: None,
             has_timed_out: false,
             tasks: [0; 2],
@@ -94,6 +99,7 @@ pub(crate) struct Simulation {
     pub(crate) files: Files,
     pub(crate) sockets: Sockets,
     pub(crate) holds: Holds,
+    wakers: Wakers,
     pub(crate) plan: Plan,
     pub(crate) places: Places,
     pub(crate) log: Log,
@@ -102,6 +108,8 @@ pub(crate) struct Simulation {
     pub(crate) steps: u64,
     /// The value of `steps` when anything last changed.
     pub(crate) changed_at: u64,
+    /// Hashes of the local variables of threads that seem to spin.
+    pub(crate) spin_samples: Vec<u64>,
     stamp: u64,
     fired_timers: u64,
     is_truncated: bool,
@@ -122,12 +130,14 @@ impl Simulation {
             files: Files::new(),
             sockets: Sockets::default(),
             holds: Holds::default(),
+            wakers: Wakers::default(),
             plan,
             places,
             log,
             recorder: None,
             steps: 0,
             changed_at: 0,
+            spin_samples: Vec::new(),
             stamp: 0,
             fired_timers: 0,
             is_truncated: false,
@@ -142,12 +152,19 @@ impl Simulation {
         self.thread(self.running)
     }
 
+    /// Whether the running thread is the test harness's own, which is not a part of the test.
+    pub(crate) fn is_in_harness(&self) -> bool {
+        self.running < self.leader
+    }
+
     /// Finds the running thread's site, where it may access `address`, and whether it has entered or left a lock's call.
     pub(crate) fn locate(&mut self, address: Option<usize>) -> Site {
         let me = self.threads.get_mut(&self.running).expect("the running thread");
         let site = self.places.locate(&me.stack);
         if let Some(tasks) = self.recorder.map(|ask| ask()) {
             me.tasks = [(tasks >> 32) as u32, tasks as u32];
+        } else if let Some(address) = address {
+            self.wakers.observe((self.running, &mut me.cloned), &site, address, self.queue.now);
         }
         let ended = me.call.take_if(|call| !call.includes(&site));
         if !site.place.is_quiet {
@@ -294,7 +311,8 @@ impl Simulation {
 
     /// Ends a program that hangs.
     pub(crate) fn stop(&mut self, hang: Hang) -> ! {
-        if hang != Hang::Spinning && self.sockets.was_full {
+        let is_busy = matches!(hang, Hang::Spinning | Hang::Reading);
+        if !is_busy && self.log.get(Header::HasFilledBuffer) == 1 {
             self.refuse(Refusal::SocketBuffer, 0);
         }
         if self.is_truncated {
@@ -305,7 +323,11 @@ impl Simulation {
                 self.wait_values(thread).into_iter().for_each(|it| self.record_for(thread, origin, Kind::Block, it));
             }
         }
-        let thread = if hang == Hang::Spinning { self.running } else { self.leader };
+        for task in self.wakers.awaits() {
+            let values = [task.since, task.is_first.into(), task.has_returned.into()];
+            self.record_for(task.thread, task.site.origin, Kind::Await, values);
+        }
+        let thread = if is_busy { self.running } else { self.leader };
         let origin = self.threads.get(&thread).map(|it| it.site.origin).unwrap_or_default();
         self.record_for(thread, origin, Kind::Stop, [hang as u64, 0, 0]);
         kernel::exit(STOPPED)

@@ -52,8 +52,6 @@ pub(crate) struct Sockets {
     used_ports: BTreeSet<u16>,
     /// The names to which the program has bound Unix sockets of its own.
     unix_names: BTreeSet<Vec<u8>>,
-    /// Whether a write has found a buffer full. TCP's buffers are larger, so a hang may then be our fault.
-    pub(crate) was_full: bool,
 }
 
 fn inode_of(descriptor: usize) -> Option<u64> {
@@ -154,6 +152,7 @@ impl Simulation {
         let Some(name @ [first, ..]) = bytes.strip_prefix(&UNIX.to_ne_bytes()) else { return };
         let path = name.iter().copied().take_while(|byte| *byte != 0 || *first == 0);
         let name = Vec::from_iter(path.chain([0]));
+        self.note_use(&name);
         if number == kernel::BIND {
             self.sockets.unix_names.insert(name);
         // SAFETY: the name ends with a zero.

@@ -10,7 +10,7 @@ use core::arch::asm;
 use core::ops::Range;
 
 use crate::kernel::{self, input};
-use crate::protocol::{ANSWER_DESCRIPTOR, Origin, Place, QUESTION_DESCRIPTOR};
+use crate::protocol::{ANSWER_DESCRIPTOR, Origin, Place, QUESTION_DESCRIPTOR, mix};
 
 /// An unoptimized async runtime has up to about 60 frames between the user's code and an atomic operation.
 const MAX_FRAMES: usize = 128;
@@ -43,13 +43,8 @@ impl Places {
 
     /// Where the calling thread is. `stack` is the memory of its stack; on any other, the site is unknown.
     pub(crate) fn locate(&mut self, stack: &Range<usize>) -> Site {
-        let (mut site, mut frame) = (Site::default(), frame_pointer());
-        for _ in 0..MAX_FRAMES {
-            if !stack.contains(&frame) || stack.end - frame < 16 {
-                break;
-            }
-            // SAFETY: the two words are in the used part of the thread's stack.
-            let [outer, address] = unsafe { (frame as *const [usize; 2]).read_unaligned() };
+        let mut site = Site::default();
+        for (_, address) in frames(stack) {
             if self.code.contains(&address) {
                 let offset = (address - self.base) as u32;
                 site.place = site.place.called_from(self.get(offset));
@@ -60,25 +55,37 @@ impl Places {
                 }
                 site.origin.callee = offset;
             }
-            // Code without frame pointers leaves other values in the register.
-            if outer <= frame {
-                break;
-            }
-            frame = outer;
         }
         (site.origin.operation, site.origin.is_tracked) = (site.place.operation, site.place.is_tracked);
         site
     }
 
+    /// A hash of the program's local variables on the calling thread, as far as they are in `stack`.
+    pub(crate) fn hash_locals(&self, stack: &Range<usize>) -> u64 {
+        let start = frames(stack).find(|(_, address)| self.code.contains(address)).map_or(stack.end, |it| it.0);
+        (start..stack.end.saturating_sub(7)).step_by(8).fold(0, |sum, address| {
+            let word;
+            // SAFETY: the word is in the used part of the stack. It may be uninitialized, so Rust must not read it.
+            unsafe { asm!("mov {}, [{}]", out(reg) word, in(reg) address, options(nostack, readonly)) };
+            mix(sum, word)
+        })
+    }
+
+    #[inline]
     fn get(&mut self, offset: u32) -> Place {
         let slot = (offset ^ offset >> 13) as usize % RECENT;
         if self.recent[slot].0 != offset {
-            if !self.known.contains_key(&offset) {
-                self.ask(offset);
-            }
-            self.recent[slot] = (offset, self.known.get(&offset).copied().unwrap_or_default());
+            self.recent[slot] = (offset, self.look_up(offset));
         }
         self.recent[slot].1
+    }
+
+    #[cold]
+    fn look_up(&mut self, offset: u32) -> Place {
+        if !self.known.contains_key(&offset) {
+            self.ask(offset);
+        }
+        self.known.get(&offset).copied().unwrap_or_default()
     }
 
     fn ask(&mut self, offset: u32) {
@@ -88,6 +95,21 @@ impl Places {
         let entry = |words: &[u64]| (words[0] as u32, Place::decode([words[1], words[2]]));
         self.known.extend(receive(3 * count).chunks_exact(3).map(entry));
     }
+}
+
+/// The calling thread's frames from the innermost, each with its return address.
+#[inline(always)]
+fn frames(stack: &Range<usize>) -> impl Iterator<Item = (usize, usize)> {
+    let (mut next, mut rest) = (frame_pointer(), stack.start..stack.end.saturating_sub(15));
+    let step = move || {
+        // Code without frame pointers leaves other values in the register.
+        let frame = Some(next).filter(|frame| rest.contains(frame))?;
+        // SAFETY: the two words are in the used part of the thread's stack.
+        let [outer, address] = unsafe { (frame as *const [usize; 2]).read_unaligned() };
+        (next, rest.start) = (outer, frame + 1);
+        Some((frame, address))
+    };
+    core::iter::from_fn(step).take(MAX_FRAMES)
 }
 
 fn receive(words: usize) -> Vec<u64> {

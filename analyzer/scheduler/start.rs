@@ -8,7 +8,7 @@ use crate::baton::{Baton, thread_pointer};
 use crate::kernel::{self, array, input, output};
 use crate::log::Log;
 use crate::plan::Plan;
-use crate::protocol::{Header, VARIABLE};
+use crate::protocol::{ANSWER_DESCRIPTOR, Header, LOG_DESCRIPTOR, QUESTION_DESCRIPTOR, VARIABLE};
 use crate::simulation::Simulation;
 use crate::stack::Places;
 
@@ -34,10 +34,9 @@ unsafe extern "C" fn start(_: c_int, arguments: usize, environment: *const *cons
         entries
             .find_map(|entry| CStr::from_bytes_with_nul(entry.strip_prefix(name.as_bytes())?.strip_prefix(b"=")?).ok())
     };
-    if variable(VARIABLE).is_none() {
-        return;
-    }
+    let Some(descriptors) = variable(VARIABLE) else { return };
     crate::memory::reserve();
+    attach(descriptors).unwrap_or_else(|| kernel::give_up("it cannot reach the peerscope command through /proc"));
     let log = Log::open();
     let plan = variable("PEERSCOPE_PLAN").filter(|path| !path.is_empty()).map_or_else(Plan::default, |path| {
         read_plan(path, log.get(Header::Test)).unwrap_or_else(|| kernel::give_up("it cannot read PEERSCOPE_PLAN"))
@@ -55,6 +54,30 @@ unsafe extern "C" fn start(_: c_int, arguments: usize, environment: *const *cons
     crate::traps::install(vdso..vdso + VDSO_SIZE);
 }
 
+/// Opens the descriptors in [`VARIABLE`], unblocks all signals, and makes this process end with the command.
+///
+/// The command could do this only by forking, which takes longer than most tests once it has loaded debug information.
+fn attach(descriptors: &CStr) -> Option<()> {
+    const SET_DEATH_SIGNAL: usize = 1;
+    const SIGKILL: usize = 9;
+    const SET_MASK: usize = 2;
+    let [read, write, both] = [0, 1, 2];
+    let mut numbers = descriptors.to_str().ok()?.split_whitespace();
+    let process = numbers.next()?;
+    // SAFETY: the mask is valid for its length, and each path ends with a zero.
+    unsafe {
+        kernel::call(kernel::PRCTL, [SET_DEATH_SIGNAL, SIGKILL]);
+        kernel::call(kernel::SIGPROCMASK, [SET_MASK, input(&0_u64), 0, 8]);
+        for (own, mode) in [(LOG_DESCRIPTOR, both), (QUESTION_DESCRIPTOR, write), (ANSWER_DESCRIPTOR, read)] {
+            let path = alloc::format!("/proc/{process}/fd/{}\0", numbers.next()?);
+            let opened = usize::try_from(kernel::call(kernel::OPEN, [input(&*path), mode])).ok()?;
+            usize::try_from(kernel::call(kernel::DUP2, [opened, own as usize])).ok()?;
+            kernel::close(opened as i32);
+        }
+    }
+    Some(())
+}
+
 fn read_plan(path: &CStr, test: u64) -> Option<Plan> {
     // SAFETY: the path ends with a zero.
     let file = i32::try_from(unsafe { kernel::call(kernel::OPEN, [input(path), 0]) }).ok().filter(|it| *it >= 0)?;
@@ -68,6 +91,10 @@ fn read_plan(path: &CStr, test: u64) -> Option<Plan> {
 
 /// Passing the baton is several times faster if all threads share a processor.
 fn use_one_processor(number: usize) {
+    // Under this policy, the next thread does not interrupt the one that has woken it and is about to wait.
+    const BATCH: usize = 3;
+    // SAFETY: the parameter is one integer.
+    unsafe { kernel::call(kernel::SCHED_SETSCHEDULER, [0, BATCH, input(&0_u32)]) };
     let (mut allowed, mut chosen) = ([0_u8; 128], [0_u8; 128]);
     // SAFETY: the mask is valid for its length.
     unsafe { kernel::call(kernel::SCHED_GETAFFINITY, [0, allowed.len(), output(&mut allowed)]) };

@@ -3,6 +3,7 @@
 
 #![forbid(unsafe_code)]
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::ops::Range;
@@ -14,8 +15,9 @@ use crate::queue::{NEVER, START_UP, TIMER_SLACK, ThreadId, Timer};
 use crate::simulation::{Thread, Wait};
 use crate::stack::Site;
 
-/// Threads that only read for this many steps, with no timer set, will do so forever. That is seconds of real time.
+/// Threads that only read for this many steps, with no timer set, are stopped. That is seconds of real time.
 const SPINNING_STEPS: u64 = 30_000_000;
+const SPIN_SAMPLES: usize = 1024;
 /// What `sched_yield` and `pthread_create` cost, in steps.
 const YIELD_STEPS: u64 = 10;
 const SPAWN_STEPS: u64 = 150;
@@ -60,15 +62,27 @@ impl Baton {
         if reads_clock || !self.queue.timers.is_empty() {
             self.changed_at = self.steps;
         } else if self.steps - self.changed_at > SPINNING_STEPS {
-            self.stop(Hang::Spinning);
+            self.sample_spin();
         }
         let me = self.me();
+        me.steps += count;
         me.slice = me.slice.saturating_sub(count);
         if me.slice == 0 {
             me.slice = me.random.slice();
             if self.queue.has_rival() {
                 self.requeue(false);
             }
+        }
+    }
+
+    /// Stops a program that only reads, once enough samples show whether its threads repeat themselves.
+    #[cold]
+    fn sample_spin(&mut self) {
+        let locals = self.places.hash_locals(&self.threads[&self.running].stack);
+        self.spin_samples.push(locals);
+        if self.spin_samples.len() == SPIN_SAMPLES {
+            let distinct = BTreeSet::from_iter(&self.spin_samples).len();
+            self.stop(if distinct < SPIN_SAMPLES / 8 { Hang::Spinning } else { Hang::Reading });
         }
     }
 
@@ -118,7 +132,13 @@ impl Baton {
 
     fn inject(&mut self, site: Site, point: Point) {
         let (running, line) = (self.running, site.place.line);
-        if line == 0 || !self.threads.contains_key(&self.leader) || self.log.len() > MAX_INJECTION_RECORDS {
+        // The harness's `main` has a line in the user's file, but its thread is not in the trace. A schedule is made from
+        // the trace, so it could not repeat an injection there.
+        if line == 0
+            || self.is_in_harness()
+            || !self.threads.contains_key(&self.leader)
+            || self.log.len() > MAX_INJECTION_RECORDS
+        {
             return;
         }
         let values = |it: &Injection| [Record::rule(it.rule, point as usize), it.nth, it.amount];

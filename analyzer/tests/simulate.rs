@@ -74,8 +74,8 @@ fn choices(cargo: &str, seed: u64, variables: &[(&str, &str)]) -> String {
 
 #[test]
 fn the_system_behaves_as_the_kernel_does() {
-    shell("cargo test --test system", &[]).expect(0, &["13 passed"]);
-    let done = simulate("--verify", "--test system").expect(0, &["13 passed, 1 skipped in", "verified"]);
+    shell("cargo test --test system", &[]).expect(0, &["15 passed"]);
+    let done = simulate("--verify", "--test system").expect(0, &["15 passed, 1 skipped in", "verified"]);
     assert!(!done.text.contains("in real time"), "{}", done.text);
 }
 
@@ -145,7 +145,7 @@ fn each_kind_of_failure_shows_its_line() {
         ("join_of_a_library_thread", "waits to join"),
         ("leaked_guard_beside_a_ticker", "lock-never-released"),
         ("endless_polling", "did not finish"),
-        ("endless_spinning", "spins"),
+        ("endless_spinning", "spins on memory"),
         ("panic_of_a_worker", "index out of bounds"),
     ] {
         let line = marked("tests/failures.rs", test);
@@ -166,6 +166,58 @@ fn tests_that_cannot_be_simulated_run_in_real_time() {
     let causes = ["starts a child process, at tests/outside.rs:", "address outside", &port, "blocks in a system call"];
     shell(line, &[("FLAKY_SERVER", &address)]).expect(0, &causes).expect(0, &["4 passed"]);
     simulate("--provoke", "--test outside child_process").expect(2, &["cannot simulate: the program starts"]);
+}
+
+#[test]
+fn a_test_that_fails_only_in_simulation_runs_in_real_time() {
+    let line = marked("tests/differences.rs", "computing_takes_time");
+    simulate("", "--test differences computing")
+        .expect(0, &["2 passed", "it passes in real time", &line, "computes for long"]);
+    simulate("--provoke", "--test differences computing_takes").expect(2, &["cannot simulate", &line]);
+}
+
+#[test]
+fn tests_that_share_a_file_do_not_fail_each_other() {
+    let line = "FLAKY_DIRECTORY=$OUT-shared peerscope test -o \"$OUT\" --simulate -j 2 -- cargo test --test differences shared";
+    shell(line, &[("FLAKY_COLLIDE", "1")]).expect(0, &["2 passed", "failed beside other tests", "AlreadyExists"]);
+}
+
+#[test]
+fn a_plan_does_not_apply_to_the_harness() {
+    // The `main` that the compiler generates has the first line of the file.
+    let plan = r"peerscope-plan 1 1\npoint=sync\tat=tests/time.rs:1\tfor=1000000000\n";
+    let run = "peerscope test -o \"$OUT\" -v --simulate --seed 1 -- cargo test --test time choices";
+    let done = shell(&format!("printf '{plan}' >\"$OUT.plan\"; PEERSCOPE_PLAN=$OUT.plan {run}"), &[]);
+    assert_eq!(done.expect(0, &[]).line("choices: "), choices("--test time choices", 1, &[]));
+}
+
+#[test]
+fn a_dev_dependency_is_built_only_if_a_test_needs_it() {
+    let root = tempfile::tempdir().unwrap();
+    let manifest = |name: &str, rest: &str| format!("[package]\nname = '{name}'\nedition = '2021'\n{rest}");
+    let dependencies = "[dev-dependencies]\nbroken.path = '../broken'\nodd-name.path = '../odd'";
+    for (file, text) in [
+        ("own/Cargo.toml", &*manifest("own", dependencies)),
+        ("own/tests/plain.rs", "#[test] fn passes() {}"),
+        ("own/tests/named.rs", "use broken as _;"),
+        ("own/tests/unnamed.rs", "#[test] fn passes() { assert!(other::YES) }"),
+        ("broken/Cargo.toml", &manifest("broken", "")),
+        ("broken/src/lib.rs", "compile_error!(\"it was compiled\");"),
+        ("odd/Cargo.toml", &manifest("odd-name", "[lib]\nname = 'other'")),
+        ("odd/src/lib.rs", "pub const YES: bool = true;"),
+    ] {
+        let path = root.path().join(file);
+        fs::create_dir_all(path.parent().unwrap()).and_then(|()| fs::write(path, text)).unwrap();
+    }
+    let run = |test: &str| {
+        let line =
+            "cd \"$ROOT/own\" && cargo fetch && peerscope test -o \"$OUT\" --simulate -- cargo test --test $TEST";
+        shell(line, &[("ROOT", root.path().to_str().unwrap()), ("CARGO_TARGET_DIR", "target"), ("TEST", test)])
+    };
+    run("plain").expect(0, &["1 passed"]);
+    run("named").expect(2, &["it was compiled"]);
+    fs::write(root.path().join("broken/src/lib.rs"), "").unwrap();
+    run("unnamed").expect(0, &["1 passed"]);
 }
 
 #[test]
@@ -212,6 +264,15 @@ fn libraries_need_no_edits() {
     simulate("--provoke", &format!("{tests} rare")).expect(1, &[&format!("runs before `Notify::notified` at {line}")]);
     let line = marked("tests/libraries.rs", "write_while_reading");
     simulate("", &format!("{tests} write_while_reading")).expect(1, &["self-deadlock", &line]);
+}
+
+#[test]
+#[ignore = "builds tokio and parking_lot"]
+fn an_async_hang_shows_each_await() {
+    let [receiver, join] = ["the receiver", "the join"].map(|comment| marked("tests/libraries.rs", comment));
+    let done = simulate("", "--features libraries --test libraries silent_async_sender");
+    let done = done.expect(1, &["1 error;", &receiver, &join, "verified"]);
+    assert!(!done.text.contains("ended.recv") && !done.text.contains("aborted.recv"), "{}", done.text);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use super::address::{Address, Name};
 use super::{STREAM, Socket};
 use crate::kernel::{self, Arguments, array, input, output, store};
 use crate::kernel::{EAGAIN, ECONNREFUSED, EDESTADDRREQ, EMSGSIZE, EPIPE};
-use crate::protocol::Refusal;
+use crate::protocol::{Header, Refusal};
 use crate::simulation::Simulation;
 
 const OUT_OF_BAND: usize = 1;
@@ -64,7 +64,9 @@ impl Simulation {
                 kernel::WRITEV => array::<[usize; 2]>(buffer, length).iter().map(|[_, length]| length).sum(),
                 _ => return result,
             };
-            self.sockets.was_full |= result == EAGAIN;
+            if result == EAGAIN {
+                self.log.set(Header::HasFilledBuffer, 1);
+            }
             let is_unnoticed = result == EPIPE && !core::mem::replace(&mut socket.knows_of_close, true);
             if is_unnoticed { written as isize } else { result }
         }

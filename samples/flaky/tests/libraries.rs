@@ -69,3 +69,16 @@ fn write_while_reading() {
     let _reading = lock.read(); // write_while_reading
     *lock.write() += 1;
 }
+
+/// Two tasks hang. Two others have ended, but their wakers are still registered.
+#[tokio::test]
+async fn silent_async_sender() {
+    let [(_a, mut ended), (_b, mut aborted), (_c, mut silent)] = [1; 3].map(tokio::sync::mpsc::channel::<()>);
+    tokio::spawn(async move { timeout(HOUR, ended.recv()).await });
+    let aborted = tokio::spawn(async move { aborted.recv().await });
+    sleep(2 * HOUR).await;
+    aborted.abort();
+    let receiver = tokio::spawn(async move { silent.recv().await }); // the receiver
+    let received = receiver.await; // the join
+    assert!(received.is_ok());
+}

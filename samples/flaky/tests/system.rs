@@ -148,3 +148,20 @@ fn an_expected_panic_passes() {
 fn an_ignored_test_does_not_run() {
     panic!("it ran");
 }
+
+#[test]
+fn an_existing_file_is_not_from_the_future() {
+    assert!(std::fs::metadata(std::env::current_exe().unwrap()).unwrap().modified().unwrap().elapsed().is_ok());
+}
+
+#[test]
+fn sleeping_takes_no_cpu_time() {
+    unsafe extern "C" {
+        fn clock_gettime(clock: i32, time: &mut [u64; 2]) -> i32;
+    }
+    const THREAD_CPU: i32 = 3;
+    let mut time = [0; 2];
+    std::thread::sleep(Duration::from_secs(1));
+    // SAFETY: the buffer is a `timespec`.
+    assert_eq!((unsafe { clock_gettime(THREAD_CPU, &mut time) }, time[0]), (0, 0));
+}

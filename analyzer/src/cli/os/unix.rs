@@ -111,24 +111,22 @@ pub(crate) fn prepare(command: &mut Command, signals: &Signals) {
     unsafe { command.pre_exec(between_fork_and_exec) };
 }
 
-/// Makes `command` start with these files as the descriptors from `first` on, and with the same addresses in each run.
-pub(crate) fn pass_to_scheduler(command: &mut Command, first: i32, files: (File, io::PipeWriter, io::PipeReader)) {
-    use std::os::fd::AsRawFd;
-    let between_fork_and_exec = move || {
-        // A container may forbid this. The verification of a replay then shows whether addresses matter.
-        // SAFETY: a system call without pointers.
-        #[cfg(target_os = "linux")]
-        let _ = unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as _) };
-        // Our own descriptors can have the numbers that are wanted, so they are first moved above those.
-        let own = [files.0.as_raw_fd(), files.1.as_raw_fd(), files.2.as_raw_fd()];
-        // SAFETY: system calls without pointers, in a process that has no other thread.
-        let moved = own.map(|descriptor| unsafe { libc::fcntl(descriptor, libc::F_DUPFD_CLOEXEC, first + 3) });
-        // SAFETY: as above.
-        let is_done = moved.into_iter().zip(first..).all(|(from, to)| unsafe { libc::dup2(from, to) } == to);
-        if is_done { Ok(()) } else { Err(io::Error::last_os_error()) }
-    };
-    // SAFETY: the closure only makes system calls, which is allowed between fork and exec.
-    unsafe { command.pre_exec(between_fork_and_exec) };
+/// Calls `start`. A process that it starts has the same memory addresses in each run.
+pub(crate) fn with_fixed_addresses<R>(start: impl FnOnce() -> R) -> R {
+    // The setting is the thread's own. A container may forbid it; a replay then shows whether addresses matter.
+    // SAFETY: a system call without pointers.
+    #[cfg(target_os = "linux")]
+    let before = unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as _) };
+    let started = start();
+    // SAFETY: as above. After an error, the argument -1 changes nothing.
+    #[cfg(target_os = "linux")]
+    let _ = unsafe { libc::personality(before as _) };
+    started
+}
+
+/// The number of an open file.
+pub(crate) fn descriptor(file: &impl std::os::fd::AsRawFd) -> u32 {
+    file.as_raw_fd().cast_unsigned()
 }
 
 /// A command and the processes that it starts. Statuses are as a shell reports them: 128 + N for signal N.
@@ -138,6 +136,11 @@ impl Job {
     /// Starts `command` in its own process group, out of reach of the terminal's signals. End it with [`Job::finish`].
     pub(crate) fn background(mut command: Command, signals: &Signals) -> io::Result<Job> {
         prepare(&mut command, signals);
+        Job::unprepared(command)
+    }
+
+    /// As [`Job::background`], for a program that does the work of [`prepare`] itself. That saves a `fork`.
+    pub(crate) fn unprepared(mut command: Command) -> io::Result<Job> {
         Ok(Job(Pid::from_child(&command.process_group(0).spawn()?)))
     }
 

@@ -78,7 +78,14 @@ impl Signals {
 pub(crate) fn prepare(_: &mut Command, _: &Signals) {}
 
 /// Nothing is simulated here.
-pub(crate) fn pass_to_scheduler(_: &mut Command, _: i32, _: (File, io::PipeWriter, io::PipeReader)) {}
+pub(crate) fn with_fixed_addresses<R>(start: impl FnOnce() -> R) -> R {
+    start()
+}
+
+/// Nothing is simulated here.
+pub(crate) fn descriptor<F>(_: &F) -> u32 {
+    0
+}
 
 /// A command and the processes that it starts. They are all killed if this process ends first.
 pub(crate) struct Job {
@@ -90,6 +97,11 @@ pub(crate) struct Job {
 impl Job {
     /// Starts `command` out of reach of Ctrl-C. End it with [`Job::finish`].
     pub(crate) fn background(command: Command, _: &Signals) -> io::Result<Job> {
+        Job::unprepared(command)
+    }
+
+    /// The same as [`Job::background`] on this system.
+    pub(crate) fn unprepared(command: Command) -> io::Result<Job> {
         Job::spawn(command, Threading::CREATE_NEW_PROCESS_GROUP)
     }
 

@@ -15,7 +15,7 @@ use crate::cli::launch::cargo::suite::Suite;
 use crate::cli::launch::place::Place;
 use crate::cli::launch::simulation::{self, refusal};
 use crate::cli::launch::supervisor::End;
-use crate::cli::os::Signals;
+use crate::cli::os::{self, Signals};
 use crate::cli::{Exit, Failure, live};
 
 const DEFAULT_STALL: Duration = Duration::from_secs(2);
@@ -51,18 +51,17 @@ pub(super) fn run(suite: &Suite, args: &Args, plan: Option<(&str, String)>) -> R
         let program = command.get_program().display().to_string();
         let unusable = |error: io::Error| Failure::Input(format!("{program}: {error}"));
         let stall = args.stall.unwrap_or(DEFAULT_STALL);
-        let process = Process::prepare(&mut command, (suite, index), own.path(), seed, stall).map_err(unusable)?;
-        let family = Family::start(command, &signals).map_err(unusable)?;
+        let mut process = Process::prepare(&mut command, (suite, index), own.path(), seed, stall).map_err(unusable)?;
+        let family = os::with_fixed_addresses(|| Family::start(command, &signals)).map_err(unusable)?;
         let id = family.job.id();
-        let ((), end) =
-            crate::parallel::both(|| process.serve(), || supervise(family, &process, &signals, args, begin));
+        let end = process.serve(|process| supervise(family, process, &signals, args, begin));
         let end = match end.map_or_else(|cause| Ok(Ending::Refused(cause)), |end| process.finish(id, end)) {
             // The user has seen what happened, and may have run the program several times.
             _ if args.gdb => {
                 place.leave();
                 return Ok(Exit::Clean);
             }
-            Ok(Ending::Recorded(end)) => end,
+            Ok(Ending::Recorded(end, _)) => end,
             Ok(Ending::Refused(cause)) => {
                 say(&format!("{}{cause}; run it without --simulate", refusal::PREFIX));
                 place.leave();

@@ -23,6 +23,8 @@ const MAX_EVENTS: usize = 200_000;
 /// A round with more events is not recognized.
 const MAX_ROUND: usize = 64;
 const MAX_LOOPS: usize = 2;
+/// The Rust simulator records every use of a lock, so ordinary work repeats lines too. A shorter loop is taken for that.
+const MIN_INFERRED_NS: u64 = 10_000_000;
 
 /// A loop that a task was still in.
 struct Loop<'t> {
@@ -59,7 +61,8 @@ impl<'t> Loop<'t> {
         let waited_ns = last.ts().saturating_sub(first.ts());
         let is_current = failure.ts().saturating_sub(last.ts()) <= waited_ns / 2;
         let round = events[starts[0] + 1..=starts[1]].iter().rev().copied().collect();
-        is_current.then(|| Loop {
+        let is_work = last.field("scheduler") == Some(true) && waited_ns < MIN_INFERRED_NS;
+        (is_current && !is_work).then(|| Loop {
             count: starts.len(),
             is_whole: all.iter().nth(MAX_EVENTS).is_none(),
             waited_ns,

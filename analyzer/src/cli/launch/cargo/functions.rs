@@ -1,12 +1,12 @@
 //! What a function outside the user's code means to the scheduler, by its name.
 
-use super::protocol::{Operation, Place};
+use super::protocol::{Operation, Place, WakerCall};
 
 /// Crates that only pass calls on, or that are the inside of a lock.
 const PLAIN: [&str; 7] = ["std", "core", "alloc", "test", "lock_api", "parking_lot", "parking_lot_core"];
 
 /// Code that a new line of logging calls, and bookkeeping that no bug depends on.
-const QUIET: [&str; 11] = [
+const QUIET: [&str; 12] = [
     "std::io::stdio::",
     "std::panicking::panic_count::",
     "std::sync::poison::Flag::",
@@ -17,6 +17,7 @@ const QUIET: [&str; 11] = [
     "peerscope::recording::",
     "peerscope::clock::",
     "peerscope::interop::",
+    "peerscope::tracking::provoke::arrive",
     "peerscope_format::",
 ];
 
@@ -63,8 +64,14 @@ pub(super) fn classify(path: &str) -> Place {
         ("Barrier" | "ReentrantMutex" | "ReentrantLock", _) => Operation::Library,
         _ => Operation::Plain,
     };
+    let waker = match (path.starts_with("core::task::wake::Waker::"), method) {
+        (true, "clone") => WakerCall::Clone,
+        (true, "drop") => WakerCall::Drop,
+        (true, "wake" | "wake_by_ref") | (_, "abort" | "cancel" | "shutdown") => WakerCall::Wake,
+        _ => WakerCall::None,
+    };
     let is_quiet = QUIET.iter().any(|start| path.starts_with(start));
-    Place { operation, is_quiet, is_tracked: owner == "peerscope", ..Place::default() }
+    Place { operation, waker, is_quiet, is_tracked: owner == "peerscope", ..Place::default() }
 }
 
 #[cfg(test)]

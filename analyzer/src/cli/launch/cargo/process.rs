@@ -1,5 +1,7 @@
 //! One process of a suite: its connection to the scheduler inside it, and what it leaves behind.
 
+mod awaits;
+mod doubts;
 mod refusal;
 mod trace;
 
@@ -10,6 +12,7 @@ use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use self::doubts::Doubts;
 use super::output::Output;
 use super::protocol::{self, HEADER_WORDS, Hang, Header, Kind, LOG_BYTES, MAX_RECORDS, Record};
 use super::suite::{Suite, Unit};
@@ -28,10 +31,20 @@ static PROCESSORS: Mutex<Vec<u32>> = Mutex::new(Vec::new());
 
 /// What became of a process.
 pub(crate) enum Ending {
-    /// Its trace is written.
-    Recorded(End),
-    /// It cannot be simulated, for this reason. It has left no trace.
+    /// Its trace is written. A simulated test that has failed has doubts.
+    Recorded(End, Option<Doubts>),
+    /// It cannot be simulated, for this reason.
     Refused(String),
+}
+
+impl Ending {
+    pub(crate) fn has_passed(&self) -> bool {
+        matches!(self, Ending::Recorded(End::Status(0), _))
+    }
+
+    pub(crate) fn take_doubts(&mut self) -> Option<Doubts> {
+        if let Ending::Recorded(_, doubts) = self { doubts.take() } else { None }
+    }
 }
 
 /// What the scheduler has written.
@@ -41,9 +54,16 @@ pub(super) struct Log {
     pub(super) records: Vec<Record>,
     /// The virtual time that was added because the program never paused.
     pub(super) slowed_ns: u64,
+    has_filled_buffer: bool,
+    has_used_files: bool,
 }
 
 impl Log {
+    /// Whether the added time is beyond the noise of a real machine.
+    fn was_slowed(&self) -> bool {
+        self.slowed_ns > 100_000_000
+    }
+
     /// Why the scheduler has stopped the process, if it hung.
     pub(super) fn hang(&self) -> Option<(Hang, &Record)> {
         let last = self.records.last().filter(|last| last.kind == Kind::Stop)?;
@@ -62,12 +82,19 @@ pub(crate) struct Process<'s> {
     pub(super) part: usize,
     pub(super) begin: Instant,
     processor: Option<u32>,
-    pipes: Option<(PipeReader, PipeWriter)>,
+    connection: Option<Connection>,
+}
+
+struct Connection {
+    questions: PipeReader,
+    answers: PipeWriter,
+    /// The log and the other ends of the pipes, which the scheduler opens through `/proc`.
+    lent: (File, PipeWriter, PipeReader),
 }
 
 impl<'s> Process<'s> {
-    /// Makes `command`, which starts the unit at `index`, simulate it if there is a seed. Drop the command once it has
-    /// started, and call [`Process::serve`] while it runs.
+    /// Makes `command`, which starts the unit at `index`, simulate it if there is a seed. Start it with
+    /// [`os::with_fixed_addresses`], and then call [`Process::serve`].
     pub(crate) fn prepare(
         command: &mut Command,
         (suite, index): (&'s Suite, usize),
@@ -77,7 +104,7 @@ impl<'s> Process<'s> {
     ) -> io::Result<Process<'s>> {
         let (unit, directory, begin) = (&suite.units[index], directory.to_owned(), Instant::now());
         let mut process =
-            Process { suite, unit, directory, seed, stall, part: index + 1, begin, processor: None, pipes: None };
+            Process { suite, unit, directory, seed, stall, part: index + 1, begin, processor: None, connection: None };
         let Some(seed) = seed else { return Ok(process) };
         let mut used = PROCESSORS.lock().unwrap_or_else(PoisonError::into_inner);
         // Other instances of this command should start elsewhere.
@@ -93,22 +120,31 @@ impl<'s> Process<'s> {
         let mut log = private::file_options().read(true).truncate(true).open(process.directory.join(LOG))?;
         log.write_all(&bytes(&header)).and_then(|()| log.set_len(LOG_BYTES as u64))?;
         let ((questions, asking), (listening, answers)) = (io::pipe()?, io::pipe()?);
-        os::pass_to_scheduler(command, protocol::LOG_DESCRIPTOR, (log, asking, listening));
+        let numbers = [std::process::id(), os::descriptor(&log), os::descriptor(&asking), os::descriptor(&listening)];
+        command.env(protocol::VARIABLE, numbers.map(|number| format!("{number:11}")).concat());
         // The scheduler knows the states of the threads, which the recorder would look for in `/proc`.
-        command.env(protocol::VARIABLE, "1").env("PEERSCOPE_CENSUS", "off");
-        process.pipes = Some((questions, answers));
+        command.env("PEERSCOPE_CENSUS", "off");
+        process.connection = Some(Connection { questions, answers, lent: (log, asking, listening) });
         Ok(process)
     }
 
-    /// Answers the scheduler's questions until the process has ended.
-    pub(crate) fn serve(&self) {
-        let Some((mut questions, mut answers)) = self.pipes.as_ref().map(|(one, other)| (one, other)) else { return };
+    /// Answers the scheduler's questions during `supervise`, which must wait until the process has ended.
+    pub(crate) fn serve<R>(&mut self, supervise: impl FnOnce(&Self) -> R) -> R {
+        let Some(Connection { mut questions, mut answers, lent }) = self.connection.take() else {
+            return supervise(self);
+        };
         let symbols = &self.suite.binaries[self.unit.binary].symbols;
-        while let Ok([address]) = read_words(&mut questions) {
-            if answers.write_all(&bytes(&symbols.answer(address as u32))).is_err() {
-                return;
-            }
-        }
+        let answer = || {
+            while let Ok([address]) = read_words(&mut questions)
+                && answers.write_all(&bytes(&symbols.answer(address as u32))).is_ok()
+            {}
+        };
+        let supervise = || {
+            // Closing the pipes ends `answer`.
+            let _lent = lent;
+            supervise(self)
+        };
+        crate::parallel::both(answer, supervise).1
     }
 
     fn header(&self) -> io::Result<([u64; HEADER_WORDS], BufReader<File>)> {
@@ -126,10 +162,7 @@ impl<'s> Process<'s> {
                 return None;
             }
             let thread = PathBuf::from(format!("/proc/{id}/task/{}", header[Header::Running as usize]));
-            let status = fs::read_to_string(thread.join("stat")).ok()?;
-            let fields = Vec::from_iter(status.rsplit_once(") ")?.1.split(' '));
-            // The time in user mode, in hundredths of a second.
-            let cpu = Duration::from_millis(10 * fields.get(11)?.parse::<u64>().ok()?);
+            let (is_sleeping, cpu) = status(&thread)?;
             if cpu.saturating_sub(*first_cpu.get_or_insert(cpu)) > MAX_COMPUTING {
                 return Some(format!(
                     "a thread runs for {MAX_COMPUTING:?} without an operation that the scheduler sees"
@@ -139,7 +172,7 @@ impl<'s> Process<'s> {
             // It may be reading our answer, or using the terminal.
             let expected = [(0, protocol::ANSWER_DESCRIPTOR), (0, 0), (1, 1), (1, 2)];
             let is_expected = expected.iter().any(|(number, file)| call.starts_with(&format!("{number} {file:#x} ")));
-            let is_asleep = fields[0] == "S" && !is_expected;
+            let is_asleep = is_sleeping && !is_expected;
             asleep_since = asleep_since.or_else(|| Some(Instant::now())).filter(|_| is_asleep);
             let number =
                 call.split(' ').next().filter(|_| asleep_since.is_some_and(|it| it.elapsed() > MAX_BLOCKED))?;
@@ -154,19 +187,20 @@ impl<'s> Process<'s> {
         for _ in 0..count {
             records.extend(Record::decode(read_words(&mut file)?));
         }
-        Ok(Log { records, slowed_ns: header[Header::Slowed as usize] })
+        let [has_filled_buffer, has_used_files] =
+            [Header::HasFilledBuffer, Header::HasUsedFiles].map(|flag| header[flag as usize] == 1);
+        Ok(Log { records, slowed_ns: header[Header::Slowed as usize], has_filled_buffer, has_used_files })
     }
 
-    /// How many steps the process has taken, and how many threads besides the test's own it has started.
-    pub(crate) fn size(&self) -> (u64, u64) {
-        let header = self.header().map(|(header, _)| header).unwrap_or_default();
-        let own = 1 + u64::from(self.unit.has_harness);
-        (header[Header::Heartbeat as usize], header[Header::Threads as usize].saturating_sub(own))
+    /// How many threads the process has started, besides the test's own.
+    pub(crate) fn threads(&self) -> u64 {
+        let all = self.header().map_or(0, |(header, _)| header[Header::Threads as usize]);
+        all.saturating_sub(1 + u64::from(self.unit.has_harness))
     }
 
     /// Writes the trace of the process with this ID, which has ended.
     pub(crate) fn finish(self, id: ProcessId, end: End) -> io::Result<Ending> {
-        let log = if self.seed.is_some() { self.read_log()? } else { Log::default() };
+        let mut log = if self.seed.is_some() { self.read_log()? } else { Log::default() };
         let own_thread = self.unit.test.as_deref().filter(|_| self.unit.has_harness).unwrap_or("main");
         let (output, symbols) =
             (Output::read(&self.directory, own_thread), &self.suite.binaries[self.unit.binary].symbols);
@@ -175,13 +209,17 @@ impl<'s> Process<'s> {
             return Ok(Ending::Refused(cause));
         }
         let end = if log.hang().is_some() { End::Hung(self.stall) } else { end };
+        awaits::apply(&mut log, symbols);
         trace::write(&self, id, &log, end, &output)?;
+        let has_failed =
+            matches!(end, End::Status(1..) | End::Hung(_)) && self.seed.is_some() && self.unit.test.is_some();
+        let doubts = has_failed.then(|| Doubts::of(&log, self.threads(), trace::failure(&log, end, &output, symbols)));
         // A search over a few binaries needs their debug information again soon.
         let is_last = self.suite.units.get(self.part).is_none_or(|next| next.binary != self.unit.binary);
         if is_last && self.suite.binaries.len() > 4 {
             symbols.close();
         }
-        Ok(Ending::Recorded(end))
+        Ok(Ending::Recorded(end, doubts))
     }
 }
 
@@ -190,6 +228,20 @@ impl Drop for Process<'_> {
         PROCESSORS.lock().unwrap_or_else(PoisonError::into_inner).retain(|it| Some(*it) != self.processor);
         let _ = fs::remove_file(self.directory.join(LOG));
     }
+}
+
+/// The CPU time of a process that has not been reaped yet.
+pub(crate) fn cpu_time(id: ProcessId) -> Option<Duration> {
+    Some(status(format!("/proc/{id}").as_ref())?.1)
+}
+
+/// Whether the process or thread with this directory in `/proc` sleeps, and its CPU time.
+fn status(directory: &Path) -> Option<(bool, Duration)> {
+    let status = fs::read_to_string(directory.join("stat")).ok()?;
+    let fields = Vec::from_iter(status.rsplit_once(") ")?.1.split(' '));
+    // The times in user mode and in the kernel, in hundredths of a second.
+    let ticks: u64 = fields.get(11..13)?.iter().map(|field| field.parse::<u64>().ok()).sum::<Option<_>>()?;
+    Some((fields[0] == "S", Duration::from_millis(10 * ticks)))
 }
 
 fn bytes(words: &[u64]) -> Vec<u8> {

@@ -36,6 +36,8 @@ pub(crate) struct Unit {
     pub(crate) test: Option<String>,
     /// Whether Rust's own harness runs the test.
     pub(super) has_harness: bool,
+    /// Whether the user has asked for one test at a time.
+    pub(crate) is_serial: bool,
     arguments: Vec<OsString>,
     /// What Cargo has added to our environment.
     variables: Vec<(OsString, OsString)>,
@@ -116,8 +118,15 @@ impl Suite {
             self.binaries.push(Binary { symbols: Symbols::new(&path, &self.root, target), path, directory });
         }
         let binary = self.binaries.len() - 1;
-        let unit =
-            |test, has_harness, arguments| Unit { binary, test, has_harness, arguments, variables: variables.clone() };
+        let is_serial = command::is_test(command) && asks_for_one_thread([arguments, command], &variables);
+        let unit = |test, has_harness, arguments| Unit {
+            binary,
+            test,
+            has_harness,
+            is_serial,
+            arguments,
+            variables: variables.clone(),
+        };
         let path = &self.binaries[binary].path;
         let whole = unit(None, false, arguments.to_vec());
         let has_harness = command::is_test(command) && has_harness(path);
@@ -223,6 +232,14 @@ fn build_directory(target: &Path, toolchain: &Toolchain) -> io::Result<PathBuf> 
         fs::write(stamp, flags)?;
     }
     Ok(directory)
+}
+
+/// The option is that of the harness or of nextest. Cargo's configuration can set the variable.
+fn asks_for_one_thread(commands: [&[OsString]; 2], variables: &[(OsString, OsString)]) -> bool {
+    const VARIABLE: &str = "RUST_TEST_THREADS";
+    let options = commands.into_iter().flat_map(|words| command::without_option(words, "--test-threads").1);
+    let configured = variables.iter().filter(|(name, _)| name == VARIABLE).map(|(_, value)| value.clone());
+    options.chain(configured).chain(env::var_os(VARIABLE)).next().is_some_and(|count| count == "1")
 }
 
 /// Whether a binary has Rust's test harness. Any other might run its tests when asked to list them.

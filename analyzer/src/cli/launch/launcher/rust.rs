@@ -1,66 +1,88 @@
 //! Runs a simulated Cargo command: each test in a process of its own, several at a time, with the results in order.
 
-use std::collections::BTreeMap;
+mod unit;
+
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::Write;
 use std::path::Path;
-use std::process::Stdio;
-use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
+use std::time::{Duration, Instant};
 
-use peerscope_format::header::StopReason;
-
+use self::unit::Execution;
 use super::parts::files::Folders;
-use super::{Launcher, Run, wait};
+use super::{Launcher, Run};
 use crate::cli::Failure;
 use crate::cli::launch::captured::{OUTPUT, Tail};
-use crate::cli::launch::cargo::process::{Ending, Process};
+use crate::cli::launch::cargo::process::Ending;
 use crate::cli::launch::cargo::suite::Suite;
 use crate::cli::launch::outcome::{NO_MATCH, Outcome};
 use crate::cli::launch::place::Place;
 use crate::cli::launch::private;
 use crate::cli::launch::recording::{Unrecorded, listed};
-use crate::cli::launch::scratch::Scratch;
-use crate::cli::launch::simulation::{self, refusal};
-use crate::cli::launch::supervisor::{End, Supervisor};
-use crate::cli::os::Job;
+use crate::cli::launch::simulation::refusal;
+use crate::cli::launch::supervisor::End;
 
 /// The status with which Cargo fails.
 const FAILED: End = End::Status(101);
 
-/// In a search, a test takes part in one run for each so many steps that it takes, so that a few long tests leave time
-/// for the others. This is about 50 ms of CPU time.
-const STEPS_PER_RUN: u64 = 200_000;
+/// In a search, a test sits out one run for each so much CPU time that it takes, so that a few long tests leave time for
+/// the others.
+const TIME_PER_RUN: Duration = Duration::from_millis(30);
 /// A test with one thread has no other order, but its seed still decides hashes and random numbers.
 const RUNS_PER_TURN_ALONE: u64 = 16;
 
 pub(super) struct Rust {
     pub(super) suite: Suite,
-    /// Why units cannot be simulated, by index, as far as any run has found.
-    refused: Mutex<BTreeMap<usize, String>>,
-    /// By index, in one of how many runs of a search a unit takes part. It is 1 until it has run, and once it has failed.
-    periods: Mutex<BTreeMap<usize, u64>>,
+    /// By the index of a unit.
+    known: Vec<Mutex<Known>>,
+    /// A unit that must run alone holds this for writing, and all others for reading.
+    gate: RwLock<()>,
+    /// How many units are running, and whether that has ever been more than one.
+    running: AtomicUsize,
+    has_overlapped: AtomicBool,
+}
+
+/// What the runs so far have shown about a unit.
+#[derive(Default)]
+struct Known {
+    /// Why it cannot be simulated.
+    refusal: Option<String>,
+    /// The CPU time of its latest run.
+    cpu_time: Duration,
+    has_one_thread: bool,
+    has_failed: bool,
+    /// Whether it has failed only beside other tests.
+    runs_alone: bool,
+    /// Whether further runs have confirmed one of its failures. Shrinking repeats a failure too often to check each.
+    fails_by_itself: bool,
+}
+
+impl Known {
+    /// In one of how many runs of a search it takes part.
+    fn period(&self) -> u64 {
+        let by_time = 1 + self.cpu_time.div_duration_f64(TIME_PER_RUN) as u64;
+        if self.has_failed { 1 } else { by_time * if self.has_one_thread { RUNS_PER_TURN_ALONE } else { 1 } }
+    }
 }
 
 impl Rust {
     pub(super) fn new(suite: Suite) -> Rust {
-        Rust { suite, refused: Mutex::default(), periods: Mutex::default() }
+        let (gate, running, has_overlapped) = Default::default();
+        Rust { known: suite.units.iter().map(|_| Mutex::default()).collect(), suite, gate, running, has_overlapped }
     }
 
-    fn refused(&self) -> MutexGuard<'_, BTreeMap<usize, String>> {
-        self.refused.lock().unwrap_or_else(PoisonError::into_inner)
+    fn known(&self, index: usize) -> MutexGuard<'_, Known> {
+        self.known[index].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn periods(&self) -> MutexGuard<'_, BTreeMap<usize, u64>> {
-        self.periods.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Those of `units` whose turn it is in a search, or all if it is nobody's.
+    /// Those of `units` whose turn it is in a search. The cheapest takes part in every run.
     fn in_turn(&self, units: Vec<usize>, seed: u64) -> Vec<usize> {
-        let periods = self.periods();
-        let is_due = |index: &usize| seed.wrapping_add(*index as u64).is_multiple_of(*periods.get(index).unwrap_or(&1));
-        Some(Vec::from_iter(units.iter().copied().filter(is_due))).filter(|due| !due.is_empty()).unwrap_or(units)
+        let periods = Vec::from_iter(units.into_iter().map(|index| (index, self.known(index).period())));
+        let shortest = periods.iter().map(|(_, period)| *period).min().unwrap_or(1);
+        let is_due =
+            |(index, period): &(usize, u64)| seed.wrapping_add(*index as u64).is_multiple_of(period / shortest);
+        periods.into_iter().filter(is_due).map(|(index, _)| index).collect()
     }
 
     pub(super) fn has_test(&self, name: &str) -> bool {
@@ -69,10 +91,9 @@ impl Rust {
 
     /// The refused ones of these units, grouped by their `cause`.
     fn by_cause(&self, units: &[usize], cause: impl Fn(&str) -> String) -> Vec<Unrecorded> {
-        let refused = self.refused();
         let entry = |index: &usize| {
             let tests = vec![self.suite.name(&self.suite.units[*index])];
-            Some(Unrecorded { cause: cause(refused.get(index)?), tests, packages: Vec::new() })
+            Some(Unrecorded { cause: cause(self.known(*index).refusal.as_ref()?), tests, packages: Vec::new() })
         };
         Unrecorded::by_cause(units.iter().filter_map(entry).collect())
     }
@@ -89,7 +110,7 @@ impl Launcher {
         let test = run.test.filter(|test| rust.has_test(test));
         let is_selected = |index: &usize| test.is_none() || rust.suite.units[*index].test.as_deref() == test;
         let selected = Vec::from_iter((0..rust.suite.units.len()).filter(is_selected));
-        let possible = Vec::from_iter(selected.iter().copied().filter(|index| !rust.refused().contains_key(index)));
+        let possible = Vec::from_iter(selected.iter().copied().filter(|index| rust.known(*index).refusal.is_none()));
         let possible = match run.seed.filter(|_| run.is_provoked()) {
             Some(seed) => rust.in_turn(possible, seed),
             None => possible,
@@ -110,7 +131,7 @@ impl Launcher {
         run: &Run<'_>,
         outcome: &mut Outcome,
     ) -> Result<(), Failure> {
-        let units = Vec::from_iter(rust.refused().keys().copied());
+        let units = Vec::from_iter((0..rust.known.len()).filter(|index| rust.known(*index).refusal.is_some()));
         if units.is_empty() || self.is_interrupted() {
             return Ok(());
         }
@@ -142,16 +163,21 @@ impl Launcher {
     /// Runs and checks these units, in real time if `run` has no seed, and leaves their files in `place`.
     fn run_units(&self, rust: &Rust, units: &[usize], place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
         let (folders, begin) = (Folders::appending(place, units.len(), run.echo)?, Instant::now());
+        let deadline = self.options.time_limit.and_then(|limit| begin.checked_add(limit));
         let run_one = |position: usize| {
             let (own, index) = (folders.create(position)?, units[position]);
-            let ending = self.run_unit(rust, index, &own, &Run { spent: begin.elapsed(), ..*run });
+            let ending = Execution { launcher: self, rust, index, place: &own, run, deadline }.run();
             let end = match ending.map_err(Failure::at(own.path()))? {
-                Ending::Recorded(end) => Some(end),
-                Ending::Refused(cause) => rust.refused().insert(index, cause).and(None),
+                Ending::Recorded(end, _) => Some(end),
+                Ending::Refused(cause) => {
+                    rust.known(index).refusal = Some(cause);
+                    private::create(&own.path().join(OUTPUT)).map_err(Failure::at(own.path()))?;
+                    None
+                }
             };
             let outcome = end.map(|end| self.checker.check(&own, end)).transpose()?;
             if outcome.as_ref().is_some_and(|outcome| outcome.has_failed(&self.checker.settings.options)) {
-                rust.periods().insert(index, 1);
+                rust.known(index).has_failed = true;
             }
             folders.add_output(position, end.unwrap_or(End::Status(0)))?;
             Ok(outcome)
@@ -166,52 +192,5 @@ impl Launcher {
             all.append(outcome);
         }
         Ok(Outcome { end: stop.unwrap_or(all.end), ..all })
-    }
-
-    fn run_unit(&self, rust: &Rust, index: usize, place: &Place, run: &Run<'_>) -> io::Result<Ending> {
-        let mut command = rust.suite.command(&rust.suite.units[index], &[], run.number);
-        command.envs(place.variables().map_err(io::Error::other)?);
-        command.envs(simulation::variables(run.seed)).envs(run.variables.iter().map(|(name, value)| (name, value)));
-        if run.is_provoked() {
-            // A backtrace takes longer than most tests, and shrinking repeats a failure hundreds of times.
-            command.env("RUST_BACKTRACE", "0");
-        }
-        let output = private::create(&place.path().join(OUTPUT))?;
-        command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
-        let scratch = Scratch::apply(&mut command);
-        let process = Process::prepare(&mut command, (&rust.suite, index), place.path(), run.seed, self.options.stall)?;
-        let job = Job::background(command, &self.signals)?;
-        let limit = self.options.time_limit.map_or(std::time::Duration::MAX, |it| it.saturating_sub(run.spent));
-        let mut supervisor = Supervisor::new(run.seed.is_none().then_some(self.options.stall));
-        let supervise = || {
-            let mut watchdog = process.watchdog(job.id());
-            let stopped = wait(&job, || {
-                if self.is_interrupted() {
-                    supervisor.kill(place, &job, StopReason::Signal);
-                    return Some(Ok(End::Interrupted));
-                }
-                let end = supervisor.enforce(place, &job, limit).map(|end| match (end, self.options.time_limit) {
-                    (End::TookTooLong(_), Some(all)) => End::TookTooLong(all),
-                    _ => end,
-                });
-                end.map(Ok).or_else(|| watchdog().inspect(|_| job.kill()).map(Err))
-            });
-            (stopped, job.finish())
-        };
-        let ((), (stopped, status)) = crate::parallel::both(|| process.serve(), supervise);
-        let (steps, threads) = process.size();
-        let period = (1 + steps / STEPS_PER_RUN) * if threads == 0 { RUNS_PER_TURN_ALONE } else { 1 };
-        rust.periods().entry(index).or_insert(period);
-        let ending = match stopped.unwrap_or(Ok(End::Status(status?))) {
-            Ok(end) => process.finish(job.id(), end)?,
-            Err(cause) => Ending::Refused(cause),
-        };
-        if let Ending::Refused(_) = ending {
-            private::create(&place.path().join(OUTPUT))?;
-        }
-        if !matches!(ending, Ending::Recorded(End::Status(_))) {
-            scratch.clear();
-        }
-        Ok(ending)
     }
 }

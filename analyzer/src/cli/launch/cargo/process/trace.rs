@@ -20,13 +20,11 @@ use crate::cli::launch::cargo::events::{self, Event, Translator};
 use crate::cli::launch::cargo::output::{Output, Panic};
 use crate::cli::launch::cargo::protocol::{self, Hang};
 use crate::cli::launch::cargo::suite::crate_name;
+use crate::cli::launch::cargo::symbols::Symbols;
 use crate::cli::launch::processes::process_of;
 use crate::cli::launch::supervisor::{End, ns};
 use crate::cli::launch::{place, private};
 use crate::cli::os::ProcessId;
-
-/// Less than this is within the noise of a real machine.
-const NOTABLE_SLOWDOWN_NS: u64 = 100_000_000;
 
 pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, output: &Output) -> io::Result<()> {
     let own_file = place::traces(&process.directory).into_iter().find(|file| process_of(file) == Some(id as u32));
@@ -104,29 +102,31 @@ struct Ended<'a> {
     now: u64,
 }
 
-impl Ended<'_> {
-    /// The message and the line of a failure. A test that is blocked has none, because its waits are the better report.
-    fn failure(&self) -> Option<(String, Option<String>)> {
-        let symbols = &self.process.suite.binaries[self.process.unit.binary].symbols;
-        let Output { own_panic, error, panics, .. } = self.output;
-        Some(match (self.log.hang(), self.end) {
-            (Some((Hang::Spinning, last)), _) => {
-                let why = "a thread spins on memory that no other thread changes";
-                (why.into(), symbols.src(last.origin).map(|src| src.to_string()))
-            }
-            (Some((Hang::Endless, last)), _) => {
-                let why = format!("it did not finish in {} of simulated time", duration::format(self.now));
-                (why, symbols.src(last.origin).map(|src| src.to_string()))
-            }
-            (None, End::Status(status @ 1..)) => match (error, own_panic.as_ref().or(panics.last())) {
-                (Some(error), _) => (error.clone(), None),
-                (None, Some(panic)) => (panic.message.clone(), panic.src.clone()),
-                (None, None) if status > 128 => (format!("the process was ended by signal {}", status - 128), None),
-                (None, None) => (format!("the process exited with status {status}"), None),
-            },
-            _ => return None,
-        })
-    }
+/// The message and the line of a failure. A test that is blocked has none, because its waits are the better report.
+pub(super) fn failure(log: &Log, end: End, output: &Output, symbols: &Symbols) -> Option<(String, Option<String>)> {
+    let Output { own_panic, error, panics, .. } = output;
+    Some(match (log.hang(), end) {
+        (Some((Hang::Spinning, last)), _) => {
+            let why = "a thread spins on memory that no other thread changes";
+            (why.into(), symbols.src(last.origin).map(|src| src.to_string()))
+        }
+        (Some((Hang::Reading, last)), _) => {
+            let why =
+                "it was stopped after 30 million atomic reads with no write; a thread spins, or computes for long";
+            (why.into(), symbols.src(last.origin).map(|src| src.to_string()))
+        }
+        (Some((Hang::Endless, last)), _) => {
+            let why = format!("it did not finish in {} of simulated time", duration::format(last.stamp));
+            (why, symbols.src(last.origin).map(|src| src.to_string()))
+        }
+        (None, End::Status(status @ 1..)) => match (error, own_panic.as_ref().or(panics.last())) {
+            (Some(error), _) => (error.clone(), None),
+            (None, Some(panic)) => (panic.message.clone(), panic.src.clone()),
+            (None, None) if status > 128 => (format!("the process was ended by signal {}", status - 128), None),
+            (None, None) => (format!("the process exited with status {status}"), None),
+        },
+        _ => return None,
+    })
 }
 
 /// Adds the start and the end of the test and of the process, unless the program has recorded them.
@@ -147,13 +147,13 @@ fn add_result(events: &mut Vec<Event>, ended: &Ended<'_>) {
             it.task().is_some_and(|id| Some(it.trace().tasks().id(id).to_string()) == task.map(|it| it.to_string()))
         });
         let ts = last.map(|last| events[last].ts).or(last_recorded.last().map(|it| it.ts() - 1)).unwrap_or(now);
-        let failure =
-            ended.failure().filter(|_| !recorded(Kind::TestEnd).any(|end| end.field("verdict") == Some("fail")));
+        let failure = failure(log, end, ended.output, &process.suite.binaries[process.unit.binary].symbols)
+            .filter(|_| !recorded(Kind::TestEnd).any(|end| end.field("verdict") == Some("fail")));
         let mut fields = vec![("name", name.into())];
         if let Some((why, src)) = failure {
             fields.extend([("verdict", "fail".into()), ("why", why.into())]);
             fields.extend(src.map(|src| ("src", src.into())));
-            if log.slowed_ns > NOTABLE_SLOWDOWN_NS {
+            if log.was_slowed() {
                 let text = "was so busy that the simulation slowed it down; if it failed by a timeout, run it without --simulate";
                 events.push(events::warning(ts, &format!("{name} {text}")));
             }
