@@ -36,9 +36,7 @@ pub(crate) struct Places {
 
 impl Places {
     pub(crate) fn new(base: usize, code: Range<usize>) -> Places {
-        let mut places = Places { base, code, known: BTreeMap::new(), recent: vec![Default::default(); RECENT] };
-        places.ask(0);
-        places
+        Places { base, code, known: BTreeMap::from_iter(ask(0)), recent: vec![Default::default(); RECENT] }
     }
 
     /// Where the calling thread is. `stack` is the memory of its stack; on any other, the site is unknown.
@@ -83,18 +81,18 @@ impl Places {
     #[cold]
     fn look_up(&mut self, offset: u32) -> Place {
         if !self.known.contains_key(&offset) {
-            self.ask(offset);
+            self.known.extend(ask(offset));
         }
         self.known.get(&offset).copied().unwrap_or_default()
     }
+}
 
-    fn ask(&mut self, offset: u32) {
-        // SAFETY: the buffer is valid for its length.
-        unsafe { kernel::call(kernel::WRITE, [QUESTION_DESCRIPTOR as usize, input(&u64::from(offset)), 8]) };
-        let count = receive(1)[0] as usize;
-        let entry = |words: &[u64]| (words[0] as u32, Place::decode([words[1], words[2]]));
-        self.known.extend(receive(3 * count).chunks_exact(3).map(entry));
-    }
+fn ask(offset: u32) -> Vec<(u32, Place)> {
+    // SAFETY: the buffer is valid for its length.
+    unsafe { kernel::call(kernel::WRITE, [QUESTION_DESCRIPTOR as usize, input(&u64::from(offset)), 8]) };
+    let count = receive(1)[0] as usize;
+    let entry = |words: &[u64]| (words[0] as u32, Place::decode([words[1], words[2]]));
+    receive(3 * count).chunks_exact(3).map(entry).collect()
 }
 
 /// The calling thread's frames from the innermost, each with its return address.

@@ -144,6 +144,8 @@ fn each_kind_of_failure_shows_its_line() {
         ("silent_sender", "waits in `Receiver::recv()`"),
         ("join_of_a_library_thread", "waits to join"),
         ("leaked_guard_beside_a_ticker", "lock-never-released"),
+        ("reader_that_never_leaves", "root cause: lock-never-released"),
+        ("wait_of_a_former_holder", "waits in `Receiver::recv()`"),
         ("endless_polling", "did not finish"),
         ("endless_spinning", "spins on memory"),
         ("panic_of_a_worker", "index out of bounds"),
@@ -218,6 +220,12 @@ fn a_dev_dependency_is_built_only_if_a_test_needs_it() {
     run("named").expect(2, &["it was compiled"]);
     fs::write(root.path().join("broken/src/lib.rs"), "").unwrap();
     run("unnamed").expect(0, &["1 passed"]);
+}
+
+#[test]
+fn each_test_of_a_soak_has_its_own_time_limit() {
+    let soak = "peerscope soak -o \"$OUT\" -n 1 --simulate --time-limit 1s -- cargo test --test failures limited_";
+    shell(&format!("{soak}; ls \"$OUT/1\""), &[]).expect(0, &["took longer than 1s", "failures.limited_quick_test."]);
 }
 
 #[test]

@@ -90,7 +90,7 @@ pub(super) struct Args {
     /// Kill a run when a task has been hung for this long; idle tasks are not hung
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = args::duration)]
     stall: Duration,
-    /// Kill a run that takes longer than this, not counting its build
+    /// Kill a run that takes longer than this, not counting its build; each simulated Rust test gets this long
     #[arg(long, value_name = "TIME", default_value = "2min", value_parser = args::duration)]
     time_limit: Duration,
     /// Keep failed runs in this directory [default: NAME.PID.soak]

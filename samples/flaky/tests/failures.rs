@@ -138,3 +138,39 @@ fn rare_race_after_a_long_lead() {
         is_open.store(false, SeqCst);
     });
 }
+
+/// The test has released the lock twice, so only the other thread holds it.
+#[test]
+fn reader_that_never_leaves() {
+    static LOCK: std::sync::RwLock<()> = std::sync::RwLock::new(());
+    drop(LOCK.write());
+    drop(LOCK.read());
+    std::thread::spawn(|| std::mem::forget(LOCK.read())).join().unwrap(); // reader_that_never_leaves
+    assert!(LOCK.write().is_ok());
+}
+
+/// The lock is replaced while the thread that acquired it is blocked.
+#[test]
+fn wait_of_a_former_holder() {
+    let (mut lock, (sender, receiver)) = (Box::new(Mutex::new(())), std::sync::mpsc::channel::<()>());
+    std::mem::forget((lock.lock(), sender));
+    std::thread::spawn(move || {
+        std::thread::sleep(Duration::from_secs(1));
+        *lock = Mutex::new(());
+        drop(lock.lock());
+    });
+    assert!(receiver.recv().is_ok()); // wait_of_a_former_holder
+}
+
+#[test]
+fn limited_endless_counting() {
+    let count = Mutex::new(0_u64);
+    loop {
+        *count.lock().unwrap() += 1;
+    }
+}
+
+#[test]
+fn limited_quick_test() {
+    assert!(std::thread::spawn(|| ()).join().is_ok());
+}

@@ -24,6 +24,8 @@ use crate::cli::{Exit, Failure, args, os, progress};
 /// runs of a small test take milliseconds.
 const REAL_RUNS: u64 = 30;
 const SIMULATED_RUNS: u64 = 400;
+/// Rust has a point at each atomic operation, so there are many more orders to try.
+const SIMULATED_RUST_RUNS: u64 = 2000;
 const TIME: Duration = Duration::from_secs(30);
 /// The default limit of each run. With a limit, the launcher also builds the tests only once.
 pub(super) const TIME_LIMIT: Duration = Duration::from_secs(600);
@@ -88,7 +90,11 @@ pub(super) fn search(
 
 /// Returns the first run that fails, or else the first of all.
 fn until_failure(series: &Series<'_>, time: Option<Duration>) -> Result<Done, Failure> {
-    let most = if series.launcher.is_simulated() { SIMULATED_RUNS } else { REAL_RUNS };
+    let most = match series.launcher.is_simulated() {
+        true if series.launcher.is_go() => SIMULATED_RUNS,
+        true => SIMULATED_RUST_RUNS,
+        false => REAL_RUNS,
+    };
     let (first, begin) = (series.run(Next::Search)?, Instant::now());
     let is_usable =
         !first.verdict.has_failed() && first.outcome.unrecorded.is_empty() && first.outcome.unreadable.is_none();

@@ -18,6 +18,7 @@ type Hold = (u64, &'static str, u64);
 /// The first ID of a task or object in a trace that also has those of the recorder.
 const FIRST_BESIDE_RECORDER: u64 = 1_000_000;
 
+#[derive(Clone)]
 pub(super) struct Event {
     pub(super) ts: u64,
     pub(super) task: Option<u64>,
@@ -45,6 +46,8 @@ struct Thread {
     /// Whether its last wait is outside the user's code, as that of a pool's idle worker, and no thread joins it.
     is_idle: bool,
     wait: Option<Wait>,
+    /// The position of the event that began `wait`.
+    wait_event: usize,
     /// The lock that it has released to wait on a condition variable.
     released: Option<u64>,
     /// The position of the event of its latest preemption.
@@ -250,6 +253,10 @@ impl<'a> Translator<'a> {
         self.me().released = Some(lock);
         self.emit_inferred("lock.release", [("lock", some(lock)), ("mode", some(mode)), ("seq", some(seq))]);
         self.events.last_mut().into_iter().for_each(|event| event.task = Some(task));
+        // Another thread can release the lock of one that is blocked. Any event ends a task's wait, so it begins again.
+        if let Thread { wait: Some(_), wait_event, .. } = *self.me() {
+            self.events.push(Event { ts: self.record.stamp, ..self.events[wait_event].clone() });
+        }
     }
 
     fn block(&mut self, on: Awaited, object: u64, limit: Option<u64>) {
@@ -260,13 +267,14 @@ impl<'a> Translator<'a> {
         let wait = match on {
             Awaited::Lock | Awaited::SharedLock => {
                 let lock = self.object(Object::Lock(object));
-                if !matches!(self.me().wait, Some(Wait::Lock(same)) if same == lock) {
-                    let mode = some(if on == Awaited::Lock { "exclusive" } else { "shared" });
-                    self.emit_inferred(
-                        "lock.wait",
-                        [("lock", some(lock)), ("mode", mode), ("for", limit), ("thread", blocked)],
-                    );
+                if matches!(self.me().wait, Some(Wait::Lock(same)) if same == lock) {
+                    return;
                 }
+                let mode = some(if on == Awaited::Lock { "exclusive" } else { "shared" });
+                self.emit_inferred(
+                    "lock.wait",
+                    [("lock", some(lock)), ("mode", mode), ("for", limit), ("thread", blocked)],
+                );
                 Wait::Lock(lock)
             }
             // The recorder describes what a runtime's thread waits for by its tasks.
@@ -285,7 +293,9 @@ impl<'a> Translator<'a> {
                 let is_condition = origin.operation == Operation::Wait
                     && self.symbols.callee(origin).is_some_and(|path| path.starts_with("std::"));
                 let fallback = if on == Awaited::Futex { "futex" } else { "poll" };
-                let call = Object::Call(thread, self.callee(origin).unwrap_or(fallback.into()));
+                // A hand-written future is suspended where it has cloned its waker.
+                let callee = self.callee(origin).map(|name| name.replace("Waker::clone", "Future::poll"));
+                let call = Object::Call(thread, callee.unwrap_or(fallback.into()));
                 let condition = self.object(if is_condition { Object::Condition(object) } else { call });
                 let lock = self.me().released.filter(|_| is_condition).map(Value::from);
                 self.emit_inferred(
@@ -296,6 +306,7 @@ impl<'a> Translator<'a> {
             }
         };
         self.me().wait = Some(wait);
+        self.me().wait_event = self.events.len() - 1;
     }
 
     fn notify(&mut self, condition: u64, is_for_all: bool, waiters: u64) -> u64 {

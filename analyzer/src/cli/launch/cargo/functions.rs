@@ -54,6 +54,8 @@ pub(super) fn classify(path: &str) -> Place {
         _ if kind.ends_with("Sender") || kind.ends_with("Receiver") => Operation::Channel,
         // A function of C has no crate.
         _ if !PLAIN.contains(&owner) && path.contains("::") => Operation::Library,
+        // A guard of `std` calls `RwLock::read_unlock` or `RwLock::write_unlock`.
+        _ if method.ends_with("_unlock") => Operation::Plain,
         ("Mutex", "lock") | ("RwLock", "write") if is_attempt => Operation::TryLock,
         ("Mutex", "lock") | ("RwLock", "write") => Operation::Lock,
         ("RwLock", "read") if is_attempt => Operation::TryRead,
@@ -98,6 +100,7 @@ mod tests {
     fn only_blocking_locks_are_locks() {
         for (path, operation) in [
             ("std::sync::poison::rwlock::RwLock::try_write", Operation::TryLock),
+            ("std::sys::sync::rwlock::futex::RwLock::read_unlock", Operation::Plain),
             ("lock_api::rwlock::RwLock::read_recursive", Operation::Read),
             ("std::sync::poison::condvar::Condvar::wait_timeout", Operation::Wait),
             ("tokio::sync::mutex::Mutex::lock", Operation::Library),

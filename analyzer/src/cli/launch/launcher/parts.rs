@@ -69,7 +69,7 @@ impl Launcher {
     pub(super) fn run_parts(&self, parts: &[Part<'_>], place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
         let (folders, begin) = (Folders::new(place, parts, run.echo)?, Instant::now());
         let mark = place::mark();
-        let outcomes = self.run_each(parts.len(), run, begin, |index| {
+        let outcomes = self.run_each(parts.len(), run, Some(begin), |index| {
             let own = [(PART, (index + 1).to_string()), ("PEERSCOPE_RUN", mark.clone())];
             let (variables, place) = (&[run.variables, &own].concat(), folders.create(index)?);
             let (binary, test, spent) = (Some(parts[index].binary), parts[index].test.as_deref(), begin.elapsed());
@@ -78,7 +78,7 @@ impl Launcher {
             self.check(&place, end)
         })?;
         let stop = self
-            .reason_to_stop(begin)
+            .reason_to_stop(Some(begin))
             .filter(|end| outcomes.len() < parts.len() || outcomes.iter().any(|outcome| outcome.end == *end));
         if stop.is_none()
             && let Some(mut whole) = self.second_opinion(parts, &outcomes, &folders, run, begin)?
@@ -106,7 +106,7 @@ impl Launcher {
         &self,
         count: usize,
         run: &Run<'_>,
-        begin: Instant,
+        begin: Option<Instant>,
         run_one: impl Fn(usize) -> Result<R, Failure> + Sync,
     ) -> Result<Vec<R>, Failure> {
         let next = AtomicUsize::new(0);
@@ -121,8 +121,9 @@ impl Launcher {
         done.into_iter().map(|(_, outcome)| outcome).collect()
     }
 
-    pub(super) fn reason_to_stop(&self, begin: Instant) -> Option<End> {
-        let limit = self.options.time_limit.filter(|limit| begin.elapsed() >= *limit);
+    /// `begin` is when the time limit of the whole run began, if it has one.
+    pub(super) fn reason_to_stop(&self, begin: Option<Instant>) -> Option<End> {
+        let limit = self.options.time_limit.filter(|limit| begin.is_some_and(|it| it.elapsed() >= *limit));
         self.is_interrupted().then_some(End::Interrupted).or(limit.map(End::TookTooLong))
     }
 

@@ -116,7 +116,11 @@ impl Launcher {
             None => possible,
         };
         let mut outcome = self.run_units(rust, &possible, place, run)?;
-        outcome.left_out = rust.by_cause(&selected, |cause| self.options.refusal(cause, &self.command));
+        let advice = match self.checker.is_test {
+            true => "; leave it out with `-- --skip NAME`",
+            false => "; run it without --simulate",
+        };
+        outcome.left_out = rust.by_cause(&selected, |cause| format!("{}{cause}{advice}", refusal::PREFIX));
         if selected.is_empty() && rust.suite.doc_tests.passed + rust.suite.doc_tests.failed.len() == 0 {
             outcome.unrecorded.push(Unrecorded { cause: NO_MATCH.into(), ..Unrecorded::default() });
         }
@@ -162,11 +166,15 @@ impl Launcher {
 
     /// Runs and checks these units, in real time if `run` has no seed, and leaves their files in `place`.
     fn run_units(&self, rust: &Rust, units: &[usize], place: &Place, run: &Run<'_>) -> Result<Outcome, Failure> {
-        let (folders, begin) = (Folders::appending(place, units.len(), run.echo)?, Instant::now());
-        let deadline = self.options.time_limit.and_then(|limit| begin.checked_add(limit));
+        let folders = Folders::appending(place, units.len(), run.echo)?;
+        // A soak or a search has its limit to end a test that hangs. In a large suite it would hit an arbitrary test.
+        let is_limit_per_test = self.options.first.is_some() || run.is_provoked();
+        let begin = (!is_limit_per_test).then(Instant::now);
         let run_one = |position: usize| {
             let (own, index) = (folders.create(position)?, units[position]);
-            let ending = Execution { launcher: self, rust, index, place: &own, run, deadline }.run();
+            let spent = begin.map_or(Duration::ZERO, |it| it.elapsed());
+            let limit = self.options.time_limit.map_or(Duration::MAX, |it| it.saturating_sub(spent));
+            let ending = Execution { launcher: self, rust, index, place: &own, run, limit }.run();
             let end = match ending.map_err(Failure::at(own.path()))? {
                 Ending::Recorded(end, _) => Some(end),
                 Ending::Refused(cause) => {

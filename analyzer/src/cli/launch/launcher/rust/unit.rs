@@ -36,8 +36,8 @@ pub(super) struct Execution<'a> {
     pub(super) index: usize,
     pub(super) place: &'a Place,
     pub(super) run: &'a Run<'a>,
-    /// When the time limit is over.
-    pub(super) deadline: Option<Instant>,
+    /// In real time.
+    pub(super) limit: Duration,
 }
 
 impl Execution<'_> {
@@ -89,17 +89,15 @@ impl Execution<'_> {
     /// Alternates between other seeds and real time, without injections. Each run in real time has this `limit`.
     fn fails_only_in_simulation(self, limit: Duration) -> io::Result<bool> {
         let (begin, directory) = (Instant::now(), self.place.path().join("control"));
-        let control = |seed, deadline| {
+        let control = |seed, limit| {
             let place = Place::new(Some(&directory), "".as_ref()).map_err(io::Error::other)?;
             let ending =
-                Execution { place: &place, run: &Run { seed, variables: &[], ..*self.run }, deadline, ..self }.once();
+                Execution { place: &place, run: &Run { seed, variables: &[], ..*self.run }, limit, ..self }.once();
             fs::remove_dir_all(&directory).and(ending)
         };
         for round in COMPARISONS.take_while(|round| round == COMPARISONS.start() || begin.elapsed() < COMPARISON_TIME) {
             let seed = self.run.seed.map(|seed| seed.wrapping_add(round));
-            if control(seed, self.deadline)?.take_doubts().is_none()
-                || !control(None, Some(Instant::now() + limit))?.has_passed()
-            {
+            if control(seed, self.limit)?.take_doubts().is_none() || !control(None, limit)?.has_passed() {
                 return Ok(false);
             }
         }
@@ -107,7 +105,7 @@ impl Execution<'_> {
     }
 
     fn once(self) -> io::Result<Ending> {
-        let Execution { launcher, rust, index, place, run, deadline } = self;
+        let Execution { launcher, rust, index, place, run, limit } = self;
         let mut command = rust.suite.command(&rust.suite.units[index], &[], run.number);
         command.envs(place.variables().map_err(io::Error::other)?);
         command.envs(simulation::variables(run.seed)).envs(run.variables.iter().map(|(name, value)| (name, value)));
@@ -123,7 +121,6 @@ impl Execution<'_> {
             Some(_) => os::with_fixed_addresses(|| Job::unprepared(command))?,
             None => Job::background(command, &launcher.signals)?,
         };
-        let limit = deadline.map_or(Duration::MAX, |it| it.saturating_duration_since(Instant::now()));
         let mut supervisor = Supervisor::new(run.seed.is_none().then_some(stall));
         let (stopped, status) = process.serve(|process| {
             let mut watchdog = process.watchdog(job.id());
