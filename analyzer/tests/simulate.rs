@@ -229,6 +229,16 @@ fn each_test_of_a_soak_has_its_own_time_limit() {
 }
 
 #[test]
+#[ignore = "optimizes the standard library at link time"]
+fn the_users_compiler_flags_do_not_hide_a_race() {
+    let flags =
+        "RUSTFLAGS=\"-Ctarget-feature=+crt-static --remap-path-prefix=$(pwd -P)=/x\" CARGO_PROFILE_RELEASE_LTO=fat";
+    let search = "peerscope test -o \"$OUT\" --simulate --seed 1 --provoke -- cargo test --release --lib";
+    shell(&format!("{flags} {search}"), &[])
+        .expect(1, &["FAIL  tests::is_never_overdrawn", "at src/lib.rs:", "runs before"]);
+}
+
+#[test]
 fn doc_tests_run_in_real_time() {
     simulate("", "--doc").expect(0, &["doc tests are not simulated; 1 passed"]);
 }

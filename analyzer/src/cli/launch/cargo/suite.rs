@@ -244,7 +244,8 @@ fn asks_for_one_thread(commands: [&[OsString]; 2], variables: &[(OsString, OsStr
 
 /// Whether a binary has Rust's test harness. Any other might run its tests when asked to list them.
 fn has_harness(binary: &Path) -> bool {
-    super::symbols::has_function(binary, "test_main_static")
+    // Link-time optimization inlines the first, and keeps the module `test::formatters`.
+    ["test_main_static", "4test10formatters"].iter().any(|name| super::symbols::has_function(binary, name))
 }
 
 /// The name of a binary without Cargo's hash.

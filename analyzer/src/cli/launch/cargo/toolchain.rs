@@ -24,19 +24,23 @@ const ATOMICS: [&str; 3] =
     ["-Cpasses=tsan", "-Cllvm-args=-tsan-instrument-func-entry-exit=0", "-Cllvm-args=-tsan-instrument-memintrinsics=0"];
 
 /// With `--target`, Cargo passes that option only for the program, not for build scripts and procedural macros.
+/// Two flags of the user are undone: a static binary cannot load the scheduler, and remapped paths hide the user's lines.
 ///
 /// An unused library gets empty files as a placeholder. Its dep-info file names the variable that marks it as unused, so
 /// Cargo builds it once that variable is gone. A build script that tests the compiler passes no `extra-filename`.
 const WRAPPER: &str = r#"#!/bin/sh
-debug=-Cdebuginfo=1 is_program= previous= types= out= suffix=
+debug=-Cdebuginfo=1 is_program= previous= types= out= suffix= remap=
 for word; do
   case $previous in --out-dir) out=$word ;; --crate-type) types=$types$word ;; esac
   case $word in
     --target | --target=*) is_program=1 ;;
     debuginfo=2 | -Cdebuginfo=2 | -g) debug= ;;
     extra-filename=*) suffix=${word#*=} ;;
+    --remap-path-prefix*) remap=--remap-path-prefix=$PWD=$PWD ;;
+    *target-feature=*+crt-static*) word=${word%%+crt-static*}-crt-static${word#*+crt-static} ;;
   esac
   previous=$word
+  shift && set -- "$@" "$word"
 done
 unused=PEERSCOPE_UNUSED_$(printf %s "$CARGO_PKG_NAME" | tr - _) name=$CARGO_CRATE_NAME$suffix
 if [ -n "$is_program" ] && [ -n "$suffix" ] && [ "${types#r}" = lib ] && printenv "$unused" >/dev/null; then
@@ -44,7 +48,7 @@ if [ -n "$is_program" ] && [ -n "$suffix" ] && [ "${types#r}" = lib ] && printen
   exit
 fi
 [ -z "$is_program" ] || set -- "$@" $debug -Cforce-frame-pointers=yes -Cstrip=none -Csplit-debuginfo=off \
-  -L "native=${0%/*}" -l dylib=peerscope_scheduler $PEERSCOPE_RUSTFLAGS
+  -L "native=${0%/*}" -l dylib=peerscope_scheduler ${remap:+"$remap"} $PEERSCOPE_RUSTFLAGS
 exec ${PEERSCOPE_RUSTC_WRAPPER:+"$PEERSCOPE_RUSTC_WRAPPER"} "$@"
 "#;
 
