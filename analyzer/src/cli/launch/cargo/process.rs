@@ -120,7 +120,9 @@ impl<'s> Process<'s> {
         let mut log = private::file_options().read(true).truncate(true).open(process.directory.join(LOG))?;
         log.write_all(&bytes(&header)).and_then(|()| log.set_len(LOG_BYTES as u64))?;
         let ((questions, asking), (listening, answers)) = (io::pipe()?, io::pipe()?);
-        let numbers = [std::process::id(), os::descriptor(&log), os::descriptor(&asking), os::descriptor(&listening)];
+        // In a container, `/proc` can have other IDs than the process itself sees.
+        let own = fs::read_link("/proc/self")?.to_string_lossy().parse().map_err(io::Error::other)?;
+        let numbers = [own, os::descriptor(&log), os::descriptor(&asking), os::descriptor(&listening)];
         command.env(protocol::VARIABLE, numbers.map(|number| format!("{number:11}")).concat());
         // The scheduler knows the states of the threads, which the recorder would look for in `/proc`.
         command.env("PEERSCOPE_CENSUS", "off");
