@@ -187,7 +187,7 @@ fn tests_that_share_a_file_do_not_fail_each_other() {
 #[test]
 fn a_plan_does_not_apply_to_the_harness() {
     // The `main` that the compiler generates has the first line of the file.
-    let plan = r"peerscope-plan 1 1\npoint=sync\tat=tests/time.rs:1\tfor=1000000000\n";
+    let plan = r"peerscope-plan 1 1\npoint=sync\tat=tests/time.rs:1\teffect=preempt\npoint=channel\tat=tests/time.rs:1\teffect=preempt\n";
     let run = "peerscope test -o \"$OUT\" -v --simulate --seed 1 -- cargo test --test time choices";
     let done = shell(&format!("printf '{plan}' >\"$OUT.plan\"; PEERSCOPE_PLAN=$OUT.plan {run}"), &[]);
     assert_eq!(done.expect(0, &[]).line("choices: "), choices("--test time choices", 1, &[]));
@@ -309,7 +309,10 @@ fn a_program_that_records_itself_gets_one_trace() {
 #[ignore = "builds the peerscope crate with tokio"]
 fn the_recorder_delays_in_virtual_time_beside_tokio() {
     let search = "peerscope soak -o \"$OUT\" -j 1 -n 5 --simulate --provoke --stage delays";
-    shell(&format!("{search} -- cargo test --all-features --test recorded choices"), &[]).expect(0, &["none failed"]);
+    for (test, has_delays) in [("choices", true), ("paused_clock", false)] {
+        let done = shell(&format!("{search} -- cargo test --all-features --test recorded {test}"), &[]);
+        assert_eq!(done.expect(0, &["none failed"]).line("delays injected: ") != "0", has_delays, "{test}");
+    }
 }
 
 #[test]

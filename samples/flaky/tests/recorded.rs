@@ -60,3 +60,11 @@ fn tracked_and_untracked_lock() {
         assert!(tracked.lock().is_ok());
     });
 }
+
+/// During a delay, the paused clock would skip to the timeout.
+#[cfg(feature = "libraries")]
+#[tokio::test(start_paused = true)]
+async fn paused_clock() {
+    let task = peerscope::tokio::spawn(async {});
+    assert!(tokio::time::timeout(Duration::from_secs(60), task).await.is_ok());
+}

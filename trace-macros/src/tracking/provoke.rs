@@ -102,10 +102,13 @@ fn has_virtual_clock() -> bool {
     #[cfg(feature = "tokio")]
     {
         let (of_tokio, real) = (::tokio::time::Instant::now(), std::time::Instant::now());
-        // Under `peerscope --simulate` the system's clock stands still too, and a delay takes virtual time.
-        let has_moved = (0..100_000).any(|_| !real.elapsed().is_zero());
-        if has_moved && of_tokio.elapsed().is_zero() {
-            return true;
+        // Under `peerscope --simulate` the system's clock stands still here, so the two differ only if tokio's is paused.
+        if of_tokio.into_std() != real {
+            // On a real machine, wait for the clock's next tick.
+            let _ = (0..100_000).find(|_| !real.elapsed().is_zero());
+            if of_tokio.elapsed().is_zero() {
+                return true;
+            }
         }
     }
     crate::clock::is_simulated()
