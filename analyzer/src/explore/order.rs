@@ -97,7 +97,9 @@ fn overtaking(preemption: Event<'_>, rule: &Rule) -> Option<String> {
     };
     // The preempted operation may be one that is not recorded, such as an atomic one.
     let is_recorded = own().next().is_some_and(|next| operation(next).is_some());
-    let is_own_operation = rule.point != Point::Sync || own().next().is_some_and(|next| next.src() == preemption.src());
+    // In the Rust simulator, so may any call on a channel, such as `subscribe`.
+    let may_be_unrecorded = rule.point == Point::Sync || preemption.field::<&str>("call").is_some();
+    let is_own_operation = !may_be_unrecorded || own().next().is_some_and(|next| next.src() == preemption.src());
     own().filter(|_| is_recorded && is_own_operation).find_map(conflict)
 }
 
@@ -123,6 +125,17 @@ mod tests {
         assert_eq!(
             described(&[unrelated, send]),
             "other tasks overtake the channel operation at bus.go:41 (arrival 1)"
+        );
+    }
+
+    #[test]
+    fn an_unrecorded_call_is_not_described_by_a_later_operation() {
+        let preemption = format!(r#"{PREEMPTION},"call":"subscribe","overtaken_by":"`send` at bus.go:25""#);
+        let send = r#""kind":"chan.sent","task":1,"chan":7,"src":"bus.go:25""#;
+        let trace = trace_of(&[&preemption, send, r#""kind":"chan.recv","task":2,"chan":7,"src":"bus.go:50""#]);
+        assert_eq!(
+            describe(&trace, &plan::fired(&trace)[0]),
+            "`send` at bus.go:25 runs before `subscribe` at bus.go:41"
         );
     }
 
