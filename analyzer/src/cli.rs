@@ -11,14 +11,12 @@ mod export;
 mod generate;
 mod info;
 mod input;
-mod launch;
 mod live;
 mod log;
-mod os;
 mod output;
 mod progress;
+mod results;
 mod run;
-mod search;
 mod soak;
 mod state;
 mod stats;
@@ -35,6 +33,7 @@ use clap::{Arg, ColorChoice, CommandFactory, FromArgMatches, ValueEnum};
 use peerscope_analyzer::report::escape::Escaped;
 
 use self::companion::{mcp, view};
+use crate::runner::{self, os};
 
 /// The outcome of a command, which determines the exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,6 +78,12 @@ impl Failure {
     /// Returns a function that turns an I/O error into a failure that names `path`.
     pub(crate) fn at(path: &Path) -> impl Fn(io::Error) -> Failure + Copy {
         move |error| Failure::Input(format!("{}: {error}", path.display()))
+    }
+}
+
+impl From<runner::Error> for Failure {
+    fn from(error: runner::Error) -> Self {
+        Failure::Input(error.to_string())
     }
 }
 

@@ -70,6 +70,8 @@ pub mod detect;
 mod diagnose;
 #[doc(hidden)]
 pub mod diff;
+#[cfg(feature = "cli")]
+mod engine;
 #[doc(hidden)]
 pub mod explore;
 pub mod facts;
@@ -83,6 +85,8 @@ mod parallel;
 pub mod read;
 pub(crate) mod reorder;
 pub mod report;
+#[cfg(feature = "cli")]
+mod runner;
 pub mod settings;
 #[doc(hidden)]
 pub mod statistics;

@@ -111,7 +111,9 @@ fn top_level_modules_have_no_import_cycles() {
 fn the_files_of_the_command_have_no_import_cycles() {
     let module_of = |name: &str| Some(name.strip_prefix("analyzer/src/")?.strip_suffix(".rs")?.replace('/', "::"));
     let files = sources().into_iter().filter_map(|(name, text)| Some((module_of(&name)?, text)));
-    let files = BTreeMap::from_iter(files.filter(|(module, _)| module.starts_with("cli::")));
+    let files = BTreeMap::from_iter(
+        files.filter(|(module, _)| ["cli::", "engine::", "runner::"].iter().any(|it| module.starts_with(it))),
+    );
     let is_inside = |inner: &str, outer: &str| inner == outer || inner.starts_with(&format!("{outer}::"));
     let mut imports: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (module, text) in &files {
@@ -126,11 +128,19 @@ fn the_files_of_the_command_have_no_import_cycles() {
             }
         }
     }
-    assert!(imports["cli::soak::runs"].contains("cli::launch::launcher"), "the imports were not understood");
+    assert!(imports["cli::soak::runs"].contains("runner::launcher"), "the imports were not understood");
     while let Some((leaf, _)) = imports.iter().find(|(_, all)| all.iter().all(|it| !imports.contains_key(it))) {
         imports.remove(*leaf);
     }
     assert!(imports.is_empty(), "there is a cycle among {imports:#?}");
+}
+
+#[test]
+fn the_engine_and_the_runner_parse_no_arguments_and_print_nothing() {
+    let banned = ["clap", "println!", "io::stdout", "io::stderr", "crate::cli"];
+    for folder in ["analyzer/src/engine", "analyzer/src/runner"] {
+        assert_eq!(uses(folder, &[], &banned), NOWHERE);
+    }
 }
 
 #[test]
@@ -159,6 +169,8 @@ fn only_the_reader_touches_trace_files() {
     let but = [
         "read",
         "cli",
+        "engine",
+        "runner",
         "report/ci/paths.rs",
         "report/custom/file.rs",
         "report/excerpt.rs",

@@ -1,5 +1,6 @@
 //! Option values that several commands share.
 
+pub(super) mod launch;
 pub(super) mod selection;
 
 use std::num::NonZeroUsize;

@@ -12,10 +12,9 @@ use std::time::Duration;
 
 use super::args::selection::Selection;
 use super::args::{self, ReportFormat};
-use super::launch::launcher::detailed;
-use super::launch::{cache, go, simulation};
-use super::search::{self, saved::Saved};
 use super::{Exit, Failure, output};
+use crate::engine::saved::Saved;
+use crate::runner::cache;
 
 const HELP: &str = "\
 Both versions are simulated. The search first makes the old version fail, and measures how often that recurs. It then \
@@ -76,7 +75,7 @@ pub(super) struct Args {
     output: Option<PathBuf>,
     /// Replay a Go failure of the new version with all its values recorded
     #[arg(long, value_name = "WHEN", value_enum, default_value_t)]
-    values: detailed::When,
+    values: args::launch::When,
     /// Select the output format
     #[arg(long, value_enum, default_value_t)]
     pub(super) format: ReportFormat,
@@ -86,9 +85,9 @@ pub(super) struct Args {
     #[arg(long, hide = true)]
     provoke: bool,
     #[command(flatten)]
-    search: search::Args,
+    search: args::launch::Faults,
     #[command(flatten)]
-    go: go::Args,
+    go: args::launch::Go,
     #[command(flatten)]
     selection: Selection,
 }
@@ -112,7 +111,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         budget: args.budget,
         most_runs: args.runs.unwrap_or(usize::MAX),
         jobs: args.jobs.unwrap_or_else(args::cores),
-        seed: simulation::Args { simulate: true, seed: args.seed }.choose_seed(),
+        seed: args::launch::Simulation { simulate: true, seed: args.seed }.choose_seed(),
         uses_latest: args.seed.is_none(),
         directory: std::path::absolute(&directory).map_err(Failure::at(&directory))?,
         values: args.values,

@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 use peerscope_analyzer::read;
 
 use self::export::Exporter;
-use super::os::{SIGHUP, SIGINT, SIGTERM, Signals};
 use super::output::backup;
 use super::{Exit, Failure, output};
+use crate::runner::os::{SIGHUP, SIGINT, SIGTERM, Signals};
 
 const HELP: &str = "\
 Unreadable parts of IN are reported on stderr and recorded in OUT as `lost` events, or in a .pftrace file as coverage gaps.

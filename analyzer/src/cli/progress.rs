@@ -4,12 +4,42 @@ use std::io::{self, IsTerminal as _, Write};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
+use super::input;
+use crate::runner::Observer;
+
 /// If this variable is `lines`, the status is printed as a line each second, also if stderr is no terminal.
 const VARIABLE: &str = "PEERSCOPE_PROGRESS";
 /// A shorter operation shows no status.
 const PATIENCE: Duration = Duration::from_secs(1);
 /// How often the status on a terminal is updated.
 const PACE: Duration = Duration::from_millis(200);
+
+/// Shows on stderr what the runner does.
+pub(crate) const STDERR: &dyn Observer = &Stderr;
+
+struct Stderr;
+
+impl Observer for Stderr {
+    fn note(&self, text: &str) {
+        input::say(&[text]);
+    }
+
+    fn enclose(&self, name: &str, work: &mut dyn FnMut()) {
+        timed(name, work);
+    }
+
+    fn possible_hang(&self) {
+        if io::stderr().is_terminal() {
+            // It overwrites the status line. A closed stderr does not stop the tests.
+            let note = "a task may be hung, but the tests can still continue; press Ctrl-C to stop them and see why";
+            let _ = writeln!(io::stderr(), "\rpeerscope: {note}");
+        }
+    }
+
+    fn echo(&self) -> Box<dyn Write> {
+        Box::new(io::stderr())
+    }
+}
 
 /// Does `work`. If that takes longer than a second, shows `status` in one line until it is done.
 pub(crate) fn shown<R>(status: impl Fn() -> String + Sync, work: impl FnOnce() -> R) -> R {

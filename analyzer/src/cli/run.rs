@@ -18,14 +18,14 @@ use peerscope_analyzer::settings::Settings;
 use peerscope_format::header::StopReason;
 
 use self::children::{Ended, FETCHED, Family};
-use super::launch::place::Place;
-use super::launch::program::Program;
-use super::launch::supervisor::Supervisor;
-use super::launch::{cache, cargo, go, simulation};
-use super::os::{self, Signals};
 use super::output::backup;
-use super::search::schedules;
-use super::{Exit, Failure, args, input, live};
+use super::{Exit, Failure, args, input, live, progress};
+use crate::engine::schedules;
+use crate::runner::os::{self, Signals};
+use crate::runner::place::Place;
+use crate::runner::program::Program;
+use crate::runner::supervisor::Supervisor;
+use crate::runner::{cache, cargo, go, simulation};
 
 const HELP: &str = "\
 Ctrl-\\ (SIGQUIT) prints the wait-for graph to stderr: what each task waits for, where and for how long, and which \
@@ -74,9 +74,9 @@ pub(super) struct Args {
     #[arg(long)]
     native_stacks: bool,
     #[command(flatten)]
-    simulation: simulation::Args,
+    simulation: args::launch::Simulation,
     #[command(flatten)]
-    go: go::Args,
+    go: args::launch::Go,
 }
 
 /// Exit statuses as in `env` and `timeout`: 125 if Peerscope failed, 126 if the program cannot be executed, and 127 if
@@ -100,7 +100,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         return Err(Failure::Input("--gdb needs --simulate or --schedule, and a Cargo command".into()));
     }
     let settings = if project.is_some() { input::read_settings(None)? } else { Settings::default() };
-    let program = Program::prepare(&args.command, project, &settings, simulate, false)?;
+    let program = Program::prepare(&args.command, project, &settings, simulate, false, progress::STDERR)?;
     let root = program.source_root();
     let scratch = schedule.as_ref().map(|_| cache::Temporary::new("plans")).transpose()?;
     let install = |((path, schedule), scratch): (&(&Path, Schedule), &cache::Temporary)| {
@@ -173,7 +173,7 @@ fn move_old_trace(path: &Path) -> Result<(), Failure> {
 /// Waits until the command has exited. Meanwhile it handles signals and reports stalls.
 fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> Ended {
     const PAUSE: Duration = Duration::from_millis(100);
-    let (mut supervisor, begin) = (Supervisor::new(args.stall), Instant::now());
+    let (mut supervisor, begin) = (Supervisor::new(args.stall, progress::STDERR), Instant::now());
     let stacks_too = |job: &os::Job| {
         if args.native_stacks {
             stacks::print(&place.files_of_running(), job, signals);
@@ -215,7 +215,7 @@ fn watch(mut family: Family, signals: &Signals, place: &Place, args: &Args) -> E
 /// Prints the current wait-for graph.
 fn report(place: &Place) {
     let files = place.files_of_running();
-    match live::report(&files) {
+    match crate::runner::live::report(&files) {
         Ok(Some(report)) => {
             head("running");
             live::print_hang(&report);

@@ -17,10 +17,10 @@ use self::runs::Plan;
 use self::summary::Summary;
 use super::args::selection::Selection;
 use super::args::{self, Format};
-use super::launch::go;
-use super::launch::launcher::{Launcher, Options};
-use super::search::{self, Provoker};
-use super::{Exit, Failure, os, output};
+use super::{Exit, Failure, output, progress};
+use crate::engine::Provoker;
+use crate::runner::launcher::{Launcher, Options};
+use crate::runner::os;
 
 const HELP: &str = "\
 Each run's number (1, 2, ...) replaces `{run}` in the program's arguments and is set as PEERSCOPE_SOAK_RUN. \
@@ -71,7 +71,7 @@ pub(super) struct Args {
     #[arg(long, conflicts_with = "verify")]
     provoke: bool,
     #[command(flatten)]
-    search: search::Args,
+    search: args::launch::Faults,
     /// Choose the delays uniformly at random, for the benchmark
     #[arg(long, hide = true, requires = "provoke")]
     uniform: bool,
@@ -112,7 +112,7 @@ pub(super) struct Args {
     #[arg(long, value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
-    go: go::Args,
+    go: args::launch::Go,
     #[command(flatten)]
     selection: Selection,
 }
@@ -152,15 +152,22 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     };
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
     let at_once = args.jobs.unwrap_or_else(args::cores);
-    let options =
-        Options { stall, time_limit: Some(time_limit), first: Some(first), simulate, repeated, runs_doc_tests: false };
-    let launcher = Launcher::new(args.command, &args.go, settings, options)?;
+    let options = Options {
+        stall,
+        time_limit: Some(time_limit),
+        first: Some(first),
+        simulate,
+        repeated,
+        runs_doc_tests: false,
+        observer: progress::STDERR,
+    };
+    let launcher = Launcher::new(args.command, args.go.instrument(), settings, options)?;
     runs::all(&Plan {
         runs,
         budget,
         provoker: args
             .provoke
-            .then(|| Provoker::new(&launcher, means, strategy, args.search).limited(runs.unwrap_or(usize::MAX))),
+            .then(|| Provoker::new(&launcher, means, strategy, args.search.faults).limited(runs.unwrap_or(usize::MAX))),
         searched: args.searched,
         first,
         resume,

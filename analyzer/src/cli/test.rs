@@ -19,15 +19,15 @@ use self::printed::{Printed, Wanted};
 use self::provoked::Applied;
 use super::args::ReportFormat;
 use super::args::selection::Selection;
-use super::launch::captured::Tail;
-use super::launch::launcher::{Launcher, Options, Run, detailed};
-use super::launch::outcome::{Outcome, Test};
-use super::launch::place::Place;
-use super::launch::replay::Replay;
-use super::launch::results::Results;
-use super::launch::{cache, go, simulation};
-use super::search::{self, causes, saved, schedules};
+use super::results::Results;
 use super::{Exit, Failure, args, output, progress};
+use crate::engine::{causes, saved, schedules};
+use crate::runner::captured::Tail;
+use crate::runner::launcher::{Launcher, Options, Run};
+use crate::runner::outcome::{Outcome, Test};
+use crate::runner::place::Place;
+use crate::runner::replay::Replay;
+use crate::runner::{Error, cache, go};
 
 const HELP: &str = "\
 Go code is instrumented through a build overlay, so your files are not changed. Reports of `go test -race` become \
@@ -80,7 +80,7 @@ pub(super) struct Args {
     #[arg(long)]
     print_mapping: bool,
     #[command(flatten)]
-    simulation: simulation::Args,
+    simulation: args::launch::Simulation,
     /// Simulate N tests at a time, each in its own process; 1 keeps a package's tests in one process [default: the number of
     /// CPUs]
     #[arg(short, value_name = "N", value_parser = args::count, requires = "simulate")]
@@ -102,16 +102,16 @@ pub(super) struct Args {
     #[arg(long, value_enum, default_value_t)]
     pub(super) format: ReportFormat,
     #[command(flatten)]
-    search: search::Args,
+    search: args::launch::Faults,
     /// Repeat the preemptions and delays in this file from --provoke; its seed and mode are the defaults
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
     /// Replay a simulated Go failure with all its values recorded; `auto` skips lock deadlocks and data races, and `always`
     /// includes a test that passes
     #[arg(long, value_name = "WHEN", value_enum, default_value_t)]
-    values: detailed::When,
+    values: args::launch::When,
     #[command(flatten)]
-    go: go::Args,
+    go: args::launch::Go,
     #[command(flatten)]
     selection: Selection,
 }
@@ -120,7 +120,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let repeated = args.selection.words();
     let mut settings = args.selection.settings()?;
     if args.print_mapping {
-        let lines = go::Project::of(&args.command).mapping(&settings)?;
+        let lines = go::Project::of(&args.command).mapping(&settings, progress::STDERR)?;
         return output::print(Exit::Clean, |out| lines.iter().try_for_each(|line| writeln!(out, "{}", Escaped(line))));
     }
     let program = PathBuf::from(&args.command[0]);
@@ -139,8 +139,9 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         simulate: args.simulation.simulate,
         repeated,
         runs_doc_tests: true,
+        observer: progress::STDERR,
     };
-    let mut launcher = Launcher::new(args.command, &args.go, settings, options)?;
+    let mut launcher = Launcher::new(args.command, args.go.instrument(), settings, options)?;
     // A replay must run nothing but the run that it names.
     let tries_saved = args.simulation.simulate && args.simulation.seed.is_none();
     let saved = if tries_saved { saved::find(&launcher)? } else { Vec::new() };
@@ -179,20 +180,21 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     };
     let (variables, has_started) = (plan.as_slice(), Some(&has_started));
     let run = Run { seed, variables, echo: args.verbose, has_started, jobs, ..Run::default() };
-    let remove_if_empty = |_: &Failure| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
+    let remove_if_empty = |_: &Error| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
     let detailed;
     let (outcome, replays, checker) = if launcher.is_simulated() {
         let all = || launcher.execute_and_check(&place, &run).inspect_err(remove_if_empty);
         let mut outcome = if args.verbose { all() } else { progress::shown(status_line, all) }?;
         let replays =
             progress::timed("replaying", || replays(&launcher, &run, (&place, &outcome), &added, args.verify))?;
-        detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values);
+        detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values.into());
         let failure = causes::of_outcome(&outcome, &launcher.checker().settings.options);
         if let Some((failure, seed)) = failure.zip(seed).filter(|_| save && outcome.build_failure.is_none()) {
             let schedule = Schedule::of(seed, true, &rules, &schedules::sources(launcher.source_root()));
             saved::save(
                 launcher.source_root().unwrap_or(Path::new(".")),
                 &saved::describe(schedule, failure, &launcher, &outcome),
+                progress::STDERR,
             )?;
         }
         launcher.finish_in_real_time(&place, &run, &mut outcome)?;
@@ -205,7 +207,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         launcher.release();
         let outcome = progress::timed("checking", || launcher.checker().check(&place, end))?;
         let replays = Vec::from_iter(Replay::of_madsim(&launcher, &run, &outcome));
-        detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values);
+        detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values.into());
         (outcome, replays, launcher.finish())
     };
     let applied = Applied::new(&rules, &outcome.reports);
@@ -228,7 +230,7 @@ fn replays(
     done: (&Place, &Outcome),
     added: &[OsString],
     verify: bool,
-) -> Result<Vec<Replay>, Failure> {
+) -> Result<Vec<Replay>, Error> {
     const MAX_TESTS: usize = 5;
     let (outcome, options) = (done.1, &launcher.checker().settings.options);
     if outcome.build_failure.is_some() || outcome.reports.is_empty() || !(verify || outcome.has_failed(options)) {

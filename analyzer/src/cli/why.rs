@@ -13,9 +13,9 @@ use peerscope_analyzer::report;
 use peerscope_analyzer::values::{PLACES, Question, Replay, Story};
 
 use super::args::{self, Format};
-use super::launch::launcher::detailed::DIRECTORY;
-use super::launch::place;
 use super::{Exit, Failure, input, output};
+use crate::runner::launcher::detailed::DIRECTORY;
+use crate::runner::place;
 
 const HELP: &str = "\
 `peerscope test --simulate` records the values of a failed Go test, and prints the directory. For a test that passes, add \

@@ -10,11 +10,12 @@ use peerscope_analyzer::report::{self, markdown};
 use serde_json::json;
 
 use super::runs::Tally;
-use crate::cli::launch::launcher::{Launcher, detailed};
-use crate::cli::launch::results::Results;
-use crate::cli::search::Provocation;
-use crate::cli::search::series::{Done, Others};
-use crate::cli::{Exit, Failure, os};
+use crate::cli::results::Results;
+use crate::cli::{Exit, Failure, args};
+use crate::engine::Provocation;
+use crate::engine::series::{Done, Others};
+use crate::runner::launcher::Launcher;
+use crate::runner::os;
 
 /// A failure of the old version.
 pub(super) struct Known {
@@ -68,9 +69,9 @@ pub(super) struct NewFailure {
 }
 
 impl NewFailure {
-    pub(super) fn new(done: Done, launcher: &Launcher, values: detailed::When) -> Result<NewFailure, Failure> {
+    pub(super) fn new(done: Done, launcher: &Launcher, values: args::launch::When) -> Result<NewFailure, Failure> {
         let folder = done.folder.clone();
-        let (results, verdict) = done.report(launcher, values)?;
+        let (results, verdict) = Results::of_search(done, launcher, values)?;
         Ok(NewFailure { cause: verdict.cause(), results, provocation: verdict.provocation, folder, is_in_old: None })
     }
 }

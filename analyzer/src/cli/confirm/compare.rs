@@ -24,13 +24,13 @@ use super::answer::{Answer, Known, NewFailure};
 use super::copy::Files;
 use super::runs::{Runs, Tally};
 use super::versions::{Entered, Versions};
-use crate::cli::Failure;
-use crate::cli::launch::launcher::{Launcher, Options, Run, detailed};
-use crate::cli::launch::place::Place;
-use crate::cli::launch::{go, supervisor::End};
-use crate::cli::search::saved::Saved;
-use crate::cli::search::series::{Done, Next, Series};
-use crate::cli::search::{self, Provoker, causes, retry, saved, schedules};
+use crate::cli::{Failure, args, progress};
+use crate::engine::saved::Saved;
+use crate::engine::series::{Done, Next, Series};
+use crate::engine::{Provoker, causes, retry, saved, schedules};
+use crate::runner::launcher::{Launcher, Options, Run};
+use crate::runner::place::Place;
+use crate::runner::supervisor::End;
 
 /// One bug often shows in several ways. Following more of them than this leaves too few runs for each.
 const MAX_FAILURES: usize = 3;
@@ -46,8 +46,8 @@ const SUITE_RUNS: u64 = 400;
 /// What is the same for both versions.
 pub(super) struct Setup {
     pub(super) command: Vec<OsString>,
-    pub(super) go: go::Args,
-    pub(super) search: search::Args,
+    pub(super) go: args::launch::Go,
+    pub(super) search: args::launch::Faults,
     pub(super) settings: Settings,
     pub(super) repeated: Vec<OsString>,
     pub(super) stall: Duration,
@@ -60,7 +60,7 @@ pub(super) struct Setup {
     /// Whether to try the failure of the latest search. With a given seed, the result must not depend on the cache.
     pub(super) uses_latest: bool,
     pub(super) directory: PathBuf,
-    pub(super) values: detailed::When,
+    pub(super) values: args::launch::When,
     pub(super) save: bool,
 }
 
@@ -119,7 +119,7 @@ pub(super) fn compare(setup: &Setup, versions: &Versions, given: Option<Saved>) 
     let (left, source_root) = (end.saturating_duration_since(Instant::now()), old.source_root.clone());
     drop(old);
     if let Some(known) = answer.known.first().filter(|_| setup.save) {
-        saved::save(&source_root, &known.saved)?;
+        saved::save(&source_root, &known.saved, progress::STDERR)?;
     }
     if answer.known.is_empty() || answer.is_interrupted {
         return Ok(answer);
@@ -151,14 +151,23 @@ impl Setup {
         for form in forms {
             let entered = versions.enter(role, form)?;
             let (stall, time_limit, repeated) = (self.stall, Some(self.time_limit), self.repeated.clone());
-            let options = Options { stall, time_limit, first: None, simulate: true, repeated, runs_doc_tests };
-            let launcher = match Launcher::new(self.command.clone(), &self.go, self.settings.clone(), options) {
-                Ok(launcher) => launcher,
-                Err(error) => {
-                    (failure, messages) = (error, None);
-                    continue;
-                }
+            let options = Options {
+                stall,
+                time_limit,
+                first: None,
+                simulate: true,
+                repeated,
+                runs_doc_tests,
+                observer: progress::STDERR,
             };
+            let launcher =
+                match Launcher::new(self.command.clone(), self.go.instrument(), self.settings.clone(), options) {
+                    Ok(launcher) => launcher,
+                    Err(error) => {
+                        (failure, messages) = (error.into(), None);
+                        continue;
+                    }
+                };
             let source_root = entered.original(launcher.source_root().unwrap_or(Path::new(".")))?;
             let version = Version { launcher, source_root, _entered: entered };
             match version.launcher.build_failure()? {
@@ -171,7 +180,7 @@ impl Setup {
     }
 
     fn runs<'l>(&self, version: &'l Version<'_>, name: &str, aims: &[Aim]) -> Runs<'l> {
-        let provoker = Provoker::new(&version.launcher, Means::Both, Strategy::Steered, self.search.clone());
+        let provoker = Provoker::new(&version.launcher, Means::Both, Strategy::Steered, self.search.faults.clone());
         let provoker = provoker.shrinking_for(self.budget / 8).expecting(aims);
         let first = Run { seed: self.seed, ..Run::default() };
         Runs::new(Series::new(&version.launcher, provoker, self.directory.join(name), first), self.jobs, self.most_runs)

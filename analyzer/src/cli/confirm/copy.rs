@@ -9,7 +9,7 @@ use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
 use crate::cli::Failure;
-use crate::cli::launch::cache;
+use crate::runner::cache;
 
 /// A larger file is data and not source, so it is linked.
 const MAX_FILE: u64 = 16 << 20;

@@ -7,9 +7,10 @@ use std::time::Instant;
 use peerscope_analyzer::explore::aim::Aim;
 use peerscope_analyzer::explore::evidence::Count;
 
-use crate::cli::launch::supervisor::End;
-use crate::cli::search::series::{Done, Next, Series};
-use crate::cli::{Failure, progress};
+use crate::cli::progress;
+use crate::engine::series::{Done, Next, Series};
+use crate::runner::Error;
+use crate::runner::supervisor::End;
 
 /// The results of the directed runs for one known failure.
 #[derive(Clone, Default)]
@@ -53,7 +54,7 @@ impl<'l> Runs<'l> {
     }
 
     /// Searches all tests until one fails, or until the general search has had `most` runs.
-    pub(super) fn search(&self, label: &str, deadline: Instant, most: u64) -> Result<(), Failure> {
+    pub(super) fn search(&self, label: &str, deadline: Instant, most: u64) -> Result<(), Error> {
         self.repeat(label, deadline, |_| {
             let is_due = self.failures().is_empty() && self.series.searched() < most;
             is_due.then(|| self.series.run(Next::Search).map(|done| self.add(done)))
@@ -69,7 +70,7 @@ impl<'l> Runs<'l> {
         deadline: Instant,
         (aims, known): (&[Aim], &[Tally]),
         is_enough: impl Fn(usize, &Tally) -> bool + Sync,
-    ) -> Result<Vec<Tally>, Failure> {
+    ) -> Result<Vec<Tally>, Error> {
         let start = |index| Tally {
             recipes: known.get(index).map_or(Vec::new(), |it: &Tally| it.recipes.clone()),
             ..Tally::default()
@@ -105,8 +106,8 @@ impl<'l> Runs<'l> {
         &self,
         label: &str,
         deadline: Instant,
-        step: impl Fn(usize) -> Option<Result<(), Failure>> + Sync,
-    ) -> Result<(), Failure> {
+        step: impl Fn(usize) -> Option<Result<(), Error>> + Sync,
+    ) -> Result<(), Error> {
         let (turn, is_over) = (AtomicUsize::new(0), AtomicBool::new(false));
         let work = || {
             let is_open =

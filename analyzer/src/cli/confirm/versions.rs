@@ -12,7 +12,7 @@ use peerscope_analyzer::explore::change::{self, Change};
 
 use super::copy::{self, Files, ProjectCopy};
 use crate::cli::Failure;
-use crate::cli::search::saved::relative;
+use crate::engine::saved::relative;
 
 const WORKING_TREE: &str = "the working tree";
 

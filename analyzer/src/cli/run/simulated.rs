@@ -8,15 +8,15 @@ use peerscope_analyzer::report::escape::quoted;
 
 use super::children::{FETCHED, Family};
 use super::{Args, FAILED, STOPPED, move_old_trace, say};
-use crate::cli::launch::cache;
-use crate::cli::launch::captured::Tail;
-use crate::cli::launch::cargo::process::{Ending, Process};
-use crate::cli::launch::cargo::suite::Suite;
-use crate::cli::launch::place::Place;
-use crate::cli::launch::simulation::{self, refusal};
-use crate::cli::launch::supervisor::End;
-use crate::cli::os::{self, Signals};
 use crate::cli::{Exit, Failure, live};
+use crate::runner::cache;
+use crate::runner::captured::Tail;
+use crate::runner::cargo::process::{Ending, Process};
+use crate::runner::cargo::suite::Suite;
+use crate::runner::os::{self, Signals};
+use crate::runner::place::Place;
+use crate::runner::simulation::{self, refusal};
+use crate::runner::supervisor::End;
 
 const DEFAULT_STALL: Duration = Duration::from_secs(2);
 
@@ -69,7 +69,7 @@ pub(super) fn run(suite: &Suite, args: &Args, plan: Option<(&str, String)>) -> R
             }
             Err(error) => return Err(unusable(error)),
         };
-        if let (End::Hung(_), Ok(Some(report))) = (end, live::report(&own.files())) {
+        if let (End::Hung(_), Ok(Some(report))) = (end, crate::runner::live::report(&own.files())) {
             super::head("hung");
             live::print_hang(&report);
         }

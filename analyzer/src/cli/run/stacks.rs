@@ -8,8 +8,8 @@ use std::io::{self, Write as _};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use crate::cli::live;
-use crate::cli::os::{self, Job, ProcessId, Signals};
+use crate::runner::live;
+use crate::runner::os::{self, Job, ProcessId, Signals};
 
 /// The environment variable that names the process whose descendants may attach to the recorded program. Linux with
 /// Yama requires that permission.

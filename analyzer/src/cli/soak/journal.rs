@@ -7,12 +7,13 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::cli::launch::private;
-use crate::cli::launch::recording::Unrecorded;
-use crate::cli::launch::replay::Replay;
-use crate::cli::search::Provocation;
-use crate::cli::search::causes::Cause;
-use crate::cli::{Failure, os};
+use crate::cli::Failure;
+use crate::engine::Provocation;
+use crate::engine::causes::Cause;
+use crate::runner::os;
+use crate::runner::private;
+use crate::runner::recording::Unrecorded;
+use crate::runner::replay::Replay;
 
 /// Not `.jsonl`, which would be read as a trace.
 pub(super) const JOURNAL: &str = "journal.ndjson";

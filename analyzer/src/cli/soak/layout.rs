@@ -5,10 +5,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::journal::{JOURNAL, Records};
-use crate::cli::launch::outcome::CHILDREN;
-use crate::cli::launch::place::candidates;
-pub(super) use crate::cli::launch::place::traces;
-use crate::cli::launch::private;
+use crate::runner::outcome::CHILDREN;
+use crate::runner::place::candidates;
+use crate::runner::private;
+
+pub(super) use crate::runner::place::traces;
 
 const PASSED: &str = "passed";
 const INTERRUPTED: &str = "interrupted";

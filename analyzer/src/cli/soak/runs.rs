@@ -13,17 +13,17 @@ use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
 use super::journal::{Journal, Record};
 use super::layout;
 use super::summary::Summary;
-use crate::cli::launch::launcher::{Launcher, Run};
-use crate::cli::launch::outcome::{NO_MATCH, Outcome};
-use crate::cli::launch::place::Place;
-use crate::cli::launch::private;
-use crate::cli::launch::replay::Replay;
-use crate::cli::launch::simulation::SOAK_RUN;
-use crate::cli::launch::supervisor::End;
-use crate::cli::search::causes;
-use crate::cli::search::causes::Cause;
-use crate::cli::search::{Provoker, Verdict};
 use crate::cli::{Failure, input, progress};
+use crate::engine::causes;
+use crate::engine::causes::Cause;
+use crate::engine::{Provoker, Verdict};
+use crate::runner::launcher::{Launcher, Run};
+use crate::runner::outcome::{NO_MATCH, Outcome};
+use crate::runner::place::Place;
+use crate::runner::private;
+use crate::runner::replay::Replay;
+use crate::runner::simulation::SOAK_RUN;
+use crate::runner::supervisor::End;
 
 /// How many passing runs are kept for `diff` by default.
 const KEEP_PASSING: usize = 5;

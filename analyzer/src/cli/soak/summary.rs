@@ -10,13 +10,13 @@ use serde::Serialize;
 
 use super::journal::{Record, Records};
 use super::layout;
-use crate::cli::launch::captured::OUTPUT;
-use crate::cli::launch::recording::Unrecorded;
-use crate::cli::launch::replay::Replay;
-use crate::cli::launch::supervisor::End;
-use crate::cli::search::Provocation;
-use crate::cli::search::causes::Cause;
-use crate::cli::search::schedules::SCHEDULE;
+use crate::engine::Provocation;
+use crate::engine::causes::Cause;
+use crate::engine::schedules::SCHEDULE;
+use crate::runner::captured::OUTPUT;
+use crate::runner::recording::Unrecorded;
+use crate::runner::replay::Replay;
+use crate::runner::supervisor::End;
 
 pub(super) struct Summary {
     pub(super) folder: PathBuf,

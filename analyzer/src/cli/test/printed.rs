@@ -6,15 +6,14 @@ use std::path::Path;
 use peerscope_analyzer::report::{self, markdown};
 
 use crate::cli::args::ReportFormat;
-use crate::cli::launch::launcher::detailed;
-use crate::cli::launch::results::Results;
-use crate::cli::{Exit, Failure, output};
+use crate::cli::results::Results;
+use crate::cli::{Exit, Failure, args, output};
 
 /// The options that decide what is reported and kept.
 pub(super) struct Wanted {
     pub(super) keep: bool,
     pub(super) verbose: bool,
-    pub(super) values: detailed::When,
+    pub(super) values: args::launch::When,
     pub(super) save: bool,
     pub(super) format: ReportFormat,
 }

@@ -15,10 +15,12 @@ use peerscope_analyzer::report::Report;
 use peerscope_analyzer::report::escape::Escaped;
 
 use super::printed::{Printed, Wanted};
-use crate::cli::launch::launcher::{Launcher, Run};
-use crate::cli::search::series::{Done, Next, Others, Series};
-use crate::cli::search::{self, Provoker, retry, saved, schedules};
-use crate::cli::{Exit, Failure, args, os, progress};
+use crate::cli::results::Results;
+use crate::cli::{Exit, Failure, args, progress};
+use crate::engine::series::{Done, Next, Others, Series};
+use crate::engine::{Provoker, retry, saved, schedules};
+use crate::runner::launcher::{Launcher, Run};
+use crate::runner::os;
 
 /// The search ends after this many runs, or this long after its first, which is plain and includes the build. Simulated
 /// runs of a small test take milliseconds.
@@ -36,13 +38,13 @@ pub(super) const TIME_LIMIT: Duration = Duration::from_secs(600);
 /// print. Each run has a subdirectory of `directory`.
 pub(super) fn search(
     launcher: &Launcher,
-    args: search::Args,
+    args: args::launch::Faults,
     (directory, seed): (&Path, Option<u64>),
     (failures, budget): (&[saved::Saved], Option<Option<Duration>>),
     wanted: &Wanted,
 ) -> Result<ControlFlow<Exit, Printed>, Failure> {
     let first = Run { seed, echo: wanted.verbose, jobs: launcher.always_splits().then(args::cores), ..Run::default() };
-    let provoker = Provoker::new(launcher, Means::Both, Strategy::Steered, args);
+    let provoker = Provoker::new(launcher, Means::Both, Strategy::Steered, args.faults);
     let (series, mut notes) = (Series::new(launcher, provoker, directory.into(), first), Vec::new());
     let mut all = || match retry::all(&series, failures, &mut notes)? {
         None => budget.map(|time| until_failure(&series, time)).transpose(),
@@ -61,11 +63,11 @@ pub(super) fn search(
         let source_root = launcher.source_root().unwrap_or(Path::new("."));
         saved::set_latest(source_root, &failure, &done.origin(launcher));
         if wanted.save {
-            saved::save(source_root, &failure)?;
+            saved::save(source_root, &failure, progress::STDERR)?;
         }
     }
     let folder = done.folder.clone();
-    let (results, verdict) = done.report(launcher, wanted.values)?;
+    let (results, verdict) = Results::of_search(done, launcher, wanted.values)?;
     let keep = wanted.keep || results.need_attention();
     if !keep {
         let _ = fs::remove_dir_all(if printed.has_files { &folder } else { directory });

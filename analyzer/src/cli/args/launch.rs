@@ -1,0 +1,98 @@
+//! The options that the commands which run a program share: what to instrument, to simulate and to inject.
+
+use std::ffi::OsString;
+use std::hash::{BuildHasher, RandomState};
+
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use peerscope_analyzer::explore::network::Fault;
+use peerscope_analyzer::explore::schedule::Schedule;
+
+use crate::cli::input;
+use crate::runner::go::{Instrument, Project};
+use crate::runner::launcher::detailed;
+
+#[derive(Clone, Copy, Default, clap::ValueEnum)]
+pub(crate) enum When {
+    #[default]
+    Auto,
+    Always,
+    Never,
+}
+
+impl From<When> for detailed::When {
+    fn from(when: When) -> detailed::When {
+        match when {
+            When::Auto => detailed::When::Auto,
+            When::Always => detailed::When::Always,
+            When::Never => detailed::When::Never,
+        }
+    }
+}
+
+#[derive(clap::Args)]
+#[group(skip)]
+pub(crate) struct Go {
+    /// Instrument the Go code that CMD builds; `auto` covers `go test`, `go run`, and `make` in a Go project
+    #[arg(long, value_name = "WHEN", value_enum, default_value_t)]
+    go: When,
+}
+
+impl Go {
+    pub(crate) fn instrument(&self) -> Instrument {
+        match self.go {
+            When::Auto => Instrument::Auto,
+            When::Always => Instrument::Always,
+            When::Never => Instrument::Never,
+        }
+    }
+
+    /// The Go project that `command` builds, if it is to be instrumented.
+    pub(crate) fn project(&self, command: &[OsString]) -> Option<Project> {
+        self.instrument().project(command)
+    }
+}
+
+/// The options of a single run.
+#[derive(clap::Args)]
+#[group(skip)]
+pub(crate) struct Simulation {
+    /// Run Go or Rust code in virtual time, with a schedule that depends only on the seed
+    #[arg(long)]
+    pub(crate) simulate: bool,
+    /// Simulate with this seed, to replay a run [default: a new one]
+    #[arg(long, value_name = "N", requires = "simulate")]
+    pub(crate) seed: Option<u64>,
+}
+
+impl Simulation {
+    /// Takes the defaults from a schedule.
+    pub(crate) fn follow(&mut self, schedule: &Schedule) {
+        self.simulate |= schedule.is_simulated;
+        self.seed.get_or_insert(schedule.seed);
+    }
+
+    /// The seed, if the run is simulated. A new one is printed at once, so that it survives any end of the run.
+    pub(crate) fn choose_seed(&self) -> Option<u64> {
+        let new = || {
+            // Short enough to type.
+            let seed = RandomState::new().hash_one(()) % 1_000_000_000;
+            input::say(&[format!("simulating with --seed {seed}")]);
+            seed
+        };
+        self.simulate.then(|| self.seed.unwrap_or_else(new))
+    }
+}
+
+/// The options of a search.
+#[derive(Clone, clap::Args)]
+#[group(skip)]
+pub(crate) struct Faults {
+    /// Also break simulated connections during --provoke, which a healthy test may not survive
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', requires = "provoke", requires = "simulate")]
+    #[arg(value_parser = PossibleValuesParser::new(["reset", "partition"]).try_map(fault))]
+    pub(crate) faults: Vec<Fault>,
+}
+
+fn fault(name: String) -> Result<Fault, &'static str> {
+    Fault::from_name(&name).ok_or("expected reset or partition")
+}

@@ -1,0 +1,303 @@
+//! The results of a test command: one line per test, the findings, the coverage gaps and the exit status.
+
+mod formats;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::facts::WAITING_KINDS;
+use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
+use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
+use peerscope_analyzer::report::verdicts::Verdict;
+use peerscope_analyzer::report::{Options, Report, duration};
+
+use super::args::launch::When;
+use crate::cli::{Exit, Failure, output};
+use crate::engine::{self, series::Done};
+use crate::runner::captured::{OUTPUT, Tail};
+use crate::runner::launcher::Launcher;
+use crate::runner::launcher::detailed::Detailed;
+use crate::runner::os;
+use crate::runner::outcome::{Outcome, Test};
+use crate::runner::replay::Replay;
+use crate::runner::supervisor::End;
+
+/// The repetitions of a test that have the same result.
+struct Line {
+    name: String,
+    verdict: Verdict,
+    notes: Vec<String>,
+    count: usize,
+    durations_ns: Vec<u64>,
+}
+
+pub(crate) struct Results {
+    outcome: Outcome,
+    tail: Tail,
+    lines: Vec<Line>,
+    has_failure: bool,
+    replays: Vec<Replay>,
+    detailed: Option<Detailed>,
+    source_root: Option<PathBuf>,
+}
+
+impl Results {
+    pub(crate) fn new(
+        mut outcome: Outcome,
+        tail: Tail,
+        (replays, detailed): (Vec<Replay>, Option<Detailed>),
+        options: &Options,
+    ) -> Result<Results, Failure> {
+        if let Some(error) = &outcome.unreadable {
+            return Err(Failure::Input(error.to_string()));
+        }
+        let (mut lines, mut places) = (Vec::new(), BTreeMap::new());
+        for test in &outcome.tests {
+            let (verdict, notes) = result_of(test, &outcome, options);
+            let place = *places.entry((test.findings.0, &test.name, verdict, notes.clone())).or_insert(lines.len());
+            if place == lines.len() {
+                lines.push(Line { name: test.name.clone(), verdict, notes, count: 0, durations_ns: Vec::new() });
+            }
+            lines[place].count += 1;
+            lines[place].durations_ns.extend(test.duration_ns);
+        }
+        let has_failure = outcome.reports.iter().any(|report| report.fails(options))
+            || lines.iter().any(|line| line.verdict == Verdict::Failed);
+        // Findings of severity info are left to `check`, unless they may explain a failure.
+        if !has_failure && outcome.end == End::Status(0) {
+            let harmless = outcome.reports.iter_mut().filter(|report| report.worst() == Some(Severity::Info));
+            harmless.for_each(|report| report.findings.clear());
+        }
+        Ok(Results { outcome, tail, lines, has_failure, replays, detailed, source_root: options.source_root.clone() })
+    }
+
+    /// The results of a run of a search, which is first repeated with its `values` recorded.
+    pub(crate) fn of_search(
+        done: Done,
+        launcher: &Launcher,
+        values: When,
+    ) -> Result<(Results, engine::Verdict), Failure> {
+        let detailed = done.in_detail(launcher, values.into());
+        let Done { mut outcome, verdict, folder, .. } = done;
+        launcher.add_doc_tests(&folder, &mut outcome);
+        let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
+        let options = &launcher.checker().settings.options;
+        Ok((Results::new(outcome, Tail::read(&folder), (replays, detailed), options)?, verdict))
+    }
+
+    /// Why the run has no verdict, if so.
+    fn obstacle(&self) -> Option<&'static str> {
+        match self.outcome.end {
+            _ if self.outcome.build_failure.is_some() => Some("the build failed; fix the errors above"),
+            End::Interrupted => None,
+            _ if self.has_failure => None,
+            _ if self.outcome.is_untraced() => Some("no test was recorded, so nothing was checked"),
+            End::Status(0) if !self.outcome.unrecorded.is_empty() => Some("the check is incomplete"),
+            End::Status(0) if !self.outcome.left_out.is_empty() => Some("no errors found, but not all tests ran"),
+            _ => None,
+        }
+    }
+
+    fn is_irreproducible(&self) -> bool {
+        self.replays.iter().any(|replay| replay.difference.is_some())
+    }
+
+    pub(crate) fn exit(&self) -> Exit {
+        match self.outcome.end {
+            _ if self.obstacle().is_some() => Exit::Unusable,
+            _ if self.has_failure => Exit::Found,
+            End::Status(0) if !self.is_irreproducible() => Exit::Clean,
+            End::Interrupted => Exit::Status(128 + os::SIGINT as u8),
+            _ => Exit::Found,
+        }
+    }
+
+    /// Whether all tests that ran were checked and passed.
+    pub(crate) fn found_nothing(&self) -> bool {
+        let is_checked = self.outcome.unrecorded.is_empty() && self.outcome.end == End::Status(0);
+        is_checked && !self.has_failure && !self.is_irreproducible()
+    }
+
+    pub(crate) fn need_attention(&self) -> bool {
+        self.exit() != Exit::Clean
+            || self.detailed.is_some()
+            || !self.outcome.notes.is_empty()
+            || self.outcome.reports.iter().any(|report| !report.findings.is_empty())
+    }
+
+    /// Writes the results; `kept` is the run's directory, unless it was removed.
+    pub(crate) fn write(&self, out: &mut dyn Write, kept: Option<&Path>, verbose: bool) -> io::Result<()> {
+        let is_explained = self.outcome.reports.iter().any(|report| report.worst() == Some(Severity::Error));
+        if let Some(messages) = self.outcome.build_failure.as_ref().filter(|_| !verbose) {
+            messages.write(out)?;
+        } else if !verbose && (self.outcome.is_untraced() || self.outcome.end != End::Status(0) && !is_explained) {
+            kept.and_then(Tail::of_crash).as_ref().unwrap_or(&self.tail).write(out)?;
+        }
+        for Line { name, verdict, notes, count, durations_ns } in &self.lines {
+            let mut range = Vec::from_iter(
+                [durations_ns.iter().min(), durations_ns.iter().max()]
+                    .into_iter()
+                    .flatten()
+                    .map(|ns| duration::format(*ns)),
+            );
+            range.dedup();
+            let figures =
+                [(*count > 1).then(|| format!("{count} times")), (!range.is_empty()).then(|| range.join(" to "))];
+            let notes: Vec<_> = figures.into_iter().flatten().chain(notes.iter().cloned()).collect();
+            let notes = if notes.is_empty() { String::new() } else { format!(" ({})", notes.join(", ")) };
+            writeln!(out, "{:<4}  {}{notes}", verdict.words().0, Escaped(clip(name, 200)))?;
+        }
+        let stories = self.stories();
+        let mut detailed = self.detailed.as_ref();
+        for report in &stories {
+            writeln!(out)?;
+            let aside =
+                detailed.take_if(|it| it.is_about(report)).map(|it| it.text(output::style())).unwrap_or_default();
+            report.write_story_with(&aside, out, output::style())?;
+            self.write_next_steps(out, report)?;
+        }
+        detailed.iter().try_for_each(|detailed| detailed.write(out, output::style()))?;
+        writeln!(out)?;
+        self.write_gaps(out, verbose)?;
+        writeln!(out, "{}", self.summary())?;
+        self.replays.iter().try_for_each(|replay| replay.write(out, ""))?;
+        kept.map_or(Ok(()), |directory| self.write_paths(out, directory, &stories))
+    }
+
+    /// The reports with findings. Those of a split suite are joined, so that a bug in many tests is described once.
+    fn stories(&self) -> Vec<Report> {
+        let mut reports = Vec::from_iter(self.outcome.reports.iter().filter(|it| !it.findings.is_empty()).cloned());
+        if self.outcome.is_split && reports.len() > 1 {
+            let others = reports.split_off(1);
+            others.into_iter().for_each(|report| reports[0].append(report));
+            let witnesses = reports[0].findings.iter_mut().flat_map(|finding| &mut finding.witnesses);
+            witnesses.for_each(|witness| witness.run = 0);
+        }
+        reports
+    }
+
+    /// Suggests follow-up commands for a joined report. A report does that itself only if it has a single trace,
+    /// because event numbers are relative to each test's trace.
+    fn write_next_steps(&self, out: &mut dyn Write, story: &Report) -> io::Result<()> {
+        let root = story.groups().first().and_then(|group| story.findings[group.shown].witnesses.first());
+        let Some(first) = root.filter(|_| story.traces.len() > 1) else { return Ok(()) };
+        let path = &story.traces[first.trace].path;
+        if self.outcome.reports.iter().any(|report| matches!(&report.traces[..], [only] if only.path == *path)) {
+            writeln!(out, "      peerscope log {} --around {}", quoted(path), first.event)?;
+            writeln!(out, "      peerscope view {} --at event:{}", quoted(path), first.event)?;
+        }
+        Ok(())
+    }
+
+    fn write_gaps(&self, out: &mut dyn Write, verbose: bool) -> io::Result<()> {
+        const MAX_GAPS: usize = 5;
+        self.outcome.unrecorded.iter().try_for_each(|tests| writeln!(out, "not recorded: {tests}"))?;
+        self.outcome.left_out.iter().try_for_each(|tests| writeln!(out, "not run: {tests}"))?;
+        self.outcome.real_time.iter().try_for_each(|tests| writeln!(out, "in real time: {tests}"))?;
+        if let Some(tests) = &self.outcome.silent {
+            writeln!(out, "not checked: {} without events", Escaped(tests))?;
+        }
+        self.outcome.notes.iter().try_for_each(|note| writeln!(out, "note: {}", Escaped(clip(note, 600))))?;
+        let mut seen = BTreeSet::new();
+        let gaps = self.outcome.reports.iter().enumerate();
+        let gaps = gaps.flat_map(|(index, report)| report.gaps.iter().map(move |gap| (index, gap)));
+        // The tests of a split suite word the same gap differently, each for its own peers.
+        let mut first = BTreeMap::new();
+        let is_per_detector = self.outcome.is_split && !verbose;
+        let gaps = gaps.filter_map(|(index, gap)| {
+            let is_first = gap.detector == INSTRUMENTATION || *first.entry(gap.detector).or_insert(index) == index;
+            (is_first || !is_per_detector).then_some(gap)
+        });
+        let mut gaps = gaps.filter(|gap| seen.insert(&gap.why));
+        for gap in gaps.by_ref().take(if verbose { usize::MAX } else { MAX_GAPS }) {
+            let separator = if gap.advice.is_empty() { "" } else { "; " };
+            writeln!(out, "not checked: {}{separator}{}", Escaped(clip(&gap.why, 600)), gap.advice)?;
+        }
+        match gaps.count() {
+            0 => Ok(()),
+            more => writeln!(out, "not checked: {more} more (see --verbose)"),
+        }
+    }
+
+    fn summary(&self) -> String {
+        let mut counts: BTreeMap<Verdict, usize> = BTreeMap::new();
+        self.lines.iter().for_each(|line| *counts.entry(line.verdict).or_default() += line.count);
+        let mut counts: Vec<_> =
+            counts.iter().map(|(verdict, count)| format!("{count} {}", verdict.words().1)).collect();
+        let unrecorded: usize = self.outcome.unrecorded.iter().map(|it| it.tests.len()).sum();
+        counts.extend((unrecorded > 0).then(|| format!("{unrecorded} not recorded")));
+        let left_out: usize = self.outcome.left_out.iter().map(|it| it.tests.len()).sum();
+        let simulated = self.outcome.simulated_ns;
+        if let Some(last) = counts.last_mut().filter(|_| simulated > 0) {
+            *last += &format!(" in {} of simulated time", duration::format(simulated));
+        }
+        counts.extend((left_out > 0).then(|| format!("{left_out} not run")));
+        let end = self.obstacle().map(str::to_owned).unwrap_or_else(|| match self.outcome.end {
+            End::Status(0) if self.has_failure => "the command passed, but the check failed".into(),
+            End::Status(0) if self.is_irreproducible() => "the command passed, but its replay differed".into(),
+            End::Status(0) => "no errors found".into(),
+            End::Status(_) if self.outcome.reports.is_empty() => {
+                format!("the command failed ({}) and recorded nothing", self.outcome.end)
+            }
+            End::Status(_) => format!("the command failed ({})", self.outcome.end),
+            end if self.outcome.has_run_all => format!("a test was stopped ({end})"),
+            end => format!("the command was stopped ({end}), so any later tests did not run"),
+        });
+        if counts.is_empty() { end } else { format!("{}; {end}", counts.join(", ")) }
+    }
+
+    fn write_paths(&self, out: &mut dyn Write, directory: &Path, stories: &[Report]) -> io::Result<()> {
+        writeln!(out, "output: {}", quoted(directory.join(OUTPUT)))?;
+        for race in &self.outcome.races {
+            writeln!(out, "races:  {}", quoted(race.with_extension("txt")))?;
+        }
+        let is_clean_suite = self.outcome.is_split && stories.is_empty();
+        if (self.outcome.reports.len() == 1 || is_clean_suite) && self.outcome.real_time.is_empty() {
+            return writeln!(out, "open:   peerscope view {}", quoted(directory));
+        }
+        // For a split suite, list only the traces that the printed root causes come from.
+        let mut shown = BTreeSet::new();
+        for story in stories {
+            let roots = story.groups().into_iter().filter(|group| group.depth == 0);
+            let witnesses = roots.flat_map(|group| &story.findings[group.shown].witnesses);
+            shown.extend(witnesses.map(|witness| &story.traces[witness.trace].path));
+        }
+        let is_listed = |report: &&Report| match self.outcome.is_split && !stories.is_empty() {
+            true => report.traces.iter().any(|trace| shown.contains(&trace.path)),
+            false => !self.has_failure || !report.findings.is_empty(),
+        };
+        for report in self.outcome.reports.iter().filter(is_listed) {
+            let files: Vec<_> = report.traces.iter().map(|trace| quoted(Path::new(&trace.path))).collect();
+            writeln!(out, "open:   peerscope view {}", files.join(" "))?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether an error involves a wait, as every hang does.
+fn shows_blocked_task(report: &Report) -> bool {
+    let errors = report.findings.iter().filter(|finding| finding.severity == Severity::Error);
+    errors
+        .flat_map(|error| &error.witnesses)
+        .any(|witness| WAITING_KINDS.iter().any(|kind| kind.name() == witness.kind))
+}
+
+/// The verdict of a test, given its findings, and the reasons for it.
+fn result_of(test: &Test, outcome: &Outcome, options: &Options) -> (Verdict, Vec<String>) {
+    let own = outcome.report_of(test);
+    let mut notes = Vec::new();
+    let Some(finding) = own.first_failure(options) else {
+        notes.extend((own.worst() == Some(Severity::Warning)).then(|| "with warnings".into()));
+        return (test.verdict, notes);
+    };
+    if matches!(outcome.end, End::Hung(_)) && test.verdict == Verdict::Unknown && shows_blocked_task(&own) {
+        notes.push("deadlock".into());
+    }
+    let prefix = if test.verdict == Verdict::Passed { "its assertions passed, but found " } else { "" };
+    let cause = finding.caused_by.first().and_then(|id| own.findings.iter().find(|cause| cause.id == *id));
+    let cause = cause.filter(|_| finding.detector == "test-failed");
+    notes.push(format!("{prefix}{}", cause.unwrap_or(finding).detector));
+    (Verdict::Failed, notes)
+}

@@ -1,0 +1,82 @@
+//! Decides whether a run failed, and finds its root cause.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::detect::finding::Severity;
+use crate::report::{FindingNote, Options, Report};
+use crate::runner::outcome::Outcome;
+use crate::runner::supervisor::End;
+
+/// Why a run failed; equal for all runs that fail in the same way.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Cause {
+    /// The root cause of the findings.
+    Found { detector: String, src: Option<String> },
+    /// Nothing was found, and this is how it ended.
+    Ended(String),
+    /// Its traces cannot be read.
+    Unreadable,
+}
+
+/// The cause and its description, if the run failed. `report` is `None` if it wrote no trace.
+pub(crate) fn of(end: End, report: Option<Result<Report, String>>, options: &Options) -> Option<(Cause, String)> {
+    match report.unwrap_or_else(|| Ok(Report::default())) {
+        Err(why) => Some((Cause::Unreadable, why)),
+        Ok(report) if end == End::Status(0) && !report.fails(options) => None,
+        Ok(report) => Some(root_cause(&report, options).map_or_else(|| unfound(end), named)),
+    }
+}
+
+/// As [`of`], for all reports of a run without delays.
+pub(crate) fn of_outcome(outcome: &Outcome, options: &Options) -> Option<(Cause, String)> {
+    let mut all = Report::default();
+    outcome.reports.iter().for_each(|report| all.append(report.clone()));
+    of(outcome.end, Some(Ok(all)), options).filter(|_| outcome.end != End::Interrupted)
+}
+
+impl Cause {
+    /// The detector and the line of the root cause, if there was a finding.
+    pub(crate) fn finding(&self) -> (Option<&str>, Option<&str>) {
+        match self {
+            Cause::Found { detector, src } => (Some(detector), src.as_deref()),
+            Cause::Ended(_) | Cause::Unreadable => (None, None),
+        }
+    }
+}
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Cause::Found { detector, src: Some(src) } => write!(f, "{detector} at {src}"),
+            Cause::Found { detector, src: None } => write!(f, "{detector}"),
+            Cause::Ended(how) => write!(f, "{how}, no findings"),
+            Cause::Unreadable => write!(f, "the traces cannot be read"),
+        }
+    }
+}
+
+fn unfound(end: End) -> (Cause, String) {
+    (Cause::Ended(end.to_string()), String::new())
+}
+
+fn named(finding: &FindingNote) -> (Cause, String) {
+    let src = finding.src().map(str::to_owned);
+    (Cause::Found { detector: finding.detector.into(), src }, finding.title.clone())
+}
+
+/// The start of the chain of causes that leads to the first finding which fails the run. If no finding does, the first
+/// error or warning takes its place.
+fn root_cause<'r>(report: &'r Report, options: &Options) -> Option<&'r FindingNote> {
+    let matters = || report.findings.iter().find(|finding| finding.severity != Severity::Info);
+    let mut first = report.first_failure(options).or_else(matters)?;
+    // A cause precedes its consequences, so this ends.
+    while let Some(cause) = first.caused_by.first()
+        && let Some(found) = report.findings.iter().find(|finding| finding.id == *cause)
+    {
+        first = found;
+    }
+    Some(first)
+}

@@ -1,0 +1,121 @@
+//! Saves failures as small files in the user's project, and finds them again for later runs.
+//!
+//! The paths in a file are relative to the directory that holds `peerscope-failures`. A command that runs in another
+//! directory of the project, such as `go test ./...`, therefore translates them.
+//!
+//! The failure of a project's latest search is also kept in the cache, so that `confirm` need not find it again.
+
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+
+use super::causes::Cause;
+use super::schedules;
+use crate::explore::schedule::{self, Schedule};
+use crate::runner::cache;
+use crate::runner::launcher::Launcher;
+use crate::runner::outcome::Outcome;
+use crate::runner::{Error, Observer};
+
+const DIRECTORY: &str = "peerscope-failures";
+
+/// A failure that an earlier command has found.
+pub(crate) struct Saved {
+    /// What a report calls it.
+    pub(crate) name: String,
+    pub(crate) schedule: Schedule,
+    /// The plan that found it, if that is known.
+    pub(crate) origin: Option<Schedule>,
+}
+
+impl Saved {
+    pub(crate) fn load(path: &Path) -> Result<Saved, Error> {
+        Ok(Saved { name: format!("saved failure {}", path.display()), schedule: schedules::load(path)?, origin: None })
+    }
+}
+
+/// Adds to the `schedule` of a run how it failed.
+pub(crate) fn describe(schedule: Schedule, failure: (Cause, String), launcher: &Launcher, run: &Outcome) -> Schedule {
+    let (cause, title) = failure;
+    let test = run.failed_tests(&launcher.checker().settings.options).next().map(|test| test.name.clone());
+    let title = if title.is_empty() { cause.to_string() } else { title };
+    let (detector, at) = cause.finding();
+    let sources = schedules::sources(launcher.source_root());
+    let failure = schedule::Failure::new(test, detector.map(Into::into), at.map(Into::into), title, &sources);
+    schedule.with_failure(failure)
+}
+
+/// Writes a saved failure below `source_root`. The same failure gets the same file, even after its line has moved.
+pub(crate) fn save(source_root: &Path, saved: &Schedule, observer: &dyn Observer) -> Result<PathBuf, Error> {
+    let test = saved.failure().and_then(|it| it.test.as_deref()).unwrap_or("run");
+    let name = String::from_iter(test.chars().take(80).map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }));
+    let key = cache::key(saved.failure().map(schedule::Failure::identity));
+    let (directory, file) = (source_root.join(DIRECTORY), format!("{name}-{}.toml", &key[..8]));
+    let path = directory.join(file);
+    fs::create_dir_all(&directory).and_then(|()| fs::write(&path, saved.to_text())).map_err(Error::at(&path))?;
+    observer.note(&format!("saved the failure as {}; commit it, and later runs try it first", path.display()));
+    Ok(path)
+}
+
+/// The saved failures that may concern the command, with paths that are relative to its source root.
+pub(crate) fn find(launcher: &Launcher) -> Result<Vec<Saved>, Error> {
+    let Some(root) = launcher.source_root() else { return Ok(Vec::new()) };
+    let module = root.ancestors().position(|directory| directory.join("go.mod").is_file()).unwrap_or(0);
+    let mut holders = Vec::from_iter(root.ancestors().take(module + 1));
+    holders.extend(launcher.package_directories().filter(|it| it.starts_with(root) && *it != root));
+    let mut all = Vec::new();
+    for holder in holders {
+        let entries = fs::read_dir(holder.join(DIRECTORY)).into_iter().flatten().flatten().map(|entry| entry.path());
+        let mut files = Vec::from_iter(entries.filter(|file| file.extension().is_some_and(|it| it == "toml")));
+        files.sort();
+        for file in files {
+            let mut schedule = schedules::load(&file)?;
+            schedule.rename_files(|name| relative(root, &holder.join(name)));
+            let name = format!("saved failure {}", file.strip_prefix(root).unwrap_or(&file).display());
+            all.push(Saved { name, schedule, origin: None });
+        }
+    }
+    Ok(all)
+}
+
+/// The files in the cache for the latest failure of a project, and for the plan that found it.
+fn latest_files(source_root: &Path) -> Result<[PathBuf; 2], Error> {
+    let (directory, key) = (cache::directory("latest-failures")?, cache::key(source_root));
+    Ok(["failure", "origin"].map(|part| directory.join(format!("{key}-{part}.toml"))))
+}
+
+/// Replaces the latest failure of a project. Errors are ignored, because `confirm` can also search for it.
+pub(crate) fn set_latest(source_root: &Path, failure: &Schedule, origin: &Schedule) {
+    for (file, schedule) in latest_files(source_root).into_iter().flatten().zip([failure, origin]) {
+        let _ = fs::write(file, schedule.to_text());
+    }
+}
+
+pub(crate) fn latest(source_root: &Path) -> Option<Saved> {
+    let [failure, origin] = latest_files(source_root).ok()?.map(|file| schedules::load(&file).ok());
+    Some(Saved { name: "the failure of your latest search".into(), schedule: failure?, origin })
+}
+
+/// The path that leads from the directory `from` to `to`. Both are absolute, and no link is followed.
+pub(crate) fn relative(from: &Path, to: &Path) -> String {
+    let mut target = Vec::new();
+    for part in to.components() {
+        if part == Component::ParentDir { _ = target.pop() } else { target.push(part) }
+    }
+    let shared = from.components().zip(&target).take_while(|(one, other)| one == *other).count();
+    let up = from.components().skip(shared).map(|_| Component::ParentDir);
+    PathBuf::from_iter(up.chain(target[shared..].iter().copied())).to_string_lossy().into_owned()
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_translated_between_packages() {
+        for (from, to, expected) in
+            [("/m", "/m/kv/../raft/a.go", "raft/a.go"), ("/m/kv", "/m/raft/a.go", "../raft/a.go"), ("/m", "/m/a", "a")]
+        {
+            assert_eq!(relative(Path::new(from), Path::new(to)), expected);
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! Schedule files, and the plans that runs execute.
+
+use std::fs;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use crate::explore::plan::{self, Fired, Injection};
+use crate::explore::schedule::Schedule;
+use crate::model::Trace;
+use crate::read;
+use crate::report::Report;
+use crate::runner::Error;
+use crate::runner::launcher::Launcher;
+use crate::runner::private;
+
+/// The schedule in the directory of a provoked run that failed.
+pub(crate) const SCHEDULE: &str = "schedule.toml";
+const PLAN: &str = "delays.plan";
+const MAX_FILE: u64 = 16 << 20;
+
+fn read_text(path: &Path) -> Result<String, String> {
+    let metadata = fs::metadata(path).map_err(|error| error.to_string())?;
+    if !metadata.is_file() || metadata.len() > MAX_FILE {
+        return Err("expected a regular file of at most 16 MiB".into());
+    }
+    String::from_utf8(fs::read(path).map_err(|error| error.to_string())?).map_err(|_| "expected UTF-8 text".into())
+}
+
+fn write(path: &Path, text: &str) -> Result<(), Error> {
+    let file = private::file_options().truncate(true).open(path);
+    file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(Error::at(path))
+}
+
+pub(crate) fn sources(root: Option<&Path>) -> impl Fn(&str) -> Option<String> + use<> {
+    let root = root.map(Path::to_owned).unwrap_or_default();
+    move |file| read_text(&root.join(file)).ok()
+}
+
+pub(crate) fn load(path: &Path) -> Result<Schedule, Error> {
+    let text = read_text(path).map_err(|why| Error::Other(format!("{}: {why}", path.display())))?;
+    Schedule::parse(&text).map_err(|it| Error::Other(format!("{}:{}: {}", path.display(), it.line, it.why)))
+}
+
+/// The rules of the schedule from `path`, at their lines in the source below `root`.
+pub(crate) fn fit(path: &Path, schedule: &Schedule, root: Option<&Path>) -> Result<Vec<Injection>, Error> {
+    schedule.injections(&sources(root)).map_err(|why| Error::Other(format!("{}: {why}", path.display())))
+}
+
+pub(super) fn save(folder: &Path, seed: u64, rules: &[Injection], launcher: &Launcher) -> Result<(), Error> {
+    write(
+        &folder.join(SCHEDULE),
+        &Schedule::of(seed, launcher.is_simulated(), rules, &sources(launcher.source_root())).to_text(),
+    )
+}
+
+/// Writes a plan to the directory of a run, and returns the environment variable that names it.
+pub(crate) fn install(folder: &Path, seed: u64, rules: &[Injection]) -> Result<(&'static str, String), Error> {
+    let path = std::path::absolute(folder.join(PLAN)).map_err(Error::at(folder))?;
+    write(&path, &plan::encode_all(seed, rules))?;
+    Ok((plan::VARIABLE, path.to_string_lossy().into_owned()))
+}
+
+pub(super) fn trace_of(report: &Report) -> Option<Trace> {
+    let files: Vec<_> = report.traces.iter().map(|trace| PathBuf::from(&trace.path)).collect();
+    Some(read::read(&files).ok()?.0)
+}
+
+/// The delays and preemptions that happened in a run.
+pub(crate) fn fired(reports: &[Report]) -> Vec<Fired> {
+    reports.iter().filter_map(trace_of).flat_map(|trace| plan::fired(&trace)).collect()
+}

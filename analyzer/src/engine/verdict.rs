@@ -1,0 +1,97 @@
+//! What a provoked run showed, as the journal stores it and as reports print it.
+
+use std::io::{self, Write};
+
+use serde::{Deserialize, Serialize};
+
+use super::causes::Cause;
+use crate::explore::aim::Aim;
+use crate::report::escape::{Escaped, clip};
+use crate::runner::replay::Replay;
+
+/// What the preemptions and delays of a run did.
+#[derive(Clone, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct Provocation {
+    /// The numbers of delays and of preemptions, before shrinking.
+    pub(crate) injected: usize,
+    pub(crate) preempted: usize,
+    /// The message of a failure that our delays may have caused. It does not fail the run.
+    pub(crate) excused: Option<String>,
+    /// Why they may have, and what is equal for all runs that fail in that way.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) doubt: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) excused_cause: Option<Cause>,
+    /// Of either kind of failure: the number of entries in its schedule, and the first of them in words.
+    pub(crate) needed: usize,
+    pub(crate) delays: Vec<String>,
+    pub(crate) shrunk: bool,
+    /// In real time: in how many of how many runs the schedule caused the failure again.
+    pub(crate) reproduced: Option<(usize, usize)>,
+}
+
+impl Provocation {
+    /// Writes the preemptions and delays that a failure needs.
+    pub(crate) fn write(&self, out: &mut dyn Write, indent: &str) -> io::Result<()> {
+        if self.needed == 0 {
+            writeln!(out, "{indent}fails with no delay at all")?;
+        }
+        for (index, delay) in self.delays.iter().enumerate() {
+            writeln!(out, "{indent}{} {}", if index == 0 { "fails when" } else { "       and" }, Escaped(delay))?;
+        }
+        if self.needed > self.delays.len() {
+            writeln!(out, "{indent}       and {} more", self.needed - self.delays.len())?;
+        }
+        if let Some((failed, all)) = self.reproduced {
+            writeln!(out, "{indent}in real time, this failed again in {failed} of {all} runs")?;
+        }
+        Ok(())
+    }
+
+    /// Writes a failure that our delays may have caused. `runs` precedes its heading.
+    pub(crate) fn write_excused(&self, out: &mut dyn Write, runs: &str, replay: Option<&Replay>) -> io::Result<()> {
+        let Some(message) = &self.excused else { return Ok(()) };
+        writeln!(out, "\n{runs}fails only with delays: {}", Escaped(clip(message, 600)))?;
+        // Older journals have only the message.
+        if let Some(doubt) = &self.doubt {
+            self.write(out, "  ")?;
+            writeln!(out, "  not counted, because {}", Escaped(doubt))?;
+        }
+        replay.map_or(Ok(()), |replay| replay.write(out, "  "))
+    }
+
+    /// Whether this is the first run that failed only with delays, and in this way. Its traces are kept.
+    pub(crate) fn is_first_excused(&self) -> bool {
+        self.excused.is_some() && self.shrunk
+    }
+}
+
+/// The result of a provoked run.
+#[derive(Default)]
+pub(crate) struct Verdict {
+    /// Why it failed, if that counts.
+    pub(crate) failure: Option<(Cause, String)>,
+    /// How to repeat a failure, whether it counts or not.
+    pub(crate) replay: Option<Replay>,
+    pub(crate) provocation: Provocation,
+}
+
+impl Verdict {
+    pub(crate) fn has_failed(&self) -> bool {
+        self.failure.is_some()
+    }
+
+    /// The root cause in words. It is empty if the run did not fail.
+    pub(crate) fn cause(&self) -> String {
+        self.failure.as_ref().map(|(cause, _)| cause.to_string()).unwrap_or_default()
+    }
+
+    /// Whether the run had this known failure.
+    pub(crate) fn is(&self, aim: &Aim) -> bool {
+        self.failure
+            .as_ref()
+            .map(|(cause, _)| cause.finding())
+            .is_some_and(|(detector, src)| aim.is_same(detector, src))
+    }
+}

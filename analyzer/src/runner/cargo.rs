@@ -1,0 +1,18 @@
+//! Simulates Rust programs: builds a Cargo command with the scheduler of `analyzer/scheduler`, and runs its binaries.
+//!
+//! Each test gets a process of its own, so it runs alone as it does in its suite, and a hang or a refusal affects no
+//! other. `docs/design/rust-simulator.md` explains the design.
+
+pub(crate) mod command;
+mod events;
+mod functions;
+mod output;
+pub(crate) mod process;
+#[path = "../../scheduler/protocol.rs"]
+#[rustfmt::skip]
+mod protocol;
+pub(crate) mod suite;
+mod symbols;
+mod toolchain;
+mod unused;
+mod workspace;

@@ -1,0 +1,435 @@
+//! Turns the scheduler's records of threads, locks, waits and injections into events.
+//!
+//! If the program records itself, the primitives of the `peerscope` crate have their own events. These add the others.
+
+use std::collections::{BTreeMap, HashMap};
+
+use peerscope_format::value::Value;
+
+use super::functions;
+use super::output::Panic;
+use super::protocol::{Awaited, Kind, Operation, Origin, POINTS, Record};
+use super::symbols::Symbols;
+use crate::report::duration;
+
+/// The task, the mode and the number of an acquisition.
+type Hold = (u64, &'static str, u64);
+
+/// The first ID of a task or object in a trace that also has those of the recorder.
+const FIRST_BESIDE_RECORDER: u64 = 1_000_000;
+
+#[derive(Clone)]
+pub(super) struct Event {
+    pub(super) ts: u64,
+    pub(super) task: Option<u64>,
+    pub(super) kind: &'static str,
+    pub(super) fields: Vec<(&'static str, Value)>,
+}
+
+/// A wait that has been recorded, and how it is to end.
+#[derive(Clone, Copy)]
+enum Wait {
+    Lock(u64),
+    /// With the number of the notification that has ended it.
+    Condition(u64, Option<u64>),
+    Sleep,
+    Join(u64),
+}
+
+#[derive(Default)]
+struct Thread {
+    id: u64,
+    name: Option<String>,
+    /// Whether the recorder has its own events for the thread's start and end, and whether it has seen async tasks on it.
+    is_recorded: bool,
+    runs_tasks: bool,
+    /// Whether its last wait is outside the user's code, as that of a pool's idle worker, and no thread joins it.
+    is_idle: bool,
+    wait: Option<Wait>,
+    /// The position of the event that began `wait`.
+    wait_event: usize,
+    /// The lock that it has released to wait on a condition variable.
+    released: Option<u64>,
+    /// The position of the event of its latest preemption.
+    preemption: usize,
+    /// The message of a panic after which it has not waited again.
+    panic: Option<String>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+enum Object {
+    Lock(u64),
+    Condition(u64),
+    /// Whatever a thread waits for in a function.
+    Call(u32, String),
+}
+
+pub(super) struct Translator<'a> {
+    pub(super) events: Vec<Event>,
+    symbols: &'a Symbols,
+    /// The messages for the records of panics. Empty if these are not to be events.
+    panics: &'a [Panic],
+    /// Whether the panics of other threads are why the test failed.
+    pub(super) blames_threads: bool,
+    has_recorder: bool,
+    has_harness: bool,
+    threads: BTreeMap<u32, Thread>,
+    objects: HashMap<Object, u64>,
+    /// By ID, the number of a lock's acquisitions or of a condition's notifications.
+    counts: HashMap<u64, u64>,
+    /// By lock and thread.
+    holds: BTreeMap<(u64, u32), Vec<Hold>>,
+    /// The record that is being translated.
+    record: Record,
+}
+
+impl<'a> Translator<'a> {
+    /// `test` names the thread that the test harness starts, if there is one. The harness's own thread is left out.
+    pub(super) fn new(records: &[Record], symbols: &'a Symbols, test: Option<&str>, panics: &'a [Panic]) -> Self {
+        let has_recorder = records.iter().any(|record| record.tasks != [0; 2]);
+        let first = if has_recorder { FIRST_BESIDE_RECORDER } else { u64::from(test.is_none()) };
+        let mut threads = BTreeMap::<u32, Thread>::new();
+        for Record { kind, thread, tasks: [own, current], origin, values, .. } in records {
+            let new = || Thread { id: first + u64::from(*thread), ..Thread::default() };
+            let thread = threads.entry(*thread).or_insert_with(new);
+            if *own != 0 && !thread.is_recorded {
+                (thread.id, thread.is_recorded) = (u64::from(*own), true);
+            }
+            thread.runs_tasks |= own != current;
+            match kind {
+                Kind::Block => thread.is_idle = origin.caller == 0,
+                Kind::Name => {
+                    let bytes = [values[0].to_le_bytes(), values[1].to_le_bytes()].concat();
+                    thread.name = Some(String::from_utf8_lossy(&bytes).trim_end_matches('\0').into());
+                }
+                _ => {}
+            }
+        }
+        for join in records.iter().filter(|it| it.kind == Kind::Block && it.values[0] == Awaited::Thread as u64) {
+            threads.entry(join.values[1] as u32).and_modify(|joined| joined.is_idle = false);
+        }
+        if let Some(leader) = threads.get_mut(&u32::from(test.is_some())) {
+            (leader.name, leader.is_idle) = (Some(test.unwrap_or("main").into()), false);
+        }
+        let (events, objects, counts, holds, record) = Default::default();
+        Translator {
+            events,
+            symbols,
+            panics,
+            blames_threads: false,
+            has_recorder,
+            has_harness: test.is_some(),
+            threads,
+            objects,
+            counts,
+            holds,
+            record,
+        }
+    }
+
+    /// The task ID of a thread. One that never ran has no records.
+    pub(super) fn id(&self, thread: u32) -> Option<u64> {
+        self.threads.get(&thread).map(|thread| thread.id)
+    }
+
+    pub(super) fn ids(&self) -> impl Iterator<Item = u64> {
+        self.threads.values().map(|thread| thread.id)
+    }
+
+    fn me(&mut self) -> &mut Thread {
+        self.threads.entry(self.record.thread).or_default()
+    }
+
+    /// The task that the record's thread is running.
+    fn task(&mut self) -> u64 {
+        let [own, current] = self.record.tasks;
+        if current != 0 && current != own { current.into() } else { self.me().id }
+    }
+
+    fn emit<const N: usize>(&mut self, kind: &'static str, fields: [(&'static str, Option<Value>); N]) {
+        let (ts, task) = (self.record.stamp, Some(self.task()));
+        let src = self.symbols.src(self.record.origin).map(|src| Value::from(&*src));
+        let fields = fields.into_iter().chain([("src", src)]).filter_map(|(name, value)| Some((name, value?)));
+        self.events.push(Event { ts, task, kind, fields: fields.collect() });
+    }
+
+    /// An event that rests on inference, and on a trace that lacks most of the program's synchronization.
+    fn emit_inferred<const N: usize>(&mut self, kind: &'static str, fields: [(&'static str, Option<Value>); N]) {
+        self.emit(kind, fields);
+        self.events.last_mut().into_iter().for_each(|event| event.fields.push(("scheduler", true.into())));
+    }
+
+    /// The function that the user's code has called, such as `Receiver::recv`.
+    fn callee(&self, origin: Origin) -> Option<String> {
+        self.symbols.callee(origin).map(|path| functions::short(&path).replace("drop_in_place", "drop"))
+    }
+
+    /// The ID of an object, which is declared at its first use.
+    fn object(&mut self, object: Object) -> u64 {
+        if let Some(id) = self.objects.get(&object) {
+            return *id;
+        }
+        let id = self.objects.len() as u64 + if self.has_recorder { FIRST_BESIDE_RECORDER } else { 1 };
+        match &object {
+            Object::Lock(_) => {
+                let is_rw = self.callee(self.record.origin).is_some_and(|callee| callee.starts_with("RwLock"));
+                let name = if is_rw { "RwLock" } else { "Mutex" };
+                self.emit("lock.new", [("lock", some(id)), ("name", some(name)), ("rw", is_rw.then(|| true.into()))]);
+            }
+            Object::Condition(_) => self.emit("cond.new", [("cond", some(id)), ("name", some("Condvar"))]),
+            Object::Call(_, name) => self.emit("cond.new", [("cond", some(id)), ("name", some(format!("{name}()")))]),
+        }
+        self.objects.insert(object, id);
+        id
+    }
+
+    fn count(&mut self, id: u64) -> u64 {
+        *self.counts.entry(id).and_modify(|count| *count += 1).or_insert(1)
+    }
+
+    pub(super) fn add(&mut self, record: &Record) {
+        self.record = *record;
+        let [a, b, c] = record.values;
+        match record.kind {
+            _ if self.has_harness && record.thread == 0 => {}
+            Kind::Preempt | Kind::Delay => self.inject(),
+            Kind::Overtake => self.overtake(a as u32, b == 1),
+            Kind::Release => self.release(a),
+            Kind::Resume => self.resume(a == 1),
+            Kind::Wake => self.wake(a as u32),
+            Kind::Truncate => self.truncate(),
+            Kind::Panic if !self.has_recorder => self.panic(),
+            Kind::Begin | Kind::End if self.me().is_recorded => {}
+            Kind::Begin => {
+                let (name, is_idle) = (self.me().name.clone(), self.me().is_idle);
+                self.emit("task.begin", [("name", name.map(Value::from)), ("daemon", is_idle.then(|| true.into()))]);
+            }
+            Kind::End => {
+                let how = self.me().panic.take().map_or("ok".into(), |message| format!("panic: {message}"));
+                self.record.origin = Origin::default();
+                self.emit("task.end", [("how", some(how))]);
+            }
+            _ if record.origin.is_tracked => {}
+            Kind::Spawn => {
+                let Some(child) = self.threads.get(&(a as u32)) else { return };
+                self.emit("task.spawn", [("child", some(child.id)), ("name", child.name.clone().map(Value::from))]);
+            }
+            Kind::Acquire => self.acquire(a, b == 1, c == 1),
+            Kind::Block => {
+                self.block(Awaited::from_number(a).unwrap_or_default(), b, Some(c).filter(|it| *it != u64::MAX))
+            }
+            Kind::Notify => {
+                let condition = self.object(Object::Condition(a));
+                self.notify(condition, c > 1, b);
+            }
+            _ => {}
+        }
+    }
+
+    fn acquire(&mut self, address: u64, is_shared: bool, has_failed: bool) {
+        let (lock, mode) = (self.object(Object::Lock(address)), if is_shared { "shared" } else { "exclusive" });
+        let has_waited = self.me().wait.take().is_some();
+        let (mut seq, mut outcome) = (None, Some(if has_waited { "timeout" } else { "busy" }));
+        if !has_failed {
+            let hold = (self.task(), mode, self.count(lock));
+            self.holds.entry((lock, self.record.thread)).or_default().push(hold);
+            (seq, outcome) = (some(hold.2), None);
+        }
+        // An attempt cannot wait forever, which matters for deadlocks.
+        let limit =
+            matches!(self.record.origin.operation, Operation::TryLock | Operation::TryRead).then(|| 0_u64.into());
+        let (mode, outcome) = (some(mode), outcome.map(Value::from));
+        self.emit_inferred(
+            "lock.acquire",
+            [("lock", some(lock)), ("mode", mode), ("seq", seq), ("outcome", outcome), ("for", limit)],
+        );
+    }
+
+    fn release(&mut self, address: u64) {
+        let Some(lock) = self.objects.get(&Object::Lock(address)).copied() else { return };
+        let Some((task, mode, seq)) = self.holds.get_mut(&(lock, self.record.thread)).and_then(Vec::pop) else {
+            return;
+        };
+        self.me().released = Some(lock);
+        self.emit_inferred("lock.release", [("lock", some(lock)), ("mode", some(mode)), ("seq", some(seq))]);
+        self.events.last_mut().into_iter().for_each(|event| event.task = Some(task));
+        // Another thread can release the lock of one that is blocked. Any event ends a task's wait, so it begins again.
+        if let Thread { wait: Some(_), wait_event, .. } = *self.me() {
+            self.events.push(Event { ts: self.record.stamp, ..self.events[wait_event].clone() });
+        }
+    }
+
+    fn block(&mut self, on: Awaited, object: u64, limit: Option<u64>) {
+        let Record { thread, origin, tasks: [own, current], .. } = self.record;
+        // An async task that blocks keeps its thread from running others.
+        let (limit, blocked) = (limit.map(Value::from), (own != current).then(|| u64::from(own).into()));
+        self.me().panic = None;
+        let wait = match on {
+            Awaited::Lock | Awaited::SharedLock => {
+                let lock = self.object(Object::Lock(object));
+                if matches!(self.me().wait, Some(Wait::Lock(same)) if same == lock) {
+                    return;
+                }
+                let mode = some(if on == Awaited::Lock { "exclusive" } else { "shared" });
+                self.emit_inferred(
+                    "lock.wait",
+                    [("lock", some(lock)), ("mode", mode), ("for", limit), ("thread", blocked)],
+                );
+                Wait::Lock(lock)
+            }
+            // The recorder describes what a runtime's thread waits for by its tasks.
+            _ if self.has_recorder && (origin.caller == 0 || self.me().runs_tasks && own == current) => return,
+            Awaited::Time => {
+                self.emit_inferred("sleep", [("for", limit), ("thread", blocked)]);
+                Wait::Sleep
+            }
+            Awaited::Thread => {
+                let Some(child) = self.id(object as u32) else { return };
+                self.emit_inferred("task.join", [("child", some(child)), ("thread", blocked)]);
+                Wait::Join(child)
+            }
+            Awaited::Futex | Awaited::Descriptors => {
+                // Only the standard library's condition variable is its own futex.
+                let is_condition = origin.operation == Operation::Wait
+                    && self.symbols.callee(origin).is_some_and(|path| path.starts_with("std::"));
+                let fallback = if on == Awaited::Futex { "futex" } else { "poll" };
+                // A hand-written future is suspended where it has cloned its waker.
+                let callee = self.callee(origin).map(|name| name.replace("Waker::clone", "Future::poll"));
+                let call = Object::Call(thread, callee.unwrap_or(fallback.into()));
+                let condition = self.object(if is_condition { Object::Condition(object) } else { call });
+                let lock = self.me().released.filter(|_| is_condition).map(Value::from);
+                self.emit_inferred(
+                    "cond.wait",
+                    [("cond", some(condition)), ("lock", lock), ("for", limit), ("thread", blocked)],
+                );
+                Wait::Condition(condition, None)
+            }
+        };
+        self.me().wait = Some(wait);
+        self.me().wait_event = self.events.len() - 1;
+    }
+
+    fn notify(&mut self, condition: u64, is_for_all: bool, waiters: u64) -> u64 {
+        let seq = self.count(condition);
+        let fields =
+            [("cond", some(condition)), ("all", some(is_for_all)), ("waiters", some(waiters)), ("seq", some(seq))];
+        self.emit_inferred("cond.notify", fields);
+        seq
+    }
+
+    fn wake(&mut self, thread: u32) {
+        let Some(Wait::Condition(condition, None)) = self.threads.get(&thread).and_then(|it| it.wait) else { return };
+        let seq = match self.record.origin.operation {
+            Operation::Notify => self.counts.get(&condition).copied(),
+            _ => Some(self.notify(condition, false, 1)),
+        };
+        self.threads.entry(thread).or_default().wait = Some(Wait::Condition(condition, seq));
+    }
+
+    fn resume(&mut self, has_timed_out: bool) {
+        // A wait for a lock ends with its acquisition.
+        match self.me().wait.take_if(|wait| !matches!(wait, Wait::Lock(_))) {
+            Some(Wait::Condition(condition, seq)) => {
+                // The timer of an async runtime can stand for any sleep or timeout of the program.
+                let is_library = has_timed_out
+                    && (self.record.origin.operation == Operation::Library || self.record.origin.caller == 0);
+                let (outcome, library) = (has_timed_out.then(|| "timeout".into()), is_library.then(|| true.into()));
+                let seq = seq.map(Value::from);
+                self.emit_inferred(
+                    "cond.wake",
+                    [("cond", some(condition)), ("seq", seq), ("outcome", outcome), ("library", library)],
+                );
+            }
+            Some(Wait::Sleep) => self.emit_inferred("sleep.end", []),
+            Some(Wait::Join(child)) => self.emit_inferred("task.joined", [("child", some(child))]),
+            Some(Wait::Lock(_)) | None => {}
+        }
+    }
+
+    /// Ends all holds and waits, which would otherwise seem to last forever.
+    fn truncate(&mut self) {
+        let Record { stamp, .. } = self.record;
+        self.events.push(warning(stamp, "locks and waits after the first 200,000, except those of a hang"));
+        for ((lock, _), holds) in std::mem::take(&mut self.holds) {
+            for (task, mode, seq) in holds {
+                let fields = vec![("lock", lock.into()), ("mode", mode.into()), ("seq", seq.into())];
+                self.events.push(Event { ts: stamp, task: Some(task), kind: "lock.release", fields });
+            }
+        }
+        for thread in self.threads.values_mut() {
+            let cancelled = ("outcome", "cancelled".into());
+            let (kind, fields) = match thread.wait.take() {
+                Some(Wait::Lock(lock)) => ("lock.acquire", vec![("lock", lock.into()), cancelled]),
+                Some(Wait::Condition(condition, _)) => ("cond.wake", vec![("cond", condition.into()), cancelled]),
+                Some(Wait::Sleep) => ("sleep.end", vec![cancelled]),
+                // The end of the other thread ends a join.
+                Some(Wait::Join(_)) | None => continue,
+            };
+            self.events.push(Event { ts: stamp, task: Some(thread.id), kind, fields });
+        }
+    }
+
+    fn panic(&mut self) {
+        let Some((panic, rest)) = self.panics.split_first() else { return };
+        self.panics = rest;
+        // A test can make other threads panic on purpose, and then fail for another reason.
+        let is_leader = self.record.thread == u32::from(self.has_harness);
+        let (level, topic) = if is_leader || self.blames_threads { ("error", "panic") } else { ("warn", "thread") };
+        self.me().panic = (topic == "panic").then(|| panic.message.clone());
+        let message = Value::Map(vec![("message".into(), panic.message.as_str().into())]);
+        let own = panic.src.as_deref().filter(|_| self.record.origin.caller == 0).map(Value::from);
+        let text = some("panicked: {message}");
+        self.emit(
+            "log",
+            [("msg", text), ("args", Some(message)), ("level", some(level)), ("topic", some(topic)), ("src", own)],
+        );
+    }
+
+    fn inject(&mut self) {
+        let [rule, nth, amount] = self.record.values;
+        let (rule, point) = (rule / POINTS.len() as u64, some(POINTS[rule as usize % POINTS.len()]));
+        let (what, detail, point, amount) = match self.record.kind {
+            Kind::Delay => {
+                ("delay", format!("delayed by {}", duration::format(amount)), ("point", point), ("for", some(amount)))
+            }
+            _ => ("preempt", "other tasks go first".into(), ("before", point), ("rank", some(amount))),
+        };
+        self.me().preemption = self.events.len();
+        let call = self.callee(self.record.origin).filter(|_| point.1 != some("start")).map(Value::from);
+        self.emit(
+            "fault",
+            [
+                ("what", some(what)),
+                ("detail", some(detail)),
+                point,
+                amount,
+                ("rule", some(rule)),
+                ("nth", some(nth)),
+                ("call", call),
+            ],
+        );
+    }
+
+    /// Adds to a preemption the first write, or else read, that went before it.
+    fn overtake(&mut self, thread: u32, is_write: bool) {
+        let (origin, position) = (self.record.origin, self.threads.get(&thread).map(|thread| thread.preemption));
+        let Some(src) = self.symbols.src(origin) else { return };
+        let what = self
+            .callee(origin)
+            .map_or_else(|| if is_write { "a write" } else { "a read" }.into(), |it| format!("`{it}`"));
+        if let Some(event) = position.and_then(|position| self.events.get_mut(position)) {
+            event.fields.retain(|(name, _)| *name != "overtaken_by");
+            event.fields.push(("overtaken_by", format!("{what} at {src}").into()));
+        }
+    }
+}
+
+fn some(value: impl Into<Value>) -> Option<Value> {
+    Some(value.into())
+}
+
+/// An event that reports show as "not checked".
+pub(super) fn warning(ts: u64, text: &str) -> Event {
+    let fields = vec![("msg", text.into()), ("level", "warn".into()), ("topic", "coverage".into())];
+    Event { ts, task: None, kind: "log", fields }
+}

@@ -1,0 +1,257 @@
+//! One process of a suite: its connection to the scheduler inside it, and what it leaves behind.
+
+mod awaits;
+mod doubts;
+mod refusal;
+mod trace;
+
+use std::fs::{self, File};
+use std::io::{self, BufReader, PipeReader, PipeWriter, Read, Write};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use self::doubts::Doubts;
+use super::output::Output;
+use super::protocol::{self, HEADER_WORDS, Hang, Header, Kind, LOG_BYTES, MAX_RECORDS, Record};
+use super::suite::{Suite, Unit};
+use crate::runner::os::{self, ProcessId};
+use crate::runner::private;
+use crate::runner::supervisor::{End, ns};
+
+const LOG: &str = "scheduler.log";
+
+/// The scheduler has lost control if the running thread sleeps in the kernel, or runs without a step, for this long.
+const MAX_BLOCKED: Duration = Duration::from_secs(2);
+const MAX_COMPUTING: Duration = Duration::from_secs(10);
+
+/// The numbers of the processors that simulated processes of ours are using.
+static PROCESSORS: Mutex<Vec<u32>> = Mutex::new(Vec::new());
+
+/// What became of a process.
+pub(crate) enum Ending {
+    /// Its trace is written. A simulated test that has failed has doubts.
+    Recorded(End, Option<Doubts>),
+    /// It cannot be simulated, for this reason.
+    Refused(String),
+}
+
+impl Ending {
+    pub(crate) fn has_passed(&self) -> bool {
+        matches!(self, Ending::Recorded(End::Status(0), _))
+    }
+
+    pub(crate) fn take_doubts(&mut self) -> Option<Doubts> {
+        if let Ending::Recorded(_, doubts) = self { doubts.take() } else { None }
+    }
+}
+
+/// What the scheduler has written.
+#[derive(Default)]
+pub(super) struct Log {
+    /// Empty if the process was not simulated.
+    pub(super) records: Vec<Record>,
+    /// The virtual time that was added because the program never paused.
+    pub(super) slowed_ns: u64,
+    has_filled_buffer: bool,
+    has_used_files: bool,
+}
+
+impl Log {
+    /// Whether the added time is beyond the noise of a real machine.
+    fn was_slowed(&self) -> bool {
+        self.slowed_ns > 100_000_000
+    }
+
+    /// Why the scheduler has stopped the process, if it hung.
+    pub(super) fn hang(&self) -> Option<(Hang, &Record)> {
+        let last = self.records.last().filter(|last| last.kind == Kind::Stop)?;
+        Some((Hang::from_number(last.values[0])?, last))
+    }
+}
+
+pub(crate) struct Process<'s> {
+    pub(super) suite: &'s Suite,
+    pub(super) unit: &'s Unit,
+    /// Has its output and its traces, and nothing of other processes.
+    pub(super) directory: PathBuf,
+    pub(super) seed: Option<u64>,
+    pub(super) stall: Duration,
+    /// Its place in the suite, from 1.
+    pub(super) part: usize,
+    pub(super) begin: Instant,
+    processor: Option<u32>,
+    connection: Option<Connection>,
+}
+
+struct Connection {
+    questions: PipeReader,
+    answers: PipeWriter,
+    /// The log and the other ends of the pipes, which the scheduler opens through `/proc`.
+    lent: (File, PipeWriter, PipeReader),
+}
+
+impl<'s> Process<'s> {
+    /// Makes `command`, which starts the unit at `index`, simulate it if there is a seed. Start it with
+    /// [`os::with_fixed_addresses`], and then call [`Process::serve`].
+    pub(crate) fn prepare(
+        command: &mut Command,
+        (suite, index): (&'s Suite, usize),
+        directory: &Path,
+        seed: Option<u64>,
+        stall: Duration,
+    ) -> io::Result<Process<'s>> {
+        let (unit, directory, begin) = (&suite.units[index], directory.to_owned(), Instant::now());
+        let mut process =
+            Process { suite, unit, directory, seed, stall, part: index + 1, begin, processor: None, connection: None };
+        let Some(seed) = seed else { return Ok(process) };
+        let mut used = PROCESSORS.lock().unwrap_or_else(PoisonError::into_inner);
+        // Other instances of this command should start elsewhere.
+        let processor = (std::process::id()..).find(|it| !used.contains(it)).unwrap_or(0);
+        used.push(*process.processor.insert(processor));
+        drop(used);
+        let mut header = [0; HEADER_WORDS];
+        header[Header::Seed as usize] = seed;
+        header[Header::Test as usize] = unit.test.as_deref().map_or(0, protocol::hash);
+        header[Header::HasHarness as usize] = unit.has_harness.into();
+        header[Header::Processor as usize] = processor.into();
+        header[Header::Stall as usize] = ns(stall);
+        let mut log = private::file_options().read(true).truncate(true).open(process.directory.join(LOG))?;
+        log.write_all(&bytes(&header)).and_then(|()| log.set_len(LOG_BYTES as u64))?;
+        let ((questions, asking), (listening, answers)) = (io::pipe()?, io::pipe()?);
+        // In a container, `/proc` can have other IDs than the process itself sees.
+        let own = fs::read_link("/proc/self")?.to_string_lossy().parse().map_err(io::Error::other)?;
+        let numbers = [own, os::descriptor(&log), os::descriptor(&asking), os::descriptor(&listening)];
+        command.env(protocol::VARIABLE, numbers.map(|number| format!("{number:11}")).concat());
+        // The scheduler knows the states of the threads, which the recorder would look for in `/proc`.
+        command.env("PEERSCOPE_CENSUS", "off");
+        process.connection = Some(Connection { questions, answers, lent: (log, asking, listening) });
+        Ok(process)
+    }
+
+    /// Answers the scheduler's questions during `supervise`, which must wait until the process has ended.
+    pub(crate) fn serve<R>(&mut self, supervise: impl FnOnce(&Self) -> R) -> R {
+        let Some(Connection { mut questions, mut answers, lent }) = self.connection.take() else {
+            return supervise(self);
+        };
+        let symbols = &self.suite.binaries[self.unit.binary].symbols;
+        let answer = || {
+            while let Ok([address]) = read_words(&mut questions)
+                && answers.write_all(&bytes(&symbols.answer(address as u32))).is_ok()
+            {}
+        };
+        let supervise = || {
+            // Closing the pipes ends `answer`.
+            let _lent = lent;
+            supervise(self)
+        };
+        crate::parallel::both(answer, supervise).1
+    }
+
+    fn header(&self) -> io::Result<([u64; HEADER_WORDS], BufReader<File>)> {
+        let mut file = File::open(self.directory.join(LOG))?;
+        Ok((read_words(&mut file)?, BufReader::new(file)))
+    }
+
+    /// Returns a function to call regularly, which says why the scheduler has lost control of the process, if it has.
+    pub(crate) fn watchdog(&self, id: ProcessId) -> impl FnMut() -> Option<String> {
+        let (mut heartbeat, mut asleep_since, mut first_cpu) = (0, None, None);
+        move || {
+            let (header, _) = self.header().ok()?;
+            if std::mem::replace(&mut heartbeat, header[Header::Heartbeat as usize]) != heartbeat {
+                (asleep_since, first_cpu) = (None, None);
+                return None;
+            }
+            let thread = PathBuf::from(format!("/proc/{id}/task/{}", header[Header::Running as usize]));
+            let (is_sleeping, cpu) = status(&thread)?;
+            if cpu.saturating_sub(*first_cpu.get_or_insert(cpu)) > MAX_COMPUTING {
+                return Some(format!(
+                    "a thread runs for {MAX_COMPUTING:?} without an operation that the scheduler sees"
+                ));
+            }
+            let call = fs::read_to_string(thread.join("syscall")).unwrap_or_default();
+            // It may be reading our answer, or using the terminal.
+            let expected = [(0, protocol::ANSWER_DESCRIPTOR), (0, 0), (1, 1), (1, 2)];
+            let is_expected = expected.iter().any(|(number, file)| call.starts_with(&format!("{number} {file:#x} ")));
+            let is_asleep = is_sleeping && !is_expected;
+            asleep_since = asleep_since.or_else(|| Some(Instant::now())).filter(|_| is_asleep);
+            let number =
+                call.split(' ').next().filter(|_| asleep_since.is_some_and(|it| it.elapsed() > MAX_BLOCKED))?;
+            Some(format!("a thread blocks in a system call that is not simulated (number {number})"))
+        }
+    }
+
+    fn read_log(&self) -> io::Result<Log> {
+        let (header, mut file) = self.header()?;
+        let count = (header[Header::Records as usize] as usize).min(MAX_RECORDS);
+        let mut records = Vec::with_capacity(count);
+        for _ in 0..count {
+            records.extend(Record::decode(read_words(&mut file)?));
+        }
+        let [has_filled_buffer, has_used_files] =
+            [Header::HasFilledBuffer, Header::HasUsedFiles].map(|flag| header[flag as usize] == 1);
+        Ok(Log { records, slowed_ns: header[Header::Slowed as usize], has_filled_buffer, has_used_files })
+    }
+
+    /// How many threads the process has started, besides the test's own.
+    pub(crate) fn threads(&self) -> u64 {
+        let all = self.header().map_or(0, |(header, _)| header[Header::Threads as usize]);
+        all.saturating_sub(1 + u64::from(self.unit.has_harness))
+    }
+
+    /// Writes the trace of the process with this ID, which has ended.
+    pub(crate) fn finish(self, id: ProcessId, end: End) -> io::Result<Ending> {
+        let mut log = if self.seed.is_some() { self.read_log()? } else { Log::default() };
+        let own_thread = self.unit.test.as_deref().filter(|_| self.unit.has_harness).unwrap_or("main");
+        let (output, symbols) =
+            (Output::read(&self.directory, own_thread), &self.suite.binaries[self.unit.binary].symbols);
+        let refusal = self.seed.and_then(|_| refusal::find(&log, end, &output, symbols));
+        if let Some(cause) = refusal {
+            return Ok(Ending::Refused(cause));
+        }
+        let end = if log.hang().is_some() { End::Hung(self.stall) } else { end };
+        awaits::apply(&mut log, symbols);
+        trace::write(&self, id, &log, end, &output)?;
+        let has_failed =
+            matches!(end, End::Status(1..) | End::Hung(_)) && self.seed.is_some() && self.unit.test.is_some();
+        let doubts = has_failed.then(|| Doubts::of(&log, self.threads(), trace::failure(&log, end, &output, symbols)));
+        // A search over a few binaries needs their debug information again soon.
+        let is_last = self.suite.units.get(self.part).is_none_or(|next| next.binary != self.unit.binary);
+        if is_last && self.suite.binaries.len() > 4 {
+            symbols.close();
+        }
+        Ok(Ending::Recorded(end, doubts))
+    }
+}
+
+impl Drop for Process<'_> {
+    fn drop(&mut self) {
+        PROCESSORS.lock().unwrap_or_else(PoisonError::into_inner).retain(|it| Some(*it) != self.processor);
+        let _ = fs::remove_file(self.directory.join(LOG));
+    }
+}
+
+/// The CPU time of a process that has not been reaped yet.
+pub(crate) fn cpu_time(id: ProcessId) -> Option<Duration> {
+    Some(status(format!("/proc/{id}").as_ref())?.1)
+}
+
+/// Whether the process or thread with this directory in `/proc` sleeps, and its CPU time.
+fn status(directory: &Path) -> Option<(bool, Duration)> {
+    let status = fs::read_to_string(directory.join("stat")).ok()?;
+    let fields = Vec::from_iter(status.rsplit_once(") ")?.1.split(' '));
+    // The times in user mode and in the kernel, in hundredths of a second.
+    let ticks: u64 = fields.get(11..13)?.iter().map(|field| field.parse::<u64>().ok()).sum::<Option<_>>()?;
+    Some((fields[0] == "S", Duration::from_millis(10 * ticks)))
+}
+
+fn bytes(words: &[u64]) -> Vec<u8> {
+    words.iter().flat_map(|word| word.to_ne_bytes()).collect()
+}
+
+fn read_words<const N: usize>(input: &mut impl Read) -> io::Result<[u64; N]> {
+    let mut words = [[0; 8]; N];
+    input.read_exact(words.as_flattened_mut())?;
+    Ok(words.map(u64::from_ne_bytes))
+}

@@ -1,0 +1,256 @@
+//! Builds a Cargo command for simulation, and lists the processes that it would run.
+//!
+//! The command itself runs, unchanged, with a runner that only saves each call. So Cargo and nextest decide which
+//! binaries and tests there are, and with which arguments, directory and environment.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus, Stdio};
+use std::{env, fs, io};
+
+use super::symbols::Symbols;
+use super::toolchain::{self, TARGET, Toolchain};
+use super::workspace::Workspace;
+use super::{command, unused};
+use crate::report::verdicts::Verdict;
+use crate::runner::captured::{OUTPUT, Tail};
+use crate::runner::transcript::Transcript;
+use crate::runner::{Error, Observer, cache, private};
+
+/// The options of the test harness that change what a test does. The others select tests or format results.
+const MODES: [&str; 4] = ["--ignored", "--include-ignored", "--bench", "--test"];
+
+pub(crate) struct Binary {
+    pub(super) path: PathBuf,
+    pub(super) symbols: Symbols,
+    directory: PathBuf,
+}
+
+/// One process.
+pub(crate) struct Unit {
+    /// An index into [`Suite::binaries`].
+    pub(crate) binary: usize,
+    /// `None` for the program of `cargo run`. A test binary with a harness of its own is one test.
+    pub(crate) test: Option<String>,
+    /// Whether Rust's own harness runs the test.
+    pub(super) has_harness: bool,
+    /// Whether the user has asked for one test at a time.
+    pub(crate) is_serial: bool,
+    arguments: Vec<OsString>,
+    /// What Cargo has added to our environment.
+    variables: Vec<(OsString, OsString)>,
+}
+
+/// Rustdoc builds and runs doc tests in one step, so they run with the build, in real time.
+#[derive(Default)]
+pub(crate) struct DocTests {
+    pub(crate) passed: usize,
+    pub(crate) failed: Vec<String>,
+    pub(crate) output: String,
+}
+
+#[derive(Default)]
+pub(crate) struct Suite {
+    /// The workspace, to which source lines are relative.
+    pub(crate) root: PathBuf,
+    pub(crate) binaries: Vec<Binary>,
+    pub(crate) units: Vec<Unit>,
+    pub(crate) doc_tests: DocTests,
+    /// The compiler's messages, if the build failed.
+    pub(crate) build_failure: Option<String>,
+}
+
+impl Suite {
+    /// Builds `command`. Call it before signals are blocked, so that Ctrl-C ends a long build.
+    pub(crate) fn build(
+        command: &[OsString],
+        runs_doc_tests: bool,
+        observer: &'static dyn Observer,
+    ) -> Result<Suite, Error> {
+        if let Some(other) = command::without_option(command, "--target").1.iter().find(|it| *it != TARGET) {
+            return Err(toolchain::unsupported(&other.to_string_lossy()));
+        }
+        let toolchain = Toolchain::prepare(command::toolchain(command), observer)?;
+        if !toolchain.has_atomics {
+            observer
+                .note("atomic operations are not instrumented, so a search is much weaker, and locks are not recorded");
+        }
+        let (command, own_directory) = command::without_option(command, "--target-dir");
+        let workspace = match Workspace::of(&command).map_err(Error::at(command[0].as_ref()))? {
+            Ok(workspace) => workspace,
+            Err(messages) => return Ok(Suite { build_failure: Some(messages), ..Suite::default() }),
+        };
+        let mut unused = unused::packages(&workspace, &command);
+        let target = own_directory.last().map_or(workspace.target_directory, PathBuf::from);
+        // Cargo would take the builds of two versions of one package in one directory for each other.
+        let is_copy = cache::directory(cache::COPIES)?.canonicalize().is_ok_and(|it| workspace.root.starts_with(it));
+        let target = if is_copy { workspace.root.join("target") } else { target };
+        let directory = build_directory(&target, &toolchain).map_err(Error::at(&target))?;
+        let (calls, cargo, status) = loop {
+            let calls = cache::Temporary::new("calls")?;
+            let mut cargo = Command::new(&command[0]);
+            cargo.args(&command[1..]).env("CARGO_TARGET_DIR", &directory).env("CARGO_BUILD_BUILD_DIR", &directory);
+            cargo.envs((!runs_doc_tests).then_some(("RUSTDOC", "true"))).env("CARGO_TERM_COLOR", "never");
+            toolchain.apply(&mut cargo, calls.path(), &unused);
+            let status = observer.phase("compiling", || run_captured(&mut cargo, calls.path()))?;
+            if status.success() || unused.is_empty() || !toolchain::lacked_package(calls.path()) {
+                break (calls, cargo, status);
+            }
+            unused.clear();
+        };
+        let doc_tests = DocTests::read(calls.path());
+        let mut suite = Suite { root: workspace.root, doc_tests, ..Suite::default() };
+        if !status.success() && suite.doc_tests.failed.is_empty() {
+            return Ok(Suite { build_failure: Some(Tail::read(calls.path()).0), ..suite });
+        }
+        let files = fs::read_dir(calls.path()).into_iter().flatten().flatten().map(|entry| entry.path());
+        let files = files.filter(|file| file.file_name().is_some_and(|it| it.to_string_lossy().starts_with("tmp.")));
+        let mut all = Vec::from_iter(files.filter_map(|file| Call::parse(&fs::read(file).ok()?, &cargo)));
+        // Nextest makes its calls in parallel.
+        all.sort_by_cached_key(|call| call.words.clone());
+        all.into_iter().try_for_each(|call| suite.add(call, &command, &target))?;
+        Ok(suite)
+    }
+
+    fn add(&mut self, call: Call, command: &[OsString], target: &Path) -> Result<(), Error> {
+        let Call { directory, words, variables } = call;
+        let (path, arguments) = (directory.join(&words[0]), &words[1..]);
+        if self.binaries.last().is_none_or(|last| last.path != path) {
+            self.binaries.push(Binary { symbols: Symbols::new(&path, &self.root, target), path, directory });
+        }
+        let binary = self.binaries.len() - 1;
+        let is_serial = command::is_test(command) && asks_for_one_thread([arguments, command], &variables);
+        let unit = |test, has_harness, arguments| Unit {
+            binary,
+            test,
+            has_harness,
+            is_serial,
+            arguments,
+            variables: variables.clone(),
+        };
+        let path = &self.binaries[binary].path;
+        let whole = unit(None, false, arguments.to_vec());
+        let has_harness = command::is_test(command) && has_harness(path);
+        let names = match arguments.iter().skip_while(|word| *word != "--exact").nth(1) {
+            _ if !command::is_test(command) => {
+                self.units.push(whole);
+                return Ok(());
+            }
+            Some(name) if command::is_nextest(command) => vec![name.to_string_lossy().into_owned()],
+            _ if has_harness => self.list(&whole)?,
+            _ => vec![crate_name(path)],
+        };
+        for name in names {
+            let modes = arguments.iter().filter(|word| MODES.iter().any(|mode| word == mode)).cloned();
+            let own =
+                ["--exact", &name, "--nocapture", "--test-threads=1"].map(OsString::from).into_iter().chain(modes);
+            let arguments = if has_harness { own.collect() } else { arguments.to_vec() };
+            self.units.push(unit(Some(name), has_harness, arguments));
+        }
+        Ok(())
+    }
+
+    /// The tests that a call of a binary selects.
+    fn list(&self, call: &Unit) -> Result<Vec<String>, Error> {
+        let path = &self.binaries[call.binary].path;
+        let done = self.command(call, &[], None).arg("--list").stdin(Stdio::null()).output();
+        let done = done.map_err(Error::at(path))?;
+        if !done.status.success() {
+            let why = String::from_utf8_lossy(&done.stderr);
+            return Err(Error::Other(format!("cannot list the tests of {}: {}", path.display(), why.trim())));
+        }
+        let name = |line: &str| line.strip_suffix(": test").or(line.strip_suffix(": benchmark")).map(str::to_owned);
+        Ok(String::from_utf8_lossy(&done.stdout).lines().filter_map(name).collect())
+    }
+
+    /// The call of `unit`, as an argument of `prefix` if there is one. `number` replaces `{run}` in its arguments.
+    pub(crate) fn command(&self, unit: &Unit, prefix: &[&str], number: Option<usize>) -> Command {
+        let binary = &self.binaries[unit.binary];
+        let mut words = prefix.iter().map(OsString::from).chain([binary.path.clone().into()]);
+        let mut command = Command::new(words.next().unwrap_or_default());
+        command.args(words).args(unit.arguments.iter().map(|word| crate::runner::numbered(word, number)));
+        command.current_dir(&binary.directory).envs(unit.variables.iter().cloned());
+        command
+    }
+
+    /// What reports call `unit`.
+    pub(crate) fn name(&self, unit: &Unit) -> String {
+        unit.test.clone().unwrap_or_else(|| crate_name(&self.binaries[unit.binary].path))
+    }
+}
+
+impl DocTests {
+    fn read(directory: &Path) -> DocTests {
+        let (failed, passed): (Vec<_>, Vec<_>) =
+            Transcript::read(directory).rust_tests.into_iter().partition(|(_, verdict)| *verdict == Verdict::Failed);
+        let output = Tail::read(directory).0;
+        let output = output.find("   Doc-tests ").map_or(&*output, |start| &output[start..]).to_owned();
+        DocTests { passed: passed.len(), failed: failed.into_iter().map(|(name, _)| name).collect(), output }
+    }
+}
+
+/// How Cargo has called the runner.
+struct Call {
+    directory: PathBuf,
+    words: Vec<OsString>,
+    variables: Vec<(OsString, OsString)>,
+}
+
+impl Call {
+    /// Leaves out the variables that we have given to `cargo`, in case the test runs Cargo too.
+    fn parse(bytes: &[u8], cargo: &Command) -> Option<Call> {
+        let text = String::from_utf8_lossy(bytes);
+        let mut words = text.split_terminator('\0');
+        let (directory, count) = (words.next()?.into(), words.next()?.parse().ok().filter(|count| *count > 0)?);
+        let own = words.by_ref().take(count).map(OsString::from).collect();
+        let is_new = |(name, value): &(&str, &str)| {
+            cargo.get_envs().all(|(ours, _)| ours != *name)
+                && env::var_os(name).is_none_or(|old| old.to_string_lossy() != *value)
+        };
+        let variables = words.filter_map(|entry| entry.split_once('=')).filter(is_new);
+        Some(Call {
+            directory,
+            words: own,
+            variables: variables.map(|(name, value)| (name.into(), value.into())).collect(),
+        })
+    }
+}
+
+/// Runs `cargo` with its output in `directory`.
+fn run_captured(cargo: &mut Command, directory: &Path) -> Result<ExitStatus, Error> {
+    let output = private::create(&directory.join(OUTPUT)).map_err(Error::at(directory))?;
+    cargo.stdin(Stdio::null()).stdout(output.try_clone().map_err(Error::at(directory))?).stderr(output);
+    cargo.status().map_err(Error::at(cargo.get_program().as_ref()))
+}
+
+/// A directory beside the user's own builds. Cargo does not know the wrapper's flags, so it is emptied when they change.
+fn build_directory(target: &Path, toolchain: &Toolchain) -> io::Result<PathBuf> {
+    let directory = std::path::absolute(target.join("peerscope-simulate"))?;
+    let (stamp, flags) = (directory.join("flags"), cache::key((&toolchain.directory, toolchain.has_atomics)));
+    if fs::read_to_string(&stamp).ok().as_ref() != Some(&flags) {
+        let _ = fs::remove_dir_all(directory.join(TARGET));
+        fs::create_dir_all(&directory)?;
+        fs::write(stamp, flags)?;
+    }
+    Ok(directory)
+}
+
+/// The option is that of the harness or of nextest. Cargo's configuration can set the variable.
+fn asks_for_one_thread(commands: [&[OsString]; 2], variables: &[(OsString, OsString)]) -> bool {
+    const VARIABLE: &str = "RUST_TEST_THREADS";
+    let options = commands.into_iter().flat_map(|words| command::without_option(words, "--test-threads").1);
+    let configured = variables.iter().filter(|(name, _)| name == VARIABLE).map(|(_, value)| value.clone());
+    options.chain(configured).chain(env::var_os(VARIABLE)).next().is_some_and(|count| count == "1")
+}
+
+/// Whether a binary has Rust's test harness. Any other might run its tests when asked to list them.
+fn has_harness(binary: &Path) -> bool {
+    // Link-time optimization inlines the first, and keeps the module `test::formatters`.
+    ["test_main_static", "4test10formatters"].iter().any(|name| super::symbols::has_function(binary, name))
+}
+
+/// The name of a binary without Cargo's hash.
+pub(super) fn crate_name(binary: &Path) -> String {
+    let name = binary.file_name().unwrap_or_default().to_string_lossy();
+    name.rsplit_once('-').filter(|(_, hash)| hash.len() == 16).map_or(&*name, |(name, _)| name).to_owned()
+}

@@ -1,0 +1,261 @@
+//! The story that `peerscope test` prints for a failed test.
+//!
+//! A simulated Go test is built again with every statement recorded, and run with the same seed. The replay counts only
+//! if its events equal those of the first run. A Rust test is not run again: its story is the loops in its events.
+
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, slice};
+
+use super::{Build, Launcher, Run};
+use crate::facts::Facts;
+use crate::model::{EventId, Trace};
+use crate::read;
+use crate::report::escape::{Escaped, clip, quoted};
+use crate::report::{self, FindingNote, Report, Style};
+use crate::runner::outcome::{Outcome, Test};
+use crate::runner::place::Place;
+use crate::runner::processes::process_of;
+use crate::runner::simulation::compare;
+use crate::runner::simulation::left_out::Selection;
+use crate::runner::supervisor::End;
+use crate::values::{self, PLACES, Question, Replay, Story};
+use crate::vocabulary::Kind;
+
+/// The subdirectory of a run for its detailed replay.
+pub(crate) const DIRECTORY: &str = "values";
+const VARIABLE: &str = "PEERSCOPE_VALUES";
+/// A replay takes a few times as long as the run. After this, the user is better off without it.
+const TIME_LIMIT: Duration = Duration::from_secs(60);
+/// For a test that does not end, it is enough to see it go round.
+const ENDLESS_LIMIT: Duration = Duration::from_secs(10);
+
+/// Which tests to replay.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum When {
+    /// One that failed, unless its finding is a lock deadlock or a data race.
+    Auto,
+    /// Also those, and one that passed.
+    Always,
+    Never,
+}
+
+/// What a replay records.
+#[derive(Default)]
+struct Extent {
+    /// The event after which it stops recording.
+    last: Option<EventId>,
+    /// The first and last statements of packages.
+    left_out: Vec<(u32, u32)>,
+    /// Whether its trace is cut back to its first hang, as that of the run was.
+    ends_at_hang: bool,
+}
+
+/// The story of a test, or why there is none.
+pub(crate) struct Detailed {
+    test: String,
+    /// Where its detailed replay is. A story from events alone has none.
+    directory: Option<PathBuf>,
+    story: Result<Story, String>,
+    /// The title of the test's first finding.
+    finding: Option<String>,
+    /// Whether the story was cut to fit beside that finding.
+    is_shortened: bool,
+}
+
+fn first_finding(report: &Report) -> Option<&FindingNote> {
+    report.groups().first().map(|group| &report.findings[group.shown])
+}
+
+impl Detailed {
+    fn new(test: &Test, report: &Report, directory: Option<PathBuf>, mut story: Result<Story, String>) -> Detailed {
+        let is_shortened = story.as_mut().is_ok_and(|story| story.shorten(&report.lines_before_aside()));
+        let finding = first_finding(report).map(|it| it.title.to_string());
+        Detailed { test: test.name.clone(), directory, story, finding, is_shortened }
+    }
+
+    /// Whether it has places that belong beside the first finding of `report`.
+    pub(crate) fn is_about(&self, report: &Report) -> bool {
+        let has_places = self.story.as_ref().is_ok_and(|story| !story.places.is_empty());
+        has_places && self.directory.is_some() && first_finding(report).map(|it| &*it.title) == self.finding.as_deref()
+    }
+
+    pub(crate) fn story(&self) -> Option<&Story> {
+        self.story.as_ref().ok()
+    }
+
+    pub(crate) fn text(&self, style: Style) -> String {
+        let mut text = Vec::new();
+        let _ = self.write(&mut text, style);
+        String::from_utf8_lossy(&text).into_owned()
+    }
+
+    pub(crate) fn write(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
+        let test = Escaped(&self.test);
+        match (&self.story, self.directory.as_ref().map(quoted)) {
+            (Err(why), _) => writeln!(out, "\nno values were recorded for {test}: {}", Escaped(why)),
+            (Ok(story), None) => {
+                writeln!(out, "\nloops: what {test} was still repeating when it failed, with the last round")?;
+                story.write_text(out, style)
+            }
+            (Ok(story), Some(directory)) if story.places.is_empty() => {
+                writeln!(out, "\nvalues of {test}: peerscope why {directory} FILE:LINE")
+            }
+            (Ok(story), Some(directory)) => {
+                let finding = Escaped(clip(self.finding.as_deref().unwrap_or(&self.test), 100));
+                writeln!(out, "\nvalues: what led to: {finding}")?;
+                story.write_text(out, style)?;
+                let question = if story.continues { " --continue" } else { " FILE:LINE" };
+                writeln!(out, "  more: peerscope why {directory}{}", if self.is_shortened { "" } else { question })
+            }
+        }
+    }
+}
+
+/// Whether the first finding is a wait for a lock or a data race, to which values add nothing.
+fn is_explained(report: &Report) -> bool {
+    first_finding(report)
+        .is_some_and(|it| it.detector == "data-race" || it.witnesses.iter().any(|it| it.kind == Kind::LockWait.name()))
+}
+
+impl Launcher {
+    /// Replays the first failed test of `run`, which was recorded in `place`. A Rust test only gets its loops described.
+    pub(crate) fn replay_in_detail(
+        &self,
+        place: &Place,
+        run: &Run<'_>,
+        outcome: &Outcome,
+        when: When,
+    ) -> Option<Detailed> {
+        let is_repeatable = !matches!(outcome.end, End::Interrupted) && outcome.build_failure.is_none();
+        if when == When::Never || !is_repeatable || self.is_go() && !self.is_simulated() {
+            return None;
+        } else if !self.is_go() {
+            return self.loops(outcome);
+        }
+        let is_wanted = |test: &&Test| when == When::Always || !is_explained(&outcome.report_of(test));
+        let failed = outcome.failed_tests(&self.checker.settings.options).find(is_wanted);
+        let test = failed.or(outcome.tests.first().filter(|_| when == When::Always))?;
+        let directory = place.path().join(DIRECTORY);
+        let story =
+            self.options.observer.phase("replaying with values", || self.story_of(test, outcome, run, &directory));
+        if story.is_err() {
+            let _ = fs::remove_dir_all(&directory);
+        }
+        (!self.is_interrupted()).then(|| Detailed::new(test, &outcome.report_of(test), Some(directory), story))
+    }
+
+    /// The loops in the events of the first failed test whose cause no rule proves.
+    fn loops(&self, outcome: &Outcome) -> Option<Detailed> {
+        let options = &self.checker.settings.options;
+        let mut failed = outcome.failed_tests(options).map(|test| (test, outcome.report_of(test)));
+        let (test, report) = failed.find(|(_, report)| first_finding(report).is_some_and(values::is_symptom))?;
+        let files = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
+        let (trace, problems) = read::read(&files).ok()?;
+        let story = Story::of_loops(&Facts::new(&trace, &problems), &report, self.source_root());
+        (!story.places.is_empty()).then(|| Detailed::new(test, &report, None, Ok(story)))
+    }
+
+    fn story_of(&self, test: &Test, outcome: &Outcome, run: &Run<'_>, directory: &Path) -> Result<Story, String> {
+        let settings = &self.checker.settings;
+        let overlay = self
+            .project
+            .as_ref()
+            .ok_or("it is not Go")?
+            .instrument_values(settings, self.options.observer)
+            .map_err(|error| error.to_string())?;
+        if !overlay.statements().is_file() {
+            return Err("the rewriter wrote no table of statements".into());
+        }
+        let time_limit = Some(if matches!(outcome.end, End::TookTooLong(_)) { ENDLESS_LIMIT } else { TIME_LIMIT });
+        let build = Build { is_simulated: true, overlay: Some(overlay), time_limit, ..Build::default() };
+        let original = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
+        let record = |alone: bool, extent: &Extent| {
+            let run = Run { test: alone.then_some(&test.name), echo: false, has_started: None, jobs: None, ..*run };
+            let (file, end) = self.record(&build, &run, (directory, &test.id), extent)?;
+            // Where real time ended a run, its events are not comparable. Further replays are of the same program.
+            let is_compared = !matches!(outcome.end, End::TookTooLong(_)) && extent.last.is_none();
+            match is_compared.then(|| compare::difference(&original, slice::from_ref(&file), Some(&test.id))).flatten()
+            {
+                Some(_) if matches!(end, End::TookTooLong(_)) => {
+                    Err(format!("the replay was stopped after {} s, before the failure", TIME_LIMIT.as_secs()))
+                }
+                Some(difference) => Err(format!("the replay differed: {difference}")),
+                None => Ok(file),
+            }
+        };
+        let (mut alone, mut extent) =
+            (true, Extent { ends_at_hang: matches!(outcome.end, End::Hung(_)), ..Extent::default() });
+        loop {
+            let file = match record(alone, &extent) {
+                // The test may depend on those before it.
+                Err(_) if alone && !test.ran_alone && outcome.tests.len() > 1 => {
+                    alone = false;
+                    continue;
+                }
+                file => file?,
+            };
+            let (trace, problems) = read::read(&[file]).map_err(|error| error.to_string())?;
+            let (replay, facts) = (Replay::open(directory)?, Facts::new(&trace, &problems));
+            let report = report::check_facts(&facts, &settings.options);
+            let Some((event, _)) = values::start_of_failure(&facts, &report) else { return Ok(Story::default()) };
+            // The log keeps only its last records. Further replays end at the failure, and then leave packages out.
+            if extent.last.replace(event).is_none() && !replay.covers(event) {
+                continue;
+            }
+            let story = replay.story((&facts, &report), &Question::Failure, 0..PLACES, self.source_root())?;
+            let unrelated = replay.unrelated_to(&story);
+            if !story.incomplete || unrelated.is_empty() || !extent.left_out.is_empty() {
+                return Ok(story);
+            }
+            extent.left_out = unrelated;
+        }
+    }
+
+    /// Runs `build`, and leaves the trace and the values of the process with this test in `directory`. Returns the trace,
+    /// and how the run ended.
+    fn record(
+        &self,
+        build: &Build,
+        run: &Run<'_>,
+        (directory, test): (&Path, &str),
+        extent: &Extent,
+    ) -> Result<(PathBuf, End), String> {
+        let unusable = |error: io::Error| format!("{}: {error}", directory.display());
+        let _ = fs::remove_dir_all(directory);
+        let place = Place::new(Some(directory), Path::new(""))?;
+        let prefix = std::path::absolute(directory.join("process")).map_err(unusable)?;
+        let limit = extent.last.map_or(u32::MAX, |event| event.0.saturating_add(1));
+        let left_out = String::from_iter(extent.left_out.iter().map(|(first, last)| format!(",{first},{last}")));
+        // Without garbage collection, no two objects have the same address.
+        let own = [
+            (VARIABLE, format!("{} {limit}{left_out}", prefix.display())),
+            ("GOGC", "off".into()),
+            ("GOMEMLIMIT", "2GiB".into()),
+        ];
+        let variables = [run.variables, &own].concat();
+        let selection = if run.test.is_some() { Selection::default() } else { self.left_out().selection(false) };
+        let attempt = self
+            .attempt(build, &selection, &place, &Run { variables: &variables, ..*run })
+            .map_err(|error| error.to_string())?;
+        if extent.ends_at_hang {
+            self.check(&place, attempt.end).map_err(|error| error.to_string())?;
+        }
+        let has_test = |file: &PathBuf| {
+            let has = |trace: Trace| trace.tests().ids().any(|id| trace.tests().id(id).to_string() == test);
+            read::read(slice::from_ref(file)).is_ok_and(|(trace, _)| has(trace))
+        };
+        let file = place.traces().into_iter().find(has_test).ok_or("the replay did not reach the test")?;
+        for other in place.files().into_iter().filter(|other| *other != file) {
+            let _ = fs::remove_file(other);
+        }
+        let written = prefix.with_extension(process_of(&file).unwrap_or_default().to_string());
+        let statements = build.overlay.as_ref().map(|overlay| overlay.statements()).unwrap_or_default();
+        values::collect(directory, &statements, &written).map_err(unusable)?;
+        let left = fs::read_dir(directory).map_err(unusable)?.flatten().map(|entry| entry.path());
+        left.filter(|it| it.file_name().is_some_and(|it| it.to_string_lossy().starts_with("process.")) && *it != file)
+            .for_each(|file| _ = fs::remove_file(file));
+        Ok((file, attempt.end))
+    }
+}

@@ -1,0 +1,26 @@
+//! How the runner reports what it is doing.
+
+use std::io::Write;
+
+pub(crate) trait Observer: Sync {
+    /// Receives something that the user should know, as one line.
+    fn note(&self, text: &str);
+
+    /// Must call `work`, which can take long. `name` says what it does, such as "compiling".
+    fn enclose(&self, name: &str, work: &mut dyn FnMut());
+
+    /// Is called when a task of a single run may be hung, but the tests can still continue.
+    fn possible_hang(&self);
+
+    /// Where to copy the output of a run that asks for that.
+    fn echo(&self) -> Box<dyn Write>;
+}
+
+impl dyn Observer {
+    /// Does `work` as a phase with this name.
+    pub(crate) fn phase<R>(&self, name: &str, work: impl FnOnce() -> R) -> R {
+        let (mut work, mut result) = (Some(work), None);
+        self.enclose(name, &mut || result = work.take().map(|work| work()));
+        result.expect("an observer calls the work that it encloses")
+    }
+}

@@ -1,0 +1,299 @@
+//! Checks a finished run: its findings, the result of each test, and the tests that were not recorded.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::captured::Tail;
+use super::go::packages::Packages;
+use super::go::races;
+use super::place::Place;
+use super::private;
+use super::processes::{self, Group, Process, Role};
+use super::recording::{self, Recorded, Unrecorded};
+use super::supervisor::End;
+use super::transcript::Transcript;
+use crate::detect::finding::Severity;
+use crate::model::{TestId, Trace};
+use crate::read;
+use crate::report::escape::quoted;
+use crate::report::verdicts::{self, Verdict};
+use crate::report::{self, Options, Report};
+use crate::runner::Error;
+use crate::settings::Settings;
+use crate::vocabulary::Kind;
+
+/// The subdirectory of a run for the child processes of tests that passed, which a later `check` must not count either.
+pub(crate) const CHILDREN: &str = "children";
+
+/// Why a command that passed has recorded nothing.
+pub(crate) const NO_MATCH: &str = "no test matches the filter";
+
+/// One execution of a test.
+pub(crate) struct Test {
+    pub(crate) name: String,
+    /// Its ID in the trace, which differs between repetitions.
+    pub(crate) id: String,
+    /// The result that the test itself reported, regardless of findings.
+    pub(crate) verdict: Verdict,
+    pub(crate) duration_ns: Option<u64>,
+    /// An index into [`Outcome::reports`], and the indexes of the test's findings in that report.
+    pub(crate) findings: (usize, Vec<usize>),
+    /// Whether it had a process of its own in a split suite.
+    pub(crate) ran_alone: bool,
+}
+
+pub(crate) struct Outcome {
+    pub(crate) end: End,
+    /// The recorded tests.
+    pub(crate) tests: Vec<Test>,
+    /// One for each independent group of processes; empty if there is no trace.
+    pub(crate) reports: Vec<Report>,
+    /// Why the traces cannot be read.
+    pub(crate) unreadable: Option<read::Error>,
+    /// The traces and converted race reports that were considered.
+    pub(crate) files: Vec<PathBuf>,
+    pub(crate) races: Vec<PathBuf>,
+    pub(crate) unrecorded: Vec<Unrecorded>,
+    /// The tests that did not run, because they cannot be simulated.
+    pub(crate) left_out: Vec<Unrecorded>,
+    /// The tests that cannot be simulated and ran in real time instead.
+    pub(crate) real_time: Vec<Unrecorded>,
+    /// The Rust tests without events, in a run where others have some.
+    pub(crate) silent: Option<String>,
+    /// Errors in the child processes of tests that passed.
+    pub(crate) notes: Vec<String>,
+    /// The compiler's messages, if the build failed.
+    pub(crate) build_failure: Option<Tail>,
+    /// The virtual time that its simulated processes covered.
+    pub(crate) simulated_ns: u64,
+    /// Whether tests ran in processes of their own, each with its own report.
+    pub(crate) is_split: bool,
+    /// Whether all tests are known to have run, even if one of them was stopped.
+    pub(crate) has_run_all: bool,
+}
+
+impl Outcome {
+    /// A run that has recorded nothing.
+    pub(super) fn new(end: End) -> Outcome {
+        Outcome {
+            end,
+            tests: Vec::new(),
+            reports: Vec::new(),
+            unreadable: None,
+            files: Vec::new(),
+            races: Vec::new(),
+            unrecorded: Vec::new(),
+            left_out: Vec::new(),
+            real_time: Vec::new(),
+            silent: None,
+            notes: Vec::new(),
+            build_failure: None,
+            simulated_ns: 0,
+            is_split: false,
+            has_run_all: false,
+        }
+    }
+
+    pub(crate) fn has_failed(&self, options: &Options) -> bool {
+        self.end.is_failure() || self.reports.iter().any(|report| report.fails(options))
+    }
+
+    /// The tests that failed, have a finding that counts, or were running when the command failed.
+    pub(crate) fn failed_tests<'o>(&'o self, options: &'o Options) -> impl Iterator<Item = &'o Test> {
+        self.tests.iter().filter(|test| match test.verdict {
+            Verdict::Failed => true,
+            Verdict::Unknown if self.end.is_failure() => true,
+            _ => self.report_of(test).fails(options),
+        })
+    }
+
+    /// A report with only the findings of `test`.
+    pub(crate) fn report_of(&self, test: &Test) -> Report {
+        let (report, findings) = &test.findings;
+        let findings = findings.iter().map(|index| self.reports[*report].findings[*index].clone()).collect();
+        Report { findings, ..Report::default() }
+    }
+
+    /// Adds another run of the same command, with other tests.
+    pub(super) fn append(&mut self, mut other: Outcome) {
+        self.end = match (self.end, other.end) {
+            (End::Status(0), end) | (End::Status(_), end @ (End::Hung(_) | End::TookTooLong(_))) | (end, _) => end,
+        };
+        other.tests.iter_mut().for_each(|test| test.findings.0 += self.reports.len());
+        self.tests.extend(other.tests);
+        self.reports.extend(other.reports);
+        self.unreadable = self.unreadable.take().or(other.unreadable);
+        self.files.extend(other.files);
+        self.races.extend(other.races);
+        self.unrecorded.extend(other.unrecorded);
+        self.notes.extend(other.notes);
+        self.build_failure = self.build_failure.take().or(other.build_failure);
+        self.simulated_ns = self.simulated_ns.saturating_add(other.simulated_ns);
+    }
+
+    /// Whether tests ran and none of them was recorded.
+    pub(crate) fn is_untraced(&self) -> bool {
+        !self.unrecorded.is_empty() && self.tests.is_empty()
+    }
+}
+
+pub(crate) struct Checker {
+    pub(crate) settings: Settings,
+    /// `None` unless Go code was instrumented.
+    pub(super) packages: Option<Packages>,
+    /// Whether the command is known to run tests. Other programs need not record anything.
+    pub(super) is_test: bool,
+}
+
+impl Checker {
+    pub(crate) fn check(&self, place: &Place, end: End) -> Result<Outcome, Error> {
+        let transcript = Transcript::read(place.path());
+        let races = races::convert(place, self.settings.options.source_root.as_deref())?;
+        let mut traces = place.traces();
+        let files = [&traces[..], &races].concat();
+        let failed = processes::take_failed(place.path(), &mut traces);
+        let builds = self.is_test || self.packages.is_some();
+        // A test can kill a process before it has written anything. If that process had tests, the comparison finds them.
+        traces.retain(|file| !builds || file.metadata().map_or(true, |it| it.len() > 0));
+        let processes = traces.into_iter().map(Process::read).collect();
+        let mut recorded = Recorded { processes, failed, ..Recorded::default() };
+        let mut groups = processes::groups(&recorded.processes, &races);
+        if !builds && groups.len() > 1 {
+            groups = vec![Group { role: Role::Main, files: groups.into_iter().flat_map(|it| it.files).collect() }];
+        }
+        let has_failed = matches!(end, End::Status(1..));
+        let build_failure = (builds && has_failed).then(|| build_failure(&transcript, place, &files)).flatten();
+        let mut outcome = Outcome { files, races, build_failure, ..Outcome::new(end) };
+        let add = |group| self.add(group, place, &transcript, &mut recorded, &mut outcome);
+        outcome.unreadable = groups.into_iter().try_for_each(add).err();
+        if outcome.unreadable.is_none() {
+            self.compare(&transcript, &recorded, &mut outcome);
+        }
+        Ok(outcome)
+    }
+
+    fn add(
+        &self,
+        group: Group,
+        place: &Place,
+        transcript: &Transcript,
+        recorded: &mut Recorded,
+        outcome: &mut Outcome,
+    ) -> Result<(), read::Error> {
+        let (mut trace, problems) = read::read(&group.files)?;
+        self.settings.complete(&mut trace);
+        let mut report = report::check(&trace, &problems, &self.settings.options);
+        let partial = partly_recorded(&trace);
+        let results = verdicts::of_tests(&trace, &report);
+        for file in &group.files {
+            let tests = recorded.tests.entry(file.clone()).or_default();
+            for test in &results {
+                *tests.entry(trace.tests().name(test.id).into_owned()).or_insert(true) &= !partial.contains(&test.id);
+            }
+        }
+        if group.role == Role::ChildOfPassed {
+            outcome.notes.extend(set_aside(&group.files, &report, place.path()));
+            outcome.races.retain(|race| !group.files.contains(race));
+            return Ok(());
+        }
+        for test in results.into_iter().filter(|test| group.role == Role::Main && !partial.contains(&test.id)) {
+            let name = trace.tests().name(test.id).into_owned();
+            let verdict = match test.recorded {
+                Some((verdict, _)) => verdict,
+                None if outcome.end == End::Status(0) => Verdict::Passed,
+                None => transcript.rust_tests.get(&name).copied().unwrap_or(Verdict::Unknown),
+            };
+            let (duration_ns, findings) = (test.recorded.map(|(_, ns)| ns), (outcome.reports.len(), test.findings));
+            outcome.tests.push(Test {
+                name,
+                id: trace.tests().id(test.id).to_string(),
+                verdict,
+                duration_ns,
+                findings,
+                ran_alone: false,
+            });
+        }
+        if !matches!(outcome.end, End::Status(_)) || trace.sources().iter().any(|it| it.stopped_ns().is_some()) {
+            reword_truncation(&mut report);
+        }
+        if let Some(source) = trace.sources().iter().find(|source| source.header.meta("simulated").is_some()) {
+            let end = trace.events().next_back().map(|last| last.ts()).max(source.stopped_ns());
+            outcome.simulated_ns = outcome.simulated_ns.saturating_add(end.unwrap_or(0));
+        }
+        outcome.reports.push(report);
+        Ok(())
+    }
+
+    fn compare(&self, transcript: &Transcript, recorded: &Recorded, outcome: &mut Outcome) {
+        outcome.unrecorded = recorded.missing(transcript, self.packages.as_ref(), self.is_test);
+        if outcome.end == End::Status(0) && outcome.unrecorded.is_empty() && outcome.tests.is_empty() {
+            if transcript.matches_nothing() {
+                outcome.unrecorded.push(Unrecorded { cause: NO_MATCH.into(), ..Unrecorded::default() });
+            } else if self.is_test && outcome.reports.is_empty() {
+                outcome.unrecorded.push(Recorded::nothing());
+            }
+        }
+        let names: BTreeSet<_> = recorded.tests.values().flat_map(BTreeMap::keys).collect();
+        let silent: Vec<_> = transcript.rust_tests.keys().filter(|name| !names.contains(name)).cloned().collect();
+        // Tests that are recorded under other names cannot be told from those without events.
+        let are_comparable = !names.is_empty() && names.iter().all(|name| transcript.rust_tests.contains_key(*name));
+        outcome.silent = (are_comparable && !silent.is_empty()).then(|| recording::listed(&silent, "test"));
+    }
+}
+
+fn build_failure(transcript: &Transcript, place: &Place, traces: &[PathBuf]) -> Option<Tail> {
+    let has_messages = transcript.compiler_messages.iter().any(|line| line.contains(".go:"));
+    // `go build` prints no summary, only the package and its errors.
+    let has_failed =
+        transcript.has_build_failure || has_messages && traces.is_empty() && transcript.packages.is_empty();
+    let messages = || Vec::from_iter(transcript.compiler_messages.iter().map(|line| without_overlay(line))).join("\n");
+    has_failed.then(|| if has_messages { Tail(messages()) } else { Tail::read(place.path()) })
+}
+
+/// `go vet` names the instrumented copy of a file, which has the same path below the overlay's `_src`.
+fn without_overlay(message: &str) -> &str {
+    message.split_once("/_src/").filter(|(cache, _)| cache.contains("/overlays/")).map_or(message, |(_, rest)| rest)
+}
+
+/// The tests that may have lost events. A file with one writer loses only its end, so tests that ended there are complete.
+fn partly_recorded(trace: &Trace) -> BTreeSet<TestId> {
+    if trace.sources().iter().all(|source| source.lost_events == 0) {
+        return BTreeSet::new();
+    }
+    let lossy = trace.events().filter(|event| trace.source(event.source()).lost_events > 0);
+    let mut open: BTreeSet<_> = lossy.filter_map(|event| Some((event.test()?, event.source()))).collect();
+    for end in trace.events_of(&[Kind::TestEnd]).filter(|end| trace.source(end.source()).header.one_writer) {
+        end.test().inspect(|test| _ = open.remove(&(*test, end.source())));
+    }
+    open.into_iter().map(|(test, _)| test).collect()
+}
+
+/// Moves the files of a passed test's children out of the run. Returns a note if they have errors beyond how they ended.
+fn set_aside(files: &[PathBuf], report: &Report, run: &Path) -> Option<String> {
+    let directory = run.join(CHILDREN);
+    let _ = private::create_dir_all(&directory);
+    let moved = |file: &PathBuf| {
+        let target = directory.join(file.file_name().unwrap_or_default());
+        quoted(if fs::rename(file, &target).is_ok() { &target } else { file }).to_string()
+    };
+    let paths: Vec<_> = files.iter().map(moved).collect();
+    let mut errors = report.findings.iter().filter(|it| it.severity == Severity::Error && it.caused_by.is_empty());
+    let error = errors.find(|finding| !matches!(finding.detector, "test-failed" | "task-panicked"))?;
+    Some(format!(
+        "{} in a child process of a test that passed; see `peerscope check {}`",
+        error.detector,
+        paths.join(" ")
+    ))
+}
+
+/// The traces of a run that was stopped are complete up to that point, and the summary reports the stop.
+fn reword_truncation(report: &mut Report) {
+    const TRUNCATED: &str = "the trace is truncated";
+    const STOPPED: &str = "the run was stopped";
+    report.gaps.retain(|gap| !gap.why.starts_with(TRUNCATED) && !gap.why.starts_with(STOPPED));
+    let titles = report.findings.iter_mut().map(|finding| &mut finding.title);
+    for text in report.gaps.iter_mut().map(|gap| &mut gap.why).chain(titles) {
+        *text = text.replace(TRUNCATED, STOPPED);
+    }
+}

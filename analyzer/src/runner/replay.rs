@@ -1,0 +1,167 @@
+//! The command that repeats a simulated run, and the check that it does.
+
+use std::ffi::OsString;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{env, fs};
+
+use serde::{Deserialize, Serialize};
+
+use super::launcher::{Launcher, Run};
+use super::outcome::{Outcome, Test};
+use super::place::Place;
+use super::shell;
+use super::simulation::{compare, hangs};
+use super::supervisor::End;
+use crate::report::escape::{Escaped, quoted};
+use crate::runner::Error;
+
+/// The default of `peerscope test --stall`.
+const DEFAULT_STALL: Duration = Duration::from_secs(2);
+
+/// The variable from which madsim takes its first seed.
+pub(crate) const MADSIM_SEED: &str = "MADSIM_TEST_SEED";
+
+const USUAL_CAUSES: &str = "this usually comes from input that the seed does not control: files that an earlier run wrote, \
+    process IDs, temporary names, pointer addresses, finalizers or cgo";
+
+/// How to repeat a run. Soak journals store it.
+#[derive(Clone, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct Replay {
+    /// A `peerscope test` command, quoted for a shell.
+    pub(crate) command: String,
+    /// The command's working directory.
+    directory: String,
+    /// Whether the command was run, and gave the same events.
+    pub(crate) verified: bool,
+    /// Where its events differed.
+    pub(crate) difference: Option<String>,
+    /// The failed test, if it does not repeat without the other tests.
+    needs_suite: Option<String>,
+}
+
+impl Replay {
+    /// The command that repeats `run`, unverified. `options` are added to those of `peerscope test`, such as `--schedule FILE`.
+    pub(crate) fn new(launcher: &Launcher, run: &Run<'_>, outcome: &Outcome, options: &[OsString]) -> Replay {
+        let seed = run.seed.map(|seed| ["--simulate".into(), "--seed".into(), seed.to_string().into()]);
+        let mut own: Vec<OsString> = seed.into_iter().flatten().chain(options.iter().cloned()).collect();
+        // Tests that ran in one process can have affected each other. A schedule implies one process.
+        let is_together = run.test.is_none() && !outcome.is_split && !options.iter().any(|word| word == "--schedule");
+        if is_together && launcher.would_split() {
+            own.extend(["-j".into(), "1".into()]);
+        }
+        let stall = launcher.options().stall;
+        let has_hang = matches!(outcome.end, End::Hung(_))
+            || outcome.reports.iter().any(|report| !hangs::blocked_since(report, 0).is_empty());
+        for (option, time) in [
+            ("--stall", (has_hang && stall != DEFAULT_STALL).then_some(stall)),
+            ("--time-limit", launcher.options().time_limit.filter(|_| matches!(outcome.end, End::TookTooLong(_)))),
+        ] {
+            own.extend(time.into_iter().flat_map(|time| [option.into(), format!("{time:?}").into()]));
+        }
+        own.extend(launcher.options().repeated.iter().cloned());
+        let directory = env::current_dir().unwrap_or_default().to_string_lossy().into_owned();
+        let seed = madsim_seed(launcher, outcome).map(|seed| format!("{MADSIM_SEED}={seed} MADSIM_TEST_NUM=1 "));
+        let command = seed.unwrap_or_default() + &shell::command("test", &own, &launcher.words(run));
+        Replay { command, directory, ..Replay::default() }
+    }
+
+    /// As [`Replay::new`], if a test failed under madsim.
+    pub(crate) fn of_madsim(launcher: &Launcher, run: &Run<'_>, outcome: &Outcome) -> Option<Replay> {
+        madsim_seed(launcher, outcome).map(|_| Replay::new(launcher, run, outcome, &[]))
+    }
+
+    /// Repeats `run`, which was recorded in `place`, and compares the events. If `test` repeats alone, the command runs only
+    /// that test. `options` are as in [`Replay::new`].
+    pub(crate) fn verified(
+        launcher: &Launcher,
+        run: &Run<'_>,
+        (place, outcome): (&Place, &Outcome),
+        test: Option<&Test>,
+        options: &[OsString],
+    ) -> Result<Replay, Error> {
+        let mut whole = Replay::new(launcher, run, outcome, options);
+        // Real time decided where such a run ended.
+        if matches!(outcome.end, End::Interrupted | End::TookTooLong(_)) {
+            return Ok(whole);
+        }
+        let words = launcher.words(run);
+        if let Some(test) = test.filter(|test| run.test.is_none() && launcher.narrowed(&words, &test.name).is_some()) {
+            let alone = Run { test: Some(&test.name), ..*run };
+            let narrowed = Replay::new(launcher, &alone, outcome, options);
+            let narrowed = narrowed.compared(launcher, &alone, (place, outcome), Some(test))?;
+            if narrowed.difference.is_none() || test.ran_alone {
+                return Ok(narrowed);
+            }
+            whole.needs_suite = outcome.tests.iter().any(|other| other.name != test.name).then(|| test.name.clone());
+        }
+        whole.compared(launcher, run, (place, outcome), test)
+    }
+
+    fn compared(
+        self,
+        launcher: &Launcher,
+        run: &Run<'_>,
+        (place, outcome): (&Place, &Outcome),
+        test: Option<&Test>,
+    ) -> Result<Replay, Error> {
+        // The replays of tests that ran alone can overlap. They need only the traces of the tests with that name.
+        let alone = test.filter(|test| test.ran_alone);
+        let own_traces = |test: &Test| {
+            let namesakes = outcome.tests.iter().filter(|other| other.id == test.id);
+            let traces = namesakes.flat_map(|other| &outcome.reports[other.findings.0].traces);
+            Vec::from_iter(traces.map(|trace| PathBuf::from(&trace.path)))
+        };
+        let (traces, test) = (alone.map_or_else(|| place.traces(), own_traces), test.map(|test| &*test.id));
+        let name = alone.map_or_else(|| "replay".into(), |test| format!("replay-{}", test.findings.0));
+        let directory = Temporary(place.path().join(name));
+        let again = Place::new(Some(&directory.0), Path::new("")).map_err(Error::Other)?;
+        let jobs = run.jobs.filter(|_| outcome.is_split);
+        let repeated = launcher.run(&again, &Run { echo: false, has_started: None, jobs, ..*run })?;
+        if matches!(repeated.end, End::Interrupted | End::TookTooLong(_)) {
+            return Ok(self);
+        }
+        let options = &launcher.checker().settings.options;
+        let result = |outcome: &Outcome| if outcome.has_failed(options) { "failed" } else { "passed" };
+        let difference = compare::difference(&traces, &again.traces(), test).or_else(|| {
+            let (first, second) = (result(outcome), result(&repeated));
+            (first != second).then(|| format!("the first run {first}, but the replay {second} with the same events"))
+        });
+        Ok(Replay { verified: difference.is_none(), difference, ..self })
+    }
+
+    /// Writes the command and the result of its verification, each line after `indent`.
+    pub(crate) fn write(&self, out: &mut dyn Write, indent: &str) -> io::Result<()> {
+        let is_here = env::current_dir().is_ok_and(|here| here == Path::new(&self.directory));
+        let cd = if is_here { String::new() } else { format!("cd {} && ", quoted(&self.directory)) };
+        writeln!(out, "{indent}replay: {cd}{}", Escaped(&self.command))?;
+        match (&self.difference, &self.needs_suite) {
+            (Some(difference), _) => {
+                writeln!(out, "{indent}        a replay differed: {}", Escaped(difference))?;
+                writeln!(out, "{indent}        {USUAL_CAUSES}")
+            }
+            _ if !self.verified => Ok(()),
+            (None, Some(test)) => {
+                writeln!(out, "{indent}        verified; {} runs differently without the other tests", Escaped(test))
+            }
+            (None, None) => writeln!(out, "{indent}        verified: a replay gave the same events"),
+        }
+    }
+}
+
+/// The seed of the first failed test that the madsim adapter recorded, which names it `NAME seed=N`.
+fn madsim_seed(launcher: &Launcher, outcome: &Outcome) -> Option<u64> {
+    let mut failed = outcome.failed_tests(&launcher.checker().settings.options).filter(|_| !launcher.is_go());
+    failed.find_map(|test| test.name.rsplit_once(" seed=")?.1.parse().ok())
+}
+
+/// A directory that is removed on drop.
+struct Temporary(PathBuf);
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.0);
+    }
+}

@@ -1,0 +1,18 @@
+//! The seeds of simulated runs. The submodules handle hangs, tests that cannot be simulated, and the
+//! comparison of a run with its replay.
+
+pub(super) mod compare;
+pub(crate) mod hangs;
+pub(crate) mod left_out;
+pub(crate) mod refusal;
+
+/// The environment variable from which a simulated process reads its seed.
+pub(crate) const SEED: &str = "PEERSCOPE_SEED";
+
+/// The environment variable with a run's number in a soak. A simulated run's number is its seed, also in a replay.
+pub(crate) const SOAK_RUN: &str = "PEERSCOPE_SOAK_RUN";
+
+/// The variables that give a command its seed.
+pub(crate) fn variables(seed: Option<u64>) -> impl Iterator<Item = (&'static str, String)> {
+    seed.into_iter().flat_map(|seed| [SEED, SOAK_RUN].map(|name| (name, seed.to_string())))
+}
