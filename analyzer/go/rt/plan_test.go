@@ -1,59 +1,155 @@
 package rt
 
 import (
+	"fmt"
+	"os"
 	"reflect"
+	"strconv"
+	"strings"
 	"testing"
 )
 
-// delayedArrivals returns which of ten arrivals of a peer at a lock are delayed.
-func delayedArrivals(t *testing.T, rules, src string, peer int) (delayed []uint64) {
-	p, err := parsePlan(planHeader + "7\n" + rules + "\n")
+// vectorRun is one run of a plan from analyzer/plans.txt, which describes its own format.
+type vectorRun struct {
+	text string
+	plan *runPlan // Parsed at the first arrival.
+}
+
+// arrive makes count arrivals and returns their outcomes.
+func (run *vectorRun) arrive(t *testing.T, fields []string, count int) (outcomes []string) {
+	if run.plan == nil {
+		run.plan = mustParsePlan(t, run.text)
+	}
+	keys := map[string]string{"at": "a:1", "point": "lock", "test": "t", "inc": "0", "effect": "", "cluster": "", "peer": ""}
+	for _, field := range fields {
+		key, value, _ := strings.Cut(field, "=")
+		if _, ok := keys[key]; !ok {
+			t.Fatalf("unknown key in %q", field)
+		}
+		keys[key] = value
+	}
+	id := func(text string) interface{} {
+		if n, err := strconv.Atoi(text); err == nil {
+			return n
+		}
+		return text
+	}
+	scope := NewScope(keys["test"], id(keys["cluster"]), id(keys["peer"]), id(keys["inc"]).(int))
+	lines, does := strings.Split(keys["at"], ","), effect(keys["effect"])
+	for i := 0; i < count; i++ {
+		src, outcome := lines[i%len(lines)], "-"
+		if nth, rule, draw := run.plan.arrive(&Site{key: hashString(src), Src: src}, point(keys["point"]), does, scope); rule != nil {
+			amount := rule.duration
+			if does == preempts {
+				amount = rule.rankFor(draw)
+			}
+			outcome = fmt.Sprintf("%d:%d:%d", rule.index, nth, amount)
+		}
+		outcomes = append(outcomes, outcome)
+	}
+	return outcomes
+}
+
+func mustParsePlan(t *testing.T, text string) *runPlan {
+	p, err := parsePlan(text)
+	if err != nil {
+		t.Fatalf("%q is refused: %v", text, err)
+	}
+	return p
+}
+
+func setLab(t *testing.T, value bool) {
+	old := isLab
+	isLab = value
+	t.Cleanup(func() { isLab = old })
+}
+
+func TestPlanVectors(t *testing.T) {
+	file, err := os.ReadFile("../../plans.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.exempt = []sourceRange{{"config.go", 10, 20}}
-	for i := 0; i < 10; i++ {
-		if nth, rule, _ := p.arrive(&Site{key: 1, Src: src}, beforeLock, delays, NewScope("TestA", nil, peer, 0)); rule != nil {
-			delayed = append(delayed, nth)
+	setLab(t, true)
+	unescape := strings.NewReplacer(`\n`, "\n", `\t`, "\t").Replace
+	var run vectorRun
+	var samples map[string][]string
+	applies, vectors := false, 0
+	for i, line := range strings.Split(string(file), "\n") {
+		words := strings.Fields(line)
+		if len(words) == 0 || line[0] == '#' || !applies && words[0] != "vector" {
+			continue
+		}
+		expect := func(holds bool, got interface{}) {
+			if !holds {
+				t.Errorf("plans.txt:%d: %s: got %v", i+1, line, got)
+			}
+		}
+		sample := func(name string) []string {
+			expect(samples[name] != nil, "an unknown sample")
+			return samples[name]
+		}
+		switch command, args := words[0], words[1:]; command {
+		case "vector":
+			if applies = args[0] == "all" || strings.Contains(","+args[0]+",", ",go,"); applies {
+				vectors++
+			}
+			run, samples = vectorRun{}, map[string][]string{}
+		case "plan":
+			run = vectorRun{text: planHeader + args[0] + "\n"}
+		case "rule":
+			expect(run.plan == nil, "a rule after an arrival")
+			run.text += strings.Join(args, "\t") + "\n"
+		case "arrive":
+			fields, outcomes, hasArrow := strings.Cut(strings.Join(args, " "), "->")
+			want := strings.Fields(outcomes)
+			got := run.arrive(t, strings.Fields(fields), len(want))
+			expect(hasArrow && reflect.DeepEqual(got, want), strings.Join(got, " "))
+		case "sample":
+			outcomes := run.arrive(t, args[1:], 1000)
+			for j, outcome := range outcomes {
+				_, outcomes[j], _ = strings.Cut(outcome, ":") // Empty if no rule fired.
+			}
+			samples[args[0]] = outcomes
+		case "same", "differ":
+			expect(reflect.DeepEqual(sample(args[0]), sample(args[1])) == (command == "same"), "the opposite")
+		case "fires":
+			var count, least, most int
+			for _, outcome := range sample(args[0]) {
+				if outcome != "" {
+					count++
+				}
+			}
+			_, err := fmt.Sscan(strings.Join(args[1:], " "), &least, &most)
+			expect(err == nil && least <= count && count <= most, count)
+		case "accept":
+			_, err := parsePlan(unescape(strings.Join(args, " ")))
+			expect(err == nil, err)
+		case "refuse":
+			_, err := parsePlan(unescape(strings.Join(args[1:], " ")))
+			expect(err != nil && strings.HasPrefix(err.Error(), "line "+args[0]+": "), err)
+		default:
+			expect(false, "an invalid command")
 		}
 	}
-	return delayed
-}
-
-func TestRulesSelectArrivals(t *testing.T) {
-	for _, c := range []struct {
-		rule, src string
-		want      []uint64
-	}{
-		{"at=a.go:1\ttest=TestA\tpeer=2\tinc=0\tnth=3", "a.go:1", []uint64{3}},
-		{"limit=2", "config.go:21", []uint64{1, 2}},
-		{"limit=2", "config.go:20", nil},
-		{"at=a.go:2", "a.go:1", nil},
-		{"test=TestB", "a.go:1", nil},
-		{"peer=1", "a.go:1", nil},
-		{"inc=1", "a.go:1", nil},
-		{"point=unlock", "a.go:1", nil},
-		{"effect=delay-test", "a.go:1", nil},
-		{"effect=preempt", "a.go:1", nil},
-	} {
-		if got := delayedArrivals(t, "point=lock\tfor=5\t"+c.rule, c.src, 2); !reflect.DeepEqual(got, c.want) {
-			t.Errorf("%q at %s: delayed %v, want %v", c.rule, c.src, got, c.want)
-		}
+	if vectors <= 10 {
+		t.Errorf("only %d vectors apply", vectors)
 	}
 }
 
-func TestDrawsSurviveEditsAndShrinking(t *testing.T) {
-	first := delayedArrivals(t, "point=start\tfor=9\npoint=lock\tfor=5\tppm=500000\tat=a.go:1", "a.go:1", 0)
-	moved := delayedArrivals(t, "point=lock\tfor=5\tppm=500000\tat=a.go:8", "a.go:8", 0)
-	if len(first) == 0 || len(first) == 10 || !reflect.DeepEqual(first, moved) {
-		t.Errorf("delayed %v, and after the edit %v", first, moved)
+func TestExemptFunctionsAreNotDelayed(t *testing.T) {
+	run := vectorRun{plan: mustParsePlan(t, planHeader+"7\npoint=lock\tfor=5\n")}
+	run.plan.exempt = []sourceRange{{"config.go", 10, 20}}
+	got := run.arrive(t, []string{"at=config.go:9,config.go:10,config.go:20,config.go:21,a.go:10"}, 5)
+	if want := "0:1:5 - - 0:1:5 0:1:5"; strings.Join(got, " ") != want {
+		t.Errorf("got %v, want %s", got, want)
 	}
 }
 
-func TestDamagedPlansAreRefused(t *testing.T) {
-	for _, text := range []string{"", "7", "peerscope-plan 2 7", planHeader + "7\nfor=soon", planHeader + "7\nnew=1"} {
-		if _, err := parsePlan(text); err == nil {
-			t.Errorf("%q was accepted", text)
-		}
+func TestPeersShareArrivalsOutsideTheLabs(t *testing.T) {
+	setLab(t, false)
+	run := vectorRun{text: planHeader + "7\npoint=lock\tfor=5\tpeer=2\n"}
+	got := append(run.arrive(t, []string{"peer=1"}, 1), run.arrive(t, []string{"peer=2", "inc=1"}, 1)...)
+	if want := "- 0:2:5"; strings.Join(got, " ") != want {
+		t.Errorf("got %v, want %s", got, want)
 	}
 }

@@ -56,6 +56,14 @@ func (s *Site) provoke(at point) {
 	time.Sleep(time.Duration(rule.duration))
 }
 
+// rankFor returns the rank of a preemption, given the random number of its arrival.
+func (r *planRule) rankFor(draw uint64) uint64 {
+	if r.rank == 0 {
+		return 1 + draw>>32%maxRank
+	}
+	return r.rank
+}
+
 // offerTurn lets other goroutines go first if the plan says so. A preemption that changes nothing is not recorded.
 func (s *Site) offerTurn(at point) {
 	if plan == nil || s == nil || !isSimulated {
@@ -69,10 +77,7 @@ func (s *Site) offerTurn(at point) {
 	if rule == nil {
 		return
 	}
-	rank := rule.rank
-	if rank == 0 {
-		rank = 1 + draw>>32%maxRank
-	}
+	rank := rule.rankFor(draw)
 	if wouldBeOvertaken(rank) {
 		g.Emit(s, "fault", "what", "preempt", "detail", "other tasks go first", "before", string(at), "rank", rank, "rule", rule.index, "nth", nth)
 		preempt(rank)

@@ -187,43 +187,53 @@ fn hash(text: &str) -> u64 {
 }
 
 #[cfg(test)]
+#[path = "../../../../analyzer/tests/scheduler/vectors.rs"]
+mod vectors;
+
+#[cfg(test)]
 mod tests {
     use proptest::option::of;
     use proptest::prelude::*;
 
+    use super::vectors::{Firing, Interpreter, Keys};
     use super::*;
 
     const HERE: Arrival<'static> =
         Arrival { file: "a.rs", line: 3, point: Point::Lock, test: "t", cluster: None, peer: None, incarnation: 0 };
 
-    /// Which of 1,000 arrivals are delayed. Spaces in `rules` stand for tabs.
-    fn delayed(seed: u64, rules: &str, arrival: Arrival<'_>) -> Vec<u64> {
-        let mut plan = Plan::parse(&format!("{HEADER}{seed}\n{}", rules.replace(' ', "\t"))).unwrap();
-        (0..1000).filter_map(|_| plan.arrive(&arrival)).map(|delay| delay.nth).collect()
-    }
+    impl Interpreter for Plan {
+        const NAME: &str = "recorder";
 
-    #[test]
-    fn each_condition_narrows_a_rule() {
-        let rule = "point=lock for=5 at=a.rs:3 test=t peer=2 inc=1 limit=2";
-        let arrival = Arrival { peer: Some(&Value::U64(2)), incarnation: 1, ..HERE };
-        assert_eq!(delayed(1, rule, arrival), [1, 2]);
-        assert_eq!(delayed(1, &format!("{rule} nth=7"), arrival), [7]);
-        for other in ["point=unlock", "at=a.rs:4", "at=b.rs:3", "test=u", "peer=1", "inc=0", "cluster=1"] {
-            assert!(delayed(1, &format!("{rule} {other}"), arrival).is_empty(), "{other}");
+        fn load(text: &str) -> Result<Plan, Option<String>> {
+            Plan::parse(text).map_err(Some)
+        }
+
+        fn visit(&mut self, keys: &Keys<'_>) -> Option<Firing> {
+            assert_eq!(keys["effect"], "", "the recorder only delays");
+            let (file, line) = keys["at"].rsplit_once(':').unwrap();
+            let points = [Point::Lock, Point::Channel, Point::Sync, Point::Start];
+            let id = |text: &str| text.parse().map_or_else(|_| Value::Text(text.into()), Value::U64);
+            let [cluster, peer] = [keys["cluster"], keys["peer"]].map(|text| (!text.is_empty()).then(|| id(text)));
+            let arrival = Arrival {
+                file,
+                line: line.parse().unwrap(),
+                point: points.into_iter().find(|point| point.name() == keys["point"]).unwrap(),
+                test: keys["test"],
+                cluster: cluster.as_ref(),
+                peer: peer.as_ref(),
+                incarnation: keys["inc"].parse().unwrap(),
+            };
+            self.arrive(&arrival).map(|delay| [delay.rule, delay.nth, delay.duration_ns])
         }
     }
 
     #[test]
-    fn draws_depend_on_the_seed_but_not_on_line_or_position() {
-        let rule = "point=lock for=5 ppm=100000 at=a.rs";
-        let drawn = delayed(1, &format!("{rule}:3"), HERE);
-        assert!((70..130).contains(&drawn.len()), "{drawn:?}");
-        assert_eq!(delayed(1, &format!("point=sync for=1\n{rule}:9"), Arrival { line: 9, ..HERE }), drawn);
-        assert_ne!(delayed(2, &format!("{rule}:3"), HERE), drawn);
+    fn the_vectors_hold() {
+        vectors::check::<Plan>();
     }
 
     #[test]
-    fn errors_name_the_line() {
+    fn errors_say_what_is_wrong() {
         for (text, why) in [
             ("peerscope-plan 2 1\n", "line 1: expected `peerscope-plan 1 SEED`"),
             ("peerscope-plan 1 1\npoint=lock\n", "line 2: expected `point` and `for`"),

@@ -1,0 +1,37 @@
+//! Unit tests for the safe modules of the scheduler, which is not a Cargo package. They are compiled into this test
+//! under their own names, so that their `crate::` paths resolve.
+
+extern crate alloc;
+
+#[path = "../../scheduler/locks.rs"]
+#[allow(dead_code, reason = "the rest of the scheduler is not compiled")]
+mod locks;
+#[path = "../../scheduler/plan.rs"]
+#[allow(dead_code, reason = "the rest of the scheduler is not compiled")]
+mod plan;
+#[path = "../../scheduler/protocol.rs"]
+mod protocol;
+#[path = "../../scheduler/queue.rs"]
+#[allow(dead_code, reason = "the rest of the scheduler is not compiled")]
+mod queue;
+#[path = "../../scheduler/wakers.rs"]
+#[allow(dead_code, reason = "the rest of the scheduler is not compiled")]
+mod wakers;
+
+mod locks_tests;
+mod plan_tests;
+mod protocol_tests;
+mod queue_tests;
+mod vectors;
+mod wakers_tests;
+
+/// Replaces the scheduler's module, which needs assembly and system calls.
+mod stack {
+    use crate::protocol::Place;
+
+    #[derive(Clone, Copy, Default)]
+    pub(crate) struct Site {
+        pub(crate) place: Place,
+        pub(crate) path: u64,
+    }
+}
