@@ -3,8 +3,9 @@
 
 use crate::baton::Baton;
 use crate::clock::{MONOTONIC, REALTIME, SECOND};
+use crate::files::CHANGING;
 use crate::kernel::{self, *};
-use crate::protocol::Refusal;
+use crate::protocol::{Choice, Refusal};
 use crate::queue::NEVER;
 
 /// Programs see this many processors, as in Go.
@@ -61,6 +62,7 @@ impl Baton {
     /// The arguments must be valid for the call.
     unsafe fn simulate(&mut self, number: usize, arguments: Arguments) -> isize {
         const ABORT: u32 = 6;
+        const INSECURE: u32 = 4;
         let [a, b, c, d, ..] = arguments;
         // SAFETY: the caller's promise.
         unsafe {
@@ -78,7 +80,9 @@ impl Baton {
                 CLOCK_NANOSLEEP => self.sleep(a, b, load(c)),
                 TIMERFD_CREATE => self.create_alarm(a, b),
                 TIMERFD_SETTIME => self.set_alarm(arguments).unwrap_or_else(|| self.refuse(Refusal::Call, number)),
-                GETRANDOM => self.fill(array(a, b)),
+                // This is how `std` asks for the keys of a thread's hash maps.
+                GETRANDOM if b == 16 && c as u32 == INSECURE => self.fill(array(a, b), Choice::MapOrder),
+                GETRANDOM => self.fill(array(a, b), Choice::Random),
                 // Panic messages show it.
                 GETTID => 1 + self.running as isize,
                 SCHED_GETAFFINITY => {
@@ -121,6 +125,7 @@ impl Baton {
                 }
                 OPEN | MKDIR | UNLINK => self.file_call(number, arguments, a),
                 OPENAT | STATX => self.file_call(number, arguments, b),
+                _ if CHANGING.contains(&number) => self.change_files(number, arguments),
                 // Callers fall back to calls that we can inspect.
                 SENDFILE | SPLICE | CLONE3 => ENOSYS,
                 KILL | TKILL if matches!(b as u32, 0 | ABORT) => kernel::call(number, arguments),

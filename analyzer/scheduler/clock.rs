@@ -4,7 +4,7 @@ use alloc::collections::BTreeMap;
 
 use crate::baton::Baton;
 use crate::kernel::{self, Arguments, input, load, output, store};
-use crate::protocol::{Awaited, mix};
+use crate::protocol::{Awaited, Choice, mix};
 use crate::queue::{NEVER, STEP, TIMER_SLACK, Timer};
 use crate::simulation::Simulation;
 
@@ -71,6 +71,7 @@ impl Simulation {
     }
 
     pub(crate) fn create_alarm(&mut self, clock: usize, flags: usize) -> isize {
+        self.note_choice(Choice::Clock);
         // SAFETY: no pointers.
         let descriptor = unsafe { kernel::call(kernel::EVENTFD, [0, flags]) };
         if descriptor >= 0 {

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use crate::baton::Baton;
 use crate::files::{FileType, file_type};
 use crate::kernel::{self, Arguments, EAGAIN, SOL_SOCKET, array, output};
-use crate::protocol::{Awaited, Kind};
+use crate::protocol::{Awaited, Choice, Kind};
 use crate::queue::{NEVER, ThreadId};
 use crate::simulation::Simulation;
 
@@ -119,7 +119,7 @@ impl Baton {
             }
             match kind {
                 FileType::Regular(inode) if is_output => self.note_change(inode),
-                FileType::Random if number == kernel::READ => return self.fill(array(buffer, length)),
+                FileType::Random if number == kernel::READ => return self.fill(array(buffer, length), Choice::Random),
                 FileType::Regular(_) | FileType::Random => {}
                 FileType::Socket(inode) => return self.transfer_all(number, arguments, is_output, Some(inode)),
                 FileType::Other => return self.transfer_all(number, arguments, is_output, None),
@@ -197,7 +197,8 @@ impl Baton {
     }
 
     /// Fills `buffer` with random bytes from the seed, and returns its length.
-    pub(crate) fn fill(&mut self, buffer: &mut [u8]) -> isize {
+    pub(crate) fn fill(&mut self, buffer: &mut [u8], choice: Choice) -> isize {
+        self.note_choice(choice);
         let entropy = &mut self.me().entropy;
         for chunk in buffer.chunks_mut(8) {
             chunk.copy_from_slice(&entropy.next().to_le_bytes()[..chunk.len()]);

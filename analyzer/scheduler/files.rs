@@ -2,12 +2,23 @@
 //! machine are hidden, and modification times come from the virtual clock.
 
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 use core::ffi::CStr;
 
 use crate::clock::{self, REALTIME, SECOND, Timespec};
-use crate::kernel::{self, Arguments, load, output, store};
+use crate::kernel::{self, *};
 use crate::protocol::Header;
 use crate::simulation::Simulation;
+
+/// The calls that can change a path, apart from those in [`crate::calls::SIMULATED`]. They are only observed.
+#[rustfmt::skip]
+pub(crate) const CHANGING: &[usize] = &[
+    CREAT, OPENAT2, TRUNCATE, CHMOD, FCHMODAT, MKDIRAT, MKNOD, MKNODAT, RMDIR, UNLINKAT, RENAME, RENAMEAT, RENAMEAT2, LINK,
+    LINKAT, SYMLINK, SYMLINKAT,
+];
+
+/// `AT_FDCWD`.
+const WORKING_DIRECTORY: usize = -100_isize as usize;
 
 /// What a descriptor refers to.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -25,7 +36,7 @@ pub(crate) fn file_type(descriptor: usize) -> FileType {
     const DEV_URANDOM: u64 = 0x109;
     let mut status = [0_u64; 18];
     // SAFETY: the buffer has the size of `struct stat`.
-    unsafe { kernel::call(kernel::FSTAT, [descriptor, output(&mut status)]) };
+    unsafe { kernel::call(FSTAT, [descriptor, output(&mut status)]) };
     let [_, inode, _, mode, _, device, ..] = status;
     match (mode & 0o170_000, device) {
         (0o100_000, _) => FileType::Regular(inode),
@@ -44,20 +55,62 @@ fn is_hidden(path: &CStr) -> bool {
 fn real_time() -> u64 {
     let mut time: Timespec = [0; 2];
     // SAFETY: the buffer is a `timespec`.
-    unsafe { kernel::call(kernel::CLOCK_GETTIME, [REALTIME, output(&mut time)]) };
+    unsafe { kernel::call(CLOCK_GETTIME, [REALTIME, output(&mut time)]) };
     clock::ns(time)
 }
 
+/// Resolves `path` from the descriptor `directory`, without following symbolic links. The result for the root is empty.
+fn absolute(directory: usize, path: &[u8]) -> Vec<u8> {
+    const MAX_PATH: usize = 4096;
+    let mut start = Vec::new();
+    if !path.starts_with(b"/") {
+        start.resize(MAX_PATH, 0);
+        let buffer = output(&mut start[..]);
+        // SAFETY: the buffer is valid for its length, and the name of the link ends with a zero.
+        let length = unsafe {
+            if directory as i32 == WORKING_DIRECTORY as i32 {
+                kernel::call(GETCWD, [buffer, MAX_PATH]) - 1
+            } else {
+                let link = alloc::format!("/proc/self/fd/{}\0", directory as i32);
+                kernel::call(READLINK, [input(&*link), buffer, MAX_PATH])
+            }
+        };
+        start.truncate(length.max(0) as usize);
+    }
+    let mut clean = Vec::new();
+    for name in [&start[..], path].into_iter().flat_map(|part| part.split(|byte| *byte == b'/')) {
+        match name {
+            b"" | b"." => {}
+            b".." => clean.truncate(clean.iter().rposition(|byte| *byte == b'/').unwrap_or(0)),
+            _ => clean.extend(b"/".iter().chain(name)),
+        }
+    }
+    clean
+}
+
+fn is_under(path: &[u8], directory: &[u8]) -> bool {
+    matches!(path.strip_prefix(directory), Some([] | [b'/', ..]))
+}
+
 pub(crate) struct Files {
+    /// The run's own `TMPDIR`. The default, `/tmp`, is shared.
+    temporary: Option<Vec<u8>>,
     real_start: u64,
     /// The virtual time of the last change, by inode.
     changed: BTreeMap<u64, u64>,
 }
 
 impl Files {
-    pub(crate) fn new() -> Files {
+    pub(crate) fn new(temporary: Option<&CStr>) -> Files {
+        let temporary = temporary.filter(|it| !it.is_empty()).map(|it| absolute(WORKING_DIRECTORY, it.to_bytes()));
         // The kernel stamps files with a clock that lags by up to 10 ms.
-        Files { real_start: real_time() - SECOND / 100, changed: BTreeMap::new() }
+        Files { temporary, real_start: real_time() - SECOND / 100, changed: BTreeMap::new() }
+    }
+
+    /// Whether another run could use this absolute path. The recorder's trace has a name of its own in each run.
+    fn is_shared(&self, path: &[u8]) -> bool {
+        let is_device = is_under(path, b"/dev") && !is_under(path, b"/dev/shm");
+        !is_device && !path.ends_with(b".pscope") && !self.temporary.as_ref().is_some_and(|own| is_under(path, own))
     }
 }
 
@@ -79,10 +132,59 @@ impl Simulation {
             let path = if path == 0 { c"" } else { CStr::from_ptr(path as _) };
             self.note_use(path.to_bytes());
             match number {
-                kernel::STATX => self.file_status(arguments),
-                _ if is_hidden(path) => kernel::ENOENT,
-                _ => kernel::call(number, arguments),
+                STATX => self.file_status(arguments),
+                _ if is_hidden(path) => ENOENT,
+                _ => self.change_files(number, arguments),
             }
+        }
+    }
+
+    /// Makes a call, and notes whether it tries to change a shared path.
+    ///
+    /// # Safety
+    /// The arguments must be valid for the call.
+    pub(crate) unsafe fn change_files(&self, number: usize, arguments: Arguments) -> isize {
+        /// `O_WRONLY`, `O_RDWR`, `O_CREAT` and `O_TRUNC`.
+        const WRITING: usize = 0o1103;
+        const HERE: usize = WORKING_DIRECTORY;
+        let [a, b, c, d, ..] = arguments;
+        // SAFETY: the caller's promise.
+        unsafe {
+            let result = kernel::call(number, arguments);
+            let paths: &[(usize, usize)] = match number {
+                OPEN if b & WRITING == 0 => &[],
+                OPENAT if c & WRITING == 0 => &[],
+                OPENAT2 if load::<usize>(c).unwrap_or(0) & WRITING == 0 => &[],
+                // `create_dir_all` tries this before it checks.
+                MKDIR | MKDIRAT if result == EEXIST => &[],
+                OPENAT | OPENAT2 | FCHMODAT | MKDIRAT | MKNODAT | UNLINKAT => &[(a, b)],
+                RENAME => &[(HERE, a), (HERE, b)],
+                RENAMEAT | RENAMEAT2 => &[(a, b), (c, d)],
+                LINK | SYMLINK => &[(HERE, b)],
+                LINKAT => &[(c, d)],
+                SYMLINKAT => &[(b, c)],
+                _ => &[(HERE, a)],
+            };
+            for (directory, path) in paths.iter().filter(|(_, path)| *path != 0) {
+                self.note_write(*directory, CStr::from_ptr(*path as _).to_bytes());
+            }
+            result
+        }
+    }
+
+    fn note_write(&self, directory: usize, path: &[u8]) {
+        let is_watched = !self.is_in_harness() && self.log.get(Header::HasWritten) == 0;
+        if is_watched && self.files.is_shared(&absolute(directory, path)) {
+            self.log.set(Header::HasWritten, 1);
+        }
+    }
+
+    /// Notes that a Unix socket gets this name, which ends with a zero.
+    pub(crate) fn note_bound(&self, name: &[u8]) {
+        match name {
+            // All processes share the abstract names.
+            [0, ..] => self.log.set(Header::HasWritten, 1),
+            _ => self.note_write(WORKING_DIRECTORY, name.strip_suffix(&[0]).unwrap_or(name)),
         }
     }
 
@@ -102,7 +204,7 @@ impl Simulation {
         // SAFETY: the caller's promise. The offsets are those of `struct statx`, which the kernel has just written.
         unsafe {
             let (result, status, run) =
-                (kernel::call(kernel::STATX, arguments), arguments[4], self.files.real_start..=real_time());
+                (kernel::call(STATX, arguments), arguments[4], self.files.real_start..=real_time());
             let read = |address| load(address).map_or(0, clock::ns);
             let is_unchanged = result == 0 && read(status + CHANGE_TIME) < *run.start();
             for time in TIMES.map(|offset| status + offset).into_iter().filter(|_| result == 0) {

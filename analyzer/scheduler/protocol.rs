@@ -50,7 +50,25 @@ pub(crate) enum Header {
     HasFilledBuffer,
     /// 1 if the program has used a file or a named Unix socket, which another process could use too.
     HasUsedFiles,
+    /// A bit for each [`Choice`] that the test has made.
+    Choices,
+    /// 1 if the test has changed a path, or bound a named Unix socket, outside `TMPDIR` and `/dev`.
+    HasWritten,
 }
+
+/// What a test can leave to the seed. Each is the number of a bit in [`Header::Choices`].
+#[derive(Clone, Copy)]
+pub(crate) enum Choice {
+    /// There is a thread besides the harness's and the test's.
+    Order,
+    /// `std` has drawn the keys of a thread's hash maps.
+    MapOrder,
+    Random,
+    Clock,
+}
+
+/// The name of each [`Choice`], by bit number. Go's traces use the same names.
+pub(crate) const CHOICES: [&str; 4] = ["order", "map-order", "random", "clock"];
 
 /// Declares an enum that is stored as a number.
 macro_rules! numbered {

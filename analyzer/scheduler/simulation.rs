@@ -14,7 +14,7 @@ use crate::kernel;
 use crate::locks::{Call, Hold, Holds};
 use crate::log::Log;
 use crate::plan::Plan;
-use crate::protocol::{Awaited, DETAILED_RECORDS, Hang, Header, Kind, Origin, Record, Refusal, STOPPED, mix};
+use crate::protocol::{Awaited, Choice, DETAILED_RECORDS, Hang, Header, Kind, Origin, Record, Refusal, STOPPED, mix};
 use crate::queue::{NEVER, Next, Queue, Random, ThreadId, Timer, WAKE_UP};
 use crate::sockets::Sockets;
 use crate::stack::{Places, Site};
@@ -116,7 +116,7 @@ pub(crate) struct Simulation {
 }
 
 impl Simulation {
-    pub(crate) fn new(log: Log, places: Places, plan: Plan) -> Simulation {
+    pub(crate) fn new(log: Log, places: Places, plan: Plan, files: Files) -> Simulation {
         let seed = mix(log.get(Header::Seed), log.get(Header::Test));
         Simulation {
             threads: BTreeMap::from([(0, Thread::new(seed, Site::default()))]),
@@ -127,7 +127,7 @@ impl Simulation {
             futexes: BTreeSet::new(),
             descriptors: Descriptors::default(),
             clock: Clock::new(seed),
-            files: Files::new(),
+            files,
             sockets: Sockets::default(),
             holds: Holds::default(),
             wakers: Wakers::default(),
@@ -155,6 +155,17 @@ impl Simulation {
     /// Whether the running thread is the test harness's own, which is not a part of the test.
     pub(crate) fn is_in_harness(&self) -> bool {
         self.running < self.leader
+    }
+
+    /// Notes a choice that the running thread makes, unless that is the harness's.
+    pub(crate) fn note_choice(&self, choice: Choice) {
+        if !self.is_in_harness() {
+            self.set_choice(choice);
+        }
+    }
+
+    pub(crate) fn set_choice(&self, choice: Choice) {
+        self.log.set(Header::Choices, self.log.get(Header::Choices) | 1 << choice as u64);
     }
 
     /// Finds the running thread's site, where it may access `address`, and whether it has entered or left a lock's call.

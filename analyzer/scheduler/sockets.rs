@@ -154,6 +154,7 @@ impl Simulation {
         let name = Vec::from_iter(path.chain([0]));
         self.note_use(&name);
         if number == kernel::BIND {
+            self.note_bound(&name);
             self.sockets.unix_names.insert(name);
         // SAFETY: the name ends with a zero.
         } else if !self.sockets.unix_names.contains(&name) && (*first == 0 || unsafe { exists(&name) }) {

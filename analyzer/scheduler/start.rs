@@ -5,6 +5,7 @@ use core::ffi::{CStr, c_char, c_int};
 use core::ops::Range;
 
 use crate::baton::{Baton, thread_pointer};
+use crate::files::Files;
 use crate::kernel::{self, array, input, output};
 use crate::log::Log;
 use crate::plan::Plan;
@@ -47,7 +48,8 @@ unsafe extern "C" fn start(_: c_int, arguments: usize, environment: *const *cons
         unsafe { (array(getauxval(PROGRAM_HEADERS), getauxval(PROGRAM_HEADER_COUNT)), getauxval(VDSO)) };
     let (base, code) = executable(headers);
     crate::calls::id_address();
-    let mut baton = Baton::start(Simulation::new(log, Places::new(base, code), plan));
+    let files = Files::new(variable("TMPDIR"));
+    let mut baton = Baton::start(Simulation::new(log, Places::new(base, code), plan, files));
     baton.me().handle = thread_pointer();
     // SAFETY: no arguments.
     baton.begin_thread(unsafe { kernel::call(kernel::GETTID, []) } as u64, main_stack(arguments));

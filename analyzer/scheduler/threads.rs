@@ -10,7 +10,7 @@ use core::ops::Range;
 
 use crate::baton::{Baton, Turn};
 use crate::plan::{Effect, Injection, Point};
-use crate::protocol::{Awaited, Hang, Header, Kind, MAX_RECORDS, Operation, Record, Refusal};
+use crate::protocol::{Awaited, Choice, Hang, Header, Kind, MAX_RECORDS, Operation, Record, Refusal};
 use crate::queue::{NEVER, START_UP, TIMER_SLACK, ThreadId, Timer};
 use crate::simulation::{Thread, Wait};
 use crate::stack::Site;
@@ -113,6 +113,7 @@ impl Baton {
 
     /// A step that reads the clock. Returns the time.
     pub(crate) fn read_clock(&mut self) -> u64 {
+        self.note_choice(Choice::Clock);
         if !self.locate(None).place.is_quiet {
             self.advance(1, true);
         }
@@ -193,6 +194,9 @@ impl Baton {
     pub(crate) fn block(&mut self, on: Awaited, object: usize, deadline: u64) -> bool {
         let (running, now, since) = (self.running, self.queue.now, self.stamp());
         let limit = if deadline == NEVER { NEVER } else { deadline.saturating_sub(now) };
+        if deadline != NEVER {
+            self.note_choice(Choice::Clock);
+        }
         let until = deadline.max(now).saturating_add(self.me().random.within(TIMER_SLACK));
         self.suspend(Wait { on, object, since, until, limit });
         if on == Awaited::Futex {
@@ -218,6 +222,9 @@ impl Baton {
             self.refuse(Refusal::TooManyThreads, 0);
         }
         let thread = Thread::new(self.me().random.next(), site);
+        if id > self.leader {
+            self.set_choice(Choice::Order);
+        }
         self.created += 1;
         self.log.set(Header::Threads, self.created.into());
         (id, self.threads.entry(id).or_insert(thread).turn)

@@ -10,7 +10,9 @@ use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use crate::baton::Baton;
 use crate::calls::{REFUSED, SIMULATED, dispatch};
+use crate::files::CHANGING;
 use crate::kernel::{self, Arguments, CLONE, PRCTL, SIGACTION, SIGPROCMASK, input, load, output, store};
+use crate::protocol::Choice;
 
 const SIGSEGV: usize = 11;
 const SIGSYS: usize = 31;
@@ -86,7 +88,7 @@ fn filter() -> Vec<u64> {
     let skip_if_equal = |value, yes, no| instruction(0x15, yes, no, value);
     let (allow, trap) = (instruction(6, 0, 0, 0x7fff_0000), instruction(6, 0, 0, 0x3_0000));
     let refused = REFUSED.iter().flat_map(|(_, numbers)| *numbers).filter(|number| **number != CLONE);
-    let numbers = Vec::from_iter(SIMULATED.iter().chain(refused).chain(&[SIGACTION, SIGPROCMASK]));
+    let numbers = Vec::from_iter(SIMULATED.iter().chain(CHANGING).chain(refused).chain(&[SIGACTION, SIGPROCMASK]));
     let listed =
         numbers.iter().enumerate().map(|(index, number)| skip_if_equal(**number, numbers.len() - index + 3, 0));
     let clone = [skip_if_equal(CLONE, 0, 2), load(16), instruction(0x45, 0, 1, CLONE_THREAD), allow];
@@ -169,6 +171,7 @@ extern "C" fn on_fault(_: i32, information: &[i32; 3], context: &mut Context) {
     let ticks = match Baton::take().filter(|_| !is_vdso) {
         // This stack is too small for a switch of threads.
         Some(mut baton) => {
+            baton.note_choice(Choice::Clock);
             baton.queue.advance(1, true);
             baton.queue.now
         }
