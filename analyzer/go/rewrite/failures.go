@@ -23,7 +23,7 @@ func peerscopeFailure(method, message string) string {
 }
 `
 
-var packageClause = regexp.MustCompile(`(?m)^package testing$`)
+var packageClause = regexp.MustCompile(`(?m)^package testing\b`)
 
 // hookFailures adds package testing's main file with the hook to files. The lines keep their numbers.
 func hookFailures(goroot string, files map[string][]byte) {

@@ -27,6 +27,15 @@ func simulatedBinaryOf(t *testing.T, dir string, flags ...string) func(env strin
 }
 
 func binaryOf(t *testing.T, dir string, chosen options, flags ...string) func(env string, args ...string) (string, []traceEvent) {
+	run := tracedBinaryOf(t, dir, chosen, flags...)
+	return func(env string, args ...string) (string, []traceEvent) {
+		out, trace := run(env, args...)
+		return out, readEvents(t, trace)
+	}
+}
+
+// tracedBinaryOf returns a function that runs the tests, and returns their output and the path of their trace.
+func tracedBinaryOf(t *testing.T, dir string, chosen options, flags ...string) func(env string, args ...string) (string, string) {
 	f := &fixture{t: t, dir: dir}
 	var err error
 	if f.env, _, err = prepare(f.dir, f.dir, t.TempDir(), "../rt", chosen); err != nil {
@@ -36,14 +45,14 @@ func binaryOf(t *testing.T, dir string, chosen options, flags ...string) func(en
 	if out := f.output(f.env, concat([]string{"test", "-c", "-vet=off", "-o", binary}, flags)...); out != "" {
 		t.Fatal(out)
 	}
-	return func(env string, args ...string) (string, []traceEvent) {
+	return func(env string, args ...string) (string, string) {
 		trace := filepath.Join(t.TempDir(), "trace.pscope")
 		limit, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 		defer cancel()
 		command := exec.CommandContext(limit, binary, args...)
 		command.Env = concat(command.Environ(), strings.Fields(env), []string{"PEERSCOPE_TRACE=" + trace})
 		out, _ := command.CombinedOutput()
-		return string(out), readEvents(t, trace)
+		return string(out), trace
 	}
 }
 

@@ -49,7 +49,14 @@ func (c *traceCursor) value() string {
 	}
 }
 
-func readEvents(t testing.TB, path string) (events []traceEvent) {
+func readEvents(t testing.TB, path string) []traceEvent {
+	events, _ := readTrace(t, path)
+	return events
+}
+
+// readTrace returns the events and the latest meta values.
+func readTrace(t testing.TB, path string) (events []traceEvent, meta map[string]string) {
+	meta = map[string]string{}
 	file, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -67,6 +74,9 @@ func readEvents(t testing.TB, path string) (events []traceEvent) {
 			shapes[id] = body
 		case 3:
 			contexts[id] = body.value() + "/" + body.value() + "/" + body.value() // test, cluster, peer
+		case 4:
+			key := string(body.take(id))
+			meta[key] = body.value()
 		}
 	}
 	for records := byRole[1]; len(records) > 0; {
@@ -90,7 +100,7 @@ func readEvents(t testing.TB, path string) (events []traceEvent) {
 			events = append(events, event)
 		}
 	}
-	return events
+	return events, meta
 }
 
 func expectEvents(t *testing.T, events []traceEvent, count int, pattern traceEvent) {

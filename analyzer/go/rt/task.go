@@ -388,6 +388,9 @@ func (g *G) crash(site *Site, value interface{}) interface{} {
 }
 
 func endProcess(how string) {
+	if runsOfTest.size > 0 {
+		recordChoices() // TestMain may have continued after the tests.
+	}
 	mainTask.emit(nil, "process.end", "how", how)
 	rec.open = false
 }

@@ -130,6 +130,8 @@ func (task *TestTask) cleanUp() {
 	defer rec.Unlock()
 	if task.topLevel && !g.test.ended {
 		g.endTest(verdict)
+	} else if task.topLevel {
+		recordChoices() // Its deferred calls have run since.
 	}
 	g.detach()
 	testTasks = without(testTasks, g)
@@ -150,6 +152,7 @@ func (g *G) endTest(verdict string) {
 		text := run.name + " was so busy that the simulation slowed it down; if it failed by a timeout, run it without --simulate"
 		g.emit(run.site, "log", "msg", text, "topic", "coverage", "level", "warn")
 	}
+	recordChoices()
 	g.emit(run.site, "test.end", "name", run.name, "verdict", verdict, "why", why)
 	g.Scope = scope
 }

@@ -53,7 +53,7 @@ const keepTurn = "getg().sim.keepsTurn++; defer simKeptTurn()"
 var randomEdits = []edit{
 	replace("runtime/rand.go", "globalRand.state.Init(*seed)", "*seed = [32]byte{}; $0"),
 	replace("runtime/rand.go", "mp := getg().m\n\tc := &mp.chacha8", "if s := &getg().sim; s.isUser { return simMix(s.steps ^ simMapSalt) }; $0"),
-	replace("runtime/select.go", "cheaprandn(uint32(norder + 1))", "uint32(simDraw(&getg().sim.choices) % uint64(norder+1))"),
+	replace("runtime/select.go", "cheaprandn(uint32(norder + 1))", "simChooseCase(norder)"),
 	replace("math/rand/rand.go", " runtime.rand\n", " runtime.PeerscopeRandom\n"),
 	replace("math/rand/v2/rand.go", " runtime.rand\n", " runtime.PeerscopeRandom\n"),
 	replace("hash/maphash/maphash_runtime.go", " runtime.rand\n", " runtime.PeerscopeRandom\n"),

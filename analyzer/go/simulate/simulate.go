@@ -25,6 +25,7 @@ var added embed.FS
 type edit struct {
 	file, anchor, replacement string
 	since                     int // The first minor version that has the anchor.
+	last                      int // The last one, or 0.
 }
 
 // atStart inserts statements at the start of a function.
@@ -41,6 +42,11 @@ func (e edit) from(minor int) edit {
 	return e
 }
 
+func (e edit) until(minor int) edit {
+	e.last = minor
+	return e
+}
+
 // Files returns the contents of the overlay by path. Edits keep the line numbers.
 func Files(goroot string, minor int, goos, goarch string) (map[string][]byte, error) {
 	if minor < Oldest {
@@ -48,9 +54,9 @@ func Files(goroot string, minor int, goos, goarch string) (map[string][]byte, er
 	}
 	src := filepath.Join(goroot, "src")
 	var edits []edit
-	for _, group := range [][]edit{clockEdits, schedulerEdits, randomEdits, fileEdits, callEdits, http2Edits(src), socketEdits(goos), outsideEdits(goos, goarch)} {
+	for _, group := range [][]edit{clockEdits, schedulerEdits, randomEdits, fileEdits, choiceEdits, writeEdits, callEdits, http2Edits(src), socketEdits(goos), outsideEdits(goos, goarch)} {
 		for _, e := range group {
-			if minor >= e.since {
+			if minor >= e.since && (e.last == 0 || minor <= e.last) {
 				edits = append(edits, e)
 			}
 		}

@@ -6,9 +6,12 @@
 package os
 
 import (
+	"runtime"
 	"syscall"
 	"time"
 )
+
+func simChooseClock() { runtime.PeerscopeChoose(runtime.PeerscopeClock) }
 
 // simStampIf stamps a regular file that has just been written.
 func (f *File) simStampIf(isWritten bool) {

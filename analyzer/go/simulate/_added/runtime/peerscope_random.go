@@ -45,6 +45,7 @@ func simInherit(gp, parent *g) {
 			e.run = e.run*10 + uint64(digit-'0')
 		}
 		e.isSet, e.seed, e.start = true, simMix(e.run), faketime
+		simWatchProgram()
 	}
 	if parent.sim.isUser {
 		gp.sim.test, gp.sim.killed = parent.sim.test, parent.sim.killed
@@ -79,7 +80,10 @@ func simNow() (sec int64, nsec int32, mono int64) {
 // PeerscopeRandom is the source of math/rand and crypto/rand.
 //
 //go:linkname PeerscopeRandom
-func PeerscopeRandom() uint64 { return simDraw(&getg().sim.values) }
+func PeerscopeRandom() uint64 {
+	PeerscopeChoose(PeerscopeRandomValue)
+	return simDraw(&getg().sim.values)
+}
 
 var simEntropyBytes [8]byte
 

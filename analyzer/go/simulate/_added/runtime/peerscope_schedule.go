@@ -105,6 +105,9 @@ func simCreated(gp, parent *g) {
 	if gp.sim.isUser {
 		// A coroutine runs in the turn of its caller.
 		gp.sim.needsTurn = findfunc(gp.startpc).funcID != abi.FuncID_corostart
+		if gp.sim.needsTurn {
+			simChooseOrder(parent) // For the main goroutine, nothing is watched yet.
+		}
 		simInherit(gp, parent)
 	}
 }

@@ -2,6 +2,7 @@ package testing
 
 import (
 	"os"
+	"runtime"
 	"strings"
 )
 
@@ -12,4 +13,16 @@ func init() {
 			os.Args[i] = "-test.timeout=" + timeout
 		}
 	}
+}
+
+var simHasParallelTest bool
+
+// simParallel is called by t.Parallel. A single parallel test at the top level has nothing to run beside.
+//
+//go:norace
+func simParallel(level int) {
+	if level > 1 || simHasParallelTest {
+		runtime.PeerscopeNoteParallel()
+	}
+	simHasParallelTest = true
 }

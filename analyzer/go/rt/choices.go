@@ -1,0 +1,33 @@
+//go:build simulation
+
+// Records what the search needs to know about a test before it repeats it: which kinds of choice it has left to the
+// seed, and whether it writes to a path that other runs could use. The simulator observes both.
+
+package rt
+
+import "runtime"
+
+var recordedChoices = "not recorded"
+
+func init() {
+	runtime.PeerscopeOnWrite(recordWrite)
+}
+
+func recordWrite() {
+	rec.Lock()
+	defer rec.Unlock()
+	if rec.open {
+		rec.meta("writes", true)
+	}
+}
+
+// recordChoices is called with the recorder's lock. Each value has the kinds of the earlier ones.
+func recordChoices() {
+	if plan == nil || !rec.open {
+		return
+	}
+	if choices := runtime.PeerscopeChoices(); choices != recordedChoices {
+		recordedChoices = choices
+		rec.meta("choices", choices)
+	}
+}
