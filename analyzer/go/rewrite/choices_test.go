@@ -106,3 +106,22 @@ func checkSubtests(t *testing.T, run func(string, ...string) (string, string)) {
 		t.Errorf("skipping: %q\n%s", names, out)
 	}
 }
+
+// The recorder's package has another path there.
+func TestSimulationIgnoresTheRecordersChoicesWithVendoring(t *testing.T) {
+	dir := t.TempDir()
+	os.Mkdir(filepath.Join(dir, "vendor"), 0o700)
+	for name, text := range map[string]string{
+		"go.mod":             "module example.com/vendored\n\ngo 1.22\n",
+		"vendor/modules.txt": "",
+		"a_test.go":          "package a\n\nimport \"testing\"\n\nfunc TestA(t *testing.T) {}\n",
+		"plan":               "peerscope-plan 1 1\n",
+	} {
+		os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)
+	}
+	_, trace := tracedBinaryOf(t, dir, options{simulated: true})("PEERSCOPE_SEED=1 PEERSCOPE_PLAN=" + filepath.Join(dir, "plan"))
+	_, meta := readTrace(t, trace)
+	if choices, isSet := meta["choices"]; !isSet || choices != "" {
+		t.Error(meta)
+	}
+}

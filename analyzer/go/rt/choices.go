@@ -13,6 +13,11 @@ func init() {
 	runtime.PeerscopeOnWrite(recordWrite)
 }
 
+// nameRecorder keeps the simulator from counting what this package does for itself.
+//
+//go:noinline
+func nameRecorder() { runtime.PeerscopeSetRecorder() }
+
 func recordWrite() {
 	rec.Lock()
 	defer rec.Unlock()

@@ -15,6 +15,7 @@ func preempt(uint64)                 {}
 func Refuse(string)                  {}
 
 func joinDaemon(*daemon) {}
+func nameRecorder()      {}
 func recordChoices()     {}
 
 func socketWakers() int           { return 0 }

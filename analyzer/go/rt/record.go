@@ -56,6 +56,7 @@ var rec = newRecorder(os.Getenv("PEERSCOPE_TRACE"))
 
 func newRecorder(pattern string) *recorder {
 	r := &recorder{}
+	nameRecorder()
 	selectTests()
 	if pattern == "" {
 		return r

@@ -88,22 +88,28 @@ func simChooseCase(earlier int) uint32 {
 	return uint32(simDraw(&getg().sim.choices) % uint64(earlier+1))
 }
 
-const simRecorder = "peerscope.local/rt."
+// These functions act for the test harness or for Peerscope, whichever code has called them. Each entry is a prefix of
+// names. The recorder's other functions may stand in for a call of the user's, so their callers decide.
+var (
+	simOwnInStandard = []string{"testing.", "os.simWatch", "os.(*File).simStampIf"}
+	simOwnInRecorder = []string{"hasFakeClock", "settle", "(*Site).provoke", "(*encoder)."}
+)
 
-// simOwnFunctions act for the test harness or for Peerscope, whichever code has called them. Each is a prefix of names.
-// The recorder's other functions may stand in for a call of the user's, so their callers decide.
-var simOwnFunctions = [...]string{
-	"testing.",
-	"os.simWatch",
-	"os.(*File).simStampIf",
-	simRecorder + "hasFakeClock",
-	simRecorder + "settle",
-	simRecorder + "(*Site).provoke",
-	simRecorder + "(*encoder).",
+// simRecorder starts the names of the recorder's functions. Its package has another path in a module with a vendor directory.
+var simRecorder string
+
+// PeerscopeSetRecorder declares that the caller, which must be a plain function, is in the recorder's package.
+func PeerscopeSetRecorder() {
+	pc, _, _, _ := Caller(1)
+	name := FuncForPC(pc).Name()
+	for name != "" && name[len(name)-1] != '.' {
+		name = name[:len(name)-1]
+	}
+	simRecorder = name
 }
 
 // simIsForProgram reports whether gp acts for the user's code or a dependency. The innermost frame that belongs to
-// those or to simOwnFunctions decides. gp is the caller, or the goroutine that has switched to the caller's system stack.
+// those or to the lists above decides. gp is the caller, or the goroutine that has switched to the caller's system stack.
 //
 //go:noinline
 func simIsForProgram(gp *g) bool {
@@ -124,13 +130,17 @@ func simIsForProgram(gp *g) bool {
 		}
 		u, frame := newInlineUnwinder(f, pc-1)
 		name := u.srcFunc(frame).name()
-		for _, own := range simOwnFunctions {
-			if simHasPrefix(name, own) {
+		switch {
+		case simHasPrefix(name, simOwnInStandard...):
+			return false
+		case simRecorder != "" && simHasPrefix(name, simRecorder):
+			if simHasPrefix(name[len(simRecorder):], simOwnInRecorder...) {
 				return false
 			}
-		}
-		if file, _ := u.fileLine(frame); !simIsStandard(file) && !simHasPrefix(name, simRecorder) {
-			return true
+		default:
+			if file, _ := u.fileLine(frame); !simIsStandard(file) {
+				return true
+			}
 		}
 	}
 	// On the main goroutine, a standard package or the recorder is being initialized.
@@ -152,8 +162,13 @@ func simIsStandard(file string) bool {
 	return simHasPrefix(file, simStandardRoot)
 }
 
-func simHasPrefix(text, prefix string) bool {
-	return len(text) >= len(prefix) && text[:len(prefix)] == prefix
+func simHasPrefix(text string, prefixes ...string) bool {
+	for _, prefix := range prefixes {
+		if len(text) >= len(prefix) && text[:len(prefix)] == prefix {
+			return true
+		}
+	}
+	return false
 }
 
 // PeerscopeWatchesWrites reports whether a call of PeerscopeWrite could still change anything.
