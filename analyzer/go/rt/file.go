@@ -23,6 +23,9 @@ const (
 	chunkSize   = 256 << 10
 	maxFileSize = 4 << 30
 
+	firstPart     = 16 << 10
+	maxDefinition = 8 * maxText
+
 	lostEventsOffset = 24
 	newestOffset     = 44
 	censusOffset     = 3072
@@ -53,8 +56,9 @@ type traceFile struct {
 }
 
 type chunk struct {
-	bytes []byte
-	used  int
+	bytes  []byte // The part that has disk space. The capacity is the whole chunk.
+	used   int
+	offset int // In the file.
 }
 
 // tracePath expands the value of PEERSCOPE_TRACE.
@@ -145,22 +149,47 @@ func publish(at []byte, value uint32) {
 	raceEnable()
 }
 
-// grow adds a chunk. It writes zeros first, so that a full disk is an error here and not a SIGBUS later.
+// reserve writes zeros, so that a full disk is an error here and not a SIGBUS later.
+func (f *traceFile) reserve(start, end int) bool {
+	raceDisable()
+	for at := start; at < end && !f.full; at += len(zeros) {
+		part := zeros[:]
+		if end-at < len(part) {
+			part = part[:end-at]
+		}
+		n, _ := syscall.Pwrite(f.fd, part, int64(at))
+		f.full = n != len(part)
+	}
+	raceEnable()
+	return !f.full
+}
+
+// extend reserves the rest of a chunk that has only a part. It reports whether the chunk has gained space.
+func (f *traceFile) extend(c *chunk) bool {
+	if len(c.bytes) == cap(c.bytes) || !f.reserve(c.offset+len(c.bytes), c.offset+chunkSize) {
+		return false
+	}
+	c.bytes = c.bytes[:chunkSize]
+	return true
+}
+
+// grow adds a chunk. A search starts thousands of short simulations, for which writing whole chunks would be most of
+// the recorder's cost. Their first two chunks therefore begin with only a part, which extend completes.
 func (f *traceFile) grow(role uint32, ts uint64) (chunk, bool) {
-	offset := fileHead + int(f.chunks)*chunkSize
+	offset, size := fileHead+int(f.chunks)*chunkSize, chunkSize
 	if f.full = f.full || offset+chunkSize > len(f.mapped); f.full {
 		return chunk{}, false
 	}
-	raceDisable()
-	for at := offset; at < offset+chunkSize && !f.full; at += len(zeros) {
-		n, _ := syscall.Pwrite(f.fd, zeros[:], int64(at))
-		f.full = n != len(zeros)
+	if isSimulated && f.chunks < 2 && role != slotChunk {
+		if size = firstPart; role == definitionChunk {
+			size += maxDefinition
+		}
+		f.full = syscall.Ftruncate(f.fd, int64(offset+chunkSize)) != nil
 	}
-	raceEnable()
-	if f.full {
+	if !f.reserve(offset, offset+size) {
 		return chunk{}, false
 	}
-	bytes := f.mapped[offset : offset+chunkSize]
+	bytes := f.mapped[offset : offset+size : offset+chunkSize]
 	littleEndian.PutUint32(bytes[4:], role)
 	littleEndian.PutUint32(bytes[8:], f.chunks)
 	littleEndian.PutUint64(bytes[16:], uint64(f.chunks))
@@ -176,7 +205,7 @@ func (f *traceFile) grow(role uint32, ts uint64) (chunk, bool) {
 	if role != eventChunk {
 		publish(f.mapped[newestOffset:], f.chunks)
 	}
-	return chunk{bytes, chunkHead}, true
+	return chunk{bytes, chunkHead, offset}, true
 }
 
 func (f *traceFile) countLost() {

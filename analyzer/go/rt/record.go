@@ -116,7 +116,7 @@ func (r *recorder) nextID() uint64 {
 
 // beginDefinition returns an encoder for a definition's body. If the file is full, nothing fits in it.
 func (r *recorder) beginDefinition(tag byte) encoder {
-	if len(r.definitions.free()) < 8*maxText {
+	if len(r.definitions.free()) < maxDefinition && !r.file.extend(&r.definitions) {
 		r.file.renew(&r.definitions, definitionChunk, r.last.ts)
 	}
 	e := encoder{r.definitions.free(), 8}
@@ -350,6 +350,9 @@ func (g *G) write(shape uint32, numbers []uint64, pairs []interface{}) stamp {
 			rec.events.commit(e.n)
 			rec.last = s
 			return s
+		}
+		if rec.file.extend(&rec.events) {
+			continue
 		}
 		if e.n > chunkSize-2*chunkHead {
 			break
