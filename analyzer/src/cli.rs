@@ -17,6 +17,7 @@ mod output;
 mod progress;
 mod results;
 mod run;
+mod search;
 mod soak;
 mod state;
 mod stats;
@@ -33,6 +34,7 @@ use clap::{Arg, ColorChoice, CommandFactory, FromArgMatches, ValueEnum};
 use peerscope_analyzer::report::escape::Escaped;
 
 use self::companion::{mcp, view};
+use crate::runner::captured::Tail;
 use crate::runner::{self, os};
 
 /// The outcome of a command, which determines the exit status.
@@ -51,6 +53,9 @@ pub(crate) enum Exit {
 }
 
 impl Exit {
+    /// As a shell reports a command that Ctrl-C has ended.
+    pub(crate) const INTERRUPTED: Exit = Exit::Status(128 + os::SIGINT as u8);
+
     /// The process's exit status.
     pub(crate) fn status(self) -> u8 {
         match self {
@@ -70,6 +75,8 @@ pub(crate) enum Failure {
     Usage(String),
     /// The input cannot be used, or the output cannot be written.
     Input(String),
+    /// The code does not compile, with these messages.
+    Build(Tail),
     /// The reader closed our output pipe.
     Pipe,
 }
@@ -83,7 +90,10 @@ impl Failure {
 
 impl From<runner::Error> for Failure {
     fn from(error: runner::Error) -> Self {
-        Failure::Input(error.to_string())
+        match error {
+            runner::Error::Build(messages) => Failure::Build(Tail(messages)),
+            other => Failure::Input(other.to_string()),
+        }
     }
 }
 
@@ -98,11 +108,12 @@ impl From<io::Error> for Failure {
 
 const HELP: &str = "\
 Examples:
+  peerscope search -- go test ./...
   peerscope test -- go test -run 3C
   peerscope run -o traces -- cargo test
   peerscope check traces
 
-Exit status (`test`, `confirm`, `run`, `soak`, `diff`, `stuck` and `view` describe their own):
+Exit status (`search`, `test`, `confirm`, `run`, `soak`, `diff`, `stuck` and `view` describe their own):
   0  no errors found
   1  errors found
   2  invalid arguments or unreadable input
@@ -122,6 +133,7 @@ struct Cli {
 
 #[derive(clap::Subcommand)]
 enum Command {
+    Search(search::Args),
     Test(test::Args),
     Check(check::Args),
     Why(why::Args),
@@ -148,10 +160,11 @@ fn definition() -> clap::Command {
     let allow_hyphens = |arg: Arg| {
         if !arg.is_positional() && arg.get_action().takes_values() { arg.allow_hyphen_values(true) } else { arg }
     };
-    // `confirm` always simulates and searches, so options that need either one are allowed.
+    // `search` and `confirm` always simulate and search, so options that need either one are allowed.
     let always = |arg: Arg| arg.requires(Resettable::Reset);
     Cli::command()
         .mut_subcommands(|command| command.mut_args(allow_hyphens))
+        .mut_subcommand("search", |it| it.mut_arg("faults", always))
         .mut_subcommand("confirm", |it| it.mut_arg("faults", always))
 }
 
@@ -177,6 +190,7 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
     };
     let is_document = match &cli.command {
         Command::Test(args) => args.format != args::ReportFormat::Text,
+        Command::Search(args) => args.format != args::Format::Text,
         Command::Confirm(args) => args.format != args::ReportFormat::Text,
         _ => false,
     };
@@ -184,6 +198,7 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
     output::set_color(if is_document { ColorChoice::Never } else { cli.color });
     let result = match cli.command {
         Command::Confirm(args) => confirm::run(args),
+        Command::Search(args) => search::run(args),
         Command::Mcp(args) => mcp::run(args),
         Command::Why(args) => why::run(args),
         Command::View(args) if args.wants_help() => Ok(dispatch(&["peerscope", "help", "view"].map(OsString::from))),
@@ -242,6 +257,10 @@ fn complain(failure: &Failure) {
     match failure {
         Failure::Usage(message) => input::say(&[format!("{message} (see `peerscope --help`)")]),
         Failure::Input(message) => input::say(&[message]),
+        Failure::Build(messages) => {
+            let _ = messages.write(&mut io::stderr());
+            input::say(&["the build failed; fix the errors above"]);
+        }
         Failure::Pipe => {}
     }
 }

@@ -1,12 +1,23 @@
-//! Executes the searches that `explore` plans, for `test`, `soak` and `confirm`.
+//! Searches tests for failures, and compares two versions of them. It parses no command line and prints nothing.
+//!
+//! A [`campaign`] is the only loop that runs tests. It asks a strategy for each run: the search of a [`suite`], a
+//! [`series`] of runs of a whole command, or the runs of a soak. The tests are behind the trait `Target` of the runner,
+//! and the plans come from `explore`.
 
 mod attempts;
+pub(crate) mod campaign;
 pub(crate) mod causes;
+pub(crate) mod comparison;
+#[cfg(test)]
+mod fake;
 mod provoker;
 pub(crate) mod retry;
 pub(crate) mod saved;
 pub(crate) mod schedules;
 pub(crate) mod series;
+pub(crate) mod suite;
+#[cfg(test)]
+mod tests;
 mod trial;
 mod verdict;
 

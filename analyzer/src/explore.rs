@@ -3,6 +3,8 @@
 //! [`search`] makes the [`plan`] of each run, which a recorder then executes. The first plans have only preemptions, which
 //! change the [`order`] of tasks. Later plans have delays, which [`steering`] places, and faults of the [`network`].
 //!
+//! In the search of a suite, `shares` decides which test runs next, by its cost and by the `novelty` of its runs.
+//!
 //! When a run fails, [`fairness`] decides whether our own delays may be to blame. [`shrink`] then reduces the plan, and
 //! [`schedule`] stores it.
 //!
@@ -16,13 +18,19 @@ mod directed;
 pub mod evidence;
 pub mod fairness;
 pub mod network;
+#[cfg(feature = "cli")]
+pub(crate) mod novelty;
 pub mod order;
 pub mod plan;
 pub mod schedule;
 pub mod search;
+#[cfg(feature = "cli")]
+pub(crate) mod shares;
 pub mod shrink;
 mod source;
 pub mod steering;
+#[cfg(feature = "cli")]
+pub(crate) mod tuning;
 
 /// A trace of test `T`, from the fields of each event as JSON. Events are 10 ns apart.
 #[cfg(test)]

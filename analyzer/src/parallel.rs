@@ -39,3 +39,9 @@ pub(crate) fn drain<'i, T: Sync, R: Send>(
 fn join<R>(thread: ScopedJoinHandle<'_, R>) -> R {
     thread.join().unwrap_or_else(|panic| panic::resume_unwind(panic))
 }
+
+/// Locks `mutex`, and ignores poisoning. The panic that poisoned it is propagated when its thread is joined.
+#[cfg(feature = "cli")]
+pub(crate) fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+}

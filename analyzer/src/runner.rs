@@ -19,9 +19,11 @@ pub(crate) mod program;
 pub(crate) mod recording;
 pub(crate) mod replay;
 mod scratch;
+pub(crate) mod session;
 mod shell;
 pub(crate) mod simulation;
 pub(crate) mod supervisor;
+pub(crate) mod target;
 mod transcript;
 
 pub(crate) use self::error::Error;

@@ -139,7 +139,8 @@ fn the_files_of_the_command_have_no_import_cycles() {
 fn the_engine_and_the_runner_parse_no_arguments_and_print_nothing() {
     let banned = ["clap", "println!", "io::stdout", "io::stderr", "crate::cli"];
     for folder in ["analyzer/src/engine", "analyzer/src/runner"] {
-        assert_eq!(uses(folder, &[], &banned), NOWHERE);
+        // That file only switches the console to escape sequences.
+        assert_eq!(uses(folder, &["analyzer/src/runner/os/windows.rs"], &banned), NOWHERE);
     }
 }
 

@@ -3,7 +3,6 @@
 mod answer;
 mod compare;
 mod copy;
-mod runs;
 mod versions;
 
 use std::ffi::OsString;
@@ -13,6 +12,7 @@ use std::time::Duration;
 use super::args::selection::Selection;
 use super::args::{self, ReportFormat};
 use super::{Exit, Failure, output};
+use crate::engine::comparison::Comparison;
 use crate::engine::saved::Saved;
 use crate::runner::cache;
 
@@ -100,24 +100,26 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         None => versions::Versions::against(&args.against)?,
     };
     let directory = cache::run_directory(args.output.as_deref())?;
+    let comparison = Comparison {
+        time: args.budget,
+        workers: args.jobs.unwrap_or_else(args::cores),
+        most_runs: args.runs.unwrap_or(usize::MAX),
+        seed: args::launch::seed_or_new(args.seed),
+        faults: args.search.faults,
+        directory: std::path::absolute(&directory).map_err(Failure::at(&directory))?,
+    };
     let setup = compare::Setup {
         command: args.command,
         go: args.go,
-        search: args.search,
         settings,
         repeated,
         stall: args.stall,
         time_limit: args.time_limit,
-        budget: args.budget,
-        most_runs: args.runs.unwrap_or(usize::MAX),
-        jobs: args.jobs.unwrap_or_else(args::cores),
-        seed: args::launch::Simulation { simulate: true, seed: args.seed }.choose_seed(),
         uses_latest: args.seed.is_none(),
-        directory: std::path::absolute(&directory).map_err(Failure::at(&directory))?,
         values: args.values,
         save: args.save,
     };
-    let answer = compare::compare(&setup, &versions, given)?;
+    let answer = compare::compare(&setup, &comparison, &versions, given)?;
     output::print(answer.exit(), |out| match args.format {
         ReportFormat::Text => answer.write_text(out),
         ReportFormat::Json => answer.write_json(out),

@@ -1,6 +1,7 @@
 //! Shows on stderr how far a long operation has got.
 
 use std::io::{self, IsTerminal as _, Write};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
@@ -13,6 +14,12 @@ const VARIABLE: &str = "PEERSCOPE_PROGRESS";
 const PATIENCE: Duration = Duration::from_secs(1);
 /// How often the status on a terminal is updated.
 const PACE: Duration = Duration::from_millis(200);
+/// How often it is printed to a file or a pipe, if a command asks for that.
+const LOG_PACE: Duration = Duration::from_secs(5);
+const ERASE: &str = "\r\x1b[K";
+
+static IS_LOGGED: AtomicBool = AtomicBool::new(false);
+static IS_HIDDEN: AtomicBool = AtomicBool::new(false);
 
 /// Shows on stderr what the runner does.
 pub(crate) const STDERR: &dyn Observer = &Stderr;
@@ -43,18 +50,34 @@ impl Observer for Stderr {
 
 /// Does `work`. If that takes longer than a second, shows `status` in one line until it is done.
 pub(crate) fn shown<R>(status: impl Fn() -> String + Sync, work: impl FnOnce() -> R) -> R {
-    if std::env::var_os(VARIABLE).is_some_and(|value| value == "lines") {
-        return beside(work, |done| {
-            while done.recv_timeout(PATIENCE) == Err(RecvTimeoutError::Timeout) {
-                let _ = writeln!(io::stderr(), "peerscope: progress: {}", status());
-            }
-        });
+    let pace = match std::env::var_os(VARIABLE) {
+        Some(value) if value == "lines" => PATIENCE,
+        _ if has_terminal() => return shown_on(io::stderr(), PATIENCE, status, work),
+        _ if IS_LOGGED.load(Relaxed) => LOG_PACE,
+        _ => return work(),
+    };
+    beside(work, |done| {
+        while done.recv_timeout(pace) == Err(RecvTimeoutError::Timeout) {
+            let _ = writeln!(io::stderr(), "peerscope: progress: {}", status());
+        }
+    })
+}
+
+fn has_terminal() -> bool {
+    io::stderr().is_terminal() && std::env::var_os("TERM").is_none_or(|term| term != "dumb")
+}
+
+/// From now on, prints the status as a line every few seconds if stderr is no terminal.
+pub(crate) fn show_when_redirected() {
+    IS_LOGGED.store(true, Relaxed);
+}
+
+/// Erases the status for good, for a command that ends while its work is in progress.
+pub(crate) fn hide() {
+    IS_HIDDEN.store(true, Relaxed);
+    if has_terminal() {
+        let _ = write!(io::stderr(), "{ERASE}");
     }
-    let is_dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");
-    if !io::stderr().is_terminal() || is_dumb {
-        return work();
-    }
-    shown_on(io::stderr(), PATIENCE, status, work)
 }
 
 /// Does `work`, and shows the name of that phase with its duration so far.
@@ -84,9 +107,8 @@ fn beside<R>(work: impl FnOnce() -> R, show: impl FnOnce(Receiver<()>) + Send) -
 }
 
 fn show(screen: &mut dyn Write, patience: Duration, status: &dyn Fn() -> String, done: Receiver<()>) {
-    const ERASE: &str = "\r\x1b[K";
     let mut wait = patience;
-    while done.recv_timeout(wait) == Err(RecvTimeoutError::Timeout) {
+    while done.recv_timeout(wait) == Err(RecvTimeoutError::Timeout) && !IS_HIDDEN.load(Relaxed) {
         wait = PACE;
         // The work goes on if the terminal is gone.
         let _ = write!(screen, "{ERASE}peerscope: {}", status()).and_then(|()| screen.flush());

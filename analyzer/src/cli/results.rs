@@ -7,6 +7,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::facts::WAITING_KINDS;
 use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
@@ -15,14 +16,16 @@ use peerscope_analyzer::report::{Options, Report, duration};
 
 use super::args::launch::When;
 use crate::cli::{Exit, Failure, output};
-use crate::engine::{self, series::Done};
+use crate::engine::campaign::Done;
+use crate::engine::{self, schedules};
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::launcher::Launcher;
 use crate::runner::launcher::detailed::Detailed;
-use crate::runner::os;
 use crate::runner::outcome::{Outcome, Test};
+use crate::runner::place::Place;
 use crate::runner::replay::Replay;
 use crate::runner::supervisor::End;
+use crate::runner::target::Run;
 
 /// The repetitions of a test that have the same result.
 struct Line {
@@ -79,11 +82,11 @@ impl Results {
         launcher: &Launcher,
         values: When,
     ) -> Result<(Results, engine::Verdict), Failure> {
-        let detailed = done.in_detail(launcher, values.into());
+        let detailed = in_detail(&done, launcher, values);
         let Done { mut outcome, verdict, folder, .. } = done;
         launcher.add_doc_tests(&folder, &mut outcome);
         let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
-        let options = &launcher.checker().settings.options;
+        let options = launcher.session().checks();
         Ok((Results::new(outcome, Tail::read(&folder), (replays, detailed), options)?, verdict))
     }
 
@@ -109,7 +112,7 @@ impl Results {
             _ if self.obstacle().is_some() => Exit::Unusable,
             _ if self.has_failure => Exit::Found,
             End::Status(0) if !self.is_irreproducible() => Exit::Clean,
-            End::Interrupted => Exit::Status(128 + os::SIGINT as u8),
+            End::Interrupted => Exit::INTERRUPTED,
             _ => Exit::Found,
         }
     }
@@ -129,10 +132,10 @@ impl Results {
 
     /// Writes the results; `kept` is the run's directory, unless it was removed.
     pub(crate) fn write(&self, out: &mut dyn Write, kept: Option<&Path>, verbose: bool) -> io::Result<()> {
-        let is_explained = self.outcome.reports.iter().any(|report| report.worst() == Some(Severity::Error));
         if let Some(messages) = self.outcome.build_failure.as_ref().filter(|_| !verbose) {
             messages.write(out)?;
-        } else if !verbose && (self.outcome.is_untraced() || self.outcome.end != End::Status(0) && !is_explained) {
+        } else if !verbose && (self.outcome.is_untraced() || self.outcome.end != End::Status(0) && !self.is_explained())
+        {
             kept.and_then(Tail::of_crash).as_ref().unwrap_or(&self.tail).write(out)?;
         }
         for Line { name, verdict, notes, count, durations_ns } in &self.lines {
@@ -150,20 +153,37 @@ impl Results {
             writeln!(out, "{:<4}  {}{notes}", verdict.words().0, Escaped(clip(name, 200)))?;
         }
         let stories = self.stories();
+        self.write_findings(out, &stories)?;
+        writeln!(out)?;
+        self.write_gaps(out, verbose)?;
+        writeln!(out, "{}", self.summary())?;
+        self.replays.iter().try_for_each(|replay| replay.write(out, ""))?;
+        kept.map_or(Ok(()), |directory| self.write_paths(out, directory, &stories))
+    }
+
+    /// Writes only what went wrong in the run in `folder`: the findings, or else the end of its output.
+    pub(crate) fn write_story(&self, out: &mut dyn Write, folder: &Path) -> io::Result<()> {
+        if !self.is_explained() {
+            Tail::of_crash(folder).as_ref().unwrap_or(&self.tail).write(out)?;
+        }
+        self.write_findings(out, &self.stories())?;
+        writeln!(out)
+    }
+
+    fn is_explained(&self) -> bool {
+        self.outcome.reports.iter().any(|report| report.worst() == Some(Severity::Error))
+    }
+
+    fn write_findings(&self, out: &mut dyn Write, stories: &[Report]) -> io::Result<()> {
         let mut detailed = self.detailed.as_ref();
-        for report in &stories {
+        for report in stories {
             writeln!(out)?;
             let aside =
                 detailed.take_if(|it| it.is_about(report)).map(|it| it.text(output::style())).unwrap_or_default();
             report.write_story_with(&aside, out, output::style())?;
             self.write_next_steps(out, report)?;
         }
-        detailed.iter().try_for_each(|detailed| detailed.write(out, output::style()))?;
-        writeln!(out)?;
-        self.write_gaps(out, verbose)?;
-        writeln!(out, "{}", self.summary())?;
-        self.replays.iter().try_for_each(|replay| replay.write(out, ""))?;
-        kept.map_or(Ok(()), |directory| self.write_paths(out, directory, &stories))
+        detailed.iter().try_for_each(|detailed| detailed.write(out, output::style()))
     }
 
     /// The reports with findings. Those of a split suite are joined, so that a bug in many tests is described once.
@@ -274,6 +294,17 @@ impl Results {
         }
         Ok(())
     }
+}
+
+/// Repeats a run of a search with its values recorded, if that is wanted and possible.
+fn in_detail(done: &Done, launcher: &Launcher, values: When) -> Option<Detailed> {
+    let install = |(path, schedule): (PathBuf, Schedule)| {
+        let rules = schedules::fit(&path, &schedule, launcher.session().source_root())?;
+        schedules::install(&done.folder, schedule.seed, &rules)
+    };
+    let plan = done.schedule().and_then(|schedule| schedule.map(install).transpose()).ok()?;
+    let run = Run { variables: plan.as_slice(), echo: false, ..done.run() };
+    launcher.replay_in_detail(&Place::new(Some(&done.folder), Path::new("")).ok()?, &run, &done.outcome, values.into())
 }
 
 /// Whether an error involves a wait, as every hang does.

@@ -121,7 +121,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     if let Some(overlay) = &overlay {
         overlay.apply(&mut program, &place);
     }
-    program.envs(simulation::variables(args.simulation.choose_seed())).envs(plan);
+    program.envs(simulation::variables(args.simulation.choose_seed(), None)).envs(plan);
     if args.native_stacks {
         program.env(stacks::DEBUGGER_VARIABLE, std::process::id().to_string());
     }

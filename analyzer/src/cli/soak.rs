@@ -19,8 +19,8 @@ use super::args::selection::Selection;
 use super::args::{self, Format};
 use super::{Exit, Failure, output, progress};
 use crate::engine::Provoker;
-use crate::runner::launcher::{Launcher, Options};
-use crate::runner::os;
+use crate::runner::launcher::Launcher;
+use crate::runner::session::Options;
 
 const HELP: &str = "\
 Each run's number (1, 2, ...) replaces `{run}` in the program's arguments and is set as PEERSCOPE_SOAK_RUN. \
@@ -125,7 +125,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     };
     let exit = match summary.failed() {
         _ if summary.is_untraced() => Exit::Unusable,
-        0 if summary.is_interrupted => Exit::Status(128 + os::SIGINT as u8),
+        0 if summary.is_interrupted => Exit::INTERRUPTED,
         0 if !summary.unrecorded().is_empty() => Exit::Unusable,
         0 => Exit::Clean,
         _ => Exit::Found,
@@ -165,9 +165,11 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     runs::all(&Plan {
         runs,
         budget,
-        provoker: args
-            .provoke
-            .then(|| Provoker::new(&launcher, means, strategy, args.search.faults).limited(runs.unwrap_or(usize::MAX))),
+        provoker: args.provoke.then(|| {
+            Provoker::new(launcher.session(), means, strategy, args.search.faults)
+                .limited(runs.unwrap_or(usize::MAX))
+                .into()
+        }),
         searched: args.searched,
         first,
         resume,

@@ -23,10 +23,12 @@ use super::results::Results;
 use super::{Exit, Failure, args, output, progress};
 use crate::engine::{causes, saved, schedules};
 use crate::runner::captured::Tail;
-use crate::runner::launcher::{Launcher, Options, Run};
+use crate::runner::launcher::Launcher;
 use crate::runner::outcome::{Outcome, Test};
 use crate::runner::place::Place;
 use crate::runner::replay::Replay;
+use crate::runner::session::Options;
+use crate::runner::target::{Run, Target};
 use crate::runner::{Error, cache, go};
 
 const HELP: &str = "\
@@ -81,10 +83,10 @@ pub(super) struct Args {
     print_mapping: bool,
     #[command(flatten)]
     simulation: args::launch::Simulation,
-    /// Simulate N tests at a time, each in its own process; 1 keeps a package's tests in one process [default: the number of
-    /// CPUs]
+    /// Simulate N tests at a time, each in its own process; 1 keeps a package's tests in one process. With --provoke, execute
+    /// N runs at a time [default: the number of CPUs; with --provoke, one run]
     #[arg(short, value_name = "N", value_parser = args::count, requires = "simulate")]
-    #[arg(conflicts_with_all = ["provoke", "schedule"])]
+    #[arg(conflicts_with = "schedule")]
     jobs: Option<usize>,
     /// Replay a simulated run even if it passes, and fail if the events differ
     #[arg(long, requires = "simulate")]
@@ -144,7 +146,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let mut launcher = Launcher::new(args.command, args.go.instrument(), settings, options)?;
     // A replay must run nothing but the run that it names.
     let tries_saved = args.simulation.simulate && args.simulation.seed.is_none();
-    let saved = if tries_saved { saved::find(&launcher)? } else { Vec::new() };
+    let saved = if tries_saved { saved::find(launcher.session())? } else { Vec::new() };
     if !saved.is_empty() {
         launcher.prepare_many_runs();
     }
@@ -157,14 +159,14 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     }
     let rules = schedule
         .as_ref()
-        .map_or(Ok(Vec::new()), |(path, schedule)| schedules::fit(path, schedule, launcher.source_root()))?;
+        .map_or(Ok(Vec::new()), |(path, schedule)| schedules::fit(path, schedule, launcher.session().source_root()))?;
     let directory = cache::run_directory(args.output.as_deref())?;
     let Args { verbose, values, save, format, .. } = args;
     let wanted = Wanted { keep: args.keep || args.output.is_some(), verbose, values, save, format };
     let mut printed = Printed::default();
     if args.provoke || !saved.is_empty() {
         let budget = args.provoke.then_some(args.budget);
-        match provoked::search(&launcher, args.search, (&directory, seed), (&saved, budget), &wanted)? {
+        match provoked::search(&launcher, (args.search, args.jobs), (&directory, seed), (&saved, budget), &wanted)? {
             ControlFlow::Break(exit) => return Ok(exit),
             ControlFlow::Continue(earlier) => printed = earlier,
         }
@@ -182,36 +184,36 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let run = Run { seed, variables, echo: args.verbose, has_started, jobs, ..Run::default() };
     let remove_if_empty = |_: &Error| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
     let detailed;
-    let (outcome, replays, checker) = if launcher.is_simulated() {
-        let all = || launcher.execute_and_check(&place, &run).inspect_err(remove_if_empty);
+    let (outcome, replays) = if args.simulation.simulate {
+        let all = || launcher.run_any(&place, &run).inspect_err(remove_if_empty);
         let mut outcome = if args.verbose { all() } else { progress::shown(status_line, all) }?;
         let replays =
-            progress::timed("replaying", || replays(&launcher, &run, (&place, &outcome), &added, args.verify))?;
+            progress::timed("replaying", || replays(launcher.target(), &run, (&place, &outcome), &added, args.verify))?;
         detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values.into());
-        let failure = causes::of_outcome(&outcome, &launcher.checker().settings.options);
+        let failure = causes::of_outcome(&outcome, launcher.session().checks());
         if let Some((failure, seed)) = failure.zip(seed).filter(|_| save && outcome.build_failure.is_none()) {
-            let schedule = Schedule::of(seed, true, &rules, &schedules::sources(launcher.source_root()));
+            let schedule = Schedule::of(seed, true, &rules, &schedules::sources(launcher.session().source_root()));
             saved::save(
-                launcher.source_root().unwrap_or(Path::new(".")),
-                &saved::describe(schedule, failure, &launcher, &outcome),
+                launcher.session().source_root().unwrap_or(Path::new(".")),
+                &saved::describe(schedule, failure, launcher.session(), (None, &outcome)),
                 progress::STDERR,
             )?;
         }
-        launcher.finish_in_real_time(&place, &run, &mut outcome)?;
-        launcher.add_doc_tests(&directory, &mut outcome);
-        (outcome, replays, launcher.finish())
+        launcher.target().complete(&place, &run, &mut outcome)?;
+        launcher.release();
+        (outcome, replays)
     } else {
         let execute = || launcher.execute(&place, &run).inspect_err(remove_if_empty);
         let end = if args.verbose { execute() } else { progress::shown(status_line, execute) }?;
         // From here on, Ctrl-C ends a long check at once.
         launcher.release();
-        let outcome = progress::timed("checking", || launcher.checker().check(&place, end))?;
-        let replays = Vec::from_iter(Replay::of_madsim(&launcher, &run, &outcome));
+        let outcome = progress::timed("checking", || launcher.session().checker.check(&place, end))?;
+        let replays = Vec::from_iter(Replay::of_madsim(launcher.target(), &run, &outcome));
         detailed = launcher.replay_in_detail(&place, &run, &outcome, args.values.into());
-        (outcome, replays, launcher.finish())
+        (outcome, replays)
     };
     let applied = Applied::new(&rules, &outcome.reports);
-    let results = Results::new(outcome, Tail::read(&directory), (replays, detailed), &checker.settings.options)?;
+    let results = Results::new(outcome, Tail::read(&directory), (replays, detailed), launcher.session().checks())?;
     let keep = wanted.keep || results.need_attention() || printed.has_files;
     if !keep {
         // A later run removes what is left.
@@ -225,22 +227,22 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
 
 /// How to repeat each failure of a simulated run; with `verify`, also a run that passed.
 fn replays(
-    launcher: &Launcher,
+    target: &dyn Target,
     run: &Run<'_>,
     done: (&Place, &Outcome),
     added: &[OsString],
     verify: bool,
 ) -> Result<Vec<Replay>, Error> {
     const MAX_TESTS: usize = 5;
-    let (outcome, options) = (done.1, &launcher.checker().settings.options);
+    let (outcome, options) = (done.1, target.session().checks());
     if outcome.build_failure.is_some() || outcome.reports.is_empty() || !(verify || outcome.has_failed(options)) {
         return Ok(Vec::new());
     }
-    let whole = Replay::new(launcher, run, outcome, added);
+    let whole = Replay::new(target, run, outcome, added);
     let mut names = BTreeSet::new();
     let mut failed = outcome.failed_tests(options).filter(|test| names.insert(&test.name));
     let first = Vec::from_iter(failed.by_ref().take(MAX_TESTS));
-    let verified = |test: &Test| Replay::verified(launcher, run, done, Some(test), added);
+    let verified = |test: &Test| Replay::verified(target, run, done, Some(test), added);
     let alone = Vec::from_iter(first.iter().filter(|test| test.ran_alone));
     let next = AtomicUsize::new(0);
     let take = || alone.get(next.fetch_add(1, Relaxed)).map(|test| (&test.name, verified(test)));
@@ -255,7 +257,7 @@ fn replays(
         }
     }
     if replays.is_empty() {
-        replays.push(Replay::verified(launcher, run, done, None, added)?);
+        replays.push(Replay::verified(target, run, done, None, added)?);
     }
     replays.extend(failed.next().map(|_| whole));
     Ok(replays)

@@ -3,7 +3,7 @@
 
 use std::cell::Cell;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{fs, io};
 
 use super::Provoker;
@@ -13,11 +13,11 @@ use crate::explore::fairness::Baseline;
 use crate::explore::plan::Injection;
 use crate::explore::shrink;
 use crate::runner::Error;
-use crate::runner::launcher::{Launcher, Run};
 use crate::runner::place::Place;
 use crate::runner::private;
 use crate::runner::replay::MADSIM_SEED;
 use crate::runner::supervisor::End;
+use crate::runner::target::{Run, Sharing, Target};
 
 /// The budget for shrinking one failure. One that may not count gets less time, which the search needs more.
 const SHRINK_RUNS: usize = 400;
@@ -27,7 +27,7 @@ const REPETITIONS: usize = 5;
 
 pub(super) struct Attempts<'a> {
     pub(super) provoker: &'a Provoker,
-    pub(super) launcher: &'a Launcher,
+    pub(super) target: &'a dyn Target,
     pub(super) folder: &'a Path,
     pub(super) run: &'a Run<'a>,
     pub(super) seed: u64,
@@ -51,14 +51,19 @@ impl Attempts<'_> {
 
     pub(super) fn execute(&self, plan: Vec<Injection>) -> Result<Trial, Error> {
         let place = Place::new(Some(self.folder), Path::new("")).map_err(Error::Other)?;
-        let outcome = self.with_plan(&plan, |run| self.launcher.run(&place, run))?;
+        let outcome = self.with_plan(&plan, |run| self.target.run(&place, run))?;
         let mut trial = Trial::new(place, outcome, plan);
-        trial.assess(self.launcher, &self.baseline);
+        trial.assess(self.target.session(), &self.baseline);
         let is_undone = self.provoker.has_undone_sleep(&trial);
         if let Some(failed) = trial.failed.as_mut().filter(|_| is_undone) {
             failed.doubt = None;
         }
         Ok(trial)
+    }
+
+    /// Whether work that may take this `time` from `begin` must end.
+    fn is_late(&self, begin: Duration, time: Duration) -> bool {
+        self.target.now() > self.provoker.shrinks_until.min(begin + time)
     }
 
     /// Executes `plan`. If the result is wanted, it replaces `best` and its files.
@@ -92,7 +97,7 @@ impl Attempts<'_> {
     /// Otherwise it shows which of the clocks' decisions are the program's own.
     pub(super) fn control(&mut self, best: &mut Trial) -> Result<(), Error> {
         let tests = &best.outcome.tests;
-        let failed = Vec::from_iter(best.outcome.failed_tests(&self.launcher.checker().settings.options));
+        let failed = Vec::from_iter(best.outcome.failed_tests(self.target.session().checks()));
         self.only = failed.first().filter(|_| failed.len() == 1 && tests.len() > 1).map(|test| test.name.clone());
         let mut baseline = Baseline::default();
         let is_replaced = self.replace(best, &[], |control, _| {
@@ -101,7 +106,7 @@ impl Attempts<'_> {
         })?;
         if !is_replaced {
             (self.only, self.baseline) = (None, baseline);
-            best.assess(self.launcher, &self.baseline);
+            best.assess(self.target.session(), &self.baseline);
         }
         Ok(())
     }
@@ -110,7 +115,7 @@ impl Attempts<'_> {
     pub(super) fn narrow(&mut self, best: &mut Trial) -> Result<(), Error> {
         let (tests, id) = (&best.outcome.tests, best.failed.as_ref().and_then(|failed| failed.test.as_ref()));
         let Some(failed) = tests.iter().find(|test| Some(&test.id) == id) else { return Ok(()) };
-        if self.launcher.always_splits() && self.run.test.is_none()
+        if self.target.sharing() == Sharing::Never && self.run.test.is_none()
             || tests.iter().any(|other| other.name != failed.name)
         {
             self.only = Some(failed.name.clone());
@@ -126,11 +131,15 @@ impl Attempts<'_> {
     /// Removes all injections of one kind, then those of whole lines, then single ones. Only in a simulation does an
     /// arrival keep its number.
     pub(super) fn shrink(&self, best: &mut Trial) -> Result<(), Error> {
-        let (begin, mut runs, mut error) = (Instant::now(), 0, None);
+        let (begin, mut runs, mut error) = (self.target.now(), 0, None);
         let mut fails = |best: &mut Trial, plan: &[Injection]| {
             runs += 1;
-            let time = if best.counts() { self.provoker.shrink_time } else { SHRINK_TIME_IN_DOUBT };
-            if runs > SHRINK_RUNS || runs > 2 && begin.elapsed() > time || self.launcher.is_interrupted() {
+            let time = if best.counts() {
+                self.provoker.shrink_time
+            } else {
+                SHRINK_TIME_IN_DOUBT.min(self.provoker.shrink_time / 8)
+            };
+            if runs > SHRINK_RUNS || runs > 2 && self.is_late(begin, time) || self.target.session().is_interrupted() {
                 return None;
             }
             self.replace(best, plan, fails_alike).map_err(|it| error = Some(it)).ok()
@@ -144,7 +153,7 @@ impl Attempts<'_> {
             fails(best, &delays);
         }
         shrink::minimize(best.by_line(), |plan| fails(best, plan));
-        if self.launcher.is_simulated() {
+        if self.run.seed.is_some() {
             shrink::minimize(best.by_arrival(), |plan| fails(best, plan));
         }
         error.map_or(Ok(()), Err)
@@ -152,16 +161,16 @@ impl Attempts<'_> {
 
     /// Counts how often `plan` causes the failure of `best` again.
     pub(super) fn repeat(&self, best: &mut Trial, plan: &[Injection]) -> Result<Option<(usize, usize)>, Error> {
-        let (begin, failed, mut all) = (Instant::now(), Cell::new(0), 0);
+        let (begin, failed, mut all) = (self.target.now(), Cell::new(0), 0);
         while all < REPETITIONS
-            && (all < 2 || begin.elapsed() < self.provoker.shrink_time)
-            && !self.launcher.is_interrupted()
+            && (all < 2 || !self.is_late(begin, self.provoker.shrink_time))
+            && !self.target.session().is_interrupted()
         {
             self.replace(best, plan, |trial, best| {
                 failed.set(failed.get() + usize::from(trial.cause() == best.cause()));
                 false
             })?;
-            all += usize::from(!self.launcher.is_interrupted());
+            all += usize::from(!self.target.session().is_interrupted());
         }
         Ok((all > 0).then_some((failed.get(), all)))
     }

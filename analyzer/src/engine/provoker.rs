@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use super::attempts::Attempts;
@@ -17,11 +17,13 @@ use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
 use crate::explore::search::{Means, Search};
 use crate::explore::steering::Strategy;
+use crate::parallel::lock;
 use crate::runner::Error;
-use crate::runner::launcher::{Launcher, Run};
 use crate::runner::outcome::Outcome;
 use crate::runner::replay::Replay;
+use crate::runner::session::Session;
 use crate::runner::supervisor::End;
+use crate::runner::target::{Run, Target};
 
 /// A schedule with more arrivals than this has one entry for each line instead.
 const MAX_ARRIVALS: usize = 200;
@@ -40,21 +42,34 @@ pub(crate) struct Provoker {
     shrunk: Mutex<BTreeSet<(Cause, bool)>>,
     /// How long the shrinking of one failure may take.
     pub(super) shrink_time: Duration,
+    /// When all shrinking must end, by the clock of the target.
+    pub(super) shrinks_until: Duration,
     /// The failures that count even if they need a delay, as long as that only undoes a sleep.
     expected: Vec<Aim>,
 }
 
 impl Provoker {
     /// `means` applies to a simulation. In real time there are only delays.
-    pub(crate) fn new(launcher: &Launcher, means: Means, strategy: Strategy, faults: Vec<Fault>) -> Provoker {
-        let means = if launcher.is_simulated() { means } else { Means::Delays };
+    pub(crate) fn new(session: &Session, means: Means, strategy: Strategy, faults: Vec<Fault>) -> Provoker {
+        let means = if session.options.simulate { means } else { Means::Delays };
         let search = Mutex::new(Search::new(means, strategy).with_faults(faults));
-        Provoker { search, shrunk: Mutex::default(), shrink_time: SHRINK_TIME, expected: Vec::new() }
+        Provoker {
+            search,
+            shrunk: Mutex::default(),
+            shrink_time: SHRINK_TIME,
+            shrinks_until: Duration::MAX,
+            expected: Vec::new(),
+        }
     }
 
     /// Shortens the shrinking of each failure to this time.
     pub(crate) fn shrinking_for(self, time: Duration) -> Provoker {
         Provoker { shrink_time: time.min(SHRINK_TIME), ..self }
+    }
+
+    /// Ends any shrinking at this time.
+    pub(crate) fn shrinking_until(self, shrinks_until: Duration) -> Provoker {
+        Provoker { shrinks_until, ..self }
     }
 
     /// For a version of the code that is meant to fix these failures.
@@ -63,7 +78,7 @@ impl Provoker {
     }
 
     pub(crate) fn search(&self) -> MutexGuard<'_, Search> {
-        self.search.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.search)
     }
 
     /// Whether `trial` has an expected failure, which only an added sleep had hidden.
@@ -87,21 +102,23 @@ impl Provoker {
     }
 
     /// Executes `run` with `plan` in the empty directory `folder`. Leaves the execution that it returns there.
-    pub(crate) fn execute(
+    /// Also returns how long the first execution took.
+    pub(super) fn execute(
         &self,
-        launcher: &Launcher,
+        target: &dyn Target,
         folder: &Path,
         run: &Run<'_>,
         seed: u64,
         plan: Vec<Injection>,
-    ) -> Result<(Outcome, Verdict), Error> {
-        let baseline = Baseline::default();
-        let mut attempts = Attempts { provoker: self, launcher, folder, run, seed, only: None, baseline };
+    ) -> Result<(Outcome, Verdict, Duration), Error> {
+        let (baseline, begin) = (Baseline::default(), target.now());
+        let mut attempts = Attempts { provoker: self, target, folder, run, seed, only: None, baseline };
         let mut trial = attempts.execute(plan)?;
         trial.traces().for_each(|(trace, report)| self.search().learn(trace, report));
+        let took = target.now() - begin;
         let Outcome { end, reports, unreadable, unrecorded, .. } = &trial.outcome;
         let is_silent = reports.is_empty() && unreadable.is_none() && unrecorded.is_empty();
-        if *end == End::Status(0) && is_silent && !launcher.is_go() {
+        if *end == End::Status(0) && is_silent && !target.session().is_go() {
             let _ = fs::remove_dir_all(folder);
             return Err(Error::Other(NOTHING_TO_DELAY.into()));
         }
@@ -111,10 +128,10 @@ impl Provoker {
             attempts.control(&mut trial)?;
         }
         let Some(cause) = trial.cause().cloned() else {
-            return Ok((trial.outcome, Verdict { provocation: note, ..Verdict::default() }));
+            return Ok((trial.outcome, Verdict { provocation: note, ..Verdict::default() }, took));
         };
         let kind = (cause, trial.counts());
-        note.shrunk = self.shrunk.lock().unwrap_or_else(PoisonError::into_inner).insert(kind);
+        note.shrunk = lock(&self.shrunk).insert(kind);
         // Every attempt would wait for the limit again.
         let is_repeatable = note.shrunk && !matches!(trial.outcome.end, End::TookTooLong(_));
         if is_repeatable {
@@ -129,14 +146,14 @@ impl Provoker {
             }
             failed => failed.map(|failed| (failed.cause, failed.title)),
         };
-        Ok((trial.outcome, Verdict { failure, replay: Some(replay), provocation: note }))
+        Ok((trial.outcome, Verdict { failure, replay: Some(replay), provocation: note }, took))
     }
 }
 
 /// Saves the schedule of a failure, and describes it in `note`. With `verify`, also tries whether it repeats.
 fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, verify: bool) -> Result<Replay, Error> {
-    let Attempts { launcher, folder, run, seed, .. } = *attempts;
-    let is_exact = launcher.is_simulated() && trial.fired.len() <= MAX_ARRIVALS;
+    let Attempts { target, folder, run, seed, .. } = *attempts;
+    let is_exact = run.seed.is_some() && trial.fired.len() <= MAX_ARRIVALS;
     let plan = if is_exact { trial.by_arrival() } else { trial.by_line() };
     note.needed = plan.len();
     note.delays =
@@ -144,18 +161,18 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
     let mut options = Vec::new();
     if !plan.is_empty() {
         options = vec!["--schedule".into(), folder.join(SCHEDULE).into()];
-        schedules::save(folder, seed, &plan, launcher)?;
-        if verify && trial.counts() && !launcher.is_simulated() {
+        schedules::save(folder, (seed, run.seed.is_some()), &plan, target.session())?;
+        if verify && trial.counts() && !run.seed.is_some() {
             note.reproduced = attempts.repeat(trial, &plan)?;
         }
     }
-    if !(verify && launcher.is_simulated()) {
+    if !(verify && run.seed.is_some()) {
         return Ok(Replay::new(
-            launcher,
+            target,
             &Run { test: attempts.only.as_deref().or(run.test), ..*run },
             &trial.outcome,
             &options,
         ));
     }
-    attempts.with_plan(&plan, |run| Replay::verified(launcher, run, (&trial.place, &trial.outcome), None, &options))
+    attempts.with_plan(&plan, |run| Replay::verified(target, run, (&trial.place, &trial.outcome), None, &options))
 }

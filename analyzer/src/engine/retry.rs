@@ -1,59 +1,58 @@
 //! Tries saved failures before any other run: first the exact schedule, and then some directed runs around it.
 
+use std::slice;
+use std::time::Duration;
+
 use super::saved::Saved;
 use super::schedules;
-use super::series::{Done, Next, Series};
+use super::series::{Series, Tally, Try};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::runner::Error;
+use crate::runner::target::Presence;
 
 /// Each saved failure gets this many runs, or as many as cover this many events. A limit in time would make
 /// the result depend on the machine.
-const MAX_RUNS: usize = 60;
+const MAX_RUNS: u64 = 60;
 const MAX_EVENTS: usize = 500_000;
 
-/// Returns the first run that fails. `notes` gets a line for each saved failure that the command concerns.
-pub(crate) fn all(series: &Series<'_>, saved: &[Saved], notes: &mut Vec<String>) -> Result<Option<Done>, Error> {
-    let launcher = series.launcher;
-    for Saved { name, schedule, origin } in saved {
-        let sources = schedules::sources(launcher.source_root());
-        let aim = Aim::new(schedule, &sources, &Change::default()).found_by(origin.as_ref(), &sources);
-        let mut note = |text: String| notes.push(format!("{name} {text}"));
-        match aim.test() {
-            Some(test) if launcher.lacks_test(test) => note(format!("no longer applies: there is no test {test}")),
-            Some(test) if !launcher.selects_test(test) => {}
-            _ if aim.is_gone() => note("no longer applies: the code of its schedule is gone".into()),
-            _ => match one(series, &aim)? {
-                Ok(done) => {
-                    note(if done.verdict.is(&aim) { "happened again" } else { "led to this failure" }.into());
-                    return Ok(Some(done));
-                }
-                Err(_) if launcher.is_interrupted() => break,
-                Err(0) => {}
-                Err(runs) => note(match aim.not_reached(series.provoker.search().seen()) {
-                    Some(function) => format!("no longer applies: the test does not run `{function}`"),
-                    None => format!("did not happen in {runs} runs"),
-                }),
+/// Tries one saved failure. A run that fails joins the failures of `series`. Returns a line on what happened, unless
+/// the command does not concern that failure.
+pub(crate) fn saved(series: &Series<'_>, saved: &Saved) -> Result<Option<String>, Error> {
+    let (Saved { name, schedule, origin }, session) = (saved, series.target.session());
+    let sources = schedules::sources(session.source_root());
+    let aim = Aim::new(schedule, &sources, &Change::default()).found_by(origin.as_ref(), &sources);
+    let result = match aim.test().map(|test| (test, series.target.presence(test))) {
+        Some((test, Presence::Absent)) => format!("no longer applies: there is no test {test}"),
+        Some((_, Presence::LeftOut)) => return Ok(None),
+        _ if aim.is_gone() => "no longer applies: the code of its schedule is gone".into(),
+        _ => match run(series, &aim)? {
+            Some(_) if series.has_shown(&aim) => "happened again".into(),
+            Some(tally) if tally.any.failed > 0 => "led to this failure".into(),
+            Some(tally) if !session.is_interrupted() => match aim.not_reached(series.provoker.search().seen()) {
+                Some(function) => format!("no longer applies: the test does not run `{function}`"),
+                None => format!("did not happen in {} runs", tally.any.runs),
             },
-        }
-    }
-    Ok(None)
+            _ => return Ok(None),
+        },
+    };
+    Ok(Some(format!("{name} {result}")))
 }
 
-/// A run that fails, or else the number of runs. That is 0 if the test did not run, for example after a failed build.
-fn one(series: &Series<'_>, aim: &Aim) -> Result<Result<Done, usize>, Error> {
-    let (mut runs, mut events) = (0, 0);
-    while runs < MAX_RUNS && events < MAX_EVENTS && !series.launcher.is_interrupted() {
-        let done = series.run(if runs == 0 { Next::Exact(aim) } else { Next::Around(aim, None) })?;
-        if done.outcome.reports.is_empty() {
-            series.discard(done);
-            break;
-        } else if done.verdict.has_failed() {
-            return Ok(Ok(done));
-        }
-        runs += 1;
-        events += done.outcome.reports.iter().flat_map(|report| &report.traces).map(|it| it.events).sum::<usize>();
-        series.discard(done);
+/// Returns `None` if the test did not run, for example after a failed build.
+fn run(series: &Series<'_>, aim: &Aim) -> Result<Option<Tally>, Error> {
+    let exact = series.run(Try::Exact(aim))?;
+    if exact.outcome.reports.is_empty() {
+        let _ = std::fs::remove_dir_all(exact.folder);
+        return Ok(None);
     }
-    Ok(Err(runs))
+    let (has_failed, events) =
+        (exact.verdict.has_failed(), exact.outcome.traces.iter().map(|it| it.len()).sum::<usize>());
+    series.add(exact);
+    let is_enough = |_, tally: &Tally| {
+        has_failed || tally.any.failed > 0 || 1 + tally.any.runs >= MAX_RUNS || events + tally.events >= MAX_EVENTS
+    };
+    let mut tally = series.direct(Duration::MAX, (slice::from_ref(aim), &[]), &is_enough)?.swap_remove(0);
+    tally.any.add(has_failed);
+    Ok(Some(tally))
 }

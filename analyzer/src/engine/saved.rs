@@ -3,7 +3,7 @@
 //! The paths in a file are relative to the directory that holds `peerscope-failures`. A command that runs in another
 //! directory of the project, such as `go test ./...`, therefore translates them.
 //!
-//! The failure of a project's latest search is also kept in the cache, so that `confirm` need not find it again.
+//! The failures of a project's latest search are also kept in the cache, so that `confirm` need not find them again.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
@@ -12,8 +12,8 @@ use super::causes::Cause;
 use super::schedules;
 use crate::explore::schedule::{self, Schedule};
 use crate::runner::cache;
-use crate::runner::launcher::Launcher;
 use crate::runner::outcome::Outcome;
+use crate::runner::session::Session;
 use crate::runner::{Error, Observer};
 
 const DIRECTORY: &str = "peerscope-failures";
@@ -33,13 +33,18 @@ impl Saved {
     }
 }
 
-/// Adds to the `schedule` of a run how it failed.
-pub(crate) fn describe(schedule: Schedule, failure: (Cause, String), launcher: &Launcher, run: &Outcome) -> Schedule {
+/// Adds to the `schedule` of a run how it failed. `test` is the one that the run selected.
+pub(crate) fn describe(
+    schedule: Schedule,
+    failure: (Cause, String),
+    session: &Session,
+    (test, run): (Option<&str>, &Outcome),
+) -> Schedule {
     let (cause, title) = failure;
-    let test = run.failed_tests(&launcher.checker().settings.options).next().map(|test| test.name.clone());
+    let test = test.or_else(|| Some(&run.failed_tests(session.checks()).next()?.name)).map(str::to_owned);
     let title = if title.is_empty() { cause.to_string() } else { title };
     let (detector, at) = cause.finding();
-    let sources = schedules::sources(launcher.source_root());
+    let sources = schedules::sources(session.source_root());
     let failure = schedule::Failure::new(test, detector.map(Into::into), at.map(Into::into), title, &sources);
     schedule.with_failure(failure)
 }
@@ -57,11 +62,12 @@ pub(crate) fn save(source_root: &Path, saved: &Schedule, observer: &dyn Observer
 }
 
 /// The saved failures that may concern the command, with paths that are relative to its source root.
-pub(crate) fn find(launcher: &Launcher) -> Result<Vec<Saved>, Error> {
-    let Some(root) = launcher.source_root() else { return Ok(Vec::new()) };
+pub(crate) fn find(session: &Session) -> Result<Vec<Saved>, Error> {
+    let Some(root) = session.source_root() else { return Ok(Vec::new()) };
     let module = root.ancestors().position(|directory| directory.join("go.mod").is_file()).unwrap_or(0);
     let mut holders = Vec::from_iter(root.ancestors().take(module + 1));
-    holders.extend(launcher.package_directories().filter(|it| it.starts_with(root) && *it != root));
+    let packages = session.checker.packages.iter().flat_map(|packages| packages.directories());
+    holders.extend(packages.filter(|it| it.starts_with(root) && *it != root));
     let mut all = Vec::new();
     for holder in holders {
         let entries = fs::read_dir(holder.join(DIRECTORY)).into_iter().flatten().flatten().map(|entry| entry.path());
@@ -77,22 +83,43 @@ pub(crate) fn find(launcher: &Launcher) -> Result<Vec<Saved>, Error> {
     Ok(all)
 }
 
-/// The files in the cache for the latest failure of a project, and for the plan that found it.
-fn latest_files(source_root: &Path) -> Result<[PathBuf; 2], Error> {
-    let (directory, key) = (cache::directory("latest-failures")?, cache::key(source_root));
-    Ok(["failure", "origin"].map(|part| directory.join(format!("{key}-{part}.toml"))))
+/// The directory in the cache for the latest failures of a project.
+fn latest_directory(source_root: &Path) -> Result<PathBuf, Error> {
+    Ok(cache::directory("latest-failures")?.join(cache::key(source_root)))
 }
 
-/// Replaces the latest failure of a project. Errors are ignored, because `confirm` can also search for it.
-pub(crate) fn set_latest(source_root: &Path, failure: &Schedule, origin: &Schedule) {
-    for (file, schedule) in latest_files(source_root).into_iter().flatten().zip([failure, origin]) {
-        let _ = fs::write(file, schedule.to_text());
+/// The files of one of them, and of the plan that found it.
+fn latest_files(directory: &Path, index: usize) -> [PathBuf; 2] {
+    ["failure", "origin"].map(|part| directory.join(format!("{index}-{part}.toml")))
+}
+
+/// Replaces the latest failures of a project, unless there are none. Each comes with the plan that found it. Errors are
+/// ignored, because `confirm` can also search for them.
+pub(crate) fn set_latest(source_root: &Path, failures: &[[Schedule; 2]]) {
+    let Some(directory) = latest_directory(source_root).ok().filter(|_| !failures.is_empty()) else { return };
+    let _ = fs::remove_dir_all(&directory);
+    let _ = fs::create_dir(&directory);
+    for (index, schedules) in failures.iter().enumerate() {
+        for (file, schedule) in latest_files(&directory, index).into_iter().zip(schedules) {
+            let _ = fs::write(file, schedule.to_text());
+        }
     }
 }
 
-pub(crate) fn latest(source_root: &Path) -> Option<Saved> {
-    let [failure, origin] = latest_files(source_root).ok()?.map(|file| schedules::load(&file).ok());
-    Some(Saved { name: "the failure of your latest search".into(), schedule: failure?, origin })
+pub(crate) fn latest(source_root: &Path) -> Vec<Saved> {
+    let Ok(directory) = latest_directory(source_root) else { return Vec::new() };
+    let load = |index| {
+        let [failure, origin] = latest_files(&directory, index).map(|file| schedules::load(&file).ok());
+        Some(Saved { name: "the failure of your latest search".into(), schedule: failure?, origin })
+    };
+    let mut all = Vec::from_iter((0..).map_while(load));
+    if all.len() > 1 {
+        for (saved, number) in all.iter_mut().zip(1..) {
+            let test = saved.schedule.failure().and_then(|it| it.test.as_ref()).map(|test| format!(" ({test})"));
+            saved.name = format!("failure {number} of your latest search{}", test.unwrap_or_default());
+        }
+    }
+    all
 }
 
 /// The path that leads from the directory `from` to `to`. Both are absolute, and no link is followed.

@@ -10,8 +10,8 @@ use crate::model::Trace;
 use crate::read;
 use crate::report::Report;
 use crate::runner::Error;
-use crate::runner::launcher::Launcher;
 use crate::runner::private;
+use crate::runner::session::Session;
 
 /// The schedule in the directory of a provoked run that failed.
 pub(crate) const SCHEDULE: &str = "schedule.toml";
@@ -46,11 +46,13 @@ pub(crate) fn fit(path: &Path, schedule: &Schedule, root: Option<&Path>) -> Resu
     schedule.injections(&sources(root)).map_err(|why| Error::Other(format!("{}: {why}", path.display())))
 }
 
-pub(super) fn save(folder: &Path, seed: u64, rules: &[Injection], launcher: &Launcher) -> Result<(), Error> {
-    write(
-        &folder.join(SCHEDULE),
-        &Schedule::of(seed, launcher.is_simulated(), rules, &sources(launcher.source_root())).to_text(),
-    )
+pub(super) fn save(
+    folder: &Path,
+    (seed, is_simulated): (u64, bool),
+    rules: &[Injection],
+    session: &Session,
+) -> Result<(), Error> {
+    write(&folder.join(SCHEDULE), &Schedule::of(seed, is_simulated, rules, &sources(session.source_root())).to_text())
 }
 
 /// Writes a plan to the directory of a run, and returns the environment variable that names it.
@@ -60,7 +62,7 @@ pub(crate) fn install(folder: &Path, seed: u64, rules: &[Injection]) -> Result<(
     Ok((plan::VARIABLE, path.to_string_lossy().into_owned()))
 }
 
-pub(super) fn trace_of(report: &Report) -> Option<Trace> {
+fn trace_of(report: &Report) -> Option<Trace> {
     let files: Vec<_> = report.traces.iter().map(|trace| PathBuf::from(&trace.path)).collect();
     Some(read::read(&files).ok()?.0)
 }

@@ -1,27 +1,28 @@
-//! The numbered runs of one search, each in a directory of its own.
+//! The numbered runs of one search of a whole command, each in a directory of its own.
 //!
-//! The caller chooses what each run tries, and when to stop. Runs may execute on several threads at once.
+//! It counts their results, and keeps the first run of each failure. `test --provoke` and `confirm` consist of these.
 
 use std::fs;
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
-use super::{Provoker, Verdict, saved, schedules};
+use super::campaign::{Campaign, Done, Job, Next, Plan, Strategy};
+use super::provoker::Provoker;
+use super::verdict::Verdict;
 use crate::explore::aim::Aim;
-use crate::explore::plan::Injection;
-use crate::explore::schedule::Schedule;
+use crate::explore::evidence::Count;
+use crate::parallel::lock;
 use crate::report::escape::quoted;
 use crate::runner::Error;
-use crate::runner::launcher::detailed::{self, Detailed};
-use crate::runner::launcher::{Launcher, Run};
-use crate::runner::outcome::Outcome;
-use crate::runner::place::Place;
+use crate::runner::supervisor::End;
+use crate::runner::target::{Run, Target};
 
 /// What a run tries.
 #[derive(Clone, Copy)]
-pub(crate) enum Next<'a> {
+pub(crate) enum Try<'a> {
     /// The next plan of the general search, on all tests.
     Search,
     /// The seed and the schedule of a known failure.
@@ -30,45 +31,17 @@ pub(crate) enum Next<'a> {
     Around(&'a Aim, Option<u64>),
 }
 
-/// A finished run.
-pub(crate) struct Done {
-    pub(crate) outcome: Outcome,
-    pub(crate) verdict: Verdict,
-    pub(crate) folder: PathBuf,
-    pub(crate) seed: Option<u64>,
-    /// Its plan before shrinking. For a run that followed a schedule, it is the plan that found that failure.
-    origin: Vec<Injection>,
-}
-
-impl Done {
-    /// The schedule that the search has written for this run, if it needed one.
-    fn schedule(&self) -> Result<Option<(PathBuf, Schedule)>, Error> {
-        let path = self.folder.join(schedules::SCHEDULE);
-        path.is_file().then(|| schedules::load(&path).map(|schedule| (path, schedule))).transpose()
-    }
-
-    /// This run as a saved failure, if it failed.
-    pub(crate) fn to_saved(&self, launcher: &Launcher) -> Result<Option<Schedule>, Error> {
-        let Some((failure, seed)) = self.verdict.failure.clone().zip(self.seed) else { return Ok(None) };
-        let schedule = self.schedule()?.map_or_else(|| Schedule::of(seed, true, &[], &|_| None), |(_, it)| it);
-        Ok(Some(saved::describe(schedule, failure, launcher, &self.outcome)))
-    }
-
-    /// The plan that found this run's failure.
-    pub(crate) fn origin(&self, launcher: &Launcher) -> Schedule {
-        Schedule::of(0, true, &self.origin, &schedules::sources(launcher.source_root()))
-    }
-
-    /// Repeats the run with its values recorded, if that is wanted and possible.
-    pub(crate) fn in_detail(&self, launcher: &Launcher, values: detailed::When) -> Option<Detailed> {
-        let install = |(path, schedule): (PathBuf, Schedule)| {
-            schedules::install(&self.folder, schedule.seed, &schedules::fit(&path, &schedule, launcher.source_root())?)
-        };
-        let plan = self.schedule().and_then(|schedule| schedule.map(install).transpose());
-        let plan = plan.ok()?;
-        let run = Run { seed: self.seed, variables: plan.as_slice(), ..Run::default() };
-        launcher.replay_in_detail(&Place::new(Some(&self.folder), Path::new("")).ok()?, &run, &self.outcome, values)
-    }
+/// The results of the directed runs for one known failure.
+#[derive(Clone, Default)]
+pub(crate) struct Tally {
+    /// The runs that failed in any way.
+    pub(crate) any: Count,
+    /// The runs that had this very failure. A run with another failure is not counted, because that may have hidden it.
+    pub(crate) same: Count,
+    /// The recipes of the runs that failed.
+    recipes: Vec<u64>,
+    /// The number of events in all runs.
+    pub(crate) events: usize,
 }
 
 /// What the runs that were discarded have shown.
@@ -90,22 +63,48 @@ impl Others {
     }
 }
 
-pub(crate) struct Series<'l> {
-    pub(crate) launcher: &'l Launcher,
-    pub(crate) provoker: Provoker,
+pub(crate) struct Series<'t> {
+    pub(crate) target: &'t dyn Target,
+    pub(crate) provoker: Arc<Provoker>,
     directory: PathBuf,
     /// The options of the first run. Each later run has the next seed.
-    first: Run<'l>,
+    first: Run<'static>,
+    workers: usize,
+    /// The limit of each search or measurement.
+    most_runs: usize,
     begun: AtomicU64,
     /// How many of the runs belong to the general search.
     searched: AtomicU64,
+    /// The first run of each failure, which the search has shrunk.
+    failures: Mutex<Vec<Done>>,
     others: Mutex<Others>,
 }
 
-impl<'l> Series<'l> {
-    pub(crate) fn new(launcher: &'l Launcher, provoker: Provoker, directory: PathBuf, first: Run<'l>) -> Series<'l> {
-        let (begun, searched, others) = Default::default();
-        Series { launcher, provoker, directory, first, begun, searched, others }
+impl<'t> Series<'t> {
+    pub(crate) fn new(
+        target: &'t dyn Target,
+        provoker: Provoker,
+        directory: PathBuf,
+        first: Run<'static>,
+    ) -> Series<'t> {
+        let (provoker, (begun, searched, failures, others)) = (Arc::new(provoker), Default::default());
+        Series {
+            target,
+            provoker,
+            directory,
+            first,
+            workers: 1,
+            most_runs: usize::MAX,
+            begun,
+            searched,
+            failures,
+            others,
+        }
+    }
+
+    /// Executes this many runs at once, and at most `most_runs` in each step.
+    pub(crate) fn with(self, workers: usize, most_runs: usize) -> Series<'t> {
+        Series { workers, most_runs, ..self }
     }
 
     pub(crate) fn begun(&self) -> u64 {
@@ -116,37 +115,148 @@ impl<'l> Series<'l> {
         self.searched.load(Relaxed)
     }
 
-    /// Executes one run. Its directory stays until the run is given to [`Series::discard`].
-    pub(crate) fn run(&self, next: Next<'_>) -> Result<Done, Error> {
+    pub(crate) fn failures(&self) -> MutexGuard<'_, Vec<Done>> {
+        lock(&self.failures)
+    }
+
+    pub(crate) fn others(&self) -> MutexGuard<'_, Others> {
+        lock(&self.others)
+    }
+
+    /// Whether a run has had this known failure.
+    pub(crate) fn has_shown(&self, aim: &Aim) -> bool {
+        self.failures().iter().any(|done| done.verdict.is(aim))
+    }
+
+    fn job(&self, next: Try<'_>) -> Job {
         let index = self.begun.fetch_add(1, Relaxed);
         let own = self.first.seed.unwrap_or(0).wrapping_add(index);
-        let (seed, test, plan) = match next {
-            Next::Search => (own, None, self.provoker.search().plan(self.searched.fetch_add(1, Relaxed), own)),
-            Next::Exact(aim) => (aim.seed, aim.test(), aim.exact()),
-            Next::Around(aim, recipe) => {
+        let (seed, test, injections) = match next {
+            Try::Search => (own, None, self.provoker.search().plan(self.searched.fetch_add(1, Relaxed), own)),
+            Try::Exact(aim) => (aim.seed, aim.test(), aim.exact()),
+            Try::Around(aim, recipe) => {
                 (own, aim.test(), self.provoker.search().plan_around(aim, recipe.unwrap_or(own), own))
             }
         };
-        let folder = self.directory.join((index + 1).to_string());
-        let run = Run { seed: self.first.seed.and(Some(seed)), test, ..self.first };
-        let origin = if let Next::Exact(aim) = next { aim.origin.clone() } else { plan.clone() };
-        let (outcome, verdict) = self.provoker.execute(self.launcher, &folder, &run, seed, plan)?;
-        Ok(Done { outcome, verdict, folder, seed: run.seed, origin })
+        Job {
+            folder: self.directory.join((index + 1).to_string()),
+            run: Run { seed: self.first.seed.and(Some(seed)), ..self.first },
+            test: test.map(str::to_owned),
+            plan: Some(Plan { provoker: self.provoker.clone(), seed, injections }),
+        }
     }
 
-    /// Counts a run that is not reported, and removes its files unless it is the first to fail only with delays.
-    pub(crate) fn discard(&self, Done { verdict, folder, .. }: Done) {
-        let mut others = self.others();
+    /// Executes one run. Its directory stays until the run is given to [`Series::add`].
+    pub(crate) fn run(&self, next: Try<'_>) -> Result<Done, Error> {
+        let done = self.job(next).execute(self.target)?;
+        // A schedule says less about its failure than the plan that found it.
+        Ok(if let Try::Exact(aim) = next { Done { origin: aim.origin.clone(), ..done } } else { done })
+    }
+
+    /// Keeps `done` if it is the first run with its failure. Otherwise counts it, and removes its files unless it is the
+    /// first to fail only with delays.
+    pub(crate) fn add(&self, done: Done) {
+        let mut failures = self.failures();
+        // A cause is shrunk a second time if its first run was in doubt at first.
+        let is_new = failures.iter().all(|other| other.verdict.cause() != done.verdict.cause());
+        if done.verdict.has_failed() && done.verdict.provocation.shrunk && is_new {
+            return failures.push(done);
+        }
+        drop(failures);
+        let (Done { verdict, folder, .. }, mut others) = (done, self.others());
         others.preemptions += verdict.provocation.preempted;
         others.delays += verdict.provocation.injected;
         if verdict.provocation.is_first_excused() {
             others.excused.push((verdict, folder));
         } else {
+            drop(others);
             let _ = fs::remove_dir_all(folder);
         }
     }
 
-    pub(crate) fn others(&self) -> MutexGuard<'_, Others> {
-        self.others.lock().unwrap_or_else(PoisonError::into_inner)
+    fn campaign(&self, until: Duration, strategy: &impl Strategy) -> Result<(), Error> {
+        Campaign::new(self.target).workers(self.workers).until(until).run(strategy, &|_| {})
+    }
+
+    /// Searches all tests until one fails, or until the general search has had `most` runs.
+    pub(crate) fn search(&self, until: Duration, most: u64) -> Result<(), Error> {
+        self.campaign(until, &Searching { series: self, most })
+    }
+
+    /// Directs runs at `aims` in turn, until `is_enough` holds for each one's index and tally.
+    ///
+    /// Every other run repeats a recipe that has led to a failure, either in these runs or in the `known` ones.
+    pub(crate) fn direct(
+        &self,
+        until: Duration,
+        (aims, known): (&[Aim], &[Tally]),
+        is_enough: &(dyn Fn(usize, &Tally) -> bool + Sync),
+    ) -> Result<Vec<Tally>, Error> {
+        let start = |index| Tally {
+            recipes: known.get(index).map_or(Vec::new(), |it: &Tally| it.recipes.clone()),
+            ..Tally::default()
+        };
+        let directing =
+            Directing { series: self, aims, tallies: Mutex::new((0..aims.len()).map(start).collect()), is_enough };
+        self.campaign(until, &directing)?;
+        Ok(std::mem::take(&mut lock(&directing.tallies)))
+    }
+}
+
+struct Searching<'a> {
+    series: &'a Series<'a>,
+    most: u64,
+}
+
+impl Strategy for Searching<'_> {
+    type Key = ();
+
+    fn next(&self, turn: usize) -> Result<Next<()>, Error> {
+        let series = self.series;
+        let is_due = turn < series.most_runs && series.searched() < self.most && series.failures().is_empty();
+        Ok(if is_due { Next::Run((), series.job(Try::Search).into()) } else { Next::End })
+    }
+
+    fn finished(&self, (): (), done: Result<Done, Error>) -> Result<(), Error> {
+        done.map(|done| self.series.add(done))
+    }
+}
+
+struct Directing<'a> {
+    series: &'a Series<'a>,
+    aims: &'a [Aim],
+    tallies: Mutex<Vec<Tally>>,
+    is_enough: &'a (dyn Fn(usize, &Tally) -> bool + Sync),
+}
+
+impl Strategy for Directing<'_> {
+    /// The index of the aim, and the recipe if it is an old one.
+    type Key = (usize, Option<u64>);
+
+    fn next(&self, turn: usize) -> Result<Next<Self::Key>, Error> {
+        let (tallies, count) = (lock(&self.tallies), self.aims.len().max(1));
+        let open = tallies.iter().enumerate().filter(|(index, tally)| !(self.is_enough)(*index, tally));
+        let Some((index, tally)) = open.cycle().nth(turn / 2 % count).filter(|_| turn < self.series.most_runs) else {
+            return Ok(Next::End);
+        };
+        let recipe = tally.recipes.get(turn / 2 / count % tally.recipes.len().max(1)).copied();
+        let recipe = recipe.filter(|_| turn.is_multiple_of(2));
+        Ok(Next::Run((index, recipe), self.series.job(Try::Around(&self.aims[index], recipe)).into()))
+    }
+
+    fn finished(&self, (index, recipe): Self::Key, done: Result<Done, Error>) -> Result<(), Error> {
+        let done = done?;
+        if done.outcome.end != End::Interrupted && !done.outcome.reports.is_empty() {
+            let (has_failed, is_same) = (done.verdict.has_failed(), done.verdict.is(&self.aims[index]));
+            let tally = &mut lock(&self.tallies)[index];
+            tally.any.add(has_failed);
+            if is_same || !has_failed {
+                tally.same.add(is_same);
+            }
+            tally.recipes.extend(recipe.or(done.run.seed).filter(|_| has_failed));
+            tally.events += done.outcome.traces.iter().map(|trace| trace.len()).sum::<usize>();
+        }
+        self.series.add(done);
+        Ok(())
     }
 }

@@ -7,9 +7,9 @@ use crate::explore::order;
 use crate::explore::plan::{self, Fired, Injection};
 use crate::model::Trace;
 use crate::report::{FindingNote, Report};
-use crate::runner::launcher::Launcher;
 use crate::runner::outcome::Outcome;
 use crate::runner::place::Place;
+use crate::runner::session::Session;
 use crate::runner::supervisor::End;
 
 /// How a trial failed.
@@ -29,19 +29,16 @@ pub(super) struct Trial {
     pub(super) fired: Vec<Fired>,
     /// `None` until [`Trial::assess`] has found a failure.
     pub(super) failed: Option<Failed>,
-    /// One for each report. They are in memory, because later trials reuse the directory.
-    traces: Vec<Option<Trace>>,
 }
 
 impl Trial {
     pub(super) fn new(place: Place, outcome: Outcome, plan: Vec<Injection>) -> Trial {
-        let traces = Vec::from_iter(outcome.reports.iter().map(schedules::trace_of));
-        let fired = traces.iter().flatten().flat_map(plan::fired).collect();
-        Trial { place, outcome, plan, fired, failed: None, traces }
+        let fired = outcome.traces.iter().flat_map(plan::fired).collect();
+        Trial { place, outcome, plan, fired, failed: None }
     }
 
     pub(super) fn traces(&self) -> impl Iterator<Item = (&Trace, &Report)> {
-        self.traces.iter().zip(&self.outcome.reports).filter_map(|(trace, report)| Some((trace.as_ref()?, report)))
+        self.outcome.traces.iter().zip(&self.outcome.reports)
     }
 
     pub(super) fn delays(&self) -> usize {
@@ -73,18 +70,18 @@ impl Trial {
     }
 
     /// Sets `failed`. A failure that is beyond doubt is preferred to one that is not.
-    pub(super) fn assess(&mut self, launcher: &Launcher, baseline: &Baseline) {
-        let (options, end) = (&launcher.checker().settings.options, self.outcome.end);
-        let (sources, has_delays) = (schedules::sources(launcher.source_root()), self.delays() > 0);
+    pub(super) fn assess(&mut self, session: &Session, baseline: &Baseline) {
+        let (options, end) = (session.checks(), self.outcome.end);
+        let (sources, has_delays) = (schedules::sources(session.source_root()), self.delays() > 0);
         let (mut all, mut certain, mut doubts) = (Report::default(), Report::default(), Vec::new());
-        for (report, trace) in self.outcome.reports.iter().zip(&self.traces) {
+        for (report, trace) in self.outcome.reports.iter().zip(&self.outcome.traces) {
             all.append(report.clone());
             let mut report = report.clone();
             report.findings.retain(|finding: &FindingNote| {
                 let fails = || Report { findings: vec![finding.clone()], ..Report::default() }.fails(options);
                 // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
                 let is_open = has_delays && !matches!(end, End::Hung(_)) && fails();
-                let trace = trace.as_ref().filter(|_| is_open);
+                let trace = Some(trace).filter(|_| is_open);
                 let doubt = trace.and_then(|trace| fairness::doubt(trace, finding, baseline, &sources));
                 doubt.map(|doubt| doubts.push((doubt, finding.title.clone()))).is_none()
             });

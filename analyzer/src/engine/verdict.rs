@@ -68,7 +68,7 @@ impl Provocation {
 }
 
 /// The result of a provoked run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Verdict {
     /// Why it failed, if that counts.
     pub(crate) failure: Option<(Cause, String)>,

@@ -83,6 +83,18 @@ impl Search {
         }
     }
 
+    /// As [`Search::plan`], but the stages take turns from the start, so that a few runs reach all of them.
+    #[cfg(feature = "cli")]
+    pub(crate) fn plan_in_turns(&mut self, position: u64, seed: u64) -> Vec<Injection> {
+        let mut random = Random(!seed);
+        match position % 4 {
+            _ if position == 0 => Vec::new(),
+            1 | 3 => order::sample(),
+            2 => self.second_stage(&mut random, seed),
+            _ => [order::sample(), self.second_stage(&mut random, seed)].concat(),
+        }
+    }
+
     /// The plan of a run that is directed at a known failure.
     pub fn plan_around(&mut self, aim: &Aim, recipe: u64, seed: u64) -> Vec<Injection> {
         let mut random = Random(recipe);

@@ -50,6 +50,7 @@ pub(super) fn lines(directory: &Path) -> impl Iterator<Item = Line> {
 }
 
 /// The end of the output.
+#[derive(Debug)]
 pub(crate) struct Tail(pub(crate) String);
 
 impl Tail {

@@ -9,6 +9,8 @@ use super::simulation::refusal;
 pub(crate) enum Error {
     /// Nothing that the command selects can be simulated. It holds the cause, and any advice.
     Refused(String),
+    /// The code does not compile. It holds the compiler's messages.
+    Build(String),
     /// A message that names the cause and the remedy.
     Other(String),
 }
@@ -24,6 +26,7 @@ impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Error::Refused(cause) => write!(f, "{}{cause}", refusal::PREFIX),
+            Error::Build(messages) => write!(f, "the build failed: {messages}"),
             Error::Other(message) => f.write_str(message),
         }
     }

@@ -1,11 +1,12 @@
 //! Recognizes Go commands and computes the environment that instruments them.
 
 pub(super) mod direct;
-mod flags;
+pub(crate) mod flags;
 pub(super) mod narrow;
 pub(super) mod packages;
 pub(super) mod prebuilt;
 pub(crate) mod races;
+pub(super) mod subtests;
 mod toolchain;
 
 use std::collections::BTreeMap;
@@ -66,7 +67,7 @@ impl Instrument {
 }
 
 /// Whether `command` is `go test`.
-pub(super) fn is_test(command: &[OsString]) -> bool {
+pub(crate) fn is_test(command: &[OsString]) -> bool {
     program_name(command) == "go" && flags::start_of_test_flags(&command[1..]).is_some()
 }
 

@@ -10,8 +10,10 @@ use super::go::races;
 use super::place::Place;
 use super::private;
 use super::processes::{self, Group, Process, Role};
-use super::recording::{self, Recorded, Unrecorded};
+use super::recording::{self, Missing, Recorded, Unrecorded};
+use super::simulation::refusal;
 use super::supervisor::End;
+use super::target::Run;
 use super::transcript::Transcript;
 use crate::detect::finding::Severity;
 use crate::model::{TestId, Trace};
@@ -25,9 +27,6 @@ use crate::vocabulary::Kind;
 
 /// The subdirectory of a run for the child processes of tests that passed, which a later `check` must not count either.
 pub(crate) const CHILDREN: &str = "children";
-
-/// Why a command that passed has recorded nothing.
-pub(crate) const NO_MATCH: &str = "no test matches the filter";
 
 /// One execution of a test.
 pub(crate) struct Test {
@@ -49,6 +48,8 @@ pub(crate) struct Outcome {
     pub(crate) tests: Vec<Test>,
     /// One for each independent group of processes; empty if there is no trace.
     pub(crate) reports: Vec<Report>,
+    /// The trace of each report. They are kept only for a run with a plan.
+    pub(crate) traces: Vec<Trace>,
     /// Why the traces cannot be read.
     pub(crate) unreadable: Option<read::Error>,
     /// The traces and converted race reports that were considered.
@@ -71,15 +72,22 @@ pub(crate) struct Outcome {
     pub(crate) is_split: bool,
     /// Whether all tests are known to have run, even if one of them was stopped.
     pub(crate) has_run_all: bool,
+    /// Whether the result of the doc tests has been added.
+    pub(crate) has_doc_tests: bool,
+    /// Whether a simulated test wrote outside its temporary directory, where it could disturb other runs.
+    pub(crate) has_written: bool,
+    /// The full names of the Go subtests that the run reached, if it was asked for them.
+    pub(crate) subtests: Vec<String>,
 }
 
 impl Outcome {
     /// A run that has recorded nothing.
-    pub(super) fn new(end: End) -> Outcome {
+    pub(crate) fn new(end: End) -> Outcome {
         Outcome {
             end,
             tests: Vec::new(),
             reports: Vec::new(),
+            traces: Vec::new(),
             unreadable: None,
             files: Vec::new(),
             races: Vec::new(),
@@ -92,7 +100,37 @@ impl Outcome {
             simulated_ns: 0,
             is_split: false,
             has_run_all: false,
+            has_doc_tests: false,
+            has_written: false,
+            subtests: Vec::new(),
         }
+    }
+
+    /// A run in `place` that was stopped, and is not worth a check.
+    pub(super) fn unchecked(place: &Place) -> Outcome {
+        let has_written = place.files().into_iter().any(|file| Process::read(file).has_written());
+        Outcome { has_written, ..Outcome::new(End::Interrupted) }
+    }
+
+    /// Frees the traces, unless a search will learn from them.
+    pub(super) fn with_traces_for(self, run: &Run<'_>) -> Outcome {
+        if run.is_provoked() { self } else { Outcome { traces: Vec::new(), ..self } }
+    }
+
+    /// Turns a run in `place` into an error if none of its tests could be simulated.
+    pub(super) fn unless_all_left_out(self, place: &Place) -> Result<Outcome, Error> {
+        match self.left_out.first() {
+            Some(tests) if self.tests.is_empty() && self.end == End::Status(0) => {
+                place.clear(&[]);
+                Err(Error::Refused(tests.cause.trim_start_matches(refusal::PREFIX).into()))
+            }
+            _ => Ok(self),
+        }
+    }
+
+    /// Whether the command passed because its filter matches no test.
+    pub(crate) fn matches_nothing(&self) -> bool {
+        self.unrecorded.iter().any(|tests| tests.kind == Missing::NoMatch)
     }
 
     pub(crate) fn has_failed(&self, options: &Options) -> bool {
@@ -123,6 +161,7 @@ impl Outcome {
         other.tests.iter_mut().for_each(|test| test.findings.0 += self.reports.len());
         self.tests.extend(other.tests);
         self.reports.extend(other.reports);
+        self.traces.extend(other.traces);
         self.unreadable = self.unreadable.take().or(other.unreadable);
         self.files.extend(other.files);
         self.races.extend(other.races);
@@ -141,9 +180,9 @@ impl Outcome {
 pub(crate) struct Checker {
     pub(crate) settings: Settings,
     /// `None` unless Go code was instrumented.
-    pub(super) packages: Option<Packages>,
+    pub(crate) packages: Option<Packages>,
     /// Whether the command is known to run tests. Other programs need not record anything.
-    pub(super) is_test: bool,
+    pub(crate) is_test: bool,
 }
 
 impl Checker {
@@ -164,7 +203,8 @@ impl Checker {
         }
         let has_failed = matches!(end, End::Status(1..));
         let build_failure = (builds && has_failed).then(|| build_failure(&transcript, place, &files)).flatten();
-        let mut outcome = Outcome { files, races, build_failure, ..Outcome::new(end) };
+        let has_written = recorded.processes.iter().any(Process::has_written);
+        let mut outcome = Outcome { files, races, build_failure, has_written, ..Outcome::new(end) };
         let add = |group| self.add(group, place, &transcript, &mut recorded, &mut outcome);
         outcome.unreadable = groups.into_iter().try_for_each(add).err();
         if outcome.unreadable.is_none() {
@@ -222,6 +262,7 @@ impl Checker {
             outcome.simulated_ns = outcome.simulated_ns.saturating_add(end.unwrap_or(0));
         }
         outcome.reports.push(report);
+        outcome.traces.push(trace);
         Ok(())
     }
 
@@ -229,7 +270,7 @@ impl Checker {
         outcome.unrecorded = recorded.missing(transcript, self.packages.as_ref(), self.is_test);
         if outcome.end == End::Status(0) && outcome.unrecorded.is_empty() && outcome.tests.is_empty() {
             if transcript.matches_nothing() {
-                outcome.unrecorded.push(Unrecorded { cause: NO_MATCH.into(), ..Unrecorded::default() });
+                outcome.unrecorded.push(Unrecorded::no_match());
             } else if self.is_test && outcome.reports.is_empty() {
                 outcome.unrecorded.push(Recorded::nothing());
             }

@@ -61,6 +61,14 @@ impl Place {
         Ok(Place::Folder { path, is_new, before })
     }
 
+    /// Takes the traces that are there already for those of this run.
+    pub(crate) fn with_its_traces(mut self) -> Place {
+        if let Place::Folder { before, .. } = &mut self {
+            before.clear();
+        }
+        self
+    }
+
     /// The environment variables that make a program record here. The path is absolute, because the program may change
     /// its directory before it records.
     ///
@@ -132,6 +140,16 @@ impl Place {
     /// The files of processes that still run.
     pub(crate) fn files_of_running(&self) -> Vec<PathBuf> {
         self.files().into_iter().filter(|file| read::is_being_written(file)).collect()
+    }
+
+    /// Everything in the directory.
+    pub(crate) fn entries(&self) -> Vec<PathBuf> {
+        fs::read_dir(self.path()).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+    }
+
+    /// Removes the files in the directory, apart from those `kept`.
+    pub(crate) fn clear(&self, kept: &[PathBuf]) {
+        self.entries().iter().filter(|file| !kept.contains(file)).for_each(|file| _ = fs::remove_file(file));
     }
 
     /// Removes the directory if it was created for this run and is still empty.

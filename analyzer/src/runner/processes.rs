@@ -56,6 +56,11 @@ impl Process {
         self.header.meta("lab") == Some(&true.into())
     }
 
+    /// Whether it wrote outside its temporary directory.
+    pub(super) fn has_written(&self) -> bool {
+        self.header.meta("writes") == Some(&true.into())
+    }
+
     /// Whether it is a lab's server, which belongs to the test that started it.
     fn is_daemon(&self) -> bool {
         self.header.meta("daemon") == Some(&true.into())

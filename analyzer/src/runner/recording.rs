@@ -19,19 +19,35 @@ pub(crate) struct Unrecorded {
     pub(crate) tests: Vec<String>,
     /// The Go packages for which the names of those tests are unknown.
     pub(crate) packages: Vec<String>,
+    #[serde(skip)]
+    pub(crate) kind: Missing,
 }
+
+/// Why tests have no trace.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Missing {
+    #[default]
+    NotRecorded,
+    /// They cannot be simulated.
+    Refused,
+    /// There are none.
+    NoMatch,
+}
+
+pub(crate) const NO_MATCH: &str = "no test matches the filter";
 
 impl Unrecorded {
     /// Joins the entries that have the same cause.
     pub(super) fn by_cause(all: Vec<Unrecorded>) -> Vec<Unrecorded> {
         let mut causes = BTreeMap::<_, (BTreeSet<_>, BTreeSet<_>)>::new();
-        for Unrecorded { cause, tests, packages } in all {
-            let known = causes.entry(cause).or_default();
+        for Unrecorded { cause, tests, packages, kind } in all {
+            let known = causes.entry((cause, kind)).or_default();
             known.0.extend(tests);
             known.1.extend(packages);
         }
-        let entry = |(cause, (tests, packages))| Unrecorded {
+        let entry = |((cause, kind), (tests, packages))| Unrecorded {
             cause,
+            kind,
             tests: Vec::from_iter(tests),
             packages: Vec::from_iter(packages),
         };
@@ -43,9 +59,21 @@ impl Unrecorded {
         !self.tests.is_empty() || !self.packages.is_empty()
     }
 
+    /// The explanation for a command that passed without running a test.
+    pub(super) fn no_match() -> Unrecorded {
+        Unrecorded { cause: NO_MATCH.into(), kind: Missing::NoMatch, ..Unrecorded::default() }
+    }
+
+    /// Sets the kind of an entry that was read from a journal, which stores only its text.
+    pub(crate) fn restore_kind(&mut self) {
+        if self.cause.starts_with(refusal::PREFIX) {
+            self.kind = Missing::Refused;
+        }
+    }
+
     /// Whether the tests did not run because they cannot be simulated, which leaves the verdict on the others intact.
     pub(crate) fn is_left_out(&self) -> bool {
-        self.cause.starts_with(refusal::PREFIX)
+        self.kind == Missing::Refused
     }
 }
 

@@ -8,12 +8,12 @@ use std::{env, fs};
 
 use serde::{Deserialize, Serialize};
 
-use super::launcher::{Launcher, Run};
 use super::outcome::{Outcome, Test};
 use super::place::Place;
 use super::shell;
 use super::simulation::{compare, hangs};
 use super::supervisor::End;
+use super::target::{Run, Sharing, Target};
 use crate::report::escape::{Escaped, quoted};
 use crate::runner::Error;
 
@@ -44,65 +44,69 @@ pub(crate) struct Replay {
 
 impl Replay {
     /// The command that repeats `run`, unverified. `options` are added to those of `peerscope test`, such as `--schedule FILE`.
-    pub(crate) fn new(launcher: &Launcher, run: &Run<'_>, outcome: &Outcome, options: &[OsString]) -> Replay {
+    pub(crate) fn new(target: &dyn Target, run: &Run<'_>, outcome: &Outcome, options: &[OsString]) -> Replay {
         let seed = run.seed.map(|seed| ["--simulate".into(), "--seed".into(), seed.to_string().into()]);
         let mut own: Vec<OsString> = seed.into_iter().flatten().chain(options.iter().cloned()).collect();
         // Tests that ran in one process can have affected each other. A schedule implies one process.
         let is_together = run.test.is_none() && !outcome.is_split && !options.iter().any(|word| word == "--schedule");
-        if is_together && launcher.would_split() {
+        if is_together && target.sharing() == Sharing::WithoutJobs {
             own.extend(["-j".into(), "1".into()]);
         }
-        let stall = launcher.options().stall;
+        let stall = target.session().options.stall;
         let has_hang = matches!(outcome.end, End::Hung(_))
             || outcome.reports.iter().any(|report| !hangs::blocked_since(report, 0).is_empty());
         for (option, time) in [
             ("--stall", (has_hang && stall != DEFAULT_STALL).then_some(stall)),
-            ("--time-limit", launcher.options().time_limit.filter(|_| matches!(outcome.end, End::TookTooLong(_)))),
+            (
+                "--time-limit",
+                target.session().options.time_limit.filter(|_| matches!(outcome.end, End::TookTooLong(_))),
+            ),
         ] {
             own.extend(time.into_iter().flat_map(|time| [option.into(), format!("{time:?}").into()]));
         }
-        own.extend(launcher.options().repeated.iter().cloned());
+        own.extend(target.session().options.repeated.iter().cloned());
         let directory = env::current_dir().unwrap_or_default().to_string_lossy().into_owned();
-        let seed = madsim_seed(launcher, outcome).map(|seed| format!("{MADSIM_SEED}={seed} MADSIM_TEST_NUM=1 "));
-        let command = seed.unwrap_or_default() + &shell::command("test", &own, &launcher.words(run));
+        let seed = madsim_seed(target, outcome).map(|seed| format!("{MADSIM_SEED}={seed} MADSIM_TEST_NUM=1 "));
+        let words = target.command(run).unwrap_or_else(|| target.session().words(run));
+        let command = seed.unwrap_or_default() + &shell::command("test", &own, &words);
         Replay { command, directory, ..Replay::default() }
     }
 
     /// As [`Replay::new`], if a test failed under madsim.
-    pub(crate) fn of_madsim(launcher: &Launcher, run: &Run<'_>, outcome: &Outcome) -> Option<Replay> {
-        madsim_seed(launcher, outcome).map(|_| Replay::new(launcher, run, outcome, &[]))
+    pub(crate) fn of_madsim(target: &dyn Target, run: &Run<'_>, outcome: &Outcome) -> Option<Replay> {
+        madsim_seed(target, outcome).map(|_| Replay::new(target, run, outcome, &[]))
     }
 
     /// Repeats `run`, which was recorded in `place`, and compares the events. If `test` repeats alone, the command runs only
     /// that test. `options` are as in [`Replay::new`].
     pub(crate) fn verified(
-        launcher: &Launcher,
+        target: &dyn Target,
         run: &Run<'_>,
         (place, outcome): (&Place, &Outcome),
         test: Option<&Test>,
         options: &[OsString],
     ) -> Result<Replay, Error> {
-        let mut whole = Replay::new(launcher, run, outcome, options);
+        let mut whole = Replay::new(target, run, outcome, options);
         // Real time decided where such a run ended.
         if matches!(outcome.end, End::Interrupted | End::TookTooLong(_)) {
             return Ok(whole);
         }
-        let words = launcher.words(run);
-        if let Some(test) = test.filter(|test| run.test.is_none() && launcher.narrowed(&words, &test.name).is_some()) {
+        let can_narrow = |test: &&Test| target.command(&Run { test: Some(&test.name), ..*run }).is_some();
+        if let Some(test) = test.filter(|_| run.test.is_none()).filter(can_narrow) {
             let alone = Run { test: Some(&test.name), ..*run };
-            let narrowed = Replay::new(launcher, &alone, outcome, options);
-            let narrowed = narrowed.compared(launcher, &alone, (place, outcome), Some(test))?;
+            let narrowed = Replay::new(target, &alone, outcome, options);
+            let narrowed = narrowed.compared(target, &alone, (place, outcome), Some(test))?;
             if narrowed.difference.is_none() || test.ran_alone {
                 return Ok(narrowed);
             }
             whole.needs_suite = outcome.tests.iter().any(|other| other.name != test.name).then(|| test.name.clone());
         }
-        whole.compared(launcher, run, (place, outcome), test)
+        whole.compared(target, run, (place, outcome), test)
     }
 
     fn compared(
         self,
-        launcher: &Launcher,
+        target: &dyn Target,
         run: &Run<'_>,
         (place, outcome): (&Place, &Outcome),
         test: Option<&Test>,
@@ -119,11 +123,11 @@ impl Replay {
         let directory = Temporary(place.path().join(name));
         let again = Place::new(Some(&directory.0), Path::new("")).map_err(Error::Other)?;
         let jobs = run.jobs.filter(|_| outcome.is_split);
-        let repeated = launcher.run(&again, &Run { echo: false, has_started: None, jobs, ..*run })?;
+        let repeated = target.run(&again, &Run { echo: false, has_started: None, jobs, ..*run })?;
         if matches!(repeated.end, End::Interrupted | End::TookTooLong(_)) {
             return Ok(self);
         }
-        let options = &launcher.checker().settings.options;
+        let options = target.session().checks();
         let result = |outcome: &Outcome| if outcome.has_failed(options) { "failed" } else { "passed" };
         let difference = compare::difference(&traces, &again.traces(), test).or_else(|| {
             let (first, second) = (result(outcome), result(&repeated));
@@ -152,8 +156,8 @@ impl Replay {
 }
 
 /// The seed of the first failed test that the madsim adapter recorded, which names it `NAME seed=N`.
-fn madsim_seed(launcher: &Launcher, outcome: &Outcome) -> Option<u64> {
-    let mut failed = outcome.failed_tests(&launcher.checker().settings.options).filter(|_| !launcher.is_go());
+fn madsim_seed(target: &dyn Target, outcome: &Outcome) -> Option<u64> {
+    let mut failed = outcome.failed_tests(target.session().checks()).filter(|_| !target.session().is_go());
     failed.find_map(|test| test.name.rsplit_once(" seed=")?.1.parse().ok())
 }
 

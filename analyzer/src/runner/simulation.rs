@@ -10,9 +10,10 @@ pub(crate) mod refusal;
 pub(crate) const SEED: &str = "PEERSCOPE_SEED";
 
 /// The environment variable with a run's number in a soak. A simulated run's number is its seed, also in a replay.
-pub(crate) const SOAK_RUN: &str = "PEERSCOPE_SOAK_RUN";
+const SOAK_RUN: &str = "PEERSCOPE_SOAK_RUN";
 
-/// The variables that give a command its seed.
-pub(crate) fn variables(seed: Option<u64>) -> impl Iterator<Item = (&'static str, String)> {
-    seed.into_iter().flat_map(|seed| [SEED, SOAK_RUN].map(|name| (name, seed.to_string())))
+/// The variables that give a command its seed, and its number in a soak.
+pub(crate) fn variables(seed: Option<u64>, number: Option<usize>) -> impl Iterator<Item = (&'static str, String)> {
+    let values = [(SEED, seed), (SOAK_RUN, number.map(|it| it as u64).or(seed))];
+    values.into_iter().filter_map(|(name, value)| Some((name, value?.to_string())))
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use peerscope_format::header::{StopReason, Stopped};
@@ -23,7 +24,7 @@ pub(crate) enum End {
     Hung(Duration),
     /// We ended it, because it exceeded this time limit.
     TookTooLong(Duration),
-    /// We ended it after Ctrl-C or another signal.
+    /// We ended it after Ctrl-C or another signal, or because it had used up its allowance.
     Interrupted,
 }
 
@@ -187,12 +188,29 @@ impl Supervisor {
     }
 }
 
+/// Waits until `job` has exited, without reaping it. Calls `poll` regularly, which returns a reason if it killed the job.
+pub(super) fn wait<R>(job: &Job, mut poll: impl FnMut() -> Option<R>) -> Option<R> {
+    const PAUSE: Duration = Duration::from_millis(20);
+    let (running, exited) = mpsc::channel::<()>();
+    let wait = move || {
+        job.wait();
+        drop(running);
+    };
+    let watch = || loop {
+        let reason = poll();
+        if reason.is_some() || exited.recv_timeout(PAUSE) != Err(RecvTimeoutError::Timeout) {
+            return reason;
+        }
+    };
+    crate::parallel::both(wait, watch).1
+}
+
 fn record(path: &Path, monotonic_ns: u64, why: StopReason) -> Result<(), ReadError> {
     let mut file = File::options().read(true).write(true).open(path)?;
     let at_ns = Image::read_slots(&mut file)?.0.header.elapsed_ns(monotonic_ns);
     Stopped::new(at_ns.unwrap_or(0), why).write_to(&mut file)
 }
 
-pub(super) fn ns(duration: Duration) -> u64 {
+pub(crate) fn ns(duration: Duration) -> u64 {
     duration.as_nanos().try_into().unwrap_or(u64::MAX)
 }

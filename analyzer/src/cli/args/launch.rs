@@ -71,16 +71,20 @@ impl Simulation {
         self.seed.get_or_insert(schedule.seed);
     }
 
-    /// The seed, if the run is simulated. A new one is printed at once, so that it survives any end of the run.
+    /// The seed, if the run is simulated.
     pub(crate) fn choose_seed(&self) -> Option<u64> {
-        let new = || {
-            // Short enough to type.
-            let seed = RandomState::new().hash_one(()) % 1_000_000_000;
-            input::say(&[format!("simulating with --seed {seed}")]);
-            seed
-        };
-        self.simulate.then(|| self.seed.unwrap_or_else(new))
+        self.simulate.then(|| seed_or_new(self.seed))
     }
+}
+
+/// A new seed is printed at once, so that it survives any end of the run.
+pub(crate) fn seed_or_new(seed: Option<u64>) -> u64 {
+    seed.unwrap_or_else(|| {
+        // Short enough to type.
+        let seed = RandomState::new().hash_one(()) % 1_000_000_000;
+        input::say(&[format!("simulating with --seed {seed}")]);
+        seed
+    })
 }
 
 /// The options of a search.

@@ -4,59 +4,16 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use peerscope_analyzer::explore::evidence::{self, Count};
-use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::report::escape::{Escaped, clip};
 use peerscope_analyzer::report::{self, markdown};
 use serde_json::json;
 
-use super::runs::Tally;
 use crate::cli::results::Results;
 use crate::cli::{Exit, Failure, args};
 use crate::engine::Provocation;
-use crate::engine::series::{Done, Others};
+use crate::engine::campaign::Done;
+use crate::engine::comparison::{Evidence, Known};
 use crate::runner::launcher::Launcher;
-use crate::runner::os;
-
-/// A failure of the old version.
-pub(super) struct Known {
-    pub(super) saved: Schedule,
-    /// The plan that found it.
-    pub(super) origin: Schedule,
-    cause: String,
-    provocation: Provocation,
-    /// Its directed runs in each version.
-    pub(super) old: Tally,
-    pub(super) new: Tally,
-    /// Whether any run of the new version had it.
-    pub(super) has_recurred: bool,
-}
-
-impl Known {
-    /// Returns `None` if the run did not fail.
-    pub(super) fn new(done: &Done, launcher: &Launcher) -> Result<Option<Known>, Failure> {
-        let (cause, provocation, (old, new)) =
-            (done.verdict.cause(), done.verdict.provocation.clone(), Default::default());
-        let origin = done.origin(launcher);
-        Ok(done.to_saved(launcher)?.map(|saved| Known {
-            saved,
-            origin,
-            cause,
-            provocation,
-            old,
-            new,
-            has_recurred: false,
-        }))
-    }
-
-    fn title(&self) -> &str {
-        self.saved.failure().map_or("", |failure| &failure.title)
-    }
-
-    /// Whether the runs are evidence that this failure is gone, whatever other failures remain.
-    fn is_gone(&self) -> bool {
-        !self.has_recurred && self.old.same.is_gone_in(self.new.same)
-    }
-}
 
 /// The failure of the new version that is reported.
 pub(super) struct NewFailure {
@@ -80,14 +37,8 @@ impl NewFailure {
 pub(super) struct Answer {
     /// What the old and the new version are called.
     pub(super) names: [String; 2],
-    pub(super) known: Vec<Known>,
+    pub(super) evidence: Evidence,
     pub(super) failure: Option<NewFailure>,
-    /// Why the runs say nothing about a fix, even if all of them passed.
-    pub(super) doubt: Option<String>,
-    /// How many runs the general search of the new version had.
-    pub(super) suite_runs: u64,
-    pub(super) notes: Vec<String>,
-    pub(super) others: Others,
     pub(super) is_interrupted: bool,
 }
 
@@ -100,9 +51,11 @@ enum Verdict<'a> {
 
 impl Answer {
     fn verdict(&self) -> Verdict<'_> {
-        let confirmed = self.known.iter().find(|known| known.old.any.is_gone_in(known.new.any));
-        match (&self.failure, &self.doubt, confirmed) {
-            (Some(failure), ..) if self.known.iter().any(|known| known.has_recurred) => Verdict::StillFails(failure),
+        let confirmed = self.evidence.known.iter().find(|known| known.old.any.is_gone_in(known.new.any));
+        match (&self.failure, &self.evidence.doubt, confirmed) {
+            (Some(failure), ..) if self.evidence.known.iter().any(|known| known.has_recurred) => {
+                Verdict::StillFails(failure)
+            }
             (Some(failure), ..) => Verdict::FailsDifferently(failure),
             _ if self.is_interrupted => Verdict::NotShown("the search was interrupted"),
             (None, Some(doubt), _) => Verdict::NotShown(doubt),
@@ -117,7 +70,7 @@ impl Answer {
         match self.verdict() {
             Verdict::Fixed(_) => Exit::Clean,
             Verdict::StillFails(_) | Verdict::FailsDifferently(_) => Exit::Found,
-            Verdict::NotShown(_) if self.is_interrupted => Exit::Status(128 + os::SIGINT as u8),
+            Verdict::NotShown(_) if self.is_interrupted => Exit::INTERRUPTED,
             Verdict::NotShown(_) => Exit::Unusable,
         }
     }
@@ -144,7 +97,11 @@ impl Answer {
                 out,
                 "  With 95% confidence, fewer than {bound:.2}% of such runs fail now. This is evidence, not proof."
             )?;
-            writeln!(out, "  A search of all selected tests found no failure in {} further runs.", self.suite_runs)?;
+            writeln!(
+                out,
+                "  A search of all selected tests found no failure in {} further runs.",
+                self.evidence.suite_runs
+            )?;
         }
         match self.failure.as_ref().and_then(|failure| failure.is_in_old) {
             Some(true) => writeln!(out, "  The old version has this failure too, so the change did not introduce it.")?,
@@ -152,16 +109,16 @@ impl Answer {
             None => {}
         }
         writeln!(out, "  old version: {}; new version: {}", Escaped(&self.names[0]), Escaped(&self.names[1]))?;
-        self.notes.iter().try_for_each(|note| writeln!(out, "  note: {}", Escaped(note)))?;
-        for known in &self.known {
+        self.evidence.notes.iter().try_for_each(|note| writeln!(out, "  note: {}", Escaped(note)))?;
+        for known in &self.evidence.known {
             writeln!(out, "\nin the old version: {}", Escaped(&known.cause))?;
-            writeln!(out, "  {}", Escaped(clip(known.title(), 600)))?;
+            writeln!(out, "  {}", Escaped(clip(title(known), 600)))?;
             known.provocation.write(out, "  ")?;
             let (old, new) = (known.old.same, known.new.same);
             match self.verdict() {
                 _ if known.has_recurred => writeln!(out, "  the new version has this failure too")?,
                 Verdict::NotShown(_) => writeln!(out, "  {}", counts(old, new))?,
-                _ if known.is_gone() && self.doubt.is_none() => {
+                _ if known.is_gone() && self.evidence.doubt.is_none() => {
                     writeln!(out, "  this failure is gone ({})", counts(old, new))?
                 }
                 _ => writeln!(out, "  too few runs to tell whether this one is gone ({})", counts(old, new))?,
@@ -184,14 +141,14 @@ impl Answer {
     }
 
     fn write_excused(&self, out: &mut dyn Write) -> io::Result<()> {
-        if !self.others.excused.is_empty() {
-            let version = if self.known.is_empty() { "old" } else { "new" };
+        if !self.evidence.others.excused.is_empty() {
+            let version = if self.evidence.known.is_empty() { "old" } else { "new" };
             writeln!(
                 out,
                 "\nThe search's own delays can explain these failures of the {version} version, so they do not count."
             )?;
         }
-        self.others.write_excused(out)
+        self.evidence.others.write_excused(out)
     }
 
     pub(super) fn write_markdown(&self, out: &mut dyn Write) -> io::Result<()> {
@@ -208,9 +165,9 @@ impl Answer {
 
     pub(super) fn write_json(&self, out: &mut dyn Write) -> io::Result<()> {
         let (answer, subject) = self.headline();
-        let known = self.known.iter().map(|known| {
+        let known = self.evidence.known.iter().map(|known| {
             json!({
-                "cause": known.cause, "title": known.title(), "delays": known.provocation.delays,
+                "cause": known.cause, "title": title(known), "delays": known.provocation.delays,
                 "old": known.old.same, "new": known.new.same, "recurred": known.has_recurred,
                 "saved": known.saved.to_text(),
             })
@@ -229,9 +186,13 @@ impl Answer {
         self.write_text(&mut text)?;
         let all = json!({
             "version": 1, "answer": answer, "subject": subject, "versions": self.names, "evidence": evidence,
-            "old_failures": Vec::from_iter(known), "new_failure": failure, "suite_runs": self.suite_runs,
-            "notes": self.notes, "interrupted": self.is_interrupted, "text": String::from_utf8_lossy(&text),
+            "old_failures": Vec::from_iter(known), "new_failure": failure, "suite_runs": self.evidence.suite_runs,
+            "notes": self.evidence.notes, "interrupted": self.is_interrupted, "text": String::from_utf8_lossy(&text),
         });
         report::write_json(out, &all)
     }
+}
+
+fn title(known: &Known) -> &str {
+    known.saved.failure().map_or("", |failure| &failure.title)
 }

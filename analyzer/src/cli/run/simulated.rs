@@ -30,8 +30,7 @@ const GDB: &[&str] = &[
 /// `plan` is the environment variable of a schedule.
 pub(super) fn run(suite: &Suite, args: &Args, plan: Option<(&str, String)>) -> Result<Exit, Failure> {
     if let Some(messages) = &suite.build_failure {
-        let _ = Tail(messages.clone()).write(&mut io::stderr());
-        return Err(Failure::Input("the build failed; fix the errors above".into()));
+        return Err(Failure::Build(Tail(messages.clone())));
     }
     let (count, output) = (suite.units.len(), args.output.as_deref());
     let is_file = output.is_some_and(|path| !path.is_dir() && path.extension().is_some_and(|it| it == "pscope"));
@@ -47,7 +46,7 @@ pub(super) fn run(suite: &Suite, args: &Args, plan: Option<(&str, String)>) -> R
         let own = Place::new(Some(scratch.path()), Path::new("")).map_err(Failure::Input)?;
         let mut command = suite.command(unit, if args.gdb { GDB } else { &[] }, None);
         command.envs(own.variables().map_err(Failure::Input)?);
-        command.envs(simulation::variables(seed)).envs(plan.clone());
+        command.envs(simulation::variables(seed, None)).envs(plan.clone());
         let program = command.get_program().display().to_string();
         let unusable = |error: io::Error| Failure::Input(format!("{program}: {error}"));
         let stall = args.stall.unwrap_or(DEFAULT_STALL);

@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use crate::cli::Failure;
 use crate::engine::Provocation;
 use crate::engine::causes::Cause;
-use crate::runner::os;
 use crate::runner::private;
 use crate::runner::recording::Unrecorded;
 use crate::runner::replay::Replay;
+use crate::runner::{Error, os};
 
 /// Not `.jsonl`, which would be read as a trace.
 pub(super) const JOURNAL: &str = "journal.ndjson";
@@ -111,9 +111,9 @@ impl Journal {
         Ok((journal, records))
     }
 
-    pub(super) fn append(&self, value: &impl Serialize) -> Result<(), Failure> {
+    pub(super) fn append(&self, value: &impl Serialize) -> Result<(), Error> {
         let line = serde_json::to_string(value).map_err(io::Error::from);
-        line.and_then(|line| (&self.file).write_all((line + "\n").as_bytes())).map_err(Failure::at(&self.path))
+        line.and_then(|line| (&self.file).write_all((line + "\n").as_bytes())).map_err(Error::at(&self.path))
     }
 }
 
@@ -138,7 +138,8 @@ fn parse(path: &Path) -> Result<(Vec<String>, Records, u64), Failure> {
         if index == 0 {
             command = serde_json::from_slice::<Header>(line).map_err(invalid)?.command;
         } else {
-            let record: Record = serde_json::from_slice(line).map_err(invalid)?;
+            let mut record: Record = serde_json::from_slice(line).map_err(invalid)?;
+            record.unrecorded.iter_mut().for_each(Unrecorded::restore_kind);
             records.insert(record.run, record);
         }
         length += line.len() as u64;

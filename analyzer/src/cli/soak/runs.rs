@@ -1,11 +1,11 @@
-//! Executes the runs of a soak, several at once, each on its own thread and in its own folder.
+//! The strategy of a soak: numbers its runs, writes each to the journal, and decides which folders to keep.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
-use std::{fs, io};
 
 use peerscope_analyzer::report::Report;
 use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
@@ -14,16 +14,20 @@ use super::journal::{Journal, Record};
 use super::layout;
 use super::summary::Summary;
 use crate::cli::{Failure, input, progress};
+use crate::engine::campaign::{self, Campaign, Done, Job, Next, Strategy};
 use crate::engine::causes;
 use crate::engine::causes::Cause;
 use crate::engine::{Provoker, Verdict};
-use crate::runner::launcher::{Launcher, Run};
-use crate::runner::outcome::{NO_MATCH, Outcome};
+use crate::parallel::lock;
+use crate::runner::Error;
+use crate::runner::launcher::Launcher;
+use crate::runner::outcome::Outcome;
 use crate::runner::place::Place;
 use crate::runner::private;
+use crate::runner::recording::NO_MATCH;
 use crate::runner::replay::Replay;
-use crate::runner::simulation::SOAK_RUN;
 use crate::runner::supervisor::End;
+use crate::runner::target::{Run, Target};
 
 /// How many passing runs are kept for `diff` by default.
 const KEEP_PASSING: usize = 5;
@@ -33,7 +37,7 @@ pub(super) struct Plan {
     /// No run starts after either limit.
     pub(super) runs: Option<usize>,
     pub(super) budget: Option<Duration>,
-    pub(super) provoker: Option<Provoker>,
+    pub(super) provoker: Option<Arc<Provoker>>,
     /// How many runs of the search come before this soak's first.
     pub(super) searched: u64,
     pub(super) first: usize,
@@ -74,7 +78,8 @@ struct Soak<'p> {
 pub(super) fn all(plan: &Plan) -> Result<Summary, Failure> {
     let made = if plan.folder.exists() { Ok(()) } else { private::create_dir_all(&plan.folder) };
     made.map_err(|error| Failure::Input(format!("cannot create {}: {error}", plan.folder.display())))?;
-    let (journal, records) = Journal::open(&plan.folder, &plan.command, plan.resume, plan.launcher.is_simulated())?;
+    let (journal, records) =
+        Journal::open(&plan.folder, &plan.command, plan.resume, plan.launcher.session().options.simulate)?;
     let summary = Summary::new(plan.folder.clone(), records);
     let soak = Soak {
         plan,
@@ -93,10 +98,11 @@ pub(super) fn all(plan: &Plan) -> Result<Summary, Failure> {
         let time = plan.budget.map(|all| format!(" in {} of {} s", soak.begin.elapsed().as_secs(), all.as_secs()));
         format!("{}{of} runs{}, {}", summary.records.len(), time.unwrap_or_default(), summary.verdict())
     };
-    let result = progress::shown(say, || soak.run());
+    let campaign = Campaign::new(plan.launcher.target()).workers(plan.at_once.min(plan.runs.unwrap_or(usize::MAX)));
+    let result = progress::shown(say, || campaign.run(&soak, &|_| {}));
     input::say(&Vec::from_iter(&*lock(&soak.gaps)));
     let elapsed_ms = soak.elapsed_ms();
-    let is_interrupted = plan.launcher.is_interrupted();
+    let is_interrupted = plan.launcher.session().is_interrupted();
     let summary =
         Summary { elapsed_ms, is_interrupted, ..soak.summary.into_inner().unwrap_or_else(PoisonError::into_inner) };
     let is_wanted = plan.keep || plan.keep_passing.is_some() || plan.resume;
@@ -109,7 +115,50 @@ pub(super) fn all(plan: &Plan) -> Result<Summary, Failure> {
         drop(soak.journal);
         layout::clean(&plan.folder, &summary.records);
     }
-    result.map(|()| summary)
+    Ok(result.map(|()| summary)?)
+}
+
+impl Strategy for Soak<'_> {
+    /// The number of the run.
+    type Key = usize;
+
+    fn next(&self, _: usize) -> Result<Next<usize>, Error> {
+        let plan = self.plan;
+        let mut due = std::iter::from_fn(|| {
+            let index = self.begun.fetch_add(1, Relaxed);
+            let is_due = !self.enough.load(Relaxed)
+                && plan.runs.is_none_or(|runs| index < runs)
+                && plan.budget.is_none_or(|budget| index == 0 || self.begin.elapsed() < budget);
+            plan.first.checked_add(index).filter(|_| is_due)
+        });
+        let Some(number) = due.find(|number| !lock(&self.summary).records.contains_key(number)) else {
+            return Ok(Next::End);
+        };
+        let folder = layout::of_run(&plan.folder, number);
+        if plan.resume {
+            layout::set_aside(&plan.folder, number).map_err(Error::at(&folder))?;
+        }
+        if let Some(folder) = layout::find(&plan.folder, number) {
+            return Err(Error::Other(format!("{} already exists; choose another -o", folder.display())));
+        }
+        let (seed, position) = (number as u64, plan.searched.saturating_add((number - plan.first) as u64));
+        let provoked = plan.provoker.clone().map(|provoker| {
+            let injections = provoker.search().plan(position, seed);
+            campaign::Plan { provoker, seed, injections }
+        });
+        let run = Run {
+            number: Some(number),
+            seed: self.target().session().options.simulate.then_some(seed),
+            ..Run::default()
+        };
+        Ok(Next::Run(number, Job { folder, run, test: None, plan: provoked }.into()))
+    }
+
+    fn finished(&self, number: usize, done: Result<Done, Error>) -> Result<(), Error> {
+        // This fails if the run has left anything.
+        let done = done.inspect_err(|_| _ = fs::remove_dir(layout::of_run(&self.plan.folder, number)))?;
+        self.record(number, &done)
+    }
 }
 
 impl Soak<'_> {
@@ -117,78 +166,37 @@ impl Soak<'_> {
         self.earlier_ms.saturating_add(self.begin.elapsed().as_millis() as u64)
     }
 
-    fn run(&self) -> Result<(), Failure> {
-        let count = self.plan.at_once.min(self.plan.runs.unwrap_or(usize::MAX));
-        if count == 0 { Ok(()) } else { crate::parallel::repeat(count, || self.work()).into_iter().collect() }
+    fn target(&self) -> &dyn Target {
+        self.plan.launcher.target()
     }
 
-    /// The loop of one worker thread: executes runs until none is left.
-    fn work(&self) -> Result<(), Failure> {
-        while !self.enough.load(Relaxed) && !self.plan.launcher.is_interrupted() {
-            let index = self.begun.fetch_add(1, Relaxed);
-            let is_due = self.plan.runs.is_none_or(|runs| index < runs)
-                && self.plan.budget.is_none_or(|budget| index == 0 || self.begin.elapsed() < budget);
-            let Some(number) = self.plan.first.checked_add(index).filter(|_| is_due) else { break };
-            if lock(&self.summary).records.contains_key(&number) {
-                continue;
-            }
-            if let Err(failure) = self.one(number) {
-                self.enough.store(true, Relaxed);
-                return Err(failure);
-            }
-        }
-        Ok(())
-    }
-
-    fn one(&self, number: usize) -> Result<(), Failure> {
-        let plan = self.plan;
-        let folder = layout::of_run(&plan.folder, number);
-        let unusable = Failure::at(&folder);
-        if plan.resume {
-            layout::set_aside(&plan.folder, number).map_err(unusable)?;
-        }
-        if let Some(folder) = layout::find(&plan.folder, number) {
-            return Err(Failure::Input(format!("{} already exists; choose another -o", folder.display())));
-        }
-        let place = Place::new(Some(&folder), Path::new(&plan.command[0])).map_err(Failure::Input)?;
-        let seed = plan.launcher.is_simulated().then_some(number as u64);
-        let variables = &[(SOAK_RUN, number.to_string())];
-        let run = Run { number: Some(number), seed, variables, ..Run::default() };
-        let executed = match &plan.provoker {
-            None => plan.launcher.run(&place, &run).map(|outcome| (outcome, None)),
-            Some(provoker) => {
-                let position = plan.searched.saturating_add((number - plan.first) as u64);
-                let rules = provoker.search().plan(position, number as u64);
-                let executed = provoker.execute(&plan.launcher, &folder, &run, number as u64, rules);
-                executed.map(|(outcome, verdict)| (outcome, Some(verdict)))
-            }
-        };
-        let (outcome, provoked) = executed.inspect_err(|_| place.leave())?;
+    fn record(&self, number: usize, done: &Done) -> Result<(), Error> {
+        let (plan, Done { outcome, folder, .. }) = (self.plan, done);
+        let unusable = Error::at(folder);
         if outcome.end == End::Interrupted {
-            let has_traces = layout::has_unchecked(&folder, &[]);
-            let done = if has_traces { layout::set_aside(&plan.folder, number) } else { fs::remove_dir_all(&folder) };
+            let has_traces = layout::has_unchecked(folder, &[]);
+            let done = if has_traces { layout::set_aside(&plan.folder, number) } else { fs::remove_dir_all(folder) };
             return done.map_err(unusable);
         }
         if let Some(messages) = &outcome.build_failure {
-            // Parallel runs fail with the same errors.
-            if !self.enough.swap(true, Relaxed) {
-                let _ = messages.write(&mut io::stderr());
-            }
-            fs::remove_dir_all(&folder).map_err(unusable)?;
-            return Err(Failure::Input("the build failed; fix the errors above".into()));
+            fs::remove_dir_all(folder).map_err(unusable)?;
+            return Err(Error::Build(messages.0.clone()));
         }
-        if outcome.unrecorded.iter().any(|tests| tests.cause == NO_MATCH) {
-            fs::remove_dir_all(&folder).map_err(unusable)?;
-            return Err(Failure::Input(format!("{NO_MATCH}; check the test names in the command")));
+        if outcome.matches_nothing() {
+            fs::remove_dir_all(folder).map_err(unusable)?;
+            return Err(Error::Other(format!("{NO_MATCH}; check the test names in the command")));
         }
-        let mut record = self.evaluate(number, &outcome, &folder);
-        if let Some(Verdict { failure, replay, provocation }) = provoked.filter(|_| outcome.unreadable.is_none()) {
+        let mut record = self.evaluate(number, outcome, folder);
+        if let Some(Verdict { failure, replay, provocation }) =
+            Some(done.verdict.clone()).filter(|_| plan.provoker.is_some() && outcome.unreadable.is_none())
+        {
             let (cause, title) = failure.unzip();
             record = Record { cause, title: title.unwrap_or_default(), replay, provoked: Some(provocation), ..record };
-        } else if seed.is_some() {
-            self.replay(&mut record, &run, (&place, &outcome))?;
+        } else if done.run.seed.is_some() {
+            let place = Place::new(Some(folder), Path::new("")).map_err(Error::Other)?.with_its_traces();
+            self.replay(&mut record, &done.run, (&place, outcome))?;
         } else if record.cause.is_some() {
-            record.replay = Replay::of_madsim(&plan.launcher, &run, &outcome);
+            record.replay = Replay::of_madsim(self.target(), &done.run, outcome);
         }
         if record.cause.is_some() && plan.until_failure {
             self.enough.store(true, Relaxed);
@@ -196,14 +204,14 @@ impl Soak<'_> {
         if let Some(provoked) = record.provoked.as_ref().filter(|it| it.excused.is_some()) {
             // In a lab, most runs can fail like this. The schedules of the later ones still repeat them.
             if !provoked.is_first_excused() && !plan.keep {
-                layout::traces(&folder).iter().try_for_each(fs::remove_file).map_err(unusable)?;
+                layout::traces(folder).iter().try_for_each(fs::remove_file).map_err(unusable)?;
             }
         } else if record.cause.is_none() && !plan.keep {
             let limit = plan.keep_passing.unwrap_or(KEEP_PASSING);
             if record.recorded && self.passing.fetch_add(1, Relaxed) < limit || record.unchecked {
                 layout::keep_passed(&plan.folder, number).map_err(unusable)?;
             } else {
-                fs::remove_dir_all(&folder).map_err(unusable)?;
+                fs::remove_dir_all(folder).map_err(unusable)?;
             }
         }
         let mut summary = lock(&self.summary);
@@ -213,17 +221,17 @@ impl Soak<'_> {
     }
 
     /// Adds the command that repeats a failure. The first failure of each cause is replayed to verify it.
-    fn replay(&self, record: &mut Record, run: &Run<'_>, done: (&Place, &Outcome)) -> Result<(), Failure> {
-        let (launcher, outcome) = (&self.plan.launcher, done.1);
+    fn replay(&self, record: &mut Record, run: &Run<'_>, done: (&Place, &Outcome)) -> Result<(), Error> {
+        let (target, outcome) = (self.target(), done.1);
         if let Some(cause) = &record.cause {
             let is_known = lock(&self.summary).records.values().any(|other| other.cause.as_ref() == Some(cause));
-            let test = outcome.failed_tests(&launcher.checker().settings.options).next();
+            let test = outcome.failed_tests(target.session().checks()).next();
             record.replay = Some(match is_known && !self.plan.verify {
-                true => Replay::new(launcher, run, outcome, &[]),
-                false => Replay::verified(launcher, run, done, test, &[])?,
+                true => Replay::new(target, run, outcome, &[]),
+                false => Replay::verified(target, run, done, test, &[])?,
             });
         } else if self.plan.verify {
-            let replay = Replay::verified(launcher, run, done, None, &[])?;
+            let replay = Replay::verified(target, run, done, None, &[])?;
             record.cause = replay.difference.as_ref().map(|_| Cause::Ended("its replay differed".into()));
             record.replay = Some(replay);
         }
@@ -231,7 +239,7 @@ impl Soak<'_> {
     }
 
     fn evaluate(&self, run: usize, outcome: &Outcome, folder: &Path) -> Record {
-        let options = &self.plan.launcher.checker().settings.options;
+        let options = self.target().session().checks();
         let recorded = !outcome.reports.is_empty() || outcome.unreadable.is_some();
         let untraced = outcome.is_untraced() && !outcome.reports.iter().any(|report| report.fails(options));
         let Outcome { end, reports, unreadable, files, unrecorded, silent, notes, .. } = outcome;
@@ -265,14 +273,9 @@ impl Soak<'_> {
             title: title.unwrap_or_default(),
             unrecorded: [&unrecorded[..], &outcome.left_out].concat(),
             untraced,
-            simulated_ms: self.plan.launcher.is_simulated().then_some(outcome.simulated_ns / 1_000_000),
+            simulated_ms: self.target().session().options.simulate.then_some(outcome.simulated_ns / 1_000_000),
             replay: None,
             provoked: None,
         }
     }
-}
-
-/// Locks `mutex` and ignores poisoning. Each update is a single step, so a panic cannot leave the data inconsistent.
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::ops::ControlFlow;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use peerscope_analyzer::explore::plan::Injection;
 use peerscope_analyzer::explore::schedule;
@@ -17,10 +17,12 @@ use peerscope_analyzer::report::escape::Escaped;
 use super::printed::{Printed, Wanted};
 use crate::cli::results::Results;
 use crate::cli::{Exit, Failure, args, progress};
-use crate::engine::series::{Done, Next, Others, Series};
+use crate::engine::campaign::Done;
+use crate::engine::series::{Others, Series, Try};
 use crate::engine::{Provoker, retry, saved, schedules};
-use crate::runner::launcher::{Launcher, Run};
-use crate::runner::os;
+use crate::runner::Error;
+use crate::runner::launcher::Launcher;
+use crate::runner::target::{Run, Sharing};
 
 /// The search ends after this many runs, or this long after its first, which is plain and includes the build. Simulated
 /// runs of a small test take milliseconds.
@@ -38,18 +40,25 @@ pub(super) const TIME_LIMIT: Duration = Duration::from_secs(600);
 /// print. Each run has a subdirectory of `directory`.
 pub(super) fn search(
     launcher: &Launcher,
-    args: args::launch::Faults,
+    (args, jobs): (args::launch::Faults, Option<usize>),
     (directory, seed): (&Path, Option<u64>),
     (failures, budget): (&[saved::Saved], Option<Option<Duration>>),
     wanted: &Wanted,
 ) -> Result<ControlFlow<Exit, Printed>, Failure> {
-    let first = Run { seed, echo: wanted.verbose, jobs: launcher.always_splits().then(args::cores), ..Run::default() };
-    let provoker = Provoker::new(launcher, Means::Both, Strategy::Steered, args.faults);
-    let (series, mut notes) = (Series::new(launcher, provoker, directory.into(), first), Vec::new());
-    let mut all = || match retry::all(&series, failures, &mut notes)? {
-        None => budget.map(|time| until_failure(&series, time)).transpose(),
-        done => Ok(done),
-    };
+    let (target, session) = (launcher.target(), launcher.session());
+    // A run that has a process for each test uses the cores by itself, unless the user wants whole runs in parallel.
+    let splits = target.sharing() == Sharing::Never && jobs.is_none();
+    let first = Run { seed, echo: wanted.verbose, jobs: splits.then(args::cores), ..Run::default() };
+    let provoker = Provoker::new(session, Means::Both, Strategy::Steered, args.faults);
+    let (mut series, mut notes) = (Series::new(target, provoker, directory.into(), first), Vec::new());
+    for saved in failures {
+        if series.failures().is_empty() && !session.is_interrupted() {
+            notes.extend(progress::timed("trying a saved failure", || retry::saved(&series, saved))?);
+        }
+    }
+    series = series.with(jobs.unwrap_or(1), usize::MAX);
+    let earlier = series.failures().pop();
+    let all = || earlier.map(Ok).or_else(|| budget.map(|time| until_failure(&series, time))).transpose();
     let done =
         if wanted.verbose { all() } else { progress::shown(|| format!("provoking, run {}", series.begun()), all) }?;
     let others = std::mem::take(&mut *series.others());
@@ -59,9 +68,9 @@ pub(super) fn search(
         others.write_excused(&mut printed.after)?;
         return Ok(ControlFlow::Continue(printed));
     };
-    if let Some(failure) = done.to_saved(launcher)?.filter(|_| done.outcome.build_failure.is_none()) {
-        let source_root = launcher.source_root().unwrap_or(Path::new("."));
-        saved::set_latest(source_root, &failure, &done.origin(launcher));
+    if let Some(failure) = done.to_saved(session)?.filter(|_| done.outcome.build_failure.is_none()) {
+        let source_root = session.source_root().unwrap_or(Path::new("."));
+        saved::set_latest(source_root, &[[failure.clone(), done.origin(session)]]);
         if wanted.save {
             saved::save(source_root, &failure, progress::STDERR)?;
         }
@@ -77,37 +86,33 @@ pub(super) fn search(
         writeln!(printed.before)?;
     }
     // A search that was cut short has not shown that the tests pass.
-    let is_cut_short = results.found_nothing() && launcher.is_interrupted();
+    let is_cut_short = results.found_nothing() && session.is_interrupted();
     if results.found_nothing() {
         let (runs, Others { preemptions, delays, .. }) = (series.begun(), &others);
         let preemptions =
-            if launcher.is_simulated() { format!("{preemptions} preemptions and ") } else { String::new() };
+            if session.options.simulate { format!("{preemptions} preemptions and ") } else { String::new() };
         let next = if is_cut_short { "the search was interrupted" } else { "`peerscope soak` searches longer" };
         writeln!(printed.after, "provoked: no failure in {runs} runs with {preemptions}{delays} delays; {next}")?;
     }
     others.write_excused(&mut printed.after)?;
-    let exit = if is_cut_short { Exit::Status(128 + os::SIGINT as u8) } else { results.exit() };
+    let exit = if is_cut_short { Exit::INTERRUPTED } else { results.exit() };
     printed.print(&results, keep.then_some(&folder), wanted, exit).map(ControlFlow::Break)
 }
 
 /// Returns the first run that fails, or else the first of all.
-fn until_failure(series: &Series<'_>, time: Option<Duration>) -> Result<Done, Failure> {
-    let most = match series.launcher.is_simulated() {
-        true if series.launcher.is_go() => SIMULATED_RUNS,
+fn until_failure(series: &Series<'_>, time: Option<Duration>) -> Result<Done, Error> {
+    let session = series.target.session();
+    let most = match session.options.simulate {
+        _ if time.is_some() => u64::MAX,
+        true if session.is_go() => SIMULATED_RUNS,
         true => SIMULATED_RUST_RUNS,
         false => REAL_RUNS,
     };
-    let (first, begin) = (series.run(Next::Search)?, Instant::now());
-    let is_usable =
-        !first.verdict.has_failed() && first.outcome.unrecorded.is_empty() && first.outcome.unreadable.is_none();
-    let is_due = || (time.is_some() || series.searched() < most) && begin.elapsed() < time.unwrap_or(TIME);
-    while is_usable && is_due() && !series.launcher.is_interrupted() {
-        match series.run(Next::Search)? {
-            done if done.verdict.has_failed() => return Ok(done),
-            done => series.discard(done),
-        }
+    let first = series.run(Try::Search)?;
+    if !first.verdict.has_failed() && first.outcome.unrecorded.is_empty() && first.outcome.unreadable.is_none() {
+        series.search(series.target.now() + time.unwrap_or(TIME), most)?;
     }
-    Ok(first)
+    Ok(series.failures().drain(..).next().unwrap_or(first))
 }
 
 /// Records which rules of a schedule fired in a run.

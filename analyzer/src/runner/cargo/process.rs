@@ -56,6 +56,8 @@ pub(super) struct Log {
     pub(super) slowed_ns: u64,
     has_filled_buffer: bool,
     has_used_files: bool,
+    /// A bit for each of [`protocol::CHOICES`] that the test has made.
+    choices: u64,
 }
 
 impl Log {
@@ -191,13 +193,28 @@ impl<'s> Process<'s> {
         }
         let [has_filled_buffer, has_used_files] =
             [Header::HasFilledBuffer, Header::HasUsedFiles].map(|flag| header[flag as usize] == 1);
-        Ok(Log { records, slowed_ns: header[Header::Slowed as usize], has_filled_buffer, has_used_files })
+        Ok(Log {
+            records,
+            slowed_ns: header[Header::Slowed as usize],
+            has_filled_buffer,
+            has_used_files,
+            choices: header[Header::Choices as usize],
+        })
     }
 
     /// How many threads the process has started, besides the test's own.
     pub(crate) fn threads(&self) -> u64 {
         let all = self.header().map_or(0, |(header, _)| header[Header::Threads as usize]);
         all.saturating_sub(1 + u64::from(self.unit.has_harness))
+    }
+
+    /// Whether the process has written outside its temporary directory.
+    pub(crate) fn has_written(&self) -> bool {
+        self.header().is_ok_and(|(header, _)| header[Header::HasWritten as usize] == 1)
+    }
+
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.begin.elapsed()
     }
 
     /// Writes the trace of the process with this ID, which has ended.

@@ -36,6 +36,8 @@ pub(crate) struct Unit {
     pub(super) has_harness: bool,
     /// Whether the user has asked for one test at a time.
     pub(crate) is_serial: bool,
+    /// Whether the harness would only report it as ignored.
+    pub(crate) is_ignored: bool,
     arguments: Vec<OsString>,
     /// What Cargo has added to our environment.
     variables: Vec<(OsString, OsString)>,
@@ -125,6 +127,7 @@ impl Suite {
             test,
             has_harness,
             is_serial,
+            is_ignored: false,
             arguments,
             variables: variables.clone(),
         };
@@ -137,23 +140,26 @@ impl Suite {
                 return Ok(());
             }
             Some(name) if command::is_nextest(command) => vec![name.to_string_lossy().into_owned()],
-            _ if has_harness => self.list(&whole)?,
+            _ if has_harness => self.list(&whole, &[])?,
             _ => vec![crate_name(path)],
         };
+        let runs_ignored = arguments.iter().any(|word| word == "--ignored" || word == "--include-ignored");
+        let may_ignore = has_harness && !runs_ignored && !command::is_nextest(command) && !names.is_empty();
+        let ignored = if may_ignore { self.list(&whole, &["--ignored"])? } else { Vec::new() };
         for name in names {
             let modes = arguments.iter().filter(|word| MODES.iter().any(|mode| word == mode)).cloned();
             let own =
                 ["--exact", &name, "--nocapture", "--test-threads=1"].map(OsString::from).into_iter().chain(modes);
             let arguments = if has_harness { own.collect() } else { arguments.to_vec() };
-            self.units.push(unit(Some(name), has_harness, arguments));
+            self.units.push(Unit { is_ignored: ignored.contains(&name), ..unit(Some(name), has_harness, arguments) });
         }
         Ok(())
     }
 
-    /// The tests that a call of a binary selects.
-    fn list(&self, call: &Unit) -> Result<Vec<String>, Error> {
+    /// The tests that a call of a binary selects with these further `options`.
+    fn list(&self, call: &Unit, options: &[&str]) -> Result<Vec<String>, Error> {
         let path = &self.binaries[call.binary].path;
-        let done = self.command(call, &[], None).arg("--list").stdin(Stdio::null()).output();
+        let done = self.command(call, &[], None).arg("--list").args(options).stdin(Stdio::null()).output();
         let done = done.map_err(Error::at(path))?;
         if !done.status.success() {
             let why = String::from_utf8_lossy(&done.stderr);
@@ -173,9 +179,14 @@ impl Suite {
         command
     }
 
+    /// The name of the Cargo target that `unit` belongs to.
+    pub(crate) fn package(&self, unit: &Unit) -> String {
+        crate_name(&self.binaries[unit.binary].path)
+    }
+
     /// What reports call `unit`.
     pub(crate) fn name(&self, unit: &Unit) -> String {
-        unit.test.clone().unwrap_or_else(|| crate_name(&self.binaries[unit.binary].path))
+        unit.test.clone().unwrap_or_else(|| self.package(unit))
     }
 }
 

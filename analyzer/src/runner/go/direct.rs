@@ -4,12 +4,16 @@ use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::time::Duration;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
 
 use super::packages::Packages;
 use super::{flags, narrow};
 use crate::runner::captured::{self, Tail};
+use crate::runner::os::Job;
+use crate::runner::session::Session;
+use crate::runner::supervisor::wait;
+use crate::runner::{cache, private};
 
 /// A value of `-exec` that saves how Go calls each test binary, in the directory that [`CALLS`] names.
 pub(super) const SAVE_CALL: &str = r#"-exec=sh -c 'printf "%s\0" "$PWD" "$PATH" "$@" >"$PEERSCOPE_CALLS/$$.call"' sh"#;
@@ -79,6 +83,23 @@ impl Direct {
         };
         command.current_dir(&self.directory).env("PWD", &self.directory);
         command
+    }
+
+    /// The tests, fuzz tests and examples in the binary. It is `None` if `TestMain` gets in the way.
+    pub(crate) fn list(&self, session: &Session) -> Option<Vec<String>> {
+        const PATIENCE: Duration = Duration::from_secs(5);
+        let (mut command, folder) = (self.command(None), cache::Temporary::new("runs").ok()?);
+        let output = private::create(&folder.path().join(captured::OUTPUT)).ok()?;
+        command.arg("-test.list=.").env("PATH", &self.path).env_remove("PEERSCOPE_TRACE");
+        command.stdin(Stdio::null()).stdout(output).stderr(Stdio::null());
+        let (job, begin) = (Job::background(command, &session.signals).ok()?, Instant::now());
+        wait(&job, || (session.is_interrupted() || begin.elapsed() > PATIENCE).then(|| job.kill()));
+        let is_name = |line: &String| {
+            ["Test", "Fuzz", "Example"].iter().any(|start| line.starts_with(start))
+                && line.chars().all(|c| c.is_alphanumeric() || c == '_')
+        };
+        (job.finish().ok()? == 0)
+            .then(|| captured::lines(folder.path()).map(|line| line.text).filter(is_name).collect())
     }
 
     /// Adds the package's result to the `output` in `folder`, and returns the exit status of `go test`.

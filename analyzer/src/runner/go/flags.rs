@@ -1,10 +1,36 @@
 //! Reads the flags of a `go test` or `go run` command line.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 
 /// The flags whose value may be the next word.
-const WITH_VALUE: &str = "C asmflags bench buildmode compiler covermode coverpkg exec gccgoflags gcflags installsuffix \
-    ldflags list mod modfile o overlay p pgo pkgdir run skip tags test.run test.skip toolexec";
+const WITH_VALUE: &str = "C asmflags bench buildmode compiler covermode coverpkg coverprofile exec gccgoflags gcflags installsuffix \
+    ldflags list mod modfile o outputdir overlay p pgo pkgdir run skip tags test.run test.skip toolexec";
+
+/// Whether `word` is a flag whose value is the next word.
+pub(super) fn takes_value(word: &OsStr) -> bool {
+    let name = word.to_str().and_then(|word| word.strip_prefix("--").or(word.strip_prefix('-')));
+    WITH_VALUE.split(' ').any(|known| Some(known) == name)
+}
+
+/// The arguments of `go test` without the flags for reports of its own, which a search does not write. Also returns
+/// those flags.
+pub(crate) fn without_reports(command: &[OsString]) -> (Vec<OsString>, Vec<String>) {
+    let (mut kept, mut removed, mut words) = (Vec::new(), Vec::new(), command.iter().cloned());
+    while let Some(word) = words.next() {
+        let text = word.to_string_lossy().into_owned();
+        match text.strip_prefix("--").or(text.strip_prefix('-')).map(|flag| flag.split('=').next().unwrap_or(flag)) {
+            Some("json" | "cover" | "covermode" | "coverpkg" | "coverprofile") => {
+                if takes_value(&word) {
+                    words.next();
+                }
+                removed.push(text);
+            }
+            Some("args") => kept.extend([word].into_iter().chain(words.by_ref())),
+            _ => kept.push(word),
+        }
+    }
+    (kept, removed)
+}
 
 /// The names and values of the flags in `arguments`, up to those that belong to the user's program.
 pub(super) fn parse(arguments: &[OsString]) -> Vec<(&str, &str)> {
@@ -13,7 +39,7 @@ pub(super) fn parse(arguments: &[OsString]) -> Vec<(&str, &str)> {
     while let Some(word) = words.next() {
         match word.strip_prefix("--").or(word.strip_prefix('-')) {
             Some("" | "args") => break,
-            Some(name) if WITH_VALUE.split(' ').any(|known| known == name) => {
+            Some(name) if takes_value(word.as_ref()) => {
                 flags.push((name, words.next().unwrap_or_default()));
             }
             Some(flag) => flags.push(flag.split_once('=').unwrap_or((flag, ""))),

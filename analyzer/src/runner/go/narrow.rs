@@ -1,11 +1,12 @@
-//! Changes a command so that it runs only one Go test.
+//! Changes a command so that it runs only one Go test or package.
 
 use std::ffi::OsString;
 use std::{env, fs};
 
-use super::{Project, flags, packages, program_name};
+use super::packages::{self, Packages};
+use super::{Project, flags, program_name};
 
-/// `command` restricted to a top-level test, if it is `go test`, or `make` with the labs' `RUN` variable.
+/// `command` restricted to a test or subtest, if it is `go test`, or `make` with the labs' `RUN` variable.
 pub(crate) fn to_test(command: &[OsString], test: &str) -> Option<Vec<OsString>> {
     let mut words = command.iter().map(|word| Some(word.to_str()?.to_owned())).collect::<Option<Vec<_>>>()?;
     match program_name(command) {
@@ -38,6 +39,24 @@ pub(crate) fn to_test(command: &[OsString], test: &str) -> Option<Vec<OsString>>
     Some(words.into_iter().map(OsString::from).collect())
 }
 
+/// The `go test` command with the import path of one `package` in place of its own patterns.
+pub(crate) fn to_package(command: &[OsString], package: &str, known: &Packages) -> Vec<OsString> {
+    let is_pattern = |word: &str| word.starts_with('.') || word.ends_with("...") || known.find(word).is_some();
+    let (mut words, mut replacement) = (Vec::<OsString>::new(), Some(package.into()));
+    // A package outside a module has no import path.
+    let end = if package.starts_with('_') { 0 } else { command.iter().take_while(|word| *word != "-args").count() };
+    for (index, word) in command.iter().enumerate() {
+        match (1..end).contains(&index)
+            && word.to_str().is_some_and(is_pattern)
+            && !flags::takes_value(&command[index - 1])
+        {
+            true => words.extend(replacement.take()),
+            false => words.push(word.clone()),
+        }
+    }
+    words
+}
+
 /// The flags of `go test` or of a test binary, with a `-run` for `test` in place of their own.
 pub(super) fn with_filter(arguments: Vec<String>, test: &str) -> Option<Vec<String>> {
     let (mut arguments, mut kept, mut pattern) = (arguments.into_iter(), Vec::new(), String::new());
@@ -56,20 +75,43 @@ pub(super) fn with_filter(arguments: Vec<String>, test: &str) -> Option<Vec<Stri
             _ => kept.push(word),
         }
     }
-    let subtests = match packages::alternatives(&pattern)[..] {
+    let mut rest = match packages::alternatives(&pattern)[..] {
         [(top, true)] => &pattern[top.len()..],
         ref all if all.iter().any(|(_, has_subtest)| *has_subtest) => return None,
         _ => "",
     };
+    // The name of a subtest replaces the user's pattern for that level.
+    for _ in test.matches('/') {
+        let Some(inner) = rest.strip_prefix('/') else { break };
+        rest = &inner[packages::alternatives(inner)[0].0.len()..];
+    }
+    let levels = Vec::from_iter(test.split('/').map(|name| format!("^{}$", regex::escape(name)))).join("/");
     // `-count` stays: a repetition's seed depends on its number.
     let at = own.unwrap_or(0);
-    kept.splice(at..at, ["-run".into(), format!("^{}${subtests}", regex::escape(test))]);
+    kept.splice(at..at, ["-run".into(), levels + rest]);
     Some(kept)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn words(text: &str) -> Vec<OsString> {
+        text.split(',').map(OsString::from).collect()
+    }
+
+    #[test]
+    fn a_subtest_replaces_one_level_of_the_pattern() {
+        assert_eq!(to_test(&words("go,test"), "TestA/a+b"), Some(words(r"go,test,-run,^TestA$/^a\+b$")));
+        assert_eq!(to_test(&words("go,test,-run=A/x/y"), "TestA/x1"), Some(words("go,test,-run,^TestA$/^x1$/y")));
+    }
+
+    #[test]
+    fn a_package_replaces_the_patterns_but_no_value_of_a_flag() {
+        let known = Packages::read("".as_ref(), None);
+        let narrowed = to_package(&words("go,test,-race,./a/...,-run,.,./b,-args,./c"), "m/a", &known);
+        assert_eq!(narrowed, words("go,test,-race,m/a,-run,.,-args,./c"));
+    }
 
     #[test]
     fn commands_are_narrowed_only_if_the_test_keeps_its_meaning() {
@@ -85,7 +127,6 @@ mod tests {
             ("go,run,.", None),
             ("./test.sh", None),
         ] {
-            let words = |text: &str| Vec::from_iter(text.split(',').map(OsString::from));
             assert_eq!(to_test(&words(command), "TestA"), expected.map(words), "{command}");
         }
     }

@@ -66,6 +66,11 @@ impl Packages {
         self.find(name).and_then(|package| self.independent_of(package))
     }
 
+    /// Whether the command shows which tests it selects.
+    pub(crate) fn has_filter(&self) -> bool {
+        self.filter.is_some()
+    }
+
     pub(crate) fn directories(&self) -> impl Iterator<Item = &Path> {
         self.all.iter().map(|package| &*package.dir)
     }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, slice};
 
-use super::{Build, Launcher, Run};
+use super::command::{Build, CommandTarget};
 use crate::facts::Facts;
 use crate::model::{EventId, Trace};
 use crate::read;
@@ -20,6 +20,7 @@ use crate::runner::processes::process_of;
 use crate::runner::simulation::compare;
 use crate::runner::simulation::left_out::Selection;
 use crate::runner::supervisor::End;
+use crate::runner::target::Run;
 use crate::values::{self, PLACES, Question, Replay, Story};
 use crate::vocabulary::Kind;
 
@@ -75,6 +76,16 @@ impl Detailed {
         Detailed { test: test.name.clone(), directory, story, finding, is_shortened }
     }
 
+    /// The loops in the events of the first failed test whose cause no rule proves.
+    pub(super) fn of_loops(outcome: &Outcome, options: &report::Options) -> Option<Detailed> {
+        let mut failed = outcome.failed_tests(options).map(|test| (test, outcome.report_of(test)));
+        let (test, report) = failed.find(|(_, report)| first_finding(report).is_some_and(values::is_symptom))?;
+        let files = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
+        let (trace, problems) = read::read(&files).ok()?;
+        let story = Story::of_loops(&Facts::new(&trace, &problems), &report, options.source_root.as_deref());
+        (!story.places.is_empty()).then(|| Detailed::new(test, &report, None, Ok(story)))
+    }
+
     /// Whether it has places that belong beside the first finding of `report`.
     pub(crate) fn is_about(&self, report: &Report) -> bool {
         let has_places = self.story.as_ref().is_ok_and(|story| !story.places.is_empty());
@@ -119,51 +130,37 @@ fn is_explained(report: &Report) -> bool {
         .is_some_and(|it| it.detector == "data-race" || it.witnesses.iter().any(|it| it.kind == Kind::LockWait.name()))
 }
 
-impl Launcher {
-    /// Replays the first failed test of `run`, which was recorded in `place`. A Rust test only gets its loops described.
-    pub(crate) fn replay_in_detail(
+impl CommandTarget {
+    /// Replays the first failed test of `run`, which was recorded in `place`.
+    pub(super) fn replay_in_detail(
         &self,
         place: &Place,
         run: &Run<'_>,
         outcome: &Outcome,
         when: When,
     ) -> Option<Detailed> {
-        let is_repeatable = !matches!(outcome.end, End::Interrupted) && outcome.build_failure.is_none();
-        if when == When::Never || !is_repeatable || self.is_go() && !self.is_simulated() {
-            return None;
-        } else if !self.is_go() {
-            return self.loops(outcome);
-        }
         let is_wanted = |test: &&Test| when == When::Always || !is_explained(&outcome.report_of(test));
-        let failed = outcome.failed_tests(&self.checker.settings.options).find(is_wanted);
+        let failed = outcome.failed_tests(&self.session.checker.settings.options).find(is_wanted);
         let test = failed.or(outcome.tests.first().filter(|_| when == When::Always))?;
         let directory = place.path().join(DIRECTORY);
-        let story =
-            self.options.observer.phase("replaying with values", || self.story_of(test, outcome, run, &directory));
+        let story = self
+            .session
+            .options
+            .observer
+            .phase("replaying with values", || self.story_of(test, outcome, run, &directory));
         if story.is_err() {
             let _ = fs::remove_dir_all(&directory);
         }
-        (!self.is_interrupted()).then(|| Detailed::new(test, &outcome.report_of(test), Some(directory), story))
-    }
-
-    /// The loops in the events of the first failed test whose cause no rule proves.
-    fn loops(&self, outcome: &Outcome) -> Option<Detailed> {
-        let options = &self.checker.settings.options;
-        let mut failed = outcome.failed_tests(options).map(|test| (test, outcome.report_of(test)));
-        let (test, report) = failed.find(|(_, report)| first_finding(report).is_some_and(values::is_symptom))?;
-        let files = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
-        let (trace, problems) = read::read(&files).ok()?;
-        let story = Story::of_loops(&Facts::new(&trace, &problems), &report, self.source_root());
-        (!story.places.is_empty()).then(|| Detailed::new(test, &report, None, Ok(story)))
+        (!self.session.is_interrupted()).then(|| Detailed::new(test, &outcome.report_of(test), Some(directory), story))
     }
 
     fn story_of(&self, test: &Test, outcome: &Outcome, run: &Run<'_>, directory: &Path) -> Result<Story, String> {
-        let settings = &self.checker.settings;
+        let settings = &self.session.checker.settings;
         let overlay = self
             .project
             .as_ref()
             .ok_or("it is not Go")?
-            .instrument_values(settings, self.options.observer)
+            .instrument_values(settings, self.session.options.observer)
             .map_err(|error| error.to_string())?;
         if !overlay.statements().is_file() {
             return Err("the rewriter wrote no table of statements".into());
@@ -172,7 +169,14 @@ impl Launcher {
         let build = Build { is_simulated: true, overlay: Some(overlay), time_limit, ..Build::default() };
         let original = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
         let record = |alone: bool, extent: &Extent| {
-            let run = Run { test: alone.then_some(&test.name), echo: false, has_started: None, jobs: None, ..*run };
+            let run = Run {
+                test: run.test.or(alone.then_some(&test.name)),
+                echo: false,
+                allowance: None,
+                has_started: None,
+                jobs: None,
+                ..*run
+            };
             let (file, end) = self.record(&build, &run, (directory, &test.id), extent)?;
             // Where real time ended a run, its events are not comparable. Further replays are of the same program.
             let is_compared = !matches!(outcome.end, End::TookTooLong(_)) && extent.last.is_none();
@@ -204,7 +208,7 @@ impl Launcher {
             if extent.last.replace(event).is_none() && !replay.covers(event) {
                 continue;
             }
-            let story = replay.story((&facts, &report), &Question::Failure, 0..PLACES, self.source_root())?;
+            let story = replay.story((&facts, &report), &Question::Failure, 0..PLACES, self.session.source_root())?;
             let unrelated = replay.unrelated_to(&story);
             if !story.incomplete || unrelated.is_empty() || !extent.left_out.is_empty() {
                 return Ok(story);
@@ -240,7 +244,7 @@ impl Launcher {
             .attempt(build, &selection, &place, &Run { variables: &variables, ..*run })
             .map_err(|error| error.to_string())?;
         if extent.ends_at_hang {
-            self.check(&place, attempt.end).map_err(|error| error.to_string())?;
+            self.check(&place, attempt.end, run).map_err(|error| error.to_string())?;
         }
         let has_test = |file: &PathBuf| {
             let has = |trace: Trace| trace.tests().ids().any(|id| trace.tests().id(id).to_string() == test);

@@ -5,30 +5,31 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::path::PathBuf;
-use std::sync::{MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
-use super::{Attempt, Build, Launcher, Run};
+use super::command::{Attempt, Build, CommandTarget};
+use crate::parallel::lock;
 use crate::runner::Error;
 use crate::runner::captured::OUTPUT;
 use crate::runner::outcome::Outcome;
 use crate::runner::place::Place;
-use crate::runner::recording::Unrecorded;
+use crate::runner::recording::{Missing, Unrecorded};
 use crate::runner::simulation::left_out::LeftOut;
 use crate::runner::simulation::refusal::PREFIX;
 use crate::runner::supervisor::End;
+use crate::runner::target::Run;
 
 /// The subdirectory of a simulated run for the tests that ran in real time.
 const REAL_TIME: &str = "real-time";
 
-impl Launcher {
+impl CommandTarget {
     pub(super) fn left_out(&self) -> MutexGuard<'_, LeftOut> {
-        self.left_out.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.left_out)
     }
 
     /// Simulates all tests that allow it. Only the last start of the command leaves files.
     pub(super) fn simulate(&self, place: &Place, run: &Run<'_>) -> Result<End, Error> {
-        let (inputs, quiet) = (files(place), Run { echo: false, ..*run });
+        let (inputs, quiet) = (place.entries(), Run { echo: false, ..*run });
         loop {
             let mut known = self.left_out().clone();
             let mut attempt = self.attempt(&self.build, &known.selection(false), place, run)?;
@@ -38,7 +39,7 @@ impl Launcher {
             // Looking for further refusals among the remaining tests alone keeps the cost to one extra run of each test.
             let mut finished = Vec::new();
             loop {
-                remove_files(place, &inputs);
+                place.clear(&inputs);
                 if attempt.end == End::Interrupted {
                     return Ok(attempt.end);
                 }
@@ -47,7 +48,7 @@ impl Launcher {
                 attempt = self.attempt(&self.build, &untried, place, &quiet)?;
             }
             if run.echo {
-                self.options.observer.note("starting again without the tests that cannot be simulated");
+                self.session.options.observer.note("starting again without the tests that cannot be simulated");
             }
         }
     }
@@ -60,15 +61,15 @@ impl Launcher {
             self.left_out().add(refusal);
         }
         match attempt.refusals.first().filter(|_| !is_progress) {
-            Some(it) => Err(Error::Other(self.options.refusal(&it.cause, &self.words(run)))),
+            Some(it) => Err(Error::Refused(self.session.options.advise(&it.cause, &self.words(run)))),
             None => Ok(()),
         }
     }
 
     pub(super) fn list_left_out(&self, outcome: &mut Outcome) {
-        outcome.left_out = self.left_out().by_cause(self.checker.packages.as_ref());
+        outcome.left_out = self.left_out().by_cause(self.session.checker.packages.as_ref());
         for tests in &mut outcome.left_out {
-            tests.cause = self.options.refusal(&tests.cause, &self.command);
+            tests.cause = format!("{PREFIX}{}", self.session.options.advise(&tests.cause, &self.session.command));
         }
         if !outcome.left_out.is_empty() && outcome.reports.is_empty() && outcome.end == End::Status(0) {
             // This explains why nothing was recorded.
@@ -76,31 +77,52 @@ impl Launcher {
         }
     }
 
-    /// Runs the tests that the simulated run in `place` has left out, in real time, and adds them to its `outcome`.
-    pub(crate) fn finish_in_real_time(&self, place: &Place, run: &Run<'_>, outcome: &mut Outcome) -> Result<(), Error> {
-        if let Some(rust) = &self.rust {
-            return self.finish_rust(rust, place, run, outcome);
+    /// The build without the simulator for the package of `run`. The first call for a package builds it.
+    pub(super) fn real_time_build(&self, run: &Run<'_>) -> Result<Arc<Build>, Error> {
+        let mut builds = lock(&self.real_time);
+        if let Some(build) = builds.get(&run.binary) {
+            return Ok(build.clone());
         }
+        let (settings, observer) = (&self.session.checker.settings, self.session.options.observer);
+        let build = self.session.untimed(|| {
+            let overlay = self.project.as_ref().map(|it| it.instrument(settings, false, observer)).transpose()?;
+            let build = Build { overlay, ..Build::default() };
+            Ok(Build { prebuilt: self.prebuild(&build, run), ..build })
+        })?;
+        Ok(builds.entry(run.binary).or_insert(Arc::new(build)).clone())
+    }
+
+    /// Runs the tests that the simulated run in `place` has left out, in real time, and adds them to its `outcome`.
+    pub(super) fn finish_in_real_time(&self, place: &Place, run: &Run<'_>, outcome: &mut Outcome) -> Result<(), Error> {
         let left_out = self.left_out().clone();
-        let Some(project) = self.project.as_ref().filter(|_| !left_out.is_empty() && !self.is_interrupted()) else {
+        let Some(project) = self.project.as_ref().filter(|_| !left_out.is_empty() && !self.session.is_interrupted())
+        else {
             return Ok(());
         };
         let build = Build {
-            overlay: Some(project.instrument(&self.checker.settings, false, self.options.observer)?),
+            overlay: Some(project.instrument(&self.session.checker.settings, false, self.session.options.observer)?),
             ..Build::default()
         };
         let inner = Place::new(Some(&place.path().join(REAL_TIME)), "".as_ref()).map_err(Error::Other)?;
         let run = Run { seed: None, variables: &[], ..*run };
         let attempt = || self.attempt(&build, &left_out.selection(true), &inner, &run);
-        let end = if run.echo { attempt() } else { self.options.observer.phase("testing in real time", attempt) }?.end;
-        let real = self.options.observer.phase("checking", || self.checker.check(&inner, end))?;
-        for (group, missing) in left_out.by_cause(self.checker.packages.as_ref()).into_iter().zip(&mut outcome.left_out)
+        let end =
+            if run.echo { attempt() } else { self.session.options.observer.phase("testing in real time", attempt) }?
+                .end;
+        let real = self.session.options.observer.phase("checking", || self.session.checker.check(&inner, end))?;
+        for (group, missing) in
+            left_out.by_cause(self.session.checker.packages.as_ref()).into_iter().zip(&mut outcome.left_out)
         {
             // The command may have ended before it got to them.
             let has_run = |name: &String| real.tests.iter().any(|test| test.name == *name);
             let tests = Vec::from_iter(missing.tests.extract_if(.., |name| has_run(name)));
             let packages = Vec::from_iter(missing.packages.extract_if(.., |_| !real.reports.is_empty()));
-            outcome.real_time.push(Unrecorded { cause: format!("{PREFIX}{}", group.cause), tests, packages });
+            outcome.real_time.push(Unrecorded {
+                cause: format!("{PREFIX}{}", group.cause),
+                tests,
+                packages,
+                kind: Missing::Refused,
+            });
         }
         outcome.left_out.retain(Unrecorded::has_subject);
         outcome.real_time.retain(Unrecorded::has_subject);
@@ -118,12 +140,4 @@ fn append_output(from: &Place, to: &Place) -> io::Result<()> {
     let mut all = File::options().append(true).open(to.path().join(OUTPUT))?;
     io::copy(&mut File::open(from.path().join(OUTPUT))?, &mut all)?;
     fs::remove_file(from.path().join(OUTPUT))
-}
-
-fn files(place: &Place) -> Vec<PathBuf> {
-    fs::read_dir(place.path()).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
-}
-
-pub(super) fn remove_files(place: &Place, kept: &[PathBuf]) {
-    files(place).iter().filter(|file| !kept.contains(file)).for_each(|file| _ = fs::remove_file(file));
 }

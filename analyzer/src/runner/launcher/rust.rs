@@ -2,26 +2,29 @@
 
 mod unit;
 
+use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::{Mutex, MutexGuard, RwLock};
 use std::time::{Duration, Instant};
 
 use self::unit::Execution;
 use super::parts::files::Folders;
-use super::{Launcher, Run};
-use crate::runner::Error;
+use crate::parallel::lock;
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::cargo::process::Ending;
-use crate::runner::cargo::suite::Suite;
-use crate::runner::outcome::{NO_MATCH, Outcome};
+use crate::runner::cargo::suite::{Suite, Unit};
+use crate::runner::outcome::Outcome;
 use crate::runner::place::Place;
 use crate::runner::private;
-use crate::runner::recording::{Unrecorded, listed};
+use crate::runner::recording::{Missing, Unrecorded, listed};
+use crate::runner::session::Session;
 use crate::runner::simulation::refusal;
 use crate::runner::supervisor::End;
+use crate::runner::target::{Presence, Run, Sharing, Target, TestId};
+use crate::runner::{Error, cargo};
 
 /// The status with which Cargo fails.
 const FAILED: End = End::Status(101);
@@ -32,7 +35,8 @@ const TIME_PER_RUN: Duration = Duration::from_millis(30);
 /// A test with one thread has no other order, but its seed still decides hashes and random numbers.
 const RUNS_PER_TURN_ALONE: u64 = 16;
 
-pub(super) struct Rust {
+pub(crate) struct RustTarget {
+    session: Session,
     pub(super) suite: Suite,
     /// By the index of a unit.
     known: Vec<Mutex<Known>>,
@@ -52,6 +56,8 @@ struct Known {
     cpu_time: Duration,
     has_one_thread: bool,
     has_failed: bool,
+    /// Whether it has written outside its temporary directory.
+    has_written: bool,
     /// Whether it has failed only beside other tests.
     runs_alone: bool,
     /// Whether further runs have confirmed one of its failures. Shrinking repeats a failure too often to check each.
@@ -66,14 +72,71 @@ impl Known {
     }
 }
 
-impl Rust {
-    pub(super) fn new(suite: Suite) -> Rust {
+impl Target for RustTarget {
+    fn session(&self) -> &Session {
+        &self.session
+    }
+
+    fn tests(&self) -> Result<Vec<TestId>, Error> {
+        let id = |unit: &Unit| TestId {
+            binary: Some(unit.binary),
+            package: self.suite.package(unit),
+            name: unit.test.clone(),
+        };
+        Ok(self.suite.units.iter().filter(|unit| !unit.is_ignored).map(id).collect())
+    }
+
+    fn presence(&self, name: &str) -> Presence {
+        // Cargo lists only the tests that the command selects, so any argument may be the reason.
+        let lists_all = self.session.command.len() == 2 && self.suite.build_failure.is_none();
+        match self.has_test(name) {
+            true => Presence::Selected,
+            false if lists_all => Presence::Absent,
+            false => Presence::LeftOut,
+        }
+    }
+
+    fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        match self.selected(run)[..] {
+            [index] if run.allowance.is_some() => self.run_single(index, place, run),
+            _ => self.run_any(place, run)?.unless_all_left_out(place),
+        }
+    }
+
+    fn complete(&self, place: &Place, run: &Run<'_>, outcome: &mut Outcome) -> Result<(), Error> {
+        self.finish_in_real_time(place, run, outcome)?;
+        self.add_doc_tests(place.path(), outcome);
+        Ok(())
+    }
+
+    fn command(&self, run: &Run<'_>) -> Option<Vec<OsString>> {
+        let words = self.session.words(run);
+        match run.test.filter(|_| self.suite.units.len() != 1) {
+            Some(test) => self.has_test(test).then(|| cargo::command::to_test(&words, test)),
+            None => Some(words),
+        }
+    }
+
+    fn sharing(&self) -> Sharing {
+        Sharing::Never
+    }
+}
+
+impl RustTarget {
+    pub(super) fn new(session: Session, suite: Suite) -> RustTarget {
         let (gate, running, has_overlapped) = Default::default();
-        Rust { known: suite.units.iter().map(|_| Mutex::default()).collect(), suite, gate, running, has_overlapped }
+        RustTarget {
+            session,
+            known: suite.units.iter().map(|_| Mutex::default()).collect(),
+            suite,
+            gate,
+            running,
+            has_overlapped,
+        }
     }
 
     fn known(&self, index: usize) -> MutexGuard<'_, Known> {
-        self.known[index].lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.known[index])
     }
 
     /// Those of `units` whose turn it is in a search. The cheapest takes part in every run.
@@ -85,7 +148,7 @@ impl Rust {
         periods.into_iter().filter(is_due).map(|(index, _)| index).collect()
     }
 
-    pub(super) fn has_test(&self, name: &str) -> bool {
+    fn has_test(&self, name: &str) -> bool {
         self.suite.units.iter().any(|unit| unit.test.as_deref() == Some(name))
     }
 
@@ -93,56 +156,72 @@ impl Rust {
     fn by_cause(&self, units: &[usize], cause: impl Fn(&str) -> String) -> Vec<Unrecorded> {
         let entry = |index: &usize| {
             let tests = vec![self.suite.name(&self.suite.units[*index])];
-            Some(Unrecorded { cause: cause(self.known(*index).refusal.as_ref()?), tests, packages: Vec::new() })
+            Some(Unrecorded {
+                cause: cause(self.known(*index).refusal.as_ref()?),
+                tests,
+                packages: Vec::new(),
+                kind: Missing::Refused,
+            })
         };
         Unrecorded::by_cause(units.iter().filter_map(entry).collect())
     }
-}
 
-impl Launcher {
+    /// The units that `run` selects.
+    fn selected(&self, run: &Run<'_>) -> Vec<usize> {
+        let test = run.test.filter(|test| self.has_test(test));
+        let is_selected = |unit: &Unit| {
+            (test.is_none() || unit.test.as_deref() == test) && run.binary.is_none_or(|binary| binary == unit.binary)
+        };
+        self.suite.units.iter().enumerate().filter(|(_, unit)| is_selected(unit)).map(|(index, _)| index).collect()
+    }
+
+    /// Starts one process for the unit at `index`, whatever becomes of it.
+    fn run_single(&self, index: usize, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        let execution = Execution { target: self, index, place, run, limit: Duration::MAX };
+        let mut outcome = match execution.once().map_err(Error::at(place.path()))? {
+            Ending::Refused(cause) => return Err(Error::Refused(cause)),
+            Ending::Recorded(End::Interrupted, _) => Outcome::new(End::Interrupted),
+            Ending::Recorded(end, _) => self.session.checker.check(place, end)?,
+        };
+        outcome.has_written = self.known(index).has_written || self.suite.units[index].is_serial;
+        Ok(outcome)
+    }
+
     /// Simulates the tests that `run` selects, apart from those that cannot be simulated.
-    pub(super) fn simulate_rust(&self, rust: &Rust, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
-        if let Some(messages) = &rust.suite.build_failure {
+    pub(super) fn run_any(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        if let Some(messages) = &self.suite.build_failure {
             fs::write(place.path().join(OUTPUT), messages).map_err(Error::at(place.path()))?;
             return Ok(Outcome { build_failure: Some(Tail(messages.clone())), ..Outcome::new(FAILED) });
         }
         run.has_started.inspect(|flag| flag.store(true, Relaxed));
-        let test = run.test.filter(|test| rust.has_test(test));
-        let is_selected = |index: &usize| test.is_none() || rust.suite.units[*index].test.as_deref() == test;
-        let selected = Vec::from_iter((0..rust.suite.units.len()).filter(is_selected));
-        let possible = Vec::from_iter(selected.iter().copied().filter(|index| rust.known(*index).refusal.is_none()));
+        let selected = self.selected(run);
+        let possible = Vec::from_iter(selected.iter().copied().filter(|index| self.known(*index).refusal.is_none()));
         let possible = match run.seed.filter(|_| run.is_provoked()) {
-            Some(seed) => rust.in_turn(possible, seed),
+            Some(seed) => self.in_turn(possible, seed),
             None => possible,
         };
-        let mut outcome = self.run_units(rust, &possible, place, run)?;
-        let advice = match self.checker.is_test {
+        let mut outcome = self.run_units(&possible, place, run)?;
+        let advice = match self.session.checker.is_test {
             true => "; leave it out with `-- --skip NAME`",
             false => "; run it without --simulate",
         };
-        outcome.left_out = rust.by_cause(&selected, |cause| format!("{}{cause}{advice}", refusal::PREFIX));
-        if selected.is_empty() && rust.suite.doc_tests.passed + rust.suite.doc_tests.failed.len() == 0 {
-            outcome.unrecorded.push(Unrecorded { cause: NO_MATCH.into(), ..Unrecorded::default() });
+        outcome.left_out = self.by_cause(&selected, |cause| format!("{}{cause}{advice}", refusal::PREFIX));
+        if selected.is_empty() && self.suite.doc_tests.passed + self.suite.doc_tests.failed.len() == 0 {
+            outcome.unrecorded.push(Unrecorded::no_match());
         }
         Ok(outcome)
     }
 
     /// Runs the tests that were left out of `outcome` in real time, and adds them to it.
-    pub(super) fn finish_rust(
-        &self,
-        rust: &Rust,
-        place: &Place,
-        run: &Run<'_>,
-        outcome: &mut Outcome,
-    ) -> Result<(), Error> {
-        let units = Vec::from_iter((0..rust.known.len()).filter(|index| rust.known(*index).refusal.is_some()));
-        if units.is_empty() || self.is_interrupted() {
+    fn finish_in_real_time(&self, place: &Place, run: &Run<'_>, outcome: &mut Outcome) -> Result<(), Error> {
+        let units = Vec::from_iter((0..self.known.len()).filter(|index| self.known(*index).refusal.is_some()));
+        if units.is_empty() || self.session.is_interrupted() {
             return Ok(());
         }
-        let real = self.run_units(rust, &units, place, &Run { seed: None, variables: &[], ..*run })?;
+        let real = self.run_units(&units, place, &Run { seed: None, variables: &[], ..*run })?;
         if real.has_run_all {
             outcome.left_out.clear();
-            outcome.real_time = rust.by_cause(&units, |cause| format!("{}{cause}", refusal::PREFIX));
+            outcome.real_time = self.by_cause(&units, |cause| format!("{}{cause}", refusal::PREFIX));
         }
         outcome.has_run_all &= real.has_run_all;
         outcome.is_split |= !outcome.reports.is_empty();
@@ -151,8 +230,11 @@ impl Launcher {
     }
 
     /// Adds the result of the doc tests, which have run with the build, to the run in `directory`.
-    pub(crate) fn add_doc_tests(&self, directory: &Path, outcome: &mut Outcome) {
-        let Some(doc_tests) = self.rust.as_ref().map(|rust| &rust.suite.doc_tests) else { return };
+    pub(super) fn add_doc_tests(&self, directory: &Path, outcome: &mut Outcome) {
+        let doc_tests = &self.suite.doc_tests;
+        if std::mem::replace(&mut outcome.has_doc_tests, true) {
+            return;
+        }
         if !doc_tests.failed.is_empty() {
             outcome.notes.push(format!("{} failed in real time", listed(&doc_tests.failed, "doc test")));
             outcome.append(Outcome::new(FAILED));
@@ -165,33 +247,34 @@ impl Launcher {
     }
 
     /// Runs and checks these units, in real time if `run` has no seed, and leaves their files in `place`.
-    fn run_units(&self, rust: &Rust, units: &[usize], place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
-        let folders = Folders::appending(place, units.len(), self.echo(run))?;
+    fn run_units(&self, units: &[usize], place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        let folders = Folders::appending(place, units.len(), self.session.echo(run))?;
         // A soak or a search has its limit to end a test that hangs. In a large suite it would hit an arbitrary test.
-        let is_limit_per_test = self.options.first.is_some() || run.is_provoked();
+        let is_limit_per_test = self.session.options.first.is_some() || run.is_provoked();
         let begin = (!is_limit_per_test).then(Instant::now);
         let run_one = |position: usize| {
             let (own, index) = (folders.create(position)?, units[position]);
             let spent = begin.map_or(Duration::ZERO, |it| it.elapsed());
-            let limit = self.options.time_limit.map_or(Duration::MAX, |it| it.saturating_sub(spent));
-            let ending = Execution { launcher: self, rust, index, place: &own, run, limit }.run();
+            let limit = self.session.options.time_limit.map_or(Duration::MAX, |it| it.saturating_sub(spent));
+            let ending = Execution { target: self, index, place: &own, run, limit }.run();
             let end = match ending.map_err(Error::at(own.path()))? {
                 Ending::Recorded(end, _) => Some(end),
                 Ending::Refused(cause) => {
-                    rust.known(index).refusal = Some(cause);
+                    self.known(index).refusal = Some(cause);
                     private::create(&own.path().join(OUTPUT)).map_err(Error::at(own.path()))?;
                     None
                 }
             };
-            let outcome = end.map(|end| self.checker.check(&own, end)).transpose()?;
-            if outcome.as_ref().is_some_and(|outcome| outcome.has_failed(&self.checker.settings.options)) {
-                rust.known(index).has_failed = true;
+            let outcome =
+                end.map(|end| self.session.checker.check(&own, end)).transpose()?.map(|it| it.with_traces_for(run));
+            if outcome.as_ref().is_some_and(|outcome| outcome.has_failed(&self.session.checker.settings.options)) {
+                self.known(index).has_failed = true;
             }
             folders.add_output(position, end.unwrap_or(End::Status(0)))?;
             Ok(outcome)
         };
-        let outcomes = self.run_each(units.len(), run, begin, run_one)?;
-        let stop = self.reason_to_stop(begin).filter(|_| outcomes.len() < units.len());
+        let outcomes = self.session.run_each(units.len(), run, begin, run_one)?;
+        let stop = self.session.reason_to_stop(begin).filter(|_| outcomes.len() < units.len());
         let is_split = outcomes.iter().flatten().count() > 1;
         let mut all = Outcome { is_split, has_run_all: stop.is_none(), ..Outcome::new(End::Status(0)) };
         for (position, mut outcome) in outcomes.into_iter().enumerate().filter_map(|(at, it)| Some((at, it?))) {

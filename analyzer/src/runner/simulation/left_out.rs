@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::refusal::Refusal;
 use crate::runner::go::packages::Packages;
-use crate::runner::recording::Unrecorded;
+use crate::runner::recording::{Missing, Unrecorded};
 
 /// The environment variable with the path of a [`Selection`].
 pub(crate) const SELECTION: &str = "PEERSCOPE_SELECTION";
@@ -86,6 +86,9 @@ impl LeftOut {
             }
             causes.iter().for_each(|(test, cause)| groups.entry(cause).or_default().tests.extend(test.clone()));
         }
-        groups.into_iter().map(|(cause, group)| Unrecorded { cause: cause.clone(), ..group }).collect()
+        groups
+            .into_iter()
+            .map(|(cause, group)| Unrecorded { cause: cause.clone(), kind: Missing::Refused, ..group })
+            .collect()
     }
 }

@@ -62,9 +62,9 @@ fn own_line(frame: &str, packages: &Packages, root: Option<&Path>) -> Option<Str
     Some(format!(", at {}:{line}", relative.unwrap_or(&file).display()))
 }
 
-/// The message for a refusal, with the `subcommand` and `options` that run `command` in real time.
-pub(crate) fn message(cause: &str, subcommand: &str, options: &[OsString], command: &[OsString]) -> String {
-    format!("{PREFIX}{cause}; run it in real time: {}", shell::command(subcommand, options, command))
+/// The cause of a refusal, with the `subcommand` and `options` that run `command` in real time.
+pub(crate) fn advise(cause: &str, subcommand: &str, options: &[OsString], command: &[OsString]) -> String {
+    format!("{cause}; run it in real time: {}", shell::command(subcommand, options, command))
 }
 
 #[cfg(test)]

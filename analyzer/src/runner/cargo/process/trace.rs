@@ -43,6 +43,10 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
         None => ns(process.begin.elapsed()),
     };
     let mut header = header(process, id, recorded.as_ref());
+    if process.seed.is_some() {
+        let made = protocol::CHOICES.iter().enumerate().filter(|(bit, _)| log.choices >> bit & 1 == 1);
+        header.meta.push(("choices".into(), Vec::from_iter(made.map(|(_, name)| *name)).join(" ").into()));
+    }
     if log.hang().is_some_and(|(hang, _)| hang == Hang::Blocked) {
         let parked = Value::List(translator.ids().map(Value::U64).collect());
         let (at, zero) = (Value::U64(now + ns(process.stall).max(1)), || Value::U64(0));

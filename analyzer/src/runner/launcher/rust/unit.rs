@@ -11,15 +11,15 @@ use std::{fs, io};
 
 use peerscope_format::header::StopReason;
 
-use super::Rust;
+use super::RustTarget;
 use crate::report::escape::clip;
 use crate::runner::captured::OUTPUT;
 use crate::runner::cargo::process::{self, Ending, Process};
-use crate::runner::launcher::{Launcher, Run, refused, wait};
 use crate::runner::os::{self, Job};
 use crate::runner::place::Place;
 use crate::runner::scratch::Scratch;
-use crate::runner::supervisor::{End, Supervisor};
+use crate::runner::supervisor::{End, Supervisor, wait};
+use crate::runner::target::Run;
 use crate::runner::{private, simulation};
 
 /// A test fails only in simulation if it fails with this many other seeds, and passes as often in real time. A slow test
@@ -30,8 +30,7 @@ const COMPARISON_TIME: Duration = Duration::from_secs(10);
 /// One execution of the unit at `index`.
 #[derive(Clone, Copy)]
 pub(super) struct Execution<'a> {
-    pub(super) launcher: &'a Launcher,
-    pub(super) rust: &'a Rust,
+    pub(super) target: &'a RustTarget,
     pub(super) index: usize,
     pub(super) place: &'a Place,
     pub(super) run: &'a Run<'a>,
@@ -41,7 +40,7 @@ pub(super) struct Execution<'a> {
 
 impl Execution<'_> {
     pub(super) fn run(self) -> io::Result<Ending> {
-        let (Execution { rust, index, .. }, unit) = (self, &self.rust.suite.units[self.index]);
+        let (Execution { target: rust, index, .. }, unit) = (self, &self.target.suite.units[self.index]);
         // A run in real time cannot be repeated to see whether another test disturbed it.
         let is_alone = self.run.seed.is_none() || unit.is_serial || rust.known(index).runs_alone;
         let mut ending = if is_alone {
@@ -65,11 +64,11 @@ impl Execution<'_> {
             return Ok(Ending::Refused(cause));
         }
         if may_be_disturbed {
-            refused::remove_files(self.place, &[]);
+            self.place.clear(&[]);
             ending = self.once()?;
             if ending.has_passed() && !std::mem::replace(&mut rust.known(index).runs_alone, true) {
                 let name = rust.suite.name(unit);
-                let observer = self.launcher.options.observer;
+                let observer = rust.session.options.observer;
                 observer.note(&format!("{name} failed beside other tests ({failure})"));
                 observer
                     .note("it passed alone with the same seed, and now runs alone; it may share a file or a socket");
@@ -103,32 +102,35 @@ impl Execution<'_> {
         Ok(true)
     }
 
-    fn once(self) -> io::Result<Ending> {
-        let Execution { launcher, rust, index, place, run, limit } = self;
+    pub(super) fn once(self) -> io::Result<Ending> {
+        let Execution { target: rust, index, place, run, limit } = self;
+        let session = &rust.session;
         let mut command = rust.suite.command(&rust.suite.units[index], &[], run.number);
         command.envs(place.variables().map_err(io::Error::other)?);
-        command.envs(simulation::variables(run.seed)).envs(run.variables.iter().map(|(name, value)| (name, value)));
+        command
+            .envs(simulation::variables(run.seed, run.number))
+            .envs(run.variables.iter().map(|(name, value)| (name, value)));
         if run.is_provoked() {
             // A backtrace takes longer than most tests, and shrinking repeats a failure hundreds of times.
             command.env("RUST_BACKTRACE", "0");
         }
         let output = private::create(&place.path().join(OUTPUT))?;
         command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
-        let (scratch, stall) = (Scratch::apply(&mut command), launcher.options.stall);
+        let (scratch, stall) = (Scratch::apply(&mut command), session.options.stall);
         let mut process = Process::prepare(&mut command, (&rust.suite, index), place.path(), run.seed, stall)?;
         let job = match run.seed {
             Some(_) => os::with_fixed_addresses(|| Job::unprepared(command))?,
-            None => Job::background(command, &launcher.signals)?,
+            None => Job::background(command, &session.signals)?,
         };
-        let mut supervisor = Supervisor::new(run.seed.is_none().then_some(stall), launcher.options.observer);
+        let mut supervisor = Supervisor::new(run.seed.is_none().then_some(stall), session.options.observer);
         let (stopped, status) = process.serve(|process| {
             let mut watchdog = process.watchdog(job.id());
             let stopped = wait(&job, || {
-                if launcher.is_interrupted() {
+                if session.must_stop(run, process.elapsed()) {
                     supervisor.kill(place, &job, StopReason::Signal);
                     return Some(Ok(End::Interrupted));
                 }
-                let end = supervisor.enforce(place, &job, limit).map(|end| match (end, launcher.options.time_limit) {
+                let end = supervisor.enforce(place, &job, limit).map(|end| match (end, session.options.time_limit) {
                     (End::TookTooLong(_), Some(all)) => End::TookTooLong(all),
                     _ => end,
                 });
@@ -138,7 +140,9 @@ impl Execution<'_> {
             (stopped, job.finish())
         });
         rust.known(index).has_one_thread = process.threads() == 0;
+        rust.known(index).has_written |= process.has_written();
         let ending = match stopped.unwrap_or(Ok(End::Status(status?))) {
+            Ok(End::Interrupted) if run.allowance.is_some() => Ending::Recorded(End::Interrupted, None),
             Ok(end) => process.finish(job.id(), end)?,
             Err(cause) => Ending::Refused(cause),
         };

@@ -1,0 +1,51 @@
+//! The JSON report of a search. `docs/reference/json-output.md` describes it.
+
+use std::io::{self, Write};
+
+use peerscope_analyzer::report;
+use serde_json::{Value, json};
+
+use super::summary::{Kept, Summary, Test};
+use crate::engine::schedules::SCHEDULE;
+use crate::engine::suite::test::TestResult;
+
+pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let mut text = Vec::new();
+    super::text::write(summary, &mut text)?;
+    let tests = summary.tests.iter().filter(|test| test.result != TestResult::Skipped).map(test);
+    let skipped =
+        summary.with(TestResult::Skipped).map(|it| json!({ "name": it.id.to_string(), "package": it.id.package }));
+    let all = json!({
+        "version": 1, "status": summary.exit().status(), "seed": summary.seed,
+        "elapsed_ms": summary.elapsed.as_millis() as u64, "interrupted": summary.is_interrupted,
+        "tests": Vec::from_iter(tests), "skipped": Vec::from_iter(skipped), "not_checked": summary.gaps,
+        "source_root": summary.source_root.as_ref().map(|root| root.to_string_lossy()),
+        "text": String::from_utf8_lossy(&text),
+    });
+    report::write_json(out, &all)
+}
+
+fn test(test: &Test) -> Value {
+    let warnings =
+        test.warnings.iter().map(|it| json!({ "detector": it.detector, "src": it.src(), "title": it.title }));
+    json!({
+        "name": test.id.to_string(), "package": test.id.package, "result": test.result.name(),
+        "runs": test.runs, "failed": test.failed, "set_aside": test.set_aside, "has_choices": test.has_choices,
+        "real_time": test.real_time, "shortfall": test.shortfall,
+        "failures": Vec::from_iter(test.failures.iter().map(|found| failure(&found.run))),
+        "not_counted": Vec::from_iter(test.excused.iter().chain(&test.differences).map(failure)),
+        "warnings": Vec::from_iter(warnings),
+    })
+}
+
+fn failure(Kept { verdict, folder }: &Kept) -> Value {
+    let (cause, title) = verdict.failure.as_ref().map(|(cause, title)| (cause, title)).unzip();
+    let (detector, src) =
+        cause.or(verdict.provocation.excused_cause.as_ref()).map(|it| it.finding()).unwrap_or_default();
+    let schedule = Some(folder.join(SCHEDULE)).filter(|file| file.is_file());
+    json!({
+        "detector": detector, "src": src, "title": title.or(verdict.provocation.excused.as_ref()),
+        "delays": verdict.provocation.delays, "replay": verdict.replay, "folder": folder.to_string_lossy(),
+        "schedule": schedule.as_ref().map(|file| file.to_string_lossy()),
+    })
+}

@@ -1,0 +1,170 @@
+//! The text report of a search: the failures, the tests that passed, and then what was not searched well.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write};
+
+use peerscope_analyzer::report::escape::{Escaped, clip};
+
+use super::summary::{Found, Kept, Summary, Test};
+use crate::engine::suite::test::TestResult;
+
+/// Further failures get their first lines and their replay, which prints the rest.
+const MAX_STORIES: usize = 5;
+/// The length of each list. JSON has all entries.
+const MAX_LINES: usize = 15;
+
+pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let has_packages = BTreeSet::from_iter(summary.tests.iter().map(|test| &test.id.package)).len() > 1;
+    let report = Report { summary, has_packages };
+    report.write_failures(out)?;
+    report.write_passed(out)?;
+    report.write_thin(out)?;
+    report.write_doubts(out)?;
+    summary.gaps.iter().try_for_each(|gap| writeln!(out, "not checked: {}", Escaped(clip(gap, 600))))?;
+    report.write_total(out)
+}
+
+struct Report<'s> {
+    summary: &'s Summary,
+    has_packages: bool,
+}
+
+impl Report<'_> {
+    fn name(&self, test: &Test) -> String {
+        let package = if self.has_packages { format!(" in {}", test.id.package) } else { String::new() };
+        Escaped(format!("{}{package}", clip(&test.id.to_string(), 200))).to_string()
+    }
+
+    /// The tests that fail in the same way follow the first of them.
+    fn write_failures(&self, out: &mut dyn Write) -> io::Result<()> {
+        let (mut groups, mut places) = (Vec::<Vec<(&Test, &Found)>>::new(), BTreeMap::new());
+        for test in [TestResult::Flaky, TestResult::Fails].into_iter().flat_map(|result| self.summary.with(result)) {
+            for found in &test.failures {
+                // Without a line, two tests need not fail for the same reason.
+                let line = found.run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
+                let key = (found.run.verdict.cause(), line.is_none().then_some(&test.id));
+                let place = *places.entry(key).or_insert(groups.len());
+                groups.resize_with(groups.len().max(place + 1), Vec::new);
+                groups[place].push((test, found));
+            }
+        }
+        for (number, group) in groups.iter().enumerate() {
+            for (index, (test, Found { run, results })) in group.iter().enumerate() {
+                let label = if test.real_time.is_some() { " in real time" } else { "" };
+                let counts = format!("{} of {} failed{label}", test.failed, plural(test.runs, "run"));
+                let cause = Escaped(run.verdict.cause());
+                let same = if index > 0 { "also " } else { "" };
+                writeln!(out, "{}  {} ({counts}): {same}{cause}", test.result.name(), self.name(test))?;
+                if index == 0 && run.verdict.provocation.needed > 0 {
+                    run.verdict.provocation.write(out, "  ")?;
+                }
+                if index == 0 && number < MAX_STORIES {
+                    results.write_story(out, &run.folder)?;
+                } else if index == 0 {
+                    writeln!(out, "  {}", title(run))?;
+                }
+                run.verdict.replay.iter().try_for_each(|replay| replay.write(out, ""))?;
+            }
+            writeln!(out)?;
+        }
+        Ok(())
+    }
+
+    fn write_passed(&self, out: &mut dyn Write) -> io::Result<()> {
+        let (searched, fixed): (Vec<_>, Vec<_>) =
+            self.summary.with(TestResult::Passed).partition(|test| test.has_choices);
+        let mut runs = Vec::from_iter(searched.iter().map(|test| test.runs));
+        runs.sort();
+        let spread = match runs[..] {
+            [] => None,
+            [only] => Some(format!("1 test in {}", plural(only, "run"))),
+            [least, ..] => Some(format!(
+                "{} tests in a median of {} each (at least {least})",
+                runs.len(),
+                plural(runs[runs.len() / 2], "run")
+            )),
+        };
+        let fixed = (!fixed.is_empty()).then(|| format!("{} with nothing to vary", plural(fixed.len() as u64, "test")));
+        let parts = Vec::from_iter(spread.into_iter().chain(fixed));
+        if parts.is_empty() { Ok(()) } else { writeln!(out, "passed: {}", parts.join(", and ")) }
+    }
+
+    /// The tests about which the search says little.
+    fn write_thin(&self, out: &mut dyn Write) -> io::Result<()> {
+        let why = |test: &Test| Some(Escaped(clip(test.shortfall.as_ref()?, 300)).to_string());
+        let unfinished = self.summary.with(TestResult::Unfinished);
+        list(
+            out,
+            "unfinished",
+            unfinished.map(|test| format!("{}: {}", self.name(test), why(test).unwrap_or_default())),
+        )?;
+        let few = self.summary.with(TestResult::Passed);
+        let few =
+            few.filter_map(|test| Some(format!("{} ({}): {}", self.name(test), plural(test.runs, "run"), why(test)?)));
+        list(out, "few runs", few)?;
+        let real = self.summary.tests.iter().filter_map(|test| {
+            let cause = Escaped(clip(test.real_time.as_ref()?, 300));
+            Some(format!("{} ({}): {cause}", self.name(test), plural(test.runs, "run")))
+        });
+        list(out, "in real time", real)?;
+        let slow = self.summary.tests.iter().filter(|test| test.set_aside > 0);
+        let why = "took far longer than its others, or could not be simulated";
+        list(out, "set aside", slow.map(|test| format!("{}: {} {why}", self.name(test), plural(test.set_aside, "run"))))
+    }
+
+    /// What looks wrong, but does not fail the search.
+    fn write_doubts(&self, out: &mut dyn Write) -> io::Result<()> {
+        let with_replay = |test: &Test, run: &Kept| {
+            let replay = run.verdict.replay.as_ref().map(|it| format!("\n  replay: {}", Escaped(&it.command)));
+            format!("{}: {}{}", self.name(test), title(run), replay.unwrap_or_default())
+        };
+        let tests = || self.summary.tests.iter();
+        list(
+            out,
+            "fails only in simulation",
+            tests().filter_map(|test| Some(with_replay(test, test.differences.first()?))),
+        )?;
+        list(out, "fails only with delays", tests().filter_map(|test| Some(with_replay(test, test.excused.first()?))))?;
+        let mut seen = BTreeSet::new();
+        let warnings =
+            self.summary.with(TestResult::Passed).flat_map(|test| test.warnings.iter().map(move |it| (test, it)));
+        let warnings =
+            warnings.filter(|(_, warning)| seen.insert((warning.detector, warning.src()))).map(|(test, warning)| {
+                let at = warning.src().map(|src| format!(" at {}", Escaped(src))).unwrap_or_default();
+                format!("{}: {}{at}", self.name(test), warning.detector)
+            });
+        list(out, "warning", warnings)
+    }
+
+    fn write_total(&self, out: &mut dyn Write) -> io::Result<()> {
+        use TestResult::*;
+        let count = |result: TestResult| {
+            let name = if result == Fails { "failing" } else { result.name() };
+            Some(self.summary.with(result).count()).filter(|count| *count > 0).map(|count| format!("{count} {name}"))
+        };
+        let counts = Vec::from_iter([Flaky, Fails, Unfinished, Passed, Skipped].into_iter().filter_map(count));
+        let counts = if counts.is_empty() { "no tests".into() } else { counts.join(", ") };
+        let runs = plural(self.summary.tests.iter().map(|test| test.runs).sum(), "run");
+        let end = if self.summary.is_interrupted { ", then interrupted" } else { "" };
+        writeln!(out, "{counts}; {runs} in {:.1} s{end}", self.summary.elapsed.as_secs_f64())
+    }
+}
+
+/// The first line of a failure's message.
+fn title(run: &Kept) -> String {
+    let failure = run.verdict.failure.as_ref().map(|(_, title)| title);
+    let title = failure.or(run.verdict.provocation.excused.as_ref()).and_then(|title| title.lines().next());
+    Escaped(clip(title.unwrap_or_default(), 200)).to_string()
+}
+
+fn list(out: &mut dyn Write, label: &str, mut lines: impl Iterator<Item = String>) -> io::Result<()> {
+    lines.by_ref().take(MAX_LINES).try_for_each(|line| writeln!(out, "{label}: {line}"))?;
+    match lines.count() {
+        0 => Ok(()),
+        more => writeln!(out, "{label}: {more} more (see --format json)"),
+    }
+}
+
+fn plural(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}

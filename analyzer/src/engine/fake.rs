@@ -1,0 +1,191 @@
+//! A target for the engine's tests. It starts no process, and its clock moves only by the cost of each run.
+
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::fs;
+use std::hash::BuildHasher;
+use std::io::{self, Write};
+use std::sync::Mutex;
+use std::time::Duration;
+
+use rustc_hash::FxBuildHasher;
+use serde_json::{Value, json};
+
+use crate::explore::plan;
+use crate::parallel::lock;
+use crate::runner::outcome::{Checker, Outcome};
+use crate::runner::place::Place;
+use crate::runner::session::{Options, Session};
+use crate::runner::supervisor::End;
+use crate::runner::target::{Presence, Run, Sharing, Subtests, Target, TestId};
+use crate::runner::{Error, Observer};
+use crate::settings::Settings;
+
+/// Every test takes a lock once at each of these lines of `a.go`.
+const LINES: std::ops::RangeInclusive<u32> = 1..=8;
+
+/// What decides a run of a fake test.
+pub(super) struct Circumstances {
+    /// `None` in real time.
+    pub(super) seed: Option<u64>,
+    /// The lines at which it was preempted, and delayed.
+    pub(super) preempted: BTreeSet<u32>,
+    pub(super) delayed: BTreeSet<u32>,
+    pub(super) is_alone: bool,
+}
+
+#[derive(Clone)]
+pub(super) struct FakeTest {
+    pub(super) name: &'static str,
+    pub(super) cost: Duration,
+    pub(super) choices: &'static str,
+    pub(super) refusal: Option<&'static str>,
+    /// The line of `a_test.go` at which it fails, if it does.
+    pub(super) failure: fn(&Circumstances) -> Option<u32>,
+}
+
+impl FakeTest {
+    /// A name with a `/` is that of a subtest.
+    pub(super) fn new(name: &'static str, failure: fn(&Circumstances) -> Option<u32>) -> FakeTest {
+        FakeTest { name, cost: Duration::from_millis(50), choices: "order", refusal: None, failure }
+    }
+
+    fn top(&self) -> &'static str {
+        self.name.split('/').next().unwrap()
+    }
+
+    /// Its events under `plan`, and whether it failed.
+    fn events(&self, run: &Run<'_>, plan: &str) -> (Vec<Value>, bool) {
+        let (preempted, delayed) = Default::default();
+        let mut now = Circumstances { seed: run.seed, preempted, delayed, is_alone: run.test == Some(self.name) };
+        let mut events = Vec::new();
+        for line in LINES {
+            let src = format!("a.go:{line}");
+            for (index, rule) in plan.lines().skip(1).enumerate() {
+                let field = |key: &str| rule.split('\t').find_map(|it| it.strip_prefix(key)?.strip_prefix('='));
+                let is_drawn = field("nth").is_some() || FxBuildHasher.hash_one((run.seed, &src)) >> 20 & 1 == 0;
+                if field("point") != Some("lock") || field("at").is_some_and(|at| at != src) || !is_drawn {
+                    continue;
+                }
+                let mut event = json!({"kind": "fault", "task": 2, "src": src, "rule": index, "nth": 1});
+                if field("effect") == Some("preempt") && now.preempted.insert(line) {
+                    (event["what"], event["before"], event["rank"]) = (json!("preempt"), json!("lock"), json!(1));
+                    events.push(event);
+                } else if field("effect").is_none() && now.delayed.insert(line) {
+                    (event["what"], event["point"], event["for"]) = (json!("delay"), json!("lock"), json!(1));
+                    events.push(event);
+                }
+            }
+            events.extend(
+                ["lock.acquire", "lock.release"].map(|it| json!({"kind": it, "task": 2, "lock": 1, "src": src})),
+            );
+        }
+        let failure = (self.failure)(&now).map(|line| format!("a_test.go:{line}"));
+        let verdict = if failure.is_some() { "fail" } else { "pass" };
+        events.push(json!({"kind": "test.end", "task": 1, "name": self.top(), "verdict": verdict, "src": failure}));
+        (events, failure.is_some())
+    }
+}
+
+pub(super) struct Fake {
+    session: Session,
+    tests: Vec<FakeTest>,
+    now: Mutex<Duration>,
+}
+
+impl Fake {
+    pub(super) fn new(tests: &[FakeTest]) -> Fake {
+        let stall = Duration::from_secs(2);
+        let (repeated, observer) = (Vec::new(), &Silent);
+        let options =
+            Options { stall, time_limit: None, first: None, simulate: true, repeated, runs_doc_tests: false, observer };
+        let checker = Checker { settings: Settings::default(), packages: None, is_test: true };
+        let session = Session::new(vec!["fake".into()], options, checker);
+        session.release();
+        Fake { session, tests: tests.to_vec(), now: Mutex::default() }
+    }
+}
+
+impl Target for Fake {
+    fn session(&self) -> &Session {
+        &self.session
+    }
+
+    fn tests(&self) -> Result<Vec<TestId>, Error> {
+        let mut names = Vec::from_iter(self.tests.iter().map(FakeTest::top));
+        names.dedup();
+        Ok(names.into_iter().map(|name| TestId { name: Some(name.into()), ..TestId::default() }).collect())
+    }
+
+    fn presence(&self, name: &str) -> Presence {
+        if self.tests.iter().any(|test| test.name == name) { Presence::Selected } else { Presence::Absent }
+    }
+
+    fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        let is_selected = |test: &&FakeTest| run.test.is_none_or(|name| name == test.name || name == test.top());
+        let selected = Vec::from_iter(self.tests.iter().filter(is_selected));
+        let subtests = Vec::from_iter(selected.iter().filter(|it| it.name.contains('/')).map(|it| it.name.to_owned()));
+        if run.subtests == Subtests::List {
+            return Ok(Outcome { subtests, ..Outcome::new(End::Status(0)) });
+        } else if let Some(cause) = selected.iter().find_map(|test| test.refusal).filter(|_| run.seed.is_some()) {
+            return Err(Error::Refused(cause.into()));
+        }
+        let cost = selected.iter().map(|test| test.cost).sum::<Duration>();
+        let limit = run.allowance.map_or(Duration::MAX, |it| it.each.min(it.until.saturating_sub(self.now())));
+        *lock(&self.now) += cost.min(limit);
+        if cost > limit {
+            return Ok(Outcome { subtests, ..Outcome::new(End::Interrupted) });
+        }
+        let path = run.variables.iter().find(|(name, _)| *name == plan::VARIABLE);
+        let plan = path.map_or(String::new(), |(_, path)| fs::read_to_string(path).unwrap());
+        let meta = json!({"language": "go", "simulated": true, "choices": selected[0].choices});
+        let (mut lines, mut has_failed) = (vec![json!({"peerscope": 1, "meta": meta})], false);
+        for group in selected.chunk_by(|one, next| one.top() == next.top()) {
+            // A test ends with its first subtest that fails.
+            let (events, failed) =
+                group.iter().map(|test| test.events(run, &plan)).min_by_key(|(_, failed)| !failed).unwrap();
+            has_failed |= failed;
+            for mut event in
+                [json!({"kind": "test.begin", "task": 1, "name": group[0].top()})].into_iter().chain(events)
+            {
+                (event["ts"], event["test"]) = (json!(10 * lines.len()), json!(group[0].top()));
+                lines.push(event);
+            }
+        }
+        fs::write(place.path().join("fake.jsonl"), String::from_iter(lines.iter().map(|it| format!("{it}\n"))))
+            .unwrap();
+        Ok(Outcome { subtests, ..self.session.checker.check(place, End::Status(has_failed.into()))? })
+    }
+
+    fn complete(&self, _: &Place, _: &Run<'_>, _: &mut Outcome) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn command(&self, run: &Run<'_>) -> Option<Vec<OsString>> {
+        Some(["fake"].into_iter().chain(run.test).map(OsString::from).collect())
+    }
+
+    fn sharing(&self) -> Sharing {
+        Sharing::Always
+    }
+
+    fn now(&self) -> Duration {
+        *lock(&self.now)
+    }
+}
+
+struct Silent;
+
+impl Observer for Silent {
+    fn note(&self, _: &str) {}
+
+    fn enclose(&self, _: &str, work: &mut dyn FnMut()) {
+        work();
+    }
+
+    fn possible_hang(&self) {}
+
+    fn echo(&self) -> Box<dyn Write> {
+        Box::new(io::sink())
+    }
+}

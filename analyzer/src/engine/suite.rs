@@ -1,0 +1,278 @@
+//! The search of a suite: each test gets a search of its own, and a share of the time.
+
+pub(crate) mod test;
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use self::test::{Searched, Step};
+use super::campaign::{Campaign, Done, Event, Job, Next, Plan, Strategy};
+use super::provoker::Provoker;
+use super::saved::Saved;
+use super::schedules;
+use crate::explore::aim::Aim;
+use crate::explore::change::Change;
+use crate::explore::network::Fault;
+use crate::explore::search::Means;
+use crate::explore::shares::{Ending, Shares, Turn};
+use crate::explore::steering;
+use crate::explore::tuning::suite as tuning;
+use crate::parallel::lock;
+use crate::report::instrumentation::INSTRUMENTATION;
+use crate::runner::Error;
+use crate::runner::supervisor::End;
+use crate::runner::target::{Allowance, Run, Sharing, Subtests, Target, TestId};
+
+pub(crate) struct Options {
+    pub(crate) time: Duration,
+    pub(crate) workers: usize,
+    /// The seed of each test's first run. Its later runs count on from there.
+    pub(crate) seed: u64,
+    pub(crate) faults: Vec<Fault>,
+    /// Each run has a numbered directory in this one. Only those of failures are kept.
+    pub(crate) directory: PathBuf,
+}
+
+pub(crate) struct Suite<'t> {
+    target: &'t dyn Target,
+    options: Options,
+    /// The failures to try early in their tests.
+    saved: Vec<Aim>,
+    /// By the target's clock.
+    begin: Duration,
+    state: Mutex<State>,
+}
+
+pub(crate) struct State {
+    /// In the order of the target's list, with subtests at the end. `shares` has the same order.
+    pub(crate) tests: Vec<Searched>,
+    pub(crate) shares: Shares,
+    /// What the runs could not check.
+    pub(crate) gaps: BTreeSet<String>,
+}
+
+impl<'t> Suite<'t> {
+    /// The time begins now.
+    pub(crate) fn new(target: &'t dyn Target, tests: Vec<TestId>, saved: &[Saved], options: Options) -> Suite<'t> {
+        let sources = schedules::sources(target.session().source_root());
+        let saved = saved.iter().map(|it| Aim::new(&it.schedule, &sources, &Change::default())).collect();
+        let state =
+            State { tests: Vec::new(), shares: Shares::new(options.time, options.workers), gaps: BTreeSet::new() };
+        let suite = Suite { target, saved, begin: target.now(), state: Mutex::new(state), options };
+        tests.into_iter().for_each(|id| suite.add(&mut suite.state(), id, 1.0, None));
+        suite
+    }
+
+    /// Searches until the time is over, or no test needs another run.
+    pub(crate) fn search(&self, observe: &(dyn Fn(Event<'_>) + Sync)) -> Result<(), Error> {
+        let campaign = Campaign::new(self.target).workers(self.options.workers);
+        campaign.until(self.after(1.0)).stopped_at(self.after(1.0 + tuning::OVERTIME_SHARE)).run(self, observe)
+    }
+
+    /// The results so far. No run can begin or end while they are locked.
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+        lock(&self.state)
+    }
+
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.target.now() - self.begin
+    }
+
+    /// When this share of the time is over.
+    fn after(&self, share: f64) -> Duration {
+        self.begin + self.options.time.mul_f64(share)
+    }
+
+    fn provoker(&self) -> Arc<Provoker> {
+        let provoker =
+            Provoker::new(self.target.session(), Means::Both, steering::Strategy::Steered, self.options.faults.clone());
+        // The other half of the overtime is for the replay.
+        let until = self.after(1.0 + tuning::OVERTIME_SHARE / 2.0);
+        Arc::new(provoker.shrinking_for(self.options.time.mul_f64(tuning::SHRINK_SHARE)).shrinking_until(until))
+    }
+
+    fn add(&self, state: &mut State, id: TestId, weight: f64, guess: Option<Duration>) {
+        let saved = self.saved.iter().enumerate().filter(|(_, aim)| aim.test() == id.name.as_deref());
+        let steps = [Step::First].into_iter().chain(saved.map(|(index, _)| Step::Saved(index))).collect();
+        state.tests.push(Searched::new(id, steps, self.provoker()));
+        state.shares.add(weight, guess);
+    }
+
+    fn job(&self, test: &mut Searched, step: Step, limit: Duration, number: usize) -> Job {
+        let first = self.options.seed;
+        let (seed, injections) = match step {
+            Step::Search => {
+                test.position += 1;
+                let seed = first.wrapping_add(test.position);
+                (seed, test.provoker.search().plan_in_turns(test.position, seed))
+            }
+            Step::Saved(index) => (self.saved[index].seed, self.saved[index].exact()),
+            Step::First | Step::List | Step::InGroup | Step::InRealTime | Step::Repeat => (first, Vec::new()),
+        };
+        let is_opinion = matches!(step, Step::InGroup | Step::InRealTime);
+        let each = if is_opinion { self.options.time.mul_f64(tuning::OPINION_SHARE).max(limit) } else { limit };
+        let run = Run {
+            seed: Some(seed).filter(|_| !matches!(step, Step::InRealTime | Step::Repeat)),
+            binary: test.id.binary,
+            allowance: Some(Allowance { each, until: self.after(1.0 + tuning::OVERTIME_SHARE) }),
+            subtests: match step {
+                Step::First => Subtests::RunAndList,
+                Step::List => Subtests::List,
+                _ => Subtests::Run,
+            },
+            ..Run::default()
+        };
+        let name =
+            if step == Step::InGroup { test.id.parent().and_then(|group| group.name) } else { test.id.name.clone() };
+        let plan = Plan { provoker: test.provoker.clone(), seed, injections };
+        let folder = self.options.directory.join(number.to_string());
+        Job { folder, run, test: name, plan: Some(plan).filter(|_| !is_opinion && step != Step::List) }
+    }
+
+    /// Learns from a run that has finished. Returns it unless its files are to be kept.
+    fn learn(&self, state: &mut State, (turn, step): (Turn, Step), mut done: Done) -> (Ending, Option<Done>) {
+        let (index, checks) = (turn.test, self.target.session().checks());
+        let was_exclusive = state.shares.tests[index].is_exclusive;
+        state.shares.tests[index].is_exclusive |= done.outcome.has_written;
+        let test = &mut state.tests[index];
+        match step {
+            _ if done.outcome.end == End::Interrupted => (self.set_aside(test, step, &done), Some(done)),
+            Step::List => {
+                self.split(state, index, done.outcome.subtests.clone());
+                (Ending::Other, Some(done))
+            }
+            Step::InGroup => {
+                let top = test.id.name.as_deref().and_then(|name| name.split('/').next());
+                let is_own = |it: &&crate::runner::outcome::Test| Some(&*it.name) == top;
+                if done.outcome.tests.iter().any(|it| is_own(&it))
+                    && !done.outcome.failed_tests(checks).any(|it| is_own(&it))
+                {
+                    self.rejoin(state, index);
+                }
+                (Ending::Other, Some(done))
+            }
+            Step::InRealTime if done.verdict.has_failed() => (Ending::Other, Some(done)),
+            Step::InRealTime => {
+                test.differs_in_simulation(self.provoker());
+                state.shares.restart(index);
+                (Ending::New, Some(done))
+            }
+            // Other runs may have used the same files, because nothing was known of this test.
+            Step::First if done.verdict.has_failed() && done.outcome.has_written && !was_exclusive => {
+                test.provoker = self.provoker();
+                test.steps.push_front(Step::First);
+                (Ending::Other, Some(done))
+            }
+            _ => {
+                let gaps = done.outcome.reports.iter().flat_map(|report| &report.gaps);
+                state.gaps.extend(gaps.filter(|gap| gap.detector == INSTRUMENTATION).map(|gap| gap.why.clone()));
+                let (ending, parts) = (test.observe(step, &done), test.parts(step, &done.outcome));
+                done.outcome.traces.clear();
+                let discarded = test.count(done);
+                self.split(state, index, parts);
+                (ending, discarded)
+            }
+        }
+    }
+
+    fn set_aside(&self, test: &mut Searched, step: Step, done: &Done) -> Ending {
+        let is_over = self.target.now() >= self.after(1.0) || self.target.session().is_interrupted();
+        match step {
+            Step::InGroup | Step::InRealTime | Step::List => return Ending::Other,
+            Step::First => test.steps.push_front(Step::First),
+            _ => test.set_aside += u64::from(!is_over && test.runs > 0),
+        }
+        if !done.outcome.subtests.is_empty() {
+            test.list_subtests();
+        }
+        Ending::SetAside
+    }
+
+    /// Searches these subtests of the test at `index` by themselves, or these tests of a whole command.
+    fn split(&self, state: &mut State, index: usize, mut names: Vec<String>) {
+        let (whole, usual) = (&mut state.tests[index], state.shares.tests[index].usual());
+        let mut seen = BTreeSet::new();
+        names.retain(|name| seen.insert(name.clone()));
+        let (id, is_test) = (whole.id.clone(), whole.id.name.is_some());
+        let can_select = |name: &String| self.target.command(&Run { test: Some(name), ..Run::default() }).is_some();
+        if names.len() < 1 + usize::from(is_test)
+            || is_test && names.len() > tuning::MAX_SUBTESTS
+            || !can_select(&names[0])
+        {
+            return;
+        }
+        // Subtests can affect each other, so a test that can be simulated as a whole is searched as a whole too.
+        whole.is_replaced = !is_test || whole.runs == 0 || whole.real_time.is_some();
+        let count = names.len() as u32;
+        let guess = (!whole.is_replaced).then(|| usual.unwrap_or_default() / count);
+        let weight = if is_test { f64::from(count).sqrt().recip() } else { 1.0 };
+        names.into_iter().for_each(|name| self.add(state, TestId { name: Some(name), ..id.clone() }, weight, guess));
+    }
+
+    /// Gives up on the test at `index` by itself, because it needs what runs before it.
+    fn rejoin(&self, state: &mut State, index: usize) {
+        let group = state.tests[index].id.parent().filter(|group| group.name.is_some());
+        state.tests[index].needs_its_group();
+        if let Some(parent) = state.tests.iter().position(|test| Some(&test.id) == group.as_ref()) {
+            (state.tests[index].is_replaced, state.tests[parent].is_replaced) = (true, false);
+            state.shares.tests[parent].is_settled = false;
+        }
+    }
+
+    /// Passes on to the shares what the test at `index` needs next.
+    fn update(&self, state: &mut State, index: usize) {
+        let (test, share) = (&mut state.tests[index], &mut state.shares.tests[index]);
+        let is_costly = share.spent > self.options.time.mul_f64(tuning::SHARE_BEFORE_OPINION);
+        if test.runs >= tuning::RUNS_BEFORE_OPINION || is_costly || !test.has_choices {
+            test.ask_for_opinions(self.target.sharing() != Sharing::Never);
+        }
+        share.is_urgent = test.runs > 0 && !test.steps.is_empty();
+        share.is_exclusive |= test.real_time.is_some() || test.steps.front() == Some(&Step::InRealTime);
+        share.is_settled = test.is_settled();
+        share.has_failed = test.failed > 0;
+    }
+}
+
+impl Strategy for Suite<'_> {
+    type Key = (Turn, Step, Duration, PathBuf);
+
+    fn next(&self, number: usize) -> Result<Next<Self::Key>, Error> {
+        let (mut state, now) = (self.state(), self.target.now());
+        let Some(turn) = state.shares.next(self.after(1.0).saturating_sub(now)) else { return Ok(Next::Wait) };
+        let test = &mut state.tests[turn.test];
+        let step = test.next_step();
+        let job = self.job(test, step, turn.limit, number + 1);
+        Ok(Next::Run((turn, step, now, job.folder.clone()), job.into()))
+    }
+
+    fn finished(&self, (turn, step, begin, folder): Self::Key, done: Result<Done, Error>) -> Result<(), Error> {
+        let (mut state, used) = (self.state(), self.target.now() - begin);
+        let took = done.as_ref().map_or(used, |done| done.took);
+        let (ending, is_kept) = match done {
+            Ok(Done { outcome, .. }) if outcome.build_failure.is_some() => {
+                return Err(Error::Build(outcome.build_failure.map(|messages| messages.0).unwrap_or_default()));
+            }
+            Ok(done) => {
+                let (ending, discarded) = self.learn(&mut state, (turn, step), done);
+                (ending, discarded.is_none())
+            }
+            Err(Error::Refused(cause)) => {
+                if state.tests[turn.test].refused(step, cause, self.target.sharing() != Sharing::Never) {
+                    state.shares.restart(turn.test);
+                }
+                (Ending::Other, false)
+            }
+            Err(error) => return Err(error),
+        };
+        state.shares.end(turn, ending, took, used);
+        self.update(&mut state, turn.test);
+        drop(state);
+        if !is_kept {
+            let _ = fs::remove_dir_all(folder);
+        }
+        Ok(())
+    }
+}

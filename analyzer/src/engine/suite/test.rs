@@ -1,0 +1,271 @@
+//! What the search of a suite knows about one test, and what it tries next with it.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::{fs, mem};
+
+use peerscope_format::value::Value;
+
+use crate::detect::finding::{Class, Severity, TEST_FAILED};
+use crate::engine::campaign::Done;
+use crate::engine::provoker::Provoker;
+use crate::explore::novelty::Novelty;
+use crate::explore::shares::Ending;
+use crate::explore::tuning::suite as tuning;
+use crate::report::FindingNote;
+use crate::report::verdicts::Verdict;
+use crate::runner::outcome::Outcome;
+use crate::runner::target::TestId;
+
+/// What a run of a test is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// Shows what the test does without injections.
+    First,
+    /// Tries the saved failure with this index.
+    Saved(usize),
+    Search,
+    /// Lists the subtests of a test that has not got through them.
+    List,
+    /// Two second opinions on a test that has only failed: among the tests around it, and without the simulator.
+    InGroup,
+    InRealTime,
+    /// Repeats a test that cannot be simulated.
+    Repeat,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum TestResult {
+    /// It failed in every run.
+    Fails,
+    Flaky,
+    /// No run has finished, or none could be checked.
+    Unfinished,
+    Passed,
+    Skipped,
+}
+
+impl TestResult {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            TestResult::Fails => "fails",
+            TestResult::Flaky => "flaky",
+            TestResult::Unfinished => "unfinished",
+            TestResult::Passed => "passed",
+            TestResult::Skipped => "skipped",
+        }
+    }
+}
+
+pub(crate) struct Searched {
+    pub(crate) id: TestId,
+    /// The runs that finished, and those of them that failed or passed. The rest failed only with delays.
+    pub(crate) runs: u64,
+    pub(crate) failed: u64,
+    passed: u64,
+    /// The runs that took far longer than its others, or that could not be simulated unlike those.
+    pub(crate) set_aside: u64,
+    /// The first run of each failure that counts, and of each that our delays may have caused.
+    pub(crate) failures: Vec<Done>,
+    pub(crate) excused: Vec<Done>,
+    /// Its failures in simulation, if it passes in real time.
+    pub(crate) differences: Vec<Done>,
+    /// The warnings of its first run.
+    pub(crate) warnings: Vec<FindingNote>,
+    /// Why it is repeated in real time, if it is.
+    pub(crate) real_time: Option<String>,
+    /// Why it cannot be searched, if so.
+    pub(crate) obstacle: Option<String>,
+    /// Whether another seed can change anything.
+    pub(crate) has_choices: bool,
+    /// Whether other entries stand for it, such as its subtests.
+    pub(super) is_replaced: bool,
+    is_skipped: bool,
+    has_listed: bool,
+    has_asked: bool,
+    /// The runs that come before the usual ones.
+    pub(super) steps: VecDeque<Step>,
+    /// The number of usual runs that have begun.
+    pub(super) position: u64,
+    pub(super) provoker: Arc<Provoker>,
+    novelty: Novelty,
+}
+
+impl Searched {
+    pub(super) fn new(id: TestId, steps: VecDeque<Step>, provoker: Arc<Provoker>) -> Searched {
+        Searched {
+            id,
+            runs: 0,
+            failed: 0,
+            passed: 0,
+            set_aside: 0,
+            failures: Vec::new(),
+            excused: Vec::new(),
+            differences: Vec::new(),
+            warnings: Vec::new(),
+            real_time: None,
+            obstacle: None,
+            has_choices: true,
+            is_replaced: false,
+            is_skipped: false,
+            has_listed: false,
+            has_asked: false,
+            steps,
+            position: 0,
+            provoker,
+            novelty: Novelty::default(),
+        }
+    }
+
+    pub(crate) fn result(&self) -> TestResult {
+        match (self.failed, self.passed) {
+            (0, _) if self.is_skipped => TestResult::Skipped,
+            (0, 0) => TestResult::Unfinished,
+            (0, _) => TestResult::Passed,
+            (_, 0) => TestResult::Fails,
+            _ => TestResult::Flaky,
+        }
+    }
+
+    /// Whether a report lists it. A subtest that has not run by itself is covered by its parent, if that is listed.
+    pub(crate) fn is_listed(&self, all: &[Searched]) -> bool {
+        let parent = self.id.parent();
+        let is_covered = || all.iter().any(|it| Some(&it.id) == parent.as_ref() && !it.is_replaced && it.runs > 0);
+        !self.is_replaced && (self.runs > 0 || !is_covered())
+    }
+
+    pub(super) fn is_settled(&self) -> bool {
+        let always_fails = self.passed == 0 && self.failed >= tuning::RUNS_OF_FAILING_TEST;
+        self.is_replaced
+            || self.is_skipped
+            || self.obstacle.is_some()
+            || self.steps.is_empty() && (!self.has_choices || always_fails)
+    }
+
+    pub(super) fn next_step(&mut self) -> Step {
+        self.steps.pop_front().unwrap_or(if self.real_time.is_some() { Step::Repeat } else { Step::Search })
+    }
+
+    /// Learns what a run that has finished shows, apart from its result.
+    pub(super) fn observe(&mut self, step: Step, done: &Done) -> Ending {
+        let outcome = &done.outcome;
+        if step == Step::First {
+            self.has_choices = choices(outcome).is_none_or(|choices| !choices.is_empty());
+            // The names of subtests can differ from run to run.
+            self.is_replaced = outcome.matches_nothing()
+                || self.is_subtest() && outcome.subtests.is_empty() && !done.verdict.has_failed();
+        }
+        if self.runs == 0 && !done.verdict.has_failed() {
+            self.is_skipped =
+                !outcome.tests.is_empty() && outcome.tests.iter().all(|test| test.verdict == Verdict::Skipped);
+            let findings = outcome.reports.iter().flat_map(|report| &report.findings);
+            let warnings = findings.filter(|it| it.severity == Severity::Warning && it.class != Class::Predicted);
+            self.warnings = warnings.cloned().collect();
+            let unrecorded = outcome.unrecorded.first().map(|tests| format!("it was not recorded: {}", tests.cause));
+            self.obstacle = outcome.unreadable.as_ref().map(ToString::to_string).or(unrecorded);
+        }
+        let new = outcome.traces.iter().filter(|trace| self.novelty.add(trace)).count();
+        if new > 0 { Ending::New } else { Ending::Familiar }
+    }
+
+    /// The smaller tests of a run that deserve a search of their own. The cases of a sequential table do not.
+    pub(super) fn parts(&self, step: Step, outcome: &Outcome) -> Vec<String> {
+        let left_out = outcome.left_out.iter().flat_map(|tests| &tests.tests);
+        match &self.id.name {
+            _ if step != Step::First || self.has_listed || self.is_subtest() => Vec::new(),
+            None => outcome.tests.iter().map(|test| &test.name).chain(left_out).cloned().collect(),
+            Some(_) if choices(outcome).is_some_and(|choices| !choices.contains("order")) => Vec::new(),
+            Some(_) => outcome.subtests.clone(),
+        }
+    }
+
+    /// Counts a run that has finished. Returns it, unless it is the first with its failure.
+    pub(super) fn count(&mut self, done: Done) -> Option<Done> {
+        let is_late = done.run.seed.is_some() && self.real_time.is_some();
+        if self.obstacle.is_some() || is_late {
+            return Some(done);
+        }
+        let (provocation, has_failed) = (&done.verdict.provocation, done.verdict.has_failed());
+        self.runs += 1;
+        self.failed += u64::from(has_failed);
+        self.passed += u64::from(!has_failed && provocation.excused.is_none());
+        if has_failed {
+            // Of two runs that end at once, the one that was not shrunk ends first.
+            match self.failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
+                Some(other) if provocation.shrunk && !other.verdict.provocation.shrunk => {
+                    let _ = fs::remove_dir_all(mem::replace(other, done).folder);
+                }
+                Some(_) => return Some(done),
+                None => self.failures.push(done),
+            }
+        } else if provocation.is_first_excused() {
+            self.excused.push(done);
+        } else {
+            return Some(done);
+        }
+        None
+    }
+
+    fn is_subtest(&self) -> bool {
+        self.id.name.as_ref().is_some_and(|name| name.contains('/'))
+    }
+
+    pub(super) fn list_subtests(&mut self) {
+        if self.id.name.is_some() && !self.is_subtest() && !mem::replace(&mut self.has_listed, true) {
+            self.steps.push_front(Step::List);
+        }
+    }
+
+    /// Notes that a run could not be simulated. Returns whether the test now runs in real time because of that.
+    pub(super) fn refused(&mut self, step: Step, cause: String, may_have_subtests: bool) -> bool {
+        if step != Step::First {
+            self.set_aside += u64::from(matches!(step, Step::Search | Step::Saved(_)) && self.real_time.is_none());
+            return false;
+        }
+        (self.real_time, self.steps) = (Some(cause), VecDeque::new());
+        if may_have_subtests {
+            self.list_subtests();
+        }
+        true
+    }
+
+    /// Plans the runs that can show that a test which has only failed owes that to the way in which we run it.
+    pub(super) fn ask_for_opinions(&mut self, has_group: bool) {
+        if self.result() != TestResult::Fails || self.real_time.is_some() || mem::replace(&mut self.has_asked, true) {
+            return;
+        }
+        self.steps.extend((has_group && self.id.name.is_some()).then_some(Step::InGroup));
+        // What a detector proves from the events is a bug even if a real machine seldom shows it.
+        let is_unproved = |done: &Done| {
+            let detector = done.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().0);
+            matches!(detector, None | Some(TEST_FAILED | "task-panicked"))
+        };
+        self.steps.extend(self.failures.iter().all(is_unproved).then_some(Step::InRealTime));
+    }
+
+    /// Takes back the failures of a test that has just passed among the tests around it.
+    pub(super) fn needs_its_group(&mut self) {
+        self.failures.drain(..).for_each(|done| _ = fs::remove_dir_all(done.folder));
+        (self.runs, self.failed, self.passed, self.steps) = (1, 0, 1, VecDeque::new());
+        self.obstacle = Some("it fails by itself, and passes among the other tests of its package".into());
+    }
+
+    /// Takes back the failures of a test that has just passed in real time, unless it has passed in simulation too.
+    pub(super) fn differs_in_simulation(&mut self, provoker: Arc<Provoker>) {
+        if self.passed == 0 {
+            self.differences = mem::take(&mut self.failures);
+            self.real_time = Some("it fails in every simulated run, so the simulation differs".into());
+            (self.runs, self.failed, self.passed, self.has_choices, self.provoker) = (1, 0, 1, true, provoker);
+        }
+    }
+}
+
+/// The kinds of choice that the seed has made in a run, if the simulator has recorded them.
+fn choices(outcome: &Outcome) -> Option<BTreeSet<&str>> {
+    let mut all = BTreeSet::new();
+    for source in outcome.traces.iter().flat_map(|trace| trace.sources()) {
+        let Value::Text(kinds) = source.header.meta("choices")? else { return None };
+        all.extend(kinds.split_whitespace());
+    }
+    (!outcome.traces.is_empty()).then_some(all)
+}

@@ -1,0 +1,165 @@
+//! Search, shrinking and comparison, on a fake target with one worker.
+
+use std::time::Duration;
+
+use super::comparison::{Comparison, Evidence};
+use super::fake::{Circumstances, Fake, FakeTest};
+use super::saved::Saved;
+use super::suite::test::{Searched, TestResult};
+use super::suite::{Options, Suite};
+use crate::explore::change::Change;
+use crate::runner::target::Target;
+
+const TIME: Duration = Duration::from_secs(10);
+
+/// Fails at line 10 in about one of four runs with preemptions.
+fn race(now: &Circumstances) -> Option<u32> {
+    (now.preempted.contains(&2) && now.preempted.contains(&5)).then_some(10)
+}
+
+fn passes(_: &Circumstances) -> Option<u32> {
+    None
+}
+
+/// Searches `tests`, and calls `check` with those that a report would list, and with the target.
+fn search(tests: &[FakeTest], check: impl FnOnce(&[&Searched], &Fake)) {
+    let (target, directory) = (Fake::new(tests), tempfile::tempdir().unwrap());
+    let options = Options { time: TIME, workers: 1, seed: 1, faults: Vec::new(), directory: directory.path().into() };
+    let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
+    suite.search(&|_| {}).unwrap();
+    assert!(target.now() <= TIME + TIME / 10, "{:?}", target.now());
+    let state = suite.state();
+    let kept = state.tests.iter().map(|it| it.failures.len() + it.excused.len() + it.differences.len()).sum::<usize>();
+    assert_eq!(directory.path().read_dir().unwrap().count(), kept, "only the runs of failures are kept");
+    check(&Vec::from_iter(state.tests.iter().filter(|test| test.is_listed(&state.tests))), &target);
+}
+
+fn results(tests: &[&Searched]) -> Vec<String> {
+    tests.iter().map(|test| format!("{} {}", test.id, test.result().name())).collect()
+}
+
+#[test]
+fn each_failure_of_each_test_is_found_once() {
+    let two_ways = |now: &Circumstances| race(now).or(now.preempted.contains(&7).then_some(20));
+    let tests = [
+        FakeTest::new("A", race),
+        FakeTest::new("B", passes),
+        FakeTest::new("C", two_ways),
+        FakeTest::new("D", |_| Some(30)),
+    ];
+    search(&tests, |tests, _| {
+        assert_eq!(results(tests), ["A flaky", "B passed", "C flaky", "D fails"]);
+        assert_eq!(Vec::from_iter(tests.iter().map(|test| test.failures.len())), [1, 0, 2, 1]);
+    });
+}
+
+#[test]
+fn a_failure_is_shrunk_to_the_preemptions_that_it_needs_and_replayed() {
+    search(&[FakeTest::new("A", race)], |tests, _| {
+        let verdict = &tests[0].failures[0].verdict;
+        let needed = [2, 5].map(|line| format!("other tasks overtake the lock acquisition at a.go:{line} (arrival 1)"));
+        assert_eq!(verdict.provocation.delays, needed);
+        let replay = verdict.replay.as_ref().unwrap();
+        assert!(replay.verified && replay.command.ends_with("schedule.toml -- fake A"), "{}", replay.command);
+    });
+}
+
+#[test]
+fn an_endless_test_is_unfinished_and_leaves_time_for_the_others() {
+    let endless = FakeTest { cost: Duration::from_secs(3600), ..FakeTest::new("A", passes) };
+    search(&[endless, FakeTest::new("B", passes)], |tests, _| {
+        assert_eq!(results(tests), ["A unfinished", "B passed"]);
+        assert!(tests[1].runs >= 50, "{}", tests[1].runs);
+    });
+}
+
+#[test]
+fn a_test_without_choices_runs_once() {
+    search(&[FakeTest { choices: "", ..FakeTest::new("A", passes) }], |tests, target| {
+        assert_eq!((tests[0].runs, target.now()), (1, Duration::from_millis(50)));
+    });
+}
+
+#[test]
+fn a_few_runs_reach_the_delays() {
+    let slow = FakeTest { cost: TIME / 12, ..FakeTest::new("A", |now| (!now.delayed.is_empty()).then_some(10)) };
+    search(&[slow], |tests, _| assert_eq!(tests[0].failures.len() + tests[0].excused.len(), 1));
+}
+
+#[test]
+fn subtests_are_searched_by_themselves() {
+    let endless = FakeTest { cost: Duration::from_secs(3600), ..FakeTest::new("Long/a", passes) };
+    let tests =
+        [FakeTest::new("Short/a", passes), FakeTest::new("Short/b", race), endless, FakeTest::new("Long/b", race)];
+    search(&tests, |tests, _| {
+        assert_eq!(
+            results(tests),
+            ["Short flaky", "Short/a passed", "Short/b flaky", "Long/a unfinished", "Long/b flaky"]
+        );
+    });
+}
+
+#[test]
+fn a_test_that_cannot_be_simulated_is_repeated_in_real_time() {
+    search(&[FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", passes) }], |tests, _| {
+        assert_eq!((tests[0].result(), tests[0].real_time.as_deref()), (TestResult::Passed, Some("it forks")));
+        assert!(tests[0].runs > 100);
+    });
+}
+
+#[test]
+fn a_failure_that_comes_from_the_way_we_run_a_test_does_not_count() {
+    let tests = [FakeTest::new("A", |now| now.is_alone.then_some(10)), FakeTest::new("B", |now| now.seed.map(|_| 20))];
+    search(&tests, |tests, _| {
+        assert_eq!(results(tests), ["A passed", "B passed"]);
+        assert!(tests[0].obstacle.as_ref().unwrap().contains("fails by itself"));
+        assert!(tests[1].real_time.is_some() && tests[1].differences.len() == 1);
+    });
+}
+
+/// Compares two versions. Also returns the cause of the new one's failure, and whether that is a known one.
+fn compare(old: &[FakeTest], new: &[FakeTest], saved: &[Saved]) -> (Evidence, Option<(String, bool)>) {
+    let directory = tempfile::tempdir().unwrap();
+    let comparison = Comparison {
+        time: 100 * TIME,
+        workers: 1,
+        most_runs: 100,
+        seed: 1,
+        faults: Vec::new(),
+        directory: directory.path().into(),
+    };
+    let mut evidence = comparison.examine_old(&Fake::new(old), saved, &Change::default()).unwrap();
+    let failure = comparison.examine_new(&Fake::new(new), &Change::default(), &mut evidence).unwrap();
+    (evidence, failure.map(|(done, is_known)| (done.verdict.cause(), is_known)))
+}
+
+#[test]
+fn a_comparison_distinguishes_a_fix_from_the_same_and_another_failure() {
+    let old = [FakeTest::new("A", race)];
+    let (evidence, failure) = compare(&old, &[FakeTest::new("A", passes)], &[]);
+    assert!(failure.is_none() && evidence.doubt.is_none() && evidence.known[0].is_gone());
+
+    let narrowed = FakeTest::new("A", |now| race(now).filter(|_| now.preempted.contains(&8)));
+    assert_eq!(compare(&old, &[narrowed], &[]).1, Some(("test-failed at a_test.go:10".into(), true)));
+
+    let other = FakeTest::new("A", |now| race(now).map(|_| 11));
+    assert_eq!(compare(&old, &[other], &[]).1, Some(("test-failed at a_test.go:11".into(), false)));
+
+    let doubt = compare(&old, &[FakeTest::new("B", passes)], &[]).0.doubt;
+    assert_eq!(doubt.as_deref(), Some("the new version does not run the test A"));
+}
+
+#[test]
+fn a_comparison_follows_every_failure_of_a_search() {
+    let second = FakeTest::new("B", |now| race(now).map(|_| 20));
+    let (old, mut saved) = ([FakeTest::new("A", race), second.clone()], Vec::new());
+    search(&old, |tests, target| {
+        let schedules = tests.iter().map(|test| test.failures[0].to_saved(target.session()).unwrap().unwrap());
+        saved.extend(schedules.map(|schedule| Saved { name: String::new(), schedule, origin: None }));
+    });
+    let (evidence, _) = compare(&old, &[FakeTest::new("A", passes), second], &saved);
+    assert_eq!(
+        Vec::from_iter(evidence.known.iter().map(|it| (it.is_gone(), it.has_recurred))),
+        [(true, false), (false, true)]
+    );
+}

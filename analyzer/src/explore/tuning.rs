@@ -1,0 +1,75 @@
+//! The shares of time and the limits of the searches, each with its reason.
+
+use std::time::Duration;
+
+/// The search of a suite.
+pub(crate) mod suite {
+    use super::Duration;
+
+    /// The first runs of all tests together get at most this share of the workers' time, so that long tests cannot keep
+    /// short ones from starting.
+    pub(crate) const FIRST_RUNS_SHARE: f64 = 0.25;
+    /// A first run gets at least this long, because starting a process on a busy machine can take most of it.
+    pub(crate) const MIN_FIRST_RUN: Duration = Duration::from_millis(250);
+    /// Further attempts at tests that have never finished get this share, unless nothing else is left to do. It is the
+    /// larger part, because a test without a run has no verdict at all.
+    pub(crate) const RETRIES_SHARE: f64 = 0.6;
+    /// Each attempt gets at least this many times as long as the last, which bounds the time lost in earlier ones.
+    pub(crate) const RETRY_GROWTH: u32 = 3;
+    /// A later run is set aside after this many times its test's mean time, or after the minimum.
+    pub(crate) const OUTLIER_FACTOR: u32 = 10;
+    pub(crate) const MIN_OUTLIER: Duration = Duration::from_secs(1);
+
+    /// A test's weight halves after this many runs in a row without a new line or order, and falls further after more.
+    pub(crate) const STALE_RUNS: f64 = 20.0;
+    /// It never falls below this share, because a rare failure can hide behind familiar lines.
+    pub(crate) const MIN_STALE_WEIGHT: f64 = 0.1;
+    /// A test that has failed keeps this share of its weight, to find its other failures.
+    pub(crate) const FAILED_WEIGHT: f64 = 0.25;
+
+    /// A test that has only failed gets a second opinion after this many runs. If it fails nine times in ten, it passes
+    /// one of them more often than not.
+    pub(crate) const RUNS_BEFORE_OPINION: u64 = 8;
+    /// A long test gets it after this share of the time instead.
+    pub(crate) const SHARE_BEFORE_OPINION: f64 = 0.1;
+    /// A second opinion may take this share, because it can need all tests of a package, or real time.
+    pub(crate) const OPINION_SHARE: f64 = 0.25;
+    /// A test that has failed in this many runs and passed in none gets no more.
+    pub(crate) const RUNS_OF_FAILING_TEST: u64 = 100;
+    /// More subtests than this are a table of cases, and stay together.
+    pub(crate) const MAX_SUBTESTS: usize = 300;
+
+    /// The shrinking of one failure may take this share of the time.
+    pub(crate) const SHRINK_SHARE: f64 = 0.125;
+    /// A failure that is found near the end may be shrunk and replayed for this share of the time beyond it.
+    pub(crate) const OVERTIME_SHARE: f64 = 0.08;
+}
+
+/// The steps of `confirm`. Each share is of the time that is left when the step begins.
+pub(crate) mod confirm {
+    /// To make the old version fail. Without a failure there is nothing to compare, so this is the largest.
+    pub(crate) const FIND_SHARE: f64 = 0.65;
+    /// To measure the old version's first failure, and each further one.
+    pub(crate) const MEASURE_SHARE: f64 = 0.35;
+    pub(crate) const MEASURE_OTHER_SHARE: f64 = 0.1;
+    /// To direct runs at the new version. The search of its whole suite gets the rest.
+    pub(crate) const TRY_SHARE: f64 = 0.7;
+    /// The same, if the evidence is still too weak by then.
+    pub(crate) const TRY_LONGER_SHARE: f64 = 0.93;
+    /// Of the whole time: to shrink one failure, and to look in the old version for a failure of the new one.
+    pub(crate) const SHRINK_SHARE: f64 = 0.125;
+    pub(crate) const RECHECK_SHARE: f64 = 1.0 / 6.0;
+
+    /// One bug often shows in several ways. Following more of them than this, beyond the failures that were known
+    /// before, leaves too few runs for each.
+    pub(crate) const MAX_FAILURES: usize = 3;
+    /// The old version is measured until it has this many runs and failures, which fix its rate within a factor of two.
+    pub(crate) const MEASURED_RUNS: u64 = 60;
+    pub(crate) const MEASURED_FAILURES: u64 = 12;
+    /// More runs than these would only keep the user of a small test waiting: for the first failure, for the
+    /// measurement, and for the search of the new version's suite. That is also at least three times as long as the old
+    /// version's search.
+    pub(crate) const MOST_TO_FIND: u64 = 5000;
+    pub(crate) const MOST_TO_MEASURE: u64 = 1000;
+    pub(crate) const SUITE_RUNS: u64 = 400;
+}

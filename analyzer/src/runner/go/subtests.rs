@@ -1,0 +1,29 @@
+//! Asks a simulated Go test for the names of its subtests.
+
+use std::fs;
+use std::path::PathBuf;
+
+use crate::runner::place::Place;
+use crate::runner::target::Subtests;
+
+const FILE_VARIABLE: &str = "PEERSCOPE_SUBTESTS";
+const SKIP_VARIABLE: &str = "PEERSCOPE_SKIP_SUBTESTS";
+
+fn file(place: &Place) -> PathBuf {
+    let file = place.path().join("subtests.txt");
+    std::path::absolute(&file).unwrap_or(file)
+}
+
+pub(crate) fn variables(place: &Place, wanted: Subtests) -> impl Iterator<Item = (&'static str, PathBuf)> {
+    let list = (wanted != Subtests::Run).then(|| (FILE_VARIABLE, file(place)));
+    list.into_iter().chain((wanted == Subtests::List).then(|| (SKIP_VARIABLE, "1".into())))
+}
+
+/// The full names of the subtests that the run in `place` has reached.
+pub(crate) fn take(place: &Place, wanted: Subtests) -> Vec<String> {
+    let Some(text) = (wanted != Subtests::Run).then(|| fs::read_to_string(file(place)).ok()).flatten() else {
+        return Vec::new();
+    };
+    let _ = fs::remove_file(file(place));
+    text.lines().map(str::to_owned).collect()
+}

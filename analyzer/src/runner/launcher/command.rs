@@ -1,0 +1,362 @@
+//! The target for Go code, and for any other command that runs as it is: starts it, and supervises it.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use peerscope_format::header::StopReason;
+
+use crate::runner::captured::{OUTPUT, Tail};
+use crate::runner::go::direct::Direct;
+use crate::runner::go::prebuilt::Prebuilt;
+use crate::runner::go::{self, Overlay, Project, narrow, subtests};
+use crate::runner::os::{self, Job};
+use crate::runner::outcome::Outcome;
+use crate::runner::place::Place;
+use crate::runner::scratch::Scratch;
+use crate::runner::session::Session;
+use crate::runner::simulation::hangs::{self, Watcher};
+use crate::runner::simulation::left_out::{LeftOut, SELECTION, Selection};
+use crate::runner::simulation::refusal::{self, Refusal};
+use crate::runner::supervisor::{End, Supervisor, wait};
+use crate::runner::target::{Presence, Run, Sharing, Target, TestId};
+use crate::runner::{Error, cache, cargo, private, simulation};
+
+/// One way to build the command.
+#[derive(Default)]
+pub(super) struct Build {
+    pub(super) is_simulated: bool,
+    pub(super) overlay: Option<Overlay>,
+    pub(super) prebuilt: Option<Prebuilt>,
+    /// One for each package with tests, if they can run without Go.
+    pub(super) binaries: Vec<Direct>,
+    /// Replaces the time limit of the options.
+    pub(super) time_limit: Option<Duration>,
+}
+
+impl Build {
+    /// The binary that `run` starts instead of the command.
+    fn direct(&self, run: &Run<'_>) -> Option<&Direct> {
+        self.binaries.get(run.binary.or((self.binaries.len() == 1).then_some(0))?)
+    }
+}
+
+/// How one start of the command ended.
+pub(super) struct Attempt {
+    pub(super) end: End,
+    /// The reasons why tests could not be simulated. If there are any, the attempt's traces must not be checked.
+    pub(super) refusals: Vec<Refusal>,
+}
+
+pub(crate) struct CommandTarget {
+    pub(super) session: Session,
+    pub(super) project: Option<Project>,
+    pub(super) build: Build,
+    has_tried_to_link: bool,
+    /// The tests that any run so far has found impossible to simulate.
+    pub(super) left_out: Mutex<LeftOut>,
+    /// By binary, the builds for the runs of a simulated command that are in real time.
+    pub(super) real_time: Mutex<BTreeMap<Option<usize>, Arc<Build>>>,
+}
+
+impl Target for CommandTarget {
+    fn session(&self) -> &Session {
+        &self.session
+    }
+
+    fn tests(&self) -> Result<Vec<TestId>, Error> {
+        let Some(packages) = self.session.checker.packages.as_ref().filter(|_| !self.build.binaries.is_empty()) else {
+            // Only a run shows which tests the command has.
+            return Ok(vec![TestId::default()]);
+        };
+        let mut all = Vec::new();
+        for (index, binary) in self.build.binaries.iter().enumerate() {
+            let whole = TestId { binary: Some(index), package: binary.package.clone(), name: None };
+            let can_select = packages.has_filter() && binary.can_narrow();
+            match can_select
+                .then(|| self.session.options.observer.phase("listing the tests", || binary.list(&self.session)))
+                .flatten()
+            {
+                Some(names) => all.extend(
+                    names
+                        .into_iter()
+                        .filter(|name| packages.may_select(name))
+                        .map(|name| TestId { name: Some(name), ..whole.clone() }),
+                ),
+                None => all.push(whole),
+            }
+        }
+        Ok(all)
+    }
+
+    fn presence(&self, name: &str) -> Presence {
+        let top = name.split('/').next().unwrap_or(name);
+        match self.session.checker.packages.as_ref().filter(|packages| packages.may_select(top)) {
+            Some(packages) if packages.has_test(top) => Presence::Selected,
+            Some(_) => Presence::Absent,
+            None => Presence::LeftOut,
+        }
+    }
+
+    fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        self.run_any(place, run)?.unless_all_left_out(place)
+    }
+
+    fn complete(&self, place: &Place, run: &Run<'_>, outcome: &mut Outcome) -> Result<(), Error> {
+        self.finish_in_real_time(place, run, outcome)
+    }
+
+    fn command(&self, run: &Run<'_>) -> Option<Vec<OsString>> {
+        let mut words = self.session.words(run);
+        if let Some((binary, packages)) = self.build.direct(run).zip(self.session.checker.packages.as_ref())
+            && self.build.binaries.len() > 1
+        {
+            words = narrow::to_package(&words, &binary.package, packages);
+        }
+        match run.test {
+            Some(test) => narrow::to_test(&words, test),
+            None => Some(words),
+        }
+    }
+
+    fn sharing(&self) -> Sharing {
+        let splits = self.may_split() && (self.build.binaries.is_empty() || self.parts().is_some());
+        if splits { Sharing::WithoutJobs } else { Sharing::Always }
+    }
+}
+
+impl CommandTarget {
+    pub(super) fn new(session: Session, go: Option<(Project, Overlay)>) -> CommandTarget {
+        let ((project, overlay), (left_out, real_time)) = (go.unzip(), Default::default());
+        let build = Build { is_simulated: session.options.simulate, overlay, ..Build::default() };
+        let mut target = CommandTarget { session, project, build, has_tried_to_link: false, left_out, real_time };
+        if target.session.options.time_limit.is_some() {
+            target.build_binaries();
+        }
+        target
+    }
+
+    pub(super) fn build_binaries(&mut self) {
+        if std::mem::replace(&mut self.has_tried_to_link, true) {
+            return;
+        }
+        self.build.prebuilt = self.prebuild(&self.build, &Run { number: self.session.options.first, ..Run::default() });
+        if let Some((prebuilt, packages)) = self.build.prebuilt.as_ref().zip(self.session.checker.packages.as_ref()) {
+            self.build.binaries = prebuilt.direct(packages);
+        }
+    }
+
+    /// Returns `None` if the command is not a plain `go test` or its build fails; it then reports its own errors.
+    pub(super) fn prebuild(&self, build: &Build, run: &Run<'_>) -> Option<Prebuilt> {
+        let overlay = build.overlay.as_ref()?;
+        let is_direct = build.is_simulated && overlay.allows_direct(&self.session.command);
+        let (prebuilt, mut command) = Prebuilt::plan(overlay, &self.words(run), is_direct)?;
+        let scratch = Scratch::apply(&mut command);
+        command.stdin(Stdio::null()).stderr(Stdio::null());
+        let job = Job::background(command, &self.session.signals).ok()?;
+        let interrupt = || self.session.is_interrupted().then(|| job.kill());
+        self.session.options.observer.phase("compiling", || wait(&job, interrupt));
+        let status = job.finish();
+        scratch.clear();
+        (status.ok()? == 0).then_some(prebuilt)
+    }
+
+    pub(super) fn build_failure(&self) -> Result<Option<Tail>, Error> {
+        if self.build.prebuilt.is_some() {
+            return Ok(None);
+        }
+        let scratch = cache::Temporary::new("runs")?;
+        let place = Place::new(Some(scratch.path()), Path::new("")).map_err(Error::Other)?;
+        // The tests need not run.
+        let run = Run { seed: Some(1), test: Some("TestNone"), ..Run::default() };
+        Ok(self.session.options.observer.phase("compiling", || self.run_any(&place, &run))?.build_failure)
+    }
+
+    pub(super) fn run_any(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        if let Some(parts) = run.jobs.filter(|_| run.test.is_none()).and_then(|_| self.parts()) {
+            return self.run_parts(&parts, place, run);
+        }
+        let end = self.execute(place, run)?;
+        let mut outcome = match end {
+            End::Interrupted if run.allowance.is_some() => Outcome::unchecked(place),
+            _ => self.check(place, end, run)?,
+        };
+        outcome.subtests = subtests::take(place, run.subtests);
+        Ok(outcome)
+    }
+
+    /// The second half of a run. A simulated run is first cut back to its first hang.
+    pub(super) fn check(&self, place: &Place, end: End, run: &Run<'_>) -> Result<Outcome, Error> {
+        let (checker, stall) = (&self.session.checker, self.session.options.stall);
+        let mut outcome = checker.check(place, end)?;
+        let may_be_cut = run.seed.is_some() && end != End::Interrupted;
+        if may_be_cut && hangs::settle(&outcome, stall, end.is_failure() && go::ended_asleep(place)) {
+            // The output still names the tests that ran after the hang.
+            outcome = Outcome { unrecorded: outcome.unrecorded, ..checker.check(place, End::Hung(stall))? };
+        }
+        if !is_single(run) {
+            self.list_left_out(&mut outcome);
+        }
+        Ok(outcome.with_traces_for(run))
+    }
+
+    /// The first half of a run.
+    pub(super) fn execute(&self, place: &Place, run: &Run<'_>) -> Result<End, Error> {
+        let all = Selection::default();
+        match run.seed {
+            None if self.build.is_simulated => Ok(self.attempt(&*self.real_time_build(run)?, &all, place, run)?.end),
+            None => Ok(self.attempt(&self.build, &all, place, run)?.end),
+            Some(_) if is_single(run) => {
+                let Attempt { end, refusals } = self.attempt(&self.build, &all, place, run)?;
+                refusals.into_iter().next().map_or(Ok(end), |refusal| Err(Error::Refused(refusal.cause)))
+            }
+            Some(_) => self.simulate(place, run),
+        }
+    }
+
+    /// Starts the command, and waits for it.
+    pub(super) fn attempt(
+        &self,
+        build: &Build,
+        selection: &Selection,
+        place: &Place,
+        run: &Run<'_>,
+    ) -> Result<Attempt, Error> {
+        let path = place.path().join(OUTPUT);
+        let unusable = |error: io::Error| Error::Other(format!("{}: {error}", path.display()));
+        let mut command = self.process(build, place, run)?;
+        let selected = std::path::absolute(place.path().join("selection.txt")).map_err(unusable)?;
+        if !selection.0.is_empty() {
+            fs::write(&selected, &selection.0).map_err(unusable)?;
+            command.env(SELECTION, &selected);
+        }
+        let output = private::create(&path).map_err(unusable)?;
+        // The lock protects a running test from the cleanup of old runs.
+        let _ = os::try_lock(&output);
+        let mut echo = run.echo.then(|| File::open(&path)).transpose().map_err(unusable)?;
+        command.stdin(Stdio::null());
+        command.stdout(output.try_clone().map_err(unusable)?).stderr(output.try_clone().map_err(unusable)?);
+        // Other programs may share files through the temporary directory, from one run to the next.
+        let is_isolated = self.session.checker.is_test || build.overlay.is_some();
+        let scratch = if is_isolated { Scratch::apply(&mut command) } else { Scratch::default() };
+        let job = Job::background(command, &self.session.signals).map_err(|error| {
+            let _ = fs::remove_file(&path);
+            let program = self.session.command[0].display();
+            let subject = if run.number.is_some() { program.to_string() } else { format!("cannot run `{program}`") };
+            Error::Other(format!("{subject}: {error}"))
+        })?;
+        let (mut watcher, mut has_killed) =
+            (build.is_simulated.then(|| Watcher::new(self.session.options.stall)), false);
+        let mut copy_output = || {
+            // A closed stderr does not stop the tests.
+            let _ = echo.as_mut().map(|output| io::copy(output, &mut self.session.options.observer.echo()));
+        };
+        let stopped = self.supervise(build, &job, place, run, &mut || {
+            copy_output();
+            has_killed |= watcher.as_mut().is_some_and(|watcher| watcher.enforce(place, &job));
+        });
+        let status = job.finish().map_err(unusable)?;
+        let _ = fs::remove_file(selected);
+        let status = match build.direct(run) {
+            Some(direct) if stopped.is_none() => direct.finish(status, place.path(), &output).map_err(unusable)?,
+            _ => status,
+        };
+        copy_output();
+        let find = || refusal::find(place.path(), self.session.checker.packages.as_ref(), self.session.source_root());
+        let refusals = if build.is_simulated { find() } else { Vec::new() };
+        let end = stopped.unwrap_or(End::Status(status));
+        if go::record_timeout(place, end) || stopped.is_some() || has_killed || !refusals.is_empty() {
+            scratch.clear();
+        }
+        Ok(Attempt { end, refusals })
+    }
+
+    /// Waits until the command has exited. Returns why it was killed, if it was.
+    fn supervise(
+        &self,
+        build: &Build,
+        job: &Job,
+        place: &Place,
+        run: &Run<'_>,
+        each_time: &mut dyn FnMut(),
+    ) -> Option<End> {
+        let (begin, mut build_time) = (Instant::now(), None);
+        let time_limit = build.time_limit.or(self.session.options.time_limit).unwrap_or(Duration::MAX);
+        // The stall time of a simulated run is virtual.
+        let stall = (!build.is_simulated).then_some(self.session.options.stall);
+        let mut supervisor = Supervisor::new(stall, self.session.options.observer)
+            .announcing(self.session.options.first.is_none() && run.allowance.is_none());
+        wait(job, || {
+            each_time();
+            if self.session.must_stop(run, build_time.map_or(Duration::ZERO, |it| begin.elapsed() - it)) {
+                supervisor.kill(place, job, StopReason::Signal);
+                return Some(End::Interrupted);
+            }
+            if build_time.is_none() && self.is_built(build, run, place, begin.elapsed()) {
+                build_time = Some(begin.elapsed());
+                run.has_started.inspect(|flag| flag.store(true, Relaxed));
+            }
+            let left = time_limit.saturating_sub(run.spent);
+            match supervisor.enforce(place, job, build_time.map_or(Duration::MAX, |it| it.saturating_add(left))) {
+                Some(End::TookTooLong(_)) => Some(End::TookTooLong(time_limit)),
+                end => end,
+            }
+        })
+    }
+
+    /// Whether the command has finished building. One that never shows it is given a generous allowance.
+    fn is_built(&self, build: &Build, run: &Run<'_>, place: &Place, elapsed: Duration) -> bool {
+        let is_cargo = cargo::command::is_test(&self.session.command);
+        let allowance = match &build.prebuilt {
+            _ if build.direct(run).is_some() => Duration::ZERO,
+            Some(_) => Duration::from_secs(5),
+            None if build.overlay.is_some() || is_cargo => Duration::from_secs(20 * 60),
+            None => Duration::ZERO,
+        };
+        let starts_tests = |line: &str| {
+            line.starts_with("=== RUN")
+                || is_cargo && ["running ", "Starting "].iter().any(|it| line.trim_start().starts_with(it))
+        };
+        elapsed >= allowance || !place.files().is_empty() || Tail::read(place.path()).0.lines().any(starts_tests)
+    }
+
+    /// The program and the arguments of `run`, for more tests if the command cannot select its own.
+    pub(super) fn words(&self, run: &Run<'_>) -> Vec<OsString> {
+        self.command(run).unwrap_or_else(|| self.session.words(run))
+    }
+
+    fn process(&self, build: &Build, place: &Place, run: &Run<'_>) -> Result<Command, Error> {
+        let with_go = || {
+            let mut arguments = self.words(run);
+            let mut command = Command::new(build.overlay.as_ref().map_or(&*arguments[0], |it| it.program(&arguments)));
+            arguments.remove(0);
+            if let Some(prebuilt) = &build.prebuilt {
+                prebuilt.apply(&mut arguments);
+            }
+            command.args(arguments);
+            command
+        };
+        let mut command = build.direct(run).map_or_else(with_go, |direct| direct.command(run.test));
+        command.envs(place.variables().map_err(Error::Other)?);
+        if let Some(overlay) = &build.overlay {
+            overlay.apply(&mut command, place);
+        }
+        command
+            .envs(build.direct(run).map(|direct| ("PATH", &direct.path)))
+            .envs(simulation::variables(run.seed, run.number));
+        command.envs(subtests::variables(place, run.subtests));
+        command.envs(run.variables.iter().map(|(name, value)| (name, value)));
+        Ok(command)
+    }
+}
+
+/// Whether `run` is of one test in the search of a suite, so that nothing is left if that cannot be simulated.
+fn is_single(run: &Run<'_>) -> bool {
+    run.allowance.is_some() && run.test.is_some()
+}

@@ -1,0 +1,149 @@
+//! What all runs of one command share, in any language: the options, the checks, signals and a clock.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use super::os::{self, Signals};
+use super::outcome::Checker;
+use super::simulation::refusal;
+use super::supervisor::End;
+use super::target::Run;
+use super::{Error, Observer};
+use crate::parallel::{self, lock};
+use crate::report;
+
+/// The options that apply to every run.
+pub(crate) struct Options {
+    pub(crate) stall: Duration,
+    /// Does not count the build.
+    pub(crate) time_limit: Option<Duration>,
+    /// The number of the first run of a series. `None` for a single run, whose command is taken to be a test.
+    pub(crate) first: Option<usize>,
+    /// Build with the deterministic runtime. A [`Run`] is then simulated if it has a seed.
+    pub(crate) simulate: bool,
+    /// The options that `peerscope test` needs to check a run in the same way.
+    pub(crate) repeated: Vec<OsString>,
+    /// Whether a simulated Cargo command runs its doc tests, once and in real time.
+    pub(crate) runs_doc_tests: bool,
+    pub(crate) observer: &'static dyn Observer,
+}
+
+impl Options {
+    /// Adds to the `cause` for which `command` cannot be simulated how to run it in real time.
+    pub(super) fn advise(&self, cause: &str, command: &[OsString]) -> String {
+        refusal::advise(cause, if self.first.is_some() { "soak" } else { "test" }, &self.repeated, command)
+    }
+}
+
+pub(crate) struct Session {
+    /// The user's program and arguments.
+    pub(crate) command: Vec<OsString>,
+    pub(crate) options: Options,
+    pub(crate) checker: Checker,
+    pub(super) signals: Signals,
+    /// Whether a signal has arrived. The lock lets only one thread fetch signals.
+    is_interrupted: Mutex<bool>,
+    clock: Mutex<Clock>,
+}
+
+struct Clock {
+    /// The time that had passed when it last stopped.
+    earlier: Duration,
+    /// `None` while it stands still.
+    started: Option<Instant>,
+}
+
+impl Session {
+    /// Call it before starting threads, because it blocks signals until [`Session::release`].
+    pub(crate) fn new(command: Vec<OsString>, options: Options, checker: Checker) -> Session {
+        let signals = Signals::block(&[os::SIGINT, os::SIGTERM, os::SIGHUP, os::SIGQUIT]);
+        let clock = Mutex::new(Clock { earlier: Duration::ZERO, started: Some(Instant::now()) });
+        Session { command, options, checker, signals, is_interrupted: Mutex::new(false), clock }
+    }
+
+    /// Lets signals end the process again.
+    pub(crate) fn release(&self) {
+        self.signals.restore();
+    }
+
+    /// Whether Ctrl-C or another signal has asked to stop all runs.
+    pub(crate) fn is_interrupted(&self) -> bool {
+        let mut is_interrupted = lock(&self.is_interrupted);
+        *is_interrupted |= self.signals.wait(Duration::ZERO).is_some();
+        *is_interrupted
+    }
+
+    /// Whether to stop a process of `run` that has run for this long.
+    pub(super) fn must_stop(&self, run: &Run<'_>, elapsed: Duration) -> bool {
+        self.is_interrupted() || run.allowance.is_some_and(|it| elapsed >= it.each || self.now() >= it.until)
+    }
+
+    pub(super) fn now(&self) -> Duration {
+        let clock = lock(&self.clock);
+        clock.earlier + clock.started.map_or(Duration::ZERO, |it| it.elapsed())
+    }
+
+    /// Stops the clock during `build`. Calls must not overlap.
+    pub(super) fn untimed<R>(&self, build: impl FnOnce() -> R) -> R {
+        let earlier = self.now();
+        *lock(&self.clock) = Clock { earlier, started: None };
+        let built = build();
+        lock(&self.clock).started = Some(Instant::now());
+        built
+    }
+
+    /// The options of the checks.
+    pub(crate) fn checks(&self) -> &report::Options {
+        &self.checker.settings.options
+    }
+
+    pub(crate) fn is_go(&self) -> bool {
+        self.checker.packages.is_some()
+    }
+
+    /// The directory to which source lines are relative, if it is not the working directory.
+    pub(crate) fn source_root(&self) -> Option<&Path> {
+        self.checks().source_root.as_deref()
+    }
+
+    /// The user's command, with the number of `run` in its arguments.
+    pub(super) fn words(&self, run: &Run<'_>) -> Vec<OsString> {
+        let arguments = self.command[1..].iter().map(|word| super::numbered(word, run.number));
+        self.command[..1].iter().cloned().chain(arguments).collect()
+    }
+
+    /// Calls `run_one` for each of `count` parts, on as many threads as `run` allows. Returns the results of those that
+    /// were started, which are the first ones.
+    pub(super) fn run_each<R: Send>(
+        &self,
+        count: usize,
+        run: &Run<'_>,
+        begin: Option<Instant>,
+        run_one: impl Fn(usize) -> Result<R, Error> + Sync,
+    ) -> Result<Vec<R>, Error> {
+        let next = AtomicUsize::new(0);
+        let take = || {
+            let index = self.reason_to_stop(begin).is_none().then(|| next.fetch_add(1, Relaxed))?;
+            (index < count).then(|| (index, run_one(index).inspect_err(|_| next.store(count, Relaxed))))
+        };
+        let workers = run.jobs.unwrap_or(1).min(count);
+        let done = parallel::repeat(workers, || Vec::from_iter(std::iter::from_fn(take)));
+        let mut done = Vec::from_iter(done.into_iter().flatten());
+        done.sort_by_key(|(index, _)| *index);
+        done.into_iter().map(|(_, outcome)| outcome).collect()
+    }
+
+    /// Who gets the output of `run` as it arrives.
+    pub(super) fn echo(&self, run: &Run<'_>) -> Option<&'static dyn Observer> {
+        run.echo.then_some(self.options.observer)
+    }
+
+    /// `begin` is when the time limit of the whole run began, if it has one.
+    pub(super) fn reason_to_stop(&self, begin: Option<Instant>) -> Option<End> {
+        let limit = self.options.time_limit.filter(|limit| begin.is_some_and(|it| it.elapsed() >= *limit));
+        self.is_interrupted().then_some(End::Interrupted).or(limit.map(End::TookTooLong))
+    }
+}
