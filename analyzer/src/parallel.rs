@@ -1,11 +1,30 @@
 //! Ways to spread work over threads. All propagate a thread's panic.
 
+use std::cell::Cell;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::{self, ScopedJoinHandle};
 use std::{iter, panic};
 
-/// Runs `other` on a new thread and `own` on this one.
+thread_local! {
+    static IS_SEQUENTIAL: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Does `work`, in which [`both`] and [`drain`] start no threads if `is_small`. Those cost more than a small trace does.
+#[cfg(feature = "cli")]
+pub(crate) fn sequential_if<R>(is_small: bool, work: impl FnOnce() -> R) -> R {
+    let before = IS_SEQUENTIAL.replace(is_small);
+    let result = work();
+    IS_SEQUENTIAL.set(before);
+    result
+}
+
+/// Runs two computations that do not wait for each other, usually in parallel.
 pub(crate) fn both<A: Send, B>(other: impl FnOnce() -> A + Send, own: impl FnOnce() -> B) -> (A, B) {
+    if IS_SEQUENTIAL.get() { (other(), own()) } else { beside(other, own) }
+}
+
+/// Runs `other` on a new thread and `own` on this one.
+pub(crate) fn beside<A: Send, B>(other: impl FnOnce() -> A + Send, own: impl FnOnce() -> B) -> (A, B) {
     thread::scope(|scope| {
         let other = scope.spawn(other);
         let own = own();
@@ -32,7 +51,7 @@ pub(crate) fn drain<'i, T: Sync, R: Send>(
         let index = next.fetch_add(1, Ordering::Relaxed);
         Some((index, items.get(index)?))
     };
-    let cores = thread::available_parallelism().map_or(1, |cores| cores.get());
+    let cores = if IS_SEQUENTIAL.get() { 1 } else { thread::available_parallelism().map_or(1, |cores| cores.get()) };
     repeat(cores.min(items.len()), || worker(&mut iter::from_fn(take)))
 }
 

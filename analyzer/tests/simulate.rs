@@ -110,9 +110,33 @@ fn a_search_finds_races_of_atomics_and_of_locks() {
     let line = marked("tests/failures.rs", "rare_lost_update");
     simulate("--provoke", "--test failures rare_lost_update")
         .expect(1, &[&format!("at {line} runs before `"), "verified"]);
+    simulate("--provoke -j 2", "--test failures rare_lost_update").expect(1, &["verified"]);
     let line = marked("tests/failures.rs", "rare_lock_order");
     let cause = format!("root cause: deadlock-cycle at {line}");
     simulate("--provoke", "--test failures rare_lock_order").expect(1, &[&cause, "acquires lock", "verified"]);
+}
+
+#[test]
+fn a_search_gives_each_test_its_own_result() {
+    let search = "peerscope search -o \"$OUT\" --format json --seed 1 -j 1 -n 60 --for 60min";
+    let tests = "--test failures --test outside --test time -- rare_lost_update returned_error child_process a_day";
+    let done = shell(&format!("{search} -- cargo test {tests} 2>/dev/null"), &[]).expect(1, &[]);
+    let report: serde_json::Value = serde_json::from_str(&done.text).unwrap();
+    let tests = report["tests"].as_array().unwrap();
+    let result = |name: &str| tests.iter().find(|test| test["name"].as_str().unwrap().contains(name)).unwrap();
+    let results = ["rare_lost_update", "returned_error", "child_process", "a_day"].map(|name| &result(name)["result"]);
+    assert_eq!(results, ["flaky", "fails", "passed", "passed"]);
+    assert!(result("child_process")["real_time"].as_str().unwrap().contains("starts a child process"));
+    assert_eq!(result("rare_lost_update")["failures"][0]["replay"]["verified"], true);
+}
+
+#[test]
+fn a_search_sets_aside_a_test_that_does_not_finish_and_ends_on_a_signal() {
+    let tests = "cargo test --test failures limited_";
+    shell(&format!("peerscope search -o \"$OUT\" --for 300ms -- {tests}"), &[]).expect(2, &["unfinished: limited_"]);
+    let search = format!("PEERSCOPE_PROGRESS=lines peerscope search -o \"$OUT\" --for 60min -- {tests} 2>\"$OUT.log\"");
+    let stop = "until grep -qs searching \"$OUT.log\"; do sleep 0.1; done; kill $!; wait $!";
+    shell(&format!("{search} & {stop}"), &[]).expect(130, &["then interrupted"]);
 }
 
 #[test]

@@ -38,8 +38,8 @@ fn all_tools() -> Vec<Tool> {
         tool::<Search>(
             "search",
             true,
-            "Search for a schedule under which a test fails or hangs, by reordering and delaying its tasks. Returns the order \
-             that the failure needs, its root cause if one is known, and the number of the failed run.",
+            "Search each test for a run in which it fails or hangs, by reordering and delaying its tasks. Returns each failure \
+             with the order that it needs, its root cause if one is known, and the number of the failed run.",
         ),
         tool::<ReadFinding>(
             "read_finding",

@@ -22,7 +22,8 @@ type Call = RequestContext<RoleServer>;
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Search {
-    /// The exact name of one test. By default, all tests of the configured command are searched.
+    /// The exact name of one test, whose first failure ends the search. By default, all tests of the configured command
+    /// are searched.
     test: Option<String>,
     /// How long to search, not counting the build. The default is 30.
     seconds: Option<u32>,
@@ -94,25 +95,34 @@ pub(crate) struct Tools {
     /// How many directories it has had.
     directories: usize,
     runs: Vec<Run>,
-    /// The schedule of the last failure that a search found.
-    schedule: Option<PathBuf>,
+    /// The schedules of the failures that the last search found.
+    schedules: Vec<PathBuf>,
 }
 
 impl Tools {
     pub(crate) fn new(peerscope: PathBuf, command: Vec<String>) -> io::Result<Tools> {
         let (project, scratch) = (fs::canonicalize(".")?, tempfile::Builder::new().prefix("peerscope-mcp").tempdir()?);
-        Ok(Tools { peerscope, command, project, scratch, directories: 0, runs: Vec::new(), schedule: None })
+        Ok(Tools { peerscope, command, project, scratch, directories: 0, runs: Vec::new(), schedules: Vec::new() })
     }
 
     pub(crate) async fn search(&mut self, asked: Search, call: &Call) -> Result<String, String> {
-        let mut command = self.searching("test", asked.seconds.unwrap_or(30), asked.seed)?;
-        command
-            .args(["--simulate", "--provoke", "--"])
-            .args(arguments::select_test(&self.command, asked.test.as_deref())?);
+        let mut command = self.searching("search", asked.seconds.unwrap_or(30), asked.seed)?;
+        // The tool `why` needs the values.
+        command.arg("--values=auto").args(asked.test.is_some().then_some("--until-failure"));
+        command.arg("--").args(arguments::select_test(&self.command, asked.test.as_deref())?);
         let results = parse(&child::output(command, call).await?)?;
-        let schedule = results["folder"].as_str().map(|folder| PathBuf::from(folder).join("schedule.toml"));
-        self.schedule = schedule.filter(|file| file.is_file() && results["status"] == 1);
-        Ok(self.remember(&results, &results["text"]))
+        let mut text = results["text"].as_str().unwrap_or_default().to_owned();
+        let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
+        self.schedules.clear();
+        for test in list(&results["tests"]) {
+            for failure in list(&test["failures"]) {
+                self.schedules.extend(failure["schedule"].as_str().map(PathBuf::from));
+                let number = self.remember(&failure["folder"], &results["source_root"]);
+                let name = test["name"].as_str().unwrap_or_default();
+                text.extend(number.map(|number| format!("\nThe failed run of {name} has the number {number}.")));
+            }
+        }
+        Ok(text)
     }
 
     pub(crate) async fn confirm_fix(&mut self, asked: ConfirmFix, call: &Call) -> Result<String, String> {
@@ -124,10 +134,15 @@ impl Tools {
         if let Some(revision) = &asked.against {
             command.args(["--against", arguments::word("against", revision)?]);
         }
-        command.args(self.schedule.iter().flat_map(|file| ["--schedule".as_ref(), file.as_os_str()]));
+        // Without a seed, `confirm` remembers the failures by itself.
+        command.args(self.schedules.first().filter(|_| asked.seed.is_some()).iter().flat_map(|file| ["--schedule".as_ref(), file.as_os_str()]));
         command.arg("--").args(arguments::select_test(&self.command, asked.test.as_deref())?);
         let answer = parse(&child::output(command, call).await?)?;
-        Ok(self.remember(&answer["new_failure"]["results"], &answer["text"]))
+        let (text, results) = (answer["text"].as_str().unwrap_or_default(), &answer["new_failure"]["results"]);
+        Ok(match self.remember(&results["folder"], &results["source_root"]) {
+            Some(number) => format!("{text}\nThe failed run has the number {number}."),
+            None => text.into(),
+        })
     }
 
     pub(crate) async fn read_finding(&self, asked: ReadFinding, call: &Call) -> Result<String, String> {
@@ -180,13 +195,11 @@ impl Tools {
         Ok(command)
     }
 
-    /// Numbers the run of `results` if it failed, and returns the report's `text` with that number.
-    fn remember(&mut self, results: &Value, text: &Value) -> String {
-        let text = text.as_str().unwrap_or_default();
-        let Some(folder) = results["folder"].as_str().filter(|_| results["status"] == 1) else { return text.into() };
-        let source_root = results["source_root"].as_str().map_or_else(|| self.project.clone(), PathBuf::from);
-        self.runs.push(Run { folder: folder.into(), source_root });
-        format!("{text}\nThe failed run has the number {}.", self.runs.len())
+    /// Gives the failed run in `folder` a number.
+    fn remember(&mut self, folder: &Value, source_root: &Value) -> Option<usize> {
+        let source_root = source_root.as_str().map_or_else(|| self.project.clone(), PathBuf::from);
+        self.runs.push(Run { folder: folder.as_str()?.into(), source_root });
+        Some(self.runs.len())
     }
 }
 

@@ -74,7 +74,7 @@ async fn an_assistant_finds_the_bug_and_confirms_only_the_right_fix() {
         json!({ "test": "TestRelock", "seconds": 1800 }),
     )));
     let long = client.send_cancellable_request(long, PeerRequestOptions::no_options()).await.unwrap();
-    while !progress.recv().await.unwrap().starts_with("provoking") {}
+    while !progress.recv().await.unwrap().starts_with("searching") {}
     long.cancel(None).await.unwrap();
 
     let search = json!({ "test": "TestAgreement", "seconds": 600, "seed": 1 });

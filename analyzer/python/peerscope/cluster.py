@@ -1,5 +1,6 @@
-"""Run `peerscope soak` and `peerscope check` on a Dask cluster.
+"""Run `peerscope search`, `confirm`, `soak` and `check` on a Dask cluster.
 
+    python -m peerscope.cluster search -o runs --scheduler tcp://head:8786 -- go test ./...
     python -m peerscope.cluster soak -n 1000 -o runs --scheduler tcp://head:8786 -- go test -run Figure8
     python -m peerscope.cluster check runs
 
@@ -33,13 +34,13 @@ from pathlib import Path
 from queue import Empty, SimpleQueue
 from typing import TYPE_CHECKING, Any, BinaryIO, TypeVar
 
-from . import _confirm, _native
+from . import _confirm, _native, _search
 from ._native import Error
 
 if TYPE_CHECKING:
     from distributed import Client
 
-__all__ = ["check", "confirm", "soak"]
+__all__ = ["check", "confirm", "search", "soak"]
 
 _JOURNAL = "journal.ndjson"
 # A search learns from its earlier runs, and a simulated run can be much shorter than the start of the command. Such runs
@@ -139,6 +140,43 @@ def check(
     with _connect(scheduler, workers) as client:
         results = dict(_execute(client, map(task, runs)))
     return {run.name: results[run.name] for run in runs}
+
+
+def search(
+    command: Sequence[str],
+    output: _Path,
+    *,
+    scheduler: str | Client | None = None,
+    workers: int | None = None,
+    cwd: _Path = ".",
+    options: Sequence[str] = (),
+) -> _Json:
+    """Divide the tests of `command` among the workers, and return the report of `peerscope search --format json`.
+
+    The failed runs are copied to the new or empty directory `output`. `options` are those of `peerscope search`, such
+    as `["--for", "5min"]`. The other arguments are those of `soak`.
+    """
+    folder = Path(output).absolute()
+    if folder.exists() and any(folder.iterdir()):
+        raise Error(f"{output} is not empty; remove it or choose another -o")
+    with _connect(scheduler, workers) as client:
+        threads = list(client.nthreads().values()) or [1]  # type: ignore[no-untyped-call]
+        seed = f"--seed={random.randrange(10**9)}"
+
+        def task(shard: int, count: int) -> Callable[[], tuple[int, _Json, bytes]]:
+            own = [seed, f"--shard={shard}/{len(threads)}", f"-j{count}", *options, "--", *command]
+            return partial(_search_shard, shard, own, os.path.abspath(cwd), folder / str(shard))
+
+        shards = sorted(_execute(client, (task(*it) for it in enumerate(threads, 1))), key=lambda it: it[0])
+    for shard, _, archive in shards:
+        _unpack(archive, folder / str(shard))
+    return _search.combine([report for _, report, _ in shards])
+
+
+def _search_shard(shard: int, arguments: Sequence[str], cwd: str, destination: Path) -> tuple[int, _Json, bytes]:
+    with _scratch() as folder:
+        report = json.loads(_output(_peerscope(["search", "--format=json", "-o", folder, *arguments], cwd)))
+        return shard, _search.moved(report, Path(folder), destination), _pack(Path(folder), [Path(folder)])
 
 
 def confirm(
@@ -360,8 +398,11 @@ def _make_room(folder: Path, run: int, resume: bool) -> None:
 
 
 def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="python -m peerscope.cluster", description="Soak or check runs on Dask.")
+    parser = argparse.ArgumentParser(prog="python -m peerscope.cluster", description="Run Peerscope on Dask.")
     actions = parser.add_subparsers(dest="action", required=True)
+    searching = actions.add_parser("search", help="divide the tests of a suite among the workers, and search each")
+    searching.add_argument("command", metavar="CMD", nargs="+", help="the test command, after `--`")
+    searching.add_argument("-o", "--output", metavar="DIR", required=True, help="keep runs in this local directory")
     soaking = actions.add_parser("soak", help="run the program after `--` many times")
     soaking.add_argument("command", metavar="CMD", nargs="+", help="the program and its arguments, after `--`")
     soaking.add_argument("-o", "--output", metavar="DIR", required=True, help="keep runs in this local directory")
@@ -371,6 +412,7 @@ def _parser() -> argparse.ArgumentParser:
     checking = actions.add_parser("check", help="check each run in a folder")
     checking.add_argument("path", metavar="DIR")
     for name, action, forwarded in (
+        ("search", searching, ["for", "seed", "go", "faults"]),
         ("soak", soaking, ["stall", "time-limit", "go", "faults"]),
         ("confirm", confirming, ["against", "patch", "for", "schedule", "stall", "time-limit", "go", "faults"]),
         ("check", checking, []),
@@ -418,6 +460,12 @@ def _check_command(arguments: _Json, as_json: bool) -> int:
     return min((int(result["status"]) for result in failed.values()), default=0)
 
 
+def _search_command(arguments: _Json, as_json: bool) -> int:
+    report = search(**arguments)
+    print(json.dumps(report) if as_json else report["text"].rstrip())
+    return int(report["status"])
+
+
 def _confirm_command(arguments: _Json, as_json: bool) -> int:
     answer = confirm(**arguments)
     print(json.dumps(answer) if as_json else answer["text"].rstrip())
@@ -426,7 +474,8 @@ def _confirm_command(arguments: _Json, as_json: bool) -> int:
 
 def main(argv: Sequence[str] | None = None) -> int:
     arguments = vars(_parser().parse_args(argv))
-    command = {"soak": _soak_command, "check": _check_command, "confirm": _confirm_command}[arguments.pop("action")]
+    commands = {"search": _search_command, "soak": _soak_command, "check": _check_command, "confirm": _confirm_command}
+    command = commands[arguments.pop("action")]
     try:
         return command(arguments, arguments.pop("format") == "json")
     except (Error, OSError, ValueError) as error:

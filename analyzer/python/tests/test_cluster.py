@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -142,3 +143,26 @@ def test_one_failure_outweighs_the_other_workers() -> None:
     failing, unknown = (fixed | {"answer": it, "evidence": None} for it in ("still fails", "not shown"))
     assert _confirm.combine([fixed, failing, unknown])["answer"] == "still fails"
     assert "old: 40 of 120 directed runs fail; new: 0 of 600" in _confirm.combine([unknown, fixed, fixed])["text"]
+
+
+RUST_TESTS = """
+#[test] fn passes() {}
+#[test] fn races() {
+    let n = std::sync::Mutex::new(1);
+    let take = || if *n.lock().unwrap() > 0 { *n.lock().unwrap() -= 1 };
+    std::thread::scope(|scope| _ = [scope.spawn(take), scope.spawn(take)]);
+    assert_eq!(*n.lock().unwrap(), 0);
+}
+"""
+
+
+def test_a_search_divides_the_tests_and_returns_a_failure_that_replays(client: Client) -> None:
+    Path("src").mkdir()
+    Path("src/lib.rs").write_text(RUST_TESTS)
+    Path("Cargo.toml").write_text("[package]\nname = 'stock'\nedition = '2021'\n")
+    command, options = ["cargo", "test", "--lib", "--target-dir=target"], ["--seed=1", "--until-failure"]
+    report = cluster.search(command, "the runs", scheduler=client, options=options)
+    assert [(it["name"], it["result"]) for it in report["tests"]] == [("passes", "passed"), ("races", "flaky")]
+    assert report["status"] == 1 and report["text"].endswith("in all: 1 flaky, 1 passed\n")
+    replay = shlex.split(report["tests"][1]["failures"][0]["replay"]["command"])
+    assert subprocess.run([sys.executable, "-m", *replay], capture_output=True, check=False).returncode == 1

@@ -103,7 +103,7 @@ fn beside<R>(work: impl FnOnce() -> R, show: impl FnOnce(Receiver<()>) + Send) -
         let _working = working;
         work()
     };
-    crate::parallel::both(|| show(done), work).1
+    crate::parallel::beside(|| show(done), work).1
 }
 
 fn show(screen: &mut dyn Write, patience: Duration, status: &dyn Fn() -> String, done: Receiver<()>) {

@@ -57,6 +57,12 @@ pub(super) struct Args {
     /// Search for this long, not counting builds
     #[arg(long = "for", value_name = "TIME", default_value = "1min", value_parser = args::duration)]
     time: Duration,
+    /// Also end the search of each test after N runs
+    #[arg(short = 'n', value_name = "N", value_parser = args::count)]
+    runs: Option<usize>,
+    /// End the whole search once a test has failed
+    #[arg(long)]
+    until_failure: bool,
     /// Execute N runs in parallel [default: the number of CPUs]
     #[arg(short, value_name = "N", value_parser = args::count)]
     jobs: Option<usize>,
@@ -103,8 +109,15 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     }
     let (seed, directory) = (launch::seed_or_new(args.seed), cache::run_directory(args.output.as_deref())?);
     let workers = args.jobs.unwrap_or_else(args::cores);
-    let options =
-        suite::Options { time: args.time, workers, seed, faults: args.faults.faults, directory: directory.clone() };
+    let options = suite::Options {
+        time: args.time,
+        workers,
+        most_runs: args.runs.map_or(u64::MAX, |runs| runs as u64),
+        until_failure: args.until_failure,
+        seed,
+        faults: args.faults.faults,
+        directory: directory.clone(),
+    };
     let suite = Suite::new(target, part_of(tests, args.shard), &saved, options);
     let report = || {
         let summary = Summary::new(&suite, &launcher, seed, args.values)?;
@@ -136,7 +149,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     };
     let status = || {
         let (elapsed, all) = (suite.elapsed().as_secs(), args.time.as_secs());
-        format!("searching, {elapsed} of {all} s: {} runs, failures in {} tests", lock(&runs), lock(&failed).len())
+        format!("searching, {elapsed} of {all} s; runs: {}; tests that failed: {}", lock(&runs), lock(&failed).len())
     };
     progress::shown(status, || suite.search(&observe))?;
     report()

@@ -131,8 +131,10 @@ impl Detector {
 
     /// Whether `name` selects it: its own name, its family (`raft/election`) or that family's parent (`raft`).
     pub fn matches(&self, name: &str) -> bool {
-        let family = self.family();
-        name == self.name || name == family || family.split('/').next() == Some(name)
+        // A check compares every detector with every skipped name, and most of those name a detector.
+        let is_family = FAMILIES.iter().any(|(family, _)| family.starts_with(name));
+        let is_own = |family: &str| name == family || family.split('/').next() == Some(name);
+        name == self.name || is_family && is_own(self.family())
     }
 }
 

@@ -176,7 +176,7 @@ impl<'t> Campaign<'t> {
                 observe(Event::Overdue);
             }
         };
-        parallel::both(work, watch).0
+        parallel::beside(work, watch).0
     }
 
     fn work(

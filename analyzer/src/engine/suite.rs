@@ -29,6 +29,10 @@ use crate::runner::target::{Allowance, Run, Sharing, Subtests, Target, TestId};
 pub(crate) struct Options {
     pub(crate) time: Duration,
     pub(crate) workers: usize,
+    /// The limit for each test.
+    pub(crate) most_runs: u64,
+    /// Whether the first failure ends the search.
+    pub(crate) until_failure: bool,
     /// The seed of each test's first run. Its later runs count on from there.
     pub(crate) seed: u64,
     pub(crate) faults: Vec<Fault>,
@@ -167,7 +171,8 @@ impl<'t> Suite<'t> {
                 (Ending::Other, Some(done))
             }
             _ => {
-                let gaps = done.outcome.reports.iter().flat_map(|report| &report.gaps);
+                // Those of later runs include the injections.
+                let gaps = done.outcome.reports.iter().filter(|_| step == Step::First).flat_map(|report| &report.gaps);
                 state.gaps.extend(gaps.filter(|gap| gap.detector == INSTRUMENTATION).map(|gap| gap.why.clone()));
                 let (ending, parts) = (test.observe(step, &done), test.parts(step, &done.outcome));
                 done.outcome.traces.clear();
@@ -226,12 +231,16 @@ impl<'t> Suite<'t> {
     fn update(&self, state: &mut State, index: usize) {
         let (test, share) = (&mut state.tests[index], &mut state.shares.tests[index]);
         let is_costly = share.spent > self.options.time.mul_f64(tuning::SHARE_BEFORE_OPINION);
-        if test.runs >= tuning::RUNS_BEFORE_OPINION || is_costly || !test.has_choices {
+        if test.runs >= tuning::RUNS_BEFORE_OPINION
+            || is_costly
+            || !test.has_choices
+            || test.runs >= self.options.most_runs
+        {
             test.ask_for_opinions(self.target.sharing() != Sharing::Never);
         }
-        share.is_urgent = test.runs > 0 && !test.steps.is_empty();
+        share.is_urgent = test.runs > 0 && !test.steps.is_empty() || test.awaits_opinions();
         share.is_exclusive |= test.real_time.is_some() || test.steps.front() == Some(&Step::InRealTime);
-        share.is_settled = test.is_settled();
+        share.is_settled = test.is_settled(self.options.most_runs);
         share.has_failed = test.failed > 0;
     }
 }
@@ -241,6 +250,9 @@ impl Strategy for Suite<'_> {
 
     fn next(&self, number: usize) -> Result<Next<Self::Key>, Error> {
         let (mut state, now) = (self.state(), self.target.now());
+        if self.options.until_failure && state.tests.iter().any(Searched::has_certain_failure) {
+            return Ok(Next::End);
+        }
         let Some(turn) = state.shares.next(self.after(1.0).saturating_sub(now)) else { return Ok(Next::Wait) };
         let test = &mut state.tests[turn.test];
         let step = test.next_step();

@@ -24,7 +24,15 @@ fn passes(_: &Circumstances) -> Option<u32> {
 /// Searches `tests`, and calls `check` with those that a report would list, and with the target.
 fn search(tests: &[FakeTest], check: impl FnOnce(&[&Searched], &Fake)) {
     let (target, directory) = (Fake::new(tests), tempfile::tempdir().unwrap());
-    let options = Options { time: TIME, workers: 1, seed: 1, faults: Vec::new(), directory: directory.path().into() };
+    let options = Options {
+        time: TIME,
+        workers: 1,
+        most_runs: u64::MAX,
+        until_failure: false,
+        seed: 1,
+        faults: Vec::new(),
+        directory: directory.path().into(),
+    };
     let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
     suite.search(&|_| {}).unwrap();
     assert!(target.now() <= TIME + TIME / 10, "{:?}", target.now());

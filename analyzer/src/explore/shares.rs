@@ -113,7 +113,9 @@ impl Shares {
         };
         let open = || self.tests.iter().enumerate().filter(|(_, it)| can_start(it));
         let usual = |(test, share): (usize, &Share)| {
-            let limit = share.usual()?.saturating_mul(tuning::OUTLIER_FACTOR).max(tuning::MIN_OUTLIER);
+            let (usual, most) = (share.usual()?, self.capacity.mul_f64(tuning::OUTLIER_SHARE / self.workers as f64));
+            let limit =
+                (usual * tuning::OUTLIER_FACTOR).min(most).max(usual * tuning::RETRY_GROWTH).max(tuning::MIN_OUTLIER);
             Some(Turn { test, limit, is_retry: false })
         };
         let fitting = || open().filter(|(_, it)| it.usual().is_some_and(|usual| usual < left));

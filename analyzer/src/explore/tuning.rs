@@ -16,8 +16,10 @@ pub(crate) mod suite {
     pub(crate) const RETRIES_SHARE: f64 = 0.6;
     /// Each attempt gets at least this many times as long as the last, which bounds the time lost in earlier ones.
     pub(crate) const RETRY_GROWTH: u32 = 3;
-    /// A later run is set aside after this many times its test's mean time, or after the minimum.
+    /// A later run is set aside after this many times its test's mean time, or after the minimum. If that would be more
+    /// than the share of the search's time, it gets only the growth of a retry.
     pub(crate) const OUTLIER_FACTOR: u32 = 10;
+    pub(crate) const OUTLIER_SHARE: f64 = 0.125;
     pub(crate) const MIN_OUTLIER: Duration = Duration::from_secs(1);
 
     /// A test's weight halves after this many runs in a row without a new line or order, and falls further after more.

@@ -72,7 +72,7 @@ impl Decoder<'_> {
             chunks.all(|(index, chunk)| self.chunk(&chunk, &ends, &|batch| sender.send((index, batch)).is_ok()))
         };
         // Dropping the receiver stops the decoder.
-        crate::parallel::both(decode, || batches.into_iter().all(|(index, batch)| take(index, batch)));
+        crate::parallel::beside(decode, || batches.into_iter().all(|(index, batch)| take(index, batch)));
     }
 
     /// Returns `false` as soon as `send` does. `ends` says by shape id whether it is a `process.end`.

@@ -17,16 +17,19 @@ use super::target::Run;
 use super::transcript::Transcript;
 use crate::detect::finding::Severity;
 use crate::model::{TestId, Trace};
-use crate::read;
 use crate::report::escape::quoted;
 use crate::report::verdicts::{self, Verdict};
 use crate::report::{self, Options, Report};
 use crate::runner::Error;
 use crate::settings::Settings;
 use crate::vocabulary::Kind;
+use crate::{parallel, read};
 
 /// The subdirectory of a run for the child processes of tests that passed, which a later `check` must not count either.
 pub(crate) const CHILDREN: &str = "children";
+
+/// A trace file grows in chunks, so even the smallest has about half of this size.
+const SMALL_BYTES: u64 = 1 << 20;
 
 /// One execution of a test.
 pub(crate) struct Test {
@@ -203,10 +206,11 @@ impl Checker {
         }
         let has_failed = matches!(end, End::Status(1..));
         let build_failure = (builds && has_failed).then(|| build_failure(&transcript, place, &files)).flatten();
+        let is_small = files.iter().flat_map(|file| file.metadata()).map(|it| it.len()).sum::<u64>() < SMALL_BYTES;
         let has_written = recorded.processes.iter().any(Process::has_written);
         let mut outcome = Outcome { files, races, build_failure, has_written, ..Outcome::new(end) };
         let add = |group| self.add(group, place, &transcript, &mut recorded, &mut outcome);
-        outcome.unreadable = groups.into_iter().try_for_each(add).err();
+        outcome.unreadable = parallel::sequential_if(is_small, || groups.into_iter().try_for_each(add).err());
         if outcome.unreadable.is_none() {
             self.compare(&transcript, &recorded, &mut outcome);
         }

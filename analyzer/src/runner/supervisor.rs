@@ -202,7 +202,7 @@ pub(super) fn wait<R>(job: &Job, mut poll: impl FnMut() -> Option<R>) -> Option<
             return reason;
         }
     };
-    crate::parallel::both(wait, watch).1
+    crate::parallel::beside(wait, watch).1
 }
 
 fn record(path: &Path, monotonic_ns: u64, why: StopReason) -> Result<(), ReadError> {

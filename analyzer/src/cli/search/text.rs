@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
+use std::path::Path;
 
 use peerscope_analyzer::report::escape::{Escaped, clip};
 
@@ -14,8 +15,10 @@ const MAX_STORIES: usize = 5;
 const MAX_LINES: usize = 15;
 
 pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    let has_packages = BTreeSet::from_iter(summary.tests.iter().map(|test| &test.id.package)).len() > 1;
-    let report = Report { summary, has_packages };
+    let first = summary.tests.first().map_or("", |test| &test.id.package);
+    let is_common = |start: &&str| summary.tests.iter().all(|test| Path::new(&test.id.package).starts_with(start));
+    let common = Path::new(first).ancestors().filter_map(Path::to_str).find(is_common).unwrap_or_default();
+    let report = Report { summary, common };
     report.write_failures(out)?;
     report.write_passed(out)?;
     report.write_thin(out)?;
@@ -26,12 +29,14 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
 
 struct Report<'s> {
     summary: &'s Summary,
-    has_packages: bool,
+    /// The start of the path that all packages share.
+    common: &'s str,
 }
 
 impl Report<'_> {
     fn name(&self, test: &Test) -> String {
-        let package = if self.has_packages { format!(" in {}", test.id.package) } else { String::new() };
+        let package = test.id.package.strip_prefix(self.common).unwrap_or(&test.id.package).trim_start_matches('/');
+        let package = if package.is_empty() { String::new() } else { format!(" in {package}") };
         Escaped(format!("{}{package}", clip(&test.id.to_string(), 200))).to_string()
     }
 

@@ -134,12 +134,18 @@ impl Searched {
         !self.is_replaced && (self.runs > 0 || !is_covered())
     }
 
-    pub(super) fn is_settled(&self) -> bool {
+    pub(super) fn is_settled(&self, most_runs: u64) -> bool {
         let always_fails = self.passed == 0 && self.failed >= tuning::RUNS_OF_FAILING_TEST;
         self.is_replaced
             || self.is_skipped
             || self.obstacle.is_some()
-            || self.steps.is_empty() && (!self.has_choices || always_fails)
+            || self.steps.is_empty() && (!self.has_choices || always_fails || self.runs >= most_runs)
+    }
+
+    /// Whether it has a failure that no second opinion will take back.
+    pub(super) fn has_certain_failure(&self) -> bool {
+        let is_examined = self.has_asked && self.steps.is_empty() || self.real_time.is_some();
+        self.result() == TestResult::Flaky || self.result() == TestResult::Fails && is_examined
     }
 
     pub(super) fn next_step(&mut self) -> Step {
@@ -229,11 +235,17 @@ impl Searched {
         true
     }
 
+    /// Whether it has only failed so far. To call it `fails` takes more runs, and the second opinions.
+    pub(super) fn awaits_opinions(&self) -> bool {
+        self.result() == TestResult::Fails && self.real_time.is_none() && !self.has_asked
+    }
+
     /// Plans the runs that can show that a test which has only failed owes that to the way in which we run it.
     pub(super) fn ask_for_opinions(&mut self, has_group: bool) {
-        if self.result() != TestResult::Fails || self.real_time.is_some() || mem::replace(&mut self.has_asked, true) {
+        if !self.awaits_opinions() {
             return;
         }
+        self.has_asked = true;
         self.steps.extend((has_group && self.id.name.is_some()).then_some(Step::InGroup));
         // What a detector proves from the events is a bug even if a real machine seldom shows it.
         let is_unproved = |done: &Done| {

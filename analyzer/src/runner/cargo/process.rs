@@ -148,7 +148,7 @@ impl<'s> Process<'s> {
             let _lent = lent;
             supervise(self)
         };
-        crate::parallel::both(answer, supervise).1
+        crate::parallel::beside(answer, supervise).1
     }
 
     fn header(&self) -> io::Result<([u64; HEADER_WORDS], BufReader<File>)> {

@@ -85,6 +85,13 @@ impl Direct {
         command
     }
 
+    /// Starts a [`Direct::command`]. The binary sees to it that it ends with this thread, because doing that here would
+    /// take a `fork`, which costs as much as a small test.
+    pub(crate) fn start(mut command: Command) -> io::Result<Job> {
+        command.env("PEERSCOPE_END_WITH_PARENT", "1");
+        Job::unprepared(command)
+    }
+
     /// The tests, fuzz tests and examples in the binary. It is `None` if `TestMain` gets in the way.
     pub(crate) fn list(&self, session: &Session) -> Option<Vec<String>> {
         const PATIENCE: Duration = Duration::from_secs(5);

@@ -245,7 +245,11 @@ impl CommandTarget {
         // Other programs may share files through the temporary directory, from one run to the next.
         let is_isolated = self.session.checker.is_test || build.overlay.is_some();
         let scratch = if is_isolated { Scratch::apply(&mut command) } else { Scratch::default() };
-        let job = Job::background(command, &self.session.signals).map_err(|error| {
+        let job = match build.direct(run) {
+            Some(_) => Direct::start(command),
+            None => Job::background(command, &self.session.signals),
+        };
+        let job = job.map_err(|error| {
             let _ = fs::remove_file(&path);
             let program = self.session.command[0].display();
             let subject = if run.number.is_some() { program.to_string() } else { format!("cannot run `{program}`") };
@@ -262,7 +266,9 @@ impl CommandTarget {
             has_killed |= watcher.as_mut().is_some_and(|watcher| watcher.enforce(place, &job));
         });
         let status = job.finish().map_err(unusable)?;
-        let _ = fs::remove_file(selected);
+        if !selection.0.is_empty() {
+            let _ = fs::remove_file(selected);
+        }
         let status = match build.direct(run) {
             Some(direct) if stopped.is_none() => direct.finish(status, place.path(), &output).map_err(unusable)?,
             _ => status,
