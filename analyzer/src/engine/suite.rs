@@ -114,12 +114,13 @@ impl<'t> Suite<'t> {
                 (seed, test.provoker.search().plan_in_turns(test.position, seed))
             }
             Step::Saved(index) => (self.saved[index].seed, self.saved[index].exact()),
-            Step::First | Step::List | Step::InGroup | Step::InRealTime | Step::Repeat => (first, Vec::new()),
+            _ => (first, Vec::new()),
         };
-        let is_opinion = matches!(step, Step::InGroup | Step::InRealTime);
+        let is_opinion = matches!(step, Step::InGroup | Step::InRealTime | Step::Plain);
         let each = if is_opinion { self.options.time.mul_f64(tuning::OPINION_SHARE).max(limit) } else { limit };
         let run = Run {
-            seed: Some(seed).filter(|_| !matches!(step, Step::InRealTime | Step::Repeat)),
+            seed: Some(seed).filter(|_| !matches!(step, Step::InRealTime | Step::Plain | Step::Repeat)),
+            is_plain: step == Step::Plain,
             binary: test.id.binary,
             allowance: Some(Allowance { each, until: self.after(1.0 + tuning::OVERTIME_SHARE) }),
             subtests: match step {
@@ -158,7 +159,16 @@ impl<'t> Suite<'t> {
                 }
                 (Ending::Other, Some(done))
             }
-            Step::InRealTime if done.verdict.has_failed() => (Ending::Other, Some(done)),
+            Step::InRealTime if done.verdict.has_failed() => {
+                test.steps.extend(self.target.session().is_go().then_some(Step::Plain));
+                (Ending::Other, Some(done))
+            }
+            Step::Plain => {
+                if !done.verdict.has_failed() {
+                    test.differs_when_recorded();
+                }
+                (Ending::Other, Some(done))
+            }
             Step::InRealTime => {
                 test.differs_in_simulation(self.provoker());
                 state.shares.restart(index);
@@ -186,7 +196,7 @@ impl<'t> Suite<'t> {
     fn set_aside(&self, test: &mut Searched, step: Step, done: &Done) -> Ending {
         let is_over = self.target.now() >= self.after(1.0) || self.target.session().is_interrupted();
         match step {
-            Step::InGroup | Step::InRealTime | Step::List => return Ending::Other,
+            Step::InGroup | Step::InRealTime | Step::Plain | Step::List => return Ending::Other,
             Step::First => test.steps.push_front(Step::First),
             _ => test.set_aside += u64::from(!is_over && test.runs > 0),
         }
@@ -239,7 +249,8 @@ impl<'t> Suite<'t> {
             test.ask_for_opinions(self.target.sharing() != Sharing::Never);
         }
         share.is_urgent = test.runs > 0 && !test.steps.is_empty() || test.awaits_opinions();
-        share.is_exclusive |= test.real_time.is_some() || test.steps.front() == Some(&Step::InRealTime);
+        share.is_exclusive |=
+            test.real_time.is_some() || matches!(test.steps.front(), Some(Step::InRealTime | Step::Plain));
         share.is_settled = test.is_settled(self.options.most_runs);
         share.has_failed = test.failed > 0;
     }

@@ -91,6 +91,8 @@ pub(crate) struct Run<'a> {
     pub(crate) number: Option<usize>,
     /// Determines a simulated run. Without it, the run is in real time.
     pub(crate) seed: Option<u64>,
+    /// Runs Go code as the user's command builds it, without a trace. Only its exit status is known then.
+    pub(crate) is_plain: bool,
     /// Restricts the command to this test or Go subtest, if its arguments allow that.
     pub(crate) test: Option<&'a str>,
     /// Restricts the command to the test binary with this number.

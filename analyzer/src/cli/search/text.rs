@@ -103,10 +103,16 @@ impl Report<'_> {
             "unfinished",
             unfinished.map(|test| format!("{}: {}", self.name(test), why(test).unwrap_or_default())),
         )?;
-        let few = self.summary.with(TestResult::Passed);
-        let few =
-            few.filter_map(|test| Some(format!("{} ({}): {}", self.name(test), plural(test.runs, "run"), why(test)?)));
-        list(out, "few runs", few)?;
+        let mut few = Vec::from_iter(self.summary.with(TestResult::Passed).filter(|test| test.shortfall.is_some()));
+        few.sort_by_key(|test| test.runs);
+        let line = |test: &&Test| Some(format!("{} ({}): {}", self.name(test), plural(test.runs, "run"), why(test)?));
+        if few.len() > MAX_LINES {
+            list(out, "few runs", few.iter().take(MAX_STORIES).filter_map(line))?;
+            let more = few.len() - MAX_STORIES;
+            writeln!(out, "few runs: {more} more; a suite of this size needs a longer --for, or fewer tests")?;
+        } else {
+            list(out, "few runs", few.iter().filter_map(line))?;
+        }
         let real = self.summary.tests.iter().filter_map(|test| {
             let cause = Escaped(clip(test.real_time.as_ref()?, 300));
             Some(format!("{} ({}): {cause}", self.name(test), plural(test.runs, "run")))
@@ -126,7 +132,7 @@ impl Report<'_> {
         let tests = || self.summary.tests.iter();
         list(
             out,
-            "fails only in simulation",
+            "fails only under Peerscope",
             tests().filter_map(|test| Some(with_replay(test, test.differences.first()?))),
         )?;
         list(out, "fails only with delays", tests().filter_map(|test| Some(with_replay(test, test.excused.first()?))))?;

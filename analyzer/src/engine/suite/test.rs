@@ -27,9 +27,11 @@ pub(crate) enum Step {
     Search,
     /// Lists the subtests of a test that has not got through them.
     List,
-    /// Two second opinions on a test that has only failed: among the tests around it, and without the simulator.
+    /// Second opinions on a test that has only failed: among the tests around it, without the simulator, and without
+    /// the recorder either.
     InGroup,
     InRealTime,
+    Plain,
     /// Repeats a test that cannot be simulated.
     Repeat,
 }
@@ -260,6 +262,15 @@ impl Searched {
         self.failures.drain(..).for_each(|done| _ = fs::remove_dir_all(done.folder));
         (self.runs, self.failed, self.passed, self.steps) = (1, 0, 1, VecDeque::new());
         self.obstacle = Some("it fails by itself, and passes among the other tests of its package".into());
+    }
+
+    /// Takes back the failures of a test that has just passed under the user's own command.
+    pub(super) fn differs_when_recorded(&mut self) {
+        if self.passed == 0 {
+            self.differences = mem::take(&mut self.failures);
+            (self.runs, self.failed, self.passed) = (1, 0, 1);
+            self.obstacle = Some("it fails whenever Peerscope records it, and passes otherwise".into());
+        }
     }
 
     /// Takes back the failures of a test that has just passed in real time, unless it has passed in simulation too.

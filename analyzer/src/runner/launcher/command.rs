@@ -105,6 +105,9 @@ impl Target for CommandTarget {
     }
 
     fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        if run.is_plain {
+            return Ok(Outcome::new(self.attempt(&Build::default(), &Selection::default(), place, run)?.end));
+        }
         self.run_any(place, run)?.unless_all_left_out(place)
     }
 
@@ -322,7 +325,7 @@ impl CommandTarget {
         let allowance = match &build.prebuilt {
             _ if build.direct(run).is_some() => Duration::ZERO,
             Some(_) => Duration::from_secs(5),
-            None if build.overlay.is_some() || is_cargo => Duration::from_secs(20 * 60),
+            None if build.overlay.is_some() || run.is_plain || is_cargo => Duration::from_secs(20 * 60),
             None => Duration::ZERO,
         };
         let starts_tests = |line: &str| {

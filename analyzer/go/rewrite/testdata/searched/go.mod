@@ -1,0 +1,3 @@
+module searched
+
+go 1.22
