@@ -95,6 +95,10 @@ pub(crate) struct Run<'a> {
     pub(crate) is_plain: bool,
     /// Restricts the command to this test or Go subtest, if its arguments allow that.
     pub(crate) test: Option<&'a str>,
+    /// Further tests of the same binary, which share a process with [`Run::test`] as under the user's command.
+    pub(crate) others: &'a [String],
+    /// Runs those tests in the order that this number selects, instead of the usual one.
+    pub(crate) shuffle: Option<u64>,
     /// Restricts the command to the test binary with this number.
     pub(crate) binary: Option<usize>,
     /// Additional environment variables.
