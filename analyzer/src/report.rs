@@ -35,6 +35,7 @@ mod style;
 #[doc(hidden)]
 pub mod template;
 pub(crate) mod text;
+pub mod twin;
 mod unseen;
 pub mod values;
 #[doc(hidden)]

@@ -166,7 +166,7 @@ fn only_the_guard_of_tests_links_the_emitter() {
 
 #[test]
 fn only_the_reader_touches_trace_files() {
-    // Synthetic traces for benches are written where they are made; settings, source files and findings files are not traces.
+    // Synthetic traces for benches are written where they are made; settings, source, findings and cause files are not traces.
     let but = [
         "read",
         "cli",
@@ -175,6 +175,7 @@ fn only_the_reader_touches_trace_files() {
         "report/ci/paths.rs",
         "report/custom/file.rs",
         "report/excerpt.rs",
+        "report/twin/cause.rs",
         "report/values/files.rs",
         "settings.rs",
         "testing",
