@@ -8,6 +8,7 @@ mod attempts;
 pub(crate) mod campaign;
 pub(crate) mod causes;
 pub(crate) mod comparison;
+mod experiment;
 #[cfg(test)]
 mod fake;
 mod provoker;

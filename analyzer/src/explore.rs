@@ -3,7 +3,8 @@
 //! [`search`] makes the [`plan`] of each run, which a recorder then executes. The first plans have only preemptions, which
 //! change the [`order`] of tasks. Later plans have delays, which [`steering`] places, and faults of the [`network`].
 //!
-//! In the search of a suite, `shares` decides which test runs next, by its cost and by the `novelty` of its runs.
+//! In the search of a suite, `shares` decides which test runs next, by its cost and by the `novelty` of its runs. Those runs
+//! also have the `pauses` of a busy machine, and rules for all their [`choices`]. `explain` describes the one that decides.
 //!
 //! When a run fails, [`fairness`] decides whether our own delays may be to blame. [`shrink`] then reduces the plan, and
 //! [`schedule`] stores it.
@@ -13,14 +14,19 @@
 
 pub mod aim;
 pub mod change;
+pub mod choices;
 mod clocks;
 mod directed;
 pub mod evidence;
+#[cfg(feature = "cli")]
+pub(crate) mod explain;
 pub mod fairness;
 pub mod network;
 #[cfg(feature = "cli")]
 pub(crate) mod novelty;
 pub mod order;
+#[cfg(feature = "cli")]
+mod pauses;
 pub mod plan;
 pub mod schedule;
 pub mod search;

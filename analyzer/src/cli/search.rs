@@ -27,8 +27,8 @@ use crate::runner::target::{Run, TestId};
 use crate::runner::{cache, go};
 
 const HELP: &str = "\
-Each test is simulated many times, with other seeds, orders and delays. Your files are not changed. The report has each \
-distinct failure once, with a command that replays it; `peerscope confirm` then checks a fix.
+Each test is simulated many times, with other orders, pauses and random values. Your files are not changed. The report \
+has each distinct failure once, with the choice that decides it and a command that replays it; `peerscope confirm` then checks a fix.
 
 A run that takes too long is set aside, which is no failure. A test that cannot be simulated is repeated in real time. \
 Ctrl-C prints the results so far.
@@ -57,6 +57,9 @@ pub(super) struct Args {
     /// Search for this long, not counting builds
     #[arg(long = "for", value_name = "TIME", default_value = "1min", value_parser = args::duration)]
     time: Duration,
+    /// Call a test flaky if a pause of up to this length breaks it, as on a busy machine; 0 tries no such pauses
+    #[arg(long, value_name = "TIME", default_value = "100ms", value_parser = pause)]
+    pause: Duration,
     /// Also end the search of each test after N runs
     #[arg(short = 'n', value_name = "N", value_parser = args::count)]
     runs: Option<usize>,
@@ -92,6 +95,10 @@ pub(super) struct Args {
     selection: Selection,
 }
 
+fn pause(text: &str) -> Result<Duration, &'static str> {
+    if text == "0" { Ok(Duration::ZERO) } else { args::duration(text) }
+}
+
 fn shard(text: &str) -> Result<(usize, usize), &'static str> {
     let numbers = text.split_once('/').and_then(|(index, count)| args::count(index).ok().zip(args::count(count).ok()));
     numbers.filter(|(index, count)| index <= count).ok_or("expected I/N with I from 1 to N, such as 2/4")
@@ -115,6 +122,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         most_runs: args.runs.map_or(u64::MAX, |runs| runs as u64),
         until_failure: args.until_failure,
         seed,
+        pause: args.pause,
         faults: args.faults.faults,
         directory: directory.clone(),
     };

@@ -195,7 +195,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
             let schedule = Schedule::of(seed, true, &rules, &schedules::sources(launcher.session().source_root()));
             saved::save(
                 launcher.session().source_root().unwrap_or(Path::new(".")),
-                &saved::describe(schedule, failure, launcher.session(), (None, &outcome)),
+                &saved::describe(schedule, failure, launcher.session(), (&run, &outcome)),
                 progress::STDERR,
             )?;
         }

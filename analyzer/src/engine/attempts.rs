@@ -8,8 +8,8 @@ use std::{fs, io};
 
 use super::Provoker;
 use super::schedules;
-use super::trial::Trial;
-use crate::explore::fairness::Baseline;
+use super::trial::{Setup, Trial};
+use crate::explore::fairness::{Baseline, Doubt};
 use crate::explore::plan::Injection;
 use crate::explore::shrink;
 use crate::runner::Error;
@@ -17,7 +17,7 @@ use crate::runner::place::Place;
 use crate::runner::private;
 use crate::runner::replay::MADSIM_SEED;
 use crate::runner::supervisor::End;
-use crate::runner::target::{Run, Sharing, Target};
+use crate::runner::target::{Meeting, Run, Sharing, Target};
 
 /// The budget for shrinking one failure. One that may not count gets less time, which the search needs more.
 const SHRINK_RUNS: usize = 400;
@@ -30,35 +30,57 @@ pub(super) struct Attempts<'a> {
     pub(super) target: &'a dyn Target,
     pub(super) folder: &'a Path,
     pub(super) run: &'a Run<'a>,
-    pub(super) seed: u64,
-    /// The only test to run, once the failure is known not to need the others.
-    pub(super) only: Option<String>,
     /// What clocks decided in the control.
     pub(super) baseline: Baseline,
+    /// When the work on a failure began, and how many executions it has had.
+    pub(super) begin: Duration,
+    pub(super) runs: Cell<usize>,
 }
 
 impl Attempts<'_> {
+    /// The options of a run with this setup, without its plan.
+    pub(super) fn run_of<'s>(&'s self, setup: &'s Setup) -> Run<'s> {
+        let (test, others, shuffle) = (setup.test.as_deref(), &*setup.others, setup.shuffle);
+        Run { seed: self.run.seed.and(Some(setup.seed)), test, others, shuffle, ..*self.run }
+    }
+
     pub(super) fn with_plan<R>(
         &self,
+        setup: &Setup,
         plan: &[Injection],
         work: impl FnOnce(&Run<'_>) -> Result<R, Error>,
     ) -> Result<R, Error> {
-        let mut variables = [self.run.variables, &[schedules::install(self.folder, self.seed, plan)?]].concat();
+        let plan = schedules::install(self.folder, setup.seed, &[plan, &setup.base].concat())?;
+        let mut variables = [self.run.variables, &[plan]].concat();
         // Under madsim nothing is delayed, and the seed chooses the interleaving. Its default changes only once a second.
-        variables.extend(std::env::var_os(MADSIM_SEED).is_none().then(|| (MADSIM_SEED, self.seed.to_string())));
-        work(&Run { variables: &variables, test: self.only.as_deref().or(self.run.test), ..*self.run })
+        variables.extend(std::env::var_os(MADSIM_SEED).is_none().then(|| (MADSIM_SEED, setup.seed.to_string())));
+        work(&Run { variables: &variables, ..self.run_of(setup) })
     }
 
-    pub(super) fn execute(&self, plan: Vec<Injection>) -> Result<Trial, Error> {
-        let place = Place::new(Some(self.folder), Path::new("")).map_err(Error::Other)?;
-        let outcome = self.with_plan(&plan, |run| self.target.run(&place, run))?;
-        let mut trial = Trial::new(place, outcome, plan);
-        trial.assess(self.target.session(), &self.baseline);
-        let is_undone = self.provoker.has_undone_sleep(&trial);
-        if let Some(failed) = trial.failed.as_mut().filter(|_| is_undone) {
-            failed.doubt = None;
-        }
+    pub(super) fn execute(&self, setup: &Setup, plan: &[Injection]) -> Result<Trial, Error> {
+        self.execute_in(self.folder, setup, plan)
+    }
+
+    pub(super) fn execute_in(&self, folder: &Path, setup: &Setup, plan: &[Injection]) -> Result<Trial, Error> {
+        let place = Place::new(Some(folder), Path::new("")).map_err(Error::Other)?;
+        let outcome = self.with_plan(setup, plan, |run| self.target.run(&place, run))?;
+        let mut trial = Trial::new(setup.clone(), place, outcome, plan.to_vec());
+        self.assess(&mut trial);
+        self.runs.set(self.runs.get() + 1);
         Ok(trial)
+    }
+
+    /// Decides whether `trial` has failed, and whether that counts.
+    pub(super) fn assess(&self, trial: &mut Trial) {
+        trial.assess(self.target.session(), &self.baseline, self.provoker.pause_ns.unwrap_or(0));
+        self.provoker.note_result(trial);
+        let is_undone = self.provoker.has_undone_sleep(trial);
+        let is_unusual = trial.setup.shuffle.is_some() && self.target.meeting() != Meeting::Shuffled;
+        match &mut trial.failed {
+            Some(failed) if is_unusual => failed.doubt = Some(Doubt::Shuffled),
+            Some(failed) if is_undone => failed.doubt = None,
+            _ => {}
+        }
     }
 
     /// Whether work that may take this `time` from `begin` must end.
@@ -66,11 +88,19 @@ impl Attempts<'_> {
         self.target.now() > self.provoker.shrinks_until.min(begin + time)
     }
 
+    /// Whether the failure of `best` has had all the time and runs that it deserves.
+    pub(super) fn is_spent(&self, best: &Trial) -> bool {
+        let most = self.provoker.shrink_time;
+        let time = if best.counts() { most } else { SHRINK_TIME_IN_DOUBT.min(most / 8) };
+        let runs = self.runs.get();
+        runs > SHRINK_RUNS || runs > 2 && self.is_late(self.begin, time) || self.target.session().is_interrupted()
+    }
+
     /// Executes `plan`. If the result is wanted, it replaces `best` and its files.
-    fn replace(
+    pub(super) fn replace(
         &self,
         best: &mut Trial,
-        plan: &[Injection],
+        (setup, plan): (&Setup, &[Injection]),
         is_wanted: impl FnOnce(&Trial, &Trial) -> bool,
     ) -> Result<bool, Error> {
         let (aside, unusable) = (self.folder.join("previous"), Error::at(self.folder));
@@ -81,8 +111,11 @@ impl Attempts<'_> {
             entries(from)?.iter().try_for_each(|entry| fs::rename(entry.path(), to.join(entry.file_name())))
         };
         private::create_dir_all(&aside).and_then(|()| transfer(self.folder, &aside)).map_err(unusable)?;
-        let trial = self.execute(plan.to_vec());
-        let trial = trial.map(|it| (it.outcome.end != End::Interrupted && is_wanted(&it, best)).then_some(it));
+        let trial = match self.execute(setup, plan) {
+            Ok(trial) => Ok((trial.outcome.end != End::Interrupted && is_wanted(&trial, best)).then_some(trial)),
+            Err(Error::Refused(_)) => Ok(None),
+            Err(error) => Err(error),
+        };
         if !matches!(trial, Ok(Some(_))) {
             for path in entries(self.folder).map_err(unusable)?.iter().map(fs::DirEntry::path) {
                 fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path)).map_err(unusable)?;
@@ -93,70 +126,67 @@ impl Attempts<'_> {
         Ok(trial?.map(|trial| *best = trial).is_some())
     }
 
+    /// Executes `plan`, which replaces `best` if it fails in the same way. Returns `None` if the budget is spent.
+    pub(super) fn adopt(&self, best: &mut Trial, setup: &Setup, plan: &[Injection]) -> Result<Option<bool>, Error> {
+        if self.is_spent(best) { Ok(None) } else { self.replace(best, (setup, plan), fails_alike).map(Some) }
+    }
+
     /// Repeats a failure that is in doubt without injections. If the same seed still fails, that run takes its place.
     /// Otherwise it shows which of the clocks' decisions are the program's own.
     pub(super) fn control(&mut self, best: &mut Trial) -> Result<(), Error> {
-        let tests = &best.outcome.tests;
+        let (tests, mut setup) = (&best.outcome.tests, best.setup.clone());
         let failed = Vec::from_iter(best.outcome.failed_tests(self.target.session().checks()));
-        self.only = failed.first().filter(|_| failed.len() == 1 && tests.len() > 1).map(|test| test.name.clone());
+        let only = failed.first().filter(|_| failed.len() == 1 && tests.len() > 1);
+        setup.test = setup.test.or(only.map(|test| test.name.clone()));
         let mut baseline = Baseline::default();
-        let is_replaced = self.replace(best, &[], |control, _| {
+        let is_replaced = self.replace(best, (&setup, &[]), |control, _| {
             control.traces().for_each(|(trace, _)| baseline.add(trace));
             control.counts()
         })?;
         if !is_replaced {
-            (self.only, self.baseline) = (None, baseline);
-            best.assess(self.target.session(), &self.baseline);
+            self.baseline = baseline;
+            self.assess(best);
         }
         Ok(())
     }
 
     /// Leaves out the other tests and their rules, if the failure remains.
-    pub(super) fn narrow(&mut self, best: &mut Trial) -> Result<(), Error> {
+    pub(super) fn narrow(&self, best: &mut Trial) -> Result<(), Error> {
         let (tests, id) = (&best.outcome.tests, best.failed.as_ref().and_then(|failed| failed.test.as_ref()));
         let Some(failed) = tests.iter().find(|test| Some(&test.id) == id) else { return Ok(()) };
         if self.target.sharing() == Sharing::Never && self.run.test.is_none()
             || tests.iter().any(|other| other.name != failed.name)
         {
-            self.only = Some(failed.name.clone());
+            let setup = Setup { test: Some(failed.name.clone()), ..best.setup.clone() };
             let mut own = best.by_line();
             own.retain(|it| it.rule.test.is_none() || it.rule.test.as_ref() == id);
-            if !self.replace(best, &own, fails_alike)? {
-                self.only = None;
-            }
+            self.replace(best, (&setup, &own), fails_alike)?;
         }
         Ok(())
     }
 
-    /// Removes all injections of one kind, then those of whole lines, then single ones. Only in a simulation does an
-    /// arrival keep its number.
+    /// Tries to do without any injection, and else without some.
     pub(super) fn shrink(&self, best: &mut Trial) -> Result<(), Error> {
-        let (begin, mut runs, mut error) = (self.target.now(), 0, None);
-        let mut fails = |best: &mut Trial, plan: &[Injection]| {
-            runs += 1;
-            let time = if best.counts() {
-                self.provoker.shrink_time
-            } else {
-                SHRINK_TIME_IN_DOUBT.min(self.provoker.shrink_time / 8)
-            };
-            if runs > SHRINK_RUNS || runs > 2 && self.is_late(begin, time) || self.target.session().is_interrupted() {
-                return None;
-            }
-            self.replace(best, plan, fails_alike).map_err(|it| error = Some(it)).ok()
-        };
+        let setup = best.setup.clone();
         // A failure in doubt has had its control.
-        if best.fired.is_empty() || best.counts() && fails(best, &[]) != Some(false) {
-            return error.map_or(Ok(()), Err);
+        if best.fired.is_empty() || best.counts() && self.adopt(best, &setup, &[])? != Some(false) {
+            return Ok(());
         }
         let (preemptions, delays): (Vec<_>, Vec<_>) = best.by_line().into_iter().partition(Injection::is_preemption);
-        if !preemptions.is_empty() && !delays.is_empty() && fails(best, &preemptions) == Some(false) {
-            fails(best, &delays);
+        if !preemptions.is_empty() && !delays.is_empty() && self.adopt(best, &setup, &preemptions)? == Some(false) {
+            self.adopt(best, &setup, &delays)?;
         }
-        shrink::minimize(best.by_line(), |plan| fails(best, plan));
+        self.minimize(best)
+    }
+
+    /// Removes the injections of whole lines, and then single ones. Only in a simulation does an arrival keep its number.
+    pub(super) fn minimize(&self, best: &mut Trial) -> Result<(), Error> {
+        let setup = best.setup.clone();
+        minimize(best.by_line(), |plan| self.adopt(best, &setup, plan))?;
         if self.run.seed.is_some() {
-            shrink::minimize(best.by_arrival(), |plan| fails(best, plan));
+            minimize(best.by_arrival(), |plan| self.adopt(best, &setup, plan))?;
         }
-        error.map_or(Ok(()), Err)
+        Ok(())
     }
 
     /// Counts how often `plan` causes the failure of `best` again.
@@ -166,7 +196,7 @@ impl Attempts<'_> {
             && (all < 2 || !self.is_late(begin, self.provoker.shrink_time))
             && !self.target.session().is_interrupted()
         {
-            self.replace(best, plan, |trial, best| {
+            self.replace(best, (&best.setup.clone(), plan), |trial, best| {
                 failed.set(failed.get() + usize::from(trial.cause() == best.cause()));
                 false
             })?;
@@ -176,7 +206,17 @@ impl Attempts<'_> {
     }
 }
 
+/// As [`shrink::minimize`], for a test that can return an error.
+pub(super) fn minimize<T: Clone + PartialEq>(
+    items: Vec<T>,
+    mut fails: impl FnMut(&[T]) -> Result<Option<bool>, Error>,
+) -> Result<Vec<T>, Error> {
+    let mut error = None;
+    let fewest = shrink::minimize(items, |part| fails(part).map_err(|it| error = Some(it)).ok()?);
+    error.map_or(Ok(fewest), Err)
+}
+
 /// Whether `trial` has the failure of `best`, and leaves no more doubt about it.
-fn fails_alike(trial: &Trial, best: &Trial) -> bool {
+pub(super) fn fails_alike(trial: &Trial, best: &Trial) -> bool {
     trial.cause() == best.cause() && (trial.counts() || !best.counts())
 }

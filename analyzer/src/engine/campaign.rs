@@ -5,7 +5,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
-use super::provoker::Provoker;
+use super::provoker::{Executed, Provoker};
 use super::verdict::Verdict;
 use super::{causes, saved, schedules};
 use crate::explore::plan::Injection;
@@ -44,9 +44,10 @@ pub(crate) enum Next<K> {
 pub(crate) struct Job {
     /// A directory for it alone.
     pub(crate) folder: PathBuf,
-    /// Its options, except for the name of the test.
+    /// Its options, except for the names of the tests.
     pub(crate) run: Run<'static>,
     pub(crate) test: Option<String>,
+    pub(crate) others: Vec<String>,
     /// `None` runs the tests as they are, and leaves a failure as it is.
     pub(crate) plan: Option<Plan>,
 }
@@ -66,6 +67,7 @@ pub(crate) struct Done {
     pub(crate) folder: PathBuf,
     pub(crate) run: Run<'static>,
     pub(crate) test: Option<String>,
+    pub(crate) others: Vec<String>,
     /// Its plan before shrinking.
     pub(crate) origin: Vec<Injection>,
     /// How long it took, without the shrinking of a failure.
@@ -74,11 +76,19 @@ pub(crate) struct Done {
 
 impl Job {
     pub(crate) fn execute(self, target: &dyn Target) -> Result<Done, Error> {
-        let (Job { folder, run, test, plan }, begin) = (self, target.now());
-        let own = Run { test: test.as_deref(), ..run };
-        let origin = plan.as_ref().map_or(Vec::new(), |plan| plan.injections.clone());
+        let (Job { folder, mut run, mut test, mut others, plan }, begin) = (self, target.now());
+        let own = Run { test: test.as_deref(), others: &others, ..run };
+        let origin = plan.iter().flat_map(|plan| &plan.injections).filter(|it| !it.is_census()).cloned().collect();
         let (outcome, verdict, took) = match plan {
-            Some(Plan { provoker, seed, injections }) => provoker.execute(target, &folder, &own, seed, injections)?,
+            Some(Plan { provoker, seed, injections }) => {
+                let Executed { outcome, verdict, took, setup } =
+                    provoker.execute(target, &folder, &own, seed, injections)?;
+                (run.seed, run.shuffle) = (run.seed.and(Some(setup.seed)), setup.shuffle);
+                if !others.is_empty() {
+                    (test, others) = (setup.test, setup.others);
+                }
+                (outcome, verdict, took)
+            }
             None => {
                 let place = Place::new(Some(&folder), Path::new("")).map_err(Error::Other)?;
                 let outcome = target.run(&place, &own)?;
@@ -86,14 +96,14 @@ impl Job {
                 (outcome, Verdict { failure, ..Verdict::default() }, target.now() - begin)
             }
         };
-        Ok(Done { outcome, verdict, folder, run, test, origin, took })
+        Ok(Done { outcome, verdict, folder, run, test, others, origin, took })
     }
 }
 
 impl Done {
     /// The options with which it ran.
     pub(crate) fn run(&self) -> Run<'_> {
-        Run { test: self.test.as_deref(), ..self.run }
+        Run { test: self.test.as_deref(), others: &self.others, ..self.run }
     }
 
     /// The schedule that the search has written for this run, if it needed one.
@@ -106,7 +116,7 @@ impl Done {
     pub(crate) fn to_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
         let Some((failure, seed)) = self.verdict.failure.clone().zip(self.run.seed) else { return Ok(None) };
         let schedule = self.schedule()?.map_or_else(|| Schedule::of(seed, true, &[], &|_| None), |(_, it)| it);
-        Ok(Some(saved::describe(schedule, failure, session, (self.test.as_deref(), &self.outcome))))
+        Ok(Some(saved::describe(schedule, failure, session, (&self.run(), &self.outcome))))
     }
 
     /// The plan that found this run's failure.

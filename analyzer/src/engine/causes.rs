@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::detect::finding::Severity;
+use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::report::{FindingNote, Options, Report};
 use crate::runner::outcome::Outcome;
 use crate::runner::supervisor::End;
@@ -38,6 +38,11 @@ pub(crate) fn of_outcome(outcome: &Outcome, options: &Options) -> Option<(Cause,
 }
 
 impl Cause {
+    /// Whether the test failed by its own verdict, and no detector found why.
+    pub(crate) fn is_assertion(&self) -> bool {
+        matches!(self.finding().0, None | Some(TEST_FAILED | "task-panicked"))
+    }
+
     /// The detector and the line of the root cause, if there was a finding.
     pub(crate) fn finding(&self) -> (Option<&str>, Option<&str>) {
         match self {

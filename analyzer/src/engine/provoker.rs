@@ -1,28 +1,33 @@
 //! Executes one plan, decides whether a failure is the program's own, shrinks it, and saves its schedule.
 
-use std::collections::BTreeSet;
+use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use super::attempts::Attempts;
 use super::causes::Cause;
 use super::schedules::{self, SCHEDULE};
-use super::trial::{Failed, Trial};
+use super::trial::{Failed, Setup, Trial};
 use super::verdict::{Provocation, Verdict};
 use crate::explore::aim::{Aim, Seen};
 use crate::explore::fairness::Baseline;
 use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
+use crate::explore::schedule;
 use crate::explore::search::{Means, Search};
 use crate::explore::steering::Strategy;
+use crate::explore::tuning::experiment as tuning;
 use crate::parallel::lock;
+use crate::report::twin;
 use crate::runner::Error;
 use crate::runner::outcome::Outcome;
 use crate::runner::replay::Replay;
 use crate::runner::session::Session;
-use crate::runner::supervisor::End;
+use crate::runner::supervisor::{End, ns};
 use crate::runner::target::{Run, Target};
 
 /// A schedule with more arrivals than this has one entry for each line instead.
@@ -39,13 +44,32 @@ const NOTHING_TO_DELAY: &str = "--provoke has nothing to delay, because the comm
 pub(crate) struct Provoker {
     search: Mutex<Search>,
     /// Only the first failure of each cause is shrunk; once among those that count, and once among the others.
-    shrunk: Mutex<BTreeSet<(Cause, bool)>>,
+    examined: Mutex<BTreeMap<(Cause, bool), Examined>>,
+    /// Whether any run has passed. Until then, a failure has no choice that decides it.
+    has_passed: AtomicBool,
+    /// The longest pause that a test must survive. With it, failures are reduced to their deciding choice.
+    pub(super) pause_ns: Option<u64>,
     /// How long the shrinking of one failure may take.
     pub(super) shrink_time: Duration,
     /// When all shrinking must end, by the clock of the target.
     pub(super) shrinks_until: Duration,
     /// The failures that count even if they need a delay, as long as that only undoes a sleep.
     expected: Vec<Aim>,
+}
+
+/// How often a failure has been shrunk, and whether it may be again because its cause is still unknown.
+struct Examined {
+    times: u32,
+    is_open: bool,
+}
+
+/// The execution that stands for a run.
+pub(super) struct Executed {
+    pub(super) outcome: Outcome,
+    pub(super) verdict: Verdict,
+    /// How long the first execution took.
+    pub(super) took: Duration,
+    pub(super) setup: Setup,
 }
 
 impl Provoker {
@@ -55,11 +79,18 @@ impl Provoker {
         let search = Mutex::new(Search::new(means, strategy).with_faults(faults));
         Provoker {
             search,
-            shrunk: Mutex::default(),
+            examined: Mutex::default(),
+            has_passed: AtomicBool::new(false),
+            pause_ns: None,
             shrink_time: SHRINK_TIME,
             shrinks_until: Duration::MAX,
             expected: Vec::new(),
         }
+    }
+
+    /// Also finds the deciding choice of each failure, and counts those that need a pause of at most this length.
+    pub(crate) fn explaining(self, pause: Duration) -> Provoker {
+        Provoker { pause_ns: Some(ns(pause)), ..self }
     }
 
     /// Shortens the shrinking of each failure to this time.
@@ -101,8 +132,26 @@ impl Provoker {
         self
     }
 
+    pub(super) fn has_passed(&self) -> bool {
+        self.has_passed.load(Relaxed)
+    }
+
+    pub(super) fn note_result(&self, trial: &Trial) {
+        self.has_passed.fetch_or(trial.has_passed(), Relaxed);
+    }
+
+    /// Whether this failure is to be shrunk now.
+    fn claim(&self, kind: &(Cause, bool)) -> bool {
+        let mut all = lock(&self.examined);
+        let examined = all.entry(kind.clone()).or_insert(Examined { times: 0, is_open: true });
+        let is_due = examined.is_open && (examined.times == 0 || self.has_passed());
+        if is_due {
+            *examined = Examined { times: examined.times + 1, is_open: false };
+        }
+        is_due
+    }
+
     /// Executes `run` with `plan` in the empty directory `folder`. Leaves the execution that it returns there.
-    /// Also returns how long the first execution took.
     pub(super) fn execute(
         &self,
         target: &dyn Target,
@@ -110,10 +159,13 @@ impl Provoker {
         run: &Run<'_>,
         seed: u64,
         plan: Vec<Injection>,
-    ) -> Result<(Outcome, Verdict, Duration), Error> {
-        let (baseline, begin) = (Baseline::default(), target.now());
-        let mut attempts = Attempts { provoker: self, target, folder, run, seed, only: None, baseline };
-        let mut trial = attempts.execute(plan)?;
+    ) -> Result<Executed, Error> {
+        let (baseline, begin, runs) = (Baseline::default(), target.now(), Cell::default());
+        let mut attempts = Attempts { provoker: self, target, folder, run, baseline, begin, runs };
+        let is_base = |it: &Injection| it.is_choice() && it.rule.at.is_none() || it.is_census();
+        let (base, plan): (Vec<_>, Vec<_>) = plan.into_iter().partition(is_base);
+        let (test, others) = (run.test.map(str::to_owned), run.others.to_vec());
+        let mut trial = attempts.execute(&Setup { seed, base, test, others, shuffle: run.shuffle }, &plan)?;
         trial.traces().for_each(|(trace, report)| self.search().learn(trace, report));
         let took = target.now() - begin;
         let Outcome { end, reports, unreadable, unrecorded, .. } = &trial.outcome;
@@ -122,23 +174,22 @@ impl Provoker {
             let _ = fs::remove_dir_all(folder);
             return Err(Error::Other(NOTHING_TO_DELAY.into()));
         }
-        let injected = trial.delays();
-        let mut note = Provocation { injected, preempted: trial.fired.len() - injected, ..Provocation::default() };
-        if trial.failed.is_some() && !trial.counts() {
+        let preempted = trial.fired.iter().filter(|it| it.exact.is_preemption()).count();
+        let mut note = Provocation { injected: trial.delays(), preempted, ..Provocation::default() };
+        if trial.failed.is_some() && !trial.counts() && run.others.is_empty() {
             attempts.control(&mut trial)?;
         }
         let Some(cause) = trial.cause().cloned() else {
-            return Ok((trial.outcome, Verdict { provocation: note, ..Verdict::default() }, took));
+            let verdict = Verdict { provocation: note, ..Verdict::default() };
+            return Ok(Executed { outcome: trial.outcome, verdict, took, setup: trial.setup });
         };
         let kind = (cause, trial.counts());
-        note.shrunk = lock(&self.shrunk).insert(kind);
+        note.shrunk = self.claim(&kind);
         // Every attempt would wait for the limit again.
         let is_repeatable = note.shrunk && !matches!(trial.outcome.end, End::TookTooLong(_));
-        if is_repeatable {
-            attempts.narrow(&mut trial)?;
-            attempts.shrink(&mut trial)?;
-        }
+        let deciding = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
         let replay = save(&attempts, &mut trial, &mut note, is_repeatable)?;
+        deciding.iter().filter(|_| trial.counts()).try_for_each(|it| it.write(folder)).map_err(Error::at(folder))?;
         let failure = match trial.failed {
             Some(Failed { cause, title, doubt: Some(doubt), .. }) => {
                 (note.excused, note.doubt, note.excused_cause) = (Some(title), Some(doubt.to_string()), Some(cause));
@@ -146,33 +197,61 @@ impl Provoker {
             }
             failed => failed.map(|failed| (failed.cause, failed.title)),
         };
-        Ok((trial.outcome, Verdict { failure, replay: Some(replay), provocation: note }, took))
+        let verdict = Verdict { failure, replay: Some(replay), provocation: note, deciding };
+        Ok(Executed { outcome: trial.outcome, verdict, took, setup: trial.setup })
+    }
+
+    /// Shrinks a failure of this `kind`, and looks for its deciding choice if that is wanted.
+    fn examine(
+        &self,
+        attempts: &mut Attempts<'_>,
+        trial: &mut Trial,
+        kind: &(Cause, bool),
+    ) -> Result<Option<twin::Cause>, Error> {
+        (attempts.begin, attempts.runs) = (attempts.target.now(), Cell::default());
+        let mut deciding = None;
+        if trial.setup.others.is_empty() {
+            attempts.narrow(trial)?;
+        } else {
+            deciding = attempts.explain_by_others(trial)?;
+        }
+        if !trial.setup.others.is_empty() {
+            return Ok(deciding);
+        }
+        attempts.shrink(trial)?;
+        if self.pause_ns.is_some() && attempts.run.seed.is_some() {
+            deciding = attempts.explain(trial)?;
+            let mut all = lock(&self.examined);
+            let examined = all.entry((kind.0.clone(), trial.counts())).or_insert(Examined { times: 1, is_open: false });
+            examined.is_open = deciding.is_none()
+                && trial.counts()
+                && examined.times < tuning::EXAMINATIONS
+                && !attempts.is_spent(trial);
+        }
+        Ok(deciding)
     }
 }
 
 /// Saves the schedule of a failure, and describes it in `note`. With `verify`, also tries whether it repeats.
 fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, verify: bool) -> Result<Replay, Error> {
-    let Attempts { target, folder, run, seed, .. } = *attempts;
+    let Attempts { target, folder, run, .. } = *attempts;
     let is_exact = run.seed.is_some() && trial.fired.len() <= MAX_ARRIVALS;
-    let plan = if is_exact { trial.by_arrival() } else { trial.by_line() };
+    let mut plan = if is_exact { trial.by_arrival() } else { trial.by_line() };
     note.needed = plan.len();
     note.delays =
         if is_exact { trial.describe(SHOWN) } else { plan.iter().take(SHOWN).map(Injection::to_string).collect() };
-    let mut options = Vec::new();
-    if !plan.is_empty() {
+    plan.sort_by_key(schedule::position);
+    let (setup, mut options) = (Setup { base: trial.used_base(), ..trial.setup.clone() }, Vec::new());
+    if !plan.is_empty() || !setup.base.is_empty() {
         options = vec!["--schedule".into(), folder.join(SCHEDULE).into()];
-        schedules::save(folder, (seed, run.seed.is_some()), &plan, target.session())?;
-        if verify && trial.counts() && !run.seed.is_some() {
+        schedules::save(folder, (setup.seed, run.seed.is_some()), &[&*plan, &setup.base].concat(), target.session())?;
+        if verify && trial.counts() && run.seed.is_none() {
             note.reproduced = attempts.repeat(trial, &plan)?;
         }
     }
     if !(verify && run.seed.is_some()) {
-        return Ok(Replay::new(
-            target,
-            &Run { test: attempts.only.as_deref().or(run.test), ..*run },
-            &trial.outcome,
-            &options,
-        ));
+        return Ok(Replay::new(target, &attempts.run_of(&setup), &trial.outcome, &options));
     }
-    attempts.with_plan(&plan, |run| Replay::verified(target, run, (&trial.place, &trial.outcome), None, &options))
+    attempts
+        .with_plan(&setup, &plan, |run| Replay::verified(target, run, (&trial.place, &trial.outcome), None, &options))
 }

@@ -14,6 +14,7 @@ use crate::explore::schedule::{self, Schedule};
 use crate::runner::cache;
 use crate::runner::outcome::Outcome;
 use crate::runner::session::Session;
+use crate::runner::target::Run;
 use crate::runner::{Error, Observer};
 
 const DIRECTORY: &str = "peerscope-failures";
@@ -33,19 +34,20 @@ impl Saved {
     }
 }
 
-/// Adds to the `schedule` of a run how it failed. `test` is the one that the run selected.
+/// Adds to the `schedule` of a run how it failed.
 pub(crate) fn describe(
     schedule: Schedule,
     failure: (Cause, String),
     session: &Session,
-    (test, run): (Option<&str>, &Outcome),
+    (run, outcome): (&Run<'_>, &Outcome),
 ) -> Schedule {
     let (cause, title) = failure;
-    let test = test.or_else(|| Some(&run.failed_tests(session.checks()).next()?.name)).map(str::to_owned);
+    let test = run.test.or_else(|| Some(&outcome.failed_tests(session.checks()).next()?.name)).map(str::to_owned);
     let title = if title.is_empty() { cause.to_string() } else { title };
     let (detector, at) = cause.finding();
     let sources = schedules::sources(session.source_root());
-    let failure = schedule::Failure::new(test, detector.map(Into::into), at.map(Into::into), title, &sources);
+    let mut failure = schedule::Failure::new(test, detector.map(Into::into), at.map(Into::into), title, &sources);
+    (failure.others, failure.shuffle) = (run.others.to_vec(), run.shuffle);
     schedule.with_failure(failure)
 }
 

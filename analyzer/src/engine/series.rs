@@ -138,9 +138,15 @@ impl<'t> Series<'t> {
                 (own, aim.test(), self.provoker.search().plan_around(aim, recipe.unwrap_or(own), own))
             }
         };
+        let failure = if let Try::Exact(aim) | Try::Around(aim, _) = next { aim.failure.as_ref() } else { None };
         Job {
             folder: self.directory.join((index + 1).to_string()),
-            run: Run { seed: self.first.seed.and(Some(seed)), ..self.first },
+            run: Run {
+                seed: self.first.seed.and(Some(seed)),
+                shuffle: failure.and_then(|it| it.shuffle),
+                ..self.first
+            },
+            others: failure.map_or(Vec::new(), |it| it.others.clone()),
             test: test.map(str::to_owned),
             plan: Some(Plan { provoker: self.provoker.clone(), seed, injections }),
         }

@@ -1,6 +1,7 @@
 //! The search of a suite: each test gets a search of its own, and a share of the time.
 
 pub(crate) mod test;
+mod together;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,6 +16,7 @@ use super::saved::Saved;
 use super::schedules;
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
+use crate::explore::choices;
 use crate::explore::network::Fault;
 use crate::explore::search::Means;
 use crate::explore::shares::{Ending, Shares, Turn};
@@ -23,7 +25,7 @@ use crate::explore::tuning::suite as tuning;
 use crate::parallel::lock;
 use crate::report::instrumentation::INSTRUMENTATION;
 use crate::runner::Error;
-use crate::runner::supervisor::End;
+use crate::runner::supervisor::{End, ns};
 use crate::runner::target::{Allowance, Run, Sharing, Subtests, Target, TestId};
 
 pub(crate) struct Options {
@@ -35,6 +37,8 @@ pub(crate) struct Options {
     pub(crate) until_failure: bool,
     /// The seed of each test's first run. Its later runs count on from there.
     pub(crate) seed: u64,
+    /// The longest pause that a test must survive.
+    pub(crate) pause: Duration,
     pub(crate) faults: Vec<Fault>,
     /// Each run has a numbered directory in this one. Only those of failures are kept.
     pub(crate) directory: PathBuf,
@@ -95,7 +99,8 @@ impl<'t> Suite<'t> {
             Provoker::new(self.target.session(), Means::Both, steering::Strategy::Steered, self.options.faults.clone());
         // The other half of the overtime is for the replay.
         let until = self.after(1.0 + tuning::OVERTIME_SHARE / 2.0);
-        Arc::new(provoker.shrinking_for(self.options.time.mul_f64(tuning::SHRINK_SHARE)).shrinking_until(until))
+        let provoker = provoker.shrinking_for(self.options.time.mul_f64(tuning::SHRINK_SHARE)).shrinking_until(until);
+        Arc::new(provoker.explaining(self.options.pause))
     }
 
     fn add(&self, state: &mut State, id: TestId, weight: f64, guess: Option<Duration>) {
@@ -111,17 +116,23 @@ impl<'t> Suite<'t> {
             Step::Search => {
                 test.position += 1;
                 let seed = first.wrapping_add(test.position);
-                (seed, test.provoker.search().plan_in_turns(test.position, seed))
+                (seed, test.provoker.search().plan_in_turns(test.position, seed, ns(self.options.pause)))
             }
             Step::Saved(index) => (self.saved[index].seed, self.saved[index].exact()),
+            Step::Again(index) if index < test.failures.len() => {
+                (test.failures[index].run.seed.unwrap_or(first), test.failures[index].origin.clone())
+            }
+            Step::First => (first, choices::all(first)),
             _ => (first, Vec::new()),
         };
+        let failure = if let Step::Saved(index) = step { self.saved[index].failure.as_ref() } else { None };
         let is_opinion = matches!(step, Step::InGroup | Step::InRealTime | Step::Plain);
         let each = if is_opinion { self.options.time.mul_f64(tuning::OPINION_SHARE).max(limit) } else { limit };
         let run = Run {
             seed: Some(seed).filter(|_| !matches!(step, Step::InRealTime | Step::Plain | Step::Repeat)),
             is_plain: step == Step::Plain,
             binary: test.id.binary,
+            shuffle: failure.and_then(|it| it.shuffle),
             allowance: Some(Allowance { each, until: self.after(1.0 + tuning::OVERTIME_SHARE) }),
             subtests: match step {
                 Step::First => Subtests::RunAndList,
@@ -134,7 +145,8 @@ impl<'t> Suite<'t> {
             if step == Step::InGroup { test.id.parent().and_then(|group| group.name) } else { test.id.name.clone() };
         let plan = Plan { provoker: test.provoker.clone(), seed, injections };
         let folder = self.options.directory.join(number.to_string());
-        Job { folder, run, test: name, plan: Some(plan).filter(|_| !is_opinion && step != Step::List) }
+        let others = failure.map_or(Vec::new(), |it| it.others.clone());
+        Job { folder, run, test: name, others, plan: Some(plan).filter(|_| !is_opinion && step != Step::List) }
     }
 
     /// Learns from a run that has finished. Returns it unless its files are to be kept.
@@ -145,6 +157,10 @@ impl<'t> Suite<'t> {
         let test = &mut state.tests[index];
         match step {
             _ if done.outcome.end == End::Interrupted => (self.set_aside(test, step, &done), Some(done)),
+            Step::Together => {
+                done.outcome.traces.clear();
+                (Ending::Familiar, self.count_together(state, done))
+            }
             Step::List => {
                 self.split(state, index, done.outcome.subtests.clone());
                 (Ending::Other, Some(done))
@@ -188,6 +204,9 @@ impl<'t> Suite<'t> {
                 done.outcome.traces.clear();
                 let discarded = test.count(done);
                 self.split(state, index, parts);
+                if step == Step::First {
+                    self.add_group(state, index);
+                }
                 (ending, discarded)
             }
         }
@@ -196,7 +215,7 @@ impl<'t> Suite<'t> {
     fn set_aside(&self, test: &mut Searched, step: Step, done: &Done) -> Ending {
         let is_over = self.target.now() >= self.after(1.0) || self.target.session().is_interrupted();
         match step {
-            Step::InGroup | Step::InRealTime | Step::Plain | Step::List => return Ending::Other,
+            Step::InGroup | Step::InRealTime | Step::Plain | Step::List | Step::Together => return Ending::Other,
             Step::First => test.steps.push_front(Step::First),
             _ => test.set_aside += u64::from(!is_over && test.runs > 0),
         }
@@ -239,6 +258,10 @@ impl<'t> Suite<'t> {
 
     /// Passes on to the shares what the test at `index` needs next.
     fn update(&self, state: &mut State, index: usize) {
+        if state.tests[index].is_group {
+            state.shares.tests[index].is_settled = self.is_group_settled(state, index);
+            return;
+        }
         let (test, share) = (&mut state.tests[index], &mut state.shares.tests[index]);
         let is_costly = share.spent > self.options.time.mul_f64(tuning::SHARE_BEFORE_OPINION);
         if test.runs >= tuning::RUNS_BEFORE_OPINION
@@ -248,6 +271,7 @@ impl<'t> Suite<'t> {
         {
             test.ask_for_opinions(self.target.sharing() != Sharing::Never);
         }
+        test.repeat_early_failures();
         share.is_urgent = test.runs > 0 && !test.steps.is_empty() || test.awaits_opinions();
         share.is_exclusive |=
             test.real_time.is_some() || matches!(test.steps.front(), Some(Step::InRealTime | Step::Plain));
@@ -267,7 +291,16 @@ impl Strategy for Suite<'_> {
         let Some(turn) = state.shares.next(self.after(1.0).saturating_sub(now)) else { return Ok(Next::Wait) };
         let test = &mut state.tests[turn.test];
         let step = test.next_step();
-        let job = self.job(test, step, turn.limit, number + 1);
+        let mut job = self.job(test, step, turn.limit, number + 1);
+        if step == Step::Together {
+            self.fill(&mut state, turn.test, &mut job);
+            if job.others.is_empty() {
+                state.shares.end(turn, Ending::Other, Duration::ZERO, Duration::ZERO);
+                state.shares.tests[turn.test].is_settled = true;
+                drop(state);
+                return self.next(number);
+            }
+        }
         Ok(Next::Run((turn, step, now, job.folder.clone()), job.into()))
     }
 

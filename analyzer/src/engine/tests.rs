@@ -30,6 +30,7 @@ fn search(tests: &[FakeTest], check: impl FnOnce(&[&Searched], &Fake)) {
         most_runs: u64::MAX,
         until_failure: false,
         seed: 1,
+        pause: Duration::from_millis(100),
         faults: Vec::new(),
         directory: directory.path().into(),
     };

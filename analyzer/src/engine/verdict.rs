@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::causes::Cause;
 use crate::explore::aim::Aim;
 use crate::report::escape::{Escaped, clip};
+use crate::report::twin;
 use crate::runner::replay::Replay;
 
 /// What the preemptions and delays of a run did.
@@ -75,6 +76,8 @@ pub(crate) struct Verdict {
     /// How to repeat a failure, whether it counts or not.
     pub(crate) replay: Option<Replay>,
     pub(crate) provocation: Provocation,
+    /// The choice that decides that failure, if an experiment has found it.
+    pub(crate) deciding: Option<twin::Cause>,
 }
 
 impl Verdict {

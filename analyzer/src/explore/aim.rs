@@ -129,7 +129,9 @@ impl Aim {
     /// Adds the plan that found the failure. Shrinking keeps the right lines, but only that plan shows how many of their
     /// arrivals must be held up for a new seed to fail too.
     pub fn found_by(self, plan: Option<&Schedule>, sources: Sources<'_>) -> Aim {
-        Aim { origin: plan.map_or(Vec::new(), |plan| Aim::new(plan, sources, &Change::default()).exact()), ..self }
+        let mut origin = plan.map_or(Vec::new(), |plan| Aim::new(plan, sources, &Change::default()).exact());
+        origin.retain(|injection| !injection.is_choice());
+        Aim { origin, ..self }
     }
 
     /// The test that failed.
@@ -207,7 +209,9 @@ impl Aim {
         let mut known = Vec::new();
         for Entry { injection: Injection { rule, effect }, lines, has_same_text } in &self.entries {
             let key = (&rule.at, rule.point, discriminant(effect), rule.duration_ns);
-            if known.contains(&key) || rule.at.is_some() && lines.is_empty() {
+            // A new seed makes its own choices, with their natural odds.
+            let is_choice = matches!(effect, Effect::Choose { .. });
+            if is_choice || known.contains(&key) || rule.at.is_some() && lines.is_empty() {
                 continue;
             }
             known.push(key);
@@ -215,10 +219,11 @@ impl Aim {
             let at = random.pick(if executed.is_empty() { &all } else { &executed }).map(|line| (*line).clone());
             let mut rule = widened(Rule { at, ..rule.clone() }, random, seen);
             let mut effect = *effect;
-            if uses_delays && !matches!(effect, Effect::Network(_)) {
+            let has_point = !matches!(effect, Effect::Network(_) | Effect::Pause | Effect::Stall);
+            if uses_delays && has_point {
                 (rule.duration_ns, effect) = (delay_ns, delay);
             }
-            let is_one_point = *has_same_text || matches!(effect, Effect::Network(_));
+            let is_one_point = *has_same_text || !has_point;
             plan.extend(if is_one_point { vec![Injection { rule, effect }] } else { at_every_point(&rule, effect) });
         }
         if let Some(line) = self.pick_nearby(&mut for_line, seen).filter(|_| adds_line) {
@@ -268,7 +273,7 @@ fn widened(rule: Rule, random: &mut Random, seen: &Seen) -> Rule {
 }
 
 /// Copies of `rule` for a line whose kind of operation is unknown.
-fn at_every_point(rule: &Rule, effect: Effect) -> Vec<Injection> {
+pub(crate) fn at_every_point(rule: &Rule, effect: Effect) -> Vec<Injection> {
     Vec::from(Point::ALL.map(|(point, ..)| Injection { rule: Rule { point, ..rule.clone() }, effect }))
 }
 

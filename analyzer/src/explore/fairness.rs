@@ -45,6 +45,18 @@ pub enum Doubt {
     Timeout(String),
     /// The program read the clock here.
     Deadline(String),
+    /// Several pauses together took longer than a test must survive.
+    Paused,
+    /// The tests ran in an order that the user's command does not use.
+    Shuffled,
+}
+
+impl Doubt {
+    /// Whether the test assumes that the machine is fast. It is then flaky if a short pause breaks it.
+    #[cfg(feature = "cli")]
+    pub(crate) fn is_about_speed(&self) -> bool {
+        !matches!(self, Doubt::Unfinished | Doubt::TimeLimit | Doubt::LabTiming | Doubt::Shuffled)
+    }
 }
 
 impl fmt::Display for Doubt {
@@ -57,6 +69,8 @@ impl fmt::Display for Doubt {
             Doubt::Slept(at) => write!(f, "the test waited for time, not for the program, at {at}"),
             Doubt::Timeout(at) => write!(f, "a timeout won at {at}, and does not without delays"),
             Doubt::Deadline(at) => write!(f, "the delays can change the comparison of times at {at}"),
+            Doubt::Paused => write!(f, "the pauses together are longer than --pause"),
+            Doubt::Shuffled => write!(f, "the command does not run the tests in this order"),
         }
     }
 }
@@ -116,8 +130,13 @@ pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources:
     // The weakest doubt comes last, because `confirm` may dismiss it.
     sleep_before(failure, &delays, &clocks, sources)
         .or(changed)
-        .or_else(|| rust_clock_reading(failure, sources))
+        .or_else(|| rust_clock_reading(failure, delays[0], sources))
         .or(is_test_delayed.then_some(Doubt::TestDelayed))
+        .or((is_assertion(failure) && delays.iter().any(is_pause)).then_some(Doubt::Paused))
+}
+
+fn is_pause(delay: &Event<'_>) -> bool {
+    matches!(delay.field("what"), Some("pause" | "stall"))
 }
 
 fn reports_wait(finding: &FindingNote) -> bool {
@@ -199,8 +218,15 @@ fn sleep_before(failure: Event<'_>, delays: &[Event<'_>], clocks: &Clocks, sourc
     Some(Doubt::Slept(sleep.src().unwrap_or("an unknown line").into()))
 }
 
-/// The Rust recorder does not see a program read the clock, so this looks at the source of the function that failed.
-fn rust_clock_reading(failure: Event<'_>, sources: Sources<'_>) -> Option<Doubt> {
+/// The last reading of the clock between the first delay and the failure. Only a simulation records those. In real time,
+/// this looks at the source of the function that failed.
+fn rust_clock_reading(failure: Event<'_>, first_delay: Event<'_>, sources: Sources<'_>) -> Option<Doubt> {
+    let trace = failure.trace();
+    if trace.source(failure.source()).header.meta("simulated").is_some() {
+        let readings = trace.events_saying(&[Kind::Log], "read").filter(|event| event.topic() == Some("clock"));
+        let reading = readings.filter(|event| (first_delay.id()..failure.id()).contains(&event.id())).last()?;
+        return Some(Doubt::Deadline(reading.src()?.into()));
+    }
     let (file, line) = failure.src()?.rsplit_once(':').filter(|(file, _)| file.ends_with(".rs"))?;
     let source = sources(file)?;
     let above: Vec<_> = source.lines().zip(1..=line.parse::<usize>().ok()?).collect();

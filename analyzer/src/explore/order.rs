@@ -14,8 +14,12 @@ use crate::model::{Event, EventId, Trace};
 const OWN_EVENTS: usize = 50;
 const OTHER_EVENTS: usize = 50_000;
 
+/// A preemption after which all other tasks go first, even preempted ones.
+#[cfg(feature = "cli")]
+pub(crate) const LAST: Effect = Effect::Preempt { rank: Some(1_000_000) };
+
 /// The plan of a run. Its seed decides the ranks.
-pub(super) fn sample() -> Vec<Injection> {
+pub(crate) fn sample() -> Vec<Injection> {
     let everywhere =
         |point| Injection { rule: Rule { point, ..Rule::default() }, effect: Effect::Preempt { rank: None } };
     Vec::from(Point::ALL.map(|(point, ..)| everywhere(point)))
@@ -28,7 +32,7 @@ pub fn by_line(plan: &[Injection], fired: &[Fired]) -> Vec<Injection> {
     for it in fired {
         let Some(mut injection) = plan.get(it.rule).cloned() else { continue };
         // The draws of a delay depend on whether its rule names a line.
-        if injection.is_preemption() {
+        if !injection.takes_time() {
             injection.rule.at.clone_from(&it.exact.rule.at);
             injection.rule.test.clone_from(&it.exact.rule.test);
         }

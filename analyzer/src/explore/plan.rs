@@ -4,6 +4,7 @@ use std::fmt;
 
 use peerscope_format::vocabulary::Kind;
 
+use super::choices::{self, Choice};
 use super::network::Fault;
 use crate::model::{Event, EventId, Trace};
 use crate::text::duration;
@@ -119,6 +120,18 @@ pub enum Effect {
     },
     /// A write to a simulated socket goes wrong. The rule's line is that at which the server listens.
     Network(Fault),
+    /// Any task of a simulation sleeps, as on a busy machine. The rule's point is ignored: an arrival is a visit to any
+    /// point of its line, a reading of the clock, or the end of a sleep. A duration of 0 only records the arrivals.
+    Pause,
+    /// The same for all tasks at once.
+    Stall,
+    /// A simulation makes a choice that depends on `salt`, and not on its seed. The rule's point is ignored.
+    Choose {
+        /// Which choices these are.
+        kind: Choice,
+        /// Decides them, together with the line and the number of each arrival.
+        salt: u64,
+    },
 }
 
 /// A rule with its effect.
@@ -136,6 +149,25 @@ impl Injection {
     pub fn is_preemption(&self) -> bool {
         matches!(self.effect, Effect::Preempt { .. })
     }
+
+    pub(crate) fn is_choice(&self) -> bool {
+        matches!(self.effect, Effect::Choose { .. })
+    }
+
+    /// Whether it can make a timer expire.
+    pub(crate) fn takes_time(&self) -> bool {
+        !self.is_preemption() && !self.is_choice() && !self.is_census()
+    }
+
+    /// Whether it only records the arrivals at which a pause is possible.
+    pub(crate) fn is_census(&self) -> bool {
+        self.effect == Effect::Pause && self.rule.duration_ns == 0
+    }
+
+    /// An effect that ignores the point, at every arrival.
+    pub(crate) fn everywhere(effect: Effect) -> Injection {
+        Injection { rule: Rule { point: Point::Sync, ..Rule::default() }, effect }
+    }
 }
 
 impl From<Rule> for Injection {
@@ -147,12 +179,15 @@ impl From<Rule> for Injection {
 impl fmt::Display for Injection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (subject, conditions) = (self.rule.subject(), self.rule.conditions(self.effect));
-        let duration = duration::format(self.rule.duration_ns);
+        let (at, duration) = (self.rule.at.as_deref().unwrap_or("any line"), duration::format(self.rule.duration_ns));
         match self.effect {
+            Effect::Pause => write!(f, "the task at {at} pauses for {duration}{conditions}"),
+            Effect::Stall => write!(f, "the whole process stalls for {duration} at {at}{conditions}"),
+            Effect::Choose { kind, salt } => write!(f, "{} at {at} is drawn from {salt}{conditions}", kind.subject()),
             Effect::Delay | Effect::DelayTest => write!(f, "{subject} is delayed by {duration}{conditions}"),
             Effect::Preempt { .. } => write!(f, "other tasks overtake {subject}{conditions}"),
             Effect::Network(fault) => {
-                let (at, what) = (self.rule.at.as_deref().unwrap_or("any line"), Fault::ALL[fault as usize].2);
+                let what = Fault::ALL[fault as usize].2;
                 let duration = if fault.has_duration() { format!(" {duration}") } else { String::new() };
                 write!(f, "a write to or from the server at {at} {what}{duration}{conditions}")
             }
@@ -175,6 +210,9 @@ pub fn encode_all(seed: u64, injections: &[Injection]) -> String {
             Effect::DelayTest => text += "\teffect=delay-test",
             Effect::Preempt { rank } => text += &format!("\teffect=preempt\trank={}", rank.unwrap_or(0)),
             Effect::Network(fault) => text += &format!("\teffect={}", fault.name()),
+            Effect::Pause => text += "\teffect=pause",
+            Effect::Stall => text += "\teffect=stall",
+            Effect::Choose { kind, salt } => text += &format!("\teffect=choose\tkind={}\tsalt={salt}", kind.name()),
         }
         for (key, value) in [("at", &rule.at), ("test", &rule.test), ("cluster", &rule.cluster), ("peer", &rule.peer)] {
             text.extend(value.as_ref().map(|value| format!("\t{key}={}", value.replace(['\t', '\n'], " "))));
@@ -196,7 +234,7 @@ pub struct Fired {
     pub rule: usize,
     /// An injection for this arrival alone.
     pub exact: Injection,
-    /// Its `fault` event.
+    /// Its `fault` event, or the `log` event of a choice.
     pub event: EventId,
 }
 
@@ -219,10 +257,13 @@ pub(super) fn test_name(event: Event<'_>) -> Option<String> {
     event.test().map(|test| event.trace().tests().name(test).into_owned())
 }
 
-/// The delays and preemptions that `trace` records, in its order.
+/// The injections that `trace` records, in its order.
 pub fn fired(trace: &Trace) -> Vec<Fired> {
     let fired = |event: Event<'_>| {
         let (point, effect) = match (event.field("point"), event.field("own")) {
+            _ if event.kind() == Some(Kind::Log) => (Point::Sync.name(), choices::recorded(event)?),
+            _ if event.field("what") == Some("pause") => (Point::Sync.name(), Effect::Pause),
+            _ if event.field("what") == Some("stall") => (Point::Sync.name(), Effect::Stall),
             (Some(point), Some(true)) => (point, Effect::DelayTest),
             (Some(point), _) => {
                 (point, event.field("network").and_then(Fault::from_name).map_or(Effect::Delay, Effect::Network))
@@ -243,7 +284,10 @@ pub fn fired(trace: &Trace) -> Vec<Fired> {
         let position = usize::try_from(event.field::<u64>("rule")?).ok()?;
         Some(Fired { rule: position, exact: Injection { rule, effect }, event: event.id() })
     };
-    trace.events_saying(&[Kind::Fault], "rule").filter_map(fired).collect()
+    let events = trace.events_saying(&[Kind::Fault], "rule").chain(trace.events_saying(&[Kind::Log], "salt"));
+    let mut all = Vec::from_iter(events.filter_map(fired));
+    all.sort_by_key(|it| it.event);
+    all
 }
 
 /// The delays that `trace` records, in its order.

@@ -8,19 +8,22 @@ use std::ops::RangeInclusive;
 
 use super::plan::{Effect, Injection, Rule};
 use super::source::split;
-pub use super::source::{Anchor, Sources};
 use crate::report::escape::clip;
 
+pub use super::source::{Anchor, Sources};
+
 /// Version 2 added preemptions, network faults, and delays of a test's own goroutine. Version 3 added `[failure]`.
-const VERSION: u64 = 3;
+/// Version 4 added pauses, choices, the other tests of a failure, and schedules that are only a seed.
+const VERSION: u64 = 4;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
 /// An hour. A longer delay is a typing error, since tests time out sooner.
 const MAX_DELAY_NS: u64 = 3_600_000_000_000;
-const TABLES: [&str; 3] = ["preemption", "delay", "fault"];
+const TABLES: [&str; 5] = ["preemption", "delay", "fault", "pause", "choice"];
 /// The recorders draw ranks up to this, which makes ties rare.
 const MAX_RANK: u64 = 1_000_000;
 const SCHEDULE_COMMENT: &str = "A schedule for `peerscope test --schedule`.";
+const SAVED_COMMENT: &str = "A failure that `peerscope test --simulate` tries first. Commit this file.";
 const RANDOM: &str = "random";
 const POSITIVE: RangeInclusive<u64> = 1..=i64::MAX as u64;
 
@@ -36,6 +39,9 @@ pub struct Failure {
     pub(super) anchor: Option<Anchor>,
     /// What happened, in words.
     pub title: String,
+    /// The tests that must run in the same process, and the seed that shuffles them.
+    pub(crate) others: Vec<String>,
+    pub(crate) shuffle: Option<u64>,
 }
 
 impl Failure {
@@ -49,7 +55,8 @@ impl Failure {
     ) -> Failure {
         let at = at.filter(|at| split(at).is_some());
         let anchor = at.as_deref().and_then(|at| Anchor::of(at, sources));
-        Failure { test, detector, at, anchor, title: clip(&title, MAX_TITLE).into_owned() }
+        let title = clip(&title, MAX_TITLE).into_owned();
+        Failure { test, detector, at, anchor, title, others: Vec::new(), shuffle: None }
     }
 
     /// What stays the same when the failure happens again, even if its line has moved.
@@ -89,7 +96,7 @@ impl Schedule {
     pub fn of(seed: u64, is_simulated: bool, injections: &[Injection], sources: Sources<'_>) -> Schedule {
         let anchor = |rule: &Rule| Anchor::of(rule.at.as_deref()?, sources);
         let mut entries = Vec::from_iter(injections.iter().map(|it| (it.clone(), anchor(&it.rule))));
-        entries.sort_by_key(|(it, _)| TABLES.iter().position(|name| *name == table(it)));
+        entries.sort_by_key(|(it, _)| position(it));
         Schedule { seed, is_simulated, entries, failure: None }
     }
 
@@ -158,20 +165,20 @@ impl Schedule {
     /// The contents of the file, in the oldest version that can express it.
     pub fn to_text(&self) -> String {
         let Schedule { seed, is_simulated, entries, failure } = self;
-        let (comment, version) = match failure {
-            Some(_) => ("A failure that `peerscope test --simulate` tries first. Commit this file.", VERSION),
-            None if entries.iter().all(|(it, _)| it.effect == Effect::Delay) => (SCHEDULE_COMMENT, 1),
-            None => (SCHEDULE_COMMENT, 2),
+        let (comment, least) = match failure {
+            Some(failure) => (SAVED_COMMENT, if failure.others.is_empty() { 3 } else { 4 }),
+            None => (SCHEDULE_COMMENT, if entries.is_empty() { 4 } else { 1 }),
         };
+        let version = entries.iter().map(|(it, _)| first_version(it.effect)).fold(least, u64::max);
         let mut out = format!("# {comment}\nversion = {version}\nseed = {seed}\nsimulated = {is_simulated}\n");
-        if let Some(Failure { test, detector, at, anchor, title }) = failure {
+        if let Some(Failure { test, detector, at, anchor, title, others, shuffle }) = failure {
             out += "\n[failure]\n";
             let keys =
                 [("test", text(test.as_ref())), ("detector", text(detector.as_ref())), ("at", text(at.as_ref()))];
-            write_keys(
-                &mut out,
-                keys.into_iter().chain(anchor_keys(anchor.as_ref())).chain([("title", text(Some(title)))]),
-            );
+            let names = Vec::from_iter(others.iter().map(|name| quote(name))).join(", ");
+            let others = (!others.is_empty()).then(|| format!("[{names}]"));
+            let last = [("others", others), ("shuffle", number(*shuffle)), ("title", text(Some(title)))];
+            write_keys(&mut out, keys.into_iter().chain(anchor_keys(anchor.as_ref())).chain(last));
         }
         for (injection @ Injection { rule, effect }, anchor) in entries {
             let ns = rule.duration_ns;
@@ -179,14 +186,17 @@ impl Schedule {
             let last = match effect {
                 Effect::Preempt { rank } => ("rank", Some(rank.map_or(quote(RANDOM), |rank| rank.to_string()))),
                 Effect::Network(fault) => ("kind", Some(quote(fault.name()))),
+                Effect::Choose { kind, .. } => ("kind", Some(quote(kind.name()))),
                 _ => ("duration", Some(quote(&duration))),
             };
+            let has_point = matches!(effect, Effect::Delay | Effect::DelayTest | Effect::Preempt { .. });
+            let salt = if let Effect::Choose { salt, .. } = effect { Some(*salt) } else { None };
             let is_fault = matches!(effect, Effect::Network(_));
             out += &format!("\n[[{}]]\n", table(injection));
             // The last key is required, so a table that is truncated is invalid.
             write_keys(
                 &mut out,
-                [("at", text(rule.at.as_ref())), ("point", (!is_fault).then(|| quote(rule.point.name())))],
+                [("at", text(rule.at.as_ref())), ("point", has_point.then(|| quote(rule.point.name())))],
             );
             write_keys(&mut out, anchor_keys(anchor.as_ref()));
             let conditions = [
@@ -198,6 +208,8 @@ impl Schedule {
                 ("per_million", number(rule.per_million)),
                 ("limit", number(rule.limit)),
                 ("task", (*effect == Effect::DelayTest).then(|| quote("test"))),
+                ("task", (*effect == Effect::Stall).then(|| quote("all"))),
+                ("salt", number(salt)),
                 ("duration", (is_fault && ns > 0).then(|| quote(&duration))),
                 last,
             ];
@@ -218,11 +230,26 @@ impl Schedule {
     }
 }
 
-fn table(injection: &Injection) -> &'static str {
+/// Where the entries with this effect stand in a file, and so in the plan of its replay.
+pub(crate) fn position(injection: &Injection) -> usize {
     match injection.effect {
-        Effect::Preempt { .. } => TABLES[0],
-        Effect::Delay | Effect::DelayTest => TABLES[1],
-        Effect::Network(_) => TABLES[2],
+        Effect::Preempt { .. } => 0,
+        Effect::Delay | Effect::DelayTest => 1,
+        Effect::Network(_) => 2,
+        Effect::Pause | Effect::Stall => 3,
+        Effect::Choose { .. } => 4,
+    }
+}
+
+fn table(injection: &Injection) -> &'static str {
+    TABLES[position(injection)]
+}
+
+fn first_version(effect: Effect) -> u64 {
+    match effect {
+        Effect::Delay => 1,
+        Effect::DelayTest | Effect::Preempt { .. } | Effect::Network(_) => 2,
+        Effect::Pause | Effect::Stall | Effect::Choose { .. } => 4,
     }
 }
 
@@ -333,7 +360,7 @@ mod tests {
     #[test]
     fn errors_name_the_line_and_the_cause() {
         for (from, to, line, why) in [
-            ("version = 1", "version = 4\nnovel = 1", 1, "upgrade Peerscope"),
+            ("version = 1", "version = 5\nnovel = 1", 1, "upgrade Peerscope"),
             ("nth = 3", "nth = 0", 17, "invalid `nth`"),
             ("nth = 3", "ntth = 3", 17, "unknown key `ntth`"),
             ("\"700ms\"", "\"700", 18, "invalid TOML"),

@@ -11,6 +11,9 @@ use super::steering::{Random, Steering, Strategy};
 use crate::model::Trace;
 use crate::report::Report;
 
+#[cfg(feature = "cli")]
+use super::pauses::Pauses;
+
 /// The first stage covers about this many events, so a small test gets many runs, and a long one leaves time for delays.
 const FIRST_STAGE_EVENTS: u64 = 100_000;
 /// Even the longest test gets two orders. The upper limit leaves a short search most of its runs for delays.
@@ -35,6 +38,10 @@ pub struct Search {
     steering: Steering,
     network: Network,
     seen: Seen,
+    #[cfg(feature = "cli")]
+    pauses: Pauses,
+    /// The testers of the labs assume that peers are fast, so a pause shows nothing there.
+    is_lab: bool,
     /// The size of the first trace.
     events: Option<u64>,
     /// How many runs there will be at most.
@@ -44,8 +51,17 @@ pub struct Search {
 impl Search {
     /// Before any run.
     pub fn new(means: Means, strategy: Strategy) -> Search {
-        let (steering, network, seen) = (Steering::new(strategy), Network::default(), Seen::default());
-        Search { means, steering, network, seen, events: None, runs: u64::MAX }
+        Search {
+            means,
+            steering: Steering::new(strategy),
+            network: Network::default(),
+            seen: Seen::default(),
+            #[cfg(feature = "cli")]
+            pauses: Pauses::default(),
+            is_lab: false,
+            events: None,
+            runs: u64::MAX,
+        }
     }
 
     /// Also tries these faults, which a healthy test may assume never happen.
@@ -64,6 +80,9 @@ impl Search {
         self.events.get_or_insert(trace.len() as u64);
         self.network.learn(trace);
         self.seen.add(trace);
+        #[cfg(feature = "cli")]
+        self.pauses.learn(trace);
+        self.is_lab |= crate::course::is_lab(trace);
         self.steering.learn(trace, report, &plan::delays(trace));
     }
 
@@ -83,16 +102,26 @@ impl Search {
         }
     }
 
-    /// As [`Search::plan`], but the stages take turns from the start, so that a few runs reach all of them.
+    /// The plan of the run at this position in the search of a suite. The stages take turns from the start, so that a few
+    /// runs reach all of them. One stage has pauses of `pause_ns`.
     #[cfg(feature = "cli")]
-    pub(crate) fn plan_in_turns(&mut self, position: u64, seed: u64) -> Vec<Injection> {
+    pub(crate) fn plan_in_turns(&mut self, position: u64, seed: u64, pause_ns: u64) -> Vec<Injection> {
         let mut random = Random(!seed);
-        match position % 4 {
+        let has_pauses = pause_ns > 0 && !self.is_lab;
+        let pauses = match position % 8 {
+            2 | 5 | 7 if has_pauses => self.pauses.plan(&mut random, pause_ns),
+            _ => Vec::new(),
+        };
+        let plan = match position % 8 {
             _ if position == 0 => Vec::new(),
-            1 | 3 => order::sample(),
-            2 => self.second_stage(&mut random, seed),
+            1 if has_pauses => [order::sample(), vec![Pauses::census()]].concat(),
+            1 | 3 | 6 => order::sample(),
+            7 if !pauses.is_empty() => [order::sample(), pauses].concat(),
+            _ if !pauses.is_empty() => pauses,
+            2 | 4 => self.second_stage(&mut random, seed),
             _ => [order::sample(), self.second_stage(&mut random, seed)].concat(),
-        }
+        };
+        [plan, super::choices::all(seed)].concat()
     }
 
     /// The plan of a run that is directed at a known failure.

@@ -303,7 +303,7 @@ impl Random {
         items.get(self.below(items.len().max(1) as u64) as usize)
     }
 
-    fn weighted(&mut self, weights: &[f64]) -> Option<usize> {
+    pub(super) fn weighted(&mut self, weights: &[f64]) -> Option<usize> {
         let mut rest = weights.iter().sum::<f64>() * self.below(1 << 32) as f64 / (1u64 << 32) as f64;
         weights.iter().position(|weight| {
             rest -= weight;

@@ -41,10 +41,37 @@ pub(crate) mod suite {
     /// More subtests than this are a table of cases, and stay together.
     pub(crate) const MAX_SUBTESTS: usize = 300;
 
+    /// The tests of a binary run together at most this often: more often if they are threads, whose order varies too.
+    pub(crate) const RUNS_IN_ORDER: u64 = 30;
+    pub(crate) const RUNS_AT_ONCE: u64 = 300;
+    /// Such a run has at most this many tests, which together take at most this share of the time.
+    pub(crate) const TESTS_IN_ORDER: usize = 200;
+    pub(crate) const TESTS_AT_ONCE: usize = 8;
+    pub(crate) const TOGETHER_SHARE: f64 = 0.03;
+
     /// The shrinking of one failure may take this share of the time.
     pub(crate) const SHRINK_SHARE: f64 = 0.125;
     /// A failure that is found near the end may be shrunk and replayed for this share of the time beyond it.
     pub(crate) const OVERTIME_SHARE: f64 = 0.08;
+}
+
+/// The experiments that find the deciding choice of a failure.
+pub(crate) mod experiment {
+    /// A failure without a cause is examined again when it recurs, up to this many times in all.
+    pub(crate) const EXAMINATIONS: u32 = 3;
+    /// A choice is the cause only if it also decides under this many other seeds. It may just shift the timing otherwise.
+    pub(crate) const OTHER_SEEDS: u64 = 3;
+    /// The tries to find values that pass, and a pair of orders. They nearly always suffice if one run in ten differs.
+    pub(crate) const TRIES: u64 = 40;
+    /// The tries to replace a pause by preemptions. Only one that is shorter than a timer's lateness gets them.
+    pub(crate) const TRIES_WITHOUT_PAUSE: u64 = 10;
+    pub(crate) const SHORT_PAUSE_NS: u64 = 500_000;
+    /// A margin is measured to this fraction of itself, or to the minimum. One that does not count needs less precision.
+    pub(crate) const PRECISION: u64 = 20;
+    pub(crate) const PRECISION_IN_DOUBT: u64 = 4;
+    pub(crate) const MIN_PRECISION_NS: u64 = 100_000;
+    /// Tests that run at once get this many seeds to meet in the same way again.
+    pub(crate) const SEEDS_AT_ONCE: u64 = 8;
 }
 
 /// The steps of `confirm`. Each share is of the time that is left when the step begins.

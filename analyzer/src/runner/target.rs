@@ -35,6 +35,11 @@ pub(crate) trait Target: Sync {
     /// Which tests share a process if a run has several.
     fn sharing(&self) -> Sharing;
 
+    /// How the tests of one binary meet under the user's own command.
+    fn meeting(&self) -> Meeting {
+        Meeting::Never
+    }
+
     /// A clock that stands still during builds.
     fn now(&self) -> Duration {
         self.session().now()
@@ -82,6 +87,14 @@ pub(crate) enum Sharing {
     /// The same, unless [`Run::jobs`] is set.
     WithoutJobs,
     Never,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Meeting {
+    Never,
+    InOrder,
+    Shuffled,
+    AtOnce,
 }
 
 /// One execution of a target.

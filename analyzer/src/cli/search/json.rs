@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use peerscope_analyzer::report;
+use peerscope_analyzer::report::{self, twin::PASSING};
 use serde_json::{Value, json};
 
 use super::summary::{Kept, Summary, Test};
@@ -32,6 +32,7 @@ fn test(test: &Test) -> Value {
         "name": test.id.to_string(), "package": test.id.package, "result": test.result.name(),
         "runs": test.runs, "failed": test.failed, "set_aside": test.set_aside, "has_choices": test.has_choices,
         "real_time": test.real_time, "shortfall": test.shortfall,
+        "cause": test.failures.iter().find_map(|found| found.run.verdict.deciding.as_ref()),
         "failures": Vec::from_iter(test.failures.iter().map(|found| failure(&found.run))),
         "not_counted": Vec::from_iter(test.excused.iter().chain(&test.differences).map(failure)),
         "warnings": Vec::from_iter(warnings),
@@ -42,10 +43,11 @@ fn failure(Kept { verdict, folder }: &Kept) -> Value {
     let (cause, title) = verdict.failure.as_ref().map(|(cause, title)| (cause, title)).unzip();
     let (detector, src) =
         cause.or(verdict.provocation.excused_cause.as_ref()).map(|it| it.finding()).unwrap_or_default();
-    let schedule = Some(folder.join(SCHEDULE)).filter(|file| file.is_file());
+    let [schedule, twin] = [folder.join(SCHEDULE), folder.join(PASSING).join(SCHEDULE)]
+        .map(|file| file.is_file().then(|| file.to_string_lossy().into_owned()));
     json!({
         "detector": detector, "src": src, "title": title.or(verdict.provocation.excused.as_ref()),
         "delays": verdict.provocation.delays, "replay": verdict.replay, "folder": folder.to_string_lossy(),
-        "schedule": schedule.as_ref().map(|file| file.to_string_lossy()),
+        "schedule": schedule, "passing_schedule": twin, "cause": verdict.deciding,
     })
 }

@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::Path;
 
-use peerscope_analyzer::report::escape::{Escaped, clip};
+use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
+use peerscope_analyzer::report::twin::CauseKind;
 
 use super::summary::{Found, Kept, Summary, Test};
+use crate::engine::Verdict;
 use crate::engine::suite::test::TestResult;
 
 /// Further failures get their first lines and their replay, which prints the rest.
@@ -47,28 +49,48 @@ impl Report<'_> {
             for found in &test.failures {
                 // Without a line, two tests need not fail for the same reason.
                 let line = found.run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
-                let key = (found.run.verdict.cause(), line.is_none().then_some(&test.id));
+                let deciding = found.run.verdict.deciding.as_ref().map(|it| (it.kind.label(), &it.src));
+                let key = (found.run.verdict.cause(), line.is_none().then_some(&test.id), test.result, deciding);
                 let place = *places.entry(key).or_insert(groups.len());
                 groups.resize_with(groups.len().max(place + 1), Vec::new);
                 groups[place].push((test, found));
             }
         }
+        // Of the tests that a pause breaks, those with the least margin fail most often.
+        let margin = |(_, found): &(&Test, &Found)| found.run.verdict.deciding.as_ref().and_then(|it| it.margin_ms);
+        groups.sort_by(|one, other| margin(&one[0]).unwrap_or(0.0).total_cmp(&margin(&other[0]).unwrap_or(0.0)));
         for (number, group) in groups.iter().enumerate() {
-            for (index, (test, Found { run, results })) in group.iter().enumerate() {
-                let label = if test.real_time.is_some() { " in real time" } else { "" };
-                let counts = format!("{} of {} failed{label}", test.failed, plural(test.runs, "run"));
-                let cause = Escaped(run.verdict.cause());
-                let same = if index > 0 { "also " } else { "" };
-                writeln!(out, "{}  {} ({counts}): {same}{cause}", test.result.name(), self.name(test))?;
-                if index == 0 && run.verdict.provocation.needed > 0 {
-                    run.verdict.provocation.write(out, "  ")?;
-                }
-                if index == 0 && number < MAX_STORIES {
-                    results.write_story(out, &run.folder)?;
-                } else if index == 0 {
-                    writeln!(out, "  {}", title(run))?;
-                }
-                run.verdict.replay.iter().try_for_each(|replay| replay.write(out, ""))?;
+            let (test, Found { run, results }) = group[0];
+            let Verdict { deciding, provocation, replay, .. } = &run.verdict;
+            let label = if test.real_time.is_some() { " in real time" } else { "" };
+            match deciding {
+                Some(deciding) => writeln!(out, "{}", Escaped(clip(&deciding.headline(), 600)))?,
+                None if test.result == TestResult::Fails => writeln!(out, "fails in every run{label}")?,
+                None => writeln!(out, "flaky{label}, cause unknown")?,
+            }
+            for (test, Found { run, .. }) in group.iter().take(MAX_LINES) {
+                let counts = format!("{} of {} failed", test.failed, plural(test.runs, "run"));
+                writeln!(out, "  {} ({counts}): {}", self.name(test), Escaped(run.verdict.cause()))?;
+            }
+            if group.len() > MAX_LINES {
+                writeln!(out, "  and {} more tests (see --format json)", group.len() - MAX_LINES)?;
+            }
+            if deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 {
+                provocation.write(out, "  ")?;
+            }
+            // A failed assertion with a known cause needs no story.
+            let is_assertion = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.is_assertion());
+            let has_story = number < MAX_STORIES && !(is_assertion && deciding.is_some());
+            if !has_story {
+                writeln!(out, "  {}", title(run))?;
+            }
+            deciding.iter().try_for_each(|deciding| writeln!(out, "  fix: {}", deciding.remedy))?;
+            if has_story {
+                results.write_story(out, &run.folder)?;
+            }
+            replay.iter().try_for_each(|replay| replay.write(out, "  "))?;
+            if !has_story {
+                writeln!(out, "  next: peerscope view {}", quoted(&run.folder))?;
             }
             writeln!(out)?;
         }
@@ -135,7 +157,16 @@ impl Report<'_> {
             "fails only under Peerscope",
             tests().filter_map(|test| Some(with_replay(test, test.differences.first()?))),
         )?;
-        list(out, "fails only with delays", tests().filter_map(|test| Some(with_replay(test, test.excused.first()?))))?;
+        let is_shuffled = |run: &Kept| run.verdict.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::OtherTest);
+        for (label, wanted) in [("fails only when shuffled", true), ("fails only with delays", false)] {
+            let first = |test: &'_ Test| {
+                let run =
+                    test.excused.iter().find(|run| is_shuffled(run) == wanted).filter(|_| test.failures.is_empty())?;
+                let why = run.verdict.deciding.as_ref().map(|it| Escaped(clip(&it.text, 300)).to_string());
+                Some(why.map_or_else(|| with_replay(test, run), |why| format!("{}: {why}", self.name(test))))
+            };
+            list(out, label, tests().filter_map(first))?;
+        }
         let mut seen = BTreeSet::new();
         let warnings =
             self.summary.with(TestResult::Passed).flat_map(|test| test.warnings.iter().map(move |it| (test, it)));

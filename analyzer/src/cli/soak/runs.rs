@@ -151,7 +151,7 @@ impl Strategy for Soak<'_> {
             seed: self.target().session().options.simulate.then_some(seed),
             ..Run::default()
         };
-        Ok(Next::Run(number, Job { folder, run, test: None, plan: provoked }.into()))
+        Ok(Next::Run(number, Job { folder, run, test: None, others: Vec::new(), plan: provoked }.into()))
     }
 
     fn finished(&self, number: usize, done: Result<Done, Error>) -> Result<(), Error> {
@@ -187,7 +187,7 @@ impl Soak<'_> {
             return Err(Error::Other(format!("{NO_MATCH}; check the test names in the command")));
         }
         let mut record = self.evaluate(number, outcome, folder);
-        if let Some(Verdict { failure, replay, provocation }) =
+        if let Some(Verdict { failure, replay, provocation, .. }) =
             Some(done.verdict.clone()).filter(|_| plan.provoker.is_some() && outcome.unreadable.is_none())
         {
             let (cause, title) = failure.unzip();

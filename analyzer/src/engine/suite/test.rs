@@ -6,7 +6,7 @@ use std::{fs, mem};
 
 use peerscope_format::value::Value;
 
-use crate::detect::finding::{Class, Severity, TEST_FAILED};
+use crate::detect::finding::{Class, Severity};
 use crate::engine::campaign::Done;
 use crate::engine::provoker::Provoker;
 use crate::explore::novelty::Novelty;
@@ -25,6 +25,10 @@ pub(crate) enum Step {
     /// Tries the saved failure with this index.
     Saved(usize),
     Search,
+    /// Repeats the failure with this index, which can be examined now that the test has passed.
+    Again(usize),
+    /// Runs several tests in one process.
+    Together,
     /// Lists the subtests of a test that has not got through them.
     List,
     /// Second opinions on a test that has only failed: among the tests around it, without the simulator, and without
@@ -82,6 +86,10 @@ pub(crate) struct Searched {
     pub(crate) has_choices: bool,
     /// Whether other entries stand for it, such as its subtests.
     pub(super) is_replaced: bool,
+    /// Whether it stands for the tests of a binary in one process.
+    pub(super) is_group: bool,
+    /// How many of its failures came before its first passing run.
+    early_failures: usize,
     is_skipped: bool,
     has_listed: bool,
     has_asked: bool,
@@ -109,6 +117,8 @@ impl Searched {
             obstacle: None,
             has_choices: true,
             is_replaced: false,
+            is_group: false,
+            early_failures: 0,
             is_skipped: false,
             has_listed: false,
             has_asked: false,
@@ -147,10 +157,14 @@ impl Searched {
     /// Whether it has a failure that no second opinion will take back.
     pub(super) fn has_certain_failure(&self) -> bool {
         let is_examined = self.has_asked && self.steps.is_empty() || self.real_time.is_some();
-        self.result() == TestResult::Flaky || self.result() == TestResult::Fails && is_examined
+        self.result() == TestResult::Flaky && self.steps.is_empty() || self.result() == TestResult::Fails && is_examined
     }
 
     pub(super) fn next_step(&mut self) -> Step {
+        if self.is_group {
+            self.position += 1;
+            return Step::Together;
+        }
         self.steps.pop_front().unwrap_or(if self.real_time.is_some() { Step::Repeat } else { Step::Search })
     }
 
@@ -196,11 +210,17 @@ impl Searched {
         let (provocation, has_failed) = (&done.verdict.provocation, done.verdict.has_failed());
         self.runs += 1;
         self.failed += u64::from(has_failed);
-        self.passed += u64::from(!has_failed && provocation.excused.is_none());
+        // The twin of a failure is a run that passed.
+        let has_twin = self.passed == 0 && done.verdict.deciding.is_some();
+        self.passed += u64::from(!has_failed && provocation.excused.is_none() || has_twin);
+        self.runs += u64::from(has_twin);
+        if self.passed == 0 {
+            self.early_failures = self.failures.len() + usize::from(has_failed);
+        }
         if has_failed {
             // Of two runs that end at once, the one that was not shrunk ends first.
             match self.failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
-                Some(other) if provocation.shrunk && !other.verdict.provocation.shrunk => {
+                Some(other) if provocation.shrunk && other.verdict.deciding.is_none() => {
                     let _ = fs::remove_dir_all(mem::replace(other, done).folder);
                 }
                 Some(_) => return Some(done),
@@ -214,7 +234,15 @@ impl Searched {
         None
     }
 
-    fn is_subtest(&self) -> bool {
+    /// Plans to repeat the failures from before its first passing run, which had nothing to be compared with.
+    pub(super) fn repeat_early_failures(&mut self) {
+        if self.passed > 0 && self.real_time.is_none() {
+            let early = 0..mem::take(&mut self.early_failures).min(self.failures.len());
+            self.steps.extend(early.filter(|index| self.failures[*index].verdict.deciding.is_none()).map(Step::Again));
+        }
+    }
+
+    pub(super) fn is_subtest(&self) -> bool {
         self.id.name.as_ref().is_some_and(|name| name.contains('/'))
     }
 
@@ -250,10 +278,7 @@ impl Searched {
         self.has_asked = true;
         self.steps.extend((has_group && self.id.name.is_some()).then_some(Step::InGroup));
         // What a detector proves from the events is a bug even if a real machine seldom shows it.
-        let is_unproved = |done: &Done| {
-            let detector = done.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().0);
-            matches!(detector, None | Some(TEST_FAILED | "task-panicked"))
-        };
+        let is_unproved = |done: &Done| done.verdict.failure.as_ref().is_none_or(|(cause, _)| cause.is_assertion());
         self.steps.extend(self.failures.iter().all(is_unproved).then_some(Step::InRealTime));
     }
 

@@ -6,6 +6,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::{Failure, MAX_DELAY_NS, MAX_RANK, POSITIVE, RANDOM, Schedule, TABLES, VERSION};
+use crate::explore::choices::Choice;
 use crate::explore::network::Fault;
 use crate::explore::plan::{Effect, Injection, Point, Rule};
 use crate::explore::source::{Anchor, split};
@@ -83,11 +84,12 @@ pub(super) fn parse(text: &str) -> Result<Schedule, Problem> {
         }
     }
     keys.finish()?;
+    // A saved failure or its passing twin may need nothing but a seed.
+    let may_be_empty = failure.is_some() || version >= 4;
     Ok(Schedule {
         seed: keys.require("seed", seed)?,
         is_simulated: keys.require("simulated", is_simulated)?,
-        // A saved failure may need nothing but its seed.
-        entries: keys.require("[[delay]]", Some(entries).filter(|all| !all.is_empty() || failure.is_some()))?,
+        entries: keys.require("[[delay]]", Some(entries).filter(|all| !all.is_empty() || may_be_empty))?,
         failure,
     })
 }
@@ -95,8 +97,12 @@ pub(super) fn parse(text: &str) -> Result<Schedule, Problem> {
 fn parse_failure(mut keys: Keys<'_>) -> Result<Failure, Problem> {
     let (at, anchor) = parse_line(&mut keys)?;
     let (test, detector, title) = (keys.text("test")?, keys.text("detector")?, keys.text("title")?);
+    let others = keys.take("others", "an array of test names", |value| {
+        value.as_array()?.iter().map(|name| name.get_ref().as_str().map(str::to_owned)).collect()
+    })?;
+    let (others, shuffle) = (others.unwrap_or_default(), keys.number("shuffle", 0..=*POSITIVE.end())?);
     keys.finish()?;
-    Ok(Failure { test, detector, at, anchor, title: keys.require("title", title)? })
+    Ok(Failure { test, detector, at, anchor, title: keys.require("title", title)?, others, shuffle })
 }
 
 /// The keys that name a source line.
@@ -124,6 +130,16 @@ fn parse_effect(keys: &mut Keys<'_>, table: &str) -> Result<Result<(Point, Effec
         let fault = keys.take("kind", &format!("one of {kinds}"), |value| Fault::from_name(value.as_str()?))?;
         let ns = if fault.is_none_or(Fault::has_duration) { duration(keys)? } else { Ok(0) };
         return Ok(fault.ok_or("kind").and_then(|fault| Ok((Point::Request, Effect::Network(fault), ns?))));
+    }
+    if table == "pause" {
+        let stall = keys.take("task", "\"all\"", |value| (value.as_str()? == "all").then_some(Effect::Stall))?;
+        return Ok(duration(keys)?.map(|ns| (Point::Sync, stall.unwrap_or(Effect::Pause), ns)));
+    }
+    if table == "choice" {
+        let kinds = Choice::ALL.map(|(_, name, _)| name).join(", ");
+        let kind = keys.take("kind", &format!("one of {kinds}"), |value| Choice::from_name(value.as_str()?))?;
+        let salt = keys.number("salt", 0..=*POSITIVE.end())?.ok_or("salt");
+        return Ok(kind.ok_or("kind").and_then(|kind| Ok((Point::Sync, Effect::Choose { kind, salt: salt? }, 0))));
     }
     let points = Point::ALL.map(|(_, name, _)| name).join(", ");
     let point = keys.take("point", &format!("one of {points}"), |value| Point::from_name(value.as_str()?))?;

@@ -13,6 +13,7 @@ use crate::runner::captured::{self, Tail};
 use crate::runner::os::Job;
 use crate::runner::session::Session;
 use crate::runner::supervisor::wait;
+use crate::runner::target::Run;
 use crate::runner::{cache, private};
 
 /// A value of `-exec` that saves how Go calls each test binary, in the directory that [`CALLS`] names.
@@ -74,13 +75,19 @@ impl Direct {
         Some(Duration::from_nanos(super::duration_ns(text.trim_start_matches('-')))).filter(|it| !it.is_zero())
     }
 
-    /// The call of the binary, for all selected tests or for one.
-    pub(crate) fn command(&self, test: Option<&str>) -> Command {
+    /// Whether the user's command runs the tests in a random order.
+    pub(crate) fn shuffles(&self) -> bool {
+        self.arguments.iter().any(|word| narrow::shuffle_value(&word.into()).is_some_and(|value| value != "off"))
+    }
+
+    /// The call of the binary, for all selected tests or for those of `run`.
+    pub(crate) fn command(&self, run: &Run<'_>) -> Command {
+        let own = run.test.and_then(|test| narrow::with_filter(self.arguments.clone(), test));
+        let flag = |word: &String| OsString::from(if word == "-run" { "-test.run" } else { word });
+        let mut arguments = Vec::from_iter(own.as_ref().unwrap_or(&self.arguments).iter().map(flag));
+        narrow::with_others(&mut arguments, run.test.unwrap_or_default(), run.others, run.shuffle);
         let mut command = Command::new(&self.binary);
-        match test.and_then(|test| narrow::with_filter(self.arguments.clone(), test)) {
-            Some(arguments) => command.args(arguments.iter().map(|it| if it == "-run" { "-test.run" } else { it })),
-            None => command.args(&self.arguments),
-        };
+        command.args(arguments);
         command.current_dir(&self.directory).env("PWD", &self.directory);
         command
     }
@@ -95,7 +102,7 @@ impl Direct {
     /// The tests, fuzz tests and examples in the binary. It is `None` if `TestMain` gets in the way.
     pub(crate) fn list(&self, session: &Session) -> Option<Vec<String>> {
         const PATIENCE: Duration = Duration::from_secs(5);
-        let (mut command, folder) = (self.command(None), cache::Temporary::new("runs").ok()?);
+        let (mut command, folder) = (self.command(&Run::default()), cache::Temporary::new("runs").ok()?);
         let output = private::create(&folder.path().join(captured::OUTPUT)).ok()?;
         command.arg("-test.list=.").env("PATH", &self.path).env_remove("PEERSCOPE_TRACE");
         command.stdin(Stdio::null()).stdout(output).stderr(Stdio::null());

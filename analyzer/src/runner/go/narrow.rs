@@ -39,6 +39,32 @@ pub(crate) fn to_test(command: &[OsString], test: &str) -> Option<Vec<OsString>>
     Some(words.into_iter().map(OsString::from).collect())
 }
 
+/// Adds further tests to `words`, which [`with_filter`] has restricted to `test`, and sets the order of all of them.
+pub(crate) fn with_others(words: &mut Vec<OsString>, test: &str, others: &[String], shuffle: Option<u64>) {
+    let own = format!("^{}$", regex::escape(test));
+    let filter = |words: &[OsString]| words.iter().position(|it| it.to_str().is_some_and(|it| it.starts_with(&own)));
+    let Some(at) = filter(words).filter(|_| !others.is_empty()) else { return };
+    let rest = words[at].to_string_lossy()[own.len()..].to_owned();
+    let names = Vec::from_iter([test].into_iter().chain(others.iter().map(String::as_str)).map(regex::escape));
+    words[at] = format!("^({})${rest}", names.join("|")).into();
+    let flag = if words[at - 1] == "-run" { "-shuffle" } else { "-test.shuffle" };
+    let order = shuffle.map(|seed| OsString::from(format!("{flag}={seed}")));
+    match words.iter().position(|word| shuffle_value(word).is_some()) {
+        Some(given) => {
+            let length = if shuffle_value(&words[given]) == Some("") { 2 } else { 1 };
+            words.splice(given..words.len().min(given + length), order);
+        }
+        None => _ = words.splice(at + 1..at + 1, order),
+    }
+}
+
+/// The value of a `-shuffle` flag. It is empty if the next word has it.
+pub(super) fn shuffle_value(word: &OsString) -> Option<&str> {
+    let word = word.to_str()?;
+    let (flag, value) = word.split_once('=').unwrap_or((word, ""));
+    (flag.starts_with('-') && matches!(flag.trim_start_matches('-'), "shuffle" | "test.shuffle")).then_some(value)
+}
+
 /// The `go test` command with the import path of one `package` in place of its own patterns.
 pub(crate) fn to_package(command: &[OsString], package: &str, known: &Packages) -> Vec<OsString> {
     let is_pattern = |word: &str| word.starts_with('.') || word.ends_with("...") || known.find(word).is_some();
@@ -104,6 +130,20 @@ mod tests {
     fn a_subtest_replaces_one_level_of_the_pattern() {
         assert_eq!(to_test(&words("go,test"), "TestA/a+b"), Some(words(r"go,test,-run,^TestA$/^a\+b$")));
         assert_eq!(to_test(&words("go,test,-run=A/x/y"), "TestA/x1"), Some(words("go,test,-run,^TestA$/^x1$/y")));
+    }
+
+    #[test]
+    fn other_tests_join_the_pattern_and_replace_the_order() {
+        for (given, shuffle, expected) in [
+            ("go,test,-run,^A$/x,.", None, "go,test,-run,^(A|B)$/x,."),
+            ("go,test,-run,^A$,.", Some(7), "go,test,-run,^(A|B)$,-shuffle=7,."),
+            ("go,test,-run,^A$,-shuffle,on,.", Some(7), "go,test,-run,^(A|B)$,-shuffle=7,."),
+            ("-test.run,^A$,-test.shuffle=on", Some(7), "-test.run,^(A|B)$,-test.shuffle=7"),
+        ] {
+            let mut command = words(given);
+            with_others(&mut command, "A", &["B".into()], shuffle);
+            assert_eq!(command, words(expected));
+        }
     }
 
     #[test]

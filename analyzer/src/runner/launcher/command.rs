@@ -25,7 +25,7 @@ use crate::runner::simulation::hangs::{self, Watcher};
 use crate::runner::simulation::left_out::{LeftOut, SELECTION, Selection};
 use crate::runner::simulation::refusal::{self, Refusal};
 use crate::runner::supervisor::{End, Supervisor, wait};
-use crate::runner::target::{Presence, Run, Sharing, Target, TestId};
+use crate::runner::target::{Meeting, Presence, Run, Sharing, Target, TestId};
 use crate::runner::{Error, cache, cargo, private, simulation};
 
 /// One way to build the command.
@@ -122,9 +122,18 @@ impl Target for CommandTarget {
         {
             words = narrow::to_package(&words, &binary.package, packages);
         }
-        match run.test {
-            Some(test) => narrow::to_test(&words, test),
-            None => Some(words),
+        if let Some(test) = run.test {
+            words = narrow::to_test(&words, test)?;
+            narrow::with_others(&mut words, test, run.others, run.shuffle);
+        }
+        Some(words)
+    }
+
+    fn meeting(&self) -> Meeting {
+        match self.build.binaries.first().filter(|_| go::is_test(&self.session.command)) {
+            Some(binary) if binary.shuffles() => Meeting::Shuffled,
+            Some(_) => Meeting::InOrder,
+            None => Meeting::Never,
         }
     }
 
@@ -351,7 +360,7 @@ impl CommandTarget {
             command.args(arguments);
             command
         };
-        let mut command = build.direct(run).map_or_else(with_go, |direct| direct.command(run.test));
+        let mut command = build.direct(run).map_or_else(with_go, |direct| direct.command(run));
         command.envs(place.variables().map_err(Error::Other)?);
         if let Some(overlay) = &build.overlay {
             overlay.apply(&mut command, place);

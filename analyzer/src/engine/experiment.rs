@@ -1,0 +1,254 @@
+//! Finds the choice that decides a simulated failure, by changing choices until one run fails and its twin passes.
+//!
+//! Shrinking has already reduced the injections. If none is left, the seed or the values of the base are to blame. The
+//! failure is then moved to a setup that passes, where it is an injection again.
+
+use std::fs;
+
+use super::attempts::{Attempts, fails_alike, minimize};
+use super::schedules;
+use super::trial::{Setup, Trial};
+use crate::explore::choices::{self, Choice};
+use crate::explore::explain::{self, Deciding};
+use crate::explore::fairness::Baseline;
+use crate::explore::plan::{Effect, Injection, Rule};
+use crate::explore::tuning::experiment as tuning;
+use crate::explore::{aim, order, schedule};
+use crate::report::twin::{Cause, PASSING};
+use crate::runner::Error;
+use crate::runner::target::Meeting;
+
+/// More injections than these are no cause that a reader could act on.
+const MAX_DECIDING: usize = 4;
+
+/// How a run ended, compared with the failure that is being examined.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Probe {
+    Passes,
+    FailsAlike,
+    /// It failed in another way, or there was no time for it.
+    Unknown,
+}
+
+/// `setup` with another seed. The seeds of a search are consecutive, so these are far from them.
+fn reseeded(setup: &Setup, number: u64) -> Setup {
+    Setup { seed: (setup.seed % 1_000_000_007 + 7_777_777 * number) % 1_000_000_007, ..setup.clone() }
+}
+
+impl Attempts<'_> {
+    /// Reduces `best` to its deciding choice. Returns that, if a twin without it has passed.
+    pub(super) fn explain(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
+        if best.fired.is_empty() && !(self.provoker.has_passed() && self.move_to_passing_setup(best)?) {
+            return Ok(None);
+        }
+        if best.delays() > 0 && best.fired.len() <= MAX_DECIDING {
+            self.find_margin(best)?;
+        }
+        if best.fired.len() > MAX_DECIDING || self.target.session().is_interrupted() {
+            return Ok(None);
+        }
+        self.reduce_base(best)?;
+        // The simulators record more about a rule for one line, and a replay has the rules in this order.
+        let (setup, mut exact) = (best.setup.clone(), best.by_arrival());
+        exact.sort_by_key(schedule::position);
+        if !self.replace(best, (&setup, &exact), fails_alike)? {
+            return Ok(None);
+        }
+        // One that does not count has had its control, which is its twin.
+        if best.counts() {
+            let Some(twin) = self.keep_twin(&setup)? else { return Ok(None) };
+            self.baseline = Baseline::default();
+            twin.traces().for_each(|(trace, _)| self.baseline.add(trace));
+            self.assess(best);
+        }
+        let sources = schedules::sources(self.target.session().source_root());
+        let is_clock = |it: &Injection| matches!(it.effect, Effect::Choose { kind: Choice::Clock, .. });
+        let ([trace], Some(failed)) = (&best.outcome.traces[..], &best.failed) else { return Ok(None) };
+        let needs_clock = matches!(&setup.base[..], [only] if is_clock(only)) && best.counts() && !self.is_spent(best);
+        Ok(Deciding { trace, fired: &best.fired, limit: failed.limit.as_ref(), needs_clock, sources: &sources }.cause())
+    }
+
+    /// Reduces the tests that share a process with the one that failed. Returns a cause if it needs any of them.
+    pub(super) fn explain_by_others(&self, best: &mut Trial) -> Result<Option<Cause>, Error> {
+        let Setup { test, others, .. } = best.setup.clone();
+        let id = best.failed.as_ref().and_then(|failed| failed.test.as_ref());
+        let Some(victim) = best.outcome.tests.iter().find(|test| Some(&test.id) == id) else { return Ok(None) };
+        let (victim, plan) = (victim.name.clone(), best.plan.clone());
+        let others = Vec::from_iter(test.into_iter().chain(others).filter(|name| *name != victim));
+        (best.setup.test, best.setup.others) = (Some(victim), others.clone());
+        let is_at_once = self.target.meeting() == Meeting::AtOnce;
+        let seeds = if is_at_once { tuning::SEEDS_AT_ONCE } else { 1 };
+        let fails_in = |best: &mut Trial, setup: Setup| {
+            for number in 0..seeds {
+                let setup = if number == 0 { setup.clone() } else { reseeded(&setup, number) };
+                match self.adopt(best, &setup, &plan)? {
+                    Some(false) => {}
+                    result => return Ok(result),
+                }
+            }
+            Ok(Some(false))
+        };
+        let alone = |best: &Trial| Setup { others: Vec::new(), shuffle: None, ..best.setup.clone() };
+        if fails_in(best, alone(best))? != Some(false) {
+            return Ok(None);
+        }
+        if best.setup.shuffle.is_some() && self.target.meeting() != Meeting::Shuffled {
+            fails_in(best, Setup { shuffle: None, ..best.setup.clone() })?;
+        }
+        minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }))?;
+        // The test may be flaky by itself, and the others only shift its timing. It then passes under most seeds.
+        let (mut recurs, setup) = (false, best.setup.clone());
+        for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
+            recurs = recurs || self.probe(best, &reseeded(&setup, seeds + number), &plan)? == Probe::FailsAlike;
+        }
+        self.shrink(best)?;
+        self.reduce_base(best)?;
+        let has_twin = recurs && self.keep_twin(&alone(best))?.is_some();
+        Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once)))
+    }
+
+    fn probe(&self, best: &mut Trial, setup: &Setup, plan: &[Injection]) -> Result<Probe, Error> {
+        let mut result = Probe::Unknown;
+        if !self.is_spent(best) {
+            self.replace(best, (setup, plan), |trial, best| {
+                if trial.has_passed() {
+                    result = Probe::Passes;
+                } else if fails_alike(trial, best) {
+                    result = Probe::FailsAlike;
+                }
+                false
+            })?;
+        }
+        Ok(result)
+    }
+
+    /// Whether each of some other seeds gives this result.
+    fn always(&self, best: &mut Trial, setup: &Setup, plan: &[Injection], result: Probe) -> Result<bool, Error> {
+        for number in 1..=tuning::OTHER_SEEDS {
+            if self.probe(best, &reseeded(setup, number), plan)? != result {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Makes a failure that needs no injection one that does.
+    fn move_to_passing_setup(&self, best: &mut Trial) -> Result<bool, Error> {
+        let (setup, values) = (best.setup.clone(), best.used_base());
+        let is_moved = !values.is_empty()
+            && self.always(best, &setup, &[], Probe::FailsAlike)?
+            && self.blame_values(best, &setup, values)?
+            || self.blame_order(best, &setup, tuning::TRIES)?;
+        if is_moved {
+            self.minimize(best)?;
+        }
+        Ok(is_moved)
+    }
+
+    /// Injects the `values` of a failing `setup` into a base with which it passes.
+    fn blame_values(&self, best: &mut Trial, setup: &Setup, values: Vec<Injection>) -> Result<bool, Error> {
+        for number in 1..=tuning::TRIES {
+            let passing = Setup { base: choices::all(reseeded(setup, number).seed), ..setup.clone() };
+            if self.probe(best, &passing, &[])? != Probe::Passes {
+                continue;
+            }
+            let fails = |plan: &[Injection]| Ok(Some(self.probe(best, &passing, plan)? == Probe::FailsAlike));
+            let kinds = minimize(values, fails)?;
+            return Ok(self.always(best, &passing, &[], Probe::Passes)?
+                && self.always(best, &passing, &kinds, Probe::FailsAlike)?
+                && self.adopt(best, &passing, &kinds)? == Some(true));
+        }
+        Ok(false)
+    }
+
+    /// Looks for a seed that passes by itself, and fails with preemptions.
+    fn blame_order(&self, best: &mut Trial, setup: &Setup, tries: u64) -> Result<bool, Error> {
+        for setup in (1..=tries).map(|number| reseeded(setup, number)) {
+            if self.probe(best, &setup, &[])? == Probe::Passes
+                && self.adopt(best, &setup, &order::sample())? == Some(true)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Shortens the delays and pauses as far as the failure allows. If it needs no time at all, preemptions replace them.
+    fn find_margin(&self, best: &mut Trial) -> Result<(), Error> {
+        let (setup, exact, whole) = (best.setup.clone(), best.by_arrival(), best.paused_ns());
+        let as_preemption = |it: &Injection| match it.takes_time() {
+            true => aim::at_every_point(&Rule { at: it.rule.at.clone(), ..Rule::default() }, order::LAST),
+            false => vec![it.clone()],
+        };
+        if self.adopt(best, &setup, &Vec::from_iter(exact.iter().flat_map(as_preemption)))? == Some(true) {
+            return self.minimize(best);
+        }
+        let scaled = |ns: u64| {
+            let scale = |own: u64| (u128::from(own) * u128::from(ns) / u128::from(whole)) as u64;
+            let mut plan = exact.clone();
+            plan.iter_mut()
+                .filter(|it| it.rule.duration_ns > 0)
+                .for_each(|it| it.rule.duration_ns = scale(it.rule.duration_ns).max(1));
+            plan
+        };
+        let (limit, mut passes, mut fails) = (self.provoker.pause_ns.unwrap_or(0), 0, whole);
+        loop {
+            let precision = if best.counts() { tuning::PRECISION } else { tuning::PRECISION_IN_DOUBT };
+            // The first question is whether the failure counts. Short margins are the most common.
+            let ns = match passes {
+                _ if passes < limit && limit < fails => limit,
+                _ if fails - passes <= (fails / precision).max(tuning::MIN_PRECISION_NS) => break,
+                0 => fails / 4,
+                _ => passes.midpoint(fails),
+            };
+            match self.adopt(best, &setup, &scaled(ns))? {
+                Some(true) => fails = ns,
+                Some(false) => passes = ns,
+                None => break,
+            }
+        }
+        if (1..tuning::SHORT_PAUSE_NS).contains(&fails)
+            && self.blame_order(best, &setup, tuning::TRIES_WITHOUT_PAUSE)?
+        {
+            self.minimize(best)?;
+        }
+        Ok(())
+    }
+
+    /// Leaves to the seed all kinds of choice that can be left to it, so that the schedule is small.
+    fn reduce_base(&self, best: &mut Trial) -> Result<(), Error> {
+        let (setup, plan) = (best.setup.clone(), best.by_arrival());
+        let fails_with = |best: &mut Trial, base: &[Injection]| {
+            let setup = Setup { base: base.to_vec(), ..setup.clone() };
+            // The injections must still be what decides.
+            let is_needed = plan.is_empty() || self.probe(best, &setup, &[])? == Probe::Passes;
+            if is_needed { self.adopt(best, &setup, &plan) } else { Ok(Some(false)) }
+        };
+        let mut base = best.used_base();
+        if plan.iter().any(Injection::is_choice) {
+            // The twin may make choices that the failing run does not.
+            base = Vec::from_iter(setup.base.iter().filter(|it| it.is_choice()).cloned());
+        }
+        if best.counts() && !base.is_empty() {
+            base = match fails_with(best, &[])? {
+                Some(true) => Vec::new(),
+                _ => minimize(base, |base| fails_with(best, base))?,
+            };
+        }
+        best.setup.base = base;
+        Ok(())
+    }
+
+    /// Runs `setup` without injections. If it passes, its traces and its schedule stay beside those of the failure.
+    fn keep_twin(&self, setup: &Setup) -> Result<Option<Trial>, Error> {
+        let folder = self.folder.join(PASSING);
+        match self.execute_in(&folder, setup, &[]) {
+            Ok(twin) if twin.has_passed() => {
+                schedules::save(&folder, (setup.seed, true), &twin.used_base(), self.target.session())?;
+                Ok(Some(twin))
+            }
+            Ok(_) | Err(Error::Refused(_)) => fs::remove_dir_all(&folder).map(|()| None).map_err(Error::at(&folder)),
+            Err(error) => Err(error),
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Runs the tests of one binary in one process, as the user's command does. Tests that share state meet only there.
+
+use std::hash::BuildHasher;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustc_hash::FxBuildHasher;
+
+use super::test::{Searched, TestResult};
+use super::{State, Suite};
+use crate::engine::Provoker;
+use crate::engine::campaign::{Done, Job, Plan};
+use crate::explore::tuning::suite as tuning;
+use crate::explore::{choices, order};
+use crate::runner::target::{Meeting, TestId};
+
+impl Suite<'_> {
+    /// The tests of a binary that pass in simulation, each with its index and the time that it takes.
+    fn members<'s>(&self, state: &'s State, binary: Option<usize>) -> Vec<(usize, &'s Searched, Duration)> {
+        let is_member = |test: &Searched| {
+            let is_simulated = test.real_time.is_none() && test.obstacle.is_none();
+            let is_own = test.id.binary == binary && test.id.name.is_some() && !test.is_subtest();
+            is_own && is_simulated && test.result() == TestResult::Passed
+        };
+        let members = state.tests.iter().zip(&state.shares.tests).enumerate().filter(|(_, (test, _))| is_member(test));
+        members.filter_map(|(index, (test, share))| Some((index, test, share.usual()?))).collect()
+    }
+
+    /// Adds an entry for the binary of the test at `index`, once two of its tests have passed.
+    pub(super) fn add_group(&self, state: &mut State, index: usize) {
+        let id = TestId { name: None, ..state.tests[index].id.clone() };
+        if self.target.meeting() == Meeting::Never || id.binary.is_none() || state.tests.iter().any(|it| it.id == id) {
+            return;
+        }
+        if let [(.., one), (.., other), ..] = self.members(state, id.binary)[..] {
+            let count = state.tests.iter().filter(|test| test.id.binary == id.binary).count();
+            state.tests.push(Searched::group(id, self.provoker()));
+            state.shares.add((count as f64).sqrt(), Some(one + other));
+        }
+    }
+
+    /// Makes `job` a run of some tests of the group at `index`. It has too few if they have all failed meanwhile.
+    pub(super) fn fill(&self, state: &mut State, index: usize, job: &mut Job) {
+        let (group, meeting) = (&state.tests[index], self.target.meeting());
+        let (position, seed) = (group.position, self.options.seed.wrapping_add(group.position));
+        let mut members = self.members(state, group.id.binary);
+        members.sort_by_key(|(index, ..)| FxBuildHasher.hash_one((FxBuildHasher.hash_one(seed), index)));
+        let mut left = self.options.time.mul_f64(tuning::TOGETHER_SHARE);
+        members.retain(|(.., time)| left.checked_sub(*time).map(|rest| left = rest).is_some());
+        members.truncate(if meeting == Meeting::AtOnce { tuning::TESTS_AT_ONCE } else { tuning::TESTS_IN_ORDER });
+        members.sort_by_key(|(index, ..)| *index);
+        let mut names = members.iter().filter_map(|(_, test, _)| test.id.name.clone());
+        (job.test, job.others) = (names.next(), names.collect());
+        let is_shuffled = meeting == Meeting::Shuffled || meeting == Meeting::InOrder && position % 2 == 0;
+        job.run.seed = Some(seed);
+        job.run.shuffle = (is_shuffled && self.target.session().is_go()).then_some(seed >> 1);
+        let preemptions = if meeting == Meeting::AtOnce && position % 2 == 0 { order::sample() } else { Vec::new() };
+        job.plan = Some(Plan {
+            provoker: group.provoker.clone(),
+            seed,
+            injections: [preemptions, choices::all(seed)].concat(),
+        });
+        let time = members.iter().map(|(.., time)| *time).sum::<Duration>();
+        job.run.allowance.iter_mut().for_each(|allowance| allowance.each = allowance.each.max(3 * time));
+    }
+
+    /// Whether the group at `index` needs no more runs.
+    pub(super) fn is_group_settled(&self, state: &State, index: usize) -> bool {
+        let most = if self.target.meeting() == Meeting::AtOnce { tuning::RUNS_AT_ONCE } else { tuning::RUNS_IN_ORDER };
+        let group = &state.tests[index];
+        group.position >= most.min(self.options.most_runs) || self.members(state, group.id.binary).len() < 2
+    }
+
+    /// Passes a new failure of a group's run on to the test that failed. Returns the run unless its files are to be kept.
+    pub(super) fn count_together(&self, state: &mut State, done: Done) -> Option<Done> {
+        let is_victim = |test: &Searched| test.id.binary == done.run.binary && test.id.name == done.test;
+        // If it also fails alone, or no test is to blame, the searches of the single tests are the better evidence.
+        let is_new = done.verdict.provocation.shrunk && (done.verdict.deciding.is_some() || !done.others.is_empty());
+        let has_victim =
+            done.outcome.failed_tests(self.target.session().checks()).any(|it| Some(&it.name) == done.test.as_ref());
+        let Some(victim) = state.tests.iter().position(is_victim).filter(|_| is_new && has_victim) else {
+            return Some(done);
+        };
+        state.tests[victim].is_replaced = false;
+        state.tests[victim].count(done)
+    }
+}
+
+impl Searched {
+    fn group(id: TestId, provoker: Arc<Provoker>) -> Searched {
+        let mut group = Searched::new(id, Default::default(), provoker);
+        (group.is_group, group.is_replaced) = (true, true);
+        group
+    }
+}

@@ -1,0 +1,59 @@
+//! The values that a simulation chooses: the order of a map, the case of a `select`, a random draw, the wall clock.
+//!
+//! The seed decides them, unless a rule does. The search of a suite gives every run such rules, so that it can later change
+//! one of these choices and nothing else.
+
+use super::plan::Effect;
+use crate::model::Event;
+
+/// A kind of value that a simulation chooses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum Choice {
+    /// The order of a map's entries. In Rust, the hash keys decide that.
+    MapOrder,
+    /// The case that a `select` takes if several are ready.
+    Select,
+    /// A draw from the system's or the standard library's source of randomness.
+    Random,
+    /// How long before a full second of the wall clock the test begins.
+    Clock,
+}
+
+impl Choice {
+    /// Each kind with its name, and the words for it.
+    pub(super) const ALL: [(Choice, &str, &str); 4] = [
+        (Choice::MapOrder, "map-order", "the map order"),
+        (Choice::Select, "select", "the case of the select"),
+        (Choice::Random, "random", "the random value"),
+        (Choice::Clock, "clock", "the phase of the wall clock"),
+    ];
+
+    pub(super) fn name(self) -> &'static str {
+        Choice::ALL[self as usize].1
+    }
+
+    pub(super) fn subject(self) -> &'static str {
+        Choice::ALL[self as usize].2
+    }
+
+    pub(super) fn from_name(name: &str) -> Option<Choice> {
+        Choice::ALL.iter().find(|it| it.1 == name).map(|it| it.0)
+    }
+}
+
+/// One rule for each kind, which together make all choices of a run.
+#[cfg(feature = "cli")]
+pub(crate) fn all(seed: u64) -> Vec<super::plan::Injection> {
+    let mut random = super::steering::Random(seed.rotate_left(32));
+    let choose = |(kind, ..): (Choice, &str, &str)| {
+        super::plan::Injection::everywhere(Effect::Choose { kind, salt: random.below(1 << 32) })
+    };
+    Vec::from(Choice::ALL.map(choose))
+}
+
+/// The effect that a `log` event records, if it is that of a choice.
+pub(super) fn recorded(event: Event<'_>) -> Option<Effect> {
+    let kind = Choice::from_name(event.field::<&str>("choice").filter(|_| event.topic() == Some("choice"))?)?;
+    Some(Effect::Choose { kind, salt: event.field("salt")? })
+}

@@ -1,0 +1,226 @@
+//! Describes the deciding choice of a failure in words, and the usual remedy.
+//!
+//! An experiment has found that choice. The words add only what the failing run's events state.
+
+use peerscope_format::vocabulary::Kind;
+
+use super::choices::Choice;
+use super::fairness::Doubt;
+use super::order;
+use super::plan::{Effect, Fired};
+use super::source::{Sources, is_test_code};
+use crate::model::{Event, Trace};
+use crate::report::twin::{Cause, CauseKind};
+use crate::text::duration;
+
+/// The injections without which a run passes.
+pub(crate) struct Deciding<'t> {
+    pub(crate) trace: &'t Trace,
+    /// At least one.
+    pub(crate) fired: &'t [Fired],
+    /// The limit of time that their pauses have exceeded, if that is known.
+    pub(crate) limit: Option<&'t Doubt>,
+    /// Whether they break the test only at one phase of the wall clock.
+    pub(crate) needs_clock: bool,
+    pub(crate) sources: Sources<'t>,
+}
+
+impl<'t> Deciding<'t> {
+    pub(crate) fn cause(&self) -> Option<Cause> {
+        let slow = self.fired.iter().filter(|it| it.exact.takes_time());
+        let first = slow.clone().max_by_key(|it| it.exact.rule.duration_ns).or(self.fired.first())?;
+        let margin_ns = rounded(slow.map(|it| it.exact.rule.duration_ns).sum());
+        let event = self.trace.event(first.event);
+        let (kind, mut text, remedy) = match first.exact.effect {
+            Effect::Choose { kind, .. } => value(kind, event),
+            Effect::Preempt { .. } => self.order(first),
+            Effect::Network(_) => {
+                let remedy = "Handle partial reads and late messages, or wait for the message instead of for a time.";
+                (CauseKind::Network, format!("fails if {}", first.exact), remedy)
+            }
+            _ if self.needs_clock => value(Choice::Clock, event),
+            _ => self.pause(first),
+        };
+        if self.fired.len() > 1 {
+            text += &format!(" (one of {} choices that it needs)", self.fired.len());
+        }
+        let margin_ms = (kind != CauseKind::Clock && margin_ns > 0).then(|| margin_ns as f64 / 1e6);
+        Some(Cause::new(kind, event.src().map(str::to_owned), margin_ms, text, remedy))
+    }
+
+    fn pause(&self, fired: &Fired) -> (CauseKind, String, &'static str) {
+        let (event, time) = (self.trace.event(fired.event), duration::format(rounded(fired.exact.rule.duration_ns)));
+        let (at, arrival) = (event.src().unwrap_or_default(), arrival(event));
+        let what = match fired.exact.effect {
+            Effect::Stall => format!("the whole process stalls for {time} at {at}"),
+            _ if event.field("place") == Some("wake") => format!("the sleep at {at} ends {time} late"),
+            _ if is_test_task(event) => format!("the test is {time} late at {at}"),
+            _ => format!("the {} at {at} is {time} late", noun(event)),
+        };
+        let (limit, remedy) = match self.limit {
+            Some(Doubt::Slept(line)) if line != at => (
+                format!("; {} {} at {line}", self.owner(line), self.sleep(line)),
+                "Wait for the event itself, or poll for it with a generous deadline, instead of sleeping.",
+            ),
+            Some(Doubt::Timeout(line)) => (
+                format!("; a timeout of {} then expires at {line}", self.owner(line)),
+                "Make the timeout much longer. It costs no time when the test passes.",
+            ),
+            Some(Doubt::Deadline(line)) => (
+                format!("; {} then uses the time at {line}", self.owner(line)),
+                "Inject a fake clock, or leave a much wider margin between the two times.",
+            ),
+            _ => (String::new(), "Do not rely on how fast a task runs: wait for the event, or inject a fake clock."),
+        };
+        (CauseKind::Pause, format!("fails if {what}{arrival}{limit}"), remedy)
+    }
+
+    fn owner(&self, line: &str) -> &'static str {
+        if is_test_code(line, self.sources) { "the test" } else { "the program" }
+    }
+
+    fn sleep(&self, line: &str) -> String {
+        let sleep = self.trace.events_of(&[Kind::Sleep]).filter(|it| it.src() == Some(line)).last();
+        sleep
+            .and_then(|it| it.field("for"))
+            .map_or("waits for a time".into(), |ns| format!("sleeps {}", duration::format(ns)))
+    }
+
+    fn order(&self, fired: &Fired) -> (CauseKind, String, &'static str) {
+        let late = self.trace.event(fired.event);
+        let notes = self.trace.events_saying(&[Kind::Log], "preempted");
+        let early = notes.into_iter().find(|it| it.id() > late.id() && it.field("preempted") == late.src());
+        let text = match early {
+            Some(early) => {
+                format!("{} before {}", acts(early, early.field("call")), acts(late, early.field("preempted_call")))
+            }
+            None => {
+                let callers = [late.field::<&str>("overtaken_caller"), late.field("caller")].into_iter().flatten();
+                let callers = Some(Vec::from_iter(callers).join(" and ")).filter(|it| !it.is_empty());
+                order::describe(self.trace, fired) + &callers.map_or(String::new(), |it| format!(" (from {it})"))
+            }
+        };
+        let in_test = |event: Event<'_>| event.src().is_some_and(|src| is_test_code(src, self.sources));
+        let remedy = match early {
+            _ if in_test(late) || early.is_some_and(in_test) => {
+                "The test takes part in this race. Make it wait for the other task, with a channel or a join."
+            }
+            Some(early) if !is_test_task(early) && !is_test_task(late) => {
+                "Both lines are in the program. Order them there, or make both orders correct."
+            }
+            _ => "If the program promises the other order, fix the program. Otherwise make the test wait for the task.",
+        };
+        (CauseKind::Order, text, remedy)
+    }
+}
+
+/// The cause of a failure that needs these other tests in its process.
+pub(crate) fn other_tests(others: &[String], are_at_once: bool) -> Cause {
+    let names = others.iter().take(3).map(String::as_str).collect::<Vec<_>>().join(" and ");
+    let more = if others.len() > 3 { format!(" and {} more", others.len() - 3) } else { String::new() };
+    let (how, remedy) = match are_at_once {
+        true => ("beside", "Give each test its own state, or make the tests that share it hold one lock."),
+        false => ("with", "Give each test its own state, or restore what a test changes when it ends."),
+    };
+    let text = format!("fails in one process {how} {names}{more}, and passes alone");
+    Cause::new(CauseKind::OtherTest, None, None, text, remedy)
+}
+
+fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
+    let (at, arrival) = (event.src().unwrap_or_default(), arrival(event));
+    let subject = match event.field::<&str>("call") {
+        Some(call @ ("range" | "select")) => format!("the {call}"),
+        Some(call) => format!("`{call}`"),
+        None => kind.subject().into(),
+    };
+    let result = event.field::<&str>("msg").filter(|text| !text.is_empty()).unwrap_or("decides the result");
+    let text = format!("{subject} at {at} {result}{arrival}");
+    match kind {
+        Choice::MapOrder => (CauseKind::MapOrder, text, "Sort the entries, or compare them without regard to order."),
+        Choice::Select => (
+            CauseKind::Select,
+            text,
+            "A select takes any case that is ready. Check the preferred one first, by itself.",
+        ),
+        Choice::Random => {
+            (CauseKind::Random, text, "Handle every value that can be drawn, or give the test a fixed seed.")
+        }
+        Choice::Clock => (
+            CauseKind::Clock,
+            format!("fails if the wall clock reaches the next second around {at}"),
+            "Read the clock once, allow for a difference, or inject a fake clock.",
+        ),
+    }
+}
+
+/// "the test calls `Load` at door.go:21 (from door_test.go:10)"
+fn acts(event: Event<'_>, call: Option<&str>) -> String {
+    let begin = event.trace().events_of(&[Kind::TaskBegin]).find(|begin| begin.task() == event.task());
+    let who = match begin.and_then(Event::src) {
+        _ if is_test_task(event) => "the test".into(),
+        Some(start) => format!("the {} started at {start}", noun(event)),
+        None => format!("another {}", noun(event)),
+    };
+    let what = call.map_or("runs".into(), |call| format!("runs `{call}`"));
+    let caller = event.field::<&str>("caller").map_or(String::new(), |caller| format!(" (from {caller})"));
+    format!("{who} {what} at {}{caller}", event.src().unwrap_or_default())
+}
+
+fn is_test_task(event: Event<'_>) -> bool {
+    event.field("own") == Some(true) || event.trace().events_of(&[Kind::TestBegin]).any(|it| it.task() == event.task())
+}
+
+fn noun(event: Event<'_>) -> &'static str {
+    if event.trace().source(event.source()).is_go() { "goroutine" } else { "thread" }
+}
+
+fn arrival(event: Event<'_>) -> String {
+    event.field::<u64>("nth").filter(|nth| *nth > 1).map_or(String::new(), |nth| format!(" (arrival {nth})"))
+}
+
+/// Rounds up to two significant digits, which is what the measurement of a margin has.
+fn rounded(ns: u64) -> u64 {
+    ns.next_multiple_of(10_u64.pow(ns.max(1).ilog10().saturating_sub(1)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explore::{plan, trace_of};
+
+    fn cause(events: &[&str], limit: Option<&Doubt>) -> Cause {
+        let mut trace = trace_of(&[&[r#""kind":"test.begin","task":1,"name":"T""#], events].concat());
+        trace.assume("language", &"go".into());
+        let fired = plan::fired(&trace);
+        Deciding { trace: &trace, fired: &fired, limit, needs_clock: false, sources: &|_| None }.cause().unwrap()
+    }
+
+    #[test]
+    fn a_pause_names_its_margin_and_the_sleep() {
+        let sleep = r#""kind":"sleep","task":1,"for":3000000,"src":"a_test.go:11""#;
+        let pause =
+            r#""kind":"fault","task":2,"what":"pause","point":"lock","for":3240000,"rule":0,"nth":1,"src":"a.go:13""#;
+        let cause = cause(&[sleep, pause], Some(&Doubt::Slept("a_test.go:11".into())));
+        assert_eq!((cause.kind, cause.margin_ms), (CauseKind::Pause, Some(3.3)));
+        assert_eq!(
+            cause.text,
+            "fails if the goroutine at a.go:13 is 3.3 ms late; the test sleeps 3 ms at a_test.go:11"
+        );
+    }
+
+    #[test]
+    fn an_order_names_both_tasks() {
+        let events = [
+            r#""kind":"task.begin","task":2,"src":"a.go:12""#,
+            r#""kind":"fault","task":2,"what":"preempt","before":"sync","rank":1,"rule":0,"nth":1,"src":"a.go:14""#,
+            concat!(
+                r#""kind":"log","task":1,"topic":"overtake","call":"Load","caller":"a_test.go:10","#,
+                r#""preempted":"a.go:14","preempted_call":"Add","src":"a.go:21""#
+            ),
+        ];
+        assert_eq!(
+            cause(&events, None).text,
+            "the test runs `Load` at a.go:21 (from a_test.go:10) before the goroutine started at a.go:12 runs `Add` at a.go:14"
+        );
+    }
+}

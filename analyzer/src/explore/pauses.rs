@@ -1,0 +1,80 @@
+//! Chooses where a busy machine pauses a test.
+//!
+//! A *census* is a rule that only reports the lines at which a pause is possible. Later runs pause a few of those, each
+//! for the longest time that a test must survive. If a shorter pause breaks the test, that one nearly always does too.
+
+use std::collections::BTreeMap;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::plan::{Effect, Injection, Rule};
+use super::steering::Random;
+use crate::model::Trace;
+
+/// With more untried lines than this, a run pauses at several of them.
+const MANY_LINES: usize = 12;
+const MOST_AT_ONCE: usize = 4;
+
+#[derive(Debug, Default)]
+struct Line {
+    /// The census reports only powers of two, so there can be nearly twice as many.
+    arrivals: u64,
+    /// Whether it reads the clock or sleeps, where a pause matters most often.
+    uses_clock: bool,
+    tries: u32,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Pauses(BTreeMap<String, Line>);
+
+impl Pauses {
+    pub(super) fn census() -> Injection {
+        Injection::everywhere(Effect::Pause)
+    }
+
+    pub(super) fn learn(&mut self, trace: &Trace) {
+        for event in trace.events_saying(&[Kind::Log], "nth").filter(|event| event.topic() == Some("arrival")) {
+            let Some((src, nth)) = event.src().zip(event.field::<u64>("nth")) else { continue };
+            let line = self.0.entry(src.to_owned()).or_default();
+            line.arrivals = line.arrivals.max(nth);
+            line.uses_clock |= event.field::<&str>("place").is_some();
+        }
+    }
+
+    /// The pauses of the next run. There are none if the census has found no line.
+    pub(super) fn plan(&mut self, random: &mut Random, duration_ns: u64) -> Vec<Injection> {
+        let weight = |line: &Line| if line.uses_clock { 3.0 } else { 1.0 } / f64::from(1 + line.tries).powi(3);
+        let mut weights = Vec::from_iter(self.0.values().map(weight));
+        let untried = self.0.values().filter(|line| line.tries == 0).count();
+        let mut plan = Vec::new();
+        for _ in 0..if untried > MANY_LINES { MOST_AT_ONCE } else { 1 } {
+            let Some(index) = random.weighted(&weights) else { break };
+            let Some((at, line)) = self.0.iter_mut().nth(index) else { break };
+            // Only the first arrival is certain to exist in every run.
+            let nth = if line.tries == 0 { 1 } else { 1 + random.below((2 * line.arrivals).max(2) - 1) };
+            let effect = if line.tries > 0 && random.below(4) == 0 { Effect::Stall } else { Effect::Pause };
+            let rule = Rule { at: Some(at.clone()), nth: Some(nth), duration_ns, ..Pauses::census().rule };
+            plan.push(Injection { rule, effect });
+            (weights[index], line.tries) = (0.0, line.tries + 1);
+        }
+        plan
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn every_arrival_that_the_census_allows_is_tried() {
+        let arrival = |line, nth| format!(r#""kind":"log","task":2,"topic":"arrival","nth":{nth},"src":"a.go:{line}""#);
+        let mut pauses = Pauses::default();
+        assert_eq!(pauses.plan(&mut Random(1), 5), []);
+        pauses.learn(&crate::explore::trace_of(&[&arrival(1, 1), &arrival(2, 1), &arrival(2, 2)]));
+        let plans = (0..100).flat_map(|seed| pauses.plan(&mut Random(seed), 5));
+        let tried = BTreeSet::from_iter(plans.map(|it| format!("{} {}", it.rule.at.unwrap(), it.rule.nth.unwrap())));
+        assert_eq!(Vec::from_iter(tried), ["a.go:1 1", "a.go:2 1", "a.go:2 2", "a.go:2 3"]);
+    }
+}
