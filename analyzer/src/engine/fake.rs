@@ -1,14 +1,13 @@
 //! A target for the engine's tests. It starts no process, and its clock moves only by the cost of each run.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs;
-use std::hash::BuildHasher;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::io::{self, Write};
 use std::sync::Mutex;
 use std::time::Duration;
 
-use rustc_hash::FxBuildHasher;
 use serde_json::{Value, json};
 
 use crate::explore::plan;
@@ -17,7 +16,7 @@ use crate::runner::outcome::{Checker, Outcome};
 use crate::runner::place::Place;
 use crate::runner::session::{Options, Session};
 use crate::runner::supervisor::End;
-use crate::runner::target::{Presence, Run, Sharing, Subtests, Target, TestId};
+use crate::runner::target::{Meeting, Presence, Run, Sharing, Subtests, Target, TestId};
 use crate::runner::{Error, Observer};
 use crate::settings::Settings;
 
@@ -32,6 +31,11 @@ pub(super) struct Circumstances {
     pub(super) preempted: BTreeSet<u32>,
     pub(super) delayed: BTreeSet<u32>,
     pub(super) is_alone: bool,
+    /// How long it was paused at line 4, and what it drew at each line.
+    pub(super) paused: Duration,
+    pub(super) drawn: BTreeMap<u32, u64>,
+    /// The tests that ran before it in its process.
+    pub(super) earlier: Vec<&'static str>,
 }
 
 #[derive(Clone)]
@@ -55,20 +59,34 @@ impl FakeTest {
     }
 
     /// Its events under `plan`, and whether it failed.
-    fn events(&self, run: &Run<'_>, plan: &str) -> (Vec<Value>, bool) {
-        let (preempted, delayed) = Default::default();
-        let mut now = Circumstances { seed: run.seed, preempted, delayed, is_alone: run.test == Some(self.name) };
+    fn events(&self, run: &Run<'_>, plan: &str, earlier: Vec<&'static str>) -> (Vec<Value>, bool) {
+        let ((preempted, delayed, paused, drawn), is_alone) = (Default::default(), run.test == Some(self.name));
+        let mut now = Circumstances { seed: run.seed, preempted, delayed, is_alone, paused, drawn, earlier };
         let mut events = Vec::new();
         for line in LINES {
             let src = format!("a.go:{line}");
             for (index, rule) in plan.lines().skip(1).enumerate() {
                 let field = |key: &str| rule.split('\t').find_map(|it| it.strip_prefix(key)?.strip_prefix('='));
-                let is_drawn = field("nth").is_some() || FxBuildHasher.hash_one((run.seed, &src)) >> 20 & 1 == 0;
-                if field("point") != Some("lock") || field("at").is_some_and(|at| at != src) || !is_drawn {
+                let number = |key| field(key).map_or(0, |text| text.parse::<u64>().unwrap());
+                let is_drawn = field("nth").is_some() || number("rank") > 0 || draw((run.seed, &src)) % 2 == 0;
+                if field("at").is_some_and(|at| at != src) {
                     continue;
                 }
                 let mut event = json!({"kind": "fault", "task": 2, "src": src, "rule": index, "nth": 1});
-                if field("effect") == Some("preempt") && now.preempted.insert(line) {
+                if field("kind") == Some("random") && !now.drawn.contains_key(&line) {
+                    now.drawn.insert(line, draw((number("salt"), line)));
+                    (event["kind"], event["topic"]) = (json!("log"), json!("choice"));
+                    (event["choice"], event["salt"]) = (json!("random"), json!(number("salt")));
+                    events.push(event);
+                } else if field("effect") == Some("pause") && line == 4 && number("for") == 0 {
+                    events.push(json!({"kind": "log", "topic": "arrival", "task": 2, "src": src, "nth": 1}));
+                } else if field("effect") == Some("pause") && line == 4 {
+                    now.paused = Duration::from_nanos(number("for"));
+                    (event["what"], event["point"], event["for"]) = (json!("pause"), json!("lock"), json!(number("for")));
+                    events.push(event);
+                } else if field("point") != Some("lock") || !is_drawn {
+                    continue;
+                } else if field("effect") == Some("preempt") && now.preempted.insert(line) {
                     (event["what"], event["before"], event["rank"]) = (json!("preempt"), json!("lock"), json!(1));
                     events.push(event);
                 } else if field("effect").is_none() && now.delayed.insert(line) {
@@ -76,6 +94,7 @@ impl FakeTest {
                     events.push(event);
                 }
             }
+            now.drawn.entry(line).or_insert_with(|| draw((run.seed, line)));
             events.extend(
                 ["lock.acquire", "lock.release"].map(|it| json!({"kind": it, "task": 2, "lock": 1, "src": src})),
             );
@@ -87,10 +106,15 @@ impl FakeTest {
     }
 }
 
+fn draw(key: impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(key)
+}
+
 pub(super) struct Fake {
     session: Session,
     tests: Vec<FakeTest>,
     now: Mutex<Duration>,
+    pub(super) meeting: Meeting,
 }
 
 impl Fake {
@@ -102,7 +126,7 @@ impl Fake {
         let checker = Checker { settings: Settings::default(), packages: None, is_test: true };
         let session = Session::new(vec!["fake".into()], options, checker);
         session.release();
-        Fake { session, tests: tests.to_vec(), now: Mutex::default() }
+        Fake { session, tests: tests.to_vec(), now: Mutex::default(), meeting: Meeting::Never }
     }
 }
 
@@ -114,7 +138,7 @@ impl Target for Fake {
     fn tests(&self) -> Result<Vec<TestId>, Error> {
         let mut names = Vec::from_iter(self.tests.iter().map(FakeTest::top));
         names.dedup();
-        Ok(names.into_iter().map(|name| TestId { name: Some(name.into()), ..TestId::default() }).collect())
+        Ok(names.into_iter().map(|name| TestId { name: Some(name.into()), binary: Some(0), package: String::new() }).collect())
     }
 
     fn presence(&self, name: &str) -> Presence {
@@ -122,7 +146,9 @@ impl Target for Fake {
     }
 
     fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
-        let is_selected = |test: &&FakeTest| run.test.is_none_or(|name| name == test.name || name == test.top());
+        let is_selected = |test: &&FakeTest| {
+            run.test.is_none_or(|name| name == test.name || name == test.top()) || run.others.iter().any(|it| it == test.name)
+        };
         let selected = Vec::from_iter(self.tests.iter().filter(is_selected));
         let subtests = Vec::from_iter(selected.iter().filter(|it| it.name.contains('/')).map(|it| it.name.to_owned()));
         if run.subtests == Subtests::List {
@@ -142,8 +168,9 @@ impl Target for Fake {
         let (mut lines, mut has_failed) = (vec![json!({"peerscope": 1, "meta": meta})], false);
         for group in selected.chunk_by(|one, next| one.top() == next.top()) {
             // A test ends with its first subtest that fails.
+            let earlier = || selected.iter().map(|it| it.name).take_while(|name| *name != group[0].name).collect();
             let (events, failed) =
-                group.iter().map(|test| test.events(run, &plan)).min_by_key(|(_, failed)| !failed).unwrap();
+                group.iter().map(|test| test.events(run, &plan, earlier())).min_by_key(|(_, failed)| !failed).unwrap();
             has_failed |= failed;
             for mut event in
                 [json!({"kind": "test.begin", "task": 1, "name": group[0].top()})].into_iter().chain(events)
@@ -167,6 +194,10 @@ impl Target for Fake {
 
     fn sharing(&self) -> Sharing {
         Sharing::Always
+    }
+
+    fn meeting(&self) -> Meeting {
+        self.meeting
     }
 
     fn now(&self) -> Duration {

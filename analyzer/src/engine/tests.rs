@@ -8,9 +8,10 @@ use super::saved::Saved;
 use super::suite::test::{Searched, TestResult};
 use super::suite::{Options, Suite};
 use crate::explore::change::Change;
-use crate::runner::target::Target;
+use crate::report::twin::{Cause, CauseKind};
+use crate::runner::target::{Meeting, Target};
 
-const TIME: Duration = Duration::from_secs(10);
+const TIME: Duration = Duration::from_secs(60);
 
 /// Fails at line 10 in about one of four runs with preemptions.
 fn race(now: &Circumstances) -> Option<u32> {
@@ -23,11 +24,15 @@ fn passes(_: &Circumstances) -> Option<u32> {
 
 /// Searches `tests`, and calls `check` with those that a report would list, and with the target.
 fn search(tests: &[FakeTest], check: impl FnOnce(&[&Searched], &Fake)) {
-    let (target, directory) = (Fake::new(tests), tempfile::tempdir().unwrap());
+    search_in(Fake::new(tests), check);
+}
+
+fn search_in(target: Fake, check: impl FnOnce(&[&Searched], &Fake)) {
+    let directory = tempfile::tempdir().unwrap();
     let options = Options {
         time: TIME,
         workers: 1,
-        most_runs: u64::MAX,
+        most_runs: 120,
         until_failure: false,
         seed: 1,
         pause: Duration::from_millis(100),
@@ -123,6 +128,61 @@ fn a_failure_that_comes_from_the_way_we_run_a_test_does_not_count() {
         assert_eq!(results(tests), ["A passed", "B passed"]);
         assert!(tests[0].obstacle.as_ref().unwrap().contains("fails by itself"));
         assert!(tests[1].real_time.is_some() && tests[1].differences.len() == 1);
+    });
+}
+
+/// The deciding choice of a test's first failure, which must come with a twin.
+fn deciding(test: &Searched) -> &Cause {
+    assert_eq!(test.result(), TestResult::Flaky);
+    assert!(test.failures[0].folder.join("passing/schedule.toml").is_file());
+    test.failures[0].verdict.deciding.as_ref().unwrap()
+}
+
+#[test]
+fn a_random_draw_is_named_whether_it_fails_seldom_or_often() {
+    let seldom = FakeTest::new("A", |now| (now.drawn[&3] % 20 == 0).then_some(10));
+    let often = FakeTest::new("B", |now| (now.drawn[&6] % 5 != 0).then_some(10));
+    search(&[seldom, often], |tests, _| {
+        for (test, src) in tests.iter().zip(["a.go:3", "a.go:6"]) {
+            assert_eq!((deciding(test).kind, deciding(test).src.as_deref()), (CauseKind::Random, Some(src)));
+        }
+    });
+}
+
+#[test]
+fn a_seed_that_fails_by_itself_is_explained_by_a_preemption_of_another() {
+    let test = FakeTest::new("A", |now| (now.seed == Some(1) || now.preempted.contains(&7)).then_some(10));
+    search(&[test], |tests, _| {
+        assert_eq!((deciding(tests[0]).kind, deciding(tests[0]).src.as_deref()), (CauseKind::Order, Some("a.go:7")));
+    });
+}
+
+#[test]
+fn a_failure_that_no_choice_decides_gets_no_cause() {
+    search(&[FakeTest::new("A", |now| (now.seed.unwrap() % 3 == 0).then_some(10))], |tests, _| {
+        assert!(tests[0].result() == TestResult::Flaky && tests[0].failures[0].verdict.deciding.is_none());
+    });
+}
+
+#[test]
+fn a_pause_has_a_margin_and_counts_only_within_the_limit() {
+    let short = FakeTest::new("A", |now| (now.paused >= Duration::from_millis(7)).then_some(10));
+    let long = FakeTest::new("B", |now| (now.paused > Duration::from_millis(100)).then_some(10));
+    search(&[short, long], |tests, _| {
+        let Cause { kind, margin_ms, .. } = deciding(tests[0]);
+        assert!(*kind == CauseKind::Pause && (7.0..=7.5).contains(&margin_ms.unwrap()), "{margin_ms:?}");
+        assert_eq!(tests[1].result(), TestResult::Passed);
+    });
+}
+
+#[test]
+fn a_failure_among_other_tests_is_reduced_to_the_pair() {
+    let victim = FakeTest::new("D", |now| now.earlier.contains(&"B").then_some(10));
+    let mut target = Fake::new(&[FakeTest::new("A", passes), FakeTest::new("B", passes), FakeTest::new("C", passes), victim]);
+    target.meeting = Meeting::InOrder;
+    search_in(target, |tests, _| {
+        assert_eq!(results(tests), ["A passed", "B passed", "C passed", "D flaky"]);
+        assert_eq!(deciding(tests[3]).text, "fails in one process with B, and passes alone");
     });
 }
 
