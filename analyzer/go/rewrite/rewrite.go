@@ -169,8 +169,12 @@ func (r *rewriter) attempt(p *Package, u unit, rewritten *view, edit func()) (er
 	}
 	edit()
 	// Every package imports the runtime, so that waiting for it delays the initialization of all alike.
-	p.Files[0].Append(fmt.Sprintf("func init() { _ps.SetRoot(%q, %q) }", r.root+"/", r.base))
+	setRoot := fmt.Sprintf("_ps.SetRoot(%q, %q)", r.root+"/", r.base)
+	p.Files[0].Append("func init() { " + setRoot + " }")
 	for _, f := range p.Files {
+		if p.Simulated {
+			f.beforeVariables(setRoot) // The initializer of a variable can make a choice.
+		}
 		if r.files[f.Path], err = f.render(u.pkg.language()); err != nil {
 			return err
 		}

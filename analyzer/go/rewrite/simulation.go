@@ -98,6 +98,19 @@ func (in *instrumenter) simulate(node ast.Node) {
 	}
 }
 
+// beforeVariables has an expression evaluated before the file's package-level variables, if it has any.
+func (f *File) beforeVariables(expression string) {
+	afterImports := f.AST.Name.End()
+	for _, decl := range f.AST.Decls {
+		if d, ok := decl.(*ast.GenDecl); ok && d.Tok == token.IMPORT {
+			afterImports = d.End()
+		} else if ok && d.Tok == token.VAR {
+			f.Insert(afterImports, "; var _ = "+expression)
+			return
+		}
+	}
+}
+
 // loopWeight is larger for a loop that may wait for another goroutine than for one that counts.
 func loopWeight(loop *ast.ForStmt) int {
 	if comparison, ok := loop.Cond.(*ast.BinaryExpr); ok && loop.Post != nil && comparison.Op.Precedence() == token.LSS.Precedence() {

@@ -23,6 +23,16 @@ func (m *hiddenMutex) Unlock() {
 	raceEnable()
 }
 
+func (m *hiddenMutex) isLocked() bool {
+	raceDisable()
+	defer raceEnable()
+	if !m.mu.TryLock() {
+		return true
+	}
+	m.mu.Unlock()
+	return false
+}
+
 // push replaces append.
 func push[T any](list []T, value T) []T {
 	n := len(list)

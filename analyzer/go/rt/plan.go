@@ -20,6 +20,9 @@ const (
 	delays     effect = ""           // Any goroutine but a test's own.
 	delaysTest effect = "delay-test" // A test's own goroutine.
 	preempts   effect = "preempt"
+	pauses     effect = "pause" // Any goroutine. Pauses and stalls count their arrivals together.
+	stalls     effect = "stall"
+	chooses    effect = "choose"
 )
 
 // planRule selects arrivals at a point. An empty or zero field selects all.
@@ -46,7 +49,8 @@ type plannedSite struct{ rules []*planRule }
 type runPlan struct {
 	hiddenMutex
 	seed     uint64
-	rules    []*planRule
+	rules    []*planRule // Delays, preemptions and network faults.
+	pauses   []*planRule // Pauses and stalls.
 	exempt   []sourceRange
 	sites    table[*plannedSite]
 	arrivals table[uint64] // By line, point, test and incarnation, so a count does not depend on the rules.
@@ -95,9 +99,27 @@ func parsePlan(text string) (*runPlan, error) {
 				return nil, fmt.Errorf("line %d: invalid field %q", i+2, field)
 			}
 		}
-		p.rules = push(p.rules, r)
+		switch r.effect {
+		case pauses, stalls:
+			p.pauses = push(p.pauses, r)
+		default:
+			p.rules = push(p.rules, r)
+		}
 	}
 	return p, nil
+}
+
+func (r *planRule) appliesToTest(scope *Scope) bool { return r.test == "" || r.test == scope.Test }
+
+// takeQuota counts a use of the rule in a test, unless it has reached its limit.
+func (p *runPlan) takeQuota(r *planRule, scope *Scope) bool {
+	key := mix(hashString(scope.Test), uint64(r.index))
+	used := p.fired.get(key)
+	if r.limit != 0 && used >= r.limit {
+		return false
+	}
+	p.fired.put(key, used+1)
+	return true
 }
 
 // NeverDelay exempts a function of the course's tester, or one that prints debug output. It runs during initialization.
@@ -110,6 +132,7 @@ func NeverDelay(file string, first, last int) {
 }
 
 func (p *runPlan) isExempt(src string) bool {
+	src = privateCopy(src)
 	colon := strings.LastIndexByte(src, ':')
 	line, _ := strconv.Atoi(src[colon+1:])
 	for _, r := range p.exempt {
@@ -160,7 +183,7 @@ func (p *runPlan) arrive(s *Site, at point, does effect, scope *Scope) (nth uint
 	var cluster, peer string
 	var who uint64
 	for _, r := range p.rulesAt(s) {
-		if r.point != at || r.effect != does || r.test != "" && r.test != scope.Test {
+		if r.point != at || r.effect != does || !r.appliesToTest(scope) {
 			continue
 		}
 		if nth == 0 {
@@ -181,12 +204,10 @@ func (p *runPlan) arrive(s *Site, at point, does effect, scope *Scope) (nth uint
 		if r.at == "" && (does == delays || does == delaysTest) || does == preempts {
 			draw = mix(draw, hashString(s.Src))
 		}
-		quota := mix(hashString(scope.Test), uint64(r.index))
 		switch {
 		case r.cluster != "" && r.cluster != cluster, r.peer != "" && r.peer != peer, r.life != 0 && r.life != uint64(scope.Inc)+1:
 		case r.nth != 0 && r.nth != nth, r.perMillion != 0 && draw%1e6 >= r.perMillion:
-		case r.limit == 0 || p.fired.get(quota) < r.limit:
-			p.fired.put(quota, p.fired.get(quota)+1)
+		case p.takeQuota(r, scope):
 			return nth, r, draw
 		}
 	}

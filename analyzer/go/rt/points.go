@@ -29,9 +29,10 @@ func (s *Site) pause(at point) {
 }
 
 // Shared wraps an operand of an operation that synchronizes and is not recorded, such as an atomic one. It takes no
-// step, so only a preemption lets another goroutine in.
+// step, so only a pause or a preemption lets another goroutine in.
 func Shared[T any](site *Site, operand T) T {
 	Current().loop.hasPolled = true
+	site.interrupt(beforeSync, atPoint)
 	site.offerTurn(beforeSync)
 	return operand
 }

@@ -31,12 +31,13 @@ func (at point) subject() string {
 // isTestOrMain relies on only these goroutines having sites without a key.
 func (g *G) isTestOrMain() bool { return g.site.key == 0 && !g.adopted }
 
-// provoke delays the goroutine if the plan says so. It is called without the recorder's lock.
+// provoke pauses or delays the goroutine if the plan says so. It is called without the recorder's lock.
 func (s *Site) provoke(at point) {
 	if plan == nil || s == nil {
 		return
 	}
 	g, does := Current(), delays
+	s.interrupt(at, atPoint)
 	if isLab && g.test != nil && g.test.ended {
 		return
 	} else if g.isTestOrMain() {

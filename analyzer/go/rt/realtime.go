@@ -12,6 +12,8 @@ func nextSimulatedEvent() int64      { return 0 }
 func slowedBy() int64                { return 0 }
 func wouldBeOvertaken(uint64) bool   { return false }
 func preempt(uint64)                 {}
+func stall(uint64)                   {}
+func simulatedTest() uint8           { return 0 }
 func Refuse(string)                  {}
 
 func joinDaemon(*daemon) {}

@@ -16,6 +16,8 @@ func nextSimulatedEvent() int64             { return runtime.PeerscopeNext() }
 func slowedBy() int64                       { return runtime.PeerscopeSlowedBy() }
 func wouldBeOvertaken(rank uint64) bool     { return runtime.PeerscopeWouldBeOvertaken(int64(rank)) }
 func preempt(rank uint64)                   { runtime.PeerscopePreempt(int64(rank)) }
+func stall(duration uint64)                 { runtime.PeerscopeStall(int64(duration)) }
+func simulatedTest() uint8                  { return runtime.PeerscopeTest() }
 
 // Refuse ends a run that cannot be simulated.
 func Refuse(cause string) { runtime.PeerscopeRefuse(cause) }

@@ -89,8 +89,12 @@ var (
 	sourceRoot, workingDir string
 )
 
-// SetRoot gives the prefix of the user's files, and the directory that sites are relative to.
-func SetRoot(root, base string) { sourceRoot, workingDir = root, base }
+// SetRoot gives the prefix of the user's files, and the directory that sites are relative to. It has a result
+// so that it can initialize a variable.
+func SetRoot(root, base string) bool {
+	sourceRoot, workingDir = root, base
+	return true
+}
 
 func addressKey(p unsafe.Pointer) uint64 { return uint64(uintptr(p)) }
 

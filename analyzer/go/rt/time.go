@@ -88,6 +88,7 @@ func (s *Site) Sleep(d time.Duration) {
 	rec.Lock()
 	g.record(s, sleepEnd)
 	rec.Unlock()
+	s.interrupt(beforeSync, afterSleep)
 }
 
 func (s *Site) setTimer(address unsafe.Pointer, d, period time.Duration, hasCallback bool) {
@@ -118,6 +119,7 @@ func (s *Site) After(d time.Duration) <-chan time.Time { return s.NewTimer(d).C 
 
 func (s *Site) NewTimer(d time.Duration) *time.Timer {
 	step()
+	s.interrupt(beforeSync, beforeClock)
 	t := time.NewTimer(d)
 	s.setTimer(dataWord(t.C), d, 0, false)
 	return t
@@ -132,6 +134,7 @@ func (s *Site) Tick(d time.Duration) <-chan time.Time {
 
 func (s *Site) NewTicker(d time.Duration) *time.Ticker {
 	step()
+	s.interrupt(beforeSync, beforeClock)
 	t := time.NewTicker(d)
 	Current().daemon.keep(runningTicker{t})
 	s.setTimer(dataWord(t.C), d, d, false)
@@ -161,6 +164,7 @@ func (c *timerCallback) run() {
 
 func (s *Site) AfterFunc(d time.Duration, body func()) *time.Timer {
 	step()
+	s.interrupt(beforeSync, beforeClock)
 	g := Current()
 	t := time.AfterFunc(d, (&timerCallback{s, g.Scope, g.test, g.daemon, body}).run)
 	s.setTimer(unsafe.Pointer(t), d, 0, true)
@@ -194,6 +198,7 @@ func (t TracedTimer) address() unsafe.Pointer {
 
 func (t TracedTimer) Reset(d time.Duration) bool {
 	step()
+	t.site.interrupt(beforeSync, beforeClock)
 	t.site.setTimer(t.address(), d, 0, t.timer.C == nil)
 	return t.timer.Reset(d)
 }
@@ -213,6 +218,7 @@ type TracedTicker struct {
 func (s *Site) Ticker(t *time.Ticker) TracedTicker { return TracedTicker{s, t} }
 
 func (t TracedTicker) Reset(d time.Duration) {
+	t.site.interrupt(beforeSync, beforeClock)
 	t.ticker.Reset(d)
 	t.site.setTimer(dataWord(t.ticker.C), d, d, false)
 }

@@ -13,11 +13,11 @@ var choiceEdits = []edit{
 
 	atStart("crypto/internal/sysrand/rand.go", "Read", "simChooseRandom()").from(24),
 
-	atStart("time/time.go", "Now", "simChooseClock()"),
-	atStart("time/time.go", "Since", "simChooseClock()"),
-	atStart("time/time.go", "Until", "simChooseClock()"),
-	atStart("time/sleep.go", "when", "simChooseClock()"), // Every timer and ticker calls it.
-	atStart("runtime/time.go", "timeSleep", "PeerscopeChoose(PeerscopeClock)"),
+	atStart("time/time.go", "Now", "simReadWall()"),
+	atStart("time/time.go", "Since", "simReadInterval()"),
+	atStart("time/time.go", "Until", "simReadInterval()"),
+	atStart("time/sleep.go", "when", "simReadInterval()"), // Every timer and ticker calls it.
+	atStart("runtime/time.go", "timeSleep", "PeerscopeChoose(PeerscopeClock); defer simWoke()"),
 	atStart("os/types_unix.go", "(fs *fileStat) ModTime", "simChooseClock()"),
 }
 

@@ -11,7 +11,10 @@ import (
 	"time"
 )
 
-func simChooseClock() { runtime.PeerscopeChoose(runtime.PeerscopeClock) }
+func simChooseClock() {
+	runtime.PeerscopeChoose(runtime.PeerscopeClock)
+	runtime.PeerscopeUseClock(runtime.PeerscopeReadsWall)
+}
 
 // simStampIf stamps a regular file that has just been written.
 func (f *File) simStampIf(isWritten bool) {

@@ -92,7 +92,7 @@ func simChooseCase(earlier int) uint32 {
 // names. The recorder's other functions may stand in for a call of the user's, so their callers decide.
 var (
 	simOwnInStandard = []string{"testing.", "os.simWatch", "os.(*File).simStampIf"}
-	simOwnInRecorder = []string{"hasFakeClock", "settle", "(*Site).provoke", "(*encoder)."}
+	simOwnInRecorder = []string{"hasFakeClock", "settle", "(*Site).provoke", "(*Site).interrupt", "(*encoder)."}
 )
 
 // simRecorder starts the names of the recorder's functions. Its package has another path in a module with a vendor directory.

@@ -4,4 +4,12 @@ package time
 
 import "runtime"
 
-func simChooseClock() { runtime.PeerscopeChoose(runtime.PeerscopeClock) }
+func simReadWall() {
+	runtime.PeerscopeChoose(runtime.PeerscopeClock)
+	runtime.PeerscopeUseClock(runtime.PeerscopeReadsWall)
+}
+
+func simReadInterval() {
+	runtime.PeerscopeChoose(runtime.PeerscopeClock)
+	runtime.PeerscopeUseClock(runtime.PeerscopeReadsInterval)
+}

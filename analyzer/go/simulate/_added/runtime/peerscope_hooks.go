@@ -1,0 +1,54 @@
+// Lets the recorder apply the plan's rules at places inside the standard library, and gives it what it needs for that.
+
+package runtime
+
+// PeerscopeClockUse is a way in which a goroutine depends on the clock.
+type PeerscopeClockUse uint8
+
+const (
+	PeerscopeReadsWall     PeerscopeClockUse = iota
+	PeerscopeReadsInterval                   // It measures a duration, or starts a timer.
+	PeerscopeWakes
+)
+
+// PeerscopeHooks are set by the recorder, and only if the plan has rules for them.
+var PeerscopeHooks struct {
+	// Clock may block.
+	Clock func(use PeerscopeClockUse)
+}
+
+// simMayHook reports whether the caller has the turn, and holds none of the runtime's locks.
+func simMayHook() bool {
+	gp := getg()
+	return gp.sim.isUser && gp.m.locks == 0
+}
+
+// PeerscopeUseClock is called before a reading of the clock, and after a sleep.
+func PeerscopeUseClock(use PeerscopeClockUse) {
+	if PeerscopeHooks.Clock != nil && simMayHook() {
+		PeerscopeHooks.Clock(use)
+	}
+}
+
+func simWoke() { PeerscopeUseClock(PeerscopeWakes) }
+
+// PeerscopeStall moves the clock ahead while no goroutine runs. The caller then competes with those that timers wake.
+func PeerscopeStall(duration int64) {
+	faketime += min(duration, (maxWhen-faketime)/2)
+	PeerscopeStep()
+}
+
+// PeerscopeTest identifies the test that the caller descends from. Numbers are reused after 256 tests.
+func PeerscopeTest() uint8 { return getg().sim.test }
+
+// PeerscopeFramesAt visits the calls at a return address, from the innermost inlined one to the physical frame.
+func PeerscopeFramesAt(pc uintptr, visit func(function, file string, line int, isStandard bool)) {
+	f := findfunc(pc - 1)
+	if !f.valid() {
+		return
+	}
+	for u, frame := newInlineUnwinder(f, pc-1); frame.valid(); frame = u.next(frame) {
+		file, line := u.fileLine(frame)
+		visit(u.srcFunc(frame).name(), file, line, simIsStandard(file))
+	}
+}
