@@ -56,7 +56,11 @@ var bystander = G{taskState: &taskState{}}
 // wait, which its next event would end.
 func (v visitor) note(s *Site, name string, pairs ...interface{}) {
 	rec.Lock()
-	defer rec.Unlock()
+	v.noteLocked(s, name, pairs...)
+	rec.Unlock()
+}
+
+func (v visitor) noteLocked(s *Site, name string, pairs ...interface{}) {
 	bystander.ID, bystander.Scope = 0, v.scope
 	if v.task != nil && len(v.task.waits) == 0 {
 		bystander.ID = v.task.ID

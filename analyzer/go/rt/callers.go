@@ -70,12 +70,20 @@ type frameList struct{ frames []*sourceFrame }
 func (l *frameList) add(function, file string, line int, isStandard bool) {
 	f := &sourceFrame{origin: originOf(function, file, isStandard)}
 	if f.origin == fromStandard {
-		function = strings.Replace(function, "/v2.", ".", 1)
-		f.function = function[strings.LastIndexByte(function, '/')+1:]
+		f.function = shortName(function)
 	} else if f.origin >= fromLibrary {
 		f.src = portablePath(file, f.origin) + ":" + strconv.Itoa(line)
 	}
 	l.frames = push(l.frames, f)
+}
+
+// shortName omits the directories of a package, except where that would confuse crypto/rand with math/rand.
+func shortName(function string) string {
+	if strings.HasPrefix(function, "crypto/rand.") {
+		return function
+	}
+	function = strings.Replace(function, "/v2.", ".", 1)
+	return function[strings.LastIndexByte(function, '/')+1:]
 }
 
 func originOf(function, file string, isStandard bool) origin {

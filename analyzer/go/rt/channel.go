@@ -270,10 +270,11 @@ func Range[T any](site *Site, ch <-chan T) (<-chan T, T, bool) {
 
 // Selection is one execution of a select statement.
 type Selection struct {
-	g     *G
-	id    uint64
-	cases []channelOp
-	ready bool // A case can proceed because of its buffer.
+	g      *G
+	id     uint64
+	cases  []channelOp
+	ready  bool   // A case can proceed because of its buffer.
+	choice choice // Recorded once the select has taken a case.
 }
 
 // Select reuses the goroutine's last finished selection, so that a loop does not allocate.
@@ -368,6 +369,7 @@ func (s *Selection) Chose(index int) {
 			op.finish(s.g, s.id, !closed)
 		}
 	}
+	s.recordChoice(index)
 	rec.Unlock()
 	if index >= 0 && s.cases[index].direction == sending && s.g.Scope.Lab != nil {
 		beforeSend(s.g, s.cases[index].site, s.cases[index].value)
@@ -385,6 +387,7 @@ func (s *Selection) recordPanic() {
 	for i := range s.cases {
 		if op := &s.cases[i]; op.direction == sending && op.channel != nil && op.channel.state.closed {
 			op.finish(s.g, s.id, false)
+			s.recordChoice(i)
 			return
 		}
 	}

@@ -4,19 +4,96 @@
 
 package rt
 
-import "runtime"
+import (
+	"reflect"
+	"runtime"
+	"strconv"
+	"strings"
+)
 
 func init() {
-	if plan != nil && len(plan.pauses) > 0 {
+	if plan != nil && len(plan.pauses)+len(plan.choices) > 0 {
 		runtime.PeerscopeHooks.Clock = onClock
+	}
+	if plan != nil && len(plan.choices) > 0 {
+		runtime.PeerscopeHooks.Choose, runtime.PeerscopeHooks.Gave = onChoice, onResult
 	}
 }
 
 func onClock(use runtime.PeerscopeClockUse) {
-	site, _ := programCaller()
+	phase := &unreadPhases[simulatedTest()]
+	readsPhase := use == runtime.PeerscopeReadsWall && *phase != nil
+	if !readsPhase && len(plan.pauses) == 0 {
+		return
+	}
+	site, function := programCaller()
+	if site != nil && readsPhase && !hasFakeClock() {
+		c := choice{rule: *phase, by: currentVisitor(), site: site, nth: 1, call: function}
+		*phase = nil
+		c.record("read the clock in a test that began " + milliseconds(c.rule.salt%1e9) + " before a whole second")
+	}
 	if use == runtime.PeerscopeWakes {
 		site.interrupt(beforeSync, afterSleep)
 	} else {
 		site.interrupt(beforeSync, beforeClock)
 	}
+}
+
+// unfinished is the choice whose event waits for its result. No other goroutine runs until that is known.
+var unfinished choice
+
+func onChoice(simulated runtime.PeerscopeChoice, call string) (value uint64, isMatched bool) {
+	site, function := programCaller()
+	if site == nil {
+		return 0, false
+	}
+	if unfinished.rule != nil {
+		onResult(nil) // The function has rejected its draw.
+	}
+	kind := mapOrder
+	if simulated == runtime.PeerscopeSelect {
+		kind = selectOrder
+	} else if simulated == runtime.PeerscopeRandomValue {
+		kind, call = randomValue, function
+	}
+	c, isRecorded := plan.choose(kind, site, currentVisitor())
+	if c.rule == nil {
+		return 0, false
+	}
+	switch c.call = call; {
+	case !isRecorded:
+	case call == "range", kind == randomValue && reportsResult(call):
+		unfinished, runtime.PeerscopeAwaitsResult = c, true
+	case kind == selectOrder && c.by.task != nil && c.by.task.selection != nil:
+		c.by.task.selection.choice = c
+	case kind == mapOrder:
+		c.record("decided the order of a " + call + "'s entries")
+	default:
+		c.record("")
+	}
+	return c.value(), true
+}
+
+// reportsResult must agree with the edits of math/rand in package simulate.
+func reportsResult(function string) bool {
+	name, isRand := strings.CutPrefix(privateCopy(function), "rand.")
+	return isRand && (strings.HasPrefix(name, "Int") || strings.HasPrefix(name, "Uint") || strings.HasPrefix(name, "Float"))
+}
+
+// onResult gets a boolean, a number, a string or nil. It calls none of the value's methods.
+func onResult(result interface{}) {
+	const maxKey = 60
+	c, phrase := unfinished, ""
+	unfinished, runtime.PeerscopeAwaitsResult = choice{}, false
+	if v := reflect.ValueOf(result); v.Kind() == reflect.String && v.Len() > maxKey {
+		phrase = "gave " + strconv.Quote(privateCopy(v.String()[:maxKey])) + "..."
+	} else if v.Kind() == reflect.String {
+		phrase = "gave " + strconv.Quote(privateCopy(v.String()))
+	} else if v.IsValid() {
+		phrase = "gave " + string(describe(nil, v))
+	}
+	if phrase != "" && c.rule.kind == mapOrder {
+		phrase += " first"
+	}
+	c.record(phrase)
 }

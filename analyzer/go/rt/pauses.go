@@ -3,10 +3,7 @@
 
 package rt
 
-import (
-	"strconv"
-	"time"
-)
+import "time"
 
 // place is a kind of arrival that only pauses and stalls have.
 type place string
@@ -51,7 +48,7 @@ func (s *Site) interrupt(at point, where place) {
 	if rule == nil {
 		return
 	}
-	length := strconv.FormatFloat(float64(rule.duration)/1e6, 'f', -1, 64) + " ms"
+	length := milliseconds(rule.duration)
 	detail := where.subject(at) + s.Src + " is " + length + " late"
 	if rule.effect == stalls {
 		detail = "the process stalls for " + length + " before " + where.subject(at) + s.Src

@@ -1,4 +1,4 @@
-// Reads the plan: the file in which the peerscope command lists the delays and preemptions to inject into this run.
+// Reads the plan: the file in which the peerscope command lists the delays, preemptions and choices to inject into this run.
 // When a goroutine reaches an instrumented operation, this file finds the rule that applies to it, if any.
 // docs/reference/schedule.md describes the format.
 
@@ -35,6 +35,8 @@ type planRule struct {
 	nth, perMillion, limit  uint64
 	duration                uint64
 	rank                    uint64 // Of a preemption; drawn for each arrival if 0.
+	kind                    choiceKind
+	salt                    uint64 // Of a choice.
 }
 
 // sourceRange is a function in which nothing is delayed.
@@ -51,6 +53,7 @@ type runPlan struct {
 	seed     uint64
 	rules    []*planRule // Delays, preemptions and network faults.
 	pauses   []*planRule // Pauses and stalls.
+	choices  []*planRule
 	exempt   []sourceRange
 	sites    table[*plannedSite]
 	arrivals table[uint64] // By line, point, test and incarnation, so a count does not depend on the rules.
@@ -85,8 +88,8 @@ func parsePlan(text string) (*runPlan, error) {
 	p := &runPlan{seed: seed}
 	for i, line := range lines[1:] {
 		r := &planRule{index: i}
-		texts := map[string]*string{"at": &r.at, "point": (*string)(&r.point), "effect": (*string)(&r.effect), "test": &r.test, "cluster": &r.cluster, "peer": &r.peer}
-		numbers := map[string]*uint64{"inc": &r.life, "nth": &r.nth, "ppm": &r.perMillion, "limit": &r.limit, "for": &r.duration, "rank": &r.rank}
+		texts := map[string]*string{"at": &r.at, "point": (*string)(&r.point), "effect": (*string)(&r.effect), "kind": (*string)(&r.kind), "test": &r.test, "cluster": &r.cluster, "peer": &r.peer}
+		numbers := map[string]*uint64{"inc": &r.life, "nth": &r.nth, "ppm": &r.perMillion, "limit": &r.limit, "for": &r.duration, "rank": &r.rank, "salt": &r.salt}
 		for _, field := range strings.Split(line, "\t") {
 			key, value, _ := strings.Cut(field, "=")
 			if n, err := strconv.ParseUint(value, 10, 63); numbers[key] != nil && err == nil {
@@ -102,6 +105,8 @@ func parsePlan(text string) (*runPlan, error) {
 		switch r.effect {
 		case pauses, stalls:
 			p.pauses = push(p.pauses, r)
+		case chooses:
+			p.choices = push(p.choices, r)
 		default:
 			p.rules = push(p.rules, r)
 		}

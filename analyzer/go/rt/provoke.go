@@ -28,6 +28,10 @@ func (at point) subject() string {
 	return "the handler at "
 }
 
+func milliseconds(nanos uint64) string {
+	return strconv.FormatFloat(float64(nanos)/1e6, 'f', -1, 64) + " ms"
+}
+
 // isTestOrMain relies on only these goroutines having sites without a key.
 func (g *G) isTestOrMain() bool { return g.site.key == 0 && !g.adopted }
 
@@ -48,7 +52,7 @@ func (s *Site) provoke(at point) {
 	if rule == nil || hasFakeClock() {
 		return
 	}
-	detail := at.subject() + s.Src + " is delayed by " + strconv.FormatFloat(float64(rule.duration)/1e6, 'f', -1, 64) + " ms"
+	detail := at.subject() + s.Src + " is delayed by " + milliseconds(rule.duration)
 	var isTest interface{}
 	if does == delaysTest {
 		isTest = true

@@ -18,6 +18,7 @@ func wouldBeOvertaken(rank uint64) bool     { return runtime.PeerscopeWouldBeOve
 func preempt(rank uint64)                   { runtime.PeerscopePreempt(int64(rank)) }
 func stall(duration uint64)                 { runtime.PeerscopeStall(int64(duration)) }
 func simulatedTest() uint8                  { return runtime.PeerscopeTest() }
+func setPhase(beforeSecond, draw uint64)    { runtime.PeerscopeSetPhase(int64(beforeSecond), draw) }
 
 // Refuse ends a run that cannot be simulated.
 func Refuse(cause string) { runtime.PeerscopeRefuse(cause) }

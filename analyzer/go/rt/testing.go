@@ -87,6 +87,9 @@ func Test(site *Site, position int, t TB) *TestTask {
 		g.Scope = NewScope(id, nil, nil, 0)
 		g.test = &TestRun{name: name, site: site, scope: g.Scope, task: g}
 		testScopes[simulatedTest()] = g.Scope
+		if isSimulated && plan != nil && !strings.Contains(name, "/") {
+			plan.choosePhase(g.Scope)
+		}
 	}
 	if parent := task.parent; parent != nil {
 		// The parent is blocked in package testing, and cannot record this itself.

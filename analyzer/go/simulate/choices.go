@@ -1,17 +1,25 @@
-// Edits that report which kinds of choice a program makes, and which paths it changes. The hooks for new goroutines,
-// select and math/rand are in the added functions that draw for them.
+// Edits that report the choices of a program, let the plan decide them, and report which paths the program changes.
+// The hooks for new goroutines, select and math/rand are in the added functions that draw for them.
 
 package simulate
+
+const maps = "internal/runtime/maps/"
 
 var choiceEdits = []edit{
 	atStart("testing/testing.go", "(t *T) Parallel", "simParallel(t.level)"),
 
 	// Go 1.24 and 1.25 have both implementations of maps.
-	replace("runtime/map.go", "r := uintptr(rand())", "if h.count > 1 { simChooseMapOrder() }; $0").until(25),
-	replace("internal/runtime/maps/table.go", "it.entryOffset = rand()", "if m.used > 1 { simChooseMapOrder() }; $0").from(24),
+	replace("runtime/map.go", "r := uintptr(rand())", "$0; var simOffset uint64; var simMatched bool; "+
+		"if h.count > 1 { simOffset, simMatched = simChooseIteration() }; if simMatched { r = uintptr(simOffset) }").until(25),
+	replace("runtime/map.go", "iterator|oldIterator)\n\t}\n\n\tmapiternext(it)", "$0; if simMatched { simGaveKey(t.Key, it.key) }").until(25),
+	replace(maps+"table.go", "it.clearSeq = m.clearSeq", "$0; if m.used > 1 { it.simChooseStart() }").from(24),
+	replace("internal/sync/hashtriemap.go", "uintptr(runtime_rand())", "uintptr(simChooseSeed(runtime_rand()))").from(24),
 	atStart("internal/sync/hashtriemap.go", "(ht *HashTrieMap[K, V]) Range", "simChooseMapOrder()").from(24),
 
 	atStart("crypto/internal/sysrand/rand.go", "Read", "simChooseRandom()").from(24),
+
+	reportingResults("math/rand/rand.go"),
+	reportingResults("math/rand/v2/rand.go"),
 
 	atStart("time/time.go", "Now", "simReadWall()"),
 	atStart("time/time.go", "Since", "simReadInterval()"),
@@ -19,6 +27,34 @@ var choiceEdits = []edit{
 	atStart("time/sleep.go", "when", "simReadInterval()"), // Every timer and ticker calls it.
 	atStart("runtime/time.go", "timeSleep", "PeerscopeChoose(PeerscopeClock); defer simWoke()"),
 	atStart("os/types_unix.go", "(fs *fileStat) ModTime", "simChooseClock()"),
+}
+
+// reportingResults edits the top-level functions that return a single number.
+func reportingResults(file string) edit {
+	return edit{file: file, anchor: `(?m)^(func (?:Int|Uint|Float)\w*\(.*\{ return )(globalRand.*) \}$`, replacement: "${1}simGave($2) }"}
+}
+
+// hashSeedEdits let the plan replace the hash seed of a large map: when it is made, outgrows its first group, or
+// becomes empty. The order of a smaller map does not depend on that seed.
+func hashSeedEdits(minor int) []edit {
+	suffix := ".go"
+	if minor <= 25 {
+		suffix = "_swiss.go"
+	}
+	growing := func(file, key string) edit {
+		reseed := "if m.simReseed() { k := key; hash = typ.Hasher(" + key + ", m.seed) }; $0"
+		return edit{file: maps + file, anchor: `(tab := )?m\.growToTable\(typ\)`, replacement: reseed}.from(24)
+	}
+	const byValue = "abi.NoEscape(unsafe.Pointer(&k))"
+	return []edit{
+		replace(maps+"map.go", "m.globalDepth = uint8(sys.TrailingZeros64(dirSize))", "m.simReseed(); $0").from(24),
+		replace(maps+"map.go", "m.seed = uintptr(rand())", "$0; if m.dirLen > 0 { m.simReseed() }").from(24),
+		growing("map.go", "k"),
+		growing("runtime"+suffix, "k"),
+		growing("runtime_fast32"+suffix, byValue),
+		growing("runtime_fast64"+suffix, byValue),
+		growing("runtime_faststr"+suffix, byValue),
+	}
 }
 
 var writeEdits = []edit{

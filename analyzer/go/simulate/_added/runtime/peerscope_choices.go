@@ -5,10 +5,7 @@
 
 package runtime
 
-import (
-	"internal/abi"
-	_ "unsafe" // for go:linkname
-)
+import "internal/abi"
 
 // PeerscopeChoice is a set of kinds.
 type PeerscopeChoice uint8
@@ -75,17 +72,6 @@ func simChooseOrder(parent *g) {
 	if simUnseen&PeerscopeOrder != 0 && (!parent.sim.isUser || simIsForProgram(parent)) {
 		simUnseen &^= PeerscopeOrder
 	}
-}
-
-//go:linkname simChooseMapOrder
-func simChooseMapOrder() { PeerscopeChoose(PeerscopeMapOrder) }
-
-// simChooseCase draws the position of a select's case among those before it.
-func simChooseCase(earlier int) uint32 {
-	if earlier > 0 {
-		PeerscopeChoose(PeerscopeSelect)
-	}
-	return uint32(simDraw(&getg().sim.choices) % uint64(earlier+1))
 }
 
 // These functions act for the test harness or for Peerscope, whichever code has called them. Each entry is a prefix of

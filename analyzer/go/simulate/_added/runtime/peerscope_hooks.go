@@ -15,6 +15,9 @@ const (
 var PeerscopeHooks struct {
 	// Clock may block.
 	Clock func(use PeerscopeClockUse)
+	// Choose and Gave neither block nor take a step. The call is empty for a random value.
+	Choose func(kind PeerscopeChoice, call string) (value uint64, isMatched bool)
+	Gave   func(result any)
 }
 
 // simMayHook reports whether the caller has the turn, and holds none of the runtime's locks.

@@ -17,6 +17,8 @@ var simEpoch struct {
 	start      int64
 	wallOffset int64
 
+	dayStart, earlierOffset int64 // The test's day on the wall clock, and wallOffset before the test.
+
 	callbackAt int64 // The time of the latest timer callback, and the number of callbacks at that time.
 	callbacks  uint64
 }
@@ -65,7 +67,8 @@ func PeerscopeBeginTest(key uint64, position int) {
 	const day, origin = 86400 * 1e9, 1767225600 * 1e9
 	e, gp := &simEpoch, getg()
 	e.seed, e.start = simMix(simMix(e.run)^key), faketime
-	e.wallOffset = max(e.wallOffset, origin+int64(position)*day+int64(e.seed%(day/24))-faketime)
+	e.dayStart, e.earlierOffset = origin+int64(position)*day, e.wallOffset
+	e.wallOffset = max(e.wallOffset, e.dayStart+int64(e.seed%(day/24))-faketime)
 	e.test++
 	sim.tests[e.test].streak, sim.tests[e.test].slowed, sim.tests[e.test].last = 0, 0, faketime
 	gp.sim.test = e.test
@@ -82,7 +85,11 @@ func simNow() (sec int64, nsec int32, mono int64) {
 //go:linkname PeerscopeRandom
 func PeerscopeRandom() uint64 {
 	PeerscopeChoose(PeerscopeRandomValue)
-	return simDraw(&getg().sim.values)
+	draw := simDraw(&getg().sim.values)
+	if value, isMatched := simAskPlan(PeerscopeRandomValue, ""); isMatched {
+		return value
+	}
+	return draw
 }
 
 var simEntropyBytes [8]byte

@@ -25,6 +25,9 @@ type simG struct {
 	left, right guintptr // Its children in sim.due.
 
 	steps, values, choices, children uint64 // Random streams.
+
+	pollOrder    uint64 // Replaces the stream of choices in the current select, if a rule has matched that.
+	hasPollOrder bool
 }
 
 // simTest measures for how long a test's goroutines have kept the machine busy.

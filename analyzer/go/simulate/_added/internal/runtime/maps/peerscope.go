@@ -1,10 +1,39 @@
 //go:build go1.24
 
-// Lets maps report that they draw the order of an iteration. This package cannot import runtime.
+// Lets the plan decide the order of a map's entries. This package cannot import runtime.
 
 package maps
 
-import _ "unsafe" // for go:linkname
+import (
+	"internal/abi"
+	"unsafe"
+)
 
-//go:linkname simChooseMapOrder runtime.simChooseMapOrder
-func simChooseMapOrder()
+//go:linkname simChooseIteration runtime.simChooseIteration
+func simChooseIteration() (offset uint64, isMatched bool)
+
+//go:linkname simChooseHashSeed runtime.simChooseHashSeed
+func simChooseHashSeed() (seed uint64, isMatched bool)
+
+//go:linkname simGaveKey runtime.simGaveKey
+//go:noescape
+func simGaveKey(typ *abi.Type, key unsafe.Pointer)
+
+// simChooseStart is called at the end of Init.
+func (it *Iter) simChooseStart() {
+	if offset, isMatched := simChooseIteration(); isMatched {
+		it.entryOffset, it.dirOffset = offset, offset>>32
+		first := *it
+		first.Next()
+		simGaveKey(it.typ.Key, first.key)
+	}
+}
+
+// simReseed reports whether it has changed the hash seed. The map must be empty, or about to rehash all its keys.
+func (m *Map) simReseed() bool {
+	seed, isMatched := simChooseHashSeed()
+	if isMatched {
+		m.seed = uintptr(seed)
+	}
+	return isMatched
+}
