@@ -83,10 +83,15 @@ func (in *instrumenter) preemptionPoint(call *ast.CallExpr, name string) {
 	if in.isDeferred() || !isCancel && !isUnrecordedSync(name) {
 		return
 	}
-	shared := "_ps.Shared(" + in.Site(call.Pos()) + ", "
+	operation := "cancel"
+	if !isCancel {
+		operation = in.callee(call).Name()
+	}
+	shared := "_ps.Shared(" + in.namedSite(call.Pos(), operation) + ", "
 	// The point of an enclosing operation comes before its arguments: x.Store(x.Load() + 1) needs one after the load.
-	if _, isTuple := in.pkg.Info.TypeOf(call).(*types.Tuple); !isTuple && !isCancel && in.isArgumentOfSync() {
-		in.Wrap(call, shared, ")")
+	_, isTuple := in.pkg.Info.TypeOf(call).(*types.Tuple)
+	if outer := in.enclosingSync(); outer != nil && !isTuple && !isCancel {
+		in.Wrap(call, "_ps.SharedResult("+in.namedSite(call.Pos(), outer.Name())+", ", ")")
 	}
 	method, _ := stripParens(call.Fun).(*ast.SelectorExpr)
 	switch selection := in.pkg.Info.Selections[method]; {
@@ -102,17 +107,18 @@ func (in *instrumenter) preemptionPoint(call *ast.CallExpr, name string) {
 	}
 }
 
-func (in *instrumenter) isArgumentOfSync() bool {
+// enclosingSync returns the unrecorded operation that the current node is an argument of, if any.
+func (in *instrumenter) enclosingSync() *types.Func {
 	for i := len(in.stack) - 1; i >= 0; i-- {
 		if outer, ok := in.stack[i].(*ast.CallExpr); ok {
 			if f, ok := in.callee(outer).(*types.Func); ok && isUnrecordedSync(f.FullName()) {
-				return true
+				return f
 			}
 		} else if _, ok := in.stack[i].(ast.Stmt); ok {
 			break
 		}
 	}
-	return false
+	return nil
 }
 
 func isStruct(t types.Type) bool {

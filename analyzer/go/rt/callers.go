@@ -145,3 +145,17 @@ func programCaller() (_ *Site, function string) {
 	}
 	return library.site(), function
 }
+
+// innermostTestLine returns the innermost line of a test file on the stack, if any.
+//
+//go:noinline
+func innermostTestLine() string {
+	for frame, depth := framePointer(), 0; frame != nil && depth < maxCallDepth; frame, depth = frame.caller, depth+1 {
+		for _, f := range framesAt(frame.returnTo) {
+			if f.origin == fromTest {
+				return f.src
+			}
+		}
+	}
+	return ""
+}

@@ -63,7 +63,7 @@ func Escape[C any](site *Site, ch C) C {
 }
 
 func beforeClose[T any](site *Site, ch chan<- T) {
-	site.pause(beforeChannel)
+	site.pause(beforeChannel, operationOn(dataWord(ch), "close"))
 	g := Current()
 	rec.Lock()
 	if o := g.channel(site, dataWord(ch), cap(ch), true); ch != nil && !o.state.closed {
@@ -221,7 +221,7 @@ type Sender[T any] struct {
 func Send[T any](site *Site, ch chan<- T) Sender[T] { return Sender[T]{site, ch} }
 
 func (s Sender[T]) begin(value T) *singleOp {
-	s.site.pause(beforeChannel)
+	s.site.pause(beforeChannel, operationOn(dataWord(s.ch), "send"))
 	g := Current()
 	if g.Scope.Lab != nil {
 		beforeSend(g, s.site, value)
@@ -249,7 +249,7 @@ func Recv[T any](site *Site, ch <-chan T) T {
 
 // RecvOK replaces `<-ch` where it yields two values.
 func RecvOK[T any](site *Site, ch <-chan T) (value T, ok bool) {
-	site.pause(beforeChannel)
+	site.pause(beforeChannel, operationOn(dataWord(ch), "receive"))
 	op := Current().begin(receiveOp(site, ch))
 	defer op.end()
 	select {
@@ -279,7 +279,7 @@ type Selection struct {
 
 // Select reuses the goroutine's last finished selection, so that a loop does not allocate.
 func Select(site *Site, cases int) *Selection {
-	site.pause(beforeChannel)
+	site.pause(beforeChannel, operation{})
 	g := Current()
 	s := g.spareSelection
 	if g.spareSelection = nil; s == nil || cap(s.cases) < cases {
@@ -291,6 +291,7 @@ func Select(site *Site, cases int) *Selection {
 
 func SendCase[T any](s *Selection, site *Site, ch chan<- T) chan<- T {
 	site.provoke(beforeChannel)
+	site.perform(operationOn(dataWord(ch), "send"))
 	s.cases, s.ready = push(s.cases, sendOp(site, ch)), s.ready || len(ch) < cap(ch)
 	return ch
 }
@@ -305,6 +306,7 @@ func CaseValue[T any](s *Selection, value T) T {
 
 func RecvCase[T any](s *Selection, site *Site, ch <-chan T) <-chan T {
 	site.provoke(beforeChannel)
+	site.perform(operationOn(dataWord(ch), "receive"))
 	s.cases, s.ready = push(s.cases, receiveOp(site, ch)), s.ready || len(ch) > 0
 	return ch
 }

@@ -41,7 +41,7 @@ func (call *RPC) travel() {
 	if isSimulated {
 		time.Sleep(call.latency + 1)
 	}
-	call.site.pause(inRequest)
+	call.site.pause(inRequest, operation{})
 }
 
 // paceClient pauses a client between operations. Solutions save their whole log for each one, so the work grows with

@@ -282,7 +282,7 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 		return in
 	}
 	site := handlerSites.get(hashString(in[0].Type().String()) + hashString(method))
-	defer site.pause(atHandler)
+	defer site.pause(atHandler, operation{})
 	g, net := lockNet()
 	defer labMu.Unlock()
 	call := &RPC{id: binary.LittleEndian.Uint64(tag), method: method, other: int(tag[8]) - 1, isRaft: tag[8] > 0, reply: in[2]}

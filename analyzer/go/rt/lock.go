@@ -100,8 +100,15 @@ func (l TracedLock) recordWait(g *G, o *object[lockState]) {
 	g.recordWait(l.site, wait, o.id)
 }
 
+func (l TracedLock) operation(exclusive, shared string) operation {
+	if l.mode == readMode {
+		return operationOn(l.address, shared)
+	}
+	return operationOn(l.address, exclusive)
+}
+
 func (l TracedLock) Lock() {
-	l.site.pause(beforeLock)
+	l.site.pause(beforeLock, l.operation("Lock", "RLock"))
 	g := Current()
 	if !l.try() {
 		rec.Lock()
@@ -113,7 +120,7 @@ func (l TracedLock) Lock() {
 }
 
 func (l TracedLock) TryLock() bool {
-	l.site.pause(beforeLock)
+	l.site.pause(beforeLock, l.operation("TryLock", "TryRLock"))
 	ok := l.try()
 	if ok {
 		l.acquired(Current(), l.mode.tried)
@@ -156,7 +163,7 @@ func (l TracedLock) Unlock() {
 		g.crash(l.site, "sync: unlock of unlocked mutex")
 	}
 	l.plain().Unlock()
-	l.site.pause(afterUnlock)
+	l.site.pause(afterUnlock, l.operation("Unlock", "RUnlock"))
 }
 
 // release ends g's hold or else another goroutine's, and reports whether there was one.

@@ -19,22 +19,43 @@ const (
 )
 
 // pause is called without the recorder's lock. The site may be nil.
-func (s *Site) pause(at point) {
+func (s *Site) pause(at point, op operation) {
+	if at == afterUnlock {
+		s.perform(op)
+	}
 	if isSimulated {
 		Current().loop = loopState{}
 		step()
 	}
 	s.provoke(at)
-	s.offerTurn(at)
+	s.offerTurn(at, op)
+	if at != afterUnlock {
+		s.perform(op)
+	}
 }
 
 // Shared wraps an operand of an operation that synchronizes and is not recorded, such as an atomic one. It takes no
-// step, so only a pause or a preemption lets another goroutine in.
+// step, so only a pause or a preemption lets another goroutine in. The site is named after the operation.
 func Shared[T any](site *Site, operand T) T {
-	Current().loop.hasPolled = true
-	site.interrupt(beforeSync, atPoint)
-	site.offerTurn(beforeSync)
+	g, op := Current(), operation{site.Name, operandAddress(operand)}
+	g.lastShared = op.object
+	site.share(g, op)
+	site.perform(op)
 	return operand
+}
+
+// SharedResult wraps the result of such an operation where it is an argument of another, as in x.Store(x.Load() + 1).
+// The site is named after the outer operation, which is assumed to have the same object.
+func SharedResult[T any](site *Site, result T) T {
+	g := Current()
+	site.share(g, operation{site.Name, g.lastShared})
+	return result
+}
+
+func (s *Site) share(g *G, op operation) {
+	g.loop.hasPolled = true
+	s.interrupt(beforeSync, atPoint)
+	s.offerTurn(beforeSync, op)
 }
 
 // loopState describes what a goroutine's loops have done since its last recorded synchronization.

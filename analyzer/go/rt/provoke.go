@@ -70,7 +70,7 @@ func (r *planRule) rankFor(draw uint64) uint64 {
 }
 
 // offerTurn lets other goroutines go first if the plan says so. A preemption that changes nothing is not recorded.
-func (s *Site) offerTurn(at point) {
+func (s *Site) offerTurn(at point, op operation) {
 	if plan == nil || s == nil || !isSimulated {
 		return
 	}
@@ -83,8 +83,18 @@ func (s *Site) offerTurn(at point) {
 		return
 	}
 	rank := rule.rankFor(draw)
-	if wouldBeOvertaken(rank) {
-		g.Emit(s, "fault", "what", "preempt", "detail", "other tasks go first", "before", string(at), "rank", rank, "rule", rule.index, "nth", nth)
-		preempt(rank)
+	if !wouldBeOvertaken(rank) {
+		return
 	}
+	fields := []interface{}{"what", "preempt", "detail", "other tasks go first", "before", string(at), "rank", rank, "rule", rule.index, "nth", nth}
+	if rule.at == "" {
+		g.Emit(s, "fault", fields...)
+		preempt(rank)
+		return
+	}
+	if caller := s.testCaller(); caller != nil {
+		fields = push(push(fields, "caller"), caller)
+	}
+	g.Emit(s, "fault", fields...)
+	s.preemptAndWatch(rank, op)
 }

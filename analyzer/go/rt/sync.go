@@ -45,7 +45,7 @@ type TracedCond struct {
 func (s *Site) Cond(c *sync.Cond) TracedCond { return TracedCond{s, c} }
 
 func (c TracedCond) Wait() {
-	c.site.pause(beforeSync)
+	c.site.pause(beforeSync, operationOn(unsafe.Pointer(c.cond), "Wait"))
 	g := Current()
 	lock, traced := c.site.Locker(c.cond.L).(TracedLock)
 	if !traced {
@@ -148,17 +148,17 @@ func (g *G) noteBlockedWakeup() {
 }
 
 func (c TracedCond) Signal() {
-	c.notify(false)
+	c.notify("Signal", false)
 	c.cond.Signal()
 }
 
 func (c TracedCond) Broadcast() {
-	c.notify(true)
+	c.notify("Broadcast", true)
 	c.cond.Broadcast()
 }
 
-func (c TracedCond) notify(all bool) {
-	c.site.pause(beforeSync)
+func (c TracedCond) notify(call string, all bool) {
+	c.site.pause(beforeSync, operationOn(unsafe.Pointer(c.cond), call))
 	g := Current()
 	rec.Lock()
 	defer rec.Unlock()
@@ -185,7 +185,11 @@ type TracedGroup struct {
 func (s *Site) WaitGroup(w *sync.WaitGroup) TracedGroup { return TracedGroup{s, w} }
 
 func (w TracedGroup) Add(n int) {
-	w.site.pause(beforeSync)
+	call := "Add"
+	if n < 0 {
+		call = "Done"
+	}
+	w.site.pause(beforeSync, operationOn(unsafe.Pointer(w.group), call))
 	g := Current()
 	rec.Lock()
 	o := groupTable.declare(g, w.site, groupNew, unsafe.Pointer(w.group))
@@ -219,7 +223,7 @@ func (w TracedGroup) doneUnlessPanicking() {
 }
 
 func (w TracedGroup) Wait() {
-	w.site.pause(beforeSync)
+	w.site.pause(beforeSync, operationOn(unsafe.Pointer(w.group), "Wait"))
 	g := Current()
 	rec.Lock()
 	o := groupTable.declare(g, w.site, groupNew, unsafe.Pointer(w.group))
@@ -241,7 +245,7 @@ func (s *Site) Once(o *sync.Once) TracedOnce { return TracedOnce{s, o} }
 
 // Do records the Once as a lock with the same id, which is held while the body runs.
 func (o TracedOnce) Do(body func()) {
-	o.site.pause(beforeSync)
+	o.site.pause(beforeSync, operationOn(unsafe.Pointer(o.once), "Do"))
 	g, lock, ran := Current(), TracedLock{o.site, unsafe.Pointer(o.once), mutexMode}, false
 	rec.Lock()
 	once := lock.object(g)
