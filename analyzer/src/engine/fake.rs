@@ -82,7 +82,8 @@ impl FakeTest {
                     events.push(json!({"kind": "log", "topic": "arrival", "task": 2, "src": src, "nth": 1}));
                 } else if field("effect") == Some("pause") && line == 4 {
                     now.paused = Duration::from_nanos(number("for"));
-                    (event["what"], event["point"], event["for"]) = (json!("pause"), json!("lock"), json!(number("for")));
+                    (event["what"], event["point"], event["for"]) =
+                        (json!("pause"), json!("lock"), json!(number("for")));
                     events.push(event);
                 } else if field("point") != Some("lock") || !is_drawn {
                     continue;
@@ -138,7 +139,10 @@ impl Target for Fake {
     fn tests(&self) -> Result<Vec<TestId>, Error> {
         let mut names = Vec::from_iter(self.tests.iter().map(FakeTest::top));
         names.dedup();
-        Ok(names.into_iter().map(|name| TestId { name: Some(name.into()), binary: Some(0), package: String::new() }).collect())
+        Ok(names
+            .into_iter()
+            .map(|name| TestId { name: Some(name.into()), binary: Some(0), package: String::new() })
+            .collect())
     }
 
     fn presence(&self, name: &str) -> Presence {
@@ -147,7 +151,8 @@ impl Target for Fake {
 
     fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
         let is_selected = |test: &&FakeTest| {
-            run.test.is_none_or(|name| name == test.name || name == test.top()) || run.others.iter().any(|it| it == test.name)
+            run.test.is_none_or(|name| name == test.name || name == test.top())
+                || run.others.iter().any(|it| it == test.name)
         };
         let selected = Vec::from_iter(self.tests.iter().filter(is_selected));
         let subtests = Vec::from_iter(selected.iter().filter(|it| it.name.contains('/')).map(|it| it.name.to_owned()));

@@ -178,7 +178,8 @@ fn a_pause_has_a_margin_and_counts_only_within_the_limit() {
 #[test]
 fn a_failure_among_other_tests_is_reduced_to_the_pair() {
     let victim = FakeTest::new("D", |now| now.earlier.contains(&"B").then_some(10));
-    let mut target = Fake::new(&[FakeTest::new("A", passes), FakeTest::new("B", passes), FakeTest::new("C", passes), victim]);
+    let mut target =
+        Fake::new(&[FakeTest::new("A", passes), FakeTest::new("B", passes), FakeTest::new("C", passes), victim]);
     target.meeting = Meeting::InOrder;
     search_in(target, |tests, _| {
         assert_eq!(results(tests), ["A passed", "B passed", "C passed", "D flaky"]);
