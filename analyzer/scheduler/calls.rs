@@ -79,7 +79,10 @@ impl Baton {
                 NANOSLEEP => self.sleep(MONOTONIC, 0, load(a)),
                 CLOCK_NANOSLEEP => self.sleep(a, b, load(c)),
                 TIMERFD_CREATE => self.create_alarm(a, b),
-                TIMERFD_SETTIME => self.set_alarm(arguments).unwrap_or_else(|| self.refuse(Refusal::Call, number)),
+                TIMERFD_SETTIME => {
+                    self.pause_before_alarm();
+                    self.set_alarm(arguments).unwrap_or_else(|| self.refuse(Refusal::Call, number))
+                }
                 // This is how `std` asks for the keys of a thread's hash maps.
                 GETRANDOM if b == 16 && c as u32 == INSECURE => self.fill(array(a, b), Choice::MapOrder),
                 GETRANDOM => self.fill(array(a, b), Choice::Random),

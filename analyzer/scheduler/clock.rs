@@ -4,6 +4,7 @@ use alloc::collections::BTreeMap;
 
 use crate::baton::Baton;
 use crate::kernel::{self, Arguments, input, load, output, store};
+use crate::plan::Point;
 use crate::protocol::{Awaited, Choice, mix};
 use crate::queue::{NEVER, STEP, TIMER_SLACK, Timer};
 use crate::simulation::Simulation;
@@ -51,13 +52,19 @@ impl Clock {
 
     /// What a clock reads at virtual time 0.
     pub(crate) fn start(&self, clock: usize) -> u64 {
-        const REALTIME_COARSE: usize = 5;
-        const TAI: usize = 11;
-        match clock as u32 as usize {
-            REALTIME | REALTIME_COARSE | TAI => self.wall_start,
-            _ => DAY,
-        }
+        if is_wall_clock(clock) { self.wall_start } else { DAY }
     }
+
+    /// Moves the wall clock ahead, so that at the virtual time `now` it is `ns` before a whole second.
+    pub(crate) fn set_phase(&mut self, now: u64, ns: u64) {
+        self.wall_start += (SECOND - (self.wall_start + now + ns % SECOND) % SECOND) % SECOND;
+    }
+}
+
+fn is_wall_clock(clock: usize) -> bool {
+    const REALTIME_COARSE: usize = 5;
+    const TAI: usize = 11;
+    matches!(clock as u32 as usize, REALTIME | REALTIME_COARSE | TAI)
 }
 
 impl Simulation {
@@ -130,6 +137,9 @@ impl Baton {
         const PROCESS_CPU: u32 = 2;
         const THREAD_CPU: u32 = 3;
         let now = self.read_clock();
+        if is_wall_clock(clock) {
+            self.report_phase();
+        }
         match clock as u32 {
             PROCESS_CPU => self.steps * STEP,
             THREAD_CPU => self.me().steps * STEP,
@@ -139,9 +149,17 @@ impl Baton {
 
     /// `clock_nanosleep`.
     pub(crate) fn sleep(&mut self, clock: usize, flags: usize, time: Option<Timespec>) -> isize {
-        self.locate(None);
+        let site = self.locate(None);
         let deadline = self.deadline(time, (flags & ABSOLUTE != 0).then_some(clock));
         self.block(Awaited::Time, 0, deadline);
+        self.inject_pause(&site, Point::Wake);
         0
+    }
+
+    /// Precedes the setting of a `timerfd`, which is not a step.
+    pub(crate) fn pause_before_alarm(&mut self) {
+        let stack = self.me().stack.clone();
+        let site = self.places.locate(&stack);
+        self.inject_pause(&site, Point::Clock);
     }
 }

@@ -195,14 +195,4 @@ impl Baton {
         let [seconds, microseconds] = timeout;
         if timeout == [0, 0] { NEVER } else { self.deadline(Some([seconds, 1000 * microseconds]), None) }
     }
-
-    /// Fills `buffer` with random bytes from the seed, and returns its length.
-    pub(crate) fn fill(&mut self, buffer: &mut [u8], choice: Choice) -> isize {
-        self.note_choice(choice);
-        let entropy = &mut self.me().entropy;
-        for chunk in buffer.chunks_mut(8) {
-            chunk.copy_from_slice(&entropy.next().to_le_bytes()[..chunk.len()]);
-        }
-        buffer.len() as isize
-    }
 }

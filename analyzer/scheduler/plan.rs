@@ -1,5 +1,5 @@
-//! Reads the plan: the list of delays and preemptions that the `peerscope` command wants injected into this run. When a
-//! thread reaches a line of the user's code, this module finds the rule that applies, if any.
+//! Reads the plan: the delays, preemptions, pauses and choices that the `peerscope` command wants injected into this
+//! run. When a thread reaches a line of the user's code, this module finds the rule that applies, if any.
 //! `docs/reference/schedule.md` describes the format.
 
 #![forbid(unsafe_code)]
@@ -7,97 +7,218 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use crate::protocol::{POINTS, hash, mix};
-use crate::queue::ThreadId;
+use crate::protocol::{CHOICES, Choice, POINTS, hash, mix};
+use crate::queue::{Random, ThreadId};
 
 const MAX_RANK: u64 = 1_000_000;
+/// How many of a line's choices are reported.
+const REPORTED_CHOICES: u64 = 256;
+/// A line's readings of the clock are reported up to this number, and then at powers of two.
+const REPORTED_READINGS: u64 = 64;
 
-/// A kind of place where a thread can be overtaken, in the order of [`POINTS`].
+/// A kind of place where a thread can be held up, in the order of [`POINTS`] and then [`crate::protocol::PLACES`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Point {
     Lock,
     Channel,
     Sync,
     Start,
+    /// Before a reading of the clock. Only for pauses.
+    Clock,
+    /// After a sleep. Only for pauses.
+    Wake,
 }
 
-/// Each effect counts arrivals for itself.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Effect {
-    Delay,
-    Preempt,
+/// The rules that compete for an arrival. Each class counts arrivals for itself.
+#[derive(Clone, Copy)]
+enum Class {
+    /// With the number of the point.
+    Delay(usize),
+    Preempt(usize),
+    /// Pauses and stalls.
+    Pause,
+    /// It uses the counts of [`Class::Pause`].
+    Census,
+    /// With the number of the [`Choice`].
+    Choose(usize),
+    /// Readings of the clock, which are only counted.
+    Reading,
+}
+
+impl Class {
+    /// Random draws depend on it, so saved schedules replay only if it stays the same.
+    fn number(self) -> u64 {
+        match self {
+            Class::Delay(point) => 2 * point as u64,
+            Class::Preempt(point) => 2 * point as u64 + 1,
+            Class::Pause => 16,
+            Class::Census => 17,
+            Class::Reading => 18,
+            Class::Choose(choice) => 19 + choice as u64,
+        }
+    }
+
+    fn at(self, line: u64) -> u64 {
+        mix(line, self.number())
+    }
 }
 
 /// Selects arrivals. A condition that is 0 selects all.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 struct Rule {
     /// Its position in the plan.
     index: usize,
     line: u64,
-    is_for_other_test: bool,
+    test: u64,
     nth: u64,
     per_million: u64,
     limit: u64,
     duration: u64,
     /// Random if it is 0.
     rank: u64,
-    fired: u64,
+    salt: u64,
+    is_stall: bool,
+}
+
+/// A thread at a line. The test and the line are hashes.
+#[derive(Clone, Copy)]
+pub(crate) struct Arrival {
+    pub(crate) thread: ThreadId,
+    pub(crate) test: u64,
+    pub(crate) line: u64,
 }
 
 /// A rule that applies.
+#[derive(Clone, Copy)]
 pub(crate) struct Injection {
     pub(crate) rule: usize,
     pub(crate) nth: u64,
-    /// The duration of a delay in ns, or the rank of a preemption.
+    /// The duration of a delay or pause in ns, the rank of a preemption, or the salt of a choice.
     pub(crate) amount: u64,
+    pub(crate) is_stall: bool,
+}
+
+impl Rule {
+    fn inject(&self, nth: u64, amount: u64) -> Injection {
+        Injection { rule: self.index, nth, amount, is_stall: self.is_stall }
+    }
+}
+
+/// What to do at an arrival where a busy machine could pause.
+#[derive(Default)]
+pub(crate) struct Pause {
+    /// The number of the arrival, if a census reports it.
+    pub(crate) reported: Option<u64>,
+    pub(crate) injection: Option<Injection>,
+}
+
+/// A choice that a rule makes.
+pub(crate) struct Chosen {
+    pub(crate) injection: Injection,
+    pub(crate) random: Random,
+    pub(crate) is_reported: bool,
 }
 
 #[derive(Default)]
 pub(crate) struct Plan {
+    /// False in a run without a plan.
+    is_given: bool,
     seed: u64,
-    /// By [`key`] and arrival, either with 0 for any. A shrinking plan has thousands of rules for single arrivals.
+    /// By [`Class::at`] and arrival, either with 0 for any. A shrinking plan has thousands of rules for single arrivals.
     rules: BTreeMap<(u64, u64), Vec<Rule>>,
-    arrivals: BTreeMap<u64, u64>,
+    /// A bit for each class that has rules.
+    classes: u64,
+    /// By [`Class::at`] and test.
+    arrivals: BTreeMap<(u64, u64), u64>,
+    chosen: BTreeMap<(u64, u64), u64>,
+    /// How often each rule with a limit has fired, by its position and test.
+    fired: BTreeMap<(usize, u64), u64>,
     /// The random rank of each thread's latest arrival.
     ranks: BTreeMap<ThreadId, u64>,
     /// A program that records itself can give its tests any names, so rules for all tests apply.
     pub(crate) ignores_tests: bool,
 }
 
-fn key(line: u64, point: usize, effect: Effect) -> u64 {
-    mix(line, 2 * point as u64 + effect as u64)
+fn count<K: Ord>(counts: &mut BTreeMap<K, u64>, key: K) -> u64 {
+    *counts.entry(key).and_modify(|count| *count += 1).or_insert(1)
 }
 
 impl Plan {
-    /// Keeps the rules that the scheduler can execute. `test` is the hash of the test's name.
-    ///
-    /// Returns `None` if `text` is no plan.
-    pub(crate) fn parse(text: &str, test: u64) -> Option<Plan> {
+    /// Keeps the rules that the scheduler can execute. Returns `None` if `text` is not a plan.
+    pub(crate) fn parse(text: &str) -> Option<Plan> {
         let mut lines = text.lines();
-        let mut plan = Plan { seed: lines.next()?.strip_prefix("peerscope-plan 1 ")?.parse().ok()?, ..Plan::default() };
+        let seed = lines.next()?.strip_prefix("peerscope-plan 1 ")?.parse().ok()?;
+        let mut plan = Plan { is_given: true, seed, ..Plan::default() };
         for (index, line) in lines.enumerate() {
-            let (mut rule, mut point, mut effect) = (Rule { index, ..Rule::default() }, None, Some(Effect::Delay));
+            let (mut rule, mut point, mut effect, mut choice) = (Rule { index, ..Rule::default() }, None, None, None);
             let mut applies = true;
             for field in line.split('\t') {
                 match field.split_once('=')? {
                     ("point", name) => point = POINTS.iter().position(|it| *it == name),
-                    ("effect", name) => effect = (name == "preempt").then_some(Effect::Preempt),
+                    ("effect", name) => effect = Some(name),
+                    ("kind", name) => choice = CHOICES.iter().position(|it| *it == name),
                     ("at", at) => rule.line = hash(at),
-                    ("test", name) => rule.is_for_other_test = hash(name) != test,
+                    ("test", name) => rule.test = hash(name),
                     ("nth", number) => rule.nth = number.parse().ok()?,
                     ("ppm", number) => rule.per_million = number.parse().ok()?,
                     ("limit", number) => rule.limit = number.parse().ok()?,
                     ("for", number) => rule.duration = number.parse().ok()?,
                     ("rank", number) => rule.rank = number.parse().ok()?,
+                    ("salt", number) => rule.salt = number.parse().ok()?,
                     // Only the recorder knows peers.
                     _ => applies = false,
                 }
             }
-            if let (Some(point), Some(effect), true) = (point, effect, applies) {
-                plan.rules.entry((key(rule.line, point, effect), rule.nth)).or_default().push(rule);
+            rule.is_stall = effect == Some("stall");
+            let class = match effect {
+                None => point.map(Class::Delay),
+                Some("preempt") => point.map(Class::Preempt),
+                Some("pause") if rule.duration == 0 => Some(Class::Census),
+                Some("pause" | "stall") if rule.duration != 0 => Some(Class::Pause),
+                Some("choose") => choice.map(Class::Choose),
+                Some(_) => None,
+            };
+            if choice == Some(Choice::Clock as usize) {
+                (rule.line, rule.nth) = (0, 0);
+            }
+            if let Some(class) = class.filter(|_| applies) {
+                plan.classes |= 1 << class.number();
+                plan.rules.entry((class.at(rule.line), rule.nth)).or_default().push(rule);
             }
         }
         Some(plan)
+    }
+
+    fn has(&self, class: Class) -> bool {
+        self.classes >> class.number() & 1 == 1
+    }
+
+    /// Counts an arrival, and returns its number.
+    fn count(&mut self, class: Class, arrival: Arrival) -> u64 {
+        count(&mut self.arrivals, (class.at(arrival.line), arrival.test))
+    }
+
+    /// The first rule that applies to the `nth` arrival.
+    fn select(&mut self, class: Class, arrival: Arrival, nth: u64) -> Option<Rule> {
+        let (here, anywhere) = (class.at(arrival.line), class.at(0));
+        // The draw of a delay or pause does not depend on the line of its rule, which edits change. That of a preemption
+        // is the same whether its rule names one line or all, which shrinking changes.
+        let draw = |rule: &Rule| {
+            let place = if matches!(class, Class::Delay(_) | Class::Pause) && rule.line != 0 { anywhere } else { here };
+            mix(mix(mix(self.seed, place ^ u64::from(rule.is_stall)), rule.duration), nth)
+        };
+        let is_selected = |rule: &&Rule| {
+            (rule.test == 0 || rule.test == arrival.test || self.ignores_tests)
+                && (rule.per_million == 0 || draw(rule) % 1_000_000 < rule.per_million)
+                && (rule.limit == 0 || self.fired.get(&(rule.index, arrival.test)).is_none_or(|it| *it < rule.limit))
+        };
+        let first_of = |group| self.rules.get(&group)?.iter().find(is_selected);
+        let candidates = [(here, nth), (here, 0), (anywhere, nth), (anywhere, 0)].into_iter().filter_map(first_of);
+        let rule = *candidates.min_by_key(|rule| rule.index)?;
+        if rule.limit != 0 {
+            count(&mut self.fired, (rule.index, arrival.test));
+        }
+        Some(rule)
     }
 
     /// The random rank of the `nth` arrival at the point with the key `here`.
@@ -114,35 +235,52 @@ impl Plan {
         *rank
     }
 
-    /// Counts an arrival at the line with this hash, and returns the first rule that applies to it.
-    pub(crate) fn arrive(&mut self, thread: ThreadId, line: u64, point: Point, effect: Effect) -> Option<Injection> {
-        if self.rules.is_empty() {
+    pub(crate) fn delay(&mut self, arrival: Arrival, point: Point) -> Option<Injection> {
+        let class = Some(Class::Delay(point as usize)).filter(|class| self.has(*class))?;
+        let nth = self.count(class, arrival);
+        self.select(class, arrival, nth).map(|rule| rule.inject(nth, rule.duration))
+    }
+
+    pub(crate) fn preempt(&mut self, arrival: Arrival, point: Point) -> Option<Injection> {
+        // A thread's rank depends on its arrivals at all points, also those without rules.
+        if !(0..POINTS.len()).any(|point| self.has(Class::Preempt(point))) {
             return None;
         }
-        let (here, anywhere) = (key(line, point as usize, effect), key(0, point as usize, effect));
-        let nth = *self.arrivals.entry(here).and_modify(|count| *count += 1).or_insert(1);
-        let random_rank = if effect == Effect::Preempt { self.rank(thread, here, nth) } else { 0 };
-        // The draw of a delay does not depend on the line of its rule, which edits change. That of a preemption is the
-        // same whether its rule names one line or all, which shrinking changes.
-        let draw = |rule: &Rule| {
-            let place = if effect == Effect::Delay && rule.line != 0 { anywhere } else { here };
-            mix(mix(mix(self.seed, place), rule.duration), nth)
-        };
-        let is_selected = |rule: &Rule| {
-            (!rule.is_for_other_test || self.ignores_tests)
-                && (rule.per_million == 0 || draw(rule) % 1_000_000 < rule.per_million)
-                && (rule.limit == 0 || rule.fired < rule.limit)
-        };
-        let first_of = |group| Some((group, self.rules.get(&group)?.iter().enumerate().find(|it| is_selected(it.1))?));
-        let candidates = [(here, nth), (here, 0), (anywhere, nth), (anywhere, 0)].into_iter().filter_map(first_of);
-        let (group, (position, rule)) = candidates.min_by_key(|(_, (_, rule))| rule.index)?;
-        let amount = match effect {
-            Effect::Delay => rule.duration,
-            Effect::Preempt if rule.rank == 0 => random_rank,
-            Effect::Preempt => rule.rank,
-        };
-        let rule = &mut self.rules.get_mut(&group)?[position];
-        rule.fired += 1;
-        Some(Injection { rule: rule.index, nth, amount })
+        let class = Class::Preempt(point as usize);
+        let nth = self.count(class, arrival);
+        let random_rank = self.rank(arrival.thread, class.at(arrival.line), nth);
+        let rule = self.select(class, arrival, nth)?;
+        Some(rule.inject(nth, if rule.rank == 0 { random_rank } else { rule.rank }))
+    }
+
+    pub(crate) fn pause(&mut self, arrival: Arrival) -> Pause {
+        if !self.has(Class::Pause) && !self.has(Class::Census) {
+            return Pause::default();
+        }
+        let nth = self.count(Class::Pause, arrival);
+        let is_reported = nth.is_power_of_two() && self.select(Class::Census, arrival, nth).is_some();
+        let injection = self.select(Class::Pause, arrival, nth).map(|rule| rule.inject(nth, rule.duration));
+        Pause { reported: is_reported.then_some(nth), injection }
+    }
+
+    pub(crate) fn can_choose(&self, choice: Choice) -> bool {
+        self.has(Class::Choose(choice as usize))
+    }
+
+    pub(crate) fn choose(&mut self, arrival: Arrival, choice: Choice) -> Option<Chosen> {
+        let class = Class::Choose(choice as usize);
+        let (here, nth) = (class.at(arrival.line), self.count(class, arrival));
+        let rule = self.select(class, arrival, nth)?;
+        Some(Chosen {
+            injection: rule.inject(nth, rule.salt),
+            random: Random(mix(mix(rule.salt, here), nth)),
+            is_reported: count(&mut self.chosen, (here, arrival.test)) <= REPORTED_CHOICES,
+        })
+    }
+
+    /// Counts a reading of the clock, and returns its number if it is to be reported.
+    pub(crate) fn read_clock(&mut self, arrival: Arrival) -> Option<u64> {
+        let nth = self.is_given.then(|| self.count(Class::Reading, arrival))?;
+        (nth <= REPORTED_READINGS || nth.is_power_of_two()).then_some(nth)
     }
 }

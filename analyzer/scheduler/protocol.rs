@@ -2,7 +2,8 @@
 //!
 //! The command passes a file and two pipes. The file is the *log*, of 64-bit words: a header with the settings, then the
 //! scheduler's records. Through the pipes the scheduler asks about a code address, and the command answers with a count
-//! and that many pairs of an address and its [`Place`]. Address 0 asks for all that are known.
+//! and that many entries. Each has an address, its [`Place`], and the [`hash`] of its line in a dependency or 0. Address 0
+//! asks for all that are known.
 
 #![allow(dead_code, reason = "each side uses its half")]
 
@@ -57,7 +58,7 @@ pub(crate) enum Header {
 }
 
 /// What a test can leave to the seed. Each is the number of a bit in [`Header::Choices`].
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Choice {
     /// There is a thread besides the harness's and the test's.
     Order,
@@ -114,6 +115,28 @@ numbered! {
 }
 
 numbered! {
+    /// Why a function may read the clock. Of nested calls, the outermost one that is known counts.
+    Purpose {
+        Unknown,
+        /// To return the time to its caller.
+        Reading,
+        /// For a timeout, or for the internals of a library.
+        Other,
+    }
+}
+
+numbered! {
+    /// What a `choose` rule has decided.
+    Draw {
+        HashKeys,
+        /// The same keys, if tokio was the first to need them.
+        TokioSeed,
+        Bytes,
+        Phase,
+    }
+}
+
+numbered! {
     /// What a record says. The comments name its `values`.
     Kind {
         /// The new thread.
@@ -138,6 +161,14 @@ numbered! {
         Preempt,
         /// The same, with the duration in ns.
         Delay,
+        Pause,
+        Stall,
+        /// The rule and a [`Draw`], the arrival, and the salt.
+        Choose,
+        /// What a census reports: the point, and the arrival.
+        Arrive,
+        /// The user's code reads the clock: the number of the reading at its line.
+        Reading,
         /// Follows an access to what a preempted thread is about to use: that thread, and 1 if this one writes.
         Overtake,
         /// The thread prints the message of a panic.
@@ -201,6 +232,8 @@ numbered! {
 
 /// The names of the points in a plan that the scheduler has, by their numbers in a record.
 pub(crate) const POINTS: [&str; 4] = ["lock", "channel", "sync", "start"];
+/// The further places at which a thread can pause. Their numbers follow those of [`POINTS`].
+pub(crate) const PLACES: [&str; 2] = ["clock", "wake"];
 
 /// What debug information says about a return address, or about a stack up to the user's innermost frame.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -211,10 +244,13 @@ pub(crate) struct Place {
     /// The outermost one inside the user's code that is not [`Operation::Plain`].
     pub(crate) operation: Operation,
     pub(crate) waker: WakerCall,
+    pub(crate) purpose: Purpose,
     /// Whether it is code for printing or bookkeeping, which must not affect the schedule.
     pub(crate) is_quiet: bool,
     /// Whether it is a primitive of the `peerscope` crate, which records and delays itself.
     pub(crate) is_tracked: bool,
+    /// Whether tokio seeds its random numbers here.
+    pub(crate) is_tokio_seed: bool,
 }
 
 impl Place {
@@ -223,6 +259,8 @@ impl Place {
         Place {
             operation: if outer.operation == Operation::Plain { self.operation } else { outer.operation },
             waker: self.waker.max(outer.waker),
+            purpose: if outer.purpose == Purpose::Unknown { self.purpose } else { outer.purpose },
+            is_tokio_seed: self.is_tokio_seed || outer.is_tokio_seed,
             is_quiet: self.is_quiet || outer.is_quiet,
             is_tracked: self.is_tracked || outer.is_tracked,
             ..outer
@@ -231,6 +269,7 @@ impl Place {
 
     pub(crate) fn encode(self) -> [u64; 2] {
         let flags = u64::from(self.is_quiet) | u64::from(self.is_tracked) << 1 | (self.waker as u64) << 2;
+        let flags = flags | (self.purpose as u64) << 4 | u64::from(self.is_tokio_seed) << 6;
         [self.line, u64::from(self.column) << 16 | (self.operation as u64) << 8 | flags]
     }
 
@@ -242,6 +281,8 @@ impl Place {
             column: (rest >> 16) as u16,
             operation,
             waker,
+            purpose: Purpose::from_number(rest >> 4 & 3).unwrap_or_default(),
+            is_tokio_seed: rest >> 6 & 1 != 0,
             is_quiet: rest & 1 != 0,
             is_tracked: rest & 2 != 0,
         }
@@ -273,9 +314,13 @@ pub(crate) struct Record {
 }
 
 impl Record {
-    /// The first value of an injection.
-    pub(crate) fn rule(index: usize, point: usize) -> u64 {
-        (index * POINTS.len() + point) as u64
+    /// The first value of an injection: the position of its rule, and the number of its point or [`Draw`].
+    pub(crate) fn rule(index: usize, detail: usize) -> u64 {
+        (index << 8 | detail) as u64
+    }
+
+    pub(crate) fn split_rule(value: u64) -> (u64, usize) {
+        (value >> 8, value as u8 as usize)
     }
 
     pub(crate) fn encode(&self) -> [u64; RECORD_WORDS] {

@@ -106,6 +106,16 @@ impl Queue {
         self.now += count * STEP + extra;
     }
 
+    /// Moves the clock ahead, but not so far that a deadline could overflow.
+    pub(crate) fn skip(&mut self, duration: u64) {
+        self.now = self.now.saturating_add(duration).min(1 << 61).max(self.now);
+    }
+
+    pub(crate) fn pop_due_timer(&mut self) -> Option<Timer> {
+        self.timers.first().filter(|(due, _)| *due <= self.now)?;
+        self.timers.pop_first().map(|(_, timer)| timer)
+    }
+
     pub(crate) fn make_ready(&mut self, thread: ThreadId, after: u64) {
         self.ready.insert((self.now + after, thread));
     }

@@ -13,7 +13,7 @@ use crate::files::Files;
 use crate::kernel;
 use crate::locks::{Call, Hold, Holds};
 use crate::log::Log;
-use crate::plan::Plan;
+use crate::plan::{Injection, Plan};
 use crate::protocol::{Awaited, Choice, DETAILED_RECORDS, Hang, Header, Kind, Origin, Record, Refusal, STOPPED, mix};
 use crate::queue::{NEVER, Next, Queue, Random, ThreadId, Timer, WAKE_UP};
 use crate::sockets::Sockets;
@@ -101,6 +101,8 @@ pub(crate) struct Simulation {
     pub(crate) holds: Holds,
     wakers: Wakers,
     pub(crate) plan: Plan,
+    /// The rule that has set the phase of the wall clock, until the program reads that clock.
+    pub(crate) unreported_phase: Option<Injection>,
     pub(crate) places: Places,
     pub(crate) log: Log,
     /// Returns [`Record::tasks`] for the calling thread. It only reads thread-local variables.
@@ -132,6 +134,7 @@ impl Simulation {
             holds: Holds::default(),
             wakers: Wakers::default(),
             plan,
+            unreported_phase: None,
             places,
             log,
             recorder: None,
@@ -283,6 +286,14 @@ impl Simulation {
                 Next::Fire(timer) => self.fire(timer),
                 Next::Nothing => self.stop(Hang::Blocked),
             }
+        }
+    }
+
+    /// Moves the clock ahead by this many ns while no thread runs, and fires the timers that are then due.
+    pub(crate) fn stall(&mut self, duration: u64) {
+        self.queue.skip(duration);
+        while let Some(timer) = self.queue.pop_due_timer() {
+            self.fire(timer);
         }
     }
 

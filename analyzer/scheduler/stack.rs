@@ -29,7 +29,8 @@ pub(crate) struct Places {
     /// The address of the executable, and of its code.
     base: usize,
     code: Range<usize>,
-    known: BTreeMap<u32, Place>,
+    /// Each place, with its line in a dependency or 0.
+    known: BTreeMap<u32, (Place, u64)>,
     /// A cache of `known`, because every atomic operation looks up several frames.
     recent: Vec<(u32, Place)>,
 }
@@ -58,6 +59,25 @@ impl Places {
         site
     }
 
+    /// As [`Places::locate`]. On a stack without the user's code, the line is the innermost one in a dependency.
+    pub(crate) fn locate_outside_std(&mut self, stack: &Range<usize>) -> Site {
+        let mut site = self.locate(stack);
+        if site.place.line == 0 {
+            let line_of = |offset| Some((offset, self.known.get(&offset)?.1)).filter(|(_, line)| *line != 0);
+            (site.origin.caller, site.place.line) = self.offsets(stack).find_map(line_of).unwrap_or_default();
+        }
+        site
+    }
+
+    /// The calling thread's return addresses in the executable, from the innermost.
+    #[inline(always)]
+    fn offsets(&self, stack: &Range<usize>) -> impl Iterator<Item = u32> {
+        let (base, code) = (self.base, self.code.clone());
+        frames(stack)
+            .filter(move |(_, address)| code.contains(address))
+            .map(move |(_, address)| (address - base) as u32)
+    }
+
     /// A hash of the program's local variables on the calling thread, as far as they are in `stack`.
     pub(crate) fn hash_locals(&self, stack: &Range<usize>) -> u64 {
         let start = frames(stack).find(|(_, address)| self.code.contains(address)).map_or(stack.end, |it| it.0);
@@ -83,16 +103,16 @@ impl Places {
         if !self.known.contains_key(&offset) {
             self.known.extend(ask(offset));
         }
-        self.known.get(&offset).copied().unwrap_or_default()
+        self.known.get(&offset).map(|(place, _)| *place).unwrap_or_default()
     }
 }
 
-fn ask(offset: u32) -> Vec<(u32, Place)> {
+fn ask(offset: u32) -> Vec<(u32, (Place, u64))> {
     // SAFETY: the buffer is valid for its length.
     unsafe { kernel::call(kernel::WRITE, [QUESTION_DESCRIPTOR as usize, input(&u64::from(offset)), 8]) };
     let count = receive(1)[0] as usize;
-    let entry = |words: &[u64]| (words[0] as u32, Place::decode([words[1], words[2]]));
-    receive(3 * count).chunks_exact(3).map(entry).collect()
+    let entry = |words: &[u64]| (words[0] as u32, (Place::decode([words[1], words[2]]), words[3]));
+    receive(4 * count).chunks_exact(4).map(entry).collect()
 }
 
 /// The calling thread's frames from the innermost, each with its return address.

@@ -40,7 +40,7 @@ unsafe extern "C" fn start(_: c_int, arguments: usize, environment: *const *cons
     attach(descriptors).unwrap_or_else(|| kernel::give_up("it cannot reach the peerscope command through /proc"));
     let log = Log::open();
     let plan = variable("PEERSCOPE_PLAN").filter(|path| !path.is_empty()).map_or_else(Plan::default, |path| {
-        read_plan(path, log.get(Header::Test)).unwrap_or_else(|| kernel::give_up("it cannot read PEERSCOPE_PLAN"))
+        read_plan(path).unwrap_or_else(|| kernel::give_up("it cannot read PEERSCOPE_PLAN"))
     });
     use_one_processor(log.get(Header::Processor) as usize);
     // SAFETY: any key is allowed, and the kernel has mapped the executable's program headers.
@@ -80,7 +80,7 @@ fn attach(descriptors: &CStr) -> Option<()> {
     Some(())
 }
 
-fn read_plan(path: &CStr, test: u64) -> Option<Plan> {
+fn read_plan(path: &CStr) -> Option<Plan> {
     // SAFETY: the path ends with a zero.
     let file = i32::try_from(unsafe { kernel::call(kernel::OPEN, [input(path), 0]) }).ok().filter(|it| *it >= 0)?;
     let (mut text, mut buffer) = (Vec::new(), [0; 4096]);
@@ -88,7 +88,7 @@ fn read_plan(path: &CStr, test: u64) -> Option<Plan> {
         text.extend_from_slice(&buffer[..length]);
     }
     kernel::close(file);
-    Plan::parse(core::str::from_utf8(&text).ok()?, test)
+    Plan::parse(core::str::from_utf8(&text).ok()?)
 }
 
 /// Passing the baton is several times faster if all threads share a processor.

@@ -9,8 +9,8 @@ use core::cmp::Ordering;
 use core::ops::Range;
 
 use crate::baton::{Baton, Turn};
-use crate::plan::{Effect, Injection, Point};
-use crate::protocol::{Awaited, Choice, Hang, Header, Kind, MAX_RECORDS, Operation, Record, Refusal};
+use crate::plan::Point;
+use crate::protocol::{Awaited, Choice, Hang, Header, Kind, MAX_RECORDS, Operation, Refusal};
 use crate::queue::{NEVER, START_UP, TIMER_SLACK, ThreadId, Timer};
 use crate::simulation::{Thread, Wait};
 use crate::stack::Site;
@@ -21,8 +21,6 @@ const SPIN_SAMPLES: usize = 1024;
 /// What `sched_yield` and `pthread_create` cost, in steps.
 const YIELD_STEPS: u64 = 10;
 const SPAWN_STEPS: u64 = 150;
-/// Each preemption is an event, and shrinking cannot cope with more than this.
-const MAX_INJECTION_RECORDS: usize = MAX_RECORDS / 2;
 /// Each thread needs four records in what the injections leave of the log.
 const MAX_THREADS: ThreadId = (MAX_RECORDS / 10) as ThreadId;
 
@@ -46,7 +44,7 @@ impl Change {
 
 impl Baton {
     /// Runs other threads until the running one, which must be in some queue, is chosen again.
-    fn switch(&mut self) {
+    pub(crate) fn switch(&mut self) {
         let own = self.me().turn;
         let next = self.choose();
         if !core::ptr::eq(own, next) {
@@ -107,15 +105,18 @@ impl Baton {
             _ => Point::Sync,
         };
         self.advance(1, false);
-        self.inject(site, point);
+        self.inject(&site, point);
         true
     }
 
     /// A step that reads the clock. Returns the time.
     pub(crate) fn read_clock(&mut self) -> u64 {
         self.note_choice(Choice::Clock);
-        if !self.locate(None).place.is_quiet {
+        let site = self.locate(None);
+        if !site.place.is_quiet {
             self.advance(1, true);
+            self.inject_pause(&site, Point::Clock);
+            self.report_reading(&site);
         }
         self.queue.now
     }
@@ -129,36 +130,6 @@ impl Baton {
             self.requeue(true);
         }
         0
-    }
-
-    fn inject(&mut self, site: Site, point: Point) {
-        let (running, line) = (self.running, site.place.line);
-        // The harness's `main` has a line in the user's file, but its thread is not in the trace. A schedule is made from
-        // the trace, so it could not repeat an injection there.
-        if line == 0
-            || self.is_in_harness()
-            || !self.threads.contains_key(&self.leader)
-            || self.log.len() > MAX_INJECTION_RECORDS
-        {
-            return;
-        }
-        let values = |it: &Injection| [Record::rule(it.rule, point as usize), it.nth, it.amount];
-        // A delay of the test itself shows nothing about the program.
-        if !site.place.is_tracked && running != self.leader {
-            if let Some(delay) = self.plan.arrive(running, line, point, Effect::Delay) {
-                self.record(Kind::Delay, values(&delay));
-                let until = self.queue.now.saturating_add(delay.amount);
-                self.suspend(Wait { on: Awaited::Time, object: 0, since: 0, until, limit: delay.amount });
-                self.switch();
-            }
-        }
-        let preemption = self.plan.arrive(running, line, point, Effect::Preempt);
-        if let Some(preemption) = preemption.filter(|it| self.queue.would_overtake(it.amount)) {
-            self.record(Kind::Preempt, values(&preemption));
-            self.me().overtaken_by_write = None;
-            self.queue.preempt(running, preemption.amount);
-            self.switch();
-        }
     }
 
     /// Follows the [`Baton::point`] of an atomic operation.
@@ -182,7 +153,7 @@ impl Baton {
         }
     }
 
-    fn suspend(&mut self, wait: Wait) {
+    pub(crate) fn suspend(&mut self, wait: Wait) {
         let running = self.running;
         self.me().wait = Some(wait);
         if wait.until != NEVER {
@@ -252,8 +223,10 @@ impl Baton {
         let site = me.site;
         self.log.set(Header::Running, kernel_id);
         self.record(Kind::Begin, [0; 3]);
-        if self.running != self.leader {
-            self.inject(site, Point::Start);
+        if self.running == self.leader {
+            self.choose_phase();
+        } else {
+            self.inject(&site, Point::Start);
         }
     }
 

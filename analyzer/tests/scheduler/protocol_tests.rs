@@ -1,6 +1,6 @@
 //! Tests that the command reads what the scheduler writes, and the other way round.
 
-use crate::protocol::{Kind, Operation, Origin, Place, RECORD_WORDS, Record, WakerCall, hash, mix};
+use crate::protocol::{Kind, Operation, Origin, Place, Purpose, RECORD_WORDS, Record, WakerCall, hash, mix};
 use crate::queue::Random;
 
 /// A random variant of a numbered enum.
@@ -18,6 +18,8 @@ fn places_are_read_back() {
             column: random.next() as u16,
             operation: any(&mut random, Operation::from_number),
             waker: any(&mut random, WakerCall::from_number),
+            purpose: any(&mut random, Purpose::from_number),
+            is_tokio_seed: random.next() & 1 == 0,
             is_quiet: random.next() & 1 == 0,
             is_tracked: random.next() & 1 == 0,
         };
@@ -55,6 +57,8 @@ fn a_stack_has_the_outer_line_and_the_outermost_operation() {
         column: 0,
         operation: Operation::Lock,
         waker: WakerCall::Wake,
+        purpose: Purpose::Reading,
+        is_tokio_seed: true,
         is_quiet: true,
         is_tracked: true,
     };

@@ -2,15 +2,16 @@
 //!
 //! If the program records itself, the primitives of the `peerscope` crate have their own events. These add the others.
 
+mod injections;
+
 use std::collections::{BTreeMap, HashMap};
 
 use peerscope_format::value::Value;
 
 use super::functions;
 use super::output::Panic;
-use super::protocol::{Awaited, Kind, Operation, Origin, POINTS, Record};
+use super::protocol::{Awaited, Kind, Operation, Origin, Record};
 use super::symbols::Symbols;
-use crate::report::duration;
 
 /// The task, the mode and the number of an acquisition.
 type Hold = (u64, &'static str, u64);
@@ -140,6 +141,11 @@ impl<'a> Translator<'a> {
         self.threads.entry(self.record.thread).or_default()
     }
 
+    /// Whether the record's thread is the test's own.
+    fn is_leader(&self) -> bool {
+        self.record.thread == u32::from(self.has_harness)
+    }
+
     /// The task that the record's thread is running.
     fn task(&mut self) -> u64 {
         let [own, current] = self.record.tasks;
@@ -192,7 +198,10 @@ impl<'a> Translator<'a> {
         let [a, b, c] = record.values;
         match record.kind {
             _ if self.has_harness && record.thread == 0 => {}
-            Kind::Preempt | Kind::Delay => self.inject(),
+            Kind::Preempt | Kind::Delay | Kind::Pause | Kind::Stall => self.inject(),
+            Kind::Choose => self.choose(),
+            Kind::Arrive => self.arrive(a as usize, b),
+            Kind::Reading => self.read_clock(a),
             Kind::Overtake => self.overtake(a as u32, b == 1),
             Kind::Release => self.release(a),
             Kind::Resume => self.resume(a == 1),
@@ -373,8 +382,8 @@ impl<'a> Translator<'a> {
         let Some((panic, rest)) = self.panics.split_first() else { return };
         self.panics = rest;
         // A test can make other threads panic on purpose, and then fail for another reason.
-        let is_leader = self.record.thread == u32::from(self.has_harness);
-        let (level, topic) = if is_leader || self.blames_threads { ("error", "panic") } else { ("warn", "thread") };
+        let (level, topic) =
+            if self.is_leader() || self.blames_threads { ("error", "panic") } else { ("warn", "thread") };
         self.me().panic = (topic == "panic").then(|| panic.message.clone());
         let message = Value::Map(vec![("message".into(), panic.message.as_str().into())]);
         let own = panic.src.as_deref().filter(|_| self.record.origin.caller == 0).map(Value::from);
@@ -383,44 +392,6 @@ impl<'a> Translator<'a> {
             "log",
             [("msg", text), ("args", Some(message)), ("level", some(level)), ("topic", some(topic)), ("src", own)],
         );
-    }
-
-    fn inject(&mut self) {
-        let [rule, nth, amount] = self.record.values;
-        let (rule, point) = (rule / POINTS.len() as u64, some(POINTS[rule as usize % POINTS.len()]));
-        let (what, detail, point, amount) = match self.record.kind {
-            Kind::Delay => {
-                ("delay", format!("delayed by {}", duration::format(amount)), ("point", point), ("for", some(amount)))
-            }
-            _ => ("preempt", "other tasks go first".into(), ("before", point), ("rank", some(amount))),
-        };
-        self.me().preemption = self.events.len();
-        let call = self.callee(self.record.origin).filter(|_| point.1 != some("start")).map(Value::from);
-        self.emit(
-            "fault",
-            [
-                ("what", some(what)),
-                ("detail", some(detail)),
-                point,
-                amount,
-                ("rule", some(rule)),
-                ("nth", some(nth)),
-                ("call", call),
-            ],
-        );
-    }
-
-    /// Adds to a preemption the first write, or else read, that went before it.
-    fn overtake(&mut self, thread: u32, is_write: bool) {
-        let (origin, position) = (self.record.origin, self.threads.get(&thread).map(|thread| thread.preemption));
-        let Some(src) = self.symbols.src(origin) else { return };
-        let what = self
-            .callee(origin)
-            .map_or_else(|| if is_write { "a write" } else { "a read" }.into(), |it| format!("`{it}`"));
-        if let Some(event) = position.and_then(|position| self.events.get_mut(position)) {
-            event.fields.retain(|(name, _)| *name != "overtaken_by");
-            event.fields.push(("overtaken_by", format!("{what} at {src}").into()));
-        }
     }
 }
 

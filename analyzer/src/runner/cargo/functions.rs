@@ -1,6 +1,6 @@
 //! What a function outside the user's code means to the scheduler, by its name.
 
-use super::protocol::{Operation, Place, WakerCall};
+use super::protocol::{Operation, Place, Purpose, WakerCall};
 
 /// Crates that only pass calls on, or that are the inside of a lock.
 const PLAIN: [&str; 7] = ["std", "core", "alloc", "test", "lock_api", "parking_lot", "parking_lot_core"];
@@ -72,8 +72,15 @@ pub(super) fn classify(path: &str) -> Place {
         (true, "wake" | "wake_by_ref") | (_, "abort" | "cancel" | "shutdown") => WakerCall::Wake,
         _ => WakerCall::None,
     };
+    let is_timeout = ["timeout", "sleep", "futex_wait", "_until"].iter().any(|word| short(path).contains(word));
+    let purpose = match method {
+        "now" | "now_utc" | "now_local" | "elapsed" => Purpose::Reading,
+        _ if is_timeout || operation != Operation::Plain => Purpose::Other,
+        _ => Purpose::Unknown,
+    };
     let is_quiet = QUIET.iter().any(|start| path.starts_with(start));
-    Place { operation, waker, is_quiet, is_tracked: owner == "peerscope", ..Place::default() }
+    let is_tokio_seed = owner == "tokio" && path.contains("::rand::");
+    Place { operation, waker, purpose, is_quiet, is_tokio_seed, is_tracked: owner == "peerscope", ..Place::default() }
 }
 
 #[cfg(test)]
@@ -109,6 +116,20 @@ mod tests {
             ("main", Operation::Plain),
         ] {
             assert_eq!(classify(path).operation, operation, "{path}");
+        }
+    }
+
+    #[test]
+    fn only_functions_that_return_the_time_are_readings() {
+        for (path, purpose) in [
+            ("std::time::Instant::elapsed", Purpose::Reading),
+            ("tokio::time::instant::Instant::now", Purpose::Reading),
+            ("tokio::time::sleep::sleep", Purpose::Other),
+            ("std::sys::pal::unix::futex::futex_wait", Purpose::Other),
+            ("std::sync::mpsc::Receiver::recv_timeout", Purpose::Other),
+            ("core::option::Option::unwrap_or_else", Purpose::Unknown),
+        ] {
+            assert_eq!(classify(path).purpose, purpose, "{path}");
         }
     }
 

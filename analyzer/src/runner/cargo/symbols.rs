@@ -15,6 +15,8 @@ struct Frame {
     place: Place,
     /// "file:line", if it is the user's.
     src: Option<Arc<str>>,
+    /// Otherwise the innermost "file:line" in a dependency, if there is one.
+    library_src: Option<Arc<str>>,
     /// The path of the outermost function, or of the outermost one that is inlined into the user's.
     function: Option<Arc<str>>,
 }
@@ -58,8 +60,10 @@ impl Symbols {
         }
         let all = (address == 0).then_some(&cache.frames).into_iter().flatten();
         let entries = Vec::from_iter(all.chain(cache.frames.get_key_value(&address)));
-        let words =
-            entries.iter().flat_map(|(address, frame)| [u64::from(**address)].into_iter().chain(frame.place.encode()));
+        let words = entries.iter().flat_map(|(address, frame)| {
+            let [line, rest] = frame.place.encode();
+            [u64::from(**address), line, rest, frame.library_src.as_deref().map_or(0, protocol::hash)]
+        });
         [entries.len() as u64].into_iter().chain(words).collect()
     }
 
@@ -71,12 +75,20 @@ impl Symbols {
             let name = frame.function.as_ref().and_then(|function| function.demangle().ok());
             let path = functions::path(&name.unwrap_or_default());
             let mut place = functions::classify(&path);
+            let in_library = frame.location.as_ref().and_then(|it| library_line(it.file?, it.line?));
             let location = frame.location.filter(|_| !place.is_tracked && !path.starts_with("peerscope_format::"));
             if let Some((src, column)) = location.and_then(|it| Some((self.own_line(it.file?, it.line?)?, it.column))) {
                 place = Place { line: protocol::hash(&src), column: column.unwrap_or(0) as u16, ..Place::default() };
-                return Frame { place: result.place.called_from(place), src: Some(src.into()), ..result };
+                return Frame {
+                    place: result.place.called_from(place),
+                    src: Some(src.into()),
+                    library_src: None,
+                    ..result
+                };
             }
-            result = Frame { place: result.place.called_from(place), src: None, function: Some(path.into()) };
+            let library_src = result.library_src.or(in_library);
+            result =
+                Frame { place: result.place.called_from(place), src: None, library_src, function: Some(path.into()) };
         }
         result
     }
@@ -99,12 +111,23 @@ impl Symbols {
         self.cache().frames.get(&origin.caller)?.src.clone()
     }
 
+    /// The line at `origin`, if that is in a dependency. Only the origin of a choice can be.
+    pub(super) fn library_src(&self, origin: Origin) -> Option<Arc<str>> {
+        self.cache().frames.get(&origin.caller)?.library_src.clone()
+    }
+
     /// The path of the function that the user's code has called at `origin`.
     pub(super) fn callee(&self, origin: Origin) -> Option<Arc<str>> {
         let cache = self.cache();
         let function = |address| cache.frames.get(&address)?.function.clone();
         function(origin.caller).or_else(|| function(origin.callee)).filter(|_| origin.caller != 0)
     }
+}
+
+/// "file:line", unless the file belongs to the standard library.
+fn library_line(file: &str, line: u32) -> Option<Arc<str>> {
+    let is_std = ["/rustc/", "/rust/deps/", "library/"].iter().any(|start| file.starts_with(start));
+    (!is_std && !file.contains("/lib/rustlib/src/")).then(|| format!("{file}:{line}").into())
 }
 
 /// Whether the symbol table of a binary has a function whose name contains `name`.

@@ -1,0 +1,100 @@
+//! Turns the records that a plan causes into events: its injections, its choices, and what it observes.
+
+use peerscope_format::value::Value;
+
+use super::{Translator, some};
+use crate::report::duration;
+use crate::runner::cargo::protocol::{CHOICES, Choice, Draw, Kind, PLACES, POINTS, Record};
+
+/// The fields `point` and `place` for the number of a point.
+fn point_and_place(number: usize) -> (&'static str, Option<Value>) {
+    let place = number.checked_sub(POINTS.len()).and_then(|index| PLACES.get(index));
+    (POINTS.get(number).unwrap_or(&"sync"), place.map(|name| Value::from(*name)))
+}
+
+impl Translator<'_> {
+    pub(super) fn inject(&mut self) {
+        let Record { kind, origin, values: [rule, nth, amount], .. } = self.record;
+        let (rule, point) = Record::split_rule(rule);
+        let (point, place) = point_and_place(point);
+        let (what, detail) = match kind {
+            Kind::Delay => ("delay", format!("delayed by {}", duration::format(amount))),
+            Kind::Pause => ("pause", format!("paused for {}", duration::format(amount))),
+            Kind::Stall => ("stall", format!("all tasks paused for {}", duration::format(amount))),
+            _ => ("preempt", "other tasks go first".into()),
+        };
+        let (point_key, amount_key) = if kind == Kind::Preempt { ("before", "rank") } else { ("point", "for") };
+        let is_own = matches!(kind, Kind::Pause | Kind::Stall) && self.is_leader();
+        self.me().preemption = self.events.len();
+        let call = self.callee(origin).filter(|_| point != "start").map(Value::from);
+        self.emit(
+            "fault",
+            [
+                ("what", some(what)),
+                ("detail", some(detail)),
+                (point_key, some(point)),
+                (amount_key, some(amount)),
+                ("rule", some(rule)),
+                ("nth", some(nth)),
+                ("call", call),
+                ("place", place),
+                ("own", is_own.then(|| true.into())),
+            ],
+        );
+    }
+
+    /// Adds to a preemption the first write, or else read, that went before it.
+    pub(super) fn overtake(&mut self, thread: u32, is_write: bool) {
+        let (origin, position) = (self.record.origin, self.threads.get(&thread).map(|thread| thread.preemption));
+        let Some(src) = self.symbols.src(origin) else { return };
+        let what = self
+            .callee(origin)
+            .map_or_else(|| if is_write { "a write" } else { "a read" }.into(), |it| format!("`{it}`"));
+        if let Some(event) = position.and_then(|position| self.events.get_mut(position)) {
+            event.fields.retain(|(name, _)| *name != "overtaken_by");
+            event.fields.push(("overtaken_by", format!("{what} at {src}").into()));
+        }
+    }
+
+    /// An arrival that a census reports.
+    pub(super) fn arrive(&mut self, point: usize, nth: u64) {
+        self.observe("arrival", "could pause here", nth, [("place", point_and_place(point).1)]);
+    }
+
+    pub(super) fn read_clock(&mut self, nth: u64) {
+        self.observe("clock", "read the clock", nth, [("read", some(true))]);
+    }
+
+    pub(super) fn choose(&mut self) {
+        let Record { origin, values: [rule, nth, salt], .. } = self.record;
+        let (rule, draw) = Record::split_rule(rule);
+        let draw = Draw::from_number(draw as u64).unwrap_or_default();
+        let (choice, message) = match draw {
+            Draw::HashKeys => (Choice::MapOrder, "drew the hash keys of its thread".into()),
+            Draw::TokioSeed => (Choice::MapOrder, "drew the keys for `select!` and for its thread's hash maps".into()),
+            Draw::Bytes => (Choice::Random, "drew random bytes".into()),
+            Draw::Phase => {
+                let before = duration::format(salt % 1_000_000_000);
+                (Choice::Clock, format!("read the wall clock in a test that began {before} before a whole second"))
+            }
+        };
+        let call = if draw == Draw::TokioSeed { Some("tokio's random seed".into()) } else { self.callee(origin) };
+        let fields = [
+            ("choice", some(CHOICES[choice as usize])),
+            ("salt", some(salt)),
+            ("rule", some(rule)),
+            ("call", call.map(Value::from)),
+            ("src", self.symbols.library_src(origin).map(|src| Value::from(&*src))),
+        ];
+        self.observe("choice", &message, nth, fields);
+    }
+
+    /// Emits a log line for the search.
+    fn observe<const N: usize>(&mut self, topic: &str, text: &str, nth: u64, more: [(&'static str, Option<Value>); N]) {
+        self.emit("log", [("msg", some(text)), ("level", some("trace")), ("topic", some(topic)), ("nth", some(nth))]);
+        let more = more.into_iter().filter_map(|(name, value)| Some((name, value?)));
+        if let Some(event) = self.events.last_mut() {
+            event.fields.extend(more);
+        }
+    }
+}
