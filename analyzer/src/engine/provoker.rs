@@ -249,7 +249,8 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
             note.reproduced = attempts.repeat(trial, &plan)?;
         }
     }
-    if !(verify && run.seed.is_some()) {
+    // The search of a suite can have many failures that do not count, and needs the time.
+    if !(verify && run.seed.is_some()) || !trial.counts() && attempts.provoker.pause_ns.is_some() {
         return Ok(Replay::new(target, &attempts.run_of(&setup), &trial.outcome, &options));
     }
     attempts

@@ -204,9 +204,6 @@ impl<'t> Suite<'t> {
                 done.outcome.traces.clear();
                 let discarded = test.count(done);
                 self.split(state, index, parts);
-                if step == Step::First {
-                    self.add_group(state, index);
-                }
                 (ending, discarded)
             }
         }
@@ -325,6 +322,9 @@ impl Strategy for Suite<'_> {
         };
         state.shares.end(turn, ending, took, used);
         self.update(&mut state, turn.test);
+        if step == Step::First {
+            self.add_group(&mut state, turn.test);
+        }
         drop(state);
         if !is_kept {
             let _ = fs::remove_dir_all(folder);

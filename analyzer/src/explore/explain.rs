@@ -5,13 +5,16 @@
 use peerscope_format::vocabulary::Kind;
 
 use super::choices::Choice;
-use super::fairness::Doubt;
+use super::fairness::{self, Doubt};
 use super::order;
 use super::plan::{Effect, Fired};
 use super::source::{Sources, is_test_code};
 use crate::model::{Event, Trace};
 use crate::report::twin::{Cause, CauseKind};
 use crate::text::duration;
+
+const UNAWAITED: &str =
+    "The test assumes that this task is done. Make it wait, unless the program promises to do that.";
 
 /// The injections without which a run passes.
 pub(crate) struct Deciding<'t> {
@@ -87,30 +90,45 @@ impl<'t> Deciding<'t> {
     }
 
     fn order(&self, fired: &Fired) -> (CauseKind, String, &'static str) {
+        const EITHER: &str = "If the program promises the other order, fix the program. Otherwise make the test wait.";
         let late = self.trace.event(fired.event);
-        let notes = self.trace.events_saying(&[Kind::Log], "preempted");
-        let early = notes.into_iter().find(|it| it.id() > late.id() && it.field("preempted") == late.src());
-        let text = match early {
-            Some(early) => {
-                format!("{} before {}", acts(early, early.field("call")), acts(late, early.field("preempted_call")))
+        let mut notes = self.trace.events_saying(&[Kind::Log], "preempted");
+        let early = notes.find(|it| it.id() > late.id() && it.field("preempted") == late.src());
+        let reads = |call: Option<&str>| matches!(call, Some("Load" | "RLock" | "RUnlock"));
+        let early = early.filter(|it| !(reads(it.field("call")) && reads(it.field("preempted_call"))));
+        let in_test = |event: Event<'_>| event.src().is_some_and(|src| is_test_code(src, self.sources));
+        let swapped = |early: Event<'_>| {
+            format!("{} before {}", acts(early, early.field("call")), acts(late, early.field("preempted_call")))
+        };
+        let (text, remedy) = match (early, self.assertion_during(late)) {
+            (Some(early), Some(_)) if is_test_task(early) => (swapped(early), UNAWAITED),
+            (_, Some(assertion)) => {
+                let (at, held) = (assertion.src().unwrap_or_default(), late.src().unwrap_or_default());
+                (format!("the test checks at {at} while {} is still at {held}", task(late)), UNAWAITED)
             }
-            None => {
+            (Some(early), None) if in_test(early) && in_test(late) => {
+                (swapped(early), "Both lines are in the test. Order them with a channel, a lock or a join.")
+            }
+            (Some(early), None) if ![early, late].into_iter().any(|it| in_test(it) || is_test_task(it)) => {
+                (swapped(early), "Both lines are in the program. Order them there, or make both orders correct.")
+            }
+            (Some(early), None) => (swapped(early), EITHER),
+            (None, None) => {
                 let callers = [late.field::<&str>("overtaken_caller"), late.field("caller")].into_iter().flatten();
                 let callers = Some(Vec::from_iter(callers).join(" and ")).filter(|it| !it.is_empty());
-                order::describe(self.trace, fired) + &callers.map_or(String::new(), |it| format!(" (from {it})"))
+                let callers = callers.map_or(String::new(), |lines| format!(" (from {lines})"));
+                (order::describe(self.trace, fired) + &callers, EITHER)
             }
-        };
-        let in_test = |event: Event<'_>| event.src().is_some_and(|src| is_test_code(src, self.sources));
-        let remedy = match early {
-            _ if in_test(late) || early.is_some_and(in_test) => {
-                "The test takes part in this race. Make it wait for the other task, with a channel or a join."
-            }
-            Some(early) if !is_test_task(early) && !is_test_task(late) => {
-                "Both lines are in the program. Order them there, or make both orders correct."
-            }
-            _ => "If the program promises the other order, fix the program. Otherwise make the test wait for the task.",
         };
         (CauseKind::Order, text, remedy)
+    }
+
+    /// The test's failed assertion, if the task of `preemption` has recorded nothing more by then.
+    fn assertion_during(&self, preemption: Event<'_>) -> Option<Event<'t>> {
+        let failure = self.trace.events_of(&[Kind::Log]).find(fairness::is_failure)?;
+        let is_held = self.trace.next_in_line(preemption.id()).is_none_or(|next| next > failure.id());
+        let is_own = is_test_task(failure) && failure.src().is_some_and(|src| is_test_code(src, self.sources));
+        (is_own && is_held && failure.id() > preemption.id() && !is_test_task(preemption)).then_some(failure)
     }
 }
 
@@ -153,17 +171,20 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
     }
 }
 
-/// "the test calls `Load` at door.go:21 (from door_test.go:10)"
+/// "the test runs `Load` at door.go:21 (from door_test.go:10)"
 fn acts(event: Event<'_>, call: Option<&str>) -> String {
+    let what = call.map_or("runs".into(), |call| format!("runs `{call}`"));
+    let caller = event.field::<&str>("caller").map_or(String::new(), |caller| format!(" (from {caller})"));
+    format!("{} {what} at {}{caller}", task(event), event.src().unwrap_or_default())
+}
+
+fn task(event: Event<'_>) -> String {
     let begin = event.trace().events_of(&[Kind::TaskBegin]).find(|begin| begin.task() == event.task());
-    let who = match begin.and_then(Event::src) {
+    match begin.and_then(Event::src) {
         _ if is_test_task(event) => "the test".into(),
         Some(start) => format!("the {} started at {start}", noun(event)),
         None => format!("another {}", noun(event)),
-    };
-    let what = call.map_or("runs".into(), |call| format!("runs `{call}`"));
-    let caller = event.field::<&str>("caller").map_or(String::new(), |caller| format!(" (from {caller})"));
-    format!("{who} {what} at {}{caller}", event.src().unwrap_or_default())
+    }
 }
 
 fn is_test_task(event: Event<'_>) -> bool {

@@ -101,9 +101,6 @@ pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources:
         let is_unfinished = reports_wait(finding) && delays.iter().any(|delay| end_of(*delay) >= last);
         return is_unfinished.then_some(Doubt::Unfinished);
     }
-    let is_failure = |log: &Event<'_>| {
-        log.topic() == Some(PANIC_TOPIC) || log.topic() == Some("test") && log.level() == Some("error")
-    };
     let end = ends().find(|end| end.field("verdict") == Some("fail"));
     let Some(failure) = trace.events_of(&[Kind::Log]).filter(is_failure).find(in_test).or(end) else {
         // The limit of a whole run also counts the delays of earlier tests.
@@ -128,11 +125,18 @@ pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources:
     let changed =
         changed.map(|(at, is_comparison)| if is_comparison { Doubt::Deadline } else { Doubt::Timeout }(at.into()));
     // The weakest doubt comes last, because `confirm` may dismiss it.
-    sleep_before(failure, &delays, &clocks, sources)
+    let compared = changed.clone().filter(|it| matches!(it, Doubt::Deadline(_)));
+    compared
+        .or_else(|| sleep_before(failure, &delays, &clocks, sources))
         .or(changed)
         .or_else(|| rust_clock_reading(failure, delays[0], sources))
         .or(is_test_delayed.then_some(Doubt::TestDelayed))
         .or((is_assertion(failure) && delays.iter().any(is_pause)).then_some(Doubt::Paused))
+}
+
+/// Whether a `log` event is a panic or a failed assertion.
+pub(super) fn is_failure(log: &Event<'_>) -> bool {
+    log.topic() == Some(PANIC_TOPIC) || log.topic() == Some("test") && log.level() == Some("error")
 }
 
 fn is_pause(delay: &Event<'_>) -> bool {

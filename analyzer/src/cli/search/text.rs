@@ -81,7 +81,7 @@ impl Report<'_> {
             // A failed assertion with a known cause needs no story.
             let is_assertion = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.is_assertion());
             let has_story = number < MAX_STORIES && !(is_assertion && deciding.is_some());
-            if !has_story {
+            if !has_story && !title(run).is_empty() {
                 writeln!(out, "  {}", title(run))?;
             }
             deciding.iter().try_for_each(|deciding| writeln!(out, "  fix: {}", deciding.remedy))?;
