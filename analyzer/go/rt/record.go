@@ -332,12 +332,13 @@ func (g *G) write(shape uint32, numbers []uint64, pairs []interface{}) stamp {
 	s := stamp{now(), g.ID, scope.term, scope.context(), shape}
 	for !rec.file.full {
 		e := encoder{bytes: rec.events.free()}
-		switched := s.context != rec.last.context || s.term != rec.last.term
+		// Only a context record can clear the task, for an event that has none.
+		switched := s.context != rec.last.context || s.term != rec.last.term || s.task == 0
 		if switched {
 			e.tagged(controlContext, uint64(s.context))
 			e.varint(s.term)
 		}
-		if switched || s.task != rec.last.task {
+		if s.task != 0 && (switched || s.task != rec.last.task) {
 			e.tagged(controlTask, s.task)
 		}
 		e.varint(uint64(s.shape))
