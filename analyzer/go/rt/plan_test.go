@@ -153,3 +153,43 @@ func TestPeersShareArrivalsOutsideTheLabs(t *testing.T) {
 		t.Errorf("got %v, want %s", got, want)
 	}
 }
+
+// usePlan makes a plan the process's, with no arrivals so far.
+func usePlan(t *testing.T, rules string) {
+	old := plan
+	plan, arrivalsByLine = mustParsePlan(t, planHeader+"7\n"+strings.ReplaceAll(rules, " ", "\t")), table[*lineArrivals]{}
+	t.Cleanup(func() { plan = old })
+}
+
+func TestPausesAndStallsShareArrivals(t *testing.T) {
+	usePlan(t, "effect=pause for=0\neffect=stall for=1 nth=2\neffect=pause for=1 limit=2\neffect=stall for=1 test=u\n")
+	plan.exempt = []sourceRange{{"config.go", 10, 20}}
+	var got []string
+	for _, src := range strings.Fields("config.go:10 a:1 a:1 a:1 a:1 a:2 a:2") {
+		site, scope, outcome := &Site{Src: src}, NewScope("t", nil, nil, 0), "-"
+		line := countArrival(string(pauses), site, scope, plan.pauses)
+		if rule, hasCensus := plan.pauseFor(line, site, scope); hasCensus == (src == "config.go:10") {
+			t.Errorf("%s: the census is %v", src, hasCensus)
+		} else if rule != nil {
+			outcome = fmt.Sprintf("%d:%d", rule.index, line.count)
+		}
+		got = append(got, outcome)
+	}
+	if want := "- 2:1 1:2 2:3 - - 1:2"; strings.Join(got, " ") != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}
+
+// If these values change, saved schedules no longer replay.
+func TestChosenValuesNeverChange(t *testing.T) {
+	for _, rules := range []string{"effect=choose kind=random salt=5\n", "effect=choose kind=select salt=6\neffect=choose kind=random salt=5 at=a:1\n"} {
+		usePlan(t, rules)
+		by := visitor{scope: NewScope("t", nil, nil, 0)}
+		plan.choose(selectOrder, &Site{Src: "a:1"}, by)
+		for _, want := range []uint64{2018114995179289366, 8140930780253938028} {
+			if c, _ := plan.choose(randomValue, &Site{Src: "a:1"}, by); c.value() != want {
+				t.Errorf("%q: got %d, want %d", rules, c.value(), want)
+			}
+		}
+	}
+}

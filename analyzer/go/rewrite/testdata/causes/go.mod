@@ -1,0 +1,7 @@
+module example.com/causes
+
+go 1.22
+
+require example.com/library v0.0.0
+
+replace example.com/library => ../_causes_library
