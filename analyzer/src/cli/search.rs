@@ -57,7 +57,7 @@ pub(super) struct Args {
     /// Search for this long, not counting builds
     #[arg(long = "for", value_name = "TIME", default_value = "1min", value_parser = args::duration)]
     time: Duration,
-    /// Call a test flaky if a pause of up to this length breaks it, as on a busy machine; 0 tries no such pauses
+    /// Call a test flaky if a pause shorter than this breaks it, as on a busy machine; 0 tries no such pauses
     #[arg(long, value_name = "TIME", default_value = "100ms", value_parser = pause)]
     pause: Duration,
     /// Also end the search of each test after N runs

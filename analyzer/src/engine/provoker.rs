@@ -88,9 +88,9 @@ impl Provoker {
         }
     }
 
-    /// Also finds the deciding choice of each failure, and counts those that need a pause of at most this length.
+    /// Also finds the deciding choice of each failure, and counts those that need a pause of less than this length.
     pub(crate) fn explaining(self, pause: Duration) -> Provoker {
-        Provoker { pause_ns: Some(ns(pause)), ..self }
+        Provoker { pause_ns: Some(tuning::longest_pause_ns(ns(pause))), ..self }
     }
 
     /// Shortens the shrinking of each failure to this time.

@@ -25,7 +25,7 @@ use crate::explore::tuning::suite as tuning;
 use crate::parallel::lock;
 use crate::report::instrumentation::INSTRUMENTATION;
 use crate::runner::Error;
-use crate::runner::supervisor::{End, ns};
+use crate::runner::supervisor::End;
 use crate::runner::target::{Allowance, Run, Sharing, Subtests, Target, TestId};
 
 pub(crate) struct Options {
@@ -116,7 +116,7 @@ impl<'t> Suite<'t> {
             Step::Search => {
                 test.position += 1;
                 let seed = first.wrapping_add(test.position);
-                (seed, test.provoker.search().plan_in_turns(test.position, seed, ns(self.options.pause)))
+                (seed, test.provoker.search().plan_in_turns(test.position, seed, test.provoker.pause_ns.unwrap_or(0)))
             }
             Step::Saved(index) => (self.saved[index].seed, self.saved[index].exact()),
             Step::Again(index) if index < test.failures.len() => {

@@ -9,6 +9,7 @@ use super::fairness::{self, Doubt};
 use super::order;
 use super::plan::{Effect, Fired};
 use super::source::{Sources, is_test_code};
+use crate::facts::Facts;
 use crate::model::{Event, Trace};
 use crate::report::twin::{Cause, CauseKind};
 use crate::text::duration;
@@ -34,21 +35,24 @@ impl<'t> Deciding<'t> {
         let first = slow.clone().max_by_key(|it| it.exact.rule.duration_ns).or(self.fired.first())?;
         let margin_ns = rounded(slow.map(|it| it.exact.rule.duration_ns).sum());
         let event = self.trace.event(first.event);
-        let (kind, mut text, remedy) = match first.exact.effect {
-            Effect::Choose { kind, .. } => value(kind, event),
+        let described = |(kind, text, remedy): (CauseKind, String, &str)| {
+            let margin_ms = (kind != CauseKind::Clock && margin_ns > 0).then(|| margin_ns as f64 / 1e6);
+            Cause::new(kind, event.src().map(str::to_owned), margin_ms, text, remedy)
+        };
+        let mut cause = match first.exact.effect {
+            Effect::Choose { kind, .. } => described(value(kind, event)),
             Effect::Preempt { .. } => self.order(first),
             Effect::Network(_) => {
                 let remedy = "Handle partial reads and late messages, or wait for the message instead of for a time.";
-                (CauseKind::Network, format!("fails if {}", first.exact), remedy)
+                described((CauseKind::Network, format!("fails if {}", first.exact), remedy))
             }
-            _ if self.needs_clock => value(Choice::Clock, event),
-            _ => self.pause(first),
+            _ if self.needs_clock => described(value(Choice::Clock, event)),
+            _ => described(self.pause(first)),
         };
         if self.fired.len() > 1 {
-            text += &format!(" (one of {} choices that it needs)", self.fired.len());
+            cause.text += &format!(" (one of {} choices that it needs)", self.fired.len());
         }
-        let margin_ms = (kind != CauseKind::Clock && margin_ns > 0).then(|| margin_ns as f64 / 1e6);
-        Some(Cause::new(kind, event.src().map(str::to_owned), margin_ms, text, remedy))
+        Some(cause)
     }
 
     fn pause(&self, fired: &Fired) -> (CauseKind, String, &'static str) {
@@ -89,7 +93,7 @@ impl<'t> Deciding<'t> {
             .map_or("waits for a time".into(), |ns| format!("sleeps {}", duration::format(ns)))
     }
 
-    fn order(&self, fired: &Fired) -> (CauseKind, String, &'static str) {
+    fn order(&self, fired: &Fired) -> Cause {
         const EITHER: &str = "If the program promises the other order, fix the program. Otherwise make the test wait.";
         let late = self.trace.event(fired.event);
         let mut notes = self.trace.events_saying(&[Kind::Log], "preempted");
@@ -100,35 +104,41 @@ impl<'t> Deciding<'t> {
         let swapped = |early: Event<'_>| {
             format!("{} before {}", acts(early, early.field("call")), acts(late, early.field("preempted_call")))
         };
-        let (text, remedy) = match (early, self.assertion_during(late)) {
+        let assertion = self.assertion_without(late);
+        let is_held = |assertion: Event<'_>| self.trace.next_in_line(late.id()).is_none_or(|it| it > assertion.id());
+        let (text, remedy) = match (early, assertion) {
             (Some(early), Some(_)) if is_test_task(early) => (swapped(early), UNAWAITED),
-            (_, Some(assertion)) => {
+            (_, Some(assertion)) if is_held(assertion) => {
                 let (at, held) = (assertion.src().unwrap_or_default(), late.src().unwrap_or_default());
                 (format!("the test checks at {at} while {} is still at {held}", task(late)), UNAWAITED)
             }
-            (Some(early), None) if in_test(early) && in_test(late) => {
+            (Some(early), _) if in_test(early) && in_test(late) => {
                 (swapped(early), "Both lines are in the test. Order them with a channel, a lock or a join.")
             }
             (Some(early), None) if ![early, late].into_iter().any(|it| in_test(it) || is_test_task(it)) => {
                 (swapped(early), "Both lines are in the program. Order them there, or make both orders correct.")
             }
-            (Some(early), None) => (swapped(early), EITHER),
-            (None, None) => {
+            (Some(early), _) => (swapped(early), EITHER),
+            (None, _) => {
                 let callers = [late.field::<&str>("overtaken_caller"), late.field("caller")].into_iter().flatten();
                 let callers = Some(Vec::from_iter(callers).join(" and ")).filter(|it| !it.is_empty());
                 let callers = callers.map_or(String::new(), |lines| format!(" (from {lines})"));
                 (order::describe(self.trace, fired) + &callers, EITHER)
             }
         };
-        (CauseKind::Order, text, remedy)
+        let in_rust = late.field::<&str>("overtaken_by").and_then(|text| Some(text.rsplit_once(" at ")?.1));
+        let mut lines = [late.src(), early.and_then(Event::src), in_rust].into_iter().flatten();
+        let mut cause = Cause::new(CauseKind::Order, late.src().map(str::to_owned), None, text, remedy);
+        cause.is_race_in_program = assertion.is_none() && !lines.any(|line| is_test_code(line, self.sources));
+        cause
     }
 
-    /// The test's failed assertion, if the task of `preemption` has recorded nothing more by then.
-    fn assertion_during(&self, preemption: Event<'_>) -> Option<Event<'t>> {
+    /// The test's failed assertion, if nothing orders it after the operation that `preemption` holds up.
+    fn assertion_without(&self, preemption: Event<'_>) -> Option<Event<'t>> {
         let failure = self.trace.events_of(&[Kind::Log]).find(fairness::is_failure)?;
-        let is_held = self.trace.next_in_line(preemption.id()).is_none_or(|next| next > failure.id());
         let is_own = is_test_task(failure) && failure.src().is_some_and(|src| is_test_code(src, self.sources));
-        (is_own && is_held && failure.id() > preemption.id() && !is_test_task(preemption)).then_some(failure)
+        let is_later = is_own && failure.id() > preemption.id() && !is_test_task(preemption);
+        (is_later && !Facts::new(self.trace, &[]).precedes(preemption.id(), failure.id())).then_some(failure)
     }
 }
 

@@ -70,6 +70,10 @@ pub(crate) mod experiment {
     pub(crate) const PRECISION: u64 = 20;
     pub(crate) const PRECISION_IN_DOUBT: u64 = 4;
     pub(crate) const MIN_PRECISION_NS: u64 = 100_000;
+    /// Pauses stay below the user's limit by that precision, so that a timeout of exactly that length is beyond it.
+    pub(crate) fn longest_pause_ns(limit_ns: u64) -> u64 {
+        limit_ns - limit_ns / PRECISION
+    }
     /// Tests that run at once get this many seeds to meet in the same way again.
     pub(crate) const SEEDS_AT_ONCE: u64 = 8;
 }

@@ -68,6 +68,9 @@ pub struct Cause {
     /// The usual remedy, in one sentence; may be empty.
     #[serde(default)]
     pub remedy: String,
+    /// Whether two operations of the program race, so that no change to the test can be a fix.
+    #[serde(skip)]
+    pub(crate) is_race_in_program: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -87,7 +90,7 @@ impl Cause {
         text: impl Into<String>,
         remedy: impl Into<String>,
     ) -> Cause {
-        Cause { kind, src, margin_ms, text: text.into(), remedy: remedy.into() }
+        Cause { kind, src, margin_ms, text: text.into(), remedy: remedy.into(), is_race_in_program: false }
     }
 
     /// The first line of a report: `flaky, map order: TEXT`. It is not escaped.
