@@ -38,6 +38,9 @@ pub mod steering;
 #[cfg(feature = "cli")]
 pub(crate) mod tuning;
 
+#[cfg(feature = "cli")]
+pub(crate) use self::source::is_test_code;
+
 /// A trace of test `T`, from the fields of each event as JSON. Events are 10 ns apart.
 #[cfg(test)]
 fn trace_of(events: &[&str]) -> crate::model::Trace {

@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 pub(crate) fn select_test(command: &[String], test: Option<&str>) -> Result<Vec<String>, String> {
     let Some(test) = test else { return Ok(command.to_vec()) };
     if !test.starts_with(|c: char| c.is_alphabetic() || c == '_')
-        || !test.chars().all(|c| c.is_alphanumeric() || "_:/".contains(c))
+        || !test.chars().all(|c| c.is_alphanumeric() || "_:/-".contains(c))
     {
-        return Err("invalid `test`: expected the name of a test, with only letters, digits, `_`, `:` and `/`".into());
+        return Err("invalid `test`: expected the name of a test, with only letters, digits, `_`, `:`, `-` and `/`".into());
     }
     let mut words = command.to_vec();
     match Path::new(&command[0]).file_stem().and_then(|name| name.to_str()) {
@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn a_name_selects_a_test_and_does_nothing_else() {
-        assert_eq!(selected("go test . -args x", "TestA/b").unwrap(), "go test . -run=^TestA$/^b$ -args x");
+        assert_eq!(selected("go test . -args x", "TestA/b-c").unwrap(), "go test . -run=^TestA$/^b-c$ -args x");
         assert_eq!(selected("cargo test --lib", "bank::pays").unwrap(), "cargo test --lib -- --exact bank::pays");
         for name in ["", "-exec=sh", "A -exec=sh", "A;ls", "$(ls)", "/etc/passwd", "A\nB"] {
             assert!(selected("go test", name).is_err(), "{name}");

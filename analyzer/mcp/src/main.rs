@@ -29,7 +29,9 @@ struct Args {
 }
 
 async fn serve(args: Args) -> Result<(), Box<dyn Error>> {
-    let server = server::Server::new(tools::Tools::new(args.peerscope, args.command)?);
+    // A call that is still in progress when the client closes keeps the tools alive, so they cannot own this.
+    let scratch = tempfile::Builder::new().prefix("peerscope-mcp").tempdir()?;
+    let server = server::Server::new(tools::Tools::new(args.peerscope, args.command, scratch.path().into())?);
     server.serve(rmcp::transport::stdio()).await?.waiting().await?;
     Ok(())
 }

@@ -38,8 +38,8 @@ fn all_tools() -> Vec<Tool> {
         tool::<Search>(
             "search",
             true,
-            "Search each test for a run in which it fails or hangs, by reordering and delaying its tasks. Returns each failure \
-             with the order that it needs, its root cause if one is known, and the number of the failed run.",
+            "Search each test for a run in which it fails or hangs, by reordering and pausing its tasks. Returns each failure \
+             with the choice that decides it, its root cause if one is known, and the number of the failed run.",
         ),
         tool::<ReadFinding>(
             "read_finding",
@@ -62,7 +62,7 @@ fn all_tools() -> Vec<Tool> {
             "confirm_fix",
             true,
             "Check whether a change fixes the failure, by searching the old and the new version in the same way. The first \
-             line is `fixed`, `still fails`, `fails differently` or `not shown`. No file of the project is changed.",
+             line starts with `fixed`, `still fails`, `fails differently` or `not shown`. No file of the project is changed.",
         ),
         tool::<ReadPage>("read_page", false, "Read another page of the last answer, if that had several."),
     ]

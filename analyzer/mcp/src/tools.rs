@@ -10,7 +10,6 @@ use rmcp::schemars::{self, JsonSchema};
 use rmcp::service::RequestContext;
 use serde::Deserialize;
 use serde_json::Value;
-use tempfile::TempDir;
 use tokio::process::Command;
 
 use crate::{arguments, child};
@@ -91,7 +90,7 @@ pub(crate) struct Tools {
     command: Vec<String>,
     project: PathBuf,
     /// Holds the runs until the server ends.
-    scratch: TempDir,
+    scratch: PathBuf,
     /// How many directories it has had.
     directories: usize,
     runs: Vec<Run>,
@@ -100,8 +99,8 @@ pub(crate) struct Tools {
 }
 
 impl Tools {
-    pub(crate) fn new(peerscope: PathBuf, command: Vec<String>) -> io::Result<Tools> {
-        let (project, scratch) = (fs::canonicalize(".")?, tempfile::Builder::new().prefix("peerscope-mcp").tempdir()?);
+    pub(crate) fn new(peerscope: PathBuf, command: Vec<String>, scratch: PathBuf) -> io::Result<Tools> {
+        let project = fs::canonicalize(".")?;
         Ok(Tools { peerscope, command, project, scratch, directories: 0, runs: Vec::new(), schedules: Vec::new() })
     }
 
@@ -148,7 +147,9 @@ impl Tools {
     pub(crate) async fn read_finding(&self, asked: ReadFinding, call: &Call) -> Result<String, String> {
         let mut command = self.examining("check", asked.run)?;
         command.arg("--verbose").args(asked.detector.map(|name| format!("--only={name}")));
-        child::output(command, call).await
+        let text = child::output(command, call).await?;
+        // `--verbose` ends with a list of each detector that does not apply, which says nothing about a finding.
+        Ok(text.split_once("\nnot applicable: ").map_or(&*text, |it| it.0).into())
     }
 
     pub(crate) async fn why(&self, asked: Why, call: &Call) -> Result<String, String> {
@@ -181,7 +182,7 @@ impl Tools {
         command
             .args([subcommand, "--format=json", &format!("--for={seconds}s")])
             .args(seed.map(|it| format!("--seed={it}")));
-        command.arg("-o").arg(self.scratch.path().join(self.directories.to_string()));
+        command.arg("-o").arg(self.scratch.join(self.directories.to_string()));
         Ok(command)
     }
 

@@ -20,7 +20,8 @@ const HELP: &str = "\
 Both versions are simulated. The search first makes the old version fail, and measures how often that recurs. It then \
 tries the same on the new version, and finally searches all tests of the command. Your files, index and stash are not changed.
 
-The first line of the report is the answer: `fixed`, `still fails`, `fails differently` or `not shown`.
+The first line of the report is the answer: `fixed`, `fixed in the test`, `still fails`, `fails differently` or \
+`not shown`.
 
 Examples:
   peerscope confirm -- go test -run Figure8
@@ -28,8 +29,8 @@ Examples:
   peerscope confirm --patch fix.patch --save -- go test .
 
 Exit status:
-  0    fixed
-  1    still fails, or fails differently
+  0    fixed, or fixed in the test
+  1    still fails; fails differently; or fixed, but other failures remain
   2    not shown; invalid arguments; or a version cannot be built or simulated
   130  interrupted before the new version failed";
 
@@ -43,7 +44,7 @@ pub(super) struct Args {
     /// Compare the working tree with this git revision, which is the old version
     #[arg(long, value_name = "REV", default_value = "HEAD")]
     against: String,
-    /// Compare the working tree, as the old version, with a copy that has this patch
+    /// Compare the working tree, as the old version, with a copy that has this patch; `-` is standard input
     #[arg(long, value_name = "FILE", conflicts_with = "against")]
     patch: Option<PathBuf>,
     /// Search for at most about this long, not counting the builds
@@ -52,6 +53,8 @@ pub(super) struct Args {
     /// Also end each step of the comparison after N runs
     #[arg(short = 'n', value_name = "N", value_parser = args::count)]
     runs: Option<usize>,
+    #[command(flatten)]
+    pause: args::launch::Pause,
     /// Start from this schedule or saved failure [default: that of the latest search, and the saved ones]
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
@@ -105,6 +108,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         workers: args.jobs.unwrap_or_else(args::cores),
         most_runs: args.runs.unwrap_or(usize::MAX),
         seed: args::launch::seed_or_new(args.seed),
+        pause: args.pause.pause,
         faults: args.search.faults,
         directory: std::path::absolute(&directory).map_err(Failure::at(&directory))?,
     };

@@ -57,9 +57,8 @@ pub(super) struct Args {
     /// Search for this long, not counting builds
     #[arg(long = "for", value_name = "TIME", default_value = "1min", value_parser = args::duration)]
     time: Duration,
-    /// Call a test flaky if a pause shorter than this breaks it, as on a busy machine; 0 tries no such pauses
-    #[arg(long, value_name = "TIME", default_value = "100ms", value_parser = pause)]
-    pause: Duration,
+    #[command(flatten)]
+    pause: launch::Pause,
     /// Also end the search of each test after N runs
     #[arg(short = 'n', value_name = "N", value_parser = args::count)]
     runs: Option<usize>,
@@ -95,10 +94,6 @@ pub(super) struct Args {
     selection: Selection,
 }
 
-fn pause(text: &str) -> Result<Duration, &'static str> {
-    if text == "0" { Ok(Duration::ZERO) } else { args::duration(text) }
-}
-
 fn shard(text: &str) -> Result<(usize, usize), &'static str> {
     let numbers = text.split_once('/').and_then(|(index, count)| args::count(index).ok().zip(args::count(count).ok()));
     numbers.filter(|(index, count)| index <= count).ok_or("expected I/N with I from 1 to N, such as 2/4")
@@ -122,7 +117,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         most_runs: args.runs.map_or(u64::MAX, |runs| runs as u64),
         until_failure: args.until_failure,
         seed,
-        pause: args.pause,
+        pause: args.pause.pause,
         faults: args.faults.faults,
         directory: directory.clone(),
     };

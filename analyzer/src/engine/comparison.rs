@@ -7,28 +7,35 @@
 //! Each step gets a share of the time that is left, so what an easy step does not use goes to the later ones.
 
 use std::path::{Path, PathBuf};
-use std::slice;
 use std::time::Duration;
+use std::{fs, mem, slice};
 
 use super::campaign::Done;
 use super::provoker::Provoker;
 use super::saved::Saved;
 use super::series::{Others, Series, Tally, Try};
+use super::suite::{self, Suite};
 use super::verdict::Provocation;
 use super::{causes, retry, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
+use crate::explore::is_test_code;
 use crate::explore::network::Fault;
 use crate::explore::schedule::Schedule;
 use crate::explore::search::Means;
 use crate::explore::steering::Strategy;
 use crate::explore::tuning::confirm as tuning;
+use crate::explore::tuning::experiment::longest_pause_ns;
+use crate::report::twin;
 use crate::report::verdicts::Verdict;
-use crate::runner::Error;
 use crate::runner::place::Place;
 use crate::runner::session::Session;
-use crate::runner::supervisor::End;
+use crate::runner::supervisor::{End, ns};
 use crate::runner::target::{Presence, Run, Target};
+use crate::runner::{Error, cache};
+
+/// How many changed lines of a test the answer shows.
+const MAX_EDITS: usize = 12;
 
 /// What is the same for both versions.
 pub(crate) struct Comparison {
@@ -37,6 +44,8 @@ pub(crate) struct Comparison {
     /// The limit of each step.
     pub(crate) most_runs: usize,
     pub(crate) seed: u64,
+    /// The longest pause that a test must survive.
+    pub(crate) pause: Duration,
     pub(crate) faults: Vec<Fault>,
     pub(crate) directory: PathBuf,
 }
@@ -48,6 +57,9 @@ pub(crate) struct Known {
     origin: Schedule,
     pub(crate) cause: String,
     pub(crate) provocation: Provocation,
+    pub(crate) deciding: Option<twin::Cause>,
+    /// Whether a detector has proved it from events of the program, so that no change to a test can fix it.
+    is_proved_in_program: bool,
     /// Its directed runs in each version.
     pub(crate) old: Tally,
     pub(crate) new: Tally,
@@ -61,20 +73,30 @@ impl Known {
         let (cause, provocation, origin) =
             (done.verdict.cause(), done.verdict.provocation.clone(), done.origin(session));
         let (old, new) = Default::default();
+        let sources = schedules::sources(session.source_root());
+        let is_proved_in_program = done.verdict.failure.as_ref().is_some_and(|(cause, _)| {
+            !cause.is_assertion() && cause.finding().1.is_some_and(|at| !is_test_code(at, &sources))
+        });
         Ok(done.to_saved(session)?.map(|saved| Known {
             saved,
             origin,
             cause,
             provocation,
+            deciding: done.verdict.deciding.clone(),
+            is_proved_in_program,
             old,
             new,
             has_recurred: false,
         }))
     }
 
-    fn aim(&self, session: &Session, change: &Change) -> Aim {
-        let sources = schedules::sources(session.source_root());
-        Aim::new(&self.saved, &sources, change).found_by(Some(&self.origin), &sources)
+    /// Why a change to tests alone cannot be shown to fix it.
+    fn needs_other_program(&self) -> Option<&'static str> {
+        match &self.deciding {
+            Some(cause) if !cause.is_race_in_program && !self.is_proved_in_program => None,
+            None if !self.is_proved_in_program => Some("only tests have changed, and the failure's cause is unknown"),
+            _ => Some("the test no longer shows this failure; the program still has it"),
+        }
     }
 
     /// Whether the runs are evidence that this failure is gone, whatever other failures remain.
@@ -89,8 +111,13 @@ pub(crate) struct Evidence {
     pub(crate) known: Vec<Known>,
     /// Why the runs say nothing about a fix, even if all of them passed.
     pub(crate) doubt: Option<String>,
-    /// How many runs the general search of each version had.
-    old_suite_runs: u64,
+    /// The old version's other failures, which the change is not about.
+    before: Vec<Schedule>,
+    /// Whether the program is the same in both versions.
+    pub(crate) has_same_program: bool,
+    /// What the change costs, even if it is a fix.
+    pub(crate) costs: Vec<String>,
+    /// How many runs the general search of the new version had.
     pub(crate) suite_runs: u64,
     pub(crate) notes: Vec<String>,
     pub(crate) others: Others,
@@ -107,36 +134,118 @@ fn share(target: &dyn Target, end: Duration, share: f64) -> Duration {
 impl Comparison {
     fn series<'t>(&self, target: &'t dyn Target, name: &str, aims: &[Aim]) -> Series<'t> {
         let provoker = Provoker::new(target.session(), Means::Both, Strategy::Steered, self.faults.clone());
-        let provoker = provoker.shrinking_for(self.time.mul_f64(tuning::SHRINK_SHARE)).expecting(aims);
+        let provoker = provoker.shrinking_for(self.time.mul_f64(tuning::SHRINK_SHARE)).explaining(self.pause);
+        let provoker = provoker.expecting(aims);
         let first = Run { seed: Some(self.seed), ..Run::default() };
         Series::new(target, provoker, self.directory.join(name), first).with(self.workers, self.most_runs)
+    }
+
+    fn aim(&self, known: &Known, session: &Session, change: &Change) -> Aim {
+        let sources = schedules::sources(session.source_root());
+        let aim = Aim::new(&known.saved, &sources, change).found_by(Some(&known.origin), &sources);
+        aim.pausing(longest_pause_ns(ns(self.pause)))
+    }
+
+    /// Searches each test until `end`, or for `runs` runs. Returns the failures, and the number of runs.
+    fn search(
+        &self,
+        target: &dyn Target,
+        (name, seed): (&str, u64),
+        end: Duration,
+        (runs, until_failure): (u64, bool),
+    ) -> Result<(Vec<Done>, u64), Error> {
+        let options = suite::Options {
+            time: end.saturating_sub(target.now()),
+            workers: self.workers,
+            most_runs: runs.min(self.most_runs as u64),
+            until_failure,
+            seed,
+            pause: self.pause,
+            faults: self.faults.clone(),
+            directory: self.directory.join(name),
+        };
+        let suite = Suite::new(target, target.tests()?, &[], options);
+        suite.search(&|_| {})?;
+        let runs = suite.state().tests.iter().map(|test| test.runs).sum();
+        Ok((suite.take_failures(), runs))
+    }
+
+    /// Searches the old version. Returns its failures, and the number of runs.
+    fn find(&self, old: &dyn Target, end: Duration) -> Result<(Vec<Saved>, u64), Error> {
+        let survey = (tuning::SURVEY_RUNS, false);
+        let (mut failures, mut runs) =
+            self.search(old, ("survey", self.seed), share(old, end, tuning::SURVEY_SHARE), survey)?;
+        if failures.is_empty() && self.most_runs as u64 > tuning::SURVEY_RUNS {
+            let (seed, until) = (self.seed.wrapping_add(tuning::SURVEY_RUNS), share(old, end, tuning::FIND_SHARE));
+            let (found, more) = self.search(old, ("search", seed), until, (tuning::MOST_TO_FIND, true))?;
+            (failures, runs) = (found, runs + more);
+        }
+        let mut found = Vec::new();
+        for done in failures {
+            let (name, origin) = (String::new(), Some(done.origin(old.session())));
+            found.extend(done.to_saved(old.session())?.map(|schedule| Saved { name, schedule, origin }));
+            let _ = fs::remove_dir_all(done.folder);
+        }
+        Ok((found, runs))
+    }
+
+    /// Repeats those of the `saved` failures that the change is about, or all if it touches none.
+    fn retry(
+        &self,
+        series: &Series<'_>,
+        saved: &[Saved],
+        change: &Change,
+        evidence: &mut Evidence,
+    ) -> Result<(), Error> {
+        let (session, reversed) = (series.target.session(), change.reversed());
+        let sources = schedules::sources(session.source_root());
+        let (touched, others): (Vec<_>, Vec<_>) =
+            saved.iter().partition(|it| Aim::new(&it.schedule, &sources, &reversed).is_touched());
+        let is_focused = !touched.is_empty();
+        for (saved, is_touched) in
+            touched.into_iter().map(|it| (it, true)).chain(others.into_iter().map(|it| (it, false)))
+        {
+            let count = series.failures().len();
+            if count >= tuning::MAX_FAILURES || count > 0 && is_focused && !is_touched {
+                evidence.before.push(saved.schedule.clone());
+                continue;
+            }
+            let note = session.options.observer.phase("trying a known failure", || retry::saved(series, saved))?;
+            evidence
+                .notes
+                .extend(note.filter(|_| !saved.name.is_empty()).map(|it| format!("in the old version, {it}")));
+        }
+        Ok(())
     }
 
     /// Finds and measures the failures of the old version, which `change` turns into the new one.
     pub(crate) fn examine_old(&self, old: &dyn Target, saved: &[Saved], change: &Change) -> Result<Evidence, Error> {
         let (series, session, begin) = (self.series(old, "old", &[]), old.session(), old.now());
         let (mut evidence, end, observer) = (Evidence::default(), begin + self.time, session.options.observer);
-        for saved in saved {
-            let note = observer.phase("trying a known failure", || retry::saved(&series, saved))?;
-            evidence.notes.extend(note.map(|note| format!("in the old version, {note}")));
+        series.provoker.assume_passing();
+        self.retry(&series, saved, change, &mut evidence)?;
+        let mut runs = 0;
+        if series.failures().is_empty() {
+            let found;
+            (found, runs) = observer.phase("searching the old version", || self.find(old, end))?;
+            self.retry(&series, &found, change, &mut evidence)?;
         }
-        let remembered = series.failures().len();
-        if remembered == 0 {
-            let first = series.run(Try::Search)?;
-            if first.outcome.reports.is_empty() && first.outcome.end != End::Interrupted {
+        if series.failures().is_empty() {
+            // The tests may fail only when all of them run, or may not be recorded.
+            let whole = series.run(Try::Search)?;
+            if whole.outcome.reports.is_empty() && whole.outcome.end != End::Interrupted {
                 let why =
-                    first.outcome.unrecorded.first().map_or_else(|| first.outcome.end.to_string(), ToString::to_string);
+                    whole.outcome.unrecorded.first().map_or_else(|| whole.outcome.end.to_string(), ToString::to_string);
                 return Ok(Evidence {
                     doubt: Some(format!("no test of the old version was recorded: {why}")),
                     ..evidence
                 });
             }
-            series.add(first);
-            let until = share(old, end, tuning::FIND_SHARE);
-            observer.phase("searching the old version", || series.search(until, tuning::MOST_TO_FIND))?;
+            series.add(whole);
         }
+        let remembered = series.failures().len();
         // The measurement of one failure can show others.
-        for index in 0..remembered.max(tuning::MAX_FAILURES) {
+        for index in 0..tuning::MAX_FAILURES {
             let Some(mut known) = series.failures().get(index).map(|it| Known::new(it, session)).transpose()?.flatten()
             else {
                 break;
@@ -146,7 +255,7 @@ impl Comparison {
                     || any.runs >= tuning::MOST_TO_MEASURE
             };
             let until = share(old, end, if index == 0 { tuning::MEASURE_SHARE } else { tuning::MEASURE_OTHER_SHARE });
-            let aims = [known.aim(session, &change.reversed())];
+            let aims = [self.aim(&known, session, &change.reversed())];
             known.old = observer
                 .phase("measuring the old version", || series.direct(until, (&aims, &[]), &is_enough))?
                 .swap_remove(0);
@@ -158,25 +267,36 @@ impl Comparison {
             }
         }
         if evidence.known.is_empty() {
-            let advice = "select the test that fails, or allow more time with --for";
-            evidence.doubt = Some(format!("the old version did not fail in {} runs; {advice}", series.begun()));
-            evidence.others = std::mem::take(&mut *series.others());
+            let advice = self.advice();
+            evidence.doubt =
+                Some(format!("the old version did not fail in {runs} runs; select the test that fails, or {advice}"));
+            evidence.others = mem::take(&mut *series.others());
         }
-        Ok(Evidence { old_suite_runs: series.searched(), spent: old.now() - begin, ..evidence })
+        Ok(Evidence { has_same_program: change.has_same_program(), spent: old.now() - begin, ..evidence })
     }
 
-    /// Tries the known failures, and then all tests, on the new version. Returns the failure to report, if there is one,
-    /// and whether that is a known one.
+    /// How to get more evidence.
+    pub(crate) fn advice(&self) -> &'static str {
+        if self.most_runs == usize::MAX {
+            "allow more time with --for"
+        } else {
+            "allow more runs with -n, and enough time for them"
+        }
+    }
+
+    /// Tries the known failures, and then all tests, on the new version. Returns its failures, each with whether the old
+    /// version is known to have it. The first known failure comes first.
     pub(crate) fn examine_new(
         &self,
         new: &dyn Target,
         change: &Change,
         evidence: &mut Evidence,
-    ) -> Result<Option<(Done, bool)>, Error> {
+    ) -> Result<Vec<(Done, bool)>, Error> {
         let (session, end) = (new.session(), new.now() + self.time.saturating_sub(evidence.spent));
         let (known, observer) = (&mut evidence.known, session.options.observer);
-        let aims = Vec::from_iter(known.iter().map(|known| known.aim(session, change)));
+        let aims = Vec::from_iter(known.iter().map(|known| self.aim(known, session, change)));
         let series = self.series(new, "new", &aims);
+        series.provoker.assume_passing();
         let mut missing = aims.iter().filter_map(Aim::test).find(|test| new.presence(test) != Presence::Selected);
         for aim in aims.iter().filter(|_| missing.is_none()).collect::<Vec<_>>() {
             let done = series.run(Try::Exact(aim))?;
@@ -203,31 +323,31 @@ impl Comparison {
         }
         if series.failures().is_empty() && !session.is_interrupted() {
             series.add(run_suite(&series, &mut evidence.notes)?);
-            let most = tuning::SUITE_RUNS.max(3 * evidence.old_suite_runs);
-            observer.phase("searching the new version", || series.search(end, most))?;
+            let search = || self.search(new, ("suite", self.seed), end, (tuning::SUITE_RUNS, false));
+            let (failures, runs) = observer.phase("searching the new version", search)?;
+            failures.into_iter().for_each(|done| series.add(done));
+            evidence.suite_runs = runs;
         }
         known.iter_mut().zip(&aims).for_each(|(known, aim)| known.has_recurred = series.has_shown(aim));
+        evidence.doubt = missing.map(|test| format!("the new version does not run the test {test}"));
+        if let Some((known, aim)) = evidence.known.first().zip(aims.first()) {
+            let not_reached = aim.not_reached(series.provoker.search().seen()).map(str::to_owned);
+            evidence.doubt = evidence.doubt.take().or_else(|| doubt(known, change, not_reached));
+            evidence.costs = costs(known, change);
+        }
+        evidence.others = mem::take(&mut *series.others());
 
-        let not_reached = aims.iter().find_map(|aim| aim.not_reached(series.provoker.search().seen()));
-        let assertion = aims.iter().filter_map(|aim| aim.failure.as_ref()?.at.as_deref());
-        let doubts = [
-            missing.map(|test| format!("the new version does not run the test {test}")),
-            assertion
-                .filter(|at| change.edits_assertion(at))
-                .map(|at| format!("the change edits the assertion at {at}"))
-                .next(),
-            not_reached.map(|function| format!("the test no longer runs `{function}`, which took part in the failure")),
-            change.is_only_waiting().then(|| "the change only adds or edits sleeps, which guarantee no order".into()),
-        ];
-        evidence.doubt = doubts.into_iter().flatten().next();
-        evidence
-            .notes
-            .extend(change.is_only_tests().then(|| "only tests have changed; the program is the same".into()));
-        (evidence.suite_runs, evidence.others) = (series.searched(), std::mem::take(&mut *series.others()));
-
-        let is_known = |done: &Done| aims.iter().any(|aim| done.verdict.is(aim));
-        let failures = std::mem::take(&mut *series.failures()).into_iter().map(|done| (is_known(&done), done));
-        Ok(failures.min_by_key(|(is_known, _)| !is_known).map(|(is_known, done)| (done, is_known)))
+        let sources = schedules::sources(session.source_root());
+        let before = evidence.before.iter().map(|it| Aim::new(it, &sources, change));
+        let all = Vec::from_iter(aims.iter().cloned().chain(before));
+        let place = |done: &Done| all.iter().position(|aim| done.verdict.is(aim));
+        let mut failures = mem::take(&mut *series.failures());
+        failures.sort_by_key(|done| place(done).map_or((1, 0), |place| (2 * usize::from(place > 0), place)));
+        Ok(failures
+            .into_iter()
+            .map(|done| (place(&done).is_some(), done))
+            .map(|(is_old, done)| (done, is_old))
+            .collect())
     }
 
     /// Whether a few runs show a `failure` of the new version in the old one too.
@@ -236,7 +356,7 @@ impl Comparison {
         if aim.test().is_some_and(|test| old.presence(test) != Presence::Selected) {
             return Ok(false);
         }
-        let series = self.series(old, "old-again", &[]);
+        let series = self.series(old, &format!("old-again-{}", cache::key(failure.to_text())), &[]);
         series.add(series.run(Try::Exact(aim))?);
         let is_enough = |_, tally: &Tally| series.has_shown(aim) || tally.any.runs >= 5 * tuning::MEASURED_RUNS;
         let until = old.now() + self.time.mul_f64(tuning::RECHECK_SHARE);
@@ -244,6 +364,34 @@ impl Comparison {
         old.session().options.observer.phase("trying the old version again", direct)?;
         Ok(series.has_shown(aim))
     }
+}
+
+/// Why passing runs of the new version do not show that `known` is fixed.
+fn doubt(known: &Known, change: &Change, not_reached: Option<String>) -> Option<String> {
+    let assertion = known.saved.failure().and_then(|it| it.at.as_deref()).filter(|at| change.edits_assertion(at));
+    let doubts = [
+        (known.new.skipped > 0 && known.old.skipped == 0).then(|| "the test now skips itself in some runs".into()),
+        known.needs_other_program().filter(|_| change.has_same_program()).map(Into::into),
+        assertion
+            .filter(|_| known.needs_other_program().is_some())
+            .map(|at| format!("the change edits the assertion at {at}")),
+        not_reached.map(|function| format!("the test no longer runs `{function}`, which took part in the failure")),
+    ];
+    doubts.into_iter().flatten().next()
+}
+
+fn costs(known: &Known, change: &Change) -> Vec<String> {
+    let assertion = known.saved.failure().and_then(|it| it.at.as_deref()).filter(|at| change.edits_assertion(at));
+    let edited = assertion.map(|at| {
+        let lines = String::from_iter(change.edits_around(at).iter().take(MAX_EDITS).map(|line| format!("\n{line}")));
+        format!("the assertion at {at} has changed; check that it still tests what it should{lines}")
+    });
+    let warnings = known.new.warnings.values().filter(|it| !known.old.warnings.contains_key(it.detector));
+    let warnings =
+        warnings.map(|it| format!("new warning: {} at {}: {}", it.detector, it.src().unwrap_or("?"), it.title));
+    let ordering =
+        change.weak_ordering().map(|at| format!("{at} has a weak memory ordering, which the search does not explore"));
+    edited.into_iter().chain(warnings).chain(ordering).collect()
 }
 
 /// Runs all tests once without injections, including those that cannot be simulated.

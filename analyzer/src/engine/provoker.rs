@@ -136,6 +136,11 @@ impl Provoker {
         self.has_passed.load(Relaxed)
     }
 
+    /// Lets the first failure be explained, although no run has passed yet.
+    pub(super) fn assume_passing(&self) {
+        self.has_passed.store(true, Relaxed);
+    }
+
     pub(super) fn note_result(&self, trial: &Trial) {
         self.has_passed.fetch_or(trial.has_passed(), Relaxed);
     }

@@ -20,6 +20,7 @@ use crate::runner::{Error, Observer};
 const DIRECTORY: &str = "peerscope-failures";
 
 /// A failure that an earlier command has found.
+#[derive(Clone)]
 pub(crate) struct Saved {
     /// What a report calls it.
     pub(crate) name: String,
@@ -73,16 +74,30 @@ pub(crate) fn find(session: &Session) -> Result<Vec<Saved>, Error> {
     let mut all = Vec::new();
     for holder in holders {
         let entries = fs::read_dir(holder.join(DIRECTORY)).into_iter().flatten().flatten().map(|entry| entry.path());
-        let mut files = Vec::from_iter(entries.filter(|file| file.extension().is_some_and(|it| it == "toml")));
+        // macOS and some editors leave hidden files with the same extension.
+        let is_hidden = |file: &Path| file.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
+        let mut files =
+            Vec::from_iter(entries.filter(|it| it.extension().is_some_and(|it| it == "toml") && !is_hidden(it)));
         files.sort();
         for file in files {
             let mut schedule = schedules::load(&file)?;
             schedule.rename_files(|name| relative(root, &holder.join(name)));
+            schedule.follow_renames(&schedules::sources(Some(root)), |gone| neighbors(root, gone));
             let name = format!("saved failure {}", file.strip_prefix(root).unwrap_or(&file).display());
             all.push(Saved { name, schedule, origin: None });
         }
     }
     Ok(all)
+}
+
+/// The files that a source file which is gone may have become: those of its kind in its directory and one level below.
+fn neighbors(root: &Path, gone: &str) -> Vec<String> {
+    let gone = root.join(gone);
+    let list =
+        |directory: &Path| Vec::from_iter(fs::read_dir(directory).into_iter().flatten().flatten().map(|it| it.path()));
+    let near = gone.parent().map(list).unwrap_or_default();
+    let all = near.iter().flat_map(|path| list(path)).chain(near.iter().cloned());
+    all.filter(|file| file.extension() == gone.extension()).map(|file| relative(root, &file)).collect()
 }
 
 /// The directory in the cache for the latest failures of a project.

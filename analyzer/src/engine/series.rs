@@ -2,20 +2,25 @@
 //!
 //! It counts their results, and keeps the first run of each failure. `test --provoke` and `confirm` consist of these.
 
-use std::fs;
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
+use std::{fs, mem};
 
 use super::campaign::{Campaign, Done, Job, Next, Plan, Strategy};
 use super::provoker::Provoker;
 use super::verdict::Verdict;
+use crate::detect::finding::Severity;
 use crate::explore::aim::Aim;
+use crate::explore::choices;
 use crate::explore::evidence::Count;
+use crate::explore::plan::{Effect, Injection};
 use crate::parallel::lock;
 use crate::report::escape::quoted;
+use crate::report::{FindingNote, verdicts};
 use crate::runner::Error;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Target};
@@ -42,6 +47,10 @@ pub(crate) struct Tally {
     recipes: Vec<u64>,
     /// The number of events in all runs.
     pub(crate) events: usize,
+    /// The runs in which the test skipped itself.
+    pub(crate) skipped: u64,
+    /// By detector, the first warning of the runs that passed without delays.
+    pub(crate) warnings: BTreeMap<&'static str, FindingNote>,
 }
 
 /// What the runs that were discarded have shown.
@@ -135,7 +144,11 @@ impl<'t> Series<'t> {
             Try::Search => (own, None, self.provoker.search().plan(self.searched.fetch_add(1, Relaxed), own)),
             Try::Exact(aim) => (aim.seed, aim.test(), aim.exact()),
             Try::Around(aim, recipe) => {
-                (own, aim.test(), self.provoker.search().plan_around(aim, recipe.unwrap_or(own), own))
+                let mut plan = self.provoker.search().plan_around(aim, recipe.unwrap_or(own), own);
+                // These also show which lines the test reaches.
+                let base = || [choices::all(own), vec![Injection::everywhere(Effect::Pause)]].concat();
+                plan.extend(self.provoker.pause_ns.map(|_| base()).unwrap_or_default());
+                (own, aim.test(), plan)
             }
         };
         let failure = if let Try::Exact(aim) | Try::Around(aim, _) = next { aim.failure.as_ref() } else { None };
@@ -164,10 +177,14 @@ impl<'t> Series<'t> {
     pub(crate) fn add(&self, done: Done) {
         let mut failures = self.failures();
         // A cause is shrunk a second time if its first run was in doubt at first.
-        let is_new = failures.iter().all(|other| other.verdict.cause() != done.verdict.cause());
-        if done.verdict.has_failed() && done.verdict.provocation.shrunk && is_new {
-            return failures.push(done);
-        }
+        let done = match failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
+            _ if !done.verdict.has_failed() || !done.verdict.provocation.shrunk => done,
+            None => return failures.push(done),
+            Some(other) if other.verdict.deciding.is_none() && done.verdict.deciding.is_some() => {
+                mem::replace(other, done)
+            }
+            Some(_) => done,
+        };
         drop(failures);
         let (Done { verdict, folder, .. }, mut others) = (done, self.others());
         others.preemptions += verdict.provocation.preempted;
@@ -205,7 +222,7 @@ impl<'t> Series<'t> {
         let directing =
             Directing { series: self, aims, tallies: Mutex::new((0..aims.len()).map(start).collect()), is_enough };
         self.campaign(until, &directing)?;
-        Ok(std::mem::take(&mut lock(&directing.tallies)))
+        Ok(mem::take(&mut lock(&directing.tallies)))
     }
 }
 
@@ -260,6 +277,13 @@ impl Strategy for Directing<'_> {
                 tally.same.add(is_same);
             }
             tally.recipes.extend(recipe.or(done.run.seed).filter(|_| has_failed));
+            tally.skipped +=
+                u64::from(done.outcome.tests.iter().any(|test| test.verdict == verdicts::Verdict::Skipped));
+            let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
+            let is_plain = !has_failed && done.verdict.provocation.injected == 0;
+            for warning in findings.filter(|it| is_plain && it.severity == Severity::Warning) {
+                tally.warnings.entry(warning.detector).or_insert_with(|| warning.clone());
+            }
             tally.events += done.outcome.traces.iter().map(|trace| trace.len()).sum::<usize>();
         }
         self.series.add(done);

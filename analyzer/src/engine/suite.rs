@@ -4,10 +4,10 @@ pub(crate) mod test;
 mod together;
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
+use std::{fs, mem};
 
 use self::test::{Searched, Step};
 use super::campaign::{Campaign, Done, Event, Job, Next, Plan, Strategy};
@@ -83,6 +83,11 @@ impl<'t> Suite<'t> {
     /// The results so far. No run can begin or end while they are locked.
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         lock(&self.state)
+    }
+
+    /// Takes the first run of each failure out of the results.
+    pub(crate) fn take_failures(&self) -> Vec<Done> {
+        self.state().tests.iter_mut().flat_map(|test| mem::take(&mut test.failures)).collect()
     }
 
     pub(crate) fn elapsed(&self) -> Duration {

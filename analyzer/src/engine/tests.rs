@@ -195,12 +195,15 @@ fn compare(old: &[FakeTest], new: &[FakeTest], saved: &[Saved]) -> (Evidence, Op
         workers: 1,
         most_runs: 100,
         seed: 1,
+        pause: Duration::from_millis(100),
         faults: Vec::new(),
         directory: directory.path().into(),
     };
-    let mut evidence = comparison.examine_old(&Fake::new(old), saved, &Change::default()).unwrap();
-    let failure = comparison.examine_new(&Fake::new(new), &Change::default(), &mut evidence).unwrap();
-    (evidence, failure.map(|(done, is_known)| (done.verdict.cause(), is_known)))
+    let mut change = Change::default();
+    change.has_other_program_files = true;
+    let mut evidence = comparison.examine_old(&Fake::new(old), saved, &change).unwrap();
+    let failure = comparison.examine_new(&Fake::new(new), &change, &mut evidence).unwrap();
+    (evidence, failure.first().map(|(done, is_known)| (done.verdict.cause(), *is_known)))
 }
 
 #[test]
@@ -217,6 +220,16 @@ fn a_comparison_distinguishes_a_fix_from_the_same_and_another_failure() {
 
     let doubt = compare(&old, &[FakeTest::new("B", passes)], &[]).0.doubt;
     assert_eq!(doubt.as_deref(), Some("the new version does not run the test A"));
+}
+
+#[test]
+fn a_longer_wait_is_a_fix_only_beyond_the_pause() {
+    let old = [FakeTest::new("A", |now| (now.paused.as_millis() >= 3).then_some(10))];
+    let longer = FakeTest::new("A", |now| (now.paused.as_millis() >= 50).then_some(10));
+    assert_eq!(compare(&old, &[longer], &[]).1, Some(("test-failed at a_test.go:10".into(), true)));
+    let (evidence, failure) =
+        compare(&old, &[FakeTest::new("A", |now| (now.paused.as_millis() >= 100).then_some(10))], &[]);
+    assert!(failure.is_none() && evidence.known[0].is_gone());
 }
 
 #[test]

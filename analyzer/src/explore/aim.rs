@@ -24,6 +24,9 @@ use crate::model::Trace;
 /// A delay of up to this many times an added sleep only undoes that sleep. It must be longer than the sleep to reopen
 /// the window, but a much longer one could break a test that has a sound timeout.
 const DELAY_PER_SLEEP: u64 = 3;
+/// A wait can be in a loop, so the longest pause outlasts it this many times. No test waits for ten minutes.
+const WAITS_OUTLASTED: u64 = 1000;
+const MAX_PAUSE_NS: u64 = 600_000_000_000;
 
 /// What the runs of one version have executed.
 #[derive(Debug, Default)]
@@ -32,6 +35,8 @@ pub struct Seen {
     lines: BTreeMap<String, u64>,
     /// By "file:line", the longest sleep in ns.
     sleeps: BTreeMap<String, u64>,
+    /// The same for timers.
+    timers: BTreeMap<String, u64>,
 }
 
 impl Seen {
@@ -42,10 +47,13 @@ impl Seen {
         for (src, count) in counts {
             self.lines.entry(src.to_owned()).and_modify(|most| *most = count.max(*most)).or_insert(count);
         }
-        let mut sleeps = FxHashMap::<&str, u64>::default();
-        sleeps.extend(trace.events_of(&[Kind::Sleep]).filter_map(|sleep| Some((sleep.src()?, sleep.field("for")?))));
-        for (src, ns) in sleeps {
-            self.sleeps.entry(src.to_owned()).and_modify(|longest| *longest = ns.max(*longest)).or_insert(ns);
+        for (all, kind, field) in [(&mut self.sleeps, Kind::Sleep, "for"), (&mut self.timers, Kind::TimerSet, "after")]
+        {
+            let mut waits = FxHashMap::<&str, u64>::default();
+            waits.extend(trace.events_of(&[kind]).filter_map(|wait| Some((wait.src()?, wait.field(field)?))));
+            for (src, ns) in waits {
+                all.entry(src.to_owned()).and_modify(|longest| *longest = ns.max(*longest)).or_insert(ns);
+            }
         }
     }
 
@@ -83,9 +91,11 @@ pub struct Aim {
     touched: BTreeSet<String>,
     /// The lines of all those functions and of the one that failed, each with a key that survives edits elsewhere.
     nearby: BTreeMap<String, u64>,
-    added_sleeps: Vec<String>,
-    adds_async_sleep: bool,
+    /// The lines of the program that the change has added or edited.
+    added: Vec<String>,
     has_same_program: bool,
+    /// The longest pause that a test must survive, if there is one.
+    pause_ns: Option<u64>,
 }
 
 impl Aim {
@@ -104,8 +114,8 @@ impl Aim {
         };
         let entries = schedule.entries.iter().map(&mut locate).collect();
         let failing = schedule.failure.as_ref().and_then(|it| Some((it.at.as_deref()?, it.anchor.as_ref())));
-        let is_async = |line: &String| Anchor::of(line, sources).is_some_and(|it| it.text.contains(".await"));
-        let (added_sleeps, touched) = (change.added_sleeps(), change.touched_lines());
+        let added = change.added_lines().map(|(at, _)| at).filter(|at| !source::is_test_code(at, sources)).collect();
+        let touched = change.touched_lines();
         let failing_lines = failing.map(|(at, anchor)| nearest(at, anchor, sources)).unwrap_or_default();
         // Some injections of a schedule only shift the timing, so the bug may be closer to the line that failed.
         let in_program = failing_lines.first().filter(|line| !source::is_test_code(line, sources));
@@ -120,9 +130,9 @@ impl Aim {
             functions,
             touched,
             nearby,
-            adds_async_sleep: added_sleeps.iter().any(is_async),
-            added_sleeps,
-            has_same_program: change.is_only_tests(),
+            added,
+            has_same_program: change.has_same_program(),
+            pause_ns: None,
         }
     }
 
@@ -132,6 +142,19 @@ impl Aim {
         let mut origin = plan.map_or(Vec::new(), |plan| Aim::new(plan, sources, &Change::default()).exact());
         origin.retain(|injection| !injection.is_choice());
         Aim { origin, ..self }
+    }
+
+    /// Gives the pauses of directed runs this length, instead of the margin that the old version had.
+    #[cfg(feature = "cli")]
+    pub(crate) fn pausing(self, pause_ns: u64) -> Aim {
+        Aim { pause_ns: Some(pause_ns), ..self }
+    }
+
+    /// Whether the change edits a function that failed, or one that the schedule names.
+    #[cfg(feature = "cli")]
+    pub(crate) fn is_touched(&self) -> bool {
+        let lines = self.entries.iter().flat_map(|entry| &entry.lines);
+        lines.chain(&self.failing_lines).any(|line| self.touched.contains(line))
     }
 
     /// The test that failed.
@@ -165,20 +188,26 @@ impl Aim {
         missed.filter(|_| self.has_same_program || !is_any_reached).map(|(name, _)| &**name)
     }
 
-    /// Whether a run's `doubt` can be dismissed, because its delays did no more than undo a sleep that the change has
-    /// added. `delay_ns` is the longest of them, and `seen` is of that run alone.
+    /// Whether a run's `doubt` can be dismissed, because its delays did no more than outlast a wait that the change has
+    /// added to the program. `delay_ns` is the longest of them, and `seen` is of that run alone.
     pub fn dismisses(&self, doubt: &Doubt, delay_ns: u64, seen: &Seen) -> bool {
-        let lasted =
-            |line: &String, is_enough: &dyn Fn(u64) -> bool| seen.sleeps.get(line).is_some_and(|ns| is_enough(*ns));
-        let is_undone = |line| lasted(line, &|ns| delay_ns <= ns.saturating_mul(DELAY_PER_SLEEP));
+        let is_undone = |ns: &u64| delay_ns <= ns.saturating_mul(DELAY_PER_SLEEP);
         match doubt {
-            // The trace shows neither the line nor the length of an async sleep.
-            Doubt::Slept(_) if self.adds_async_sleep => true,
-            _ if !self.added_sleeps.iter().any(is_undone) => false,
-            // The test's own sleep is no excuse if it is the added one, or is far longer than our delay.
-            Doubt::Slept(line) => self.added_sleeps.contains(line) || lasted(line, &|ns| ns / 10 >= delay_ns),
-            other => *other == Doubt::TestDelayed,
+            // A wait that is longer than before is the fix for a test that needed a pause.
+            _ if self.entries.iter().any(|it| matches!(it.injection.effect, Effect::Pause | Effect::Stall)) => false,
+            Doubt::Slept(line) | Doubt::Timeout(line) | Doubt::Deadline(line) if self.added.contains(line) => true,
+            _ if !self.added_waits(seen).into_iter().any(is_undone) => false,
+            // An older limit is no excuse if it is longer than our delay. A sleep must be far longer, because the
+            // program has work to do in it.
+            Doubt::Slept(line) => seen.sleeps.get(line).is_some_and(|ns| ns / 10 >= delay_ns),
+            Doubt::Timeout(line) => seen.timers.get(line).is_some_and(|ns| ns / 2 >= delay_ns),
+            other => matches!(other, Doubt::TestDelayed | Doubt::Paused),
         }
+    }
+
+    /// The lengths of the sleeps and timers that have run at the added lines.
+    fn added_waits<'s>(&self, seen: &'s Seen) -> Vec<&'s u64> {
+        self.added.iter().filter_map(|line| seen.sleeps.get(line).or(seen.timers.get(line))).collect()
     }
 
     /// The schedule itself, as far as its lines can be found. With its seed, it repeats the failure in unchanged code.
@@ -196,8 +225,11 @@ impl Aim {
         if random.below(3) == 0 && !self.origin.is_empty() {
             return self.origin.clone();
         }
+        if let Some(forced) = self.forced(random, seen) {
+            return forced;
+        }
         // A sleep narrows a window between two tasks. A delay that is as long as the sleep, or longer, opens it again.
-        let sleeps = Vec::from_iter(self.added_sleeps.iter().filter_map(|line| seen.sleeps.get(line)));
+        let sleeps = self.added_waits(seen);
         let halves = 2 + random.below(2 * DELAY_PER_SLEEP - 1);
         let undoing = random.pick(&sleeps).map(|ns| ns.saturating_mul(halves) / 2).filter(|ns| *ns > 0);
         let delay_ns = [undoing, undoing, None][random.below(3) as usize].unwrap_or(usual_ns);
@@ -222,6 +254,8 @@ impl Aim {
             let has_point = !matches!(effect, Effect::Network(_) | Effect::Pause | Effect::Stall);
             if uses_delays && has_point {
                 (rule.duration_ns, effect) = (delay_ns, delay);
+            } else if matches!(effect, Effect::Pause | Effect::Stall) {
+                (rule.duration_ns, rule.limit) = (self.pause_ns.unwrap_or(rule.duration_ns), Some(1));
             }
             let is_one_point = *has_same_text || !has_point;
             plan.extend(if is_one_point { vec![Injection { rule, effect }] } else { at_every_point(&rule, effect) });
@@ -232,6 +266,31 @@ impl Aim {
         }
         plan.extend(samples_order.then(order::sample).into_iter().flatten());
         plan
+    }
+
+    /// Some directed runs force the order of the failure at every arrival, so that a bounded retry loses every round.
+    /// Others hold up one arrival for so long that any wait which the change has added runs out.
+    fn forced(&self, random: &mut Random, seen: &Seen) -> Option<Vec<Injection>> {
+        let (way, pause_ns) = (random.below(12), self.pause_ns?);
+        let ordered = self.entries.iter().filter(|entry| entry.injection.is_preemption());
+        let lines = seen.among(BTreeSet::from_iter(ordered.flat_map(|entry| &entry.lines).chain(&self.added)));
+        let rule = |at: &String| Rule { at: Some(at.clone()), point: Point::Sync, ..Rule::default() };
+        let once = |at, duration_ns, nth| {
+            vec![Injection { rule: Rule { duration_ns, nth: Some(nth), ..rule(at) }, effect: Effect::Pause }]
+        };
+        let (line, nth) = (*random.pick(&lines)?, 1 + random.below(2) * random.below(4));
+        Some(match way {
+            0 => lines.iter().flat_map(|at| at_every_point(&rule(at), Effect::Preempt { rank: None })).collect(),
+            1 => lines.iter().flat_map(|at| at_every_point(&rule(at), order::LAST)).collect(),
+            2 => at_every_point(&rule(line), order::LAST),
+            3 if pause_ns > 0 => once(line, pause_ns, nth),
+            4 => once(
+                line,
+                random.pick(&self.added_waits(seen))?.saturating_mul(WAITS_OUTLASTED).clamp(1, MAX_PAUSE_NS),
+                nth,
+            ),
+            _ => return None,
+        })
     }
 
     /// A nearby line that has run. The choice goes by the lines' keys, so a recipe picks the same line in every version.
@@ -334,9 +393,12 @@ mod tests {
             assert!(at_lock().any(|it| it.effect == Effect::Delay && it.rule.duration_ns == ns), "{ns}");
         }
         let (own, other) = (Doubt::Slept("a.go:2".into()), Doubt::Slept("a_test.go:9".into()));
-        assert!(aim.dismisses(&own, 15_000, &seen) && !aim.dismisses(&own, 15_001, &seen));
+        assert!(aim.dismisses(&own, u64::MAX, &seen) && !aim.dismisses(&Doubt::TestDelayed, 15_001, &seen));
         assert!(!aim.dismisses(&other, 1, &seen) && !aim.dismisses(&Doubt::Timeout("a.go:9".into()), 1, &seen));
-        assert!(!aim.dismisses(&own, 1, &Seen::default()), "a sleep that did not run has hidden nothing");
+        assert!(
+            !aim.dismisses(&Doubt::TestDelayed, 1, &Seen::default()),
+            "a sleep that did not run has hidden nothing"
+        );
     }
 
     #[test]

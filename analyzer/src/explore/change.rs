@@ -1,7 +1,7 @@
 //! Describes how the source differs between two versions of a program, as far as `confirm` needs to know.
 //!
-//! The search pays extra attention to the functions that changed. The verdict depends on three more questions: whether
-//! only tests changed, whether only sleeps changed, and whether the assertion that failed was edited.
+//! The search pays extra attention to the functions that changed, and to the waits that are new. The verdict also depends
+//! on whether the program has changed at all.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +17,8 @@ const YIELDS: [&str; 2] = ["gosched()", "yield_now()"];
 pub struct Change {
     /// By name in a trace, the text before and after. A file that does not exist is empty.
     files: BTreeMap<String, [String; 2]>,
+    /// Whether the program differs in a file that is neither Go nor Rust, such as its list of dependencies.
+    pub(crate) has_other_program_files: bool,
 }
 
 impl Change {
@@ -28,7 +30,7 @@ impl Change {
     /// The change that undoes this one.
     pub fn reversed(&self) -> Change {
         let swap = |(name, [before, after]): (&String, &[String; 2])| (name.clone(), [after.clone(), before.clone()]);
-        Change { files: self.files.iter().map(swap).collect() }
+        Change { files: self.files.iter().map(swap).collect(), ..*self }
     }
 
     /// All lines of the functions that differ, as "file:line" after the change.
@@ -42,17 +44,45 @@ impl Change {
         touched
     }
 
-    /// The sleeps that the change adds or edits, as "file:line" after the change.
-    pub(super) fn added_sleeps(&self) -> Vec<String> {
-        let added = self.files.iter().flat_map(|(name, [before, after])| {
+    /// The lines that the change adds or edits, as "file:line" after the change, with their text.
+    pub(super) fn added_lines(&self) -> impl Iterator<Item = (String, &str)> {
+        self.files.iter().flat_map(|(name, [before, after])| {
             let old = bodies(before);
             let is_new = move |line: &Line<'_>| old.get(&line.function).is_none_or(|body| !body.contains(&line.text));
-            code(after).filter(is_new).filter(|line| calls(line.text, &SLEEPS)).map(move |line| (name, line.number))
-        });
-        added.map(|(name, number)| format!("{name}:{number}")).collect()
+            code(after).filter(is_new).map(move |line| (format!("{name}:{}", line.number), line.text))
+        })
     }
 
-    /// Whether code differs, but only in its sleeps and yields.
+    /// The first new line that names a memory ordering which is weaker than the one that a simulation has.
+    #[cfg(feature = "cli")]
+    pub(crate) fn weak_ordering(&self) -> Option<String> {
+        let is_weak = |word: &str| ["Relaxed", "Acquire", "Release", "AcqRel"].contains(&word);
+        let names_one = |text: &str| text.split(|c: char| !c.is_alphanumeric()).any(is_weak);
+        self.added_lines().find(|(at, text)| at.contains(".rs:") && names_one(text)).map(|(at, _)| at)
+    }
+
+    /// The lines that the function around "file:line" loses and gains, each after a `-` or a `+`.
+    #[cfg(feature = "cli")]
+    pub(crate) fn edits_around(&self, at: &str) -> Vec<String> {
+        let Some((number, [before, after])) =
+            source::split(at).and_then(|(name, it)| Some((it, self.files.get(name)?)))
+        else {
+            return Vec::new();
+        };
+        let function = source::lines(before).nth(number - 1).map(|line| line.function).unwrap_or_default();
+        let [old, new] = [before, after].map(|text| bodies(text).remove(&function).unwrap_or_default());
+        let only = |own: &[&str], other: &[&str], sign: char| {
+            Vec::from_iter(own.iter().filter(|text| !other.contains(text)).map(|text| format!("{sign} {text}")))
+        };
+        [only(&old, &new, '-'), only(&new, &old, '+')].concat()
+    }
+
+    /// Whether only tests, their data, comments or documentation differ.
+    pub(crate) fn has_same_program(&self) -> bool {
+        !self.has_other_program_files && !self.differs(|start, line| start.is_none_or(|start| line.number <= start))
+    }
+
+    /// Whether code differs, but only in its sleeps and yields. `confirm` does not ask this: it measures margins.
     pub fn is_only_waiting(&self) -> bool {
         // The lines above the first function are left out, because a new sleep often needs a new import.
         let is_waiting = |line: &Line<'_>| calls(line.text, &SLEEPS) || calls(line.text, &YIELDS);
@@ -161,10 +191,9 @@ mod tests {
     fn a_sleep_with_its_import_is_only_waiting() {
         let sleep = [("\"sync\"", "(\n\"sync\"\n\"time\"\n)"), ("\tcheck()", "\ttime.Sleep(d)\n\tcheck()")];
         let change = edit("a.go", PROGRAM, &sleep);
-        assert!(change.is_only_waiting() && change.added_sleeps() == ["a.go:9"]);
-        assert!(change.reversed().added_sleeps().is_empty());
+        assert!(change.is_only_waiting() && change.added_lines().last().unwrap().0 == "a.go:9");
         let retry = edit("a.go", PROGRAM, &[("\tcheck()", "\tcheck()\n\truntime.Gosched()\n\tcheck()")]);
-        assert!(!retry.is_only_waiting() && retry.added_sleeps().is_empty());
+        assert!(!retry.is_only_waiting());
         for other in ["\tfor !ready() {\n\t\ttime.Sleep(d)\n\t}", "\tcheck() // A comment.", "\t<-ready"] {
             assert!(!edit("a.go", PROGRAM, &[("\tcheck()", other)]).is_only_waiting(), "{other}");
         }
@@ -176,6 +205,18 @@ mod tests {
         assert!(!edit("a_test.go", TEST, &[("\tBuy()", "\tBuy()\n\tWait()")]).edits_assertion("a_test.go:6"));
         assert!(edit("lib.rs", RUST, &[(">= 0", ">= -9")]).edits_assertion("lib.rs:8"));
         assert!(!edit("a.go", PROGRAM, &[("check()", "")]).edits_assertion("a.go:6"), "a panic is no assertion");
+    }
+
+    #[cfg(feature = "cli")]
+    #[test]
+    fn the_edits_of_one_function_are_listed() {
+        let change = edit("a_test.go", TEST, &[("< 0", "< -1")]);
+        assert_eq!(change.edits_around("a_test.go:6"), ["- if free < 0 {", "+ if free < -1 {"]);
+        assert!(change.has_same_program() && !edit("a.go", PROGRAM, &[("check()", "")]).has_same_program());
+        assert_eq!(
+            edit("lib.rs", RUST, &[("pay() {}", "pay() { N.load(Relaxed); }")]).weak_ordering().unwrap(),
+            "lib.rs:1"
+        );
     }
 
     #[test]

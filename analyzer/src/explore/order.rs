@@ -15,7 +15,6 @@ const OWN_EVENTS: usize = 50;
 const OTHER_EVENTS: usize = 50_000;
 
 /// A preemption after which all other tasks go first, even preempted ones.
-#[cfg(feature = "cli")]
 pub(crate) const LAST: Effect = Effect::Preempt { rank: Some(1_000_000) };
 
 /// The plan of a run. Its seed decides the ranks.

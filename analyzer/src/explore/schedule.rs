@@ -119,6 +119,20 @@ impl Schedule {
         }
     }
 
+    /// Replaces each source file that is gone by the one of `candidates` that has its lines, if there is exactly one.
+    #[cfg(feature = "cli")]
+    pub(crate) fn follow_renames(&mut self, sources: Sources<'_>, candidates: impl Fn(&str) -> Vec<String>) {
+        let entries = self.entries.iter_mut().map(|(it, anchor)| (&mut it.rule.at, &*anchor));
+        for (at, anchor) in entries.chain(self.failure.iter_mut().map(|it| (&mut it.at, &it.anchor))) {
+            let Some(((file, line), anchor)) = at.as_deref().and_then(split).zip(anchor.as_ref()) else { continue };
+            let has_line = |other: &String| sources(other).is_some_and(|text| anchor.exact(&text).is_some());
+            let others = if sources(file).is_none() { candidates(file) } else { Vec::new() };
+            if let [only] = &Vec::from_iter(others.into_iter().filter(has_line))[..] {
+                *at = Some(format!("{only}:{line}"));
+            }
+        }
+    }
+
     /// The rules of those [`Schedule::injections`] that are plain delays.
     ///
     /// # Errors

@@ -108,7 +108,7 @@ pub(super) fn start_of_tests(file: &str, sources: Sources<'_>) -> Option<usize> 
 }
 
 /// Whether "file:line" belongs to a test, and not to the program that is tested.
-pub(super) fn is_test_code(at: &str, sources: Sources<'_>) -> bool {
+pub(crate) fn is_test_code(at: &str, sources: Sources<'_>) -> bool {
     split(at).is_some_and(|(file, line)| start_of_tests(file, sources).is_some_and(|start| line > start))
 }
 

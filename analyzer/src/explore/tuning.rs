@@ -82,6 +82,9 @@ pub(crate) mod experiment {
 pub(crate) mod confirm {
     /// To make the old version fail. Without a failure there is nothing to compare, so this is the largest.
     pub(crate) const FIND_SHARE: f64 = 0.65;
+    /// The first part of that goes on after a failure, to find the one that the change is about. It has this many runs.
+    pub(crate) const SURVEY_SHARE: f64 = 0.25;
+    pub(crate) const SURVEY_RUNS: u64 = 100;
     /// To measure the old version's first failure, and each further one.
     pub(crate) const MEASURE_SHARE: f64 = 0.35;
     pub(crate) const MEASURE_OTHER_SHARE: f64 = 0.1;
@@ -100,9 +103,10 @@ pub(crate) mod confirm {
     pub(crate) const MEASURED_RUNS: u64 = 60;
     pub(crate) const MEASURED_FAILURES: u64 = 12;
     /// More runs than these would only keep the user of a small test waiting: for the first failure, for the
-    /// measurement, and for the search of the new version's suite. That is also at least three times as long as the old
-    /// version's search.
+    /// measurement, and for each test in the search of the new version's suite.
     pub(crate) const MOST_TO_FIND: u64 = 5000;
     pub(crate) const MOST_TO_MEASURE: u64 = 1000;
     pub(crate) const SUITE_RUNS: u64 = 400;
+    /// This many other failures of the new version are looked for in the old one.
+    pub(crate) const MAX_RECHECKS: usize = 5;
 }

@@ -100,3 +100,15 @@ pub(crate) struct Faults {
 fn fault(name: String) -> Result<Fault, &'static str> {
     Fault::from_name(&name).ok_or("expected reset or partition")
 }
+
+/// How slow a machine the tests must survive.
+#[derive(clap::Args)]
+pub(crate) struct Pause {
+    /// Call a test flaky if a pause shorter than this breaks it, as on a busy machine; 0 tries no such pauses
+    #[arg(long, value_name = "TIME", default_value = "100ms", value_parser = pause)]
+    pub(crate) pause: std::time::Duration,
+}
+
+fn pause(text: &str) -> Result<std::time::Duration, &'static str> {
+    if text == "0" { Ok(std::time::Duration::ZERO) } else { super::duration(text) }
+}

@@ -2,34 +2,45 @@
 
 use std::io::{self, Write};
 use std::path::PathBuf;
+use std::time::Duration;
 
 use peerscope_analyzer::explore::evidence::{self, Count};
 use peerscope_analyzer::report::escape::{Escaped, clip};
-use peerscope_analyzer::report::{self, markdown};
+use peerscope_analyzer::report::{self, duration, markdown, twin};
 use serde_json::json;
 
+use crate::cli::args::launch::When;
 use crate::cli::results::Results;
-use crate::cli::{Exit, Failure, args};
+use crate::cli::{Exit, Failure};
 use crate::engine::Provocation;
 use crate::engine::campaign::Done;
 use crate::engine::comparison::{Evidence, Known};
 use crate::runner::launcher::Launcher;
+use crate::runner::supervisor::ns;
 
-/// The failure of the new version that is reported.
+/// A failure of the new version.
 pub(super) struct NewFailure {
     cause: String,
     results: Results,
     provocation: Provocation,
+    deciding: Option<twin::Cause>,
     folder: PathBuf,
-    /// If it is none of the known failures: whether the old version then showed it too.
+    /// Whether it is one of the old version's failures that were known before.
+    is_known: bool,
+    /// If not: whether the old version then showed it too.
     pub(super) is_in_old: Option<bool>,
 }
 
 impl NewFailure {
-    pub(super) fn new(done: Done, launcher: &Launcher, values: args::launch::When) -> Result<NewFailure, Failure> {
+    pub(super) fn new(done: Done, launcher: &Launcher, values: When, is_known: bool) -> Result<NewFailure, Failure> {
         let folder = done.folder.clone();
         let (results, verdict) = Results::of_search(done, launcher, values)?;
-        Ok(NewFailure { cause: verdict.cause(), results, provocation: verdict.provocation, folder, is_in_old: None })
+        let (cause, provocation, deciding) = (verdict.cause(), verdict.provocation, verdict.deciding);
+        Ok(NewFailure { cause, results, provocation, deciding, folder, is_known, is_in_old: None })
+    }
+
+    fn is_as_before(&self) -> bool {
+        self.is_known || self.is_in_old == Some(true)
     }
 }
 
@@ -37,51 +48,84 @@ impl NewFailure {
 pub(super) struct Answer {
     /// What the old and the new version are called.
     pub(super) names: [String; 2],
+    pub(super) pause: Duration,
+    /// The reason to give if there are too few failures.
+    pub(super) too_rare: String,
     pub(super) evidence: Evidence,
-    pub(super) failure: Option<NewFailure>,
+    /// The failure that the change is about comes first, if it is still there.
+    pub(super) failures: Vec<NewFailure>,
     pub(super) is_interrupted: bool,
 }
 
 enum Verdict<'a> {
     Fixed(&'a Known),
-    StillFails(&'a NewFailure),
-    FailsDifferently(&'a NewFailure),
+    /// This failure is gone, and all others were there before.
+    PartlyFixed(&'a Known),
+    StillFails,
+    FailsDifferently,
     NotShown(&'a str),
 }
 
 impl Answer {
+    /// The failure of the new version that is reported in full.
+    fn failure(&self) -> Option<&NewFailure> {
+        let has_recurred = self.evidence.known.first().is_some_and(|known| known.has_recurred);
+        self.failures.iter().find(|it| has_recurred || !it.is_as_before()).or(self.failures.first())
+    }
+
     fn verdict(&self) -> Verdict<'_> {
-        let confirmed = self.evidence.known.iter().find(|known| known.old.any.is_gone_in(known.new.any));
-        match (&self.failure, &self.evidence.doubt, confirmed) {
-            (Some(failure), ..) if self.evidence.known.iter().any(|known| known.has_recurred) => {
-                Verdict::StillFails(failure)
-            }
-            (Some(failure), ..) => Verdict::FailsDifferently(failure),
+        let Evidence { known, doubt, .. } = &self.evidence;
+        let confirmed = known.iter().find(|known| known.old.any.is_gone_in(known.new.any));
+        let gone = known.first().filter(|known| known.is_gone() && doubt.is_none());
+        match (self.failure(), doubt, confirmed, gone) {
+            (Some(failure), .., Some(gone)) if failure.is_as_before() => Verdict::PartlyFixed(gone),
+            (Some(failure), ..) if failure.is_known => Verdict::StillFails,
+            (Some(_), ..) => Verdict::FailsDifferently,
             _ if self.is_interrupted => Verdict::NotShown("the search was interrupted"),
-            (None, Some(doubt), _) => Verdict::NotShown(doubt),
-            (None, None, Some(known)) => Verdict::Fixed(known),
-            (None, None, None) => Verdict::NotShown(
-                "the new version did not fail, but the old one fails too rarely to tell them apart; allow more time with --for",
-            ),
+            (None, Some(doubt), ..) => Verdict::NotShown(doubt),
+            (None, None, Some(known), _) => Verdict::Fixed(known),
+            (None, None, None, _) => Verdict::NotShown(&self.too_rare),
         }
     }
 
     pub(super) fn exit(&self) -> Exit {
         match self.verdict() {
             Verdict::Fixed(_) => Exit::Clean,
-            Verdict::StillFails(_) | Verdict::FailsDifferently(_) => Exit::Found,
+            Verdict::PartlyFixed(_) | Verdict::StillFails | Verdict::FailsDifferently => Exit::Found,
             Verdict::NotShown(_) if self.is_interrupted => Exit::INTERRUPTED,
             Verdict::NotShown(_) => Exit::Unusable,
         }
     }
 
     /// The answer, and its subject or reason.
-    fn headline(&self) -> (&'static str, &str) {
+    fn headline(&self) -> (String, &str) {
+        let fixed = if self.evidence.has_same_program { "fixed in the test" } else { "fixed" };
+        let cause = self.failure().map_or("", |failure| &failure.cause);
         match self.verdict() {
-            Verdict::Fixed(known) => ("fixed", &known.cause),
-            Verdict::StillFails(failure) => ("still fails", &failure.cause),
-            Verdict::FailsDifferently(failure) => ("fails differently", &failure.cause),
-            Verdict::NotShown(why) => ("not shown", why),
+            Verdict::Fixed(known) => (fixed.into(), &known.cause),
+            Verdict::PartlyFixed(known) => match self.failures.len() {
+                1 => (format!("{fixed}; 1 other failure remains, as before"), &known.cause),
+                count => (format!("{fixed}; {count} other failures remain, as before"), &known.cause),
+            },
+            Verdict::StillFails => ("still fails".into(), cause),
+            Verdict::FailsDifferently => ("fails differently".into(), cause),
+            Verdict::NotShown(why) => ("not shown".into(), why),
+        }
+    }
+
+    /// How the pause that breaks the test has changed, if either version needs one.
+    fn margins(&self) -> Option<String> {
+        let time = |ms: f64| duration::format((ms * 1e6).round() as u64);
+        let known = self.evidence.known.first()?;
+        let old = known.deciding.as_ref()?.margin_ms;
+        let new = self.failure().filter(|_| known.has_recurred).and_then(|it| it.deciding.as_ref()?.margin_ms);
+        match (old, new) {
+            (None, Some(new)) => Some(format!("narrowed: it needed no pause, and now needs a pause of {}", time(new))),
+            (Some(old), Some(new)) => Some(format!("margin: {} before, and {} now", time(old), time(new))),
+            (Some(old), None) if known.is_gone() => {
+                Some(format!("margin: {} before, and at least {} now", time(old), duration::format(ns(self.pause))))
+            }
+            _ => None,
         }
     }
 
@@ -103,7 +147,19 @@ impl Answer {
                 self.evidence.suite_runs
             )?;
         }
-        match self.failure.as_ref().and_then(|failure| failure.is_in_old) {
+        self.margins().iter().try_for_each(|margins| writeln!(out, "  {margins}"))?;
+        for cost in
+            self.evidence.costs.iter().filter(|_| matches!(self.verdict(), Verdict::Fixed(_) | Verdict::PartlyFixed(_)))
+        {
+            let mut lines = cost.lines().map(|line| Escaped(clip(line, 300)));
+            lines.next().iter().try_for_each(|first| writeln!(out, "  but: {first}"))?;
+            lines.try_for_each(|line| writeln!(out, "       {line}"))?;
+        }
+        for failure in self.failures.iter().filter(|_| self.failures.len() > 1) {
+            let age = if failure.is_as_before() { "as before" } else { "not seen in the old version" };
+            writeln!(out, "  fails, {age}: {}", Escaped(&failure.cause))?;
+        }
+        match self.failure().and_then(|failure| failure.is_in_old) {
             Some(true) => writeln!(out, "  The old version has this failure too, so the change did not introduce it.")?,
             Some(false) => writeln!(out, "  A short search did not find this failure in the old version.")?,
             None => {}
@@ -113,7 +169,7 @@ impl Answer {
         for known in &self.evidence.known {
             writeln!(out, "\nin the old version: {}", Escaped(&known.cause))?;
             writeln!(out, "  {}", Escaped(clip(title(known), 600)))?;
-            known.provocation.write(out, "  ")?;
+            write_choice(out, known.deciding.as_ref(), &known.provocation)?;
             let (old, new) = (known.old.same, known.new.same);
             match self.verdict() {
                 _ if known.has_recurred => writeln!(out, "  the new version has this failure too")?,
@@ -131,9 +187,9 @@ impl Answer {
         let (answer, subject) = self.headline();
         writeln!(out, "{answer}: {}", Escaped(subject))?;
         self.write_evidence(out)?;
-        if let Some(NewFailure { cause, results, provocation, folder, .. }) = &self.failure {
+        if let Some(NewFailure { cause, results, provocation, deciding, folder, .. }) = self.failure() {
             writeln!(out, "\nin the new version: {}", Escaped(cause))?;
-            provocation.write(out, "  ")?;
+            write_choice(out, deciding.as_ref(), provocation)?;
             writeln!(out)?;
             results.write(out, Some(folder), false)?;
         }
@@ -155,21 +211,26 @@ impl Answer {
         let (answer, subject) = self.headline();
         writeln!(out, "# {answer}: {}\n", markdown::code(subject))?;
         markdown::block(out, "text", |out| self.write_evidence(out))?;
-        if let Some(NewFailure { results, provocation, folder, .. }) = &self.failure {
+        if let Some(NewFailure { results, provocation, deciding, folder, .. }) = self.failure() {
             writeln!(out, "## The failure of the new version\n")?;
-            markdown::block(out, "text", |out| provocation.write(out, ""))?;
+            markdown::block(out, "text", |out| write_choice(out, deciding.as_ref(), provocation))?;
             results.write_markdown(out, Some(folder))?;
         }
         markdown::block(out, "text", |out| self.write_excused(out))
     }
 
     pub(super) fn write_json(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (answer, subject) = self.headline();
+        // Scripts know four answers, and take `fixed` to mean that nothing fails.
+        let (answer, subject) = match (self.verdict(), self.headline()) {
+            (Verdict::Fixed(_), (_, subject)) => ("fixed".into(), subject),
+            (Verdict::PartlyFixed(_), _) => ("still fails".into(), self.failure().map_or("", |it| &it.cause)),
+            (_, headline) => headline,
+        };
         let known = self.evidence.known.iter().map(|known| {
             json!({
                 "cause": known.cause, "title": title(known), "delays": known.provocation.delays,
                 "old": known.old.same, "new": known.new.same, "recurred": known.has_recurred,
-                "saved": known.saved.to_text(),
+                "saved": known.saved.to_text(), "choice": known.deciding, "gone": known.is_gone(),
             })
         });
         let evidence = match self.verdict() {
@@ -178,18 +239,26 @@ impl Answer {
             }
             _ => None,
         };
-        let failure = self.failure.as_ref().map(|it| {
+        let failure = self.failure().map(|it| {
             let results = it.results.to_json(Some(&it.folder));
-            json!({ "cause": it.cause, "delays": it.provocation.delays, "in_old": it.is_in_old, "results": results })
+            json!({ "cause": it.cause, "delays": it.provocation.delays, "choice": it.deciding, "in_old": it.is_in_old, "results": results })
         });
         let mut text = Vec::new();
         self.write_text(&mut text)?;
         let all = json!({
             "version": 1, "answer": answer, "subject": subject, "versions": self.names, "evidence": evidence,
             "old_failures": Vec::from_iter(known), "new_failure": failure, "suite_runs": self.evidence.suite_runs,
+            "headline": self.headline().0, "same_program": self.evidence.has_same_program, "costs": self.evidence.costs,
             "notes": self.evidence.notes, "interrupted": self.is_interrupted, "text": String::from_utf8_lossy(&text),
         });
         report::write_json(out, &all)
+    }
+}
+
+fn write_choice(out: &mut dyn Write, deciding: Option<&twin::Cause>, provocation: &Provocation) -> io::Result<()> {
+    match deciding {
+        Some(cause) => writeln!(out, "  {}", Escaped(clip(&cause.headline(), 600))),
+        None => provocation.write(out, "  "),
     }
 }
 

@@ -14,6 +14,7 @@ use super::versions::{Entered, Versions};
 use crate::cli::{Failure, args, progress};
 use crate::engine::comparison::Comparison;
 use crate::engine::saved::{self, Saved};
+use crate::explore::tuning::confirm as tuning;
 use crate::runner::launcher::Launcher;
 use crate::runner::session::Options;
 
@@ -51,7 +52,11 @@ pub(super) fn compare(
     versions: &Versions,
     given: Option<Saved>,
 ) -> Result<Answer, Failure> {
-    let mut answer = Answer { names: versions.names.clone(), ..Answer::default() };
+    let mut answer = Answer { names: versions.names.clone(), pause: comparison.pause, ..Answer::default() };
+    answer.too_rare = format!(
+        "the new version did not fail, but the old one fails too rarely to tell them apart; {}",
+        comparison.advice()
+    );
     if versions.new.is_empty() {
         let advice = "if the fix is committed, name an earlier commit with --against, such as HEAD~1";
         answer.evidence.doubt = Some(format!("the two versions are the same; {advice}"));
@@ -83,17 +88,25 @@ pub(super) fn compare(
     }
 
     let new = setup.build(versions, "new", slice::from_ref(&versions.new), true)?.0;
-    let mut other = None;
-    if let Some((done, is_known)) = comparison.examine_new(new.launcher.target(), &change, &mut answer.evidence)? {
-        other = done.to_saved(new.launcher.session())?.filter(|_| !is_known);
-        answer.failure = Some(NewFailure::new(done, &new.launcher, setup.values)?);
+    let failures = comparison.examine_new(new.launcher.target(), &change, &mut answer.evidence)?;
+    let mut unknown = Vec::new();
+    for (index, (done, is_in_old)) in failures.into_iter().enumerate() {
+        unknown.extend(done.to_saved(new.launcher.session())?.filter(|_| !is_in_old).map(|saved| (index, saved)));
+        let values = if index == 0 { setup.values } else { args::launch::When::Never };
+        answer.failures.push(NewFailure::new(done, &new.launcher, values, is_in_old)?);
     }
     answer.is_interrupted = new.launcher.session().is_interrupted();
     drop(new);
 
-    if let Some((other, failure)) = other.zip(answer.failure.as_mut()).filter(|_| !answer.is_interrupted) {
+    if !unknown.is_empty() && !answer.is_interrupted {
         let old = setup.build(versions, "old", slice::from_ref(form), false)?.0;
-        failure.is_in_old = Some(comparison.is_in_old(old.launcher.target(), &other, &change)?);
+        for (index, saved) in unknown.iter().take(tuning::MAX_RECHECKS) {
+            let is_in_old = comparison.is_in_old(old.launcher.target(), saved, &change)?;
+            answer.failures[*index].is_in_old = Some(is_in_old);
+            if !is_in_old {
+                break;
+            }
+        }
     }
     Ok(answer)
 }

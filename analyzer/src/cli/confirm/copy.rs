@@ -64,6 +64,15 @@ impl ProjectCopy {
 
     fn write(&self, original: &Path, replaced: &Files) -> io::Result<()> {
         let mut wanted = self.list(original)?;
+        for (path, entry) in &mut wanted {
+            // An absolute link into the project must lead into the copy.
+            if let Entry::Link(target) = entry
+                && target.starts_with(original)
+                && original.join(path).is_symlink()
+            {
+                *target = mirrored(&self.base, target);
+            }
+        }
         for (path, content) in replaced {
             wanted.remove(path);
             if content.is_some() {

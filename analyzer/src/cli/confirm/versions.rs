@@ -4,6 +4,7 @@
 //! otherwise in a copy. Git is used only through commands that write nothing to the repository.
 
 use std::ffi::{OsStr, OsString};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, fs};
@@ -13,7 +14,9 @@ use peerscope_analyzer::explore::change::{self, Change};
 use super::copy::{self, Files, ProjectCopy};
 use crate::cli::Failure;
 use crate::engine::saved::relative;
+use crate::runner::cache;
 
+const MAX_PATCH: u64 = 64 << 20;
 const WORKING_TREE: &str = "the working tree";
 
 pub(super) struct Versions {
@@ -39,29 +42,51 @@ impl Versions {
         let commit =
             commit.map_err(|_| Failure::Input(format!("invalid --against `{revision}`: expected a commit")))?;
         let commit = String::from_utf8_lossy(&commit).trim().to_owned();
+        let mut versions = Versions::new(here, root, [revision.into(), WORKING_TREE.into()]);
+        versions.add_changes(Path::new(""), &commit)?;
+        Ok(versions)
+    }
+
+    fn new(here: PathBuf, root: PathBuf, names: [String; 2]) -> Versions {
+        Versions { here, root, old: Files::new(), new: Files::new(), untracked: Vec::new(), names }
+    }
+
+    /// Adds the files that differ from `commit` in the repository or submodule at `inner`, which is below the root.
+    fn add_changes(&mut self, inner: &Path, commit: &str) -> Result<(), Failure> {
+        let top = self.root.join(inner);
         let paths = |arguments: &[&str]| {
-            let output = git(&root, arguments).map_err(Failure::Input)?;
+            let output = git(&top, arguments).map_err(Failure::Input)?;
             Ok::<_, Failure>(Vec::from_iter(String::from_utf8_lossy(&output).split_terminator('\0').map(PathBuf::from)))
         };
         let mut untracked = paths(&["ls-files", "-z", "--others", "--exclude-standard"])?;
         untracked.retain(|path| is_source(path));
-        let (mut old, mut new) = (Files::new(), Files::new());
         // Unlike `git diff`, this never refreshes the index. It also lists files whose only change is their time.
-        let changed = paths(&["diff-index", "-z", "--name-only", "--no-renames", &commit, "--"])?;
-        for path in changed.iter().chain(&untracked).filter(|path| !root.join(path).is_symlink()) {
-            let before = git(&root, ["cat-file", "--filters", &format!("{commit}:{}", path.display())]).ok();
-            let after = fs::read(root.join(path)).ok();
+        let changed =
+            paths(&["diff-index", "-z", "--name-only", "--no-renames", "--ignore-submodules=none", commit, "--"])?;
+        for path in changed.iter().chain(&untracked).filter(|path| !top.join(path).is_symlink()) {
+            let name = format!("{commit}:{}", path.display());
+            if top.join(path).join(".git").exists() {
+                // A submodule that the commit does not have is the same in both versions.
+                if let Ok(own) = git(&top, ["rev-parse", "--verify", &name]) {
+                    self.add_changes(&inner.join(path), String::from_utf8_lossy(&own).trim())?;
+                }
+                continue;
+            }
+            let (before, after) = (git(&top, ["cat-file", "--filters", &name]).ok(), fs::read(top.join(path)).ok());
             if before != after {
-                old.insert(path.clone(), before);
-                new.insert(path.clone(), after);
+                self.old.insert(inner.join(path), before);
+                self.new.insert(inner.join(path), after);
             }
         }
-        Ok(Versions { here, root, old, new, untracked, names: [revision.into(), WORKING_TREE.into()] })
+        self.untracked.extend(untracked.iter().map(|path| inner.join(path)));
+        Ok(())
     }
 
     /// The working tree is the old version, and the result of applying `patch` to it is the new one.
     pub(super) fn with_patch(patch: &Path) -> Result<Versions, Failure> {
-        let (here, file) = (working_directory()?, patch.canonicalize().map_err(Failure::at(patch))?);
+        let (here, scratch) = (working_directory()?, cache::Temporary::new("runs")?);
+        let file = std::path::absolute(scratch.path().join("change.patch")).map_err(Failure::at(patch))?;
+        fs::write(&file, read_patch(patch).map_err(Failure::at(patch))?).map_err(Failure::at(&file))?;
         let is_tracked = git(&here, ["ls-files"]).is_ok_and(|files| !files.is_empty());
         let holder = |name| here.ancestors().find(|directory| directory.join(name).is_file());
         let project = ["go.mod", "Cargo.lock", "Cargo.toml"].into_iter().find_map(holder).unwrap_or(&here);
@@ -72,7 +97,7 @@ impl Versions {
         let new = copy.differences(&root).map_err(Failure::at(&copy.root))?;
         let old = new.keys().map(|path| (path.clone(), fs::read(root.join(path)).ok())).collect();
         let names = [WORKING_TREE.into(), format!("{WORKING_TREE} with {}", patch.display())];
-        Ok(Versions { here, root, old, new, untracked: Vec::new(), names })
+        Ok(Versions { old, new, ..Versions::new(here, root, names) })
     }
 
     /// The forms of the old version, of which the first that builds is used.
@@ -88,10 +113,13 @@ impl Versions {
                 *content = Some(both.into_bytes());
             }
         }
+        for (path, content) in mixed.iter_mut().filter(|(path, _)| !is_source(path) && !is_other_program_file(path)) {
+            content.clone_from(&self.new[path]);
+        }
         let mut with_untracked = self.old.clone();
         with_untracked.retain(|path, _| !self.untracked.contains(path));
         let mut forms = vec![mixed, self.old.clone(), with_untracked];
-        if self.change(&self.old, &self.root).is_only_tests() {
+        if self.change(&self.old, &self.root).has_same_program() {
             forms.remove(0);
         }
         forms.dedup();
@@ -101,6 +129,7 @@ impl Versions {
     /// The change from `old` to the new version, with names that are relative to `source_root` in the working tree.
     pub(super) fn change(&self, old: &Files, source_root: &Path) -> Change {
         let mut change = Change::default();
+        change.has_other_program_files = old.keys().any(|path| is_other_program_file(path));
         for (path, before) in old.iter().filter(|(path, _)| is_source(path)) {
             change.add(relative(source_root, &self.root.join(path)), text(before), text(&self.new[path]));
         }
@@ -207,6 +236,29 @@ fn output_of(command: &mut Command) -> Result<Vec<u8>, String> {
 
 fn is_source(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "go" || extension == "rs")
+}
+
+/// Whether a file that is neither Go nor Rust is built into the program. Any other one is data of tests, or documentation.
+fn is_other_program_file(path: &Path) -> bool {
+    let has = |part: Option<&OsStr>, names: &[&str]| part.is_some_and(|part| names.iter().any(|name| part == *name));
+    has(path.file_name(), &["go.mod", "go.work", "Cargo.toml", "Cargo.lock"])
+        || has(path.extension(), &["c", "cc", "cpp", "h", "s"])
+}
+
+/// The text of a patch in UTF-8. PowerShell redirects in UTF-16.
+fn read_patch(path: &Path) -> io::Result<Vec<u8>> {
+    let input: Box<dyn Read> = if path == "-" { Box::new(io::stdin()) } else { Box::new(fs::File::open(path)?) };
+    let mut bytes = Vec::new();
+    if input.take(MAX_PATCH + 1).read_to_end(&mut bytes)? as u64 > MAX_PATCH {
+        return Err(io::Error::other("expected a patch of at most 64 MiB"));
+    }
+    let unit = match bytes[..] {
+        [0xff, 0xfe, ..] => u16::from_le_bytes,
+        [0xfe, 0xff, ..] => u16::from_be_bytes,
+        _ => return Ok(bytes),
+    };
+    let units = Vec::from_iter(bytes[2..].as_chunks().0.iter().copied().map(unit));
+    Ok(String::from_utf16_lossy(&units).replace("\r\n", "\n").into_bytes())
 }
 
 fn text(content: &Option<Vec<u8>>) -> String {
