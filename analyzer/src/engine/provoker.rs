@@ -57,10 +57,14 @@ pub(crate) struct Provoker {
     expected: Vec<Aim>,
 }
 
-/// How often a failure has been shrunk, and whether it may be again because its cause is still unknown.
+/// How often a failure has been shrunk, and what would be worth doing that again.
+#[derive(Default)]
 struct Examined {
     times: u32,
+    /// Whether its cause is still unknown.
     is_open: bool,
+    /// A run with pauses of up to this length improves on its margin.
+    shorter_ns: Option<u64>,
 }
 
 /// The execution that stands for a run.
@@ -145,13 +149,20 @@ impl Provoker {
         self.has_passed.fetch_or(trial.has_passed(), Relaxed);
     }
 
-    /// Whether this failure is to be shrunk now.
-    fn claim(&self, kind: &(Cause, bool)) -> bool {
+    /// The length of the pauses at this position in a search. Once a test has a margin, most runs look for a shorter one.
+    pub(super) fn next_pause_ns(&self, position: u64) -> u64 {
+        let shorter = lock(&self.examined).values().filter_map(|it| it.shorter_ns).min();
+        shorter.filter(|_| !position.is_multiple_of(3)).or(self.pause_ns).unwrap_or(0)
+    }
+
+    /// Whether this failure, which has had pauses of `paused_ns`, is to be shrunk now.
+    fn claim(&self, kind: &(Cause, bool), paused_ns: u64) -> bool {
         let mut all = lock(&self.examined);
-        let examined = all.entry(kind.clone()).or_insert(Examined { times: 0, is_open: true });
-        let is_due = examined.is_open && (examined.times == 0 || self.has_passed());
+        let examined = all.entry(kind.clone()).or_default();
+        let is_shorter = examined.shorter_ns.is_some_and(|ns| paused_ns <= ns);
+        let is_due = examined.times == 0 || is_shorter || examined.is_open && self.has_passed();
         if is_due {
-            *examined = Examined { times: examined.times + 1, is_open: false };
+            *examined = Examined { times: examined.times + 1, ..Examined::default() };
         }
         is_due
     }
@@ -189,7 +200,7 @@ impl Provoker {
             return Ok(Executed { outcome: trial.outcome, verdict, took, setup: trial.setup });
         };
         let kind = (cause, trial.counts());
-        note.shrunk = self.claim(&kind);
+        note.shrunk = self.claim(&kind, trial.paused_ns());
         // Every attempt would wait for the limit again.
         let is_repeatable = note.shrunk && !matches!(trial.outcome.end, End::TookTooLong(_));
         let deciding = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
@@ -227,11 +238,12 @@ impl Provoker {
         if self.pause_ns.is_some() && attempts.run.seed.is_some() {
             deciding = attempts.explain(trial)?;
             let mut all = lock(&self.examined);
-            let examined = all.entry((kind.0.clone(), trial.counts())).or_insert(Examined { times: 1, is_open: false });
-            examined.is_open = deciding.is_none()
-                && trial.counts()
-                && examined.times < tuning::EXAMINATIONS
-                && !attempts.is_spent(trial);
+            let examined = all.entry((kind.0.clone(), trial.counts())).or_default();
+            examined.times = examined.times.max(1);
+            let may_repeat = trial.counts() && examined.times < tuning::EXAMINATIONS && !attempts.is_spent(trial);
+            let has_margin = deciding.as_ref().is_some_and(|it| it.margin_ms.is_some());
+            examined.is_open = may_repeat && deciding.is_none();
+            examined.shorter_ns = (may_repeat && has_margin).then(|| tuning::shorter_pause_ns(trial.paused_ns()));
         }
         Ok(deciding)
     }

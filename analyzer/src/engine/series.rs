@@ -180,9 +180,7 @@ impl<'t> Series<'t> {
         let done = match failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
             _ if !done.verdict.has_failed() || !done.verdict.provocation.shrunk => done,
             None => return failures.push(done),
-            Some(other) if other.verdict.deciding.is_none() && done.verdict.deciding.is_some() => {
-                mem::replace(other, done)
-            }
+            Some(other) if done.verdict.improves_on(&other.verdict) => mem::replace(other, done),
             Some(_) => done,
         };
         drop(failures);

@@ -121,7 +121,8 @@ impl<'t> Suite<'t> {
             Step::Search => {
                 test.position += 1;
                 let seed = first.wrapping_add(test.position);
-                (seed, test.provoker.search().plan_in_turns(test.position, seed, test.provoker.pause_ns.unwrap_or(0)))
+                let pause_ns = test.provoker.next_pause_ns(test.position);
+                (seed, test.provoker.search().plan_in_turns(test.position, seed, pause_ns))
             }
             Step::Saved(index) => (self.saved[index].seed, self.saved[index].exact()),
             Step::Again(index) if index < test.failures.len() => {

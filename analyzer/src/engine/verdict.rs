@@ -90,6 +90,12 @@ impl Verdict {
         self.failure.as_ref().map(|(cause, _)| cause.to_string()).unwrap_or_default()
     }
 
+    /// Whether it explains a failure better than `other` does.
+    pub(crate) fn improves_on(&self, other: &Verdict) -> bool {
+        let margin = |verdict: &Verdict| verdict.deciding.as_ref().map_or(f64::MAX, |it| it.margin_ms.unwrap_or(0.0));
+        self.provocation.shrunk && (margin(self) < margin(other) || !other.provocation.shrunk)
+    }
+
     /// Whether the run had this known failure.
     pub(crate) fn is(&self, aim: &Aim) -> bool {
         self.failure

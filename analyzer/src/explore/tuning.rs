@@ -57,8 +57,12 @@ pub(crate) mod suite {
 
 /// The experiments that find the deciding choice of a failure.
 pub(crate) mod experiment {
-    /// A failure without a cause is examined again when it recurs, up to this many times in all.
-    pub(crate) const EXAMINATIONS: u32 = 3;
+    /// A failure is examined again if it recurs without a cause or with a shorter pause, up to this many times in all.
+    pub(crate) const EXAMINATIONS: u32 = 4;
+    /// A pause must be this much shorter than a known margin to be worth that.
+    pub(crate) fn shorter_pause_ns(margin_ns: u64) -> u64 {
+        margin_ns / 3 * 2
+    }
     /// A choice is the cause only if it also decides under this many other seeds. It may just shift the timing otherwise.
     pub(crate) const OTHER_SEEDS: u64 = 3;
     /// The tries to find values that pass, and a pair of orders. They nearly always suffice if one run in ten differs.

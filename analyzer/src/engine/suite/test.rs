@@ -220,7 +220,7 @@ impl Searched {
         if has_failed {
             // Of two runs that end at once, the one that was not shrunk ends first.
             match self.failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
-                Some(other) if provocation.shrunk && other.verdict.deciding.is_none() => {
+                Some(other) if done.verdict.improves_on(&other.verdict) => {
                     let _ = fs::remove_dir_all(mem::replace(other, done).folder);
                 }
                 Some(_) => return Some(done),
