@@ -57,8 +57,11 @@ impl Simulation {
         }
     }
 
-    /// Sets the phase of the wall clock at the start of the test, if a rule applies.
+    /// Sets the phase of the wall clock at the start of a test, if a rule applies. A process has only one phase.
     pub(crate) fn choose_phase(&mut self) {
+        if self.clock.has_chosen_phase {
+            return;
+        }
         let arrival = self.arrival(0);
         if let Some(chosen) = self.plan.choose(arrival, Choice::Clock) {
             self.clock.set_phase(self.queue.now, chosen.injection.amount);

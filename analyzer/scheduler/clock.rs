@@ -42,12 +42,13 @@ struct Alarm {
 
 pub(crate) struct Clock {
     wall_start: u64,
+    pub(crate) has_chosen_phase: bool,
     alarms: BTreeMap<i32, Alarm>,
 }
 
 impl Clock {
     pub(crate) fn new(seed: u64) -> Clock {
-        Clock { wall_start: WALL_START + mix(seed, 3) % DAY, alarms: BTreeMap::new() }
+        Clock { wall_start: WALL_START + mix(seed, 3) % DAY, has_chosen_phase: false, alarms: BTreeMap::new() }
     }
 
     /// What a clock reads at virtual time 0.
@@ -57,6 +58,7 @@ impl Clock {
 
     /// Moves the wall clock ahead, so that at the virtual time `now` it is `ns` before a whole second.
     pub(crate) fn set_phase(&mut self, now: u64, ns: u64) {
+        self.has_chosen_phase = true;
         self.wall_start += (SECOND - (self.wall_start + now + ns % SECOND) % SECOND) % SECOND;
     }
 }

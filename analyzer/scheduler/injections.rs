@@ -4,7 +4,7 @@
 
 use crate::baton::Baton;
 use crate::plan::{Arrival, Injection, Point};
-use crate::protocol::{Awaited, Header, Kind, MAX_RECORDS, Purpose, Record};
+use crate::protocol::{Awaited, Kind, MAX_RECORDS, Purpose, Record};
 use crate::simulation::{Simulation, Wait};
 use crate::stack::Site;
 
@@ -21,7 +21,7 @@ impl Injection {
 impl Simulation {
     /// The running thread at the line with this hash.
     pub(crate) fn arrival(&self, line: u64) -> Arrival {
-        Arrival { thread: self.running, test: self.log.get(Header::Test), line }
+        Arrival { thread: self.running, test: self.owners.name(self.running), line }
     }
 
     pub(crate) fn can_record_injections(&self) -> bool {
@@ -32,7 +32,7 @@ impl Simulation {
     fn arrival_at(&self, site: &Site) -> Option<Arrival> {
         // The harness's `main` has a line in the user's file, but its thread is not in the trace. A schedule is made from
         // the trace, so it could not repeat an injection there.
-        let is_in_test = !self.is_in_harness() && self.threads.contains_key(&self.leader);
+        let is_in_test = !self.is_in_harness() && !self.owners.leaders().is_empty();
         (site.place.line != 0 && is_in_test && self.can_record_injections()).then(|| self.arrival(site.place.line))
     }
 
@@ -51,7 +51,7 @@ impl Baton {
         let Some(arrival) = self.arrival_at(site) else { return };
         self.pause(site, arrival, point);
         // A delay of the test itself shows nothing about the program.
-        if !site.place.is_tracked && arrival.thread != self.leader {
+        if !site.place.is_tracked && !self.is_leader() {
             if let Some(delay) = self.plan.delay(arrival, point) {
                 self.record(Kind::Delay, delay.values(point as usize));
                 self.hold_up(delay.amount);

@@ -35,6 +35,7 @@ mod kernel;
 mod locks;
 mod log;
 mod memory;
+mod owners;
 mod plan;
 mod protocol;
 mod queue;

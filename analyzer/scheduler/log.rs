@@ -1,6 +1,7 @@
 //! Writes the scheduler's log, which the `peerscope` command later turns into a trace. The log is a memory-mapped file,
 //! so it survives however the process ends.
 
+use alloc::vec::Vec;
 use core::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use crate::kernel;
@@ -25,6 +26,11 @@ impl Log {
 
     pub(crate) fn set(&self, word: Header, value: u64) {
         self.words[word as usize].store(value, Relaxed);
+    }
+
+    /// The hashes of the tests' names. The first record replaces them.
+    pub(crate) fn tests(&self) -> Vec<u64> {
+        self.words[HEADER_WORDS..][..self.get(Header::Tests) as usize].iter().map(|word| word.load(Relaxed)).collect()
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -22,6 +22,8 @@ pub(crate) const BROKEN: i32 = 87;
 /// Locks and waits are recorded in this many records. The rest is for threads and injections.
 pub(crate) const DETAILED_RECORDS: usize = 200_000;
 pub(crate) const MAX_RECORDS: usize = 2_000_000;
+/// The most tests that can share a process.
+pub(crate) const MAX_TESTS: usize = 1 << 15;
 pub(crate) const HEADER_WORDS: usize = 16;
 pub(crate) const RECORD_WORDS: usize = 7;
 pub(crate) const LOG_BYTES: usize = 8 * (HEADER_WORDS + MAX_RECORDS * RECORD_WORDS);
@@ -29,8 +31,9 @@ pub(crate) const LOG_BYTES: usize = 8 * (HEADER_WORDS + MAX_RECORDS * RECORD_WOR
 /// The positions of the header's words.
 pub(crate) enum Header {
     Seed,
-    /// The [`hash`] of the test's name; 0 if the program is no test.
-    Test,
+    /// The number of tests, at least 1. The [`hash`] of each name follows the header, until records replace them. It is 0
+    /// if the program is not a test.
+    Tests,
     /// 1 if the main thread is that of Rust's test harness.
     HasHarness,
     /// Which of the available processors to use.
@@ -43,6 +46,8 @@ pub(crate) enum Header {
     Heartbeat,
     /// The kernel's ID of the running thread.
     Running,
+    /// As [`Record::test`], for the running thread.
+    RunningTest,
     /// How many threads there have been.
     Threads,
     /// How much virtual time was added because the program never paused.
@@ -307,6 +312,8 @@ pub(crate) struct Record {
     pub(crate) kind: Kind,
     /// Threads are numbered from 0 in the order of their creation.
     pub(crate) thread: u32,
+    /// The position of the thread's test among those of the process.
+    pub(crate) test: u16,
     /// The IDs that the recorder of the `peerscope` crate has for the thread, and for the task that it runs; or 0.
     pub(crate) tasks: [u32; 2],
     pub(crate) origin: Origin,
@@ -325,8 +332,9 @@ impl Record {
 
     pub(crate) fn encode(&self) -> [u64; RECORD_WORDS] {
         let pair = |high: u32, low: u32| u64::from(high) << 32 | u64::from(low);
-        let Record { stamp, kind, thread, tasks, origin, values: [a, b, c] } = *self;
-        let tags = u32::from(origin.is_tracked) << 16 | (origin.operation as u32) << 8 | kind as u32;
+        let Record { stamp, kind, thread, test, tasks, origin, values: [a, b, c] } = *self;
+        let tags =
+            u32::from(test) << 17 | u32::from(origin.is_tracked) << 16 | (origin.operation as u32) << 8 | kind as u32;
         [stamp, pair(thread, tags), pair(tasks[0], tasks[1]), pair(origin.caller, origin.callee), a, b, c]
     }
 
@@ -335,7 +343,8 @@ impl Record {
         let ([caller, callee], operation) = (halves(addresses), Operation::from_number(tags >> 8 & 0xff)?);
         let origin = Origin { caller, callee, operation, is_tracked: tags >> 16 & 1 != 0 };
         let (kind, thread) = (Kind::from_number(tags & 0xff)?, halves(tags)[0]);
-        Some(Record { stamp, kind, thread, tasks: halves(tasks), origin, values: [a, b, c] })
+        let test = (tags as u32 >> 17) as u16;
+        Some(Record { stamp, kind, thread, test, tasks: halves(tasks), origin, values: [a, b, c] })
     }
 }
 

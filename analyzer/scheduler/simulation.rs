@@ -13,6 +13,7 @@ use crate::files::Files;
 use crate::kernel;
 use crate::locks::{Call, Hold, Holds};
 use crate::log::Log;
+use crate::owners::Owners;
 use crate::plan::{Injection, Plan};
 use crate::protocol::{Awaited, Choice, DETAILED_RECORDS, Hang, Header, Kind, Origin, Record, Refusal, STOPPED, mix};
 use crate::queue::{NEVER, Next, Queue, Random, ThreadId, Timer, WAKE_UP};
@@ -89,8 +90,7 @@ pub(crate) struct Simulation {
     pub(crate) threads: BTreeMap<ThreadId, Thread>,
     pub(crate) running: ThreadId,
     pub(crate) created: ThreadId,
-    /// The thread that runs the test, or `main`.
-    pub(crate) leader: ThreadId,
+    pub(crate) owners: Owners,
     pub(crate) queue: Queue,
     /// The threads that wait, by address and then in the order of their arrival, as Linux wakes them.
     pub(crate) futexes: BTreeSet<(usize, u64, ThreadId)>,
@@ -119,12 +119,13 @@ pub(crate) struct Simulation {
 
 impl Simulation {
     pub(crate) fn new(log: Log, places: Places, plan: Plan, files: Files) -> Simulation {
-        let seed = mix(log.get(Header::Seed), log.get(Header::Test));
+        let tests = log.tests();
+        let seed = mix(log.get(Header::Seed), tests[0]);
         Simulation {
             threads: BTreeMap::from([(0, Thread::new(seed, Site::default()))]),
             running: 0,
             created: 1,
-            leader: log.get(Header::HasHarness) as ThreadId,
+            owners: Owners::new(tests, log.get(Header::HasHarness) == 1),
             queue: Queue::new(seed),
             futexes: BTreeSet::new(),
             descriptors: Descriptors::default(),
@@ -157,7 +158,12 @@ impl Simulation {
 
     /// Whether the running thread is the test harness's own, which is not a part of the test.
     pub(crate) fn is_in_harness(&self) -> bool {
-        self.running < self.leader
+        self.owners.is_harness(self.running)
+    }
+
+    /// Whether the running thread is a test's own, or `main` in a program without the harness.
+    pub(crate) fn is_leader(&self) -> bool {
+        self.owners.leaders().contains(&self.running)
     }
 
     /// Notes a choice that the running thread makes, unless that is the harness's.
@@ -217,7 +223,7 @@ impl Simulation {
 
     pub(crate) fn record_for(&mut self, thread: ThreadId, origin: Origin, kind: Kind, values: [u64; 3]) {
         let (stamp, tasks) = (self.stamp(), self.threads.get(&thread).map_or([0; 2], |it| it.tasks));
-        self.log.push(&Record { stamp, kind, thread, tasks, origin, values });
+        self.log.push(&Record { stamp, kind, thread, test: self.owners.test(thread), tasks, origin, values });
         self.log.set(Header::Slowed, self.queue.slowed);
     }
 
@@ -281,6 +287,7 @@ impl Simulation {
                     thread.slice = thread.random.slice();
                     let (turn, kernel_id) = (thread.turn, thread.kernel_id);
                     self.log.set(Header::Running, kernel_id);
+                    self.log.set(Header::RunningTest, self.owners.test(id).into());
                     return turn;
                 }
                 Next::Fire(timer) => self.fire(timer),
@@ -300,7 +307,7 @@ impl Simulation {
     fn fire(&mut self, timer: Timer) {
         self.fired_timers += 1;
         let is_long = self.queue.now - self.queue.slowed >= ENDLESS_NS && self.fired_timers >= ENDLESS_TIMERS;
-        if is_long && self.log.get(Header::Test) != 0 {
+        if is_long && self.owners.name(0) != 0 {
             self.stop(Hang::Endless);
         }
         match timer {
@@ -308,14 +315,15 @@ impl Simulation {
             Timer::Descriptor(descriptor) => self.expire(descriptor),
         }
         // Each check follows a chain of threads, and one in a few timers is soon enough.
-        if self.fired_timers & 63 == 0 && self.is_deadlocked() {
+        let leaders = self.owners.leaders();
+        if self.fired_timers & 63 == 0 && !leaders.is_empty() && leaders.iter().all(|it| self.is_deadlocked(*it)) {
             self.stop(Hang::Deadlock);
         }
     }
 
-    /// Whether the leader waits, through locks and joins, for a cycle or for a lock whose holder has ended.
-    fn is_deadlocked(&self) -> bool {
-        let (mut thread, mut is_holder) = (self.leader, false);
+    /// Whether `leader` waits, through locks and joins, for a cycle or for a lock whose holder has ended.
+    fn is_deadlocked(&self, leader: ThreadId) -> bool {
+        let (mut thread, mut is_holder) = (leader, false);
         for _ in 0..=self.threads.len() {
             let Some(own) = self.threads.get(&thread) else { return is_holder };
             let Some([on, object, NEVER]) = self.wait_values(thread) else { return false };
@@ -349,7 +357,8 @@ impl Simulation {
             let values = [task.since, task.is_first.into(), task.has_returned.into()];
             self.record_for(task.thread, task.site.origin, Kind::Await, values);
         }
-        let thread = if is_busy { self.running } else { self.leader };
+        let leader = self.owners.leaders().first().copied().unwrap_or(self.owners.first_leader().min(self.created - 1));
+        let thread = if is_busy { self.running } else { leader };
         let origin = self.threads.get(&thread).map(|it| it.site.origin).unwrap_or_default();
         self.record_for(thread, origin, Kind::Stop, [hang as u64, 0, 0]);
         kernel::exit(STOPPED)

@@ -164,6 +164,9 @@ impl Baton {
     /// Blocks until another thread wakes this one, or until the time `deadline`. Returns whether it timed out.
     pub(crate) fn block(&mut self, on: Awaited, object: usize, deadline: u64) -> bool {
         let (running, now, since) = (self.running, self.queue.now, self.stamp());
+        // The harness's timer only warns of slow tests. It would keep a hang from being seen for a minute.
+        let only_warns = on == Awaited::Futex && self.is_in_harness() && self.owners.has_several_tests();
+        let deadline = if only_warns { NEVER } else { deadline };
         let limit = if deadline == NEVER { NEVER } else { deadline.saturating_sub(now) };
         if deadline != NEVER {
             self.note_choice(Choice::Clock);
@@ -193,7 +196,9 @@ impl Baton {
             self.refuse(Refusal::TooManyThreads, 0);
         }
         let thread = Thread::new(self.me().random.next(), site);
-        if id > self.leader {
+        let parent = self.running;
+        self.owners.spawn(parent);
+        if id > self.owners.first_leader() {
             self.set_choice(Choice::Order);
         }
         self.created += 1;
@@ -205,6 +210,7 @@ impl Baton {
     pub(crate) fn spawned(&mut self, id: ThreadId, handle: Option<usize>) {
         let Some(handle) = handle else {
             self.threads.remove(&id);
+            self.owners.end(id);
             return;
         };
         let thread = self.thread(id);
@@ -223,7 +229,7 @@ impl Baton {
         let site = me.site;
         self.log.set(Header::Running, kernel_id);
         self.record(Kind::Begin, [0; 3]);
-        if self.running == self.leader {
+        if self.is_leader() {
             self.choose_phase();
         } else {
             self.inject(&site, Point::Start);
@@ -251,6 +257,7 @@ impl Baton {
         Vec::from_iter(joining.map(|(id, _)| *id)).into_iter().for_each(|id| self.unblock(id, false));
         self.record(Kind::End, [0; 3]);
         self.threads.remove(&running);
+        self.owners.end(running);
         let next = self.choose();
         self.retire(next, id_address)
     }

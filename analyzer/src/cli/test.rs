@@ -28,7 +28,7 @@ use crate::runner::outcome::{Outcome, Test};
 use crate::runner::place::Place;
 use crate::runner::replay::Replay;
 use crate::runner::session::Options;
-use crate::runner::target::{Run, Target};
+use crate::runner::target::{Run, Sharing, Target};
 use crate::runner::{Error, cache, go};
 
 const HELP: &str = "\
@@ -88,6 +88,9 @@ pub(super) struct Args {
     #[arg(short, value_name = "N", value_parser = args::count, requires = "simulate")]
     #[arg(conflicts_with = "schedule")]
     jobs: Option<usize>,
+    /// Keep the selected tests of each binary in one process, as the plain command does; for Go, the same as -j 1
+    #[arg(long, requires = "simulate", conflicts_with = "provoke")]
+    together: bool,
     /// Replay a simulated run even if it passes, and fail if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
@@ -152,7 +155,8 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     }
     let seed = args.simulation.choose_seed();
     // The rules of a schedule were found in one process.
-    let may_split = args.simulation.simulate && args.jobs != Some(1) && !args.provoke && schedule.is_none();
+    let is_one_process = args.jobs == Some(1) || args.together && launcher.target().sharing() != Sharing::Never;
+    let may_split = args.simulation.simulate && !is_one_process && !args.provoke && schedule.is_none();
     let jobs = may_split.then(|| args.jobs.unwrap_or_else(args::cores));
     if may_split {
         launcher.prepare_parts();
@@ -181,7 +185,8 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         format!("{phase}, {} s  {}", begin.elapsed().as_secs(), clip(&Escaped(last).to_string(), 48))
     };
     let (variables, has_started) = (plan.as_slice(), Some(&has_started));
-    let run = Run { seed, variables, echo: args.verbose, has_started, jobs, ..Run::default() };
+    let run =
+        Run { seed, variables, echo: args.verbose, has_started, jobs, is_together: args.together, ..Run::default() };
     let remove_if_empty = |_: &Error| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
     let detailed;
     let (outcome, replays) = if args.simulation.simulate {

@@ -49,7 +49,9 @@ impl Replay {
         let mut own: Vec<OsString> = seed.into_iter().flatten().chain(options.iter().cloned()).collect();
         // Tests that ran in one process can have affected each other. A schedule implies one process.
         let is_together = run.test.is_none() && !outcome.is_split && !options.iter().any(|word| word == "--schedule");
-        if is_together && target.sharing() == Sharing::WithoutJobs {
+        if run.shares_process() {
+            own.push("--together".into());
+        } else if is_together && target.sharing() == Sharing::WithoutJobs {
             own.extend(["-j".into(), "1".into()]);
         }
         let stall = target.session().options.stall;

@@ -89,11 +89,16 @@ pub(crate) enum Sharing {
     Never,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// How the tests of one binary meet under the user's own command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Meeting {
+    /// Each has its own process.
     Never,
+    /// They run one after another in one process, always in the same order.
     InOrder,
+    /// The same, in a random order.
     Shuffled,
+    /// They run in parallel in one process.
     AtOnce,
 }
 
@@ -110,6 +115,8 @@ pub(crate) struct Run<'a> {
     pub(crate) test: Option<&'a str>,
     /// Further tests of the same binary, which share a process with [`Run::test`] as under the user's command.
     pub(crate) others: &'a [String],
+    /// Keeps all selected tests of a binary in one process.
+    pub(crate) is_together: bool,
     /// Runs those tests in the order that this number selects, instead of the usual one.
     pub(crate) shuffle: Option<u64>,
     /// Restricts the command to the test binary with this number.
@@ -129,6 +136,11 @@ pub(crate) struct Run<'a> {
 }
 
 impl Run<'_> {
+    /// Whether the run asks for its tests to share a process.
+    pub(super) fn shares_process(&self) -> bool {
+        self.is_together || !self.others.is_empty()
+    }
+
     /// Whether the run follows a plan of injected preemptions or delays.
     pub(super) fn is_provoked(&self) -> bool {
         self.variables.iter().any(|(name, _)| *name == plan::VARIABLE)

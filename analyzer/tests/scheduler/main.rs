@@ -6,6 +6,9 @@ extern crate alloc;
 #[path = "../../scheduler/locks.rs"]
 #[allow(dead_code, reason = "the rest of the scheduler is not compiled")]
 mod locks;
+#[path = "../../scheduler/owners.rs"]
+#[allow(dead_code, reason = "the rest of the scheduler is not compiled")]
+mod owners;
 #[path = "../../scheduler/plan.rs"]
 #[allow(dead_code, reason = "the rest of the scheduler is not compiled")]
 mod plan;
@@ -19,6 +22,7 @@ mod queue;
 mod wakers;
 
 mod locks_tests;
+mod owners_tests;
 mod plan_tests;
 mod protocol_tests;
 mod queue_tests;

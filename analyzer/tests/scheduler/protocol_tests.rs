@@ -1,6 +1,6 @@
 //! Tests that the command reads what the scheduler writes, and the other way round.
 
-use crate::protocol::{Kind, Operation, Origin, Place, Purpose, RECORD_WORDS, Record, WakerCall, hash, mix};
+use crate::protocol::{Kind, MAX_TESTS, Operation, Origin, Place, Purpose, RECORD_WORDS, Record, WakerCall, hash, mix};
 use crate::queue::Random;
 
 /// A random variant of a numbered enum.
@@ -35,7 +35,8 @@ fn records_are_read_back() {
         let (kind, operation) = (any(&mut random, Kind::from_number), any(&mut random, Operation::from_number));
         let origin = Origin { caller, callee, operation, is_tracked: random.next() & 1 == 0 };
         let [stamp, values @ ..] = [(); 4].map(|()| random.next());
-        let record = Record { stamp, kind, thread, tasks: [own, task], origin, values };
+        let test = random.within(0..MAX_TESTS as u64) as u16;
+        let record = Record { stamp, kind, thread, test, tasks: [own, task], origin, values };
         assert_eq!(Record::decode(record.encode()), Some(record));
     }
 }

@@ -21,7 +21,7 @@ pub(crate) fn is_test(command: &[OsString]) -> bool {
     matches!(subcommand(command), Some("test" | "t" | "nextest"))
 }
 
-pub(super) fn is_nextest(command: &[OsString]) -> bool {
+pub(crate) fn is_nextest(command: &[OsString]) -> bool {
     subcommand(command) == Some("nextest")
 }
 
@@ -61,6 +61,16 @@ pub(crate) fn to_test(command: &[OsString], test: &str) -> Vec<OsString> {
     command.iter().cloned().chain(added.map(OsString::from)).collect()
 }
 
+/// The command for exactly these `tests`. `is_test` says whether a word is the full name of any of its tests.
+pub(crate) fn to_tests(command: &[OsString], tests: &[&str], is_test: impl Fn(&str) -> bool) -> Vec<OsString> {
+    let options = ["--", "--exact"].into_iter().filter(|wanted| !command.iter().any(|word| word == wanted));
+    // A filter that is a test's full name still selects that test.
+    let unwanted =
+        command.iter().filter_map(|word| word.to_str()).filter(|word| is_test(word) && !tests.contains(word));
+    let added = options.chain(tests.iter().copied()).chain(unwanted.flat_map(|name| ["--skip", name]));
+    command.iter().cloned().chain(added.map(OsString::from)).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -83,6 +93,12 @@ mod tests {
             without_option(&command, "--target"),
             (words("cargo run --target-dir d -- --target c"), words("a b"))
         );
+    }
+
+    #[test]
+    fn a_command_for_several_tests_selects_no_other() {
+        let narrowed = to_tests(&words("cargo test pays"), &["pays_once", "pays_twice"], |word| word == "pays");
+        assert_eq!(narrowed, words("cargo test pays -- --exact pays_once pays_twice --skip pays"));
     }
 
     #[test]

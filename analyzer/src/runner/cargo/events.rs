@@ -37,9 +37,21 @@ enum Wait {
     Join(u64),
 }
 
+/// Which panics of a test's threads are errors.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Blame {
+    /// The test has passed, so they are not even events.
+    None,
+    /// Those of its own thread.
+    Leader,
+    All,
+}
+
 #[derive(Default)]
 struct Thread {
     id: u64,
+    /// Whether it is a test's own thread, or `main`.
+    is_leader: bool,
     name: Option<String>,
     /// Whether the recorder has its own events for the thread's start and end, and whether it has seen async tasks on it.
     is_recorded: bool,
@@ -68,10 +80,10 @@ enum Object {
 pub(super) struct Translator<'a> {
     pub(super) events: Vec<Event>,
     symbols: &'a Symbols,
-    /// The messages for the records of panics. Empty if these are not to be events.
+    /// The messages for the records of panics.
     panics: &'a [Panic],
-    /// Whether the panics of other threads are why the test failed.
-    pub(super) blames_threads: bool,
+    /// By [`Record::test`].
+    pub(super) blames: Vec<Blame>,
     has_recorder: bool,
     has_harness: bool,
     threads: BTreeMap<u32, Thread>,
@@ -85,10 +97,15 @@ pub(super) struct Translator<'a> {
 }
 
 impl<'a> Translator<'a> {
-    /// `test` names the thread that the test harness starts, if there is one. The harness's own thread is left out.
-    pub(super) fn new(records: &[Record], symbols: &'a Symbols, test: Option<&str>, panics: &'a [Panic]) -> Self {
+    /// `leaders` are the tests' own threads, with their names. The harness's thread is left out.
+    pub(super) fn new(
+        records: &[Record],
+        symbols: &'a Symbols,
+        (has_harness, leaders): (bool, &[(u32, &str)]),
+        panics: &'a [Panic],
+    ) -> Self {
         let has_recorder = records.iter().any(|record| record.tasks != [0; 2]);
-        let first = if has_recorder { FIRST_BESIDE_RECORDER } else { u64::from(test.is_none()) };
+        let first = if has_recorder { FIRST_BESIDE_RECORDER } else { u64::from(!has_harness) };
         let mut threads = BTreeMap::<u32, Thread>::new();
         for Record { kind, thread, tasks: [own, current], origin, values, .. } in records {
             let new = || Thread { id: first + u64::from(*thread), ..Thread::default() };
@@ -109,17 +126,18 @@ impl<'a> Translator<'a> {
         for join in records.iter().filter(|it| it.kind == Kind::Block && it.values[0] == Awaited::Thread as u64) {
             threads.entry(join.values[1] as u32).and_modify(|joined| joined.is_idle = false);
         }
-        if let Some(leader) = threads.get_mut(&u32::from(test.is_some())) {
-            (leader.name, leader.is_idle) = (Some(test.unwrap_or("main").into()), false);
+        for (thread, name) in leaders {
+            let leader = threads.entry(*thread).or_default();
+            (leader.name, leader.is_idle, leader.is_leader) = (Some((*name).into()), false, true);
         }
         let (events, objects, counts, holds, record) = Default::default();
         Translator {
             events,
             symbols,
             panics,
-            blames_threads: false,
+            blames: Vec::new(),
             has_recorder,
-            has_harness: test.is_some(),
+            has_harness,
             threads,
             objects,
             counts,
@@ -139,11 +157,6 @@ impl<'a> Translator<'a> {
 
     fn me(&mut self) -> &mut Thread {
         self.threads.entry(self.record.thread).or_default()
-    }
-
-    /// Whether the record's thread is the test's own.
-    fn is_leader(&self) -> bool {
-        self.record.thread == u32::from(self.has_harness)
     }
 
     /// The task that the record's thread is running.
@@ -381,9 +394,13 @@ impl<'a> Translator<'a> {
     fn panic(&mut self) {
         let Some((panic, rest)) = self.panics.split_first() else { return };
         self.panics = rest;
+        let blame = self.blames.get(usize::from(self.record.test)).copied().unwrap_or(Blame::None);
+        if blame == Blame::None {
+            return;
+        }
         // A test can make other threads panic on purpose, and then fail for another reason.
         let (level, topic) =
-            if self.is_leader() || self.blames_threads { ("error", "panic") } else { ("warn", "thread") };
+            if self.me().is_leader || blame == Blame::All { ("error", "panic") } else { ("warn", "thread") };
         self.me().panic = (topic == "panic").then(|| panic.message.clone());
         let message = Value::Map(vec![("message".into(), panic.message.as_str().into())]);
         let own = panic.src.as_deref().filter(|_| self.record.origin.caller == 0).map(Value::from);

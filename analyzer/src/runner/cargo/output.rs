@@ -1,7 +1,11 @@
-//! Reads from the output of one Rust test why it failed.
+//! Reads from the output of a Rust process why its tests failed.
 
+mod results;
+
+use std::collections::BTreeMap;
 use std::path::Path;
 
+use self::results::{Results, is_from_harness, split_report};
 use crate::report::escape::clip;
 use crate::runner::captured;
 
@@ -27,8 +31,9 @@ impl Panic {
 pub(super) struct Output {
     /// In their order; only the first ones.
     pub(super) panics: Vec<Panic>,
-    /// The last one on the test's own thread.
-    pub(super) own_panic: Option<Panic>,
+    /// The last one on the own thread of each test, by the thread's name.
+    pub(super) last_panics: BTreeMap<String, Panic>,
+    pub(super) results: Results,
     /// Another reason that the harness or the runtime gives for a failure.
     pub(super) error: Option<String>,
     pub(super) is_ignored: bool,
@@ -37,24 +42,26 @@ pub(super) struct Output {
 }
 
 impl Output {
-    /// `thread` is the name of the test's own thread.
-    pub(super) fn read(directory: &Path, thread: &str) -> Output {
-        Output::of(captured::lines(directory).map(|line| line.text), thread)
+    /// `threads` are the names of the tests' own threads.
+    pub(super) fn read(directory: &Path, threads: &[&str]) -> Output {
+        Output::of(captured::lines(directory).map(|line| line.text), threads)
     }
 
-    fn of(lines: impl Iterator<Item = String>, own_thread: &str) -> Output {
+    fn of(lines: impl Iterator<Item = String>, own_threads: &[&str]) -> Output {
         let (mut output, mut lines) = (Output::default(), lines.peekable());
         while let Some(line) = lines.next() {
+            output.results.add_line(&line, |test| output.last_panics.contains_key(test));
             // The harness has begun a line with the test's name.
-            let line = line.strip_prefix("test ").and_then(|it| it.split_once(" ... ")).map_or(&*line, |it| it.1);
+            let line = split_report(&line).map_or(&*line, |(_, rest)| rest);
             if let Some((thread, src, start)) = peerscope_import::parse_panic(line) {
                 let is_message = |line: &String| {
-                    !line.is_empty() && !["note: ", "stack backtrace:", "FAILED"].iter().any(|it| line.starts_with(it))
+                    let is_note = ["note: ", "stack backtrace:"].iter().any(|it| line.starts_with(it));
+                    !line.is_empty() && !is_note && !is_from_harness(line)
                 };
                 let rest = std::iter::from_fn(|| lines.next_if(is_message)).take(20);
                 let message = Vec::from_iter([start.to_owned()].into_iter().chain(rest)).join("\n");
                 let panic = || Panic { src: src.clone(), message: clip(message.trim(), MAX_MESSAGE).to_string() };
-                output.own_panic = (thread == own_thread).then(panic).or(output.own_panic);
+                output.last_panics.extend(own_threads.contains(&&*thread).then(|| (thread.to_string(), panic())));
                 output.panics.extend((output.panics.len() < MAX_PANICS).then(panic));
             } else if let Some(why) = line.strip_prefix("peerscope: ").filter(|why| why.contains("the scheduler")) {
                 output.scheduler_error.get_or_insert(why.into());
@@ -62,7 +69,8 @@ impl Output {
                 .iter()
                 .any(|start| line.starts_with(start))
             {
-                output.error = Some(clip(line.trim_start_matches("note: "), MAX_MESSAGE).to_string());
+                let error = clip(line.trim_start_matches("note: "), MAX_MESSAGE).to_string();
+                output.results.add_error(output.error.insert(error));
             }
             output.is_ignored |= line.starts_with("test result: ok. 0 passed; 0 failed; 1 ignored");
         }
@@ -78,15 +86,30 @@ mod tests {
     fn the_tests_own_panic_is_told_from_others() {
         let text = "test pays ... \nthread '<unnamed>' (3) panicked at src/a.rs:8:5:\nempty\nnote: run with\n\n\
             thread 'pays' (2) panicked at tests/b.rs:20:5:\nassertion failed\n  left: 1\nFAILED";
-        let output = Output::of(text.lines().map(String::from), "pays");
+        let output = Output::of(text.lines().map(String::from), &["pays"]);
         let own = Panic { src: Some("tests/b.rs:20".into()), message: "assertion failed\n  left: 1".into() };
         assert_eq!(output.panics[0].message, "empty");
-        assert_eq!((output.panics.len(), output.own_panic, output.error), (2, Some(own), None));
+        assert_eq!((output.panics.len(), output.last_panics.get("pays"), output.error), (2, Some(&own), None));
+    }
+
+    #[test]
+    fn each_test_of_a_process_gets_its_own_reason() {
+        let text = "Error: Closed\n\nthread 'a' (2) panicked at a.rs:3:5:\nempty\ntest a ... FAILED\ntest b ... FAILED\n\
+            half a linetest c ... ok\ntest d - should panic ... FAILED\n\nfailures:\n\n---- d stdout ----\n\
+            note: test did not panic\n\nfailures:\n    a\n    b\n    d\n\ntest result: FAILED.";
+        let tests = ["a", "b", "c", "d"];
+        for lines in [8, usize::MAX] {
+            let output = Output::of(text.lines().take(lines).map(String::from), &tests);
+            assert_eq!(tests.map(|test| output.results.has_failed(test)), [true, true, false, true].map(Some));
+            assert_eq!(output.last_panics["a"].message, "empty");
+            let unexpected = (lines > 8).then_some("test did not panic");
+            assert_eq!(tests.map(|test| output.results.error(test)), [None, Some("Error: Closed"), None, unexpected]);
+        }
     }
 
     #[test]
     fn a_returned_error_is_the_reason() {
-        let output = Output::of(["test pays ... Error: Closed".to_owned()].into_iter(), "pays");
+        let output = Output::of(["test pays ... Error: Closed".to_owned()].into_iter(), &["pays"]);
         assert_eq!(output.error.as_deref(), Some("Error: Closed"));
     }
 }

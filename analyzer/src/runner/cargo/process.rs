@@ -4,6 +4,7 @@ mod awaits;
 mod doubts;
 mod refusal;
 mod trace;
+mod verdicts;
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, PipeReader, PipeWriter, Read, Write};
@@ -14,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use self::doubts::Doubts;
 use super::output::Output;
+pub(crate) use super::protocol::MAX_TESTS;
 use super::protocol::{self, HEADER_WORDS, Hang, Header, Kind, LOG_BYTES, MAX_RECORDS, Record};
 use super::suite::{Suite, Unit};
 use crate::runner::os::{self, ProcessId};
@@ -58,12 +60,26 @@ pub(super) struct Log {
     has_used_files: bool,
     /// A bit for each of [`protocol::CHOICES`] that the test has made.
     choices: u64,
+    /// The position of the test whose thread ran last.
+    running_test: usize,
 }
 
 impl Log {
     /// Whether the added time is beyond the noise of a real machine.
     fn was_slowed(&self) -> bool {
         self.slowed_ns > 100_000_000
+    }
+
+    /// The own thread of each of the `count` tests, if it has begun.
+    pub(super) fn leaders(&self, count: usize, has_harness: bool) -> Vec<Option<u32>> {
+        let mut leaders = vec![None; count];
+        // A test's other threads descend from that one.
+        for begin in self.records.iter().filter(|it| it.kind == Kind::Begin && it.thread >= has_harness.into()) {
+            if let Some(leader) = leaders.get_mut(usize::from(begin.test)) {
+                leader.get_or_insert(begin.thread);
+            }
+        }
+        leaders
     }
 
     /// Why the scheduler has stopped the process, if it hung.
@@ -76,6 +92,8 @@ impl Log {
 pub(crate) struct Process<'s> {
     pub(super) suite: &'s Suite,
     pub(super) unit: &'s Unit,
+    /// The further tests that share the process.
+    others: Vec<&'s Unit>,
     /// Has its output and its traces, and nothing of other processes.
     pub(super) directory: PathBuf,
     pub(super) seed: Option<u64>,
@@ -104,9 +122,31 @@ impl<'s> Process<'s> {
         seed: Option<u64>,
         stall: Duration,
     ) -> io::Result<Process<'s>> {
+        Process::prepare_group(command, (suite, &[index]), directory, seed, stall)
+    }
+
+    /// The same for [`Suite::command_of_group`].
+    pub(crate) fn prepare_group(
+        command: &mut Command,
+        (suite, group): (&'s Suite, &[usize]),
+        directory: &Path,
+        seed: Option<u64>,
+        stall: Duration,
+    ) -> io::Result<Process<'s>> {
+        let (index, others) = (group[0], group[1..].iter().map(|index| &suite.units[*index]).collect());
         let (unit, directory, begin) = (&suite.units[index], directory.to_owned(), Instant::now());
-        let mut process =
-            Process { suite, unit, directory, seed, stall, part: index + 1, begin, processor: None, connection: None };
+        let mut process = Process {
+            suite,
+            unit,
+            others,
+            directory,
+            seed,
+            stall,
+            part: index + 1,
+            begin,
+            processor: None,
+            connection: None,
+        };
         let Some(seed) = seed else { return Ok(process) };
         let mut used = PROCESSORS.lock().unwrap_or_else(PoisonError::into_inner);
         // Other instances of this command should start elsewhere.
@@ -115,12 +155,13 @@ impl<'s> Process<'s> {
         drop(used);
         let mut header = [0; HEADER_WORDS];
         header[Header::Seed as usize] = seed;
-        header[Header::Test as usize] = unit.test.as_deref().map_or(0, protocol::hash);
+        header[Header::Tests as usize] = group.len() as u64;
         header[Header::HasHarness as usize] = unit.has_harness.into();
         header[Header::Processor as usize] = processor.into();
         header[Header::Stall as usize] = ns(stall);
         let mut log = private::file_options().read(true).truncate(true).open(process.directory.join(LOG))?;
-        log.write_all(&bytes(&header)).and_then(|()| log.set_len(LOG_BYTES as u64))?;
+        let names = Vec::from_iter(process.tests().into_iter().map(protocol::hash));
+        log.write_all(&[bytes(&header), bytes(&names)].concat()).and_then(|()| log.set_len(LOG_BYTES as u64))?;
         let ((questions, asking), (listening, answers)) = (io::pipe()?, io::pipe()?);
         // In a container, `/proc` can have other IDs than the process itself sees.
         let own = fs::read_link("/proc/self")?.to_string_lossy().parse().map_err(io::Error::other)?;
@@ -130,6 +171,21 @@ impl<'s> Process<'s> {
         command.env("PEERSCOPE_CENSUS", "off");
         process.connection = Some(Connection { questions, answers, lent: (log, asking, listening) });
         Ok(process)
+    }
+
+    /// The names of its tests, in the order in which they start. A program that is not a test has none.
+    fn tests(&self) -> Vec<&'s str> {
+        [self.unit].into_iter().chain(self.others.iter().copied()).filter_map(|unit| unit.test.as_deref()).collect()
+    }
+
+    /// The name of the thread of its first test.
+    fn own_thread(&self) -> &'s str {
+        self.unit.test.as_deref().filter(|_| self.unit.has_harness).unwrap_or("main")
+    }
+
+    /// The same for each test.
+    fn own_threads(&self) -> Vec<&'s str> {
+        if self.others.is_empty() { vec![self.own_thread()] } else { self.tests() }
     }
 
     /// Answers the scheduler's questions during `supervise`, which must wait until the process has ended.
@@ -199,6 +255,7 @@ impl<'s> Process<'s> {
             has_filled_buffer,
             has_used_files,
             choices: header[Header::Choices as usize],
+            running_test: header[Header::RunningTest as usize] as usize,
         })
     }
 
@@ -220,9 +277,8 @@ impl<'s> Process<'s> {
     /// Writes the trace of the process with this ID, which has ended.
     pub(crate) fn finish(self, id: ProcessId, end: End) -> io::Result<Ending> {
         let mut log = if self.seed.is_some() { self.read_log()? } else { Log::default() };
-        let own_thread = self.unit.test.as_deref().filter(|_| self.unit.has_harness).unwrap_or("main");
         let (output, symbols) =
-            (Output::read(&self.directory, own_thread), &self.suite.binaries[self.unit.binary].symbols);
+            (Output::read(&self.directory, &self.own_threads()), &self.suite.binaries[self.unit.binary].symbols);
         let refusal = self.seed.and_then(|_| refusal::find(&log, end, &output, symbols));
         if let Some(cause) = refusal {
             return Ok(Ending::Refused(cause));
@@ -231,8 +287,10 @@ impl<'s> Process<'s> {
         awaits::apply(&mut log, symbols);
         trace::write(&self, id, &log, end, &output)?;
         let has_failed =
-            matches!(end, End::Status(1..) | End::Hung(_)) && self.seed.is_some() && self.unit.test.is_some();
-        let doubts = has_failed.then(|| Doubts::of(&log, self.threads(), trace::failure(&log, end, &output, symbols)));
+            matches!(end, End::Status(1..) | End::Hung(_)) && self.seed.is_some() && self.tests().len() == 1;
+        let doubts = has_failed.then(|| {
+            Doubts::of(&log, self.threads(), verdicts::failure(&log, end, &output, self.own_thread(), symbols))
+        });
         // A search over a few binaries needs their debug information again soon.
         let is_last = self.suite.units.get(self.part).is_none_or(|next| next.binary != self.unit.binary);
         if is_last && self.suite.binaries.len() > 4 {

@@ -3,7 +3,7 @@
 //! The command itself runs, unchanged, with a runner that only saves each call. So Cargo and nextest decide which
 //! binaries and tests there are, and with which arguments, directory and environment.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use std::{env, fs, io};
@@ -20,22 +20,28 @@ use crate::runner::{Error, Observer, cache, private};
 /// The options of the test harness that change what a test does. The others select tests or format results.
 const MODES: [&str; 4] = ["--ignored", "--include-ignored", "--bench", "--test"];
 
+/// How many tests of a process run at a time by default. A simulated program sees as many processors.
+const TEST_THREADS: &str = "4";
+
 pub(crate) struct Binary {
     pub(super) path: PathBuf,
     pub(super) symbols: Symbols,
     directory: PathBuf,
 }
 
-/// One process.
+/// One process, unless a run asks for tests to share one.
+#[derive(Clone)]
 pub(crate) struct Unit {
     /// An index into [`Suite::binaries`].
     pub(crate) binary: usize,
     /// `None` for the program of `cargo run`. A test binary with a harness of its own is one test.
     pub(crate) test: Option<String>,
     /// Whether Rust's own harness runs the test.
-    pub(super) has_harness: bool,
+    pub(crate) has_harness: bool,
     /// Whether the user has asked for one test at a time.
     pub(crate) is_serial: bool,
+    /// The user's `--test-threads`.
+    test_threads: Option<OsString>,
     /// Whether the harness would only report it as ignored.
     pub(crate) is_ignored: bool,
     arguments: Vec<OsString>,
@@ -121,12 +127,13 @@ impl Suite {
             self.binaries.push(Binary { symbols: Symbols::new(&path, &self.root, target), path, directory });
         }
         let binary = self.binaries.len() - 1;
-        let is_serial = command::is_test(command) && asks_for_one_thread([arguments, command], &variables);
+        let test_threads = test_threads([arguments, command], &variables).filter(|_| command::is_test(command));
         let unit = |test, has_harness, arguments| Unit {
             binary,
             test,
             has_harness,
-            is_serial,
+            is_serial: test_threads.as_ref().is_some_and(|count| count == "1"),
+            test_threads: test_threads.clone(),
             is_ignored: false,
             arguments,
             variables: variables.clone(),
@@ -147,10 +154,8 @@ impl Suite {
         let may_ignore = has_harness && !runs_ignored && !command::is_nextest(command) && !names.is_empty();
         let ignored = if may_ignore { self.list(&whole, &["--ignored"])? } else { Vec::new() };
         for name in names {
-            let modes = arguments.iter().filter(|word| MODES.iter().any(|mode| word == mode)).cloned();
-            let own =
-                ["--exact", &name, "--nocapture", "--test-threads=1"].map(OsString::from).into_iter().chain(modes);
-            let arguments = if has_harness { own.collect() } else { arguments.to_vec() };
+            let arguments =
+                if has_harness { harness_arguments(&[&name], "1".as_ref(), arguments) } else { arguments.to_vec() };
             self.units.push(Unit { is_ignored: ignored.contains(&name), ..unit(Some(name), has_harness, arguments) });
         }
         Ok(())
@@ -177,6 +182,18 @@ impl Suite {
         command.args(words).args(unit.arguments.iter().map(|word| crate::runner::numbered(word, number)));
         command.current_dir(&binary.directory).envs(unit.variables.iter().cloned());
         command
+    }
+
+    /// The call that runs the units at these indexes in one process. Several must be tests of one binary with the harness.
+    pub(crate) fn command_of_group(&self, group: &[usize], number: Option<usize>) -> Command {
+        let first = &self.units[group[0]];
+        if group.len() == 1 {
+            return self.command(first, &[], number);
+        }
+        let names = Vec::from_iter(group.iter().filter_map(|index| self.units[*index].test.as_deref()));
+        let threads = first.test_threads.as_deref().unwrap_or(TEST_THREADS.as_ref());
+        let arguments = harness_arguments(&names, threads, &first.arguments);
+        self.command(&Unit { arguments, ..first.clone() }, &[], number)
     }
 
     /// The name of the Cargo target that `unit` belongs to.
@@ -227,6 +244,14 @@ impl Call {
     }
 }
 
+/// The arguments with which the harness runs `tests`, in the [`MODES`] of the `original` ones.
+fn harness_arguments(tests: &[&str], threads: &OsStr, original: &[OsString]) -> Vec<OsString> {
+    let threads = format!("--test-threads={}", threads.to_string_lossy());
+    let own = ["--exact"].into_iter().chain(tests.iter().copied()).chain(["--nocapture", &threads]);
+    let modes = original.iter().filter(|word| MODES.iter().any(|mode| word == mode)).cloned();
+    own.map(OsString::from).chain(modes).collect()
+}
+
 /// Runs `cargo` with its output in `directory`.
 fn run_captured(cargo: &mut Command, directory: &Path) -> Result<ExitStatus, Error> {
     let output = private::create(&directory.join(OUTPUT)).map_err(Error::at(directory))?;
@@ -247,11 +272,11 @@ fn build_directory(target: &Path, toolchain: &Toolchain) -> io::Result<PathBuf> 
 }
 
 /// The option is that of the harness or of nextest. Cargo's configuration can set the variable.
-fn asks_for_one_thread(commands: [&[OsString]; 2], variables: &[(OsString, OsString)]) -> bool {
+fn test_threads(commands: [&[OsString]; 2], variables: &[(OsString, OsString)]) -> Option<OsString> {
     const VARIABLE: &str = "RUST_TEST_THREADS";
     let options = commands.into_iter().flat_map(|words| command::without_option(words, "--test-threads").1);
     let configured = variables.iter().filter(|(name, _)| name == VARIABLE).map(|(_, value)| value.clone());
-    options.chain(configured).chain(env::var_os(VARIABLE)).next().is_some_and(|count| count == "1")
+    options.chain(configured).chain(env::var_os(VARIABLE)).next()
 }
 
 /// Whether a binary has Rust's test harness. Any other might run its tests when asked to list them.

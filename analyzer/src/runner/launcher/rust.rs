@@ -1,5 +1,6 @@
 //! Runs a simulated Cargo command: each test in a process of its own, several at a time, with the results in order.
 
+mod groups;
 mod unit;
 
 use std::ffi::OsString;
@@ -23,7 +24,7 @@ use crate::runner::recording::{Missing, Unrecorded, listed};
 use crate::runner::session::Session;
 use crate::runner::simulation::refusal;
 use crate::runner::supervisor::End;
-use crate::runner::target::{Presence, Run, Sharing, Target, TestId};
+use crate::runner::target::{Meeting, Presence, Run, Sharing, Target, TestId};
 use crate::runner::{Error, cargo};
 
 /// The status with which Cargo fails.
@@ -97,8 +98,8 @@ impl Target for RustTarget {
     }
 
     fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
-        match self.selected(run)[..] {
-            [index] if run.allowance.is_some() => self.run_single(index, place, run),
+        match &self.groups(&self.selected(run), run)[..] {
+            [group] if run.allowance.is_some() => self.run_single(group, place, run),
             _ => self.run_any(place, run)?.unless_all_left_out(place),
         }
     }
@@ -112,6 +113,11 @@ impl Target for RustTarget {
     fn command(&self, run: &Run<'_>) -> Option<Vec<OsString>> {
         let words = self.session.words(run);
         match run.test.filter(|_| self.suite.units.len() != 1) {
+            Some(test) if !run.others.is_empty() => {
+                let tests = Vec::from_iter([test].into_iter().chain(run.others.iter().map(String::as_str)));
+                let has_test = |name: &str| self.has_test(name);
+                tests.iter().all(|name| has_test(name)).then(|| cargo::command::to_tests(&words, &tests, has_test))
+            }
             Some(test) => self.has_test(test).then(|| cargo::command::to_test(&words, test)),
             None => Some(words),
         }
@@ -119,6 +125,15 @@ impl Target for RustTarget {
 
     fn sharing(&self) -> Sharing {
         Sharing::Never
+    }
+
+    fn meeting(&self) -> Meeting {
+        match self.suite.units.iter().find(|unit| unit.has_harness) {
+            Some(_) if cargo::command::is_nextest(&self.session.command) => Meeting::Never,
+            Some(unit) if unit.is_serial => Meeting::InOrder,
+            Some(_) => Meeting::AtOnce,
+            None => Meeting::Never,
+        }
     }
 }
 
@@ -170,14 +185,17 @@ impl RustTarget {
     fn selected(&self, run: &Run<'_>) -> Vec<usize> {
         let test = run.test.filter(|test| self.has_test(test));
         let is_selected = |unit: &Unit| {
-            (test.is_none() || unit.test.as_deref() == test) && run.binary.is_none_or(|binary| binary == unit.binary)
+            let is_other = unit.test.as_ref().is_some_and(|name| run.others.contains(name));
+            (test.is_none() || unit.test.as_deref() == test || is_other)
+                && run.binary.is_none_or(|binary| binary == unit.binary)
         };
         self.suite.units.iter().enumerate().filter(|(_, unit)| is_selected(unit)).map(|(index, _)| index).collect()
     }
 
-    /// Starts one process for the unit at `index`, whatever becomes of it.
-    fn run_single(&self, index: usize, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
-        let execution = Execution { target: self, index, place, run, limit: Duration::MAX };
+    /// Starts one process for the units of `group`, whatever becomes of it.
+    fn run_single(&self, group: &[usize], place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        let (index, others) = (group[0], &group[1..]);
+        let execution = Execution { target: self, index, others, place, run, limit: Duration::MAX };
         let mut outcome = match execution.once().map_err(Error::at(place.path()))? {
             Ending::Refused(cause) => return Err(Error::Refused(cause)),
             Ending::Recorded(End::Interrupted, _) => Outcome::new(End::Interrupted),
@@ -196,7 +214,7 @@ impl RustTarget {
         run.has_started.inspect(|flag| flag.store(true, Relaxed));
         let selected = self.selected(run);
         let possible = Vec::from_iter(selected.iter().copied().filter(|index| self.known(*index).refusal.is_none()));
-        let possible = match run.seed.filter(|_| run.is_provoked()) {
+        let possible = match run.seed.filter(|_| run.is_provoked() && !run.shares_process()) {
             Some(seed) => self.in_turn(possible, seed),
             None => possible,
         };
@@ -248,17 +266,20 @@ impl RustTarget {
 
     /// Runs and checks these units, in real time if `run` has no seed, and leaves their files in `place`.
     fn run_units(&self, units: &[usize], place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
-        let folders = Folders::appending(place, units.len(), self.session.echo(run))?;
+        let groups = self.groups(units, run);
+        let folders = Folders::appending(place, groups.len(), self.session.echo(run))?;
         // A soak or a search has its limit to end a test that hangs. In a large suite it would hit an arbitrary test.
         let is_limit_per_test = self.session.options.first.is_some() || run.is_provoked();
         let begin = (!is_limit_per_test).then(Instant::now);
         let run_one = |position: usize| {
-            let (own, index) = (folders.create(position)?, units[position]);
+            let (own, index, others) = (folders.create(position)?, groups[position][0], &groups[position][1..]);
             let spent = begin.map_or(Duration::ZERO, |it| it.elapsed());
             let limit = self.session.options.time_limit.map_or(Duration::MAX, |it| it.saturating_sub(spent));
-            let ending = Execution { target: self, index, place: &own, run, limit }.run();
+            let ending = Execution { target: self, index, others, place: &own, run, limit }.run();
             let end = match ending.map_err(Error::at(own.path()))? {
                 Ending::Recorded(end, _) => Some(end),
+                // It is not known which of the tests is the reason.
+                Ending::Refused(cause) if !others.is_empty() => return Err(Error::Refused(cause)),
                 Ending::Refused(cause) => {
                     self.known(index).refusal = Some(cause);
                     private::create(&own.path().join(OUTPUT)).map_err(Error::at(own.path()))?;
@@ -267,19 +288,21 @@ impl RustTarget {
             };
             let outcome =
                 end.map(|end| self.session.checker.check(&own, end)).transpose()?.map(|it| it.with_traces_for(run));
-            if outcome.as_ref().is_some_and(|outcome| outcome.has_failed(&self.session.checker.settings.options)) {
+            if others.is_empty()
+                && outcome.as_ref().is_some_and(|outcome| outcome.has_failed(&self.session.checker.settings.options))
+            {
                 self.known(index).has_failed = true;
             }
             folders.add_output(position, end.unwrap_or(End::Status(0)))?;
             Ok(outcome)
         };
-        let outcomes = self.session.run_each(units.len(), run, begin, run_one)?;
-        let stop = self.session.reason_to_stop(begin).filter(|_| outcomes.len() < units.len());
+        let outcomes = self.session.run_each(groups.len(), run, begin, run_one)?;
+        let stop = self.session.reason_to_stop(begin).filter(|_| outcomes.len() < groups.len());
         let is_split = outcomes.iter().flatten().count() > 1;
         let mut all = Outcome { is_split, has_run_all: stop.is_none(), ..Outcome::new(End::Status(0)) };
         for (position, mut outcome) in outcomes.into_iter().enumerate().filter_map(|(at, it)| Some((at, it?))) {
             folders.adopt(position, &mut outcome)?;
-            outcome.tests.iter_mut().for_each(|test| test.ran_alone = true);
+            outcome.tests.iter_mut().for_each(|test| test.ran_alone = groups[position].len() == 1);
             all.append(outcome);
         }
         Ok(Outcome { end: stop.unwrap_or(all.end), ..all })

@@ -6,6 +6,9 @@ use super::{Translator, some};
 use crate::report::duration;
 use crate::runner::cargo::protocol::{CHOICES, Choice, Draw, Kind, PLACES, POINTS, Record};
 
+/// `Instant::now` and `SystemTime::now` jump to this function, and leave no frame of their own.
+const INNER_READING: &str = "Timespec::now";
+
 /// The fields `point` and `place` for the number of a point.
 fn point_and_place(number: usize) -> (&'static str, Option<Value>) {
     let place = number.checked_sub(POINTS.len()).and_then(|index| PLACES.get(index));
@@ -24,9 +27,9 @@ impl Translator<'_> {
             _ => ("preempt", "other tasks go first".into()),
         };
         let (point_key, amount_key) = if kind == Kind::Preempt { ("before", "rank") } else { ("point", "for") };
-        let is_own = matches!(kind, Kind::Pause | Kind::Stall) && self.is_leader();
+        let is_own = matches!(kind, Kind::Pause | Kind::Stall) && self.me().is_leader;
         self.me().preemption = self.events.len();
-        let call = self.callee(origin).filter(|_| point != "start").map(Value::from);
+        let call = self.callee(origin).filter(|call| point != "start" && call != INNER_READING).map(Value::from);
         self.emit(
             "fault",
             [
@@ -78,7 +81,10 @@ impl Translator<'_> {
                 (Choice::Clock, format!("read the wall clock in a test that began {before} before a whole second"))
             }
         };
-        let call = if draw == Draw::TokioSeed { Some("tokio's random seed".into()) } else { self.callee(origin) };
+        let call = match draw {
+            Draw::TokioSeed => Some("tokio's random seed".into()),
+            _ => self.callee(origin).map(|call| call.replace(INNER_READING, "SystemTime::now")),
+        };
         let fields = [
             ("choice", some(CHOICES[choice as usize])),
             ("salt", some(salt)),

@@ -1,8 +1,9 @@
 //! Writes the final trace file of a simulated Rust process, after the process has ended.
 //!
-//! It merges the scheduler's events, the test's result and any trace that the program recorded itself, in order of
+//! It merges the scheduler's events, the results of the tests and any trace that the program recorded itself, in order of
 //! time. The merged file replaces the program's own trace.
 
+use std::collections::HashMap;
 use std::fs;
 use std::io::{self, BufWriter, Write};
 
@@ -10,16 +11,15 @@ use peerscope_format::header::{MONOTONIC_START, StopReason, Stopped, TraceHeader
 use peerscope_format::value::Value;
 use peerscope_format::wire::{Context, EventHead, ImageBuilder};
 
+use super::verdicts::{self, Verdict};
 use super::{Log, Process};
 use crate::model::{self, Trace};
 use crate::read;
-use crate::report::duration;
 use crate::report::instrumentation::SCHEDULER_ONLY;
-use crate::runner::cargo::events::{self, Event, Translator};
-use crate::runner::cargo::output::{Output, Panic};
+use crate::runner::cargo::events::{self, Blame, Event, Translator};
+use crate::runner::cargo::output::Output;
 use crate::runner::cargo::protocol::{self, Hang};
 use crate::runner::cargo::suite::crate_name;
-use crate::runner::cargo::symbols::Symbols;
 use crate::runner::os::ProcessId;
 use crate::runner::processes::process_of;
 use crate::runner::supervisor::{End, ns};
@@ -32,10 +32,17 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     let Ok(recorded) = own_file.clone().map(|file| read::read(&[file])).transpose() else { return Ok(()) };
     let recorded = recorded.map(|(trace, _)| trace);
     let (unit, binary) = (process.unit, &process.suite.binaries[process.unit.binary]);
-    let panics = if end == End::Status(0) { &[] } else { &output.panics[..] };
-    let harness_test = unit.test.as_deref().filter(|_| unit.has_harness);
-    let mut translator = Translator::new(&log.records, &binary.symbols, harness_test, panics);
-    translator.blames_threads = output.own_panic.as_ref().is_none_or(Panic::passes_on_another);
+    let (tests, own_threads) = (process.tests(), process.own_threads());
+    let (leaders, verdicts) =
+        (log.leaders(own_threads.len(), unit.has_harness), verdicts::of(process, log, end, output));
+    let named = Vec::from_iter(leaders.iter().zip(&own_threads).filter_map(|(thread, name)| Some(((*thread)?, *name))));
+    let mut translator = Translator::new(&log.records, &binary.symbols, (unit.has_harness, &named), &output.panics);
+    let blame = |(index, thread): (usize, &&str)| match output.last_panics.get(*thread) {
+        _ if end == End::Status(0) || matches!(verdicts.get(index), Some(Verdict::Passed)) => Blame::None,
+        Some(panic) if !panic.passes_on_another() => Blame::Leader,
+        _ => Blame::All,
+    };
+    translator.blames = own_threads.iter().enumerate().map(blame).collect();
     log.records.iter().for_each(|record| translator.add(record));
     let last_recorded = recorded.as_ref().and_then(|trace| trace.times().max());
     let now = match process.seed {
@@ -54,11 +61,20 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
             [("census_at", at), ("census_untracked", zero()), ("census_running", zero()), ("census_parked", parked)];
         header.meta.extend(census.map(|(key, value)| (key.into(), value)));
     }
-    let leader = translator.id(unit.has_harness.into());
-    let mut events = translator.events;
-    add_result(&mut events, &Ended { process, log, end, output, recorded: recorded.as_ref(), leader, now });
+    let (owners, mut events) = (Owners::new(log, &translator), std::mem::take(&mut translator.events));
+    let ended = Ended { log, recorded: recorded.as_ref(), owners: &owners, now };
+    for (index, verdict) in verdicts.into_iter().enumerate() {
+        let (name, thread) = (tests[index], leaders[index]);
+        let test = Test { index, name, thread, task: thread.and_then(|thread| translator.id(thread)) };
+        add_result(&mut events, &ended, &test, verdict);
+    }
+    let has_recorded_end = recorded.iter().any(|trace| trace.events_of(&[Kind::ProcessEnd]).next().is_some());
+    if let (End::Status(status @ ..128), false) = (end, has_recorded_end) {
+        let fields = vec![("how", format!("exit {status}").into())];
+        events.push(Event { ts: now, task: None, kind: "process.end", fields });
+    }
     events.sort_by_key(|event| event.ts);
-    let mut image = merge(header, &events, recorded.as_ref(), unit.test.as_deref())?.finish();
+    let mut image = merge(header, &events, recorded.as_ref(), (&tests, &owners))?.finish();
     image.lost_events = recorded.iter().flat_map(|trace| trace.sources()).map(|source| source.lost_events).sum();
     match end {
         End::Status(_) => {}
@@ -70,6 +86,7 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
         End::Interrupted => image.stop(Stopped::new(now, StopReason::Signal)),
     }
     // File names have at most 255 bytes.
+    let harness_test = unit.test.as_deref().filter(|_| unit.has_harness && tests.len() == 1);
     let name = [Some(crate_name(&binary.path)), harness_test.map(|test| test.replace("::", "."))];
     let name = Vec::from_iter(name.into_iter().flatten()).join(".").replace('/', "_");
     let path = process.directory.join(format!("{}.{id}.pscope", &name[..name.floor_char_boundary(200)]));
@@ -94,101 +111,96 @@ fn header(process: &Process<'_>, id: ProcessId, recorded: Option<&Trace>) -> Tra
     header
 }
 
+/// By the ID of a task, the position of its test among those of the process.
+struct Owners(HashMap<u64, usize>);
+
+impl Owners {
+    fn new(log: &Log, translator: &Translator<'_>) -> Owners {
+        let mut owners = HashMap::new();
+        for record in log.records.iter().filter(|record| record.test != 0) {
+            let recorded = record.tasks.into_iter().filter(|task| *task != 0).map(u64::from);
+            owners.extend(recorded.chain(translator.id(record.thread)).map(|task| (task, record.test.into())));
+        }
+        Owners(owners)
+    }
+
+    fn of(&self, task: Option<u64>) -> usize {
+        task.and_then(|task| self.0.get(&task)).copied().unwrap_or(0)
+    }
+}
+
+fn task_of(event: &model::Event<'_>) -> Option<u64> {
+    event.trace().tasks().id(event.task()?).to_string().parse().ok()
+}
+
 /// All that is known about how a process ended.
+#[derive(Clone, Copy)]
 struct Ended<'a> {
-    process: &'a Process<'a>,
     log: &'a Log,
-    end: End,
-    output: &'a Output,
     recorded: Option<&'a Trace>,
-    /// The task of the test.
-    leader: Option<u64>,
+    owners: &'a Owners,
     now: u64,
 }
 
-/// The message and the line of a failure. A test that is blocked has none, because its waits are the better report.
-pub(super) fn failure(log: &Log, end: End, output: &Output, symbols: &Symbols) -> Option<(String, Option<String>)> {
-    let Output { own_panic, error, panics, .. } = output;
-    Some(match (log.hang(), end) {
-        (Some((Hang::Spinning, last)), _) => {
-            let why = "a thread spins on memory that no other thread changes";
-            (why.into(), symbols.src(last.origin).map(|src| src.to_string()))
-        }
-        (Some((Hang::Reading, last)), _) => {
-            let why =
-                "it was stopped after 30 million atomic reads with no write; a thread spins, or computes for long";
-            (why.into(), symbols.src(last.origin).map(|src| src.to_string()))
-        }
-        (Some((Hang::Endless, last)), _) => {
-            let why = format!("it did not finish in {} of simulated time", duration::format(last.stamp));
-            (why, symbols.src(last.origin).map(|src| src.to_string()))
-        }
-        (None, End::Status(status @ 1..)) => match (error, own_panic.as_ref().or(panics.last())) {
-            (Some(error), _) => (error.clone(), None),
-            (None, Some(panic)) => (panic.message.clone(), panic.src.clone()),
-            (None, None) if status > 128 => (format!("the process was ended by signal {}", status - 128), None),
-            (None, None) => (format!("the process exited with status {status}"), None),
-        },
-        _ => return None,
-    })
+/// One test of a process.
+#[derive(Clone, Copy)]
+struct Test<'a> {
+    index: usize,
+    name: &'a str,
+    /// Its own thread, and the task of that.
+    thread: Option<u32>,
+    task: Option<u64>,
 }
 
-/// Adds the start and the end of the test and of the process, unless the program has recorded them.
-fn add_result(events: &mut Vec<Event>, ended: &Ended<'_>) {
-    let Ended { process, log, end, leader: task, now, .. } = *ended;
-    let recorded = |kind| ended.recorded.into_iter().flat_map(move |trace| trace.events_of(&[kind]));
-    if let Some(name) = process.unit.test.as_deref() {
-        let of_leader =
-            |kind| log.records.iter().find(|it| it.kind == kind && it.thread == u32::from(process.unit.has_harness));
-        let has_own_tests = recorded(Kind::TestBegin).next().is_some();
-        if !has_own_tests {
-            let ts = of_leader(protocol::Kind::Begin).map_or(0, |begin| begin.stamp);
-            events.push(Event { ts, task, kind: "test.begin", fields: vec![("name", name.into())] });
-        }
-        // The end of the test precedes that of its thread.
-        let last = events.iter().rposition(|event| event.task == task && event.kind == "task.end");
-        let last_recorded = recorded(Kind::TaskEnd).filter(|it| {
-            it.task().is_some_and(|id| Some(it.trace().tasks().id(id).to_string()) == task.map(|it| it.to_string()))
-        });
-        let ts = last.map(|last| events[last].ts).or(last_recorded.last().map(|it| it.ts() - 1)).unwrap_or(now);
-        let failure = failure(log, end, ended.output, &process.suite.binaries[process.unit.binary].symbols)
-            .filter(|_| !recorded(Kind::TestEnd).any(|end| end.field("verdict") == Some("fail")));
-        let mut fields = vec![("name", name.into())];
-        if let Some((why, src)) = failure {
+/// Adds the start and the end of a test, unless the program has recorded them.
+fn add_result(events: &mut Vec<Event>, ended: &Ended<'_>, test: &Test<'_>, verdict: Verdict) {
+    let (Ended { log, now, .. }, Test { index, name, thread, task }) = (*ended, *test);
+    let recorded = |kind| {
+        let all = ended.recorded.into_iter().flat_map(move |trace| trace.events_of(&[kind]));
+        all.filter(move |event| ended.owners.of(task_of(event)) == index)
+    };
+    let has_own_tests = recorded(Kind::TestBegin).next().is_some();
+    if !has_own_tests {
+        let begin = log.records.iter().find(|it| it.kind == protocol::Kind::Begin && Some(it.thread) == thread);
+        let ts = begin.map_or(if index == 0 { 0 } else { now }, |begin| begin.stamp);
+        events.push(Event { ts, task, kind: "test.begin", fields: vec![("name", name.into())] });
+    }
+    // The end of the test precedes that of its thread.
+    let last = events.iter().rposition(|event| event.task == task && event.kind == "task.end");
+    let last_recorded = recorded(Kind::TaskEnd).filter(|it| task.is_some() && task_of(it) == task);
+    let ts = last.map(|last| events[last].ts).or(last_recorded.last().map(|it| it.ts() - 1)).unwrap_or(now);
+    let mut fields = vec![("name", name.into())];
+    match verdict {
+        Verdict::Failed((why, src)) if !recorded(Kind::TestEnd).any(|end| end.field("verdict") == Some("fail")) => {
             fields.extend([("verdict", "fail".into()), ("why", why.into())]);
             fields.extend(src.map(|src| ("src", src.into())));
             if log.was_slowed() {
                 let text = "was so busy that the simulation slowed it down; if it failed by a timeout, run it without --simulate";
                 events.push(events::warning(ts, &format!("{name} {text}")));
             }
-        } else if end == End::Status(0) && !has_own_tests {
-            fields.push(("verdict", if ended.output.is_ignored { "skip" } else { "pass" }.into()));
         }
-        if fields.len() > 1 {
-            events.insert(last.unwrap_or(events.len()), Event { ts, task, kind: "test.end", fields });
-        }
+        Verdict::Passed if !has_own_tests => fields.push(("verdict", "pass".into())),
+        Verdict::Ignored | Verdict::Aborted if !has_own_tests => fields.push(("verdict", "skip".into())),
+        _ => return,
     }
-    if let (End::Status(status @ ..128), None) = (end, recorded(Kind::ProcessEnd).next()) {
-        events.push(Event {
-            ts: now,
-            task: None,
-            kind: "process.end",
-            fields: vec![("how", format!("exit {status}").into())],
-        });
-    }
+    events.insert(last.unwrap_or(events.len()), Event { ts, task, kind: "test.end", fields });
 }
 
-/// Interleaves the two kinds of events by time. Ours belong to the test that the program has begun last, or to `test`.
+/// Interleaves the two kinds of events by time. Ours belong to the test that owns their task. If the program records
+/// tests of its own within that, they belong to the one that it has begun last.
 fn merge(
     header: TraceHeader,
     ours: &[Event],
     recorded: Option<&Trace>,
-    test: Option<&str>,
+    (tests, owners): (&[&str], &Owners),
 ) -> io::Result<ImageBuilder> {
     let mut builder = ImageBuilder::new(header);
     let mut theirs = recorded.into_iter().flat_map(Trace::events).peekable();
-    let first_test = recorded.and_then(|trace| context_of(trace.events_of(&[Kind::TestBegin]).next()?).test);
-    let (mut test, mut ours) = (first_test.or(test.map(Value::from)), ours.iter().peekable());
+    let mut current = HashMap::<usize, Value>::from_iter(tests.iter().map(|test| Value::from(*test)).enumerate());
+    let begun = Vec::from_iter(recorded.into_iter().flat_map(|trace| trace.events_of(&[Kind::TestBegin])));
+    let entry = |begin: model::Event<'_>| Some((owners.of(task_of(&begin)), context_of(begin).test?));
+    current.extend(begun.into_iter().rev().filter_map(entry));
+    let mut ours = ours.iter().peekable();
     loop {
         let is_next = |event: &model::Event<'_>| {
             ours.peek().is_none_or(|own| event.ts() < own.ts && event.kind() != Some(Kind::ProcessEnd))
@@ -196,13 +208,18 @@ fn merge(
         let written = if let Some(event) = theirs.next_if(is_next) {
             let head = EventHead { ts: event.ts(), context: context_of(event), term: event.term() };
             if event.kind() == Some(Kind::TestBegin) {
-                test.clone_from(&head.context.test);
+                current.extend(entry(event));
             }
             let fields = Vec::from_iter(event.record().fields().map(|(name, _, value)| (name, value.to_value())));
             builder.simulated(event.sim());
             builder.event(&head, event.kind_name(), &fields)
         } else if let Some(Event { ts, task, kind, fields }) = ours.next() {
-            let test = test.clone().filter(|_| *kind != "process.end");
+            let test = match (*kind, task) {
+                ("process.end", _) => None,
+                // A test that never began has no task.
+                ("test.begin" | "test.end", None) if tests.len() > 1 => fields.first().map(|(_, name)| name.clone()),
+                _ => current.get(&owners.of(*task)).cloned(),
+            };
             let context = Context { test, task: task.map(Value::U64), ..Context::default() };
             // The builder stores a text once if it is in its table.
             for (_, value) in fields.iter().filter(|(name, _)| !matches!(*name, "why" | "how")) {

@@ -27,11 +27,12 @@ use crate::runner::{private, simulation};
 const COMPARISONS: std::ops::RangeInclusive<u64> = 1..=8;
 const COMPARISON_TIME: Duration = Duration::from_secs(10);
 
-/// One execution of the unit at `index`.
+/// One execution of the unit at `index`, and of the `others` that share its process.
 #[derive(Clone, Copy)]
 pub(super) struct Execution<'a> {
     pub(super) target: &'a RustTarget,
     pub(super) index: usize,
+    pub(super) others: &'a [usize],
     pub(super) place: &'a Place,
     pub(super) run: &'a Run<'a>,
     /// In real time.
@@ -103,9 +104,10 @@ impl Execution<'_> {
     }
 
     pub(super) fn once(self) -> io::Result<Ending> {
-        let Execution { target: rust, index, place, run, limit } = self;
+        let Execution { target: rust, index, others, place, run, limit } = self;
         let session = &rust.session;
-        let mut command = rust.suite.command(&rust.suite.units[index], &[], run.number);
+        let group = [&[index], others].concat();
+        let mut command = rust.suite.command_of_group(&group, run.number);
         command.envs(place.variables().map_err(io::Error::other)?);
         command
             .envs(simulation::variables(run.seed, run.number))
@@ -117,7 +119,7 @@ impl Execution<'_> {
         let output = private::create(&place.path().join(OUTPUT))?;
         command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
         let (scratch, stall) = (Scratch::apply(&mut command), session.options.stall);
-        let mut process = Process::prepare(&mut command, (&rust.suite, index), place.path(), run.seed, stall)?;
+        let mut process = Process::prepare_group(&mut command, (&rust.suite, &group), place.path(), run.seed, stall)?;
         let job = match run.seed {
             Some(_) => os::with_fixed_addresses(|| Job::unprepared(command))?,
             None => Job::background(command, &session.signals)?,
@@ -136,10 +138,14 @@ impl Execution<'_> {
                 });
                 end.map(Ok).or_else(|| watchdog().inspect(|_| job.kill()).map(Err))
             });
-            rust.known(index).cpu_time = process::cpu_time(job.id()).unwrap_or_default();
+            if others.is_empty() {
+                rust.known(index).cpu_time = process::cpu_time(job.id()).unwrap_or_default();
+            }
             (stopped, job.finish())
         });
-        rust.known(index).has_one_thread = process.threads() == 0;
+        if others.is_empty() {
+            rust.known(index).has_one_thread = process.threads() == 0;
+        }
         rust.known(index).has_written |= process.has_written();
         let ending = match stopped.unwrap_or(Ok(End::Status(status?))) {
             Ok(End::Interrupted) if run.allowance.is_some() => Ending::Recorded(End::Interrupted, None),

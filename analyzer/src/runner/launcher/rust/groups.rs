@@ -1,0 +1,27 @@
+//! Decides which tests of a simulated Cargo command share a process.
+
+use super::RustTarget;
+use crate::runner::cargo::process::MAX_TESTS;
+use crate::runner::target::{Meeting, Run, Target};
+
+impl RustTarget {
+    /// Divides `units` into the processes of `run`, each with its units in the order in which the harness starts them.
+    pub(super) fn groups(&self, units: &[usize], run: &Run<'_>) -> Vec<Vec<usize>> {
+        let may_share = run.seed.is_some() && run.shares_process() && self.meeting() != Meeting::Never;
+        // The harness starts no thread for an ignored test.
+        let can_meet = |index: usize| self.suite.units[index].has_harness && !self.suite.units[index].is_ignored;
+        let binary = |index: usize| self.suite.units[index].binary;
+        let (mut groups, mut open) = (Vec::<Vec<usize>>::new(), None::<usize>);
+        for index in units.iter().copied() {
+            let fits = |open: &usize| binary(groups[*open][0]) == binary(index) && groups[*open].len() < MAX_TESTS;
+            match open.filter(|open| can_meet(index) && fits(open)) {
+                Some(open) => groups[open].push(index),
+                None => {
+                    open = (may_share && can_meet(index)).then_some(groups.len()).or(open);
+                    groups.push(vec![index]);
+                }
+            }
+        }
+        groups
+    }
+}
