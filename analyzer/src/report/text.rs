@@ -18,9 +18,9 @@ use crate::diagnose::finding::{CAUSE_UNKNOWN, TASK_PANICKED};
 use crate::text::count;
 
 /// The width at which paragraphs are wrapped.
-const WIDTH: usize = 110;
+pub(super) const WIDTH: usize = 110;
 /// Titles contain names from the trace; a very long one must not fill the screen.
-const MAX_TITLE: usize = 600;
+pub(super) const MAX_TITLE: usize = 600;
 /// How many root causes are shown by default; the rest are counted.
 const MAX_ROOTS: usize = 20;
 /// The same for the consequences of one root cause.
