@@ -14,6 +14,7 @@ mod state;
 mod steps;
 mod summary;
 mod timeline;
+mod twin;
 mod values;
 
 use std::collections::BTreeMap;
@@ -24,13 +25,14 @@ use self::markup::Markup;
 use crate::detect::finding::Severity;
 use crate::facts::Facts;
 use crate::model::Event;
+use crate::report::twin::Flaky;
 use crate::report::values::Story;
 use crate::report::{self, Invocation, Report};
 
 const STYLE: &str = include_str!("html/page.css");
 /// The policy allows nothing but this style sheet. After editing it, update the hash:
 /// `openssl dgst -sha256 -binary analyzer/src/html/page.css | base64`
-const STYLE_HASH: &str = "zqv+SjdF6ecfzPBlVEe8EO0MkL0r2dQa8aJzTQQwb/M=";
+const STYLE_HASH: &str = "IVcKcHzMapYEJzBZEyD+mJYBh3sYF1vRZmBbTJK9xIo=";
 
 // With the style sheet and five lists, these limits keep a page below 2 MB.
 const FINDINGS_BYTES: usize = 1_300_000;
@@ -51,6 +53,8 @@ pub struct Page {
     tests: Vec<summary::Test>,
     timelines: Figures<bool, TIMELINES_BYTES>,
     story: Story,
+    /// The first line of a flaky failure's cause, and the section with its twin.
+    flaky: Option<(String, Markup)>,
 }
 
 impl Page {
@@ -78,6 +82,11 @@ impl Page {
         self.story = story;
     }
 
+    /// Adds the cause of a flaky failure, and the `failing` run beside its passing twin.
+    pub fn add_flaky(&mut self, flaky: &Flaky, failing: &Facts<'_>) {
+        self.flaky = Some((flaky.cause.headline(), Markup::build(|out| twin::write(out, flaky, failing))));
+    }
+
     /// Writes the page. `report` is that of the only run, or those of all runs [appended](Report::append) in the order
     /// added.
     ///
@@ -85,7 +94,7 @@ impl Page {
     /// If writing to `out` fails.
     pub fn write(&self, report: &Report, out: &mut dyn Write, invocation: &Invocation) -> io::Result<()> {
         let groups = invocation.groups(report);
-        let headline = report::text::headline(report, &groups);
+        let headline = self.flaky.as_ref().map_or_else(|| report::text::headline(report, &groups), |it| it.0.clone());
         let title = Markup::build(|out| out.leaf("title", format_args!("Peerscope: {headline}")));
         let mut findings = Markup::default();
         let written = findings.bounded(&groups, FINDINGS_BYTES, "finding", |out, group| {
@@ -94,6 +103,7 @@ impl Page {
         let body = Markup::build(|out| {
             summary::header(out, report, invocation, &headline, &self.tests);
             out.nest("main", |out| {
+                self.flaky.iter().for_each(|(_, section)| out.append(section));
                 finding::index(out, report, &groups[..written]);
                 out.append(&findings);
                 values::write(out, &self.story);

@@ -8,6 +8,7 @@ use clap::builder::PossibleValuesParser;
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::html::Page;
 use peerscope_analyzer::read::{self, Reading};
+use peerscope_analyzer::report::twin::Flaky;
 use peerscope_analyzer::report::{FORMATS, Invocation, Report, Style, check_facts, custom, markdown};
 use peerscope_analyzer::settings::Settings;
 use peerscope_analyzer::values::{PLACES, Question};
@@ -80,10 +81,13 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     (invocation.detail.all, invocation.detail.verbose) = (args.all, args.verbose);
     let format = FORMATS.iter().find(|format| format.name == args.format);
     let mut page = format.is_none().then(Page::default);
+    let shows_cause = !args.each && ["text", "html"].contains(&&*args.format);
+    let flaky = if shows_cause { Flaky::find(&traces) } else { Ok(None) };
+    let flaky = flaky.inspect_err(|error| input::say(&[format!("ignored: {error}")])).unwrap_or_default();
     let (report, unreadable) = if args.each {
         check_each(&traces, &settings, &mut invocation, &mut page)?
     } else {
-        (check(&traces, &findings, &settings, &mut invocation, &mut page, true)?, Vec::new())
+        (check(&traces, &findings, flaky.as_ref(), &settings, &mut invocation, &mut page, true)?, Vec::new())
     };
     let mut empty: Vec<_> = report.traces.iter().filter(|trace| trace.events == 0).collect();
     if !args.each && empty.len() < report.traces.len() {
@@ -114,7 +118,10 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
             let story = traces.iter().find_map(|path| why::story(path, &Question::Failure, 0..PLACES, root).ok());
             markdown::block(out, "text", |out| story.iter().try_for_each(|story| story.write_text(out, Style::Plain)))
         }
-        Some(format) => format.write_for(&report, out, output::style(), &invocation),
+        Some(format) => {
+            flaky.iter().try_for_each(|flaky| flaky.write_text(out, output::style()))?;
+            format.write_for(&report, out, output::style(), &invocation)
+        }
         None => page.unwrap_or_default().write(&report, out, &invocation),
     })
 }
@@ -123,6 +130,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 fn check(
     paths: &[PathBuf],
     findings: &[PathBuf],
+    flaky: Option<&Flaky>,
     settings: &Settings,
     invocation: &mut Invocation,
     page: &mut Option<Page>,
@@ -143,7 +151,9 @@ fn check(
     let facts = Facts::new(&trace, &problems);
     let mut report = progress::shown(say, || check_facts(&facts, &settings.options));
     report.add_invariants(&trace, &invariants, &settings.options).map_err(invalid)?;
+    flaky.iter().for_each(|flaky| flaky.explain(&mut report));
     if let Some(page) = page {
+        flaky.iter().for_each(|flaky| page.add_flaky(flaky, &facts));
         page.add_run(&facts, &report, invocation);
         let root = settings.options.source_root.as_deref();
         if let Some(story) = paths.iter().find_map(|path| why::story(path, &Question::Failure, 0..PLACES, root).ok()) {
@@ -183,7 +193,7 @@ fn check_each(
     input::say(&notes);
     let mut all = Report { simulated: settings.options.simulated, ..Report::default() };
     for file in files {
-        match check(std::slice::from_ref(&file), &[], settings, invocation, page, false) {
+        match check(std::slice::from_ref(&file), &[], None, settings, invocation, page, false) {
             Ok(report) => all.append(report),
             Err(failure) => note_failure(&failure),
         }

@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 
 use crate::common::{CLEAN, Folder, TWO_LEADERS, json, peerscope};
 
-const MARKUP: &str = "</title></svg>\"'><img src=data:,><script>1</script>&lt;";
+pub(crate) const MARKUP: &str = "</title></svg>\"'><img src=data:,><script>1</script>&lt;";
 
-fn page(args: &[&str], status: i32) -> String {
+pub(crate) fn page(args: &[&str], status: i32) -> String {
     let run = peerscope(&[&["check", "--format", "html"], args].concat());
     assert_eq!(run.status, status, "{args:?}: {}", run.err);
     run.out
@@ -31,12 +31,12 @@ fn select<'a>(document: &'a Document<'_>, path: &str) -> Vec<Node<'a, 'a>> {
     })
 }
 
-fn texts(page: &str, path: &str) -> Vec<String> {
+pub(crate) fn texts(page: &str, path: &str) -> Vec<String> {
     let text = |node: &Node<'_, '_>| node.descendants().filter(Node::is_text).filter_map(|it| it.text()).collect();
     select(&parse(page), path).iter().map(text).collect()
 }
 
-fn trace(events: impl IntoIterator<Item = Value>) -> String {
+pub(crate) fn trace(events: impl IntoIterator<Item = Value>) -> String {
     let events = events.into_iter().chain([json!({"kind": "process.end", "how": "exit 0"})]);
     let lines = events.enumerate().map(|(index, mut event)| {
         event["ts"] = json!(index * 100_000_000);

@@ -20,5 +20,6 @@ mod settings;
 mod state;
 mod stored;
 mod tables;
+mod twin;
 #[cfg(unix)]
 mod view;
