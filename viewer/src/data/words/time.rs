@@ -24,18 +24,18 @@ pub fn on_clock(clock: Clock, ts: u64, sim: Option<u64>) -> String {
 
 /// Formats a time since the start of the trace, with enough digits to resolve `ns_per_point`: "1.2 ms" in a wide view,
 /// and "1.204331 ms" in a narrow one. The unit is ms, as in reports, except in views of minutes or hours, which use
-/// seconds.
+/// seconds, and in narrow views of the first millisecond, which use µs.
 pub fn moment(ns: i64, ns_per_point: f64) -> String {
     let sign = if ns < 0 { "-" } else { "" };
     let ns = ns.unsigned_abs();
     // The number of decimal places of a second. Nine resolves nanoseconds.
     let digits = (9.0 - ns_per_point.max(1.0).log10().floor()).clamp(0.0, 9.0) as usize;
-    let (unit, name, digits) = if digits <= 2 && ns >= 1_000_000_000 {
-        (1_000_000_000, "s", digits)
-    } else {
-        (1_000_000, "ms", digits.saturating_sub(3))
+    let (full, name) = match (digits, ns) {
+        (..=2, 1_000_000_000..) => (9, "s"),
+        (7.., ..1_000_000) => (3, "µs"),
+        _ => (6, "ms"),
     };
-    let full = if name == "s" { 9 } else { 6 };
+    let (unit, digits) = (10_u64.pow(full as u32), digits.saturating_sub(9 - full));
     let fraction = format!("{:0full$}", ns % unit);
     let point = if digits == 0 { "" } else { "." };
     format!("{sign}{}{point}{} {name}", ns / unit, &fraction[..digits])
@@ -81,7 +81,8 @@ mod tests {
             (12_204_331_000, 10_000_000.0, "12.20 s"),
             (12_204_331_000, 1e12, "12 s"),
             (12_204_331_000, 100.0, "12204.3310 ms"),
-            (-5, 0.001, "-0.000005 ms"),
+            (204_331, 100.0, "204.3 µs"),
+            (-5, 0.001, "-0.005 µs"),
             (i64::MIN, f64::NAN, "-9223372036854.775808 ms"),
         ];
         for (ns, ns_per_point, expected) in cases {

@@ -12,7 +12,9 @@ fn labels(visible: Span, width: f32) -> Vec<String> {
 
 #[test]
 fn labels_have_the_unit_and_the_decimals_of_their_step() {
-    assert_eq!(labels(Span::new(0, 1_000), 500.0), ["0.0000 ms", "0.0002 ms", "0.0004 ms", "0.0006 ms", "0.0008 ms"]);
+    assert_eq!(labels(Span::new(0, 1_000), 500.0), ["0 ns", "200 ns", "400 ns", "600 ns", "800 ns"]);
+    assert_eq!(labels(Span::new(0, 1_500), 300.0), ["0.0 µs", "0.5 µs", "1.0 µs"]);
+    assert_eq!(labels(Span::new(0, 600_000), 300.0), ["0 µs", "200 µs", "400 µs"]);
     assert_eq!(labels(Span::new(1_190_000, 1_290_000), 500.0), ["1.20 ms", "1.22 ms", "1.24 ms", "1.26 ms", "1.28 ms"]);
     assert_eq!(labels(Span::new(-500_000_000, 2_500_000_000), 400.0), ["0 s", "1 s", "2 s"]);
     assert_eq!(labels(Span::new(5_000_000_000, 5_000_000_020), 300.0), ["5000.00000 ms", "5000.00001 ms"]);
@@ -104,7 +106,7 @@ fn negative_times_have_a_sign_and_spans_are_half_open() {
     let span = Span::new(-1_000, 1_000);
     assert_eq!([-1_001, -1_000, 999, 1_000].map(|at| span.contains(at)), [false, true, true, false]);
     let labels: Vec<String> = labels(span, 1_000.0).into_iter().filter(|label| !label.is_empty()).collect();
-    assert!(labels.iter().any(|label| label.starts_with("-0.000")), "{labels:?}");
+    assert!(labels.iter().any(|label| label == "-200 ns"), "{labels:?}");
     let is_before = |label: &&String| label.starts_with('-');
     assert_eq!(labels.iter().filter(is_before).count(), labels.iter().take_while(is_before).count(), "{labels:?}");
 }

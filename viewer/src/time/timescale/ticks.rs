@@ -20,6 +20,7 @@ impl TimeScale {
         let begin = i128::from(self.visible.begin);
         let end = i128::from(self.visible.end) - 1;
         let points_per_ns = 1.0 / self.ns_per_point();
+        let label = |ns, step| label(ns, step, begin.abs().max(end.abs()));
         let fits = |step: &Step| {
             let widest = label(begin, *step).chars().count().max(label(end, *step).chars().count());
             step.ns as f64 * points_per_ns >= DISTANCE.max(widest as f64 * CHARACTER + GAP)
@@ -61,7 +62,10 @@ impl TimeScale {
         let apart = lines.windows(2).map(|pair| pair[1].1.saturating_sub(pair[0].1)).filter(|apart| *apart > 0).min();
         let power = (apart.unwrap_or(1) / PARTS).max(1).ilog10();
         let step = Step { ns: 10_i128.pow(power), times: 1, power };
-        lines.into_iter().map(|(x, moment)| Tick { x, label: label(i128::from(moment), step) }).collect()
+        lines
+            .into_iter()
+            .map(|(x, moment)| Tick { x, label: label(moment.into(), step, i128::from(moment).abs()) })
+            .collect()
     }
 }
 
@@ -88,9 +92,14 @@ fn steps() -> impl Iterator<Item = Step> {
 }
 
 /// Formats a time with as many decimals as the step needs. The unit is ms, so that the number matches reports and other
-/// panels, unless the step is at least a second.
-fn label(ns: i128, step: Step) -> String {
-    let (power, name) = if step.power >= 9 { (9, "s") } else { (6, "ms") };
+/// panels, unless the step is at least a second, or the `largest` time that shares the unit is below a millisecond.
+fn label(ns: i128, step: Step, largest: i128) -> String {
+    let (power, name) = match largest {
+        _ if step.power >= 9 => (9, "s"),
+        ..=1_000 => (0, "ns"),
+        1_001..1_000_000 => (3, "µs"),
+        _ => (6, "ms"),
+    };
     let per_unit = 10_i128.pow(power);
     let decimals = power.saturating_sub(step.power) as usize;
     let sign = if ns < 0 { "-" } else { "" };
