@@ -6,3 +6,4 @@ pub mod memory;
 pub mod remedy;
 pub(crate) mod replay;
 pub(crate) mod source;
+mod twin;

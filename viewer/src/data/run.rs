@@ -9,6 +9,7 @@ use std::sync::OnceLock;
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::read::Problem;
+use peerscope_analyzer::report::twin::{Comparison, Flaky};
 use peerscope_analyzer::values::Replay;
 
 use crate::time::axis::{Idle, Times};
@@ -36,18 +37,27 @@ pub(crate) enum Details {
     Folder(PathBuf),
 }
 
+/// What a search has left beside a flaky failure.
+pub(crate) struct Explained {
+    pub(crate) flaky: Flaky,
+    /// The passing run, unless it is missing or damaged.
+    pub(crate) twin: Option<(Box<Run>, Comparison)>,
+}
+
 /// A trace, the problems found while reading it, and its facts.
 pub struct Run {
     cell: Cell,
     idle: OnceLock<bool>,
     details: OnceLock<Details>,
+    /// The cause and the twin, if the run is a flaky failure.
+    pub(crate) explained: Option<Explained>,
 }
 
 impl Run {
     /// Wraps `trace` and the `problems` found while reading it. Facts are computed later, on demand.
     pub fn new(trace: Trace, problems: Vec<Problem>) -> Run {
         let cell = Cell::new(Read { trace, problems }, |read| Facts::new(&read.trace, &read.problems));
-        Run { cell, idle: OnceLock::new(), details: OnceLock::new() }
+        Run { cell, idle: OnceLock::new(), details: OnceLock::new(), explained: None }
     }
 
     /// The trace.
@@ -85,6 +95,11 @@ impl Run {
             Details::Own(_) => None,
             Details::Folder(folder) => Some(folder),
         }
+    }
+
+    /// The passing twin of this run, and the events of both side by side.
+    pub(crate) fn twin(&self) -> Option<&(Box<Run>, Comparison)> {
+        self.explained.as_ref()?.twin.as_ref()
     }
 
     /// Calls `use_facts` with the facts.

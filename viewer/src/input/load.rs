@@ -20,7 +20,7 @@ use peerscope_analyzer::settings::Settings;
 use crate::data::run::Run;
 use crate::data::scene::Scene;
 use crate::input::memory;
-use crate::input::{remedy, replay};
+use crate::input::{remedy, replay, twin};
 use crate::time::axis::Axis;
 
 #[cfg(test)]
@@ -187,10 +187,13 @@ impl Job {
         if stopped() {
             return Ok(());
         }
+        let explained = twin::find(&paths, &reading.trace, &mut notes);
         let notes = reading.notes.iter().chain(&notes).map(|note| one_line(note)).collect();
         let mut trace = reading.trace;
         settings.complete(&mut trace);
-        let run = Arc::new(Run::new(trace, reading.problems));
+        let mut run = Run::new(trace, reading.problems);
+        run.explained = explained;
+        let run = Arc::new(run);
         self.begin(Stage::Analyzing);
         run.facts(|facts| facts.compute_for_view());
         if stopped() {
@@ -212,6 +215,7 @@ impl Job {
         // A canceled check yields no report.
         if let Some(mut report) = report {
             report.add_findings_files(run.trace(), &findings, &options).map_err(|error| error.to_string())?;
+            run.explained.iter().for_each(|explained| explained.flaky.explain(&mut report));
             self.send_step(Step::Checked(Box::new(report)));
         }
         Ok(())

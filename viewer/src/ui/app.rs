@@ -52,7 +52,7 @@ use crate::data::scene::Scene;
 use crate::input::load::{Loading, Step};
 use crate::render::colors::{self, Palette};
 use crate::time::axis::Axis;
-use crate::ui::panels::{bar, details, findings, focus, help, legend, palette, search};
+use crate::ui::panels::{bar, details, findings, focus, help, legend, palette, search, twin};
 use crate::ui::{latest, timeline};
 
 /// A request to load a run, and its progress.
@@ -451,6 +451,9 @@ impl App {
             CentralPanel::default().show(ui, |ui| welcome::show(ui, state, progress, commands));
             return;
         };
+        if let Some(explained) = &loaded.run.explained {
+            Panel::top("cause").show(ui, |ui| twin::cause(ui, explained));
+        }
         let places = Places::of(ui);
         let settings = &state.settings;
         if settings.findings && settings.details && places.is_one_column() {

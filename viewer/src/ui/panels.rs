@@ -18,4 +18,5 @@ pub mod search;
 pub(crate) mod source;
 pub mod statistics;
 mod table;
+pub(crate) mod twin;
 pub mod waiting;

@@ -16,4 +16,5 @@ mod pictures;
 mod recent;
 mod small;
 mod source;
+mod twin;
 mod window;

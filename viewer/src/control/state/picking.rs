@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use peerscope_analyzer::detect::finding::Severity;
 use peerscope_analyzer::model::TestId;
+use peerscope_analyzer::report::twin::Comparison;
 use peerscope_analyzer::report::verdicts::{TestResult, Verdict};
 
 use super::navigation::{Step, whole};
@@ -14,10 +15,12 @@ use crate::time::timescale::Span;
 
 /// Healthy tests open together if they have no more peers than this.
 const PEERS_IN_VIEW: usize = 7;
+/// How many events are in view before and after the point where a run parts from its twin.
+const AROUND_PARTING: (usize, usize) = (5, 25);
 
 impl State {
     /// Opens the first test that failed, or else the first error or warning. A healthy run stays whole, unless its
-    /// tests have too many peers for one view.
+    /// tests have too many peers for one view. A flaky failure opens where it parts from its twin.
     pub(super) fn open_first_view(&mut self, loaded: &Loaded) {
         let before = self.place();
         let tests = if loaded.tests().len() > 1 { loaded.tests() } else { &[] };
@@ -29,7 +32,24 @@ impl State {
             let unfinished = tests.iter().find(|test| test.recorded.is_none());
             self.pick_test(loaded, unfinished.or(tests.first()).map(|test| test.id));
         }
+        self.open_parting(loaded);
         self.remember(before, Step::Large);
+    }
+
+    fn open_parting(&mut self, loaded: &Loaded) {
+        let Some((_, Comparison { failing, common, .. })) = loaded.run.twin() else { return };
+        let Some(&parting) = failing.get(*common) else { return };
+        let first = failing[common.saturating_sub(AROUND_PARTING.0)];
+        let last = failing[(common + AROUND_PARTING.1).min(failing.len() - 1)];
+        // The process may end long after the test.
+        let last = loaded.failed().iter().find(|end| **end >= parting).map_or(last, |end| last.min(*end));
+        let times = loaded.scene.times(loaded.run.trace());
+        let (begin, end) = (times.at(first), times.at(last));
+        // The deciding choice may be in another test.
+        self.arranged.test.take_if(|test| loaded.run.trace().event(parting).test() != Some(*test));
+        self.set_view(loaded, Span::new(begin.min(end), begin.max(end)).framed());
+        self.update_rows(loaded);
+        self.select(loaded, parting, None);
     }
 
     /// Shows `test` at its first error or warning, or whole if it has none. `None` shows all tests.

@@ -1,5 +1,5 @@
 //! Lays out the panels below the timeline: the event table, the log, the wait-for graph and the statistics, side by
-//! side, as well as the source pane and the cluster state. Only enabled panels take space.
+//! side, as well as the source pane, the cluster state and the twin of a flaky failure. Only enabled panels take space.
 
 use eframe::egui::{Frame, Margin, Panel, Ui};
 
@@ -8,7 +8,7 @@ use super::whole;
 use crate::control::command::Command;
 use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, Settings, State};
-use crate::ui::panels::{cluster, events, log, source, statistics, waiting};
+use crate::ui::panels::{cluster, events, log, source, statistics, twin, waiting};
 
 /// One of the panels below the timeline.
 struct Below {
@@ -48,6 +48,10 @@ pub(super) fn show(
         }
     }
     side_by_side(places, ui, state, loaded, commands, has_text.then_some(source_commands));
+    if loaded.run.twin().is_some() {
+        let panel = places.twin().frame(Frame::side_top_panel(ui.style()).inner_margin(Margin::ZERO));
+        whole(panel, ui, |ui| twin::show(ui, state, loaded, commands));
+    }
     // The logs need the full width, and only as much height as there are peers.
     if state.shows_cluster(loaded) {
         let content = cluster::Content::new(ui, state, loaded);
@@ -67,9 +71,11 @@ fn side_by_side(
     source_commands: Option<&mut Vec<SourceCommand>>,
 ) {
     let shown: Vec<&Below> = ALL.iter().filter(|below| (below.is_on)(&state.settings)).collect();
+    // The twin needs some of the height that the source would take.
+    let tall = if loaded.run.twin().is_some() { places.events() } else { places.source() };
     let Some((first, others)) = shown.split_first() else {
         if let Some(source_commands) = source_commands {
-            whole(places.source(), ui, |ui| source::show(ui, state, loaded, commands, source_commands));
+            whole(tall, ui, |ui| source::show(ui, state, loaded, commands, source_commands));
         }
         return;
     };
@@ -77,7 +83,7 @@ fn side_by_side(
         let frame = Frame::side_top_panel(ui.style());
         if below.is_table { frame.inner_margin(Margin::ZERO) } else { frame }
     };
-    let row = if source_commands.is_some() { places.source() } else { places.events() };
+    let row = if source_commands.is_some() { tall } else { places.events() };
     whole(row.frame(frame(first, ui)), ui, |ui| {
         // egui allocates right-hand panels from right to left.
         if let Some(source_commands) = source_commands {

@@ -20,6 +20,8 @@ const COLUMN: f32 = 0.3;
 const EVENTS: f32 = 0.22;
 /// The share of the window's height that the source pane takes, unless it is resized.
 const SOURCE: f32 = 0.36;
+/// The same for the twin of a flaky failure.
+const TWIN: f32 = 0.28;
 /// The minimum panel sizes, in points.
 const LEAST_WIDTH: f32 = 150.0;
 const LEAST_HEIGHT: f32 = 80.0;
@@ -89,6 +91,13 @@ impl Places {
     pub(super) fn source(self) -> Panel {
         let (id, most) = if self.height < LOW { ("source, low", SOURCE) } else { ("source", 0.7) };
         let [size, most] = [SOURCE, most].map(|share| (self.height * share).max(LEAST_HEIGHT));
+        Panel::bottom(id).resizable(true).default_size(size).size_range(LEAST_HEIGHT..=most)
+    }
+
+    /// The failing and the passing run, below the timeline.
+    pub(super) fn twin(self) -> Panel {
+        let (id, most) = if self.height < LOW { ("twin, low", TWIN) } else { ("twin", 0.7) };
+        let [size, most] = [TWIN, most].map(|share| (self.height * share).max(LEAST_HEIGHT));
         Panel::bottom(id).resizable(true).default_size(size).size_range(LEAST_HEIGHT..=most)
     }
 

@@ -1,4 +1,4 @@
-//! A virtualized list with one row per event, on which the event table and the log panel are built.
+//! A virtualized list with one row per event, on which the event table, the log and the twin panel are built.
 //!
 //! It stores only the index of the first visible row and lays out only the rows that fit, so ten million events cost as
 //! much as twenty. An egui scroll area would be 180 million points high, and its `f32` offset would move in steps of 16
@@ -36,8 +36,8 @@ type Followed = (Option<i64>, Option<EventId>, Option<usize>, Span);
 pub(super) struct Rows {
     /// The area of the rows and their heading.
     pub(super) area: Rect,
-    /// The indexes of the visible events.
-    events: Range<usize>,
+    /// The indexes of the visible rows.
+    visible: Range<usize>,
 }
 
 impl Rows {
@@ -56,28 +56,53 @@ impl Rows {
             ui.painter().text(rect.center(), Align2::CENTER_CENTER, words, font, color);
             return None;
         }
+        Some(Rows::scrolled(ui, id, rect, trace.len(), |place, rows| place.follow(loaded, state, rows)))
+    }
+
+    /// Takes the remaining space of `ui` for `len` rows. `wanted` is a version of the list and a row, which is scrolled
+    /// into view whenever either changes.
+    pub(super) fn around(ui: &mut Ui, id: Id, len: usize, wanted: (u64, usize)) -> Rows {
+        let rect = ui.available_rect_before_wrap();
+        ui.allocate_rect(rect, Sense::hover());
+        Rows::scrolled(ui, id, rect, len, |place, rows| {
+            let before = place.wanted.replace(wanted);
+            let is_visible =
+                before.is_some_and(|it| it.0 == wanted.0) && (place.first..place.first + rows).contains(&wanted.1);
+            if before != Some(wanted) && !is_visible {
+                place.first = wanted.1.saturating_sub(rows / 4);
+            }
+        })
+    }
+
+    /// Scrolls by `follow`, which gets the number of rows that fit, and then by the user's input.
+    fn scrolled(ui: &mut Ui, id: Id, rect: Rect, len: usize, follow: impl FnOnce(&mut Place, usize)) -> Rows {
         let area = Rect::from_min_max(rect.min, pos2(rect.right() - BAR - 2.0, rect.bottom()));
         let rows = ((rect.height() - ROW) / ROW).floor().max(1.0) as usize;
         let mut place = ui.data(|data| data.get_temp::<Place>(id)).unwrap_or_default();
-        place.follow(loaded, state, rows);
+        follow(&mut place, rows);
         if ui.rect_contains_pointer(rect) {
-            place.turn(ui.input(|input| input.smooth_scroll_delta().y), trace.len(), rows);
+            place.turn(ui.input(|input| input.smooth_scroll_delta().y), len, rows);
         }
         let bar = Rect::from_min_max(pos2(rect.right() - BAR, rect.top() + ROW), rect.max);
-        place.drag(ui, id.with("bar"), bar, trace.len(), rows);
-        place.first = place.first.min(trace.len().saturating_sub(rows));
+        place.drag(ui, id.with("bar"), bar, len, rows);
+        place.first = place.first.min(len.saturating_sub(rows));
         ui.data_mut(|data| data.insert_temp(id, place));
         ui.set_clip_rect(ui.clip_rect().intersect(rect));
         // Include one more row, which is partly visible at the bottom.
-        Some(Rows { area, events: place.first..(place.first + rows + 1).min(trace.len()) })
+        Rows { area, visible: place.first..(place.first + rows + 1).min(len) }
     }
 
     /// The visible events, each with the rectangle of its row.
     pub(super) fn events(&self) -> impl Iterator<Item = (EventId, Rect)> {
+        self.lines().map(|(event, area)| (EventId(event as u32), area))
+    }
+
+    /// The indexes of the visible rows, each with its rectangle.
+    pub(super) fn lines(&self) -> impl Iterator<Item = (usize, Rect)> {
         let area = self.area;
         let row = move |line: usize| pos2(area.left(), area.top() + ROW * (line + 1) as f32);
-        let rows = self.events.clone().enumerate();
-        rows.map(move |(line, event)| (EventId(event as u32), Rect::from_min_size(row(line), vec2(area.width(), ROW))))
+        let rows = self.visible.clone().enumerate();
+        rows.map(move |(line, index)| (index, Rect::from_min_size(row(line), vec2(area.width(), ROW))))
     }
 }
 
@@ -90,6 +115,8 @@ struct Place {
     rest: f32,
     /// The state that the list last scrolled to.
     followed: Option<Followed>,
+    /// The same for [`Rows::around`].
+    wanted: Option<(u64, usize)>,
 }
 
 impl Place {
