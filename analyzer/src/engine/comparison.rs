@@ -389,9 +389,12 @@ fn costs(known: &Known, change: &Change) -> Vec<String> {
     let warnings = known.new.warnings.values().filter(|it| !known.old.warnings.contains_key(it.detector));
     let warnings =
         warnings.map(|it| format!("new warning: {} at {}: {}", it.detector, it.src().unwrap_or("?"), it.title));
-    let ordering =
-        change.weak_ordering().map(|at| format!("{at} has a weak memory ordering, which the search does not explore"));
-    edited.into_iter().chain(warnings).chain(ordering).collect()
+    // No run shows these two: a simulation has one memory ordering, and Go's recovered panics are not recorded.
+    let ordering = change.adds_word(&["Relaxed", "Acquire", "Release", "AcqRel"]).filter(|at| at.contains(".rs:"));
+    let ordering = ordering.map(|at| format!("{at} has a weak memory ordering, which the search does not explore"));
+    let recovery = change.adds_word(&["recover", "catch_unwind"]);
+    let recovery = recovery.map(|at| format!("panics are now recovered at {at}, so what caused them may still happen"));
+    edited.into_iter().chain(warnings).chain(ordering).chain(recovery).collect()
 }
 
 /// Runs all tests once without injections, including those that cannot be simulated.

@@ -19,7 +19,7 @@ use crate::runner::Error;
 use crate::runner::target::Meeting;
 
 /// More injections than these are no cause that a reader could act on.
-const MAX_DECIDING: usize = 4;
+pub(super) const MAX_DECIDING: usize = 4;
 
 /// How a run ended, compared with the failure that is being examined.
 #[derive(Clone, Copy, PartialEq, Eq)]

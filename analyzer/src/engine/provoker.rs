@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use super::attempts::Attempts;
 use super::causes::Cause;
+use super::experiment::MAX_DECIDING;
 use super::schedules::{self, SCHEDULE};
 use super::trial::{Failed, Setup, Trial};
 use super::verdict::{Provocation, Verdict};
@@ -63,6 +64,8 @@ struct Examined {
     times: u32,
     /// Whether its cause is still unknown.
     is_open: bool,
+    /// The same, if there was no time to find it. A run with few injections needs less.
+    was_too_large: bool,
     /// A run with pauses of up to this length improves on its margin.
     shorter_ns: Option<u64>,
 }
@@ -155,12 +158,13 @@ impl Provoker {
         shorter.filter(|_| !position.is_multiple_of(3)).or(self.pause_ns).unwrap_or(0)
     }
 
-    /// Whether this failure, which has had pauses of `paused_ns`, is to be shrunk now.
-    fn claim(&self, kind: &(Cause, bool), paused_ns: u64) -> bool {
+    /// Whether the failure of `trial` is to be shrunk now.
+    fn claim(&self, kind: &(Cause, bool), trial: &Trial) -> bool {
         let mut all = lock(&self.examined);
         let examined = all.entry(kind.clone()).or_default();
-        let is_shorter = examined.shorter_ns.is_some_and(|ns| paused_ns <= ns);
-        let is_due = examined.times == 0 || is_shorter || examined.is_open && self.has_passed();
+        let is_shorter = examined.shorter_ns.is_some_and(|ns| trial.paused_ns() <= ns);
+        let is_small = examined.was_too_large && (1..=MAX_DECIDING).contains(&trial.fired.len());
+        let is_due = examined.times == 0 || is_shorter || is_small || examined.is_open && self.has_passed();
         if is_due {
             *examined = Examined { times: examined.times + 1, ..Examined::default() };
         }
@@ -200,7 +204,7 @@ impl Provoker {
             return Ok(Executed { outcome: trial.outcome, verdict, took, setup: trial.setup });
         };
         let kind = (cause, trial.counts());
-        note.shrunk = self.claim(&kind, trial.paused_ns());
+        note.shrunk = self.claim(&kind, &trial);
         // Every attempt would wait for the limit again.
         let is_repeatable = note.shrunk && !matches!(trial.outcome.end, End::TookTooLong(_));
         let deciding = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
@@ -240,10 +244,13 @@ impl Provoker {
             let mut all = lock(&self.examined);
             let examined = all.entry((kind.0.clone(), trial.counts())).or_default();
             examined.times = examined.times.max(1);
-            let may_repeat = trial.counts() && examined.times < tuning::EXAMINATIONS && !attempts.is_spent(trial);
+            let may_repeat = trial.counts() && examined.times < tuning::EXAMINATIONS;
+            let is_spent = attempts.is_spent(trial);
             let has_margin = deciding.as_ref().is_some_and(|it| it.margin_ms.is_some());
-            examined.is_open = may_repeat && deciding.is_none();
-            examined.shorter_ns = (may_repeat && has_margin).then(|| tuning::shorter_pause_ns(trial.paused_ns()));
+            examined.is_open = may_repeat && deciding.is_none() && !is_spent;
+            examined.was_too_large = may_repeat && deciding.is_none() && is_spent;
+            examined.shorter_ns =
+                (may_repeat && has_margin && !is_spent).then(|| tuning::shorter_pause_ns(trial.paused_ns()));
         }
         Ok(deciding)
     }

@@ -27,6 +27,8 @@ const DELAY_PER_SLEEP: u64 = 3;
 /// A wait can be in a loop, so the longest pause outlasts it this many times. No test waits for ten minutes.
 const WAITS_OUTLASTED: u64 = 1000;
 const MAX_PAUSE_NS: u64 = 600_000_000_000;
+/// This is enough for a few tasks to use up a few retries.
+const ARRIVALS_IN_TURNS: u64 = 60;
 
 /// What the runs of one version have executed.
 #[derive(Debug, Default)]
@@ -281,7 +283,12 @@ impl Aim {
         let (line, nth) = (*random.pick(&lines)?, 1 + random.below(2) * random.below(4));
         Some(match way {
             0 => lines.iter().flat_map(|at| at_every_point(&rule(at), Effect::Preempt { rank: None })).collect(),
-            1 => lines.iter().flat_map(|at| at_every_point(&rule(at), order::LAST)).collect(),
+            // A rank that grows with each arrival makes the tasks take turns.
+            1 => (1..=ARRIVALS_IN_TURNS)
+                .flat_map(|nth| {
+                    at_every_point(&Rule { nth: Some(nth), ..rule(line) }, Effect::Preempt { rank: Some(nth) })
+                })
+                .collect(),
             2 => at_every_point(&rule(line), order::LAST),
             3 if pause_ns > 0 => once(line, pause_ns, nth),
             4 => once(

@@ -53,12 +53,11 @@ impl Change {
         })
     }
 
-    /// The first new line that names a memory ordering which is weaker than the one that a simulation has.
+    /// The first new line that has one of these words.
     #[cfg(feature = "cli")]
-    pub(crate) fn weak_ordering(&self) -> Option<String> {
-        let is_weak = |word: &str| ["Relaxed", "Acquire", "Release", "AcqRel"].contains(&word);
-        let names_one = |text: &str| text.split(|c: char| !c.is_alphanumeric()).any(is_weak);
-        self.added_lines().find(|(at, text)| at.contains(".rs:") && names_one(text)).map(|(at, _)| at)
+    pub(crate) fn adds_word(&self, words: &[&str]) -> Option<String> {
+        let has_one = |text: &str| text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|it| words.contains(&it));
+        self.added_lines().find(|(_, text)| has_one(text)).map(|(at, _)| at)
     }
 
     /// The lines that the function around "file:line" loses and gains, each after a `-` or a `+`.
@@ -214,7 +213,7 @@ mod tests {
         assert_eq!(change.edits_around("a_test.go:6"), ["- if free < 0 {", "+ if free < -1 {"]);
         assert!(change.has_same_program() && !edit("a.go", PROGRAM, &[("check()", "")]).has_same_program());
         assert_eq!(
-            edit("lib.rs", RUST, &[("pay() {}", "pay() { N.load(Relaxed); }")]).weak_ordering().unwrap(),
+            edit("lib.rs", RUST, &[("pay() {}", "pay() { N.load(Relaxed); }")]).adds_word(&["Relaxed"]).unwrap(),
             "lib.rs:1"
         );
     }

@@ -166,6 +166,11 @@ impl<'t> Event<'t> {
         Record::new(&shape.resolved, self.trace.columns.values_of(self.id), strings)
     }
 
+    /// Whether a simulator has logged this for the search: a choice, an arrival, or the overtaking of a task.
+    pub(crate) fn is_search_note(self) -> bool {
+        self.kind() == Some(Kind::Log) && matches!(self.topic(), Some("choice" | "arrival" | "overtake"))
+    }
+
     /// The field `name`, if it is present and has type `T`: `event.field::<u64>("txn")`. Works for custom kinds too.
     pub fn field<T: FromValue<'t>>(self, name: &str) -> Option<T> {
         T::from_value(self.record().field(name)?)

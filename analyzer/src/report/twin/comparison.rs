@@ -61,8 +61,7 @@ impl Comparison {
 
 /// The topic of `event`, if it is a note of the simulator rather than a step of the program.
 fn note(event: Event<'_>) -> Option<&str> {
-    let topic = (event.kind() == Some(Kind::Log)).then(|| event.topic())?;
-    topic.filter(|topic| ["choice", "arrival", "overtake"].contains(topic))
+    event.topic().filter(|_| event.is_search_note())
 }
 
 fn steps(trace: &Trace) -> impl Iterator<Item = Event<'_>> {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 func countTwice(add func(*atomic.Int32)) int32 {
@@ -73,3 +74,32 @@ func TestSuiteCountsFrames(t *testing.T) {
 		t.Fatal(caller.file)
 	}
 }
+
+func TestCauseMapOrder(t *testing.T) {
+	var keys []string
+	for key := range map[string]bool{"a": true, "b": true} {
+		keys = append(keys, key)
+	}
+	if keys[0] != "a" {
+		t.Fatal(keys)
+	}
+}
+
+func TestCausePause(t *testing.T) {
+	var isDone atomic.Bool
+	go func() { isDone.Store(true) }()
+	time.Sleep(20 * time.Millisecond)
+	if !isDone.Load() {
+		t.Fatal("not done")
+	}
+}
+
+var isMetric = true
+
+func TestCauseDefaultUnit(t *testing.T) {
+	if !isMetric {
+		t.Fatal("miles")
+	}
+}
+
+func TestCauseOtherUnit(t *testing.T) { isMetric = false }
