@@ -28,6 +28,11 @@ impl Simulation {
         self.log.len() <= MAX_INJECTION_RECORDS
     }
 
+    /// The value of a [`Kind::Caller`] for the running thread.
+    pub(crate) fn caller_in_test(&mut self) -> u64 {
+        self.places.caller_in_test(&self.threads[&self.running].stack).into()
+    }
+
     /// The running thread at `site`, if the plan applies there.
     fn arrival_at(&self, site: &Site) -> Option<Arrival> {
         // The harness's `main` has a line in the user's file, but its thread is not in the trace. A schedule is made from
@@ -60,7 +65,12 @@ impl Baton {
         let preemption = self.plan.preempt(arrival, point);
         if let Some(preemption) = preemption.filter(|it| self.queue.would_overtake(it.amount)) {
             self.record(Kind::Preempt, preemption.values(point as usize));
-            self.me().overtaken_by_write = None;
+            if preemption.has_line {
+                let caller = self.caller_in_test();
+                self.record(Kind::Caller, [caller, 0, 0]);
+            }
+            let me = self.me();
+            (me.overtaken_by_write, me.names_callers) = (None, preemption.has_line);
             self.queue.preempt(arrival.thread, preemption.amount);
             self.switch();
         }

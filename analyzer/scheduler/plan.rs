@@ -96,11 +96,13 @@ pub(crate) struct Injection {
     /// The duration of a delay or pause in ns, the rank of a preemption, or the salt of a choice.
     pub(crate) amount: u64,
     pub(crate) is_stall: bool,
+    /// Whether the rule names a line.
+    pub(crate) has_line: bool,
 }
 
 impl Rule {
     fn inject(&self, nth: u64, amount: u64) -> Injection {
-        Injection { rule: self.index, nth, amount, is_stall: self.is_stall }
+        Injection { rule: self.index, nth, amount, is_stall: self.is_stall, has_line: self.line != 0 }
     }
 }
 

@@ -174,8 +174,11 @@ numbered! {
         Arrive,
         /// The user's code reads the clock: the number of the reading at its line.
         Reading,
-        /// Follows an access to what a preempted thread is about to use: that thread, and 1 if this one writes.
+        /// Follows an access to what a preempted thread is about to use: that thread, 1 if this one writes, and
+        /// this one's caller as in a [`Kind::Caller`] or 0.
         Overtake,
+        /// Follows a preemption whose rule names a line: the innermost return address in test code.
+        Caller,
         /// The thread prints the message of a panic.
         Panic,
         /// A loopback port on which no simulated socket listens.
@@ -256,6 +259,8 @@ pub(crate) struct Place {
     pub(crate) is_tracked: bool,
     /// Whether tokio seeds its random numbers here.
     pub(crate) is_tokio_seed: bool,
+    /// Whether the outermost frame is in the code of a test, or is inlined into that.
+    pub(crate) is_in_test: bool,
 }
 
 impl Place {
@@ -274,7 +279,8 @@ impl Place {
 
     pub(crate) fn encode(self) -> [u64; 2] {
         let flags = u64::from(self.is_quiet) | u64::from(self.is_tracked) << 1 | (self.waker as u64) << 2;
-        let flags = flags | (self.purpose as u64) << 4 | u64::from(self.is_tokio_seed) << 6;
+        let flags =
+            flags | (self.purpose as u64) << 4 | u64::from(self.is_tokio_seed) << 6 | u64::from(self.is_in_test) << 7;
         [self.line, u64::from(self.column) << 16 | (self.operation as u64) << 8 | flags]
     }
 
@@ -288,6 +294,7 @@ impl Place {
             waker,
             purpose: Purpose::from_number(rest >> 4 & 3).unwrap_or_default(),
             is_tokio_seed: rest >> 6 & 1 != 0,
+            is_in_test: rest >> 7 & 1 != 0,
             is_quiet: rest & 1 != 0,
             is_tracked: rest & 2 != 0,
         }

@@ -55,6 +55,8 @@ pub(crate) struct Thread {
     pub(crate) address: usize,
     /// While it is preempted: whether another thread has written that address, if any has accessed it.
     pub(crate) overtaken_by_write: Option<bool>,
+    /// Whether its latest preemption is described with the lines of the test on both sides.
+    pub(crate) names_callers: bool,
     pub(crate) call: Option<Call>,
     pub(crate) cloned: Cloned,
     pub(crate) wait: Option<Wait>,
@@ -77,6 +79,7 @@ impl Thread {
             site,
             address: 0,
             overtaken_by_write: None,
+            names_callers: false,
             call: None,
             cloned: Cloned::default(),
             wait: None,

@@ -69,6 +69,11 @@ impl Places {
         site
     }
 
+    /// The calling thread's innermost return address in test code, or 0.
+    pub(crate) fn caller_in_test(&mut self, stack: &Range<usize>) -> u32 {
+        self.offsets(stack).find(|offset| self.get(*offset).is_in_test).unwrap_or(0)
+    }
+
     /// The calling thread's return addresses in the executable, from the innermost.
     #[inline(always)]
     fn offsets(&self, stack: &Range<usize>) -> impl Iterator<Item = u32> {

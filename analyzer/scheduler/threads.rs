@@ -148,7 +148,8 @@ impl Baton {
         let access = Some(change != Change::None);
         let is_news = |thread: &Thread| thread.address == address && thread.overtaken_by_write < access;
         for thread in Vec::from_iter(self.queue.preempted().filter(|it| is_news(&self.threads[it]))) {
-            self.record(Kind::Overtake, [thread.into(), (change != Change::None).into(), 0]);
+            let caller = if self.thread(thread).names_callers { self.caller_in_test() } else { 0 };
+            self.record(Kind::Overtake, [thread.into(), (change != Change::None).into(), caller]);
             self.thread(thread).overtaken_by_write = access;
         }
     }

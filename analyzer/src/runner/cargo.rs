@@ -13,6 +13,7 @@ pub(crate) mod process;
 mod protocol;
 pub(crate) mod suite;
 mod symbols;
+mod test_code;
 mod toolchain;
 mod unused;
 mod workspace;

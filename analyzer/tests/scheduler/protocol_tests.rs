@@ -20,6 +20,7 @@ fn places_are_read_back() {
             waker: any(&mut random, WakerCall::from_number),
             purpose: any(&mut random, Purpose::from_number),
             is_tokio_seed: random.next() & 1 == 0,
+            is_in_test: random.next() & 1 == 0,
             is_quiet: random.next() & 1 == 0,
             is_tracked: random.next() & 1 == 0,
         };
@@ -60,6 +61,7 @@ fn a_stack_has_the_outer_line_and_the_outermost_operation() {
         waker: WakerCall::Wake,
         purpose: Purpose::Reading,
         is_tokio_seed: true,
+        is_in_test: false,
         is_quiet: true,
         is_tracked: true,
     };

@@ -8,6 +8,8 @@ use addr2line::Loader;
 
 use super::functions;
 use super::protocol::{self, Origin, Place};
+use super::test_code::TestCode;
+use crate::parallel::lock;
 
 /// What is at one return address.
 #[derive(Default)]
@@ -17,8 +19,16 @@ struct Frame {
     src: Option<Arc<str>>,
     /// Otherwise the innermost "file:line" in a dependency, if there is one.
     library_src: Option<Arc<str>>,
+    /// The innermost "file:line" in test code. The function at `src` can be inlined there.
+    test_src: Option<Arc<str>>,
     /// The path of the outermost function, or of the outermost one that is inlined into the user's.
     function: Option<Arc<str>>,
+}
+
+impl Frame {
+    fn with_test(self, test_src: Option<Arc<str>>) -> Frame {
+        Frame { place: Place { is_in_test: test_src.is_some(), ..self.place }, test_src, ..self }
+    }
 }
 
 #[derive(Default)]
@@ -34,11 +44,18 @@ pub(crate) struct Symbols {
     root: PathBuf,
     target: PathBuf,
     cache: Mutex<Cache>,
+    test_code: Mutex<TestCode>,
 }
 
 impl Symbols {
     pub(super) fn new(binary: &Path, root: &Path, target: &Path) -> Symbols {
-        Symbols { binary: binary.into(), root: root.into(), target: target.into(), cache: Mutex::default() }
+        Symbols {
+            binary: binary.into(),
+            root: root.into(),
+            target: target.into(),
+            cache: Mutex::default(),
+            test_code: Mutex::default(),
+        }
     }
 
     fn cache(&self) -> MutexGuard<'_, Cache> {
@@ -55,7 +72,10 @@ impl Symbols {
         let cache = &mut *self.cache();
         if address != 0 && !cache.frames.contains_key(&address) {
             cache.loader = cache.loader.take().or_else(|| Loader::new(&self.binary).ok());
-            let frame = cache.loader.as_ref().map(|loader| self.read(loader, address));
+            let frame = cache
+                .loader
+                .as_ref()
+                .map(|loader| self.read(loader, address).with_test(self.find_test_line(loader, address)));
             cache.frames.insert(address, frame.unwrap_or_default());
         }
         let all = (address == 0).then_some(&cache.frames).into_iter().flatten();
@@ -87,10 +107,23 @@ impl Symbols {
                 };
             }
             let library_src = result.library_src.or(in_library);
-            result =
-                Frame { place: result.place.called_from(place), src: None, library_src, function: Some(path.into()) };
+            result = Frame {
+                place: result.place.called_from(place),
+                library_src,
+                function: Some(path.into()),
+                ..Frame::default()
+            };
         }
         result
+    }
+
+    fn find_test_line(&self, loader: &Loader, address: u32) -> Option<Arc<str>> {
+        let mut frames = loader.find_frames(u64::from(address) - 1).ok()?;
+        std::iter::from_fn(|| frames.next().ok()?).find_map(|frame| {
+            let (file, line) = frame.location.and_then(|it| it.file.zip(it.line))?;
+            let src = self.own_line(file, line)?;
+            lock(&self.test_code).contains(&self.root, src.rsplit_once(':')?.0, line).then(|| src.into())
+        })
     }
 
     /// "file:line" as in the message of a panic, if the file is the user's.
@@ -109,6 +142,11 @@ impl Symbols {
     /// The user's line at `origin`.
     pub(super) fn src(&self, origin: Origin) -> Option<Arc<str>> {
         self.cache().frames.get(&origin.caller)?.src.clone()
+    }
+
+    /// The test's line at a return address.
+    pub(super) fn test_src(&self, address: u32) -> Option<Arc<str>> {
+        self.cache().frames.get(&address)?.test_src.clone()
     }
 
     /// The line at `origin`, if that is in a dependency. Only the origin of a choice can be.

@@ -46,16 +46,32 @@ impl Translator<'_> {
         );
     }
 
+    /// The test's line at this return address, unless that is the record's own line.
+    fn caller(&self, address: u32) -> Option<Value> {
+        let caller = self.symbols.test_src(address)?;
+        (Some(&caller) != self.symbols.src(self.record.origin).as_ref()).then(|| Value::from(&*caller))
+    }
+
+    /// Adds to a preemption the test's line that led to it.
+    pub(super) fn add_caller(&mut self, address: u32) {
+        let (caller, position) = (self.caller(address), self.me().preemption);
+        if let Some(event) = self.events.get_mut(position) {
+            event.fields.extend(caller.map(|caller| ("caller", caller)));
+        }
+    }
+
     /// Adds to a preemption the first write, or else read, that went before it.
-    pub(super) fn overtake(&mut self, thread: u32, is_write: bool) {
+    pub(super) fn overtake(&mut self, thread: u32, is_write: bool, caller: u32) {
         let (origin, position) = (self.record.origin, self.threads.get(&thread).map(|thread| thread.preemption));
         let Some(src) = self.symbols.src(origin) else { return };
         let what = self
             .callee(origin)
             .map_or_else(|| if is_write { "a write" } else { "a read" }.into(), |it| format!("`{it}`"));
+        let caller = self.caller(caller);
         if let Some(event) = position.and_then(|position| self.events.get_mut(position)) {
-            event.fields.retain(|(name, _)| *name != "overtaken_by");
+            event.fields.retain(|(name, _)| !matches!(*name, "overtaken_by" | "overtaken_caller"));
             event.fields.push(("overtaken_by", format!("{what} at {src}").into()));
+            event.fields.extend(caller.map(|caller| ("overtaken_caller", caller)));
         }
     }
 
