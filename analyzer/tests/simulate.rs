@@ -72,6 +72,15 @@ fn choices(cargo: &str, seed: u64, variables: &[(&str, &str)]) -> String {
     shell(&line, variables).expect(0, &[]).line("choices: ").to_owned()
 }
 
+/// Runs tests of `causes.rs` under rules whose fields are separated by spaces. Also prints the trace as JSON lines.
+fn with_rules(rules: &[&str], seed: u64, test: &str) -> Done {
+    let rules = String::from_iter(rules.iter().map(|rule| format!("point=sync {rule}\n").replace(' ', "\t")));
+    let run = format!("peerscope run -o \"$OUT\" --simulate --seed {seed} -- cargo test --test causes {test}");
+    let trace = "peerscope convert \"$OUT\"/*.pscope -";
+    let line = format!("printf %s \"$PLAN\" >\"$OUT.plan\"; PEERSCOPE_PLAN=$OUT.plan {run}; {trace}");
+    shell(&line, &[("PLAN", &format!("peerscope-plan 1 1\n{rules}"))])
+}
+
 #[test]
 fn the_system_behaves_as_the_kernel_does() {
     shell("cargo test --test system", &[]).expect(0, &["15 passed"]);
@@ -215,6 +224,53 @@ fn a_plan_does_not_apply_to_the_harness() {
     let run = "peerscope test -o \"$OUT\" -v --simulate --seed 1 -- cargo test --test time choices";
     let done = shell(&format!("printf '{plan}' >\"$OUT.plan\"; PEERSCOPE_PLAN=$OUT.plan {run}"), &[]);
     assert_eq!(done.expect(0, &[]).line("choices: "), choices("--test time choices", 1, &[]));
+}
+
+#[test]
+fn a_pause_or_a_stall_breaks_a_test_that_needs_a_fast_machine() {
+    let [sleep, reading] = ["the sleep", "the reading"].map(|comment| marked("tests/causes.rs", comment));
+    let census = with_rules(&["effect=pause for=0"], 1, "lease").expect(0, &[r#""verdict":"pass""#]);
+    let has = |parts: [&str; 2]| census.text.lines().any(|line| parts.iter().all(|part| line.contains(part)));
+    assert!(has([&sleep, r#""place":"wake""#]) && has([&reading, r#""place":"clock""#]), "{}", census.text);
+    assert!(has([&reading, r#""read":true"#]) && !has([&sleep, r#""read":true"#]), "{}", census.text);
+    for (effect, at, duration, verdict) in
+        [("pause", &sleep, 4, "pass"), ("pause", &sleep, 5, "fail"), ("stall", &reading, 5, "fail")]
+    {
+        let (what, verdict) = (format!(r#""what":"{effect}""#), format!(r#""verdict":"{verdict}""#));
+        let parts = [&what, r#""own":true"#, &verdict];
+        with_rules(&[&format!("effect={effect} for={duration}000000 at={at}")], 1, "lease").expect(0, &parts);
+    }
+}
+
+#[test]
+fn a_salt_decides_a_choice_instead_of_the_seed() {
+    let keys = marked("tests/causes.rs", "the keys");
+    let choices = |seed, salt: u64, at: &str| {
+        let order = format!("effect=choose for=0 kind=map-order salt={salt}{at}");
+        let done = with_rules(&[&order, "effect=choose for=0 kind=clock salt=1005000000"], seed, "prints_its");
+        done.expect(0, &[&keys, r#""choice":"map-order""#, r#""choice":"clock""#]).line("choices: ").to_owned()
+    };
+    let first = choices(1, 7, "");
+    assert!(first.starts_with("995 "), "{first}");
+    assert_eq!(first, choices(2, 7, &format!(" at={keys} nth=1")));
+    assert_ne!(first, choices(1, 8, ""));
+}
+
+#[test]
+fn a_preemption_names_the_lines_of_the_test_on_both_sides() {
+    let [first, second] = ["the first caller", "the second caller"].map(|comment| marked("tests/causes.rs", comment));
+    let rule = format!("point=lock for=0 effect=preempt rank=1 nth=1 at={}", marked("src/lib.rs", "the update"));
+    let parts = [format!(r#""caller":"{second}""#), format!(r#""overtaken_caller":"{first}""#)];
+    with_rules(&[&rule], 1, "calls_a_helper").expect(0, &[&parts[0], &parts[1]]);
+}
+
+#[test]
+fn tests_meet_only_in_one_process() {
+    simulate("", "--test causes volume").expect(0, &["2 passed"]);
+    simulate("--together", "--test causes volume -- --test-threads=1").expect(0, &["2 passed"]);
+    let finding = format!("test-failed at {}", marked("tests/causes.rs", "the high volume"));
+    let parts = ["FAIL  volume_is_high", "ok    volume_is_reset", &finding, "--together -- cargo test", "verified"];
+    simulate("--together", "--test causes volume").expect(1, &parts);
 }
 
 #[test]
