@@ -39,7 +39,7 @@ pub mod steering;
 pub(crate) mod tuning;
 
 #[cfg(feature = "cli")]
-pub(crate) use self::source::is_test_code;
+pub(crate) use self::source::{is_test_code, start_of_tests};
 
 /// A trace of test `T`, from the fields of each event as JSON. Events are 10 ns apart.
 #[cfg(test)]

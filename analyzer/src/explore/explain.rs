@@ -166,7 +166,9 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
     match kind {
         Choice::MapOrder if event.field("call") == Some("tokio's random seed") => (
             CauseKind::Random,
-            format!("the keys that tokio drew at {at} decide the result; `select!` and this thread's hash maps use them"),
+            format!(
+                "the keys that tokio drew at {at} decide the result; `select!` and this thread's hash maps use them"
+            ),
             "Make the `select!` biased, or do not rely on the order of a hash map.",
         ),
         Choice::MapOrder => (CauseKind::MapOrder, text, "Sort the entries, or compare them without regard to order."),

@@ -97,7 +97,7 @@ fn declared_function(line: &str) -> Option<String> {
 }
 
 /// How many lines of a file come before its tests, if it has any. It is 0 if the whole file is test code.
-pub(super) fn start_of_tests(file: &str, sources: Sources<'_>) -> Option<usize> {
+pub(crate) fn start_of_tests(file: &str, sources: Sources<'_>) -> Option<usize> {
     if file.ends_with(".rs") && !file.split('/').any(|part| matches!(part, "tests" | "tests.rs" | "test.rs")) {
         let is_marker =
             |line: &str| line.trim_start().starts_with("#[") && (line.contains("test]") || line.contains("test("));
