@@ -10,7 +10,9 @@ pub(crate) fn select_test(command: &[String], test: Option<&str>) -> Result<Vec<
     if !test.starts_with(|c: char| c.is_alphabetic() || c == '_')
         || !test.chars().all(|c| c.is_alphanumeric() || "_:/-".contains(c))
     {
-        return Err("invalid `test`: expected the name of a test, with only letters, digits, `_`, `:`, `-` and `/`".into());
+        return Err(
+            "invalid `test`: expected the name of a test, with only letters, digits, `_`, `:`, `-` and `/`".into()
+        );
     }
     let mut words = command.to_vec();
     match Path::new(&command[0]).file_stem().and_then(|name| name.to_str()) {

@@ -134,7 +134,13 @@ impl Tools {
             command.args(["--against", arguments::word("against", revision)?]);
         }
         // Without a seed, `confirm` remembers the failures by itself.
-        command.args(self.schedules.first().filter(|_| asked.seed.is_some()).iter().flat_map(|file| ["--schedule".as_ref(), file.as_os_str()]));
+        command.args(
+            self.schedules
+                .first()
+                .filter(|_| asked.seed.is_some())
+                .iter()
+                .flat_map(|file| ["--schedule".as_ref(), file.as_os_str()]),
+        );
         command.arg("--").args(arguments::select_test(&self.command, asked.test.as_deref())?);
         let answer = parse(&child::output(command, call).await?)?;
         let (text, results) = (answer["text"].as_str().unwrap_or_default(), &answer["new_failure"]["results"]);
