@@ -106,8 +106,8 @@ fn a_missing_or_damaged_twin_is_an_error() {
     assert_eq!(flaky.twin(&failing).unwrap_err().path, passing);
     fs::create_dir(&passing).unwrap();
     let whole = format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{}", jsonl(&[A, A], 1));
-    fs::write(passing.join("a.jsonl"), &whole).unwrap();
+    fs::write(passing.join("a.jsonl"), whole).unwrap();
     assert_eq!(flaky.twin(&failing).unwrap().1.summary(), "The runs part after 1 common event.");
-    fs::write(passing.join("a.jsonl"), &whole[..whole.len() - 9]).unwrap();
+    fs::write(passing.join("b.pscope"), b"\0\xff").unwrap();
     assert!(flaky.twin(&failing).unwrap_err().detail.starts_with("the passing run is damaged: "));
 }

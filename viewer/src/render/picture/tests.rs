@@ -393,7 +393,7 @@ fn tick_labels_use_the_timestamps_of_the_trace() {
     let picture = fixture.view(Span::new(20_000, 21_000), 0.0, 800.0, &[]);
     let labelled: Vec<_> = picture.ticks.iter().filter(|tick| !tick.label.is_empty()).collect();
     let seen: Vec<(f32, String)> = labelled.iter().map(|tick| (tick.x, tick.label.clone())).collect();
-    let want = (0..10).map(|at| (100.0 + 100.0 * at as f32, format!("0.020{at} ms")));
+    let want = (0..10).map(|at| (100.0 + 100.0 * at as f32, format!("20.{at} µs")));
     assert_eq!(seen, want.collect::<Vec<_>>());
 }
 

@@ -345,7 +345,7 @@ fn axis_shows_the_time_at_the_pointer() {
     let scale = TimeScale { visible: desk.state.view, left: strip.left(), width: strip.width() };
     let at = pos2(scale.x(500_000).round(), strip.bottom() - 5.0);
     let time = words::moment(scale.at(at.x), scale.ns_per_point());
-    assert!(time.starts_with("0.50") || time.starts_with("0.49"), "{time}");
+    assert!((time.starts_with("50") || time.starts_with("49")) && time.ends_with(" µs"), "{time}");
     assert!(desk.words_at(at).contains(&time));
 }
 
