@@ -18,6 +18,7 @@ mod processes;
 pub(crate) mod program;
 pub(crate) mod recording;
 pub(crate) mod replay;
+mod run;
 mod scratch;
 pub(crate) mod session;
 mod shell;

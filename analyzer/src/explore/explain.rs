@@ -102,7 +102,9 @@ impl<'t> Deciding<'t> {
         let early = early.filter(|it| !(reads(it.field("call")) && reads(it.field("preempted_call"))));
         let in_test = |event: Event<'_>| event.src().is_some_and(|src| is_test_code(src, self.sources));
         let swapped = |early: Event<'_>| {
-            format!("{} before {}", acts(early, early.field("call")), acts(late, early.field("preempted_call")))
+            let second = acts(late, early.field("preempted_call"));
+            let second = if task(early) == task(late) { second.replacen("the", "another", 1) } else { second };
+            format!("{} before {second}", acts(early, early.field("call")))
         };
         let assertion = self.assertion_without(late);
         let is_held = |assertion: Event<'_>| self.trace.next_in_line(late.id()).is_none_or(|it| it > assertion.id());

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use super::os::{self, Signals};
 use super::outcome::Checker;
+use super::run::Run;
 use super::simulation::refusal;
 use super::supervisor::End;
-use super::target::Run;
 use super::{Error, Observer};
 use crate::parallel::{self, lock};
 use crate::report;

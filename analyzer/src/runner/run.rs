@@ -1,0 +1,74 @@
+//! The options of one execution of a test command.
+
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use crate::explore::plan;
+
+/// One execution of a target.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Run<'a> {
+    /// Its number in a soak, which replaces `{run}` in the arguments.
+    pub(crate) number: Option<usize>,
+    /// Determines a simulated run. Without it, the run is in real time.
+    pub(crate) seed: Option<u64>,
+    /// Runs Go code as the user's command builds it, without a trace. Only its exit status is known then.
+    pub(crate) is_plain: bool,
+    /// Restricts the command to this test or Go subtest, if its arguments allow that.
+    pub(crate) test: Option<&'a str>,
+    /// Further tests of the same binary, which share a process with [`Run::test`] as under the user's command.
+    pub(crate) others: &'a [String],
+    /// Keeps all selected tests of a binary in one process.
+    pub(crate) is_together: bool,
+    /// Runs those tests in the order that this number selects, instead of the usual one.
+    pub(crate) shuffle: Option<u64>,
+    /// Restricts the command to the test binary with this number.
+    pub(crate) binary: Option<usize>,
+    /// Additional environment variables.
+    pub(crate) variables: &'a [(&'a str, String)],
+    /// Copy the output to the observer as it arrives.
+    pub(crate) echo: bool,
+    /// Is set when the build is over.
+    pub(crate) has_started: Option<&'a AtomicBool>,
+    /// Run the tests of a simulated suite in processes of their own, this many at a time.
+    pub(crate) jobs: Option<usize>,
+    /// How much of the time limit other parts of the suite have used.
+    pub(crate) spent: Duration,
+    pub(crate) allowance: Option<Allowance>,
+    pub(crate) subtests: Subtests,
+}
+
+impl Run<'_> {
+    /// Whether the run asks for its tests to share a process.
+    pub(super) fn shares_process(&self) -> bool {
+        self.is_together || !self.others.is_empty()
+    }
+
+    /// Whether the run follows a plan of injected preemptions or delays.
+    pub(super) fn is_provoked(&self) -> bool {
+        self.variables.iter().any(|(name, _)| *name == plan::VARIABLE)
+    }
+}
+
+/// The time that the search of a suite can spare for a run. A run that exceeds it is stopped, and is not checked.
+///
+/// Such a search also decides for itself which runs may overlap, and which failures need a second opinion. A target
+/// therefore starts one process for the run, and returns `Error::Refused` if that cannot be simulated.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Allowance {
+    /// For each process.
+    pub(crate) each: Duration,
+    /// By the clock of the target.
+    pub(crate) until: Duration,
+}
+
+/// What a run does about the subtests of a Go test.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Subtests {
+    #[default]
+    Run,
+    /// It also puts their names into its outcome.
+    RunAndList,
+    /// It does that instead of running them.
+    List,
+}
