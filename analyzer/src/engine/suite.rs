@@ -182,6 +182,7 @@ impl<'t> Suite<'t> {
                 (Ending::Other, Some(done))
             }
             Step::InRealTime if done.verdict.has_failed() => {
+                test.fails_in_real_time = true;
                 test.steps.extend(self.target.session().is_go().then_some(Step::Plain));
                 (Ending::Other, Some(done))
             }

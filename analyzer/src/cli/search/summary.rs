@@ -41,6 +41,7 @@ pub(super) struct Test {
     pub(super) set_aside: u64,
     pub(super) has_choices: bool,
     pub(super) real_time: Option<String>,
+    pub(super) fails_in_real_time: bool,
     /// Why it got few runs or none, if it did.
     pub(super) shortfall: Option<String>,
     pub(super) failures: Vec<Found>,
@@ -95,6 +96,7 @@ impl Summary {
                 set_aside: test.set_aside,
                 has_choices: test.has_choices,
                 real_time: test.real_time.clone(),
+                fails_in_real_time: test.fails_in_real_time,
                 shortfall: shortfall(test, share, summary.is_interrupted),
                 failures,
                 excused: test.excused.drain(..).map(kept).collect(),

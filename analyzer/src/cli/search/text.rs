@@ -63,8 +63,14 @@ impl Report<'_> {
             let (test, Found { run, results }) = group[0];
             let Verdict { deciding, provocation, replay, .. } = &run.verdict;
             let label = if test.real_time.is_some() { " in real time" } else { "" };
+            let is_assertion = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.is_assertion());
+            let is_unconfirmed = is_assertion && !test.fails_in_real_time && test.real_time.is_none();
             match deciding {
                 Some(deciding) => writeln!(out, "{}", Escaped(clip(&deciding.headline(), 600)))?,
+                None if test.result == TestResult::Fails && is_unconfirmed => writeln!(
+                    out,
+                    "fails in every simulated run; none in real time has finished, so this may be our doing"
+                )?,
                 None if test.result == TestResult::Fails => writeln!(out, "fails in every run{label}")?,
                 None => writeln!(out, "flaky{label}, cause unknown")?,
             }
@@ -79,7 +85,6 @@ impl Report<'_> {
                 provocation.write(out, "  ")?;
             }
             // A failed assertion with a known cause needs no story.
-            let is_assertion = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.is_assertion());
             let has_story = number < MAX_STORIES && !(is_assertion && deciding.is_some());
             if !has_story && !title(run).is_empty() {
                 writeln!(out, "  {}", title(run))?;

@@ -80,6 +80,8 @@ pub(crate) struct Searched {
     pub(crate) warnings: Vec<FindingNote>,
     /// Why it is repeated in real time, if it is.
     pub(crate) real_time: Option<String>,
+    /// Whether a run in real time has failed too.
+    pub(crate) fails_in_real_time: bool,
     /// Why it cannot be searched, if so.
     pub(crate) obstacle: Option<String>,
     /// Whether another seed can change anything.
@@ -114,6 +116,7 @@ impl Searched {
             differences: Vec::new(),
             warnings: Vec::new(),
             real_time: None,
+            fails_in_real_time: false,
             obstacle: None,
             has_choices: true,
             is_replaced: false,
