@@ -91,7 +91,7 @@ impl Known {
     }
 
     /// Why a change to tests alone cannot be shown to fix it.
-    fn needs_other_program(&self) -> Option<&'static str> {
+    pub(crate) fn needs_other_program(&self) -> Option<&'static str> {
         match &self.deciding {
             Some(cause) if !cause.is_race_in_program && !self.is_proved_in_program => None,
             None if !self.is_proved_in_program => Some("only tests have changed, and the failure's cause is unknown"),
@@ -350,18 +350,19 @@ impl Comparison {
             .collect())
     }
 
-    /// Whether a few runs show a `failure` of the new version in the old one too.
-    pub(crate) fn is_in_old(&self, old: &dyn Target, failure: &Schedule, change: &Change) -> Result<bool, Error> {
-        let aim = &Aim::new(failure, &schedules::sources(old.session().source_root()), &change.reversed());
-        if aim.test().is_some_and(|test| old.presence(test) != Presence::Selected) {
+    /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads.
+    pub(crate) fn has_failure(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<bool, Error> {
+        let aim = &Aim::new(failure, &schedules::sources(other.session().source_root()), change)
+            .pausing(longest_pause_ns(ns(self.pause)));
+        if aim.test().is_some_and(|test| other.presence(test) != Presence::Selected) {
             return Ok(false);
         }
-        let series = self.series(old, &format!("old-again-{}", cache::key(failure.to_text())), &[]);
+        let series = self.series(other, &format!("again-{}", cache::key(failure.to_text())), &[]);
         series.add(series.run(Try::Exact(aim))?);
         let is_enough = |_, tally: &Tally| series.has_shown(aim) || tally.any.runs >= 5 * tuning::MEASURED_RUNS;
-        let until = old.now() + self.time.mul_f64(tuning::RECHECK_SHARE);
+        let until = other.now() + self.time.mul_f64(tuning::RECHECK_SHARE);
         let direct = || series.direct(until, (slice::from_ref(aim), &[]), &is_enough);
-        old.session().options.observer.phase("trying the old version again", direct)?;
+        other.session().options.observer.phase("trying the failure in another version", direct)?;
         Ok(series.has_shown(aim))
     }
 }

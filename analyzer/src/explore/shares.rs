@@ -134,7 +134,7 @@ impl Shares {
         };
         let pool = self.capacity.mul_f64(tuning::RETRIES_SHARE).checked_sub(self.retried);
         let has_room = self.retrying == 0 || self.retrying + 1 < self.workers;
-        let pooled = || retry(pool.filter(|_| has_room)?);
+        let pooled = || retry(pool.filter(|_| has_room)?).filter(|turn| Some(turn.limit) <= pool);
         let spare = || retry(left.saturating_mul(self.workers as u32));
         let turn = urgent().or_else(first).or_else(pooled).or_else(fair).or_else(spare)?;
         let turn = Turn { limit: turn.limit.min(left), ..turn };

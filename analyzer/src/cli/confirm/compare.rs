@@ -15,6 +15,7 @@ use crate::cli::{Failure, args, progress};
 use crate::engine::comparison::Comparison;
 use crate::engine::saved::{self, Saved};
 use crate::explore::tuning::confirm as tuning;
+use crate::runner::captured::Tail;
 use crate::runner::launcher::Launcher;
 use crate::runner::session::Options;
 
@@ -31,6 +32,9 @@ pub(super) struct Setup {
     pub(super) values: args::launch::When,
     pub(super) save: bool,
 }
+
+/// Why a version does not build, with the messages of its compiler.
+type NotBuilt = (Failure, Option<Tail>);
 
 /// A version that is built and ready to run.
 struct Version<'v> {
@@ -98,10 +102,19 @@ pub(super) fn compare(
     answer.is_interrupted = new.launcher.session().is_interrupted();
     drop(new);
 
+    // A new test may simply avoid a race that the program still has, for example by turning on an option.
+    let race = answer.evidence.known.first().filter(|known| known.needs_other_program().is_some());
+    let is_open = answer.failures.is_empty() && answer.evidence.doubt.is_none() && !answer.is_interrupted;
+    if let Some((race, files)) = race.zip(versions.new_with_old_tests()).filter(|_| is_open)
+        && let Ok((mixed, _)) = setup.try_build(versions, "old", slice::from_ref(&files), false)?
+        && comparison.has_failure(mixed.launcher.target(), &race.saved, &change)?
+    {
+        answer.evidence.doubt = Some("the old test still shows this failure in the new program".into());
+    }
     if !unknown.is_empty() && !answer.is_interrupted {
         let old = setup.build(versions, "old", slice::from_ref(form), false)?.0;
         for (index, saved) in unknown.iter().take(tuning::MAX_RECHECKS) {
-            let is_in_old = comparison.is_in_old(old.launcher.target(), saved, &change)?;
+            let is_in_old = comparison.has_failure(old.launcher.target(), saved, &change.reversed())?;
             answer.failures[*index].is_in_old = Some(is_in_old);
             if !is_in_old {
                 break;
@@ -112,7 +125,7 @@ pub(super) fn compare(
 }
 
 impl Setup {
-    /// Builds the first of the `forms` of a version that compiles.
+    /// As [`Setup::try_build`], but prints the compiler's messages if no form builds.
     fn build<'v, 'f>(
         &self,
         versions: &'v Versions,
@@ -120,6 +133,20 @@ impl Setup {
         forms: &'f [Files],
         runs_doc_tests: bool,
     ) -> Result<(Version<'v>, &'f Files), Failure> {
+        self.try_build(versions, role, forms, runs_doc_tests)?.map_err(|(failure, messages)| {
+            let _ = messages.map(|messages| messages.write(&mut io::stderr()));
+            failure
+        })
+    }
+
+    /// Builds the first of the `forms` of a version that compiles.
+    fn try_build<'v, 'f>(
+        &self,
+        versions: &'v Versions,
+        role: &str,
+        forms: &'f [Files],
+        runs_doc_tests: bool,
+    ) -> Result<Result<(Version<'v>, &'f Files), NotBuilt>, Failure> {
         let mut failure = Failure::Input(format!("the {role} version does not build; fix the errors above"));
         let mut messages = None;
         for form in forms {
@@ -145,11 +172,10 @@ impl Setup {
             let source_root = entered.original(launcher.session().source_root().unwrap_or(Path::new(".")))?;
             let version = Version { launcher, source_root, _entered: entered };
             match version.launcher.build_failure()? {
-                None => return Ok((version, form)),
+                None => return Ok(Ok((version, form))),
                 own => messages = own,
             }
         }
-        let _ = messages.map(|messages| messages.write(&mut io::stderr()));
-        Err(failure)
+        Ok(Err((failure, messages)))
     }
 }

@@ -126,6 +126,19 @@ impl Versions {
         forms
     }
 
+    /// The new program with the old tests, if both have changed.
+    pub(super) fn new_with_old_tests(&self) -> Option<Files> {
+        let mut mixed = self.new.clone();
+        for (path, content) in mixed.iter_mut().filter(|(path, _)| is_source(path)) {
+            let (before, after) = (text(&self.old[path]), text(content));
+            let both = change::with_new_tests(&path.to_string_lossy(), &after, &before);
+            if both != after {
+                *content = Some(both.into_bytes()).filter(|text| !text.is_empty());
+            }
+        }
+        (mixed != self.new && mixed != self.old).then_some(mixed)
+    }
+
     /// The change from `old` to the new version, with names that are relative to `source_root` in the working tree.
     pub(super) fn change(&self, old: &Files, source_root: &Path) -> Change {
         let mut change = Change::default();
