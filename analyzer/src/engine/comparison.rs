@@ -382,10 +382,11 @@ fn doubt(known: &Known, change: &Change, not_reached: Option<String>) -> Option<
 }
 
 fn costs(known: &Known, change: &Change) -> Vec<String> {
-    let assertion = known.saved.failure().and_then(|it| it.at.as_deref()).filter(|at| change.edits_assertion(at));
-    let edited = assertion.map(|at| {
+    let edited = known.saved.failure().and_then(|it| it.at.as_deref()).and_then(|at| {
+        let what = if change.edits_assertion(at) { "assertion" } else { "test around the assertion" };
         let lines = String::from_iter(change.edits_around(at).iter().take(MAX_EDITS).map(|line| format!("\n{line}")));
-        format!("the assertion at {at} has changed; check that it still tests what it should{lines}")
+        let is_shown = change.edits_assertion(at) || change.has_same_program() && !lines.is_empty();
+        is_shown.then(|| format!("the {what} at {at} has changed; check that it still tests what it should{lines}"))
     });
     let warnings = known.new.warnings.values().filter(|it| !known.old.warnings.contains_key(it.detector));
     let warnings =

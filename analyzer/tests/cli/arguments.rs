@@ -51,7 +51,7 @@ fn help_and_version_go_to_stdout() {
         assert!(examples.contains(&format!("peerscope {command}")), "{examples}");
         assert!(one.out.lines().all(|line| line.chars().count() <= 100), "{}", one.out);
         assert_eq!(peerscope(&["help", command]).out, one.out);
-        let checks = ["check", "test", "soak", "confirm"].contains(&command);
+        let checks = ["check", "test", "search", "soak", "confirm"].contains(&command);
         assert_eq!(one.out.contains("--predict"), checks, "only a check predicts: {}", one.out);
     }
     let version = peerscope(&["--version"]);
