@@ -61,7 +61,7 @@ impl Output {
                 let rest = std::iter::from_fn(|| lines.next_if(is_message)).take(20);
                 let message = Vec::from_iter([start.to_owned()].into_iter().chain(rest)).join("\n");
                 let panic = || Panic { src: src.clone(), message: clip(message.trim(), MAX_MESSAGE).to_string() };
-                output.last_panics.extend(own_threads.contains(&&*thread).then(|| (thread.to_string(), panic())));
+                output.last_panics.extend(own_threads.contains(&thread).then(|| (thread.to_string(), panic())));
                 output.panics.extend((output.panics.len() < MAX_PANICS).then(panic));
             } else if let Some(why) = line.strip_prefix("peerscope: ").filter(|why| why.contains("the scheduler")) {
                 output.scheduler_error.get_or_insert(why.into());
