@@ -107,7 +107,7 @@ fn steps<'t>(trace: &'t Trace, test: Option<&str>) -> impl Iterator<Item = Step<
             || kind.starts_with("lock.") && event.field::<Id<'_>>("lock").is_some_and(|lock| onces.contains(&lock))
     };
     let mut numbers = FxHashMap::default();
-    events.filter(move |event| !is_first_use(event)).map(move |event| {
+    events.filter(move |event| !is_first_use(event) && !event.is_search_note()).map(move |event| {
         let at_ns = event.ts().saturating_sub(begin.map_or(0, Event::ts));
         Step { event, at_ns, key: key(event, at_ns, &mut numbers) }
     })
@@ -125,7 +125,9 @@ fn key<'t>(event: Event<'t>, at_ns: u64, numbers: &mut FxHashMap<(&'t str, Id<'t
     (at_ns, event.kind_name(), event.src(), task, peer, event.term()).hash(&mut key);
     // Messages can hold anything, such as the name of a temporary file. A global object's `seq` spans all tests.
     let fields = event.record().fields().filter(|_| event.kind() != Some(Kind::Log));
-    for (name, _, value) in fields.filter(|(name, ..)| !matches!(*name, "seq" | "why" | "rule")) {
+    // Only a rule for one line records the callers of a preemption.
+    let is_compared = |name: &str| !matches!(name, "seq" | "why" | "rule" | "caller" | "overtaken_caller");
+    for (name, _, value) in fields.filter(|(name, ..)| is_compared(name)) {
         name.hash(&mut key);
         match (IDS.contains(&name).then(|| Id::from_value(value)).flatten(), value) {
             (Some(id), _) => number(name, id).hash(&mut key),
