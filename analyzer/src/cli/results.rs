@@ -11,6 +11,7 @@ use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::facts::WAITING_KINDS;
 use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
+use peerscope_analyzer::report::twin::Flaky;
 use peerscope_analyzer::report::verdicts::Verdict;
 use peerscope_analyzer::report::{Options, Report, duration};
 
@@ -85,6 +86,9 @@ impl Results {
         let detailed = in_detail(&done, launcher, values);
         let Done { mut outcome, verdict, folder, .. } = done;
         launcher.add_doc_tests(&folder, &mut outcome);
+        if let Ok(Some(flaky)) = Flaky::find(std::slice::from_ref(&folder)) {
+            outcome.reports.iter_mut().for_each(|report| flaky.explain(report));
+        }
         let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
         let options = launcher.session().checks();
         Ok((Results::new(outcome, Tail::read(&folder), (replays, detailed), options)?, verdict))
