@@ -1,17 +1,16 @@
 //! Opens the traces and settings that the arguments name, and prints notes about them to stderr.
 
-use std::fmt::Display;
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::Trace;
 use peerscope_analyzer::read::{self, Problem, ProblemKind, Progress, Reading};
-use peerscope_analyzer::report::escape::Escaped;
 use peerscope_analyzer::report::unexpected_problems;
 use peerscope_analyzer::settings::Settings;
 
 use super::{Failure, progress};
+
+pub(crate) use super::progress::say;
 
 /// The settings in the file at `path`, or else those of the project in the working directory.
 pub(crate) fn read_settings(path: Option<PathBuf>) -> Result<Settings, Failure> {
@@ -59,15 +58,6 @@ pub(crate) fn open_even_if_empty(paths: &[PathBuf], settings: &Settings) -> Resu
     let reading = reading.map_err(|error| Failure::Input(error.to_string()))?;
     say(&reading.notes);
     Ok(reading)
-}
-
-/// Prints each note to stderr as a line that starts with `peerscope:`.
-pub(crate) fn say<T: Display>(notes: &[T]) {
-    let mut err = io::stderr().lock();
-    for note in notes {
-        // A failure to write to stderr cannot be reported anywhere.
-        let _ = writeln!(err, "peerscope: {}", Escaped(note));
-    }
 }
 
 /// Prints the trace's read problems to stderr, for commands whose output has no section for them.

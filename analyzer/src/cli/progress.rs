@@ -1,11 +1,12 @@
-//! Shows on stderr how far a long operation has got.
+//! Writes to stderr: notes, and how far a long operation has got.
 
+use std::fmt::Display;
 use std::io::{self, IsTerminal as _, Write};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-use super::input;
+use crate::report::escape::Escaped;
 use crate::runner::Observer;
 
 /// If this variable is `lines`, the status is printed as a line each second, also if stderr is no terminal.
@@ -28,7 +29,7 @@ struct Stderr;
 
 impl Observer for Stderr {
     fn note(&self, text: &str) {
-        input::say(&[text]);
+        say(&[text]);
     }
 
     fn enclose(&self, name: &str, work: &mut dyn FnMut()) {
@@ -115,6 +116,15 @@ fn show(screen: &mut dyn Write, patience: Duration, status: &dyn Fn() -> String,
     }
     if wait != patience {
         let _ = write!(screen, "{ERASE}").and_then(|()| screen.flush());
+    }
+}
+
+/// Prints each note to stderr as a line that starts with `peerscope:`.
+pub(crate) fn say<T: Display>(notes: &[T]) {
+    let mut err = io::stderr().lock();
+    for note in notes {
+        // A failure to write to stderr cannot be reported anywhere.
+        let _ = writeln!(err, "peerscope: {}", Escaped(note));
     }
 }
 
