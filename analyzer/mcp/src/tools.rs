@@ -107,6 +107,8 @@ impl Tools {
     pub(crate) async fn search(&mut self, asked: Search, call: &Call) -> Result<String, String> {
         let mut command = self.searching("search", asked.seconds.unwrap_or(30), asked.seed)?;
         // The tool `why` needs the values.
+        // With several workers, the same seed can lead to other runs.
+        command.args(asked.seed.map(|_| "-j1"));
         command.arg("--values=auto").args(asked.test.is_some().then_some("--until-failure"));
         command.arg("--").args(arguments::select_test(&self.command, asked.test.as_deref())?);
         let results = parse(&child::output(command, call).await?)?;

@@ -18,6 +18,8 @@ use crate::runner::target::Run;
 use crate::runner::{Error, Observer};
 
 const DIRECTORY: &str = "peerscope-failures";
+/// The plan that found a failure of a suite's search, beside its schedule.
+pub(crate) const ORIGIN: &str = "origin.toml";
 
 /// A failure that an earlier command has found.
 #[derive(Clone)]
@@ -31,7 +33,9 @@ pub(crate) struct Saved {
 
 impl Saved {
     pub(crate) fn load(path: &Path) -> Result<Saved, Error> {
-        Ok(Saved { name: format!("saved failure {}", path.display()), schedule: schedules::load(path)?, origin: None })
+        let origin = path.ends_with(schedules::SCHEDULE).then(|| schedules::load(&path.with_file_name(ORIGIN)).ok());
+        let (name, schedule) = (format!("saved failure {}", path.display()), schedules::load(path)?);
+        Ok(Saved { name, schedule, origin: origin.flatten() })
     }
 }
 

@@ -256,6 +256,9 @@ impl Aim {
             let has_point = !matches!(effect, Effect::Network(_) | Effect::Pause | Effect::Stall);
             if uses_delays && has_point {
                 (rule.duration_ns, effect) = (delay_ns, delay);
+            } else if matches!(effect, Effect::Delay | Effect::DelayTest) && self.pause_ns.is_some() {
+                // The schedule has the shortest delay that works with its own seed.
+                rule.duration_ns = rule.duration_ns.saturating_mul(1 + random.below(DELAY_PER_SLEEP));
             } else if matches!(effect, Effect::Pause | Effect::Stall) {
                 (rule.duration_ns, rule.limit) = (self.pause_ns.unwrap_or(rule.duration_ns), Some(1));
             }
@@ -275,6 +278,8 @@ impl Aim {
     fn forced(&self, random: &mut Random, seen: &Seen) -> Option<Vec<Injection>> {
         let (way, pause_ns) = (random.below(12), self.pause_ns?);
         let ordered = self.entries.iter().filter(|entry| entry.injection.is_preemption());
+        // A failure that needs a delay has no order to force.
+        self.entries.iter().all(|entry| !entry.injection.takes_time()).then_some(())?;
         let lines = seen.among(BTreeSet::from_iter(ordered.flat_map(|entry| &entry.lines).chain(&self.added)));
         let rule = |at: &String| Rule { at: Some(at.clone()), point: Point::Sync, ..Rule::default() };
         let once = |at, duration_ns, nth| {

@@ -1,8 +1,8 @@
 //! The results of a search, in the form that its reports need.
 
-use std::mem;
 use std::path::PathBuf;
 use std::time::Duration;
+use std::{fs, mem};
 
 use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::report::{FindingNote, duration};
@@ -12,6 +12,7 @@ use crate::cli::results::Results;
 use crate::cli::{Exit, Failure};
 use crate::engine::Verdict;
 use crate::engine::campaign::Done;
+use crate::engine::saved::ORIGIN;
 use crate::engine::suite::Suite;
 use crate::engine::suite::test::{Searched, TestResult};
 use crate::explore::shares::Share;
@@ -81,6 +82,8 @@ impl Summary {
             let mut failures = Vec::new();
             for mut done in mem::take(&mut test.failures) {
                 summary.saved.extend(done.to_saved(session)?.map(|saved| [saved, done.origin(session)]));
+                // Without this file, `confirm --schedule` only has weaker runs.
+                let _ = fs::write(done.folder.join(ORIGIN), done.origin(session).to_text());
                 // The time of the search does not limit a detailed replay.
                 done.run.allowance = None;
                 let folder = done.folder.clone();
