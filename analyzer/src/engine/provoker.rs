@@ -241,6 +241,8 @@ impl Provoker {
         attempts.shrink(trial)?;
         if self.pause_ns.is_some() && attempts.run.seed.is_some() {
             deciding = attempts.explain(trial)?;
+            // A detector knows the fix for what it has proved, and a wider margin is not that.
+            deciding.iter_mut().filter(|_| !kind.0.is_assertion()).for_each(|it| it.remedy.clear());
             let mut all = lock(&self.examined);
             let examined = all.entry((kind.0.clone(), trial.counts())).or_default();
             examined.times = examined.times.max(1);

@@ -165,6 +165,7 @@ impl Injection {
     }
 
     /// An effect that ignores the point, at every arrival.
+    #[cfg(feature = "cli")]
     pub(crate) fn everywhere(effect: Effect) -> Injection {
         Injection { rule: Rule { point: Point::Sync, ..Rule::default() }, effect }
     }

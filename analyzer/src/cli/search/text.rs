@@ -89,7 +89,8 @@ impl Report<'_> {
             if !has_story && !title(run).is_empty() {
                 writeln!(out, "  {}", title(run))?;
             }
-            deciding.iter().try_for_each(|deciding| writeln!(out, "  fix: {}", deciding.remedy))?;
+            let remedy = deciding.as_ref().map(|it| &it.remedy).filter(|remedy| !remedy.is_empty());
+            remedy.iter().try_for_each(|remedy| writeln!(out, "  fix: {remedy}"))?;
             if has_story {
                 results.write_story(out, &run.folder)?;
             }
