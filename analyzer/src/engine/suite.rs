@@ -183,7 +183,9 @@ impl<'t> Suite<'t> {
             }
             Step::InRealTime if done.verdict.has_failed() => {
                 test.fails_in_real_time = true;
-                test.steps.extend(self.target.session().is_go().then_some(Step::Plain));
+                if self.target.session().is_go() {
+                    test.steps.push_front(Step::Plain);
+                }
                 (Ending::Other, Some(done))
             }
             Step::Plain => {

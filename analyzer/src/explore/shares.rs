@@ -15,7 +15,7 @@ pub(crate) struct Share {
     weight: f64,
     /// Whether it needs no more runs.
     pub(crate) is_settled: bool,
-    /// Whether its next run comes before those of other tests, and beside none of its own.
+    /// Whether its next run comes before the later runs of other tests, and beside none of its own.
     pub(crate) is_urgent: bool,
     /// Whether it must not run beside itself or another such test.
     pub(crate) is_exclusive: bool,
@@ -136,7 +136,7 @@ impl Shares {
         let has_room = self.retrying == 0 || self.retrying + 1 < self.workers;
         let pooled = || retry(pool.filter(|_| has_room)?).filter(|turn| Some(turn.limit) <= pool);
         let spare = || retry(left.saturating_mul(self.workers as u32));
-        let turn = urgent().or_else(first).or_else(pooled).or_else(fair).or_else(spare)?;
+        let turn = first().or_else(urgent).or_else(pooled).or_else(fair).or_else(spare)?;
         let turn = Turn { limit: turn.limit.min(left), ..turn };
         self.tests[turn.test].running += 1;
         if turn.is_retry {

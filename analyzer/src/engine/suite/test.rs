@@ -279,10 +279,13 @@ impl Searched {
             return;
         }
         self.has_asked = true;
-        self.steps.extend((has_group && self.id.name.is_some()).then_some(Step::InGroup));
+        // The group of a subtest is cheap to run, but that of a test is its whole package.
+        let (in_group, is_cheap) = ((has_group && self.id.name.is_some()).then_some(Step::InGroup), self.is_subtest());
+        self.steps.extend(in_group.filter(|_| is_cheap));
         // What a detector proves from the events is a bug even if a real machine seldom shows it.
         let is_unproved = |done: &Done| done.verdict.failure.as_ref().is_none_or(|(cause, _)| cause.is_assertion());
         self.steps.extend(self.failures.iter().all(is_unproved).then_some(Step::InRealTime));
+        self.steps.extend(in_group.filter(|_| !is_cheap));
     }
 
     /// Takes back the failures of a test that has just passed among the tests around it.
@@ -305,6 +308,7 @@ impl Searched {
     pub(super) fn differs_in_simulation(&mut self, provoker: Arc<Provoker>) {
         if self.passed == 0 {
             self.differences = mem::take(&mut self.failures);
+            self.steps.clear();
             self.real_time = Some("it fails in every simulated run, so the simulation differs".into());
             (self.runs, self.failed, self.passed, self.has_choices, self.provoker) = (1, 0, 1, true, provoker);
         }
