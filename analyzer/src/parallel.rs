@@ -18,6 +18,10 @@ pub(crate) fn sequential_if<R>(is_small: bool, work: impl FnOnce() -> R) -> R {
     result
 }
 
+pub(crate) fn is_sequential() -> bool {
+    IS_SEQUENTIAL.get()
+}
+
 /// Runs two computations that do not wait for each other, usually in parallel.
 pub(crate) fn both<A: Send, B>(other: impl FnOnce() -> A + Send, own: impl FnOnce() -> B) -> (A, B) {
     if IS_SEQUENTIAL.get() { (other(), own()) } else { beside(other, own) }

@@ -44,17 +44,18 @@ pub mod verdicts;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-pub use self::build::unexpected_problems;
-pub use self::ci::Invocation;
-pub use self::groups::Group;
-pub use self::json::write as write_json;
-pub use self::style::Style;
 use crate::detect::detector::{Detector, Thresholds};
 use crate::detect::finding::{Class, Severity};
 use crate::detect::registry;
 use crate::facts::Facts;
 use crate::model::{Accuracy, Source, Trace};
 use crate::read::{Problem, Progress};
+
+pub use self::build::unexpected_problems;
+pub use self::ci::Invocation;
+pub use self::groups::Group;
+pub use self::json::write as write_json;
+pub use self::style::Style;
 #[doc(hidden)]
 pub use crate::text::duration;
 
@@ -99,7 +100,7 @@ impl Options {
     }
 
     fn skips(&self, detector: &Detector) -> bool {
-        self.skip.iter().any(|name| detector.matches(name))
+        !self.skip.is_empty() && detector.selectors().iter().any(|own| self.skip.iter().any(|name| name == own))
     }
 }
 

@@ -131,10 +131,13 @@ impl Detector {
 
     /// Whether `name` selects it: its own name, its family (`raft/election`) or that family's parent (`raft`).
     pub fn matches(&self, name: &str) -> bool {
-        // A check compares every detector with every skipped name, and most of those name a detector.
-        let is_family = FAMILIES.iter().any(|(family, _)| family.starts_with(name));
-        let is_own = |family: &str| name == family || family.split('/').next() == Some(name);
-        name == self.name || is_family && is_own(self.family())
+        self.selectors().contains(&name)
+    }
+
+    /// The names that select it.
+    pub(crate) fn selectors(&self) -> [&'static str; 3] {
+        let family = Some(self.family()).filter(|family| !family.is_empty()).unwrap_or(self.name);
+        [self.name, family, family.split_once('/').map_or(family, |(parent, _)| parent)]
     }
 }
 

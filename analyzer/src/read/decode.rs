@@ -66,17 +66,22 @@ impl Decoder<'_> {
     pub(super) fn each(mut self, chunks: Vec<EventChunk>, mut take: impl FnMut(usize, Decoded) -> bool) {
         let kinds = (0..self.tables.shapes.len() as u64).map(|id| self.tables.shapes.get(id)?.kind);
         let ends: Vec<_> = kinds.map(|kind| kind == Some(Kind::ProcessEnd)).collect();
-        let (sender, batches) = mpsc::sync_channel(BATCHES_AHEAD);
-        let decode = move || {
+        let decode = move |send: &mut dyn FnMut(usize, Decoded) -> bool| {
             let mut chunks = chunks.into_iter().enumerate();
-            chunks.all(|(index, chunk)| self.chunk(&chunk, &ends, &|batch| sender.send((index, batch)).is_ok()))
+            chunks.all(|(index, chunk)| self.chunk(&chunk, &ends, &mut |batch| send(index, batch)))
         };
+        if crate::parallel::is_sequential() {
+            decode(&mut take);
+            return;
+        }
+        let (sender, batches) = mpsc::sync_channel(BATCHES_AHEAD);
+        let decode = move || decode(&mut |index, batch| sender.send((index, batch)).is_ok());
         // Dropping the receiver stops the decoder.
         crate::parallel::beside(decode, || batches.into_iter().all(|(index, batch)| take(index, batch)));
     }
 
     /// Returns `false` as soon as `send` does. `ends` says by shape id whether it is a `process.end`.
-    fn chunk(&mut self, chunk: &EventChunk, ends: &[bool], send: &dyn Fn(Decoded) -> bool) -> bool {
+    fn chunk(&mut self, chunk: &EventChunk, ends: &[bool], send: &mut dyn FnMut(Decoded) -> bool) -> bool {
         let capacity = chunk.payload.len().min(8 * BATCH);
         let empty = || Decoded { part: Part::with_capacity(capacity), ..Decoded::default() };
         let (mut batch, mut start) = (empty(), 0);

@@ -135,7 +135,7 @@ impl Launcher {
         match self {
             _ if when == When::Never || outcome.end == End::Interrupted || outcome.build_failure.is_some() => None,
             Launcher::Command(target) if self.session().is_go() => {
-                run.seed.and_then(|_| target.replay_in_detail(place, run, outcome, when))
+                run.seed.and_then(|_| target.detailed(place, run, outcome, when))
             }
             _ => Detailed::of_loops(outcome, self.session().checks()),
         }

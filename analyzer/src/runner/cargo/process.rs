@@ -15,12 +15,14 @@ use std::time::{Duration, Instant};
 
 use self::doubts::Doubts;
 use super::output::Output;
-pub(crate) use super::protocol::MAX_TESTS;
 use super::protocol::{self, HEADER_WORDS, Hang, Header, Kind, LOG_BYTES, MAX_RECORDS, Record};
 use super::suite::{Suite, Unit};
+use crate::parallel::lock;
 use crate::runner::os::{self, ProcessId};
 use crate::runner::private;
 use crate::runner::supervisor::{End, ns};
+
+pub(crate) use super::protocol::MAX_TESTS;
 
 const LOG: &str = "scheduler.log";
 
@@ -101,6 +103,8 @@ pub(crate) struct Process<'s> {
     /// Its place in the suite, from 1.
     pub(super) part: usize,
     pub(super) begin: Instant,
+    /// The time that it has waited for us to read debug information, and since when it waits for that now.
+    waited: Mutex<(Duration, Option<Instant>)>,
     processor: Option<u32>,
     connection: Option<Connection>,
 }
@@ -144,6 +148,7 @@ impl<'s> Process<'s> {
             stall,
             part: index + 1,
             begin,
+            waited: Mutex::default(),
             processor: None,
             connection: None,
         };
@@ -194,9 +199,16 @@ impl<'s> Process<'s> {
             return supervise(self);
         };
         let symbols = &self.suite.binaries[self.unit.binary].symbols;
+        let look_up = |address: u64| {
+            let (before, since) = (lock(&self.waited).0, Instant::now());
+            *lock(&self.waited) = (before, Some(since));
+            let words = symbols.answer(address as u32);
+            *lock(&self.waited) = (before + since.elapsed(), None);
+            bytes(&words)
+        };
         let answer = || {
             while let Ok([address]) = read_words(&mut questions)
-                && answers.write_all(&bytes(&symbols.answer(address as u32))).is_ok()
+                && answers.write_all(&look_up(address)).is_ok()
             {}
         };
         let supervise = || {
@@ -270,8 +282,10 @@ impl<'s> Process<'s> {
         self.header().is_ok_and(|(header, _)| header[Header::HasWritten as usize] == 1)
     }
 
+    /// How long it has run. Reading debug information does not count, because later runs need not repeat that.
     pub(crate) fn elapsed(&self) -> Duration {
-        self.begin.elapsed()
+        let (waited, since) = *lock(&self.waited);
+        since.unwrap_or_else(Instant::now).duration_since(self.begin).saturating_sub(waited)
     }
 
     /// Writes the trace of the process with this ID, which has ended.

@@ -132,13 +132,7 @@ fn is_explained(report: &Report) -> bool {
 
 impl CommandTarget {
     /// Replays the first failed test of `run`, which was recorded in `place`.
-    pub(super) fn replay_in_detail(
-        &self,
-        place: &Place,
-        run: &Run<'_>,
-        outcome: &Outcome,
-        when: When,
-    ) -> Option<Detailed> {
+    pub(super) fn detailed(&self, place: &Place, run: &Run<'_>, outcome: &Outcome, when: When) -> Option<Detailed> {
         let is_wanted = |test: &&Test| when == When::Always || !is_explained(&outcome.report_of(test));
         let failed = outcome.failed_tests(&self.session.checker.settings.options).find(is_wanted);
         let test = failed.or(outcome.tests.first().filter(|_| when == When::Always))?;
