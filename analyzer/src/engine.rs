@@ -5,6 +5,7 @@
 //! and the plans come from `explore`.
 
 mod attempts;
+pub(crate) mod blame;
 pub(crate) mod campaign;
 pub(crate) mod causes;
 pub(crate) mod comparison;

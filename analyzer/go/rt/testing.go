@@ -154,7 +154,7 @@ func (g *G) endTest(verdict string) {
 	// Less than this is within the noise of a real machine.
 	if verdict == "fail" && slowedBy() > 100e6 {
 		text := run.name + " was so busy that the simulation slowed it down; if it failed by a timeout, run it without --simulate"
-		g.emit(run.site, "log", "msg", text, "topic", "coverage", "level", "warn")
+		g.emit(run.site, "log", "msg", text, "topic", "coverage", "level", "warn", "slowed", slowedBy())
 	}
 	recordChoices()
 	g.emit(run.site, "test.end", "name", run.name, "verdict", verdict, "why", why)

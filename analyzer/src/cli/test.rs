@@ -21,6 +21,7 @@ use super::args::ReportFormat;
 use super::args::selection::Selection;
 use super::results::Results;
 use super::{Exit, Failure, args, output, progress};
+use crate::engine::blame::rerun;
 use crate::engine::{causes, saved, schedules};
 use crate::runner::captured::Tail;
 use crate::runner::launcher::Launcher;
@@ -190,7 +191,10 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let remove_if_empty = |_: &Error| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
     let detailed;
     let (outcome, replays) = if args.simulation.simulate {
-        let all = || launcher.run_any(&place, &run).inspect_err(remove_if_empty);
+        let once = || launcher.run_any(&place, &run).inspect_err(remove_if_empty);
+        // A schedule repeats a failure that has had its second opinions.
+        let all =
+            || if schedule.is_some() { once() } else { rerun::until_fair(launcher.target(), (&place, &run), once) };
         let mut outcome = if args.verbose { all() } else { progress::shown(status_line, all) }?;
         let replays =
             progress::timed("replaying", || replays(launcher.target(), &run, (&place, &outcome), &added, args.verify))?;

@@ -6,10 +6,10 @@ use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
 
-use super::Provoker;
+use super::blame::{Judge, rerun};
 use super::schedules;
 use super::trial::{Setup, Trial};
-use crate::explore::fairness::{Baseline, Doubt};
+use crate::explore::fairness::Baseline;
 use crate::explore::plan::Injection;
 use crate::explore::shrink;
 use crate::runner::Error;
@@ -17,7 +17,7 @@ use crate::runner::place::Place;
 use crate::runner::private;
 use crate::runner::replay::MADSIM_SEED;
 use crate::runner::supervisor::End;
-use crate::runner::target::{Meeting, Run, Sharing, Target};
+use crate::runner::target::{Run, Sharing, Target};
 
 /// The budget for shrinking one failure. One that may not count gets less time, which the search needs more.
 const SHRINK_RUNS: usize = 400;
@@ -25,8 +25,18 @@ const SHRINK_TIME_IN_DOUBT: Duration = Duration::from_secs(2);
 /// How often a plan is repeated in real time, within the same time again.
 const REPETITIONS: usize = 5;
 
+/// When the shrinking of a failure ends.
+#[derive(Clone, Copy)]
+pub(super) struct Limits {
+    /// For one failure.
+    pub(super) each: Duration,
+    /// By the clock of the target.
+    pub(super) until: Duration,
+}
+
 pub(super) struct Attempts<'a> {
-    pub(super) provoker: &'a Provoker,
+    pub(super) judge: &'a Judge,
+    pub(super) limits: Limits,
     pub(super) target: &'a dyn Target,
     pub(super) folder: &'a Path,
     pub(super) run: &'a Run<'a>,
@@ -63,7 +73,8 @@ impl Attempts<'_> {
 
     pub(super) fn execute_in(&self, folder: &Path, setup: &Setup, plan: &[Injection]) -> Result<Trial, Error> {
         let place = Place::new(Some(folder), Path::new("")).map_err(Error::Other)?;
-        let outcome = self.with_plan(setup, plan, |run| self.target.run(&place, run))?;
+        let execute = |run: &Run<'_>| rerun::until_fair(self.target, (&place, run), || self.target.run(&place, run));
+        let outcome = self.with_plan(setup, plan, execute)?;
         let mut trial = Trial::new(setup.clone(), place, outcome, plan.to_vec());
         self.assess(&mut trial);
         self.runs.set(self.runs.get() + 1);
@@ -72,25 +83,17 @@ impl Attempts<'_> {
 
     /// Decides whether `trial` has failed, and whether that counts.
     pub(super) fn assess(&self, trial: &mut Trial) {
-        trial.assess(self.target.session(), &self.baseline, self.provoker.pause_ns.unwrap_or(0));
-        self.provoker.note_result(trial);
-        let is_undone = self.provoker.has_undone_sleep(trial);
-        let is_unusual = trial.setup.shuffle.is_some() && self.target.meeting() != Meeting::Shuffled;
-        match &mut trial.failed {
-            Some(failed) if is_unusual => failed.doubt = Some(Doubt::Shuffled),
-            Some(failed) if is_undone => failed.doubt = None,
-            _ => {}
-        }
+        self.judge.assess(trial, self.target, &self.baseline);
     }
 
     /// Whether work that may take this `time` from `begin` must end.
     fn is_late(&self, begin: Duration, time: Duration) -> bool {
-        self.target.now() > self.provoker.shrinks_until.min(begin + time)
+        self.target.now() > self.limits.until.min(begin + time)
     }
 
     /// Whether the failure of `best` has had all the time and runs that it deserves.
     pub(super) fn is_spent(&self, best: &Trial) -> bool {
-        let most = self.provoker.shrink_time;
+        let most = self.limits.each;
         let time = if best.counts() { most } else { SHRINK_TIME_IN_DOUBT.min(most / 8) };
         let runs = self.runs.get();
         runs > SHRINK_RUNS || runs > 2 && self.is_late(self.begin, time) || self.target.session().is_interrupted()
@@ -193,7 +196,7 @@ impl Attempts<'_> {
     pub(super) fn repeat(&self, best: &mut Trial, plan: &[Injection]) -> Result<Option<(usize, usize)>, Error> {
         let (begin, failed, mut all) = (self.target.now(), Cell::new(0), 0);
         while all < REPETITIONS
-            && (all < 2 || !self.is_late(begin, self.provoker.shrink_time))
+            && (all < 2 || !self.is_late(begin, self.limits.each))
             && !self.target.session().is_interrupted()
         {
             self.replace(best, (&best.setup.clone(), plan), |trial, best| {

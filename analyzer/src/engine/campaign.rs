@@ -5,6 +5,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
+use super::blame::rerun;
 use super::provoker::{Executed, Provoker};
 use super::verdict::Verdict;
 use super::{causes, saved, schedules};
@@ -91,7 +92,7 @@ impl Job {
             }
             None => {
                 let place = Place::new(Some(&folder), Path::new("")).map_err(Error::Other)?;
-                let outcome = target.run(&place, &own)?;
+                let outcome = rerun::until_fair(target, (&place, &own), || target.run(&place, &own))?;
                 let failure = causes::of_outcome(&outcome, target.session().checks());
                 (outcome, Verdict { failure, ..Verdict::default() }, target.now() - begin)
             }

@@ -222,7 +222,7 @@ impl Comparison {
     pub(crate) fn examine_old(&self, old: &dyn Target, saved: &[Saved], change: &Change) -> Result<Evidence, Error> {
         let (series, session, begin) = (self.series(old, "old", &[]), old.session(), old.now());
         let (mut evidence, end, observer) = (Evidence::default(), begin + self.time, session.options.observer);
-        series.provoker.assume_passing();
+        series.provoker.judge.assume_passing();
         self.retry(&series, saved, change, &mut evidence)?;
         let mut runs = 0;
         if series.failures().is_empty() {
@@ -296,7 +296,7 @@ impl Comparison {
         let (known, observer) = (&mut evidence.known, session.options.observer);
         let aims = Vec::from_iter(known.iter().map(|known| self.aim(known, session, change)));
         let series = self.series(new, "new", &aims);
-        series.provoker.assume_passing();
+        series.provoker.judge.assume_passing();
         let mut missing = aims.iter().filter_map(Aim::test).find(|test| new.presence(test) != Presence::Selected);
         for aim in aims.iter().filter(|_| missing.is_none()).collect::<Vec<_>>() {
             let done = series.run(Try::Exact(aim))?;

@@ -38,7 +38,7 @@ fn reseeded(setup: &Setup, number: u64) -> Setup {
 impl Attempts<'_> {
     /// Reduces `best` to its deciding choice. Returns that, if a twin without it has passed.
     pub(super) fn explain(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
-        if best.fired.is_empty() && !(self.provoker.has_passed() && self.move_to_passing_setup(best)?) {
+        if best.fired.is_empty() && !(self.judge.has_passed() && self.move_to_passing_setup(best)?) {
             return Ok(None);
         }
         if best.delays() > 0 && best.fired.len() <= MAX_DECIDING {
@@ -191,7 +191,7 @@ impl Attempts<'_> {
                 .for_each(|it| it.rule.duration_ns = scale(it.rule.duration_ns).max(1));
             plan
         };
-        let (limit, mut passes, mut fails) = (self.provoker.pause_ns.unwrap_or(0), 0, whole);
+        let (limit, mut passes, mut fails) = (self.judge.pause_ns.unwrap_or(0), 0, whole);
         loop {
             let precision = if best.counts() { tuning::PRECISION } else { tuning::PRECISION_IN_DOUBT };
             // The first question is whether the failure counts. Short margins are the most common.

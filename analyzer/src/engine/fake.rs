@@ -16,7 +16,7 @@ use crate::runner::outcome::{Checker, Outcome};
 use crate::runner::place::Place;
 use crate::runner::session::{Options, Session};
 use crate::runner::supervisor::End;
-use crate::runner::target::{Meeting, Presence, Run, Sharing, Subtests, Target, TestId};
+use crate::runner::target::{Adaptation, Meeting, Presence, Run, Sharing, Subtests, Target, TestId};
 use crate::runner::{Error, Observer};
 use crate::settings::Settings;
 
@@ -115,6 +115,8 @@ pub(super) struct Fake {
     session: Session,
     tests: Vec<FakeTest>,
     now: Mutex<Duration>,
+    /// The tests that have been taken out of the simulation, with the reason.
+    pub(super) refused: Mutex<BTreeMap<String, String>>,
     pub(super) meeting: Meeting,
 }
 
@@ -127,7 +129,13 @@ impl Fake {
         let checker = Checker { settings: Settings::default(), packages: None, is_test: true };
         let session = Session::new(vec!["fake".into()], options, checker);
         session.release();
-        Fake { session, tests: tests.to_vec(), now: Mutex::default(), meeting: Meeting::Never }
+        Fake {
+            session,
+            tests: tests.to_vec(),
+            now: Mutex::default(),
+            refused: Mutex::default(),
+            meeting: Meeting::Never,
+        }
     }
 }
 
@@ -154,7 +162,8 @@ impl Target for Fake {
             run.test.is_none_or(|name| name == test.name || name == test.top())
                 || run.others.iter().any(|it| it == test.name)
         };
-        let selected = Vec::from_iter(self.tests.iter().filter(is_selected));
+        let is_kept = |test: &&FakeTest| run.seed.is_none() || !lock(&self.refused).contains_key(test.name);
+        let selected = Vec::from_iter(self.tests.iter().filter(is_selected).filter(is_kept));
         let subtests = Vec::from_iter(selected.iter().filter(|it| it.name.contains('/')).map(|it| it.name.to_owned()));
         if run.subtests == Subtests::List {
             return Ok(Outcome { subtests, ..Outcome::new(End::Status(0)) });
@@ -195,6 +204,12 @@ impl Target for Fake {
 
     fn command(&self, run: &Run<'_>) -> Option<Vec<OsString>> {
         Some(["fake"].into_iter().chain(run.test).map(OsString::from).collect())
+    }
+
+    fn adapt(&self, test: &str, adaptation: Adaptation) {
+        if let Adaptation::RealTime(cause) = adaptation {
+            lock(&self.refused).insert(test.into(), cause);
+        }
     }
 
     fn sharing(&self) -> Sharing {

@@ -1,20 +1,20 @@
-//! Executes one plan, decides whether a failure is the program's own, shrinks it, and saves its schedule.
+//! Executes one plan, shrinks its failure, and saves the schedule of that.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-use super::attempts::Attempts;
+use super::attempts::{Attempts, Limits};
+use super::blame::Judge;
 use super::causes::Cause;
 use super::experiment::MAX_DECIDING;
 use super::schedules::{self, SCHEDULE};
 use super::trial::{Failed, Setup, Trial};
 use super::verdict::{Provocation, Verdict};
-use crate::explore::aim::{Aim, Seen};
+use crate::explore::aim::Aim;
 use crate::explore::fairness::Baseline;
 use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
@@ -46,16 +46,8 @@ pub(crate) struct Provoker {
     search: Mutex<Search>,
     /// Only the first failure of each cause is shrunk; once among those that count, and once among the others.
     examined: Mutex<BTreeMap<(Cause, bool), Examined>>,
-    /// Whether any run has passed. Until then, a failure has no choice that decides it.
-    has_passed: AtomicBool,
-    /// The longest pause that a test must survive. With it, failures are reduced to their deciding choice.
-    pub(super) pause_ns: Option<u64>,
-    /// How long the shrinking of one failure may take.
-    pub(super) shrink_time: Duration,
-    /// When all shrinking must end, by the clock of the target.
-    pub(super) shrinks_until: Duration,
-    /// The failures that count even if they need a delay, as long as that only undoes a sleep.
-    expected: Vec<Aim>,
+    pub(super) judge: Judge,
+    limits: Limits,
 }
 
 /// How often a failure has been shrunk, and what would be worth doing that again.
@@ -84,51 +76,34 @@ impl Provoker {
     pub(crate) fn new(session: &Session, means: Means, strategy: Strategy, faults: Vec<Fault>) -> Provoker {
         let means = if session.options.simulate { means } else { Means::Delays };
         let search = Mutex::new(Search::new(means, strategy).with_faults(faults));
-        Provoker {
-            search,
-            examined: Mutex::default(),
-            has_passed: AtomicBool::new(false),
-            pause_ns: None,
-            shrink_time: SHRINK_TIME,
-            shrinks_until: Duration::MAX,
-            expected: Vec::new(),
-        }
+        let limits = Limits { each: SHRINK_TIME, until: Duration::MAX };
+        Provoker { search, examined: Mutex::default(), judge: Judge::default(), limits }
     }
 
     /// Also finds the deciding choice of each failure, and counts those that need a pause of less than this length.
-    pub(crate) fn explaining(self, pause: Duration) -> Provoker {
-        Provoker { pause_ns: Some(tuning::longest_pause_ns(ns(pause))), ..self }
+    pub(crate) fn explaining(mut self, pause: Duration) -> Provoker {
+        self.judge.pause_ns = Some(tuning::longest_pause_ns(ns(pause)));
+        self
     }
 
     /// Shortens the shrinking of each failure to this time.
     pub(crate) fn shrinking_for(self, time: Duration) -> Provoker {
-        Provoker { shrink_time: time.min(SHRINK_TIME), ..self }
+        Provoker { limits: Limits { each: time.min(SHRINK_TIME), ..self.limits }, ..self }
     }
 
     /// Ends any shrinking at this time.
-    pub(crate) fn shrinking_until(self, shrinks_until: Duration) -> Provoker {
-        Provoker { shrinks_until, ..self }
+    pub(crate) fn shrinking_until(self, until: Duration) -> Provoker {
+        Provoker { limits: Limits { until, ..self.limits }, ..self }
     }
 
     /// For a version of the code that is meant to fix these failures.
-    pub(crate) fn expecting(self, failures: &[Aim]) -> Provoker {
-        Provoker { expected: failures.to_vec(), ..self }
+    pub(crate) fn expecting(mut self, failures: &[Aim]) -> Provoker {
+        self.judge.expected = failures.to_vec();
+        self
     }
 
     pub(crate) fn search(&self) -> MutexGuard<'_, Search> {
         lock(&self.search)
-    }
-
-    /// Whether `trial` has an expected failure, which only an added sleep had hidden.
-    pub(super) fn has_undone_sleep(&self, trial: &Trial) -> bool {
-        let Some(Failed { cause, doubt: Some(doubt), .. }) = &trial.failed else { return false };
-        let longest = trial.fired.iter().map(|it| it.exact.rule.duration_ns).max().unwrap_or(0);
-        let (detector, src) = cause.finding();
-        self.expected.iter().filter(|aim| aim.is_same(detector, src)).any(|aim| {
-            let mut seen = Seen::default();
-            trial.traces().for_each(|(trace, _)| seen.add(trace));
-            aim.dismisses(doubt, longest, &seen)
-        })
     }
 
     /// For a search of at most this many runs.
@@ -139,23 +114,10 @@ impl Provoker {
         self
     }
 
-    pub(super) fn has_passed(&self) -> bool {
-        self.has_passed.load(Relaxed)
-    }
-
-    /// Lets the first failure be explained, although no run has passed yet.
-    pub(super) fn assume_passing(&self) {
-        self.has_passed.store(true, Relaxed);
-    }
-
-    pub(super) fn note_result(&self, trial: &Trial) {
-        self.has_passed.fetch_or(trial.has_passed(), Relaxed);
-    }
-
     /// The length of the pauses at this position in a search. Once a test has a margin, most runs look for a shorter one.
     pub(super) fn next_pause_ns(&self, position: u64) -> u64 {
         let shorter = lock(&self.examined).values().filter_map(|it| it.shorter_ns).min();
-        shorter.filter(|_| !position.is_multiple_of(3)).or(self.pause_ns).unwrap_or(0)
+        shorter.filter(|_| !position.is_multiple_of(3)).or(self.judge.pause_ns).unwrap_or(0)
     }
 
     /// Whether the failure of `trial` is to be shrunk now.
@@ -164,7 +126,7 @@ impl Provoker {
         let examined = all.entry(kind.clone()).or_default();
         let is_shorter = examined.shorter_ns.is_some_and(|ns| trial.paused_ns() <= ns);
         let is_small = examined.was_too_large && (1..=MAX_DECIDING).contains(&trial.fired.len());
-        let is_due = examined.times == 0 || is_shorter || is_small || examined.is_open && self.has_passed();
+        let is_due = examined.times == 0 || is_shorter || is_small || examined.is_open && self.judge.has_passed();
         if is_due {
             *examined = Examined { times: examined.times + 1, ..Examined::default() };
         }
@@ -181,7 +143,8 @@ impl Provoker {
         plan: Vec<Injection>,
     ) -> Result<Executed, Error> {
         let (baseline, begin, runs) = (Baseline::default(), target.now(), Cell::default());
-        let mut attempts = Attempts { provoker: self, target, folder, run, baseline, begin, runs };
+        let mut attempts =
+            Attempts { judge: &self.judge, limits: self.limits, target, folder, run, baseline, begin, runs };
         let is_base = |it: &Injection| it.is_choice() && it.rule.at.is_none() || it.is_census();
         let (base, plan): (Vec<_>, Vec<_>) = plan.into_iter().partition(is_base);
         let (test, others) = (run.test.map(str::to_owned), run.others.to_vec());
@@ -239,7 +202,7 @@ impl Provoker {
             return Ok(deciding);
         }
         attempts.shrink(trial)?;
-        if self.pause_ns.is_some() && attempts.run.seed.is_some() {
+        if self.judge.pause_ns.is_some() && attempts.run.seed.is_some() {
             deciding = attempts.explain(trial)?;
             // A detector knows the fix for what it has proved, and a wider margin is not that.
             deciding.iter_mut().filter(|_| !kind.0.is_assertion()).for_each(|it| it.remedy.clear());
@@ -276,7 +239,7 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
         }
     }
     // The search of a suite can have many failures that do not count, and needs the time.
-    if !(verify && run.seed.is_some()) || !trial.counts() && attempts.provoker.pause_ns.is_some() {
+    if !(verify && run.seed.is_some()) || !trial.counts() && attempts.judge.pause_ns.is_some() {
         return Ok(Replay::new(target, &attempts.run_of(&setup), &trial.outcome, &options));
     }
     attempts

@@ -147,7 +147,7 @@ impl<'t> Series<'t> {
                 let mut plan = self.provoker.search().plan_around(aim, recipe.unwrap_or(own), own);
                 // These also show which lines the test reaches.
                 let base = || [choices::all(own), vec![Injection::everywhere(Effect::Pause)]].concat();
-                plan.extend(self.provoker.pause_ns.map(|_| base()).unwrap_or_default());
+                plan.extend(self.provoker.judge.pause_ns.map(|_| base()).unwrap_or_default());
                 (own, aim.test(), plan)
             }
         };

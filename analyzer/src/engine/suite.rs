@@ -10,6 +10,7 @@ use std::time::Duration;
 use std::{fs, mem};
 
 use self::test::{Searched, Step};
+use super::blame::inquiry::{Blame, Opinion};
 use super::campaign::{Campaign, Done, Event, Job, Next, Plan, Strategy};
 use super::provoker::Provoker;
 use super::saved::Saved;
@@ -132,11 +133,11 @@ impl<'t> Suite<'t> {
             _ => (first, Vec::new()),
         };
         let failure = if let Step::Saved(index) = step { self.saved[index].failure.as_ref() } else { None };
-        let is_opinion = matches!(step, Step::InGroup | Step::InRealTime | Step::Plain);
+        let opinion = if let Step::Opinion(opinion) = step { Some(opinion) } else { None };
+        let is_opinion = opinion.is_some();
         let each = if is_opinion { self.options.time.mul_f64(tuning::OPINION_SHARE).max(limit) } else { limit };
         let run = Run {
-            seed: Some(seed).filter(|_| !matches!(step, Step::InRealTime | Step::Plain | Step::Repeat)),
-            is_plain: step == Step::Plain,
+            seed: Some(seed).filter(|_| step != Step::Repeat),
             binary: test.id.binary,
             shuffle: failure.and_then(|it| it.shuffle),
             allowance: Some(Allowance { each, until: self.after(1.0 + tuning::OVERTIME_SHARE) }),
@@ -147,8 +148,9 @@ impl<'t> Suite<'t> {
             },
             ..Run::default()
         };
-        let name =
-            if step == Step::InGroup { test.id.parent().and_then(|group| group.name) } else { test.id.name.clone() };
+        let run = opinion.map_or(run, |opinion| opinion.run(&run));
+        let id = if opinion == Some(Opinion::InGroup) { test.id.parent() } else { Some(test.id.clone()) };
+        let name = id.and_then(|id| id.name);
         let plan = Plan { provoker: test.provoker.clone(), seed, injections };
         let folder = self.options.directory.join(number.to_string());
         let others = failure.map_or(Vec::new(), |it| it.others.clone());
@@ -157,11 +159,12 @@ impl<'t> Suite<'t> {
 
     /// Learns from a run that has finished. Returns it unless its files are to be kept.
     fn learn(&self, state: &mut State, (turn, step): (Turn, Step), mut done: Done) -> (Ending, Option<Done>) {
-        let (index, checks) = (turn.test, self.target.session().checks());
+        let index = turn.test;
         let was_exclusive = state.shares.tests[index].is_exclusive;
         state.shares.tests[index].is_exclusive |= done.outcome.has_written;
         let test = &mut state.tests[index];
         match step {
+            Step::Opinion(opinion) => (self.hear(state, index, opinion, &done), Some(done)),
             _ if done.outcome.end == End::Interrupted => (self.set_aside(test, step, &done), Some(done)),
             Step::Together => {
                 done.outcome.traces.clear();
@@ -170,34 +173,6 @@ impl<'t> Suite<'t> {
             Step::List => {
                 self.split(state, index, done.outcome.subtests.clone());
                 (Ending::Other, Some(done))
-            }
-            Step::InGroup => {
-                let top = test.id.name.as_deref().and_then(|name| name.split('/').next());
-                let is_own = |it: &&crate::runner::outcome::Test| Some(&*it.name) == top;
-                if done.outcome.tests.iter().any(|it| is_own(&it))
-                    && !done.outcome.failed_tests(checks).any(|it| is_own(&it))
-                {
-                    self.rejoin(state, index);
-                }
-                (Ending::Other, Some(done))
-            }
-            Step::InRealTime if done.verdict.has_failed() => {
-                test.fails_in_real_time = true;
-                if self.target.session().is_go() {
-                    test.steps.push_front(Step::Plain);
-                }
-                (Ending::Other, Some(done))
-            }
-            Step::Plain => {
-                if !done.verdict.has_failed() {
-                    test.differs_when_recorded();
-                }
-                (Ending::Other, Some(done))
-            }
-            Step::InRealTime => {
-                test.differs_in_simulation(self.provoker());
-                state.shares.restart(index);
-                (Ending::New, Some(done))
             }
             // Other runs may have used the same files, because nothing was known of this test.
             Step::First if done.verdict.has_failed() && done.outcome.has_written && !was_exclusive => {
@@ -218,10 +193,27 @@ impl<'t> Suite<'t> {
         }
     }
 
+    /// Learns from a second opinion on the test at `index`.
+    fn hear(&self, state: &mut State, index: usize, opinion: Opinion, done: &Done) -> Ending {
+        let test = &mut state.tests[index];
+        let has_passed = opinion.has_passed(&done.outcome, test.id.name.as_deref(), self.target.session().checks());
+        match test.inquiry.answer(opinion, has_passed) {
+            Some(Blame::Isolation | Blame::Neighbors) => self.rejoin(state, index),
+            Some(Blame::Recorder) => test.differs_when_recorded(),
+            Some(Blame::Simulator) => {
+                test.differs_in_simulation(self.provoker());
+                state.shares.restart(index);
+                return Ending::New;
+            }
+            None => test.plan_next_opinion(),
+        }
+        Ending::Other
+    }
+
     fn set_aside(&self, test: &mut Searched, step: Step, done: &Done) -> Ending {
         let is_over = self.target.now() >= self.after(1.0) || self.target.session().is_interrupted();
         match step {
-            Step::InGroup | Step::InRealTime | Step::Plain | Step::List | Step::Together => return Ending::Other,
+            Step::List | Step::Together => return Ending::Other,
             Step::First => test.steps.push_front(Step::First),
             _ => test.set_aside += u64::from(!is_over && test.runs > 0),
         }
@@ -275,12 +267,12 @@ impl<'t> Suite<'t> {
             || !test.has_choices
             || test.runs >= self.options.most_runs
         {
-            test.ask_for_opinions(self.target.sharing() != Sharing::Never);
+            test.ask_for_opinions(self.target.sharing() != Sharing::Never, self.target.session().is_go());
         }
         test.repeat_early_failures();
         share.is_urgent = test.runs > 0 && !test.steps.is_empty() || test.awaits_opinions();
         share.is_exclusive |=
-            test.real_time.is_some() || matches!(test.steps.front(), Some(Step::InRealTime | Step::Plain));
+            test.real_time.is_some() || matches!(test.steps.front(), Some(Step::Opinion(it)) if it.is_in_real_time());
         share.is_settled = test.is_settled(self.options.most_runs);
         share.has_failed = test.failed > 0;
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::blame::rerun;
 use super::comparison::{Comparison, Evidence};
 use super::fake::{Circumstances, Fake, FakeTest};
 use super::saved::Saved;
@@ -9,7 +10,8 @@ use super::suite::test::{Searched, TestResult};
 use super::suite::{Options, Suite};
 use crate::explore::change::Change;
 use crate::report::twin::{Cause, CauseKind};
-use crate::runner::target::{Meeting, Target};
+use crate::runner::place::Place;
+use crate::runner::target::{Meeting, Run, Target};
 
 const TIME: Duration = Duration::from_secs(60);
 
@@ -129,6 +131,21 @@ fn a_failure_that_comes_from_the_way_we_run_a_test_does_not_count() {
         assert!(tests[0].obstacle.as_ref().unwrap().contains("fails by itself"));
         assert!(tests[1].real_time.is_some() && tests[1].differences.len() == 1);
     });
+}
+
+#[test]
+fn a_command_runs_again_without_the_tests_that_fail_only_in_simulation() {
+    let target = Fake::new(&[
+        FakeTest::new("A", |now| now.seed.map(|_| 10)),
+        FakeTest::new("Flaky", |now| (now.seed == Some(1)).then_some(20)),
+        FakeTest::new("Broken", |_| Some(30)),
+    ]);
+    let directory = tempfile::tempdir().unwrap();
+    let (place, run) =
+        (Place::new(Some(directory.path()), "".as_ref()).unwrap(), Run { seed: Some(1), ..Run::default() });
+    let outcome = rerun::until_fair(&target, (&place, &run), || target.run(&place, &run)).unwrap();
+    assert_eq!(Vec::from_iter(outcome.failed_tests(target.session().checks()).map(|it| &it.name)), ["Flaky", "Broken"]);
+    assert!(target.refused.lock().unwrap()["A"].starts_with("the simulation differs"));
 }
 
 /// The deciding choice of a test's first failure, which must come with a twin.

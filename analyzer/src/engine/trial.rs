@@ -1,17 +1,15 @@
-//! One execution of a plan, and whether its failure is the program's.
+//! One execution of a plan, and how it failed.
 
 use std::collections::BTreeSet;
 
-use super::causes::{self, Cause};
-use super::schedules;
-use crate::explore::fairness::{self, Baseline, Doubt};
+use super::causes::Cause;
+use crate::explore::fairness::Doubt;
 use crate::explore::order;
 use crate::explore::plan::{self, Effect, Fired, Injection};
 use crate::model::Trace;
-use crate::report::{FindingNote, Report};
+use crate::report::Report;
 use crate::runner::outcome::Outcome;
 use crate::runner::place::Place;
-use crate::runner::session::Session;
 use crate::runner::supervisor::End;
 
 /// How a trial failed.
@@ -47,7 +45,7 @@ pub(super) struct Trial {
     pub(super) fired: Vec<Fired>,
     /// The effects of the base that have made a choice.
     chosen: BTreeSet<Effect>,
-    /// `None` until [`Trial::assess`] has found a failure.
+    /// `None` until the judge has found a failure.
     pub(super) failed: Option<Failed>,
 }
 
@@ -104,41 +102,5 @@ impl Trial {
         let fired = fired.filter(|(_, it)| it.rule < self.plan.len());
         let (preemptions, delays): (Vec<_>, Vec<_>) = fired.partition(|(_, it)| it.exact.is_preemption());
         preemptions.iter().chain(&delays).take(count).map(|(trace, it)| order::describe(trace, it)).collect()
-    }
-
-    /// Sets `failed`. A failure that is beyond doubt is preferred to one that is not. A test must survive delays of
-    /// `pause_ns` in all, so those leave no doubt.
-    pub(super) fn assess(&mut self, session: &Session, baseline: &Baseline, pause_ns: u64) {
-        let (options, end) = (session.checks(), self.outcome.end);
-        let (sources, has_delays) = (schedules::sources(session.source_root()), self.delays() > 0);
-        let (mut all, mut certain, mut doubts) = (Report::default(), Report::default(), Vec::new());
-        for (report, trace) in self.outcome.reports.iter().zip(&self.outcome.traces) {
-            all.append(report.clone());
-            let mut report = report.clone();
-            report.findings.retain(|finding: &FindingNote| {
-                let fails = || Report { findings: vec![finding.clone()], ..Report::default() }.fails(options);
-                // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
-                let is_open = has_delays && !matches!(end, End::Hung(_)) && fails();
-                let trace = Some(trace).filter(|_| is_open);
-                let doubt = trace.and_then(|trace| fairness::doubt(trace, finding, baseline, &sources));
-                doubt.map(|doubt| doubts.push((doubt, finding.title.clone()))).is_none()
-            });
-            certain.append(report);
-        }
-        // Injections also cost real time.
-        if matches!(end, End::TookTooLong(_)) && !self.fired.is_empty() {
-            doubts.push((Doubt::TimeLimit, end.to_string()));
-        }
-        let doubt = doubts.into_iter().next().filter(|_| !certain.fails(options));
-        let report = if doubt.is_some() { all } else { certain };
-        let test = report.first_failure(options).and_then(|finding| finding.test.clone());
-        let failure = causes::of(end, Some(Ok(report)), options).filter(|_| end != End::Interrupted);
-        // A lost datagram has no duration, but is not like a short pause.
-        let is_timed = |it: &Fired| !it.exact.takes_time() || it.exact.rule.duration_ns > 0;
-        let is_short = self.paused_ns() <= pause_ns && pause_ns > 0 && self.fired.iter().all(is_timed);
-        let (limit, own_title) = doubt.unzip();
-        let doubt = limit.clone().filter(|limit| !(is_short && limit.is_about_speed()));
-        self.failed =
-            failure.map(|(cause, title)| Failed { cause, title: own_title.unwrap_or(title), test, doubt, limit });
     }
 }

@@ -82,6 +82,25 @@ pub(crate) mod experiment {
     pub(crate) const SEEDS_AT_ONCE: u64 = 8;
 }
 
+/// The second opinions on a failed test of a whole command.
+pub(crate) mod inquiry {
+    use super::Duration;
+
+    /// A test fails only in simulation if it fails with this many other seeds, or with those that fit in this time.
+    pub(crate) const SEEDS: u64 = 8;
+    pub(crate) const SEEDS_TIME: Duration = Duration::from_secs(10);
+    /// A test that sleeps for longer would keep the user waiting in real time.
+    pub(crate) const MAX_SLEEPS: Duration = Duration::from_secs(10);
+    /// No opinion on a single test takes longer. It then shows nothing.
+    pub(crate) const LONGEST_RUN: Duration = Duration::from_secs(30);
+    /// Computing takes almost no virtual time, so a run in real time gets a multiple of the simulated one.
+    pub(crate) fn real_time_limit(simulated: Duration) -> Duration {
+        (Duration::from_secs(2) + simulated.saturating_mul(10)).min(LONGEST_RUN)
+    }
+    /// After this many failures that are the program's, further opinions would only delay the report.
+    pub(crate) const MAX_CONFIRMED: usize = 5;
+}
+
 /// The steps of `confirm`. Each share is of the time that is left when the step begins.
 pub(crate) mod confirm {
     /// To make the old version fail. Without a failure there is nothing to compare, so this is the largest.

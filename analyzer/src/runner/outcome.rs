@@ -43,6 +43,8 @@ pub(crate) struct Test {
     pub(crate) findings: (usize, Vec<usize>),
     /// Whether it had a process of its own in a split suite.
     pub(crate) ran_alone: bool,
+    /// Whether it used files while other processes of ours were running.
+    pub(crate) may_be_disturbed: bool,
 }
 
 pub(crate) struct Outcome {
@@ -71,6 +73,8 @@ pub(crate) struct Outcome {
     pub(crate) build_failure: Option<Tail>,
     /// The virtual time that its simulated processes covered.
     pub(crate) simulated_ns: u64,
+    /// Whether a failed test was so busy that the simulator added to its time.
+    pub(crate) was_slowed: bool,
     /// Whether tests ran in processes of their own, each with its own report.
     pub(crate) is_split: bool,
     /// Whether all tests are known to have run, even if one of them was stopped.
@@ -101,6 +105,7 @@ impl Outcome {
             notes: Vec::new(),
             build_failure: None,
             simulated_ns: 0,
+            was_slowed: false,
             is_split: false,
             has_run_all: false,
             has_doc_tests: false,
@@ -172,6 +177,12 @@ impl Outcome {
         self.notes.extend(other.notes);
         self.build_failure = self.build_failure.take().or(other.build_failure);
         self.simulated_ns = self.simulated_ns.saturating_add(other.simulated_ns);
+        self.was_slowed |= other.was_slowed;
+    }
+
+    /// Whether it is a run of a lab's tester.
+    pub(crate) fn is_lab(&self) -> bool {
+        self.files.iter().any(|file| Process::read(file.clone()).is_lab())
     }
 
     /// Whether tests ran and none of them was recorded.
@@ -256,6 +267,7 @@ impl Checker {
                 duration_ns,
                 findings,
                 ran_alone: false,
+                may_be_disturbed: false,
             });
         }
         if !matches!(outcome.end, End::Status(_)) || trace.sources().iter().any(|it| it.stopped_ns().is_some()) {
@@ -264,6 +276,7 @@ impl Checker {
         if let Some(source) = trace.sources().iter().find(|source| source.header.meta("simulated").is_some()) {
             let end = trace.events().next_back().map(|last| last.ts()).max(source.stopped_ns());
             outcome.simulated_ns = outcome.simulated_ns.saturating_add(end.unwrap_or(0));
+            outcome.was_slowed |= trace.events_saying(&[Kind::Log], "slowed").next().is_some();
         }
         outcome.reports.push(report);
         outcome.traces.push(trace);

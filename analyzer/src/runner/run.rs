@@ -20,6 +20,8 @@ pub(crate) struct Run<'a> {
     pub(crate) others: &'a [String],
     /// Keeps all selected tests of a binary in one process.
     pub(crate) is_together: bool,
+    /// Waits until no other process of a Rust suite is running, and keeps others from starting.
+    pub(crate) is_alone: bool,
     /// Runs those tests in the order that this number selects, instead of the usual one.
     pub(crate) shuffle: Option<u64>,
     /// Restricts the command to the test binary with this number.

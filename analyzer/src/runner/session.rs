@@ -1,5 +1,6 @@
 //! What all runs of one command share, in any language: the options, the checks, signals and a clock.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::Path;
 use std::sync::Mutex;
@@ -43,10 +44,18 @@ pub(crate) struct Session {
     pub(crate) command: Vec<OsString>,
     pub(crate) options: Options,
     pub(crate) checker: Checker,
+    pub(crate) examined: Mutex<Examined>,
     pub(super) signals: Signals,
     /// Whether a signal has arrived. The lock lets only one thread fetch signals.
     is_interrupted: Mutex<bool>,
     clock: Mutex<Clock>,
+}
+
+/// The failed tests that have had second opinions, and how many of those have changed the way in which a test runs.
+#[derive(Default)]
+pub(crate) struct Examined {
+    pub(crate) tests: BTreeSet<String>,
+    pub(crate) adaptations: usize,
 }
 
 struct Clock {
@@ -61,7 +70,15 @@ impl Session {
     pub(crate) fn new(command: Vec<OsString>, options: Options, checker: Checker) -> Session {
         let signals = Signals::block(&[os::SIGINT, os::SIGTERM, os::SIGHUP, os::SIGQUIT]);
         let clock = Mutex::new(Clock { earlier: Duration::ZERO, started: Some(Instant::now()) });
-        Session { command, options, checker, signals, is_interrupted: Mutex::new(false), clock }
+        Session {
+            command,
+            options,
+            checker,
+            examined: Mutex::default(),
+            signals,
+            is_interrupted: Mutex::new(false),
+            clock,
+        }
     }
 
     /// Lets signals end the process again.

@@ -40,10 +40,23 @@ pub(crate) trait Target: Sync {
         Meeting::Never
     }
 
+    /// Changes how the later runs of a whole command execute the tests with this name.
+    fn adapt(&self, test: &str, adaptation: Adaptation);
+
     /// A clock that stands still during builds.
     fn now(&self) -> Duration {
         self.session().now()
     }
+}
+
+/// How to run a test that the usual way has made fail.
+pub(crate) enum Adaptation {
+    /// While no other process of ours is running.
+    Alone,
+    /// In one process with the other tests of its package.
+    Together,
+    /// Without the simulator, for this reason.
+    RealTime(String),
 }
 
 /// A test, a Go subtest, or a group of tests that run together.

@@ -60,7 +60,7 @@ pub(super) fn run(suite: &Suite, args: &Args, plan: Option<(&str, String)>) -> R
                 place.leave();
                 return Ok(Exit::Clean);
             }
-            Ok(Ending::Recorded(end, _)) => end,
+            Ok(Ending::Recorded(end)) => end,
             Ok(Ending::Refused(cause)) => {
                 say(&format!("{}{cause}; run it without --simulate", refusal::PREFIX));
                 place.leave();

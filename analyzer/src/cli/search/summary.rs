@@ -99,7 +99,7 @@ impl Summary {
                 set_aside: test.set_aside,
                 has_choices: test.has_choices,
                 real_time: test.real_time.clone(),
-                fails_in_real_time: test.fails_in_real_time,
+                fails_in_real_time: test.inquiry.fails_in_real_time,
                 shortfall: shortfall(test, share, summary.is_interrupted),
                 failures,
                 excused: test.excused.drain(..).map(kept).collect(),

@@ -7,6 +7,7 @@ use std::{fs, mem};
 use peerscope_format::value::Value;
 
 use crate::detect::finding::{Class, Severity};
+use crate::engine::blame::inquiry::{Inquiry, Opinion};
 use crate::engine::campaign::Done;
 use crate::engine::provoker::Provoker;
 use crate::explore::novelty::Novelty;
@@ -31,11 +32,8 @@ pub(crate) enum Step {
     Together,
     /// Lists the subtests of a test that has not got through them.
     List,
-    /// Second opinions on a test that has only failed: among the tests around it, without the simulator, and without
-    /// the recorder either.
-    InGroup,
-    InRealTime,
-    Plain,
+    /// A second opinion on a test that has only failed.
+    Opinion(Opinion),
     /// Repeats a test that cannot be simulated.
     Repeat,
 }
@@ -80,8 +78,7 @@ pub(crate) struct Searched {
     pub(crate) warnings: Vec<FindingNote>,
     /// Why it is repeated in real time, if it is.
     pub(crate) real_time: Option<String>,
-    /// Whether a run in real time has failed too.
-    pub(crate) fails_in_real_time: bool,
+    pub(crate) inquiry: Inquiry,
     /// Why it cannot be searched, if so.
     pub(crate) obstacle: Option<String>,
     /// Whether another seed can change anything.
@@ -116,7 +113,7 @@ impl Searched {
             differences: Vec::new(),
             warnings: Vec::new(),
             real_time: None,
-            fails_in_real_time: false,
+            inquiry: Inquiry::default(),
             obstacle: None,
             has_choices: true,
             is_replaced: false,
@@ -257,6 +254,9 @@ impl Searched {
 
     /// Notes that a run could not be simulated. Returns whether the test now runs in real time because of that.
     pub(super) fn refused(&mut self, step: Step, cause: String, may_have_subtests: bool) -> bool {
+        if let Step::Opinion(_) = step {
+            self.plan_next_opinion();
+        }
         if step != Step::First {
             self.set_aside += u64::from(matches!(step, Step::Search | Step::Saved(_)) && self.real_time.is_none());
             return false;
@@ -274,18 +274,24 @@ impl Searched {
     }
 
     /// Plans the runs that can show that a test which has only failed owes that to the way in which we run it.
-    pub(super) fn ask_for_opinions(&mut self, has_group: bool) {
+    pub(super) fn ask_for_opinions(&mut self, has_group: bool, is_go: bool) {
         if !self.awaits_opinions() {
             return;
         }
         self.has_asked = true;
-        // The group of a subtest is cheap to run, but that of a test is its whole package.
-        let (in_group, is_cheap) = ((has_group && self.id.name.is_some()).then_some(Step::InGroup), self.is_subtest());
-        self.steps.extend(in_group.filter(|_| is_cheap));
         // What a detector proves from the events is a bug even if a real machine seldom shows it.
         let is_unproved = |done: &Done| done.verdict.failure.as_ref().is_none_or(|(cause, _)| cause.is_assertion());
-        self.steps.extend(self.failures.iter().all(is_unproved).then_some(Step::InRealTime));
-        self.steps.extend(in_group.filter(|_| !is_cheap));
+        let is_comparable = self.failures.iter().all(is_unproved);
+        let real = is_go.then_some(Opinion::Plain).into_iter().chain([Opinion::InRealTime]).filter(|_| is_comparable);
+        // The group of a subtest is cheap to run, but that of a test is its whole package.
+        let group = (has_group && self.id.name.is_some()).then_some(Opinion::InGroup);
+        let (before, after) = if self.is_subtest() { (group, None) } else { (None, group) };
+        self.inquiry = Inquiry::new(before.into_iter().chain(real).chain(after));
+        self.plan_next_opinion();
+    }
+
+    pub(super) fn plan_next_opinion(&mut self) {
+        self.steps.extend(self.inquiry.next().map(Step::Opinion));
     }
 
     /// Takes back the failures of a test that has just passed among the tests around it.

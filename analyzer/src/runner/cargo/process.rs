@@ -1,7 +1,6 @@
 //! One process of a suite: its connection to the scheduler inside it, and what it leaves behind.
 
 mod awaits;
-mod doubts;
 mod refusal;
 mod trace;
 mod verdicts;
@@ -13,7 +12,6 @@ use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use self::doubts::Doubts;
 use super::output::Output;
 use super::protocol::{self, HEADER_WORDS, Hang, Header, Kind, LOG_BYTES, MAX_RECORDS, Record};
 use super::suite::{Suite, Unit};
@@ -35,20 +33,10 @@ static PROCESSORS: Mutex<Vec<u32>> = Mutex::new(Vec::new());
 
 /// What became of a process.
 pub(crate) enum Ending {
-    /// Its trace is written. A simulated test that has failed has doubts.
-    Recorded(End, Option<Doubts>),
+    /// Its trace is written.
+    Recorded(End),
     /// It cannot be simulated, for this reason.
     Refused(String),
-}
-
-impl Ending {
-    pub(crate) fn has_passed(&self) -> bool {
-        matches!(self, Ending::Recorded(End::Status(0), _))
-    }
-
-    pub(crate) fn take_doubts(&mut self) -> Option<Doubts> {
-        if let Ending::Recorded(_, doubts) = self { doubts.take() } else { None }
-    }
 }
 
 /// What the scheduler has written.
@@ -58,8 +46,6 @@ pub(super) struct Log {
     pub(super) records: Vec<Record>,
     /// The virtual time that was added because the program never paused.
     pub(super) slowed_ns: u64,
-    has_filled_buffer: bool,
-    has_used_files: bool,
     /// A bit for each of [`protocol::CHOICES`] that the test has made.
     choices: u64,
     /// The position of the test whose thread ran last.
@@ -259,13 +245,9 @@ impl<'s> Process<'s> {
         for _ in 0..count {
             records.extend(Record::decode(read_words(&mut file)?));
         }
-        let [has_filled_buffer, has_used_files] =
-            [Header::HasFilledBuffer, Header::HasUsedFiles].map(|flag| header[flag as usize] == 1);
         Ok(Log {
             records,
             slowed_ns: header[Header::Slowed as usize],
-            has_filled_buffer,
-            has_used_files,
             choices: header[Header::Choices as usize],
             running_test: header[Header::RunningTest as usize] as usize,
         })
@@ -280,6 +262,11 @@ impl<'s> Process<'s> {
     /// Whether the process has written outside its temporary directory.
     pub(crate) fn has_written(&self) -> bool {
         self.header().is_ok_and(|(header, _)| header[Header::HasWritten as usize] == 1)
+    }
+
+    /// Whether the process has used a file or a named socket, apart from those of the system.
+    pub(crate) fn has_used_files(&self) -> bool {
+        self.header().is_ok_and(|(header, _)| header[Header::HasUsedFiles as usize] == 1)
     }
 
     /// How long it has run. Reading debug information does not count, because later runs need not repeat that.
@@ -300,17 +287,12 @@ impl<'s> Process<'s> {
         let end = if log.hang().is_some() { End::Hung(self.stall) } else { end };
         awaits::apply(&mut log, symbols);
         trace::write(&self, id, &log, end, &output)?;
-        let has_failed =
-            matches!(end, End::Status(1..) | End::Hung(_)) && self.seed.is_some() && self.tests().len() == 1;
-        let doubts = has_failed.then(|| {
-            Doubts::of(&log, self.threads(), verdicts::failure(&log, end, &output, self.own_thread(), symbols))
-        });
         // A search over a few binaries needs their debug information again soon.
         let is_last = self.suite.units.get(self.part).is_none_or(|next| next.binary != self.unit.binary);
         if is_last && self.suite.binaries.len() > 4 {
             symbols.close();
         }
-        Ok(Ending::Recorded(end, doubts))
+        Ok(Ending::Recorded(end))
     }
 }
 

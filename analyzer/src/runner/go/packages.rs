@@ -75,9 +75,15 @@ impl Packages {
         self.all.iter().map(|package| &*package.dir)
     }
 
+    /// The directories of the packages that have a top-level test with this name.
+    pub(crate) fn directories_of(&self, test: &str) -> impl Iterator<Item = &Path> {
+        let has_test = move |package: &&Package| package.tests.iter().flatten().any(|name| name == test);
+        self.all.iter().filter(has_test).map(|package| &*package.dir)
+    }
+
     /// Whether any package has a top-level test with this name.
     pub(crate) fn has_test(&self, name: &str) -> bool {
-        self.all.iter().flat_map(|package| package.tests.iter().flatten()).any(|test| test == name)
+        self.directories_of(name).next().is_some()
     }
 
     /// Whether the command's filter lets a test with this name run, as far as is known.

@@ -6,7 +6,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -25,7 +25,7 @@ use crate::runner::simulation::hangs::{self, Watcher};
 use crate::runner::simulation::left_out::{LeftOut, SELECTION, Selection};
 use crate::runner::simulation::refusal::{self, Refusal};
 use crate::runner::supervisor::{End, Supervisor, wait};
-use crate::runner::target::{Meeting, Presence, Run, Sharing, Target, TestId};
+use crate::runner::target::{Adaptation, Meeting, Presence, Run, Sharing, Target, TestId};
 use crate::runner::{Error, cache, cargo, private, simulation};
 
 /// One way to build the command.
@@ -61,6 +61,8 @@ pub(crate) struct CommandTarget {
     has_tried_to_link: bool,
     /// The tests that any run so far has found impossible to simulate.
     pub(super) left_out: Mutex<LeftOut>,
+    /// Whether a test has turned out to need the other tests of its package.
+    pub(super) keeps_together: AtomicBool,
     /// By binary, the builds for the runs of a simulated command that are in real time.
     pub(super) real_time: Mutex<BTreeMap<Option<usize>, Arc<Build>>>,
 }
@@ -137,6 +139,13 @@ impl Target for CommandTarget {
         }
     }
 
+    fn adapt(&self, test: &str, adaptation: Adaptation) {
+        let Adaptation::RealTime(cause) = adaptation else { return self.keeps_together.store(true, Relaxed) };
+        for directory in self.session.checker.packages.iter().flat_map(|packages| packages.directories_of(test)) {
+            self.left_out().add(&Refusal::of_test(directory, test, cause.clone()));
+        }
+    }
+
     fn sharing(&self) -> Sharing {
         let splits = self.may_split() && (self.build.binaries.is_empty() || self.parts().is_some());
         if splits { Sharing::WithoutJobs } else { Sharing::Always }
@@ -145,9 +154,10 @@ impl Target for CommandTarget {
 
 impl CommandTarget {
     pub(super) fn new(session: Session, go: Option<(Project, Overlay)>) -> CommandTarget {
-        let ((project, overlay), (left_out, real_time)) = (go.unzip(), Default::default());
+        let ((project, overlay), (left_out, real_time, keeps_together)) = (go.unzip(), Default::default());
         let build = Build { is_simulated: session.options.simulate, overlay, ..Build::default() };
-        let mut target = CommandTarget { session, project, build, has_tried_to_link: false, left_out, real_time };
+        let mut target =
+            CommandTarget { session, project, build, has_tried_to_link: false, left_out, real_time, keeps_together };
         if target.session.options.time_limit.is_some() {
             target.build_binaries();
         }

@@ -5,7 +5,7 @@
 
 pub(super) mod files;
 
-use std::collections::BTreeSet;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use self::files::Folders;
@@ -14,7 +14,6 @@ use crate::runner::Error;
 use crate::runner::go::direct::Direct;
 use crate::runner::outcome::Outcome;
 use crate::runner::place::{self, Place};
-use crate::runner::processes::Process;
 use crate::runner::recording::{Missing, Unrecorded};
 use crate::runner::supervisor::{End, ns};
 use crate::runner::target::Run;
@@ -54,7 +53,7 @@ impl CommandTarget {
                 None => parts.push(Part { binary, number, test: None }),
             }
         }
-        (parts.len() > self.build.binaries.len()).then_some(parts)
+        (parts.len() > self.build.binaries.len() && !self.keeps_together.load(Relaxed)).then_some(parts)
     }
 
     /// Runs and checks the parts, and leaves their files in `place` as if they were of one command.
@@ -73,9 +72,11 @@ impl CommandTarget {
             .session
             .reason_to_stop(Some(begin))
             .filter(|end| outcomes.len() < parts.len() || outcomes.iter().any(|outcome| outcome.end == *end));
-        if stop.is_none()
-            && let Some(mut whole) = self.second_opinion(parts, &outcomes, &folders, run, begin)?
-        {
+        if stop.is_none() && self.is_late(parts, &outcomes) {
+            let why = "together, the tests reach the -timeout of `go test`";
+            self.session.options.observer.note(&format!("{why}, so each package gets one process, as with -j 1"));
+            let (place, run) = (folders.create(parts.len())?, Run { echo: false, spent: begin.elapsed(), ..*run });
+            let mut whole = self.check(&place, self.simulate(&place, &run)?, &run)?;
             folders.adopt_whole(&mut whole)?;
             return Ok(whole);
         }
@@ -93,47 +94,13 @@ impl CommandTarget {
         Ok(all)
     }
 
-    /// Reruns the command unsplit if splitting may have changed the verdict. Returns the new outcome if the verdict
-    /// differs.
-    fn second_opinion(
-        &self,
-        parts: &[Part<'_>],
-        outcomes: &[Outcome],
-        folders: &Folders<'_>,
-        run: &Run<'_>,
-        begin: Instant,
-    ) -> Result<Option<Outcome>, Error> {
-        let options = &self.session.checker.settings.options;
+    /// Whether all parts pass, but the tests of a package together reach the `-timeout` of `go test`.
+    fn is_late(&self, parts: &[Part<'_>], outcomes: &[Outcome]) -> bool {
         let done = Vec::from_iter(parts.iter().zip(outcomes));
-        // A test can need what an earlier one leaves behind, or use the same file as another. Those of the labs do not.
-        let is_lab = |outcome: &Outcome| outcome.files.iter().any(|file| Process::read(file.clone()).is_lab());
-        let failed = done.iter().filter(|(_, outcome)| outcome.has_failed(options) && !is_lab(outcome));
-        let suspects = BTreeSet::from_iter(failed.filter_map(|(part, _)| part.test.as_ref()));
-        // `go test -timeout` applies to the sum of a package's tests.
-        let is_late = !outcomes.iter().any(|outcome| outcome.has_failed(options))
+        !outcomes.iter().any(|outcome| outcome.has_failed(self.session.checks()))
             && done.chunk_by(|one, next| one.0.shares_binary(next.0)).any(|package| {
                 let total = package.iter().map(|(_, outcome)| outcome.simulated_ns).fold(0, u64::saturating_add);
                 package.len() > 1 && total >= ns(package[0].0.binary.timeout().unwrap_or(Duration::MAX))
-            });
-        if suspects.is_empty() && !is_late {
-            return Ok(None);
-        }
-        let place = folders.create(parts.len())?;
-        let whole =
-            self.check(&place, self.simulate(&place, &Run { echo: false, spent: begin.elapsed(), ..*run })?, run)?;
-        let failed = BTreeSet::from_iter(whole.failed_tests(options).map(|test| &test.name));
-        let cleared = whole.tests.iter().find(|test| suspects.contains(&test.name) && !failed.contains(&test.name));
-        let why = match cleared {
-            _ if is_late => "together, the tests reach the -timeout of `go test`".into(),
-            Some(test) if !matches!(whole.end, End::Interrupted | End::TookTooLong(_)) => {
-                format!("{} fails only in a process of its own", test.name)
-            }
-            _ => return Ok(None),
-        };
-        self.session
-            .options
-            .observer
-            .note(&format!("{why}, so the results are from one process per package, as with -j 1"));
-        Ok(Some(whole))
+            })
     }
 }

@@ -24,7 +24,7 @@ use crate::runner::recording::{Missing, Unrecorded, listed};
 use crate::runner::session::Session;
 use crate::runner::simulation::refusal;
 use crate::runner::supervisor::End;
-use crate::runner::target::{Meeting, Presence, Run, Sharing, Target, TestId};
+use crate::runner::target::{Adaptation, Meeting, Presence, Run, Sharing, Target, TestId};
 use crate::runner::{Error, cargo};
 
 /// The status with which Cargo fails.
@@ -61,8 +61,7 @@ struct Known {
     has_written: bool,
     /// Whether it has failed only beside other tests.
     runs_alone: bool,
-    /// Whether further runs have confirmed one of its failures. Shrinking repeats a failure too often to check each.
-    fails_by_itself: bool,
+    uses_files: bool,
 }
 
 impl Known {
@@ -120,6 +119,15 @@ impl Target for RustTarget {
             }
             Some(test) => self.has_test(test).then(|| cargo::command::to_test(&words, test)),
             None => Some(words),
+        }
+    }
+
+    fn adapt(&self, test: &str, adaptation: Adaptation) {
+        for index in (0..self.known.len()).filter(|index| self.suite.units[*index].test.as_deref() == Some(test)) {
+            match &adaptation {
+                Adaptation::RealTime(cause) => self.known(index).refusal = Some(cause.clone()),
+                _ => self.known(index).runs_alone = true,
+            }
         }
     }
 
@@ -196,10 +204,11 @@ impl RustTarget {
     fn run_single(&self, group: &[usize], place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
         let (index, others) = (group[0], &group[1..]);
         let execution = Execution { target: self, index, others, place, run, limit: Duration::MAX };
-        let mut outcome = match execution.once().map_err(Error::at(place.path()))? {
+        let ending = if run.is_alone { execution.run() } else { execution.once() };
+        let mut outcome = match ending.map_err(Error::at(place.path()))? {
             Ending::Refused(cause) => return Err(Error::Refused(cause)),
-            Ending::Recorded(End::Interrupted, _) => Outcome::new(End::Interrupted),
-            Ending::Recorded(end, _) => self.session.checker.check(place, end)?,
+            Ending::Recorded(End::Interrupted) => Outcome::new(End::Interrupted),
+            Ending::Recorded(end) => self.session.checker.check(place, end)?,
         };
         outcome.has_written = self.known(index).has_written || self.suite.units[index].is_serial;
         Ok(outcome)
@@ -277,7 +286,7 @@ impl RustTarget {
             let limit = self.session.options.time_limit.map_or(Duration::MAX, |it| it.saturating_sub(spent));
             let ending = Execution { target: self, index, others, place: &own, run, limit }.run();
             let end = match ending.map_err(Error::at(own.path()))? {
-                Ending::Recorded(end, _) => Some(end),
+                Ending::Recorded(end) => Some(end),
                 // It is not known which of the tests is the reason.
                 Ending::Refused(cause) if !others.is_empty() => return Err(Error::Refused(cause)),
                 Ending::Refused(cause) => {
@@ -302,7 +311,10 @@ impl RustTarget {
         let mut all = Outcome { is_split, has_run_all: stop.is_none(), ..Outcome::new(End::Status(0)) };
         for (position, mut outcome) in outcomes.into_iter().enumerate().filter_map(|(at, it)| Some((at, it?))) {
             folders.adopt(position, &mut outcome)?;
-            outcome.tests.iter_mut().for_each(|test| test.ran_alone = groups[position].len() == 1);
+            let (ran_alone, known) = (groups[position].len() == 1, self.known(groups[position][0]));
+            let may_be_disturbed =
+                ran_alone && known.uses_files && !known.runs_alone && self.has_overlapped.load(Relaxed);
+            outcome.tests.iter_mut().for_each(|it| (it.ran_alone, it.may_be_disturbed) = (ran_alone, may_be_disturbed));
             all.append(outcome);
         }
         Ok(Outcome { end: stop.unwrap_or(all.end), ..all })

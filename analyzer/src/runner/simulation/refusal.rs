@@ -21,6 +21,14 @@ pub(crate) struct Refusal {
     pub(super) finished: Vec<String>,
 }
 
+impl Refusal {
+    /// As if the simulator had refused a test of the package in `directory`.
+    pub(crate) fn of_test(directory: &Path, test: &str, cause: String) -> Refusal {
+        let directory = Some(directory.to_string_lossy().into_owned());
+        Refusal { cause, directory, blamed: vec![test.into()], finished: Vec::new() }
+    }
+}
+
 /// The refusals in the output in `directory`, one for each process that gave up.
 pub(crate) fn find(directory: &Path, packages: Option<&Packages>, root: Option<&Path>) -> Vec<Refusal> {
     let is_package = |path: &String| packages.is_some_and(|it| it.path_of(path.as_ref()).is_some());

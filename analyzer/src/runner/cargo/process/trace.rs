@@ -176,7 +176,9 @@ fn add_result(events: &mut Vec<Event>, ended: &Ended<'_>, test: &Test<'_>, verdi
             fields.extend(src.map(|src| ("src", src.into())));
             if log.was_slowed() {
                 let text = "was so busy that the simulation slowed it down; if it failed by a timeout, run it without --simulate";
-                events.push(events::warning(ts, &format!("{name} {text}")));
+                let mut warning = events::warning(ts, &format!("{name} {text}"));
+                warning.fields.push(("slowed", log.slowed_ns.into()));
+                events.push(warning);
             }
         }
         Verdict::Passed if !has_own_tests => fields.push(("verdict", "pass".into())),

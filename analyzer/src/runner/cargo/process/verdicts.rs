@@ -60,7 +60,7 @@ fn of_several(tests: &[&str], log: &Log, end: End, output: &Output, symbols: &Sy
 }
 
 /// Why the only test of a process has failed. One that is blocked has no reason, because its waits are the better report.
-pub(super) fn failure(log: &Log, end: End, output: &Output, thread: &str, symbols: &Symbols) -> Option<Failure> {
+fn failure(log: &Log, end: End, output: &Output, thread: &str, symbols: &Symbols) -> Option<Failure> {
     describe(log, end, output.error.as_deref(), output.last_panics.get(thread).or(output.panics.last()), symbols)
 }
 

@@ -1,0 +1,100 @@
+//! Decides whether a failure is the program's, or our own doing. No other module makes that decision.
+//!
+//! We can cause a failure in two ways, and each has an experiment:
+//!
+//! - We inject delays. The [`Judge`] counts a failure if its delays are within the pause that a test must survive, or
+//!   if no limit of time decided it. `explore::fairness` finds such a limit, by comparing the run with its twin.
+//! - We run a test in another way than the user's command does. An [`inquiry`] undoes one difference at a time.
+
+pub(crate) mod inquiry;
+pub(crate) mod rerun;
+
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+use super::causes;
+use super::schedules;
+use super::trial::{Failed, Trial};
+use crate::explore::aim::{Aim, Seen};
+use crate::explore::fairness::{self, Baseline, Doubt};
+use crate::explore::plan::Fired;
+use crate::report::{FindingNote, Report};
+use crate::runner::session::Session;
+use crate::runner::supervisor::End;
+use crate::runner::target::{Meeting, Target};
+
+/// Judges the runs of one search.
+#[derive(Default)]
+pub(super) struct Judge {
+    /// The longest pause that a test must survive. With it, failures are reduced to their deciding choice.
+    pub(super) pause_ns: Option<u64>,
+    /// The failures that a change is meant to fix.
+    pub(super) expected: Vec<Aim>,
+    /// Whether any run has passed. Until then, a failure has no choice that decides it.
+    has_passed: AtomicBool,
+}
+
+impl Judge {
+    pub(super) fn has_passed(&self) -> bool {
+        self.has_passed.load(Relaxed)
+    }
+
+    pub(super) fn assume_passing(&self) {
+        self.has_passed.store(true, Relaxed);
+    }
+
+    /// Sets whether `trial` has failed, and whether that counts. `twin` is what clocks decided without its injections.
+    pub(super) fn assess(&self, trial: &mut Trial, target: &dyn Target, twin: &Baseline) {
+        trial.failed = failure(trial, target.session(), twin).map(|failed| {
+            let is_unusual = trial.setup.shuffle.is_some() && target.meeting() != Meeting::Shuffled;
+            let doubt = failed.limit.clone().filter(|limit| !self.must_survive(trial, &failed, limit));
+            Failed { doubt: if is_unusual { Some(Doubt::Shuffled) } else { doubt }, ..failed }
+        });
+        self.has_passed.fetch_or(trial.has_passed(), Relaxed);
+    }
+
+    /// Whether the test has to pass with the delays of `trial`, although they have exceeded this `limit`.
+    fn must_survive(&self, trial: &Trial, failed: &Failed, limit: &Doubt) -> bool {
+        // A lost datagram has no duration, but is not like a short pause.
+        let is_timed = |it: &Fired| !it.exact.takes_time() || it.exact.rule.duration_ns > 0;
+        let is_short = self.pause_ns.is_some_and(|ns| trial.paused_ns() <= ns && ns > 0);
+        if is_short && trial.fired.iter().all(is_timed) && limit.is_about_speed() {
+            return true;
+        }
+        // A change that only adds a wait has narrowed its failure, however long the wait is.
+        let longest = trial.fired.iter().map(|it| it.exact.rule.duration_ns).max().unwrap_or(0);
+        let (detector, src) = failed.cause.finding();
+        self.expected.iter().filter(|aim| aim.is_same(detector, src)).any(|aim| {
+            let mut seen = Seen::default();
+            trial.traces().for_each(|(trace, _)| seen.add(trace));
+            aim.dismisses(limit, longest, &seen)
+        })
+    }
+}
+
+/// How `trial` has failed. A failure that no limit of time decided is preferred to one that a limit did.
+fn failure(trial: &Trial, session: &Session, twin: &Baseline) -> Option<Failed> {
+    let (options, end) = (session.checks(), trial.outcome.end);
+    // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
+    let is_open = trial.delays() > 0 && !matches!(end, End::Hung(_));
+    let sources = schedules::sources(session.source_root());
+    let (mut all, mut certain, mut limits) = (Report::default(), Report::default(), Vec::new());
+    for (trace, report) in trial.traces() {
+        all.append(report.clone());
+        let mut report = report.clone();
+        report.findings.retain(|finding: &FindingNote| {
+            let fails = || Report { findings: vec![finding.clone()], ..Report::default() }.fails(options);
+            let limit = (is_open && fails()).then(|| fairness::doubt(trace, finding, twin, &sources)).flatten();
+            limit.map(|limit| limits.push((limit, finding.title.clone()))).is_none()
+        });
+        certain.append(report);
+    }
+    // Injections also cost real time.
+    if matches!(end, End::TookTooLong(_)) && !trial.fired.is_empty() {
+        limits.push((Doubt::TimeLimit, end.to_string()));
+    }
+    let (limit, own_title) = limits.into_iter().next().filter(|_| !certain.fails(options)).unzip();
+    let report = if limit.is_some() { all } else { certain };
+    let test = report.first_failure(options).and_then(|finding| finding.test.clone());
+    let (cause, title) = causes::of(end, Some(Ok(report)), options).filter(|_| end != End::Interrupted)?;
+    Some(Failed { cause, title: own_title.unwrap_or(title), test, doubt: None, limit })
+}
