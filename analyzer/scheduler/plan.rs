@@ -13,6 +13,9 @@ use crate::queue::{Random, ThreadId};
 const MAX_RANK: u64 = 1_000_000;
 /// How many of a line's choices are reported.
 const REPORTED_CHOICES: u64 = 256;
+/// With a salt of at least this, the first arrivals at a line all get the same value.
+const STUBBORN_SALT: u64 = 1 << 62;
+const STUBBORN_ARRIVALS: u64 = 64;
 /// A line's readings of the clock are reported up to this number, and then at powers of two.
 const REPORTED_READINGS: u64 = 64;
 
@@ -273,9 +276,10 @@ impl Plan {
         let class = Class::Choose(choice as usize);
         let (here, nth) = (class.at(arrival.line), self.count(class, arrival));
         let rule = self.select(class, arrival, nth)?;
+        let is_stubborn = rule.salt >= STUBBORN_SALT && nth <= STUBBORN_ARRIVALS;
         Some(Chosen {
             injection: rule.inject(nth, rule.salt),
-            random: Random(mix(mix(rule.salt, here), nth)),
+            random: Random(mix(mix(rule.salt, here), if is_stubborn { 1 } else { nth })),
             is_reported: count(&mut self.chosen, (here, arrival.test)) <= REPORTED_CHOICES,
         })
     }

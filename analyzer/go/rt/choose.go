@@ -15,6 +15,9 @@ const (
 // maxRecordedChoices limits the events of each kind, line and test.
 const maxRecordedChoices = 256
 
+// With a salt of at least stubbornSalt, the first arrivals at a line all get the same value.
+const stubbornSalt, stubbornArrivals = 1 << 62, 64
+
 // choice is an arrival that a rule has matched. The zero value is none.
 type choice struct {
 	rule *planRule
@@ -38,7 +41,11 @@ func (p *runPlan) choose(kind choiceKind, s *Site, by visitor) (c choice, isReco
 
 // value depends neither on the seed, nor on the position of the rule, nor on whether it names the line.
 func (c choice) value() uint64 {
-	return mix(mix(mix(c.rule.salt, hashString(string(c.rule.kind))), hashString(c.site.Src)), c.nth)
+	nth := c.nth
+	if c.rule.salt >= stubbornSalt && nth <= stubbornArrivals {
+		nth = 1
+	}
+	return mix(mix(mix(c.rule.salt, hashString(string(c.rule.kind))), hashString(c.site.Src)), nth)
 }
 
 // record takes a phrase that completes "the range at query.go:7 ...", or an empty one.

@@ -6,6 +6,8 @@
 //!
 //! Each step gets a share of the time that is left, so what an easy step does not use goes to the later ones.
 
+mod known;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, mem, slice};
@@ -15,18 +17,16 @@ use super::provoker::Provoker;
 use super::saved::Saved;
 use super::series::{Others, Series, Tally, Try};
 use super::suite::{self, Suite};
-use super::verdict::Provocation;
 use super::{causes, retry, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
-use crate::explore::is_test_code;
 use crate::explore::network::Fault;
+use crate::explore::plan::{Injection, Rule};
 use crate::explore::schedule::Schedule;
 use crate::explore::search::Means;
 use crate::explore::steering::Strategy;
 use crate::explore::tuning::confirm as tuning;
 use crate::explore::tuning::experiment::longest_pause_ns;
-use crate::report::twin;
 use crate::report::verdicts::Verdict;
 use crate::runner::place::Place;
 use crate::runner::session::Session;
@@ -34,8 +34,7 @@ use crate::runner::supervisor::{End, ns};
 use crate::runner::target::{Presence, Run, Target};
 use crate::runner::{Error, cache};
 
-/// How many changed lines of a test the answer shows.
-const MAX_EDITS: usize = 12;
+pub(crate) use self::known::Known;
 
 /// What is the same for both versions.
 pub(crate) struct Comparison {
@@ -48,61 +47,6 @@ pub(crate) struct Comparison {
     pub(crate) pause: Duration,
     pub(crate) faults: Vec<Fault>,
     pub(crate) directory: PathBuf,
-}
-
-/// A failure of the old version.
-pub(crate) struct Known {
-    pub(crate) saved: Schedule,
-    /// The plan that found it.
-    origin: Schedule,
-    pub(crate) cause: String,
-    pub(crate) provocation: Provocation,
-    pub(crate) deciding: Option<twin::Cause>,
-    /// Whether a detector has proved it from events of the program, so that no change to a test can fix it.
-    is_proved_in_program: bool,
-    /// Its directed runs in each version.
-    pub(crate) old: Tally,
-    pub(crate) new: Tally,
-    /// Whether any run of the new version had it.
-    pub(crate) has_recurred: bool,
-}
-
-impl Known {
-    /// Returns `None` if the run did not fail.
-    fn new(done: &Done, session: &Session) -> Result<Option<Known>, Error> {
-        let (cause, provocation, origin) =
-            (done.verdict.cause(), done.verdict.provocation.clone(), done.origin(session));
-        let (old, new) = Default::default();
-        let sources = schedules::sources(session.source_root());
-        let is_proved_in_program = done.verdict.failure.as_ref().is_some_and(|(cause, _)| {
-            !cause.is_assertion() && cause.finding().1.is_some_and(|at| !is_test_code(at, &sources))
-        });
-        Ok(done.to_saved(session)?.map(|saved| Known {
-            saved,
-            origin,
-            cause,
-            provocation,
-            deciding: done.verdict.deciding.clone(),
-            is_proved_in_program,
-            old,
-            new,
-            has_recurred: false,
-        }))
-    }
-
-    /// Why a change to tests alone cannot be shown to fix it.
-    pub(crate) fn needs_other_program(&self) -> Option<&'static str> {
-        match &self.deciding {
-            Some(cause) if !cause.is_race_in_program && !self.is_proved_in_program => None,
-            None if !self.is_proved_in_program => Some("only tests have changed, and the failure's cause is unknown"),
-            _ => Some("the test no longer shows this failure; the program still has it"),
-        }
-    }
-
-    /// Whether the runs are evidence that this failure is gone, whatever other failures remain.
-    pub(crate) fn is_gone(&self) -> bool {
-        !self.has_recurred && self.old.same.is_gone_in(self.new.same)
-    }
 }
 
 /// What the steps so far have shown.
@@ -121,6 +65,8 @@ pub(crate) struct Evidence {
     pub(crate) suite_runs: u64,
     pub(crate) notes: Vec<String>,
     pub(crate) others: Others,
+    /// The sleeps and timers of the old version, as delays at their lines.
+    waits: Option<Schedule>,
     /// The time that the old version has used.
     spent: Duration,
 }
@@ -259,6 +205,10 @@ impl Comparison {
             known.old = observer
                 .phase("measuring the old version", || series.direct(until, (&aims, &[]), &is_enough))?
                 .swap_remove(0);
+            // An edited assertion may need less, and the answer shows that edit.
+            if index == 0 && change.has_same_program() && !known.has_edited_assertion(change) {
+                known.needs_late_task = self.hold(old, &aims[0])?.is_some_and(|(_, is_ignored)| !is_ignored);
+            }
             let is_slow = known.old.any.runs < tuning::MEASURED_RUNS.min(self.most_runs as u64) / 2;
             evidence.known.push(known);
             // The new version needs all the remaining runs of a slow test for the failures so far.
@@ -272,7 +222,24 @@ impl Comparison {
                 Some(format!("the old version did not fail in {runs} runs; select the test that fails, or {advice}"));
             evidence.others = mem::take(&mut *series.others());
         }
+        let as_delay = |(at, ns): (&String, &u64)| Rule { at: Some(at.clone()), duration_ns: *ns, ..Rule::default() };
+        let waits = Vec::from_iter(series.provoker.search().seen().waits().map(as_delay).map(Injection::from));
+        evidence.waits = Some(Schedule::of(0, true, &waits, &schedules::sources(session.source_root())));
         Ok(Evidence { has_same_program: change.has_same_program(), spent: old.now() - begin, ..evidence })
+    }
+
+    /// Stops the task that was late in a failure. Returns its line, and whether the test passes without waiting for it.
+    /// There is no result if the test does not get there, or if it waits for the task.
+    fn hold(&self, target: &dyn Target, aim: &Aim) -> Result<Option<(String, bool)>, Error> {
+        let Some((at, plan)) = aim.holding() else { return Ok(None) };
+        let provoker = Provoker::new(target.session(), Means::Both, Strategy::Steered, Vec::new());
+        let first = Run { seed: Some(self.seed), ..Run::default() };
+        let series = Series::new(target, provoker.shrinking_for(Duration::ZERO), self.directory.join("held"), first);
+        let Done { outcome, verdict, .. } = series.run(Try::With(aim, &plan))?;
+        let _ = fs::remove_dir_all(self.directory.join("held"));
+        let has_waited = outcome.tests.iter().any(|test| test.duration_ns >= Some(plan[0].rule.duration_ns));
+        let is_shown = verdict.provocation.injected > 0 && !has_waited && outcome.end != End::Interrupted;
+        Ok(is_shown.then_some((at, outcome.end == End::Status(0))))
     }
 
     /// How to get more evidence.
@@ -294,7 +261,9 @@ impl Comparison {
     ) -> Result<Vec<(Done, bool)>, Error> {
         let (session, end) = (new.session(), new.now() + self.time.saturating_sub(evidence.spent));
         let (known, observer) = (&mut evidence.known, session.options.observer);
-        let aims = Vec::from_iter(known.iter().map(|known| self.aim(known, session, change)));
+        let sources = schedules::sources(session.source_root());
+        let with_waits = |aim| evidence.waits.iter().fold(aim, |aim: Aim, waits| aim.after_waits(waits, &sources));
+        let aims = Vec::from_iter(known.iter().map(|known| with_waits(self.aim(known, session, change))));
         let series = self.series(new, "new", &aims);
         series.provoker.judge.assume_passing();
         let mut missing = aims.iter().filter_map(Aim::test).find(|test| new.presence(test) != Presence::Selected);
@@ -332,12 +301,16 @@ impl Comparison {
         evidence.doubt = missing.map(|test| format!("the new version does not run the test {test}"));
         if let Some((known, aim)) = evidence.known.first().zip(aims.first()) {
             let not_reached = aim.not_reached(series.provoker.search().seen()).map(str::to_owned);
-            evidence.doubt = evidence.doubt.take().or_else(|| doubt(known, change, not_reached));
-            evidence.costs = costs(known, change);
+            evidence.doubt = evidence.doubt.take().or_else(|| known.doubt(change, not_reached));
+            if known.needs_late_task && evidence.doubt.is_none() && series.failures().is_empty() {
+                evidence.doubt = self.hold(new, aim)?.filter(|(_, is_ignored)| *is_ignored).map(|(at, _)| {
+                    format!("the test now passes even if the task at {at} never continues; the old one needed its work")
+                });
+            }
+            evidence.costs = known.costs(change);
         }
         evidence.others = mem::take(&mut *series.others());
 
-        let sources = schedules::sources(session.source_root());
         let before = evidence.before.iter().map(|it| Aim::new(it, &sources, change));
         let all = Vec::from_iter(aims.iter().cloned().chain(before));
         let place = |done: &Done| all.iter().position(|aim| done.verdict.is(aim));
@@ -365,38 +338,6 @@ impl Comparison {
         other.session().options.observer.phase("trying the failure in another version", direct)?;
         Ok(series.has_shown(aim))
     }
-}
-
-/// Why passing runs of the new version do not show that `known` is fixed.
-fn doubt(known: &Known, change: &Change, not_reached: Option<String>) -> Option<String> {
-    let assertion = known.saved.failure().and_then(|it| it.at.as_deref()).filter(|at| change.edits_assertion(at));
-    let doubts = [
-        (known.new.skipped > 0 && known.old.skipped == 0).then(|| "the test now skips itself in some runs".into()),
-        known.needs_other_program().filter(|_| change.has_same_program()).map(Into::into),
-        assertion
-            .filter(|_| known.needs_other_program().is_some())
-            .map(|at| format!("the change edits the assertion at {at}")),
-        not_reached.map(|function| format!("the test no longer runs `{function}`, which took part in the failure")),
-    ];
-    doubts.into_iter().flatten().next()
-}
-
-fn costs(known: &Known, change: &Change) -> Vec<String> {
-    let edited = known.saved.failure().and_then(|it| it.at.as_deref()).and_then(|at| {
-        let what = if change.edits_assertion(at) { "assertion" } else { "test around the assertion" };
-        let lines = String::from_iter(change.edits_around(at).iter().take(MAX_EDITS).map(|line| format!("\n{line}")));
-        let is_shown = change.edits_assertion(at) || change.has_same_program() && !lines.is_empty();
-        is_shown.then(|| format!("the {what} at {at} has changed; check that it still tests what it should{lines}"))
-    });
-    let warnings = known.new.warnings.values().filter(|it| !known.old.warnings.contains_key(it.detector));
-    let warnings =
-        warnings.map(|it| format!("new warning: {} at {}: {}", it.detector, it.src().unwrap_or("?"), it.title));
-    // No run shows these two: a simulation has one memory ordering, and Go's recovered panics are not recorded.
-    let ordering = change.adds_word(&["Relaxed", "Acquire", "Release", "AcqRel"]).filter(|at| at.contains(".rs:"));
-    let ordering = ordering.map(|at| format!("{at} has a weak memory ordering, which the search does not explore"));
-    let recovery = change.adds_word(&["recover", "catch_unwind"]);
-    let recovery = recovery.map(|at| format!("panics are now recovered at {at}, so what caused them may still happen"));
-    edited.into_iter().chain(warnings).chain(ordering).chain(recovery).collect()
 }
 
 /// Runs all tests once without injections, including those that cannot be simulated.

@@ -34,6 +34,8 @@ pub(crate) enum Try<'a> {
     Exact(&'a Aim),
     /// A directed run, with this recipe or a new one.
     Around(&'a Aim, Option<u64>),
+    /// The seed and the test of a known failure, with another plan.
+    With(&'a Aim, &'a [Injection]),
 }
 
 /// The results of the directed runs for one known failure.
@@ -49,8 +51,8 @@ pub(crate) struct Tally {
     pub(crate) events: usize,
     /// The runs in which the test skipped itself.
     pub(crate) skipped: u64,
-    /// By detector, the first warning of the runs that passed without delays.
-    pub(crate) warnings: BTreeMap<&'static str, FindingNote>,
+    /// By detector and line, the first warning of the runs that passed without delays.
+    pub(crate) warnings: BTreeMap<(&'static str, Option<String>), FindingNote>,
 }
 
 /// What the runs that were discarded have shown.
@@ -143,6 +145,7 @@ impl<'t> Series<'t> {
         let (seed, test, injections) = match next {
             Try::Search => (own, None, self.provoker.search().plan(self.searched.fetch_add(1, Relaxed), own)),
             Try::Exact(aim) => (aim.seed, aim.test(), aim.exact()),
+            Try::With(aim, plan) => (aim.seed, aim.test(), plan.to_vec()),
             Try::Around(aim, recipe) => {
                 let mut plan = self.provoker.search().plan_around(aim, recipe.unwrap_or(own), own);
                 // These also show which lines the test reaches.
@@ -151,7 +154,10 @@ impl<'t> Series<'t> {
                 (own, aim.test(), plan)
             }
         };
-        let failure = if let Try::Exact(aim) | Try::Around(aim, _) = next { aim.failure.as_ref() } else { None };
+        let failure = match next {
+            Try::Search => None,
+            Try::Exact(aim) | Try::Around(aim, _) | Try::With(aim, _) => aim.failure.as_ref(),
+        };
         Job {
             folder: self.directory.join((index + 1).to_string()),
             run: Run {
@@ -280,7 +286,10 @@ impl Strategy for Directing<'_> {
             let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
             let is_plain = !has_failed && done.verdict.provocation.injected == 0;
             for warning in findings.filter(|it| is_plain && it.severity == Severity::Warning) {
-                tally.warnings.entry(warning.detector).or_insert_with(|| warning.clone());
+                tally
+                    .warnings
+                    .entry((warning.detector, warning.src().map(Into::into)))
+                    .or_insert_with(|| warning.clone());
             }
             tally.events += done.outcome.traces.iter().map(|trace| trace.len()).sum::<usize>();
         }

@@ -5,11 +5,13 @@
 //! arrivals at those lines and near them. A number, the *recipe*, decides how. The same recipe makes a similar plan in
 //! every version, so the recipes that made the old version fail can be tried on the new one.
 
+mod forced;
+mod seen;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
 use std::mem::discriminant;
 
-use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::change::Change;
@@ -19,51 +21,12 @@ use super::plan::{Effect, Injection, Point, Rule};
 use super::schedule::{Failure, Schedule};
 use super::source::{self, Anchor, Sources};
 use super::steering::Random;
-use crate::model::Trace;
+
+pub use self::seen::Seen;
 
 /// A delay of up to this many times an added sleep only undoes that sleep. It must be longer than the sleep to reopen
 /// the window, but a much longer one could break a test that has a sound timeout.
 const DELAY_PER_SLEEP: u64 = 3;
-/// A wait can be in a loop, so the longest pause outlasts it this many times. No test waits for ten minutes.
-const WAITS_OUTLASTED: u64 = 1000;
-const MAX_PAUSE_NS: u64 = 600_000_000_000;
-/// This is enough for a few tasks to use up a few retries.
-const ARRIVALS_IN_TURNS: u64 = 60;
-
-/// What the runs of one version have executed.
-#[derive(Debug, Default)]
-pub struct Seen {
-    /// By "file:line", the most events in one trace.
-    lines: BTreeMap<String, u64>,
-    /// By "file:line", the longest sleep in ns.
-    sleeps: BTreeMap<String, u64>,
-    /// The same for timers.
-    timers: BTreeMap<String, u64>,
-}
-
-impl Seen {
-    /// Adds what a trace shows.
-    pub fn add(&mut self, trace: &Trace) {
-        let mut counts = FxHashMap::<&str, u64>::default();
-        trace.events().filter_map(|event| event.src()).for_each(|src| *counts.entry(src).or_default() += 1);
-        for (src, count) in counts {
-            self.lines.entry(src.to_owned()).and_modify(|most| *most = count.max(*most)).or_insert(count);
-        }
-        for (all, kind, field) in [(&mut self.sleeps, Kind::Sleep, "for"), (&mut self.timers, Kind::TimerSet, "after")]
-        {
-            let mut waits = FxHashMap::<&str, u64>::default();
-            waits.extend(trace.events_of(&[kind]).filter_map(|wait| Some((wait.src()?, wait.field(field)?))));
-            for (src, ns) in waits {
-                all.entry(src.to_owned()).and_modify(|longest| *longest = ns.max(*longest)).or_insert(ns);
-            }
-        }
-    }
-
-    /// Those of `lines` that have had an event.
-    fn among<'l>(&self, lines: impl IntoIterator<Item = &'l String>) -> Vec<&'l String> {
-        lines.into_iter().filter(|line| self.lines.contains_key(*line)).collect()
-    }
-}
 
 /// One entry of the schedule, in the current source.
 #[derive(Clone, Debug)]
@@ -95,6 +58,8 @@ pub struct Aim {
     nearby: BTreeMap<String, u64>,
     /// The lines of the program that the change has added or edited.
     added: Vec<String>,
+    /// By line of the program, the longest wait that the old version had there.
+    old_waits: BTreeMap<String, u64>,
     has_same_program: bool,
     /// The longest pause that a test must survive, if there is one.
     pause_ns: Option<u64>,
@@ -133,6 +98,7 @@ impl Aim {
             touched,
             nearby,
             added,
+            old_waits: BTreeMap::new(),
             has_same_program: change.has_same_program(),
             pause_ns: None,
         }
@@ -144,6 +110,14 @@ impl Aim {
         let mut origin = plan.map_or(Vec::new(), |plan| Aim::new(plan, sources, &Change::default()).exact());
         origin.retain(|injection| !injection.is_choice());
         Aim { origin, ..self }
+    }
+
+    /// Adds the waits of the old version, as a schedule with a delay of that length at each of their lines.
+    #[cfg(feature = "cli")]
+    pub(crate) fn after_waits(self, waits: &Schedule, sources: Sources<'_>) -> Aim {
+        let moved = Aim::new(waits, sources, &Change::default()).exact().into_iter();
+        let waits = moved.filter_map(|it| Some((it.rule.at?, it.rule.duration_ns)));
+        Aim { old_waits: waits.filter(|(at, _)| !source::is_test_code(at, sources)).collect(), ..self }
     }
 
     /// Gives the pauses of directed runs this length, instead of the margin that the old version had.
@@ -193,12 +167,13 @@ impl Aim {
     /// Whether a run's `doubt` can be dismissed, because its delays did no more than outlast a wait that the change has
     /// added to the program. `delay_ns` is the longest of them, and `seen` is of that run alone.
     pub fn dismisses(&self, doubt: &Doubt, delay_ns: u64, seen: &Seen) -> bool {
-        let is_undone = |ns: &u64| delay_ns <= ns.saturating_mul(DELAY_PER_SLEEP);
+        let waits = self.added_waits(seen);
+        let is_added = |line: &String| self.added.contains(line) || waits.iter().any(|(at, _)| *at == line);
         match doubt {
             // A wait that is longer than before is the fix for a test that needed a pause.
             _ if self.entries.iter().any(|it| matches!(it.injection.effect, Effect::Pause | Effect::Stall)) => false,
-            Doubt::Slept(line) | Doubt::Timeout(line) | Doubt::Deadline(line) if self.added.contains(line) => true,
-            _ if !self.added_waits(seen).into_iter().any(is_undone) => false,
+            Doubt::Slept(line) | Doubt::Timeout(line) | Doubt::Deadline(line) if is_added(line) => true,
+            _ if waits.iter().all(|(_, ns)| delay_ns > ns.saturating_mul(DELAY_PER_SLEEP)) => false,
             // An older limit is no excuse if it is longer than our delay. A sleep must be far longer, because the
             // program has work to do in it.
             Doubt::Slept(line) => seen.sleeps.get(line).is_some_and(|ns| ns / 10 >= delay_ns),
@@ -207,9 +182,11 @@ impl Aim {
         }
     }
 
-    /// The lengths of the sleeps and timers that have run at the added lines.
-    fn added_waits<'s>(&self, seen: &'s Seen) -> Vec<&'s u64> {
-        self.added.iter().filter_map(|line| seen.sleeps.get(line).or(seen.timers.get(line))).collect()
+    /// The lines at which the change has made the program wait, or wait much longer, each with the length in ns.
+    fn added_waits<'s>(&self, seen: &'s Seen) -> Vec<(&'s String, &'s u64)> {
+        // A random timeout can differ by less than this between two searches.
+        let is_longer = |line: &String, ns: u64| self.old_waits.get(line).is_some_and(|old| ns / 2 > *old);
+        seen.waits().filter(|(line, ns)| self.added.contains(line) || is_longer(line, **ns)).collect()
     }
 
     /// The schedule itself, as far as its lines can be found. With its seed, it repeats the failure in unchanged code.
@@ -233,7 +210,7 @@ impl Aim {
         // A sleep narrows a window between two tasks. A delay that is as long as the sleep, or longer, opens it again.
         let sleeps = self.added_waits(seen);
         let halves = 2 + random.below(2 * DELAY_PER_SLEEP - 1);
-        let undoing = random.pick(&sleeps).map(|ns| ns.saturating_mul(halves) / 2).filter(|ns| *ns > 0);
+        let undoing = random.pick(&sleeps).map(|(_, ns)| ns.saturating_mul(halves) / 2).filter(|ns| *ns > 0);
         let delay_ns = [undoing, undoing, None][random.below(3) as usize].unwrap_or(usual_ns);
         let delay = if random.below(4) == 0 { Effect::DelayTest } else { Effect::Delay };
         let [uses_delays, adds_line, samples_order] = [3, 2, 2].map(|one_in| random.below(one_in) == 0);
@@ -271,38 +248,6 @@ impl Aim {
         }
         plan.extend(samples_order.then(order::sample).into_iter().flatten());
         plan
-    }
-
-    /// Some directed runs force the order of the failure at every arrival, so that a bounded retry loses every round.
-    /// Others hold up one arrival for so long that any wait which the change has added runs out.
-    fn forced(&self, random: &mut Random, seen: &Seen) -> Option<Vec<Injection>> {
-        let (way, pause_ns) = (random.below(12), self.pause_ns?);
-        let ordered = self.entries.iter().filter(|entry| entry.injection.is_preemption());
-        // A failure that needs a delay has no order to force.
-        self.entries.iter().all(|entry| !entry.injection.takes_time()).then_some(())?;
-        let lines = seen.among(BTreeSet::from_iter(ordered.flat_map(|entry| &entry.lines).chain(&self.added)));
-        let rule = |at: &String| Rule { at: Some(at.clone()), point: Point::Sync, ..Rule::default() };
-        let once = |at, duration_ns, nth| {
-            vec![Injection { rule: Rule { duration_ns, nth: Some(nth), ..rule(at) }, effect: Effect::Pause }]
-        };
-        let (line, nth) = (*random.pick(&lines)?, 1 + random.below(2) * random.below(4));
-        Some(match way {
-            0 => lines.iter().flat_map(|at| at_every_point(&rule(at), Effect::Preempt { rank: None })).collect(),
-            // A rank that grows with each arrival makes the tasks take turns.
-            1 => (1..=ARRIVALS_IN_TURNS)
-                .flat_map(|nth| {
-                    at_every_point(&Rule { nth: Some(nth), ..rule(line) }, Effect::Preempt { rank: Some(nth) })
-                })
-                .collect(),
-            2 => at_every_point(&rule(line), order::LAST),
-            3 if pause_ns > 0 => once(line, pause_ns, nth),
-            4 => once(
-                line,
-                random.pick(&self.added_waits(seen))?.saturating_mul(WAITS_OUTLASTED).clamp(1, MAX_PAUSE_NS),
-                nth,
-            ),
-            _ => return None,
-        })
     }
 
     /// A nearby line that has run. The choice goes by the lines' keys, so a recipe picks the same line in every version.
@@ -411,6 +356,17 @@ mod tests {
             !aim.dismisses(&Doubt::TestDelayed, 1, &Seen::default()),
             "a sleep that did not run has hidden nothing"
         );
+    }
+
+    #[cfg(feature = "cli")]
+    #[test]
+    fn a_wait_that_has_grown_counts_as_added() {
+        let timer = |ns| seen(&[&format!(r#""kind":"timer.set","task":1,"after":{ns},"src":"a.go:2""#)]);
+        let wait = Injection::from(Rule { at: Some("a.go:2".into()), duration_ns: 100, ..Rule::default() });
+        let sources = |_: &str| Some(OLD.to_owned());
+        let aim = aim_at(OLD).after_waits(&Schedule::of(0, true, &[wait], &sources), &sources);
+        let expired = Doubt::Timeout("a.go:2".into());
+        assert!(aim.dismisses(&expired, u64::MAX, &timer(1000)) && !aim.dismisses(&expired, u64::MAX, &timer(150)));
     }
 
     #[test]

@@ -53,6 +53,12 @@ impl Change {
         })
     }
 
+    /// Whether "file:line" is new or edited.
+    #[cfg(feature = "cli")]
+    pub(crate) fn adds_line(&self, at: &str) -> bool {
+        self.added_lines().any(|(line, _)| line == at)
+    }
+
     /// The first new line that has one of these words.
     #[cfg(feature = "cli")]
     pub(crate) fn adds_word(&self, words: &[&str]) -> Option<String> {

@@ -42,6 +42,11 @@ impl Choice {
     }
 }
 
+/// A rule under which the first 64 arrivals at each line make the same choice, so that a bounded retry gains nothing.
+pub(super) fn stubborn(kind: Choice, draw: u64) -> super::plan::Injection {
+    super::plan::Injection::everywhere(Effect::Choose { kind, salt: (1 << 62) + draw % (1 << 32) })
+}
+
 /// One rule for each kind, which together make all choices of a run.
 #[cfg(feature = "cli")]
 pub(crate) fn all(seed: u64) -> Vec<super::plan::Injection> {

@@ -1,0 +1,118 @@
+//! What a comparison has learned about one failure of the old version, and what that says about a change.
+
+use crate::engine::campaign::Done;
+use crate::engine::schedules;
+use crate::engine::series::Tally;
+use crate::engine::verdict::Provocation;
+use crate::explore::change::Change;
+use crate::explore::is_test_code;
+use crate::explore::schedule::Schedule;
+use crate::report::{FindingNote, twin};
+use crate::runner::Error;
+use crate::runner::session::Session;
+
+/// How many changed lines of a test the answer shows, and how many warnings.
+const MAX_EDITS: usize = 12;
+const MAX_WARNINGS: usize = 5;
+
+/// A failure of the old version.
+pub(crate) struct Known {
+    pub(crate) saved: Schedule,
+    /// The plan that found it.
+    pub(super) origin: Schedule,
+    pub(crate) cause: String,
+    pub(crate) provocation: Provocation,
+    pub(crate) deciding: Option<twin::Cause>,
+    /// Whether a detector has proved it from events of the program, so that no change to a test can fix it.
+    is_proved_in_program: bool,
+    /// Whether the old test fails if the task that was late never continues.
+    pub(super) needs_late_task: bool,
+    /// Its directed runs in each version.
+    pub(crate) old: Tally,
+    pub(crate) new: Tally,
+    /// Whether any run of the new version had it.
+    pub(crate) has_recurred: bool,
+}
+
+impl Known {
+    /// Returns `None` if the run did not fail.
+    pub(super) fn new(done: &Done, session: &Session) -> Result<Option<Known>, Error> {
+        let (cause, provocation, origin) =
+            (done.verdict.cause(), done.verdict.provocation.clone(), done.origin(session));
+        let (old, new) = Default::default();
+        let sources = schedules::sources(session.source_root());
+        let is_proved_in_program = done.verdict.failure.as_ref().is_some_and(|(cause, _)| {
+            !cause.is_assertion() && cause.finding().1.is_some_and(|at| !is_test_code(at, &sources))
+        });
+        Ok(done.to_saved(session)?.map(|saved| Known {
+            saved,
+            origin,
+            cause,
+            provocation,
+            deciding: done.verdict.deciding.clone(),
+            is_proved_in_program,
+            needs_late_task: false,
+            old,
+            new,
+            has_recurred: false,
+        }))
+    }
+
+    /// Why a change to tests alone cannot be shown to fix it.
+    pub(crate) fn needs_other_program(&self) -> Option<&'static str> {
+        match &self.deciding {
+            Some(cause) if !cause.is_race_in_program && !self.is_proved_in_program => None,
+            None if !self.is_proved_in_program => Some("only tests have changed, and the failure's cause is unknown"),
+            _ => Some("the test no longer shows this failure; the program still has it"),
+        }
+    }
+
+    /// Whether the runs are evidence that this failure is gone, whatever other failures remain.
+    pub(crate) fn is_gone(&self) -> bool {
+        !self.has_recurred && self.old.same.is_gone_in(self.new.same)
+    }
+
+    pub(super) fn has_edited_assertion(&self, change: &Change) -> bool {
+        self.saved.failure().and_then(|it| it.at.as_deref()).is_some_and(|at| change.edits_assertion(at))
+    }
+
+    /// Why passing runs of the new version do not show that this failure is fixed.
+    pub(super) fn doubt(&self, change: &Change, not_reached: Option<String>) -> Option<String> {
+        let assertion = self.saved.failure().and_then(|it| it.at.as_deref()).filter(|at| change.edits_assertion(at));
+        let doubts = [
+            (self.new.skipped > 0 && self.old.skipped == 0).then(|| "the test now skips itself in some runs".into()),
+            self.needs_other_program().filter(|_| change.has_same_program()).map(Into::into),
+            assertion
+                .filter(|_| self.needs_other_program().is_some())
+                .map(|at| format!("the change edits the assertion at {at}")),
+            not_reached.map(|function| format!("the test no longer runs `{function}`, which took part in the failure")),
+        ];
+        doubts.into_iter().flatten().next()
+    }
+
+    /// What the change costs, even if it is a fix.
+    pub(super) fn costs(&self, change: &Change) -> Vec<String> {
+        let edited = self.saved.failure().and_then(|it| it.at.as_deref()).and_then(|at| {
+            let what = if change.edits_assertion(at) { "assertion" } else { "test around the assertion" };
+            let lines =
+                String::from_iter(change.edits_around(at).iter().take(MAX_EDITS).map(|line| format!("\n{line}")));
+            let is_shown = change.edits_assertion(at) || change.has_same_program() && !lines.is_empty();
+            is_shown.then(|| format!("the {what} at {at} has changed; check that it still tests what it should{lines}"))
+        });
+        let describe = |warning: &FindingNote| {
+            let (FindingNote { detector, title, .. }, at) = (warning, warning.src().unwrap_or("?"));
+            match self.old.warnings.keys().any(|(old, _)| old == detector) {
+                false => Some(format!("new warning: {detector} at {at}: {title}")),
+                true => change.adds_line(at).then(|| format!("the {detector} warning has moved to {at}: {title}")),
+            }
+        };
+        let warnings = self.new.warnings.values().filter_map(describe).take(MAX_WARNINGS);
+        // No run shows these two: a simulation has one memory ordering, and Go's recovered panics are not recorded.
+        let ordering = change.adds_word(&["Relaxed", "Acquire", "Release", "AcqRel"]).filter(|at| at.contains(".rs:"));
+        let ordering = ordering.map(|at| format!("{at} has a weak memory ordering, which the search does not explore"));
+        let recovery = change.adds_word(&["recover", "catch_unwind"]);
+        let recovery =
+            recovery.map(|at| format!("panics are now recovered at {at}, so what caused them may still happen"));
+        edited.into_iter().chain(warnings).chain(ordering).chain(recovery).collect()
+    }
+}
