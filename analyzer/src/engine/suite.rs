@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use std::{fs, mem};
 
-use self::test::{Searched, Step};
+use self::test::{Searched, Step, TestResult};
 use super::blame::inquiry::{Blame, Opinion};
 use super::campaign::{Campaign, Done, Event, Job, Next, Plan, Strategy};
 use super::provoker::Provoker;
@@ -86,9 +86,16 @@ impl<'t> Suite<'t> {
         lock(&self.state)
     }
 
+    /// The same, with a verdict for the tests that would have had more runs first.
+    pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
+        let mut state = self.state();
+        (0..state.tests.len()).for_each(|index| self.acquit(&mut state, index));
+        state
+    }
+
     /// Takes the first run of each failure out of the results.
     pub(crate) fn take_failures(&self) -> Vec<Done> {
-        self.state().tests.iter_mut().flat_map(|test| mem::take(&mut test.failures)).collect()
+        self.conclude().tests.iter_mut().flat_map(|test| mem::take(&mut test.failures)).collect()
     }
 
     pub(crate) fn elapsed(&self) -> Duration {
@@ -164,7 +171,10 @@ impl<'t> Suite<'t> {
         state.shares.tests[index].is_exclusive |= done.outcome.has_written;
         let test = &mut state.tests[index];
         match step {
-            Step::Opinion(opinion) => (self.hear(state, index, opinion, &done), Some(done)),
+            Step::Opinion(opinion) => {
+                self.hear(state, index, opinion, &done);
+                (Ending::Other, Some(done))
+            }
             _ if done.outcome.end == End::Interrupted => (self.set_aside(test, step, &done), Some(done)),
             Step::Together => {
                 done.outcome.traces.clear();
@@ -194,20 +204,27 @@ impl<'t> Suite<'t> {
     }
 
     /// Learns from a second opinion on the test at `index`.
-    fn hear(&self, state: &mut State, index: usize, opinion: Opinion, done: &Done) -> Ending {
+    fn hear(&self, state: &mut State, index: usize, opinion: Opinion, done: &Done) {
         let test = &mut state.tests[index];
         let has_passed = opinion.has_passed(&done.outcome, test.id.name.as_deref(), self.target.session().checks());
         match test.inquiry.answer(opinion, has_passed) {
             Some(Blame::Isolation | Blame::Neighbors) => self.rejoin(state, index),
-            Some(Blame::Recorder) => test.differs_when_recorded(),
-            Some(Blame::Simulator) => {
-                test.differs_in_simulation(self.provoker());
-                state.shares.restart(index);
-                return Ending::New;
-            }
+            Some(blame) => test.suspect = Some(blame),
             None => test.plan_next_opinion(),
         }
-        Ending::Other
+    }
+
+    /// Takes back the failures of a test that has passed only without the simulator.
+    fn acquit(&self, state: &mut State, index: usize) {
+        let test = &mut state.tests[index];
+        match test.suspect.take().filter(|_| test.result() == TestResult::Fails) {
+            Some(Blame::Recorder) => test.differs_when_recorded(),
+            Some(_) => {
+                test.differs_in_simulation(self.provoker());
+                state.shares.restart(index);
+            }
+            None => {}
+        }
     }
 
     fn set_aside(&self, test: &mut Searched, step: Step, done: &Done) -> Ending {
@@ -260,13 +277,13 @@ impl<'t> Suite<'t> {
             state.shares.tests[index].is_settled = self.is_group_settled(state, index);
             return;
         }
+        let test = &state.tests[index];
+        let has_enough = test.runs >= tuning::RUNS_BEFORE_OPINION.min(self.options.most_runs) || !test.has_choices;
+        if has_enough {
+            self.acquit(state, index);
+        }
         let (test, share) = (&mut state.tests[index], &mut state.shares.tests[index]);
-        let is_costly = share.spent > self.options.time.mul_f64(tuning::SHARE_BEFORE_OPINION);
-        if test.runs >= tuning::RUNS_BEFORE_OPINION
-            || is_costly
-            || !test.has_choices
-            || test.runs >= self.options.most_runs
-        {
+        if has_enough || share.spent > self.options.time.mul_f64(tuning::SHARE_BEFORE_OPINION) {
             test.ask_for_opinions(self.target.sharing() != Sharing::Never, self.target.session().is_go());
         }
         test.repeat_early_failures();

@@ -67,7 +67,7 @@ pub(super) struct Found {
 impl Summary {
     /// Takes the failures out of `suite`.
     pub(super) fn new(suite: &Suite<'_>, launcher: &Launcher, seed: u64, values: When) -> Result<Summary, Failure> {
-        let (state, session) = (&mut *suite.state(), launcher.session());
+        let (state, session) = (&mut *suite.conclude(), launcher.session());
         let mut summary = Summary {
             tests: Vec::new(),
             saved: Vec::new(),

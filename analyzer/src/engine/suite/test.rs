@@ -7,7 +7,7 @@ use std::{fs, mem};
 use peerscope_format::value::Value;
 
 use crate::detect::finding::{Class, Severity};
-use crate::engine::blame::inquiry::{Inquiry, Opinion};
+use crate::engine::blame::inquiry::{Blame, Inquiry, Opinion};
 use crate::engine::campaign::Done;
 use crate::engine::provoker::Provoker;
 use crate::explore::novelty::Novelty;
@@ -79,6 +79,8 @@ pub(crate) struct Searched {
     /// Why it is repeated in real time, if it is.
     pub(crate) real_time: Option<String>,
     pub(crate) inquiry: Inquiry,
+    /// What the inquiry has blamed, while a further seed may still pass.
+    pub(super) suspect: Option<Blame>,
     /// Why it cannot be searched, if so.
     pub(crate) obstacle: Option<String>,
     /// Whether another seed can change anything.
@@ -114,6 +116,7 @@ impl Searched {
             warnings: Vec::new(),
             real_time: None,
             inquiry: Inquiry::default(),
+            suspect: None,
             obstacle: None,
             has_choices: true,
             is_replaced: false,
@@ -156,7 +159,7 @@ impl Searched {
 
     /// Whether it has a failure that no second opinion will take back.
     pub(super) fn has_certain_failure(&self) -> bool {
-        let is_examined = self.has_asked && self.steps.is_empty() || self.real_time.is_some();
+        let is_examined = self.has_asked && self.steps.is_empty() && self.suspect.is_none() || self.real_time.is_some();
         self.result() == TestResult::Flaky && self.steps.is_empty() || self.result() == TestResult::Fails && is_examined
     }
 
@@ -270,12 +273,12 @@ impl Searched {
 
     /// Whether it has only failed so far. To call it `fails` takes more runs, and the second opinions.
     pub(super) fn awaits_opinions(&self) -> bool {
-        self.result() == TestResult::Fails && self.real_time.is_none() && !self.has_asked
+        self.result() == TestResult::Fails && self.real_time.is_none() && (!self.has_asked || self.suspect.is_some())
     }
 
     /// Plans the runs that can show that a test which has only failed owes that to the way in which we run it.
     pub(super) fn ask_for_opinions(&mut self, has_group: bool, is_go: bool) {
-        if !self.awaits_opinions() {
+        if !self.awaits_opinions() || self.has_asked {
             return;
         }
         self.has_asked = true;
@@ -303,21 +306,17 @@ impl Searched {
 
     /// Takes back the failures of a test that has just passed under the user's own command.
     pub(super) fn differs_when_recorded(&mut self) {
-        if self.passed == 0 {
-            self.differences = mem::take(&mut self.failures);
-            (self.runs, self.failed, self.passed) = (1, 0, 1);
-            self.obstacle = Some("it fails whenever Peerscope records it, and passes otherwise".into());
-        }
+        self.differences = mem::take(&mut self.failures);
+        (self.runs, self.failed, self.passed) = (1, 0, 1);
+        self.obstacle = Some("it fails whenever Peerscope records it, and passes otherwise".into());
     }
 
-    /// Takes back the failures of a test that has just passed in real time, unless it has passed in simulation too.
+    /// Takes back the failures of a test that has passed in real time.
     pub(super) fn differs_in_simulation(&mut self, provoker: Arc<Provoker>) {
-        if self.passed == 0 {
-            self.differences = mem::take(&mut self.failures);
-            self.steps.clear();
-            self.real_time = Some("it fails in every simulated run, so the simulation differs".into());
-            (self.runs, self.failed, self.passed, self.has_choices, self.provoker) = (1, 0, 1, true, provoker);
-        }
+        self.differences = mem::take(&mut self.failures);
+        self.steps.clear();
+        self.real_time = Some("it fails in every simulated run, so the simulation differs".into());
+        (self.runs, self.failed, self.passed, self.has_choices, self.provoker) = (1, 0, 1, true, provoker);
     }
 }
 
