@@ -37,10 +37,15 @@ pub(crate) fn of_outcome(outcome: &Outcome, options: &Options) -> Option<(Cause,
     of(outcome.end, Some(Ok(all)), options).filter(|_| outcome.end != End::Interrupted)
 }
 
+/// Whether the findings of a detector only repeat a test's own verdict.
+pub(super) fn is_assertion(detector: &str) -> bool {
+    matches!(detector, TEST_FAILED | "task-panicked")
+}
+
 impl Cause {
     /// Whether the test failed by its own verdict, and no detector found why.
     pub(crate) fn is_assertion(&self) -> bool {
-        matches!(self.finding().0, None | Some(TEST_FAILED | "task-panicked"))
+        self.finding().0.is_none_or(is_assertion)
     }
 
     /// The detector and the line of the root cause, if there was a finding.

@@ -297,7 +297,10 @@ impl Comparison {
             failures.into_iter().for_each(|done| series.add(done));
             evidence.suite_runs = runs;
         }
-        known.iter_mut().zip(&aims).for_each(|(known, aim)| known.has_recurred = series.has_shown(aim));
+        known
+            .iter_mut()
+            .zip(&aims)
+            .for_each(|(known, aim)| known.has_recurred = series.has_shown(aim) || known.new.same.failed > 0);
         evidence.doubt = missing.map(|test| format!("the new version does not run the test {test}"));
         if let Some((known, aim)) = evidence.known.first().zip(aims.first()) {
             let not_reached = aim.not_reached(series.provoker.search().seen()).map(str::to_owned);

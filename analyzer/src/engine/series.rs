@@ -11,6 +11,7 @@ use std::time::Duration;
 use std::{fs, mem};
 
 use super::campaign::{Campaign, Done, Job, Next, Plan, Strategy};
+use super::causes;
 use super::provoker::Provoker;
 use super::verdict::Verdict;
 use crate::detect::finding::Severity;
@@ -43,8 +44,10 @@ pub(crate) enum Try<'a> {
 pub(crate) struct Tally {
     /// The runs that failed in any way.
     pub(crate) any: Count,
-    /// The runs that had this very failure. A run with another failure is not counted, because that may have hidden it.
+    /// The runs that had this very failure. A run with another failure is not counted if that may have hidden it.
     pub(crate) same: Count,
+    /// The latest time in a run at which a detector has proved the failure. A longer run would have shown it.
+    proved_by_ns: Option<u64>,
     /// The recipes of the runs that failed.
     recipes: Vec<u64>,
     /// The number of events in all runs.
@@ -219,8 +222,9 @@ impl<'t> Series<'t> {
         (aims, known): (&[Aim], &[Tally]),
         is_enough: &(dyn Fn(usize, &Tally) -> bool + Sync),
     ) -> Result<Vec<Tally>, Error> {
-        let start = |index| Tally {
+        let start = |index: usize| Tally {
             recipes: known.get(index).map_or(Vec::new(), |it: &Tally| it.recipes.clone()),
+            proved_by_ns: known.get(index).and_then(|it| it.proved_by_ns),
             ..Tally::default()
         };
         let directing =
@@ -274,16 +278,21 @@ impl Strategy for Directing<'_> {
     fn finished(&self, (index, recipe): Self::Key, done: Result<Done, Error>) -> Result<(), Error> {
         let done = done?;
         if done.outcome.end != End::Interrupted && !done.outcome.reports.is_empty() {
-            let (has_failed, is_same) = (done.verdict.has_failed(), done.verdict.is(&self.aims[index]));
+            let (has_failed, aim) = (done.verdict.has_failed(), &self.aims[index]);
+            let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
+            // A detector's finding counts wherever it is in the report, but any error can lead to an assertion.
+            let is_proof = |it: &&FindingNote| has_failed && !causes::is_assertion(it.detector);
+            let proof = findings.clone().filter(is_proof).find(|it| aim.is_same(Some(it.detector), it.src()));
+            let is_same = done.verdict.is(aim) || proof.is_some();
             let tally = &mut lock(&self.tallies)[index];
             tally.any.add(has_failed);
-            if is_same || !has_failed {
+            tally.proved_by_ns = tally.proved_by_ns.max(proof.map(|it| it.ts));
+            if is_same || !has_failed || tally.proved_by_ns.is_some_and(|ns| done.outcome.simulated_ns > ns) {
                 tally.same.add(is_same);
             }
             tally.recipes.extend(recipe.or(done.run.seed).filter(|_| has_failed));
             tally.skipped +=
                 u64::from(done.outcome.tests.iter().any(|test| test.verdict == verdicts::Verdict::Skipped));
-            let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
             let is_plain = !has_failed && done.verdict.provocation.injected == 0;
             for warning in findings.filter(|it| is_plain && it.severity == Severity::Warning) {
                 tally

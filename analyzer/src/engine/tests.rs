@@ -134,6 +134,12 @@ fn a_failure_that_comes_from_the_way_we_run_a_test_does_not_count() {
 }
 
 #[test]
+fn a_slow_test_gets_more_seeds_before_the_simulation_is_blamed() {
+    let test = FakeTest { cost: TIME / 20, ..FakeTest::new("A", |now| now.seed.filter(|it| *it < 5).map(|_| 10)) };
+    search(&[test], |tests, _| assert_eq!(results(tests), ["A flaky"]));
+}
+
+#[test]
 fn a_command_runs_again_without_the_tests_that_fail_only_in_simulation() {
     let target = Fake::new(&[
         FakeTest::new("A", |now| now.seed.map(|_| 10)),
@@ -205,7 +211,15 @@ fn a_failure_among_other_tests_is_reduced_to_the_pair() {
 }
 
 /// Compares two versions. Also returns the cause of the new one's failure, and whether that is a known one.
-fn compare(old: &[FakeTest], new: &[FakeTest], saved: &[Saved]) -> (Evidence, Option<(String, bool)>) {
+fn compare(old: &[FakeTest], new: &[FakeTest], saved: &[Saved]) -> Compared {
+    let mut change = Change::default();
+    change.has_other_program_files = true;
+    compare_as(&change, old, new, saved)
+}
+
+type Compared = (Evidence, Option<(String, bool)>);
+
+fn compare_as(change: &Change, old: &[FakeTest], new: &[FakeTest], saved: &[Saved]) -> Compared {
     let directory = tempfile::tempdir().unwrap();
     let comparison = Comparison {
         time: 100 * TIME,
@@ -216,10 +230,8 @@ fn compare(old: &[FakeTest], new: &[FakeTest], saved: &[Saved]) -> (Evidence, Op
         faults: Vec::new(),
         directory: directory.path().into(),
     };
-    let mut change = Change::default();
-    change.has_other_program_files = true;
-    let mut evidence = comparison.examine_old(&Fake::new(old), saved, &change).unwrap();
-    let failure = comparison.examine_new(&Fake::new(new), &change, &mut evidence).unwrap();
+    let mut evidence = comparison.examine_old(&Fake::new(old), saved, change).unwrap();
+    let failure = comparison.examine_new(&Fake::new(new), change, &mut evidence).unwrap();
     (evidence, failure.first().map(|(done, is_known)| (done.verdict.cause(), *is_known)))
 }
 
@@ -247,6 +259,14 @@ fn a_longer_wait_is_a_fix_only_beyond_the_pause() {
     let (evidence, failure) =
         compare(&old, &[FakeTest::new("A", |now| (now.paused.as_millis() >= 100).then_some(10))], &[]);
     assert!(failure.is_none() && evidence.known[0].is_gone());
+}
+
+#[test]
+fn a_test_that_no_longer_needs_the_late_task_is_no_fix() {
+    let old = [FakeTest::new("A", |now| (now.paused.as_millis() >= 3).then_some(10))];
+    let doubt = |new| compare_as(&Change::default(), &old, &[FakeTest::new("A", new)], &[]).0.doubt;
+    assert!(doubt(passes).unwrap().starts_with("the test now passes even if the task at a.go:4 never continues"));
+    assert_eq!(doubt(|now| (now.paused.as_secs() >= 5).then_some(10)), None);
 }
 
 #[test]

@@ -161,14 +161,15 @@ impl Setup {
                 runs_doc_tests,
                 observer: progress::STDERR,
             };
-            let launcher =
-                match Launcher::new(self.command.clone(), self.go.instrument(), self.settings.clone(), options) {
-                    Ok(launcher) => launcher,
-                    Err(error) => {
-                        (failure, messages) = (error.into(), None);
-                        continue;
-                    }
-                };
+            let mut settings = self.settings.clone();
+            settings.options.predict |= self.go.project(&self.command).is_none();
+            let launcher = match Launcher::new(self.command.clone(), self.go.instrument(), settings, options) {
+                Ok(launcher) => launcher,
+                Err(error) => {
+                    (failure, messages) = (error.into(), None);
+                    continue;
+                }
+            };
             let source_root = entered.original(launcher.session().source_root().unwrap_or(Path::new(".")))?;
             let version = Version { launcher, source_root, _entered: entered };
             match version.launcher.build_failure()? {

@@ -58,7 +58,10 @@ impl Aim {
     /// Stops the task that was late in the failure, for longer than any test waits. Returns its line too.
     #[cfg(feature = "cli")]
     pub(crate) fn holding(&self) -> Option<(String, Vec<Injection>)> {
-        let late = self.exact().into_iter().find(|it| it.is_preemption() || it.effect == Effect::Pause)?;
+        let late = self
+            .exact()
+            .into_iter()
+            .find(|it| it.is_preemption() || matches!(it.effect, Effect::Pause | Effect::Delay))?;
         let at = late.rule.at?;
         let plan = pause(&at, MAX_PAUSE_NS, late.rule.nth.unwrap_or(1));
         Some((at, plan))
