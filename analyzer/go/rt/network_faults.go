@@ -8,6 +8,7 @@ package rt
 import (
 	"runtime"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -24,11 +25,15 @@ const (
 type server struct {
 	site     *Site
 	cutUntil uint64 // The end of its partition.
+
+	latest, latestAt uint64 // A hash of its latest datagram and the sender, and the time of that.
 }
 
 var (
 	servers              table[*server] // By socket.
 	hasSent              [2]bool        // On a stream, and as a datagram.
+	hasResent            bool
+	streamServers        = "\t" // The lines of those that have had a write, between tabs.
 	protocolNames        = [2]string{"streams", "datagrams"}
 	faultsOfEachProtocol = [2][]effect{{resets, partitions, arrivesLate, isSplit}, {partitions, isLost, arrivesLate, isRepeated}}
 )
@@ -73,8 +78,28 @@ func senderOrCreator() *G {
 	return g
 }
 
-func chooseFault(from, to *runtime.PeerscopeSocket, size int) (fault runtime.PeerscopeFault) {
-	target, protocol := serverOf(to), 0
+// note sets a key of the trace's header, from which the search learns what it can disturb.
+func note(key string, value interface{}) {
+	rec.Lock()
+	if rec.open {
+		rec.meta(key, value)
+	}
+	rec.Unlock()
+}
+
+// noteResending recognizes a program that expects datagrams to get lost: after a wait, it repeats its latest one.
+func noteResending(target *server, from *runtime.PeerscopeSocket, bytes []byte) {
+	const shortestWait = uint64(time.Millisecond)
+	sum := mix(from.ID, hashString(string(bytes)))
+	if !hasResent && sum == target.latest && now() >= target.latestAt+shortestWait {
+		hasResent = true
+		note("resends", true)
+	}
+	target.latest, target.latestAt = sum, now()
+}
+
+func chooseFault(from, to *runtime.PeerscopeSocket, bytes []byte) (fault runtime.PeerscopeFault) {
+	target, protocol, size := serverOf(to), 0, len(bytes)
 	if to.IsDatagram {
 		protocol = 1
 	}
@@ -91,11 +116,13 @@ func chooseFault(from, to *runtime.PeerscopeSocket, size int) (fault runtime.Pee
 	}
 	if !hasSent[protocol] {
 		hasSent[protocol] = true
-		rec.Lock()
-		if rec.open {
-			rec.meta(protocolNames[protocol], true)
-		}
-		rec.Unlock()
+		note(protocolNames[protocol], true)
+	}
+	if to.IsDatagram {
+		noteResending(target, from, bytes)
+	} else if !strings.Contains(streamServers, "\t"+target.site.Src+"\t") {
+		streamServers += target.site.Src + "\t"
+		note("stream_servers", streamServers)
 	}
 	for _, does := range faultsOfEachProtocol[protocol] {
 		// A Unix socket never loses, repeats or reorders a datagram, and one byte cannot be split.

@@ -1,8 +1,12 @@
 //! Which network faults to try on simulated sockets.
 //!
-//! By default only those that a protocol allows a healthy network: a stream can deliver its bytes late and in pieces,
-//! and a datagram can also be lost, repeated or overtaken. A test may assume that no connection breaks, so resets and
-//! partitions are added only on request.
+//! By default only those that loopback allows: a stream can deliver its bytes late and in pieces. Datagrams are lost,
+//! repeated or overtaken only in a program that resends them, or on request. A test may assume that no connection
+//! breaks, so resets and partitions always need a request.
+
+use std::collections::BTreeSet;
+
+use peerscope_format::value::Value;
 
 use super::plan::{Effect, Injection, Point, Rule};
 use super::steering::Random;
@@ -55,33 +59,43 @@ impl Fault {
 #[derive(Debug, Default)]
 pub(super) struct Network {
     pub(super) requested: Vec<Fault>,
-    has_streams: bool,
+    /// The lines of the servers that have had a write on a stream.
+    streams: BTreeSet<String>,
     has_datagrams: bool,
+    resends: bool,
 }
 
 impl Network {
     pub(super) fn learn(&mut self, trace: &Trace) {
-        let has = |key| trace.sources().iter().any(|source| source.header.meta(key).is_some());
-        self.has_streams |= has("streams");
-        self.has_datagrams |= has("datagrams");
+        for header in trace.sources().iter().map(|source| &source.header) {
+            if let Some(Value::Text(lines)) = header.meta("stream_servers") {
+                self.streams.extend(lines.split('\t').filter(|line| !line.is_empty()).map(str::to_owned));
+            }
+            self.has_datagrams |= header.meta("datagrams").is_some();
+            self.resends |= header.meta("resends").is_some();
+        }
     }
 
     pub(super) fn is_used(&self) -> bool {
-        self.has_streams || self.has_datagrams
+        !self.streams.is_empty() || self.has_datagrams && (self.resends || !self.requested.is_empty())
     }
 
-    /// A few faults of one kind, if the program has sockets.
+    /// A few faults of one kind, if [`Network::is_used`].
     pub(super) fn plan(&self, random: &mut Random, duration_ns: u64) -> Injection {
-        let mut faults = vec![Fault::Late];
-        faults.extend(self.has_streams.then_some(Fault::Split));
-        faults.extend(self.has_datagrams.then_some([Fault::Lose, Fault::Repeat]).into_iter().flatten());
+        let streams = Vec::from_iter(&self.streams);
+        let mut faults = Vec::from_iter((!streams.is_empty() || self.resends).then_some(Fault::Late));
+        faults.extend((!streams.is_empty()).then_some(Fault::Split));
+        faults.extend(self.resends.then_some([Fault::Lose, Fault::Repeat]).into_iter().flatten());
         faults.extend(&self.requested);
         let fault = faults[random.below(faults.len() as u64) as usize];
+        let spares_datagrams = self.has_datagrams && !self.resends && !self.requested.contains(&fault);
+        let at = spares_datagrams.then(|| random.pick(&streams)).flatten().map(|line| (*line).clone());
         // A test may write ten times or ten thousand, so the rates cover that range.
         let per_million = [300_000, 30_000, 3_000][random.below(3) as usize];
         // Only a split leaves the program's progress as it is.
         let limit = if fault == Fault::Split { 100 } else { 1 << random.below(4) };
         let rule = Rule {
+            at,
             point: Point::Request,
             per_million: Some(per_million),
             limit: Some(limit),
@@ -94,8 +108,6 @@ impl Network {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
 
     #[test]
@@ -104,10 +116,15 @@ mod tests {
             let effects = BTreeSet::from_iter((0..100).map(|seed| network.plan(&mut Random(seed), 5).effect));
             Vec::from_iter(effects)
         };
-        let streams = || Network { has_streams: true, ..Network::default() };
+        let streams = || Network { streams: ["a.go:1".into()].into(), ..Network::default() };
         assert_eq!(tried(streams()), [Fault::Late, Fault::Split].map(Effect::Network));
-        let datagrams = Network { has_datagrams: true, ..Network::default() };
-        assert_eq!(tried(datagrams), [Fault::Late, Fault::Lose, Fault::Repeat].map(Effect::Network));
         assert!(tried(Network { requested: vec![Fault::Reset], ..streams() }).contains(&Effect::Network(Fault::Reset)));
+        let datagrams = || Network { has_datagrams: true, ..Network::default() };
+        assert!(!datagrams().is_used());
+        assert_eq!(tried(Network { requested: vec![Fault::Repeat], ..datagrams() }), [Effect::Network(Fault::Repeat)]);
+        let resending = Network { resends: true, ..datagrams() };
+        assert_eq!(tried(resending), [Fault::Late, Fault::Lose, Fault::Repeat].map(Effect::Network));
+        let both = Network { has_datagrams: true, ..streams() };
+        assert_eq!(both.plan(&mut Random(1), 5).rule.at.as_deref(), Some("a.go:1"));
     }
 }

@@ -91,14 +91,14 @@ pub(crate) fn seed_or_new(seed: Option<u64>) -> u64 {
 #[derive(Clone, clap::Args)]
 #[group(skip)]
 pub(crate) struct Faults {
-    /// Also break simulated connections during --provoke, which a healthy test may not survive
+    /// Also try these faults on simulated sockets during --provoke, which a healthy test may not survive
     #[arg(long, value_name = "KINDS", value_delimiter = ',', requires = "provoke", requires = "simulate")]
-    #[arg(value_parser = PossibleValuesParser::new(["reset", "partition"]).try_map(fault))]
+    #[arg(value_parser = PossibleValuesParser::new(["reset", "partition", "lose", "repeat", "late"]).try_map(fault))]
     pub(crate) faults: Vec<Fault>,
 }
 
 fn fault(name: String) -> Result<Fault, &'static str> {
-    Fault::from_name(&name).ok_or("expected reset or partition")
+    Fault::from_name(&name).ok_or("expected reset, partition, lose, repeat or late")
 }
 
 /// How slow a machine the tests must survive.

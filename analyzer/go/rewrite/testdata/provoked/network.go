@@ -3,6 +3,7 @@ package provoked
 import (
 	"io"
 	"net"
+	"time"
 )
 
 // echoOnce reads a message with one Read, or as it should.
@@ -37,4 +38,20 @@ func sum(numbers ...byte) (total int) {
 		socket.ReadFrom(buffer)
 	}
 	return total
+}
+
+// pings sends a datagram twice, with a wait in between. It returns how many arrive.
+func pings() (count int) {
+	socket, _ := net.ListenPacket("udp", "127.0.0.1:0")
+	defer socket.Close()
+	for i := 0; i < 2; i++ {
+		socket.WriteTo([]byte{1}, socket.LocalAddr())
+		time.Sleep(time.Millisecond)
+	}
+	socket.SetReadDeadline(time.Now().Add(time.Second))
+	for ; ; count++ {
+		if _, _, err := socket.ReadFrom([]byte{0}); err != nil {
+			return count
+		}
+	}
 }

@@ -19,3 +19,9 @@ func TestRepeatedDatagram(t *testing.T) {
 		t.Fatalf("the sum is %d", total)
 	}
 }
+
+func TestResentDatagram(t *testing.T) {
+	if count := pings(); count > 2 {
+		t.Fatalf("%d pings", count)
+	}
+}

@@ -26,11 +26,11 @@ type PeerscopeFault struct {
 }
 
 // PeerscopeOnSend is set by the recorder in a provoked run.
-var PeerscopeOnSend func(from, to *PeerscopeSocket, size int) PeerscopeFault
+var PeerscopeOnSend func(from, to *PeerscopeSocket, bytes []byte) PeerscopeFault
 
-func (s *PeerscopeSocket) faultOf(to *PeerscopeSocket, size int) (fault PeerscopeFault) {
+func (s *PeerscopeSocket) faultOf(to *PeerscopeSocket, bytes []byte) (fault PeerscopeFault) {
 	if PeerscopeOnSend != nil && getg().sim.isUser {
-		fault = PeerscopeOnSend(s, to, size)
+		fault = PeerscopeOnSend(s, to, bytes)
 	}
 	return fault
 }
@@ -119,7 +119,7 @@ func (s *PeerscopeSocket) sendStream(bytes []byte) (n, errno int) {
 		return 0, simEAGAIN
 	}
 	bytes = bytes[:min(len(bytes), free)]
-	fault := s.faultOf(to, len(bytes))
+	fault := s.faultOf(to, bytes)
 	if fault.Resets {
 		s.reset()
 		to.reset()
@@ -153,7 +153,7 @@ func (s *PeerscopeSocket) sendDatagram(bytes []byte, address PeerscopeAddress) (
 	case to.queued > to.ReceiveBuffer && !to.IsUnix:
 		return len(bytes), 0, false
 	}
-	fault := s.faultOf(to, len(bytes))
+	fault := s.faultOf(to, bytes)
 	if !fault.IsLost {
 		to.deliver(bytes, from, fault.Late)
 	}
