@@ -9,7 +9,7 @@ use super::attempts::{Attempts, fails_alike, minimize};
 use super::schedules;
 use super::trial::{Setup, Trial};
 use crate::explore::choices::{self, Choice};
-use crate::explore::explain::{self, Deciding};
+use crate::explore::explain::{self, Deciding, MAX_DECIDING};
 use crate::explore::fairness::Baseline;
 use crate::explore::plan::{Effect, Injection, Rule};
 use crate::explore::tuning::experiment as tuning;
@@ -17,9 +17,6 @@ use crate::explore::{aim, order, schedule};
 use crate::report::twin::{Cause, PASSING};
 use crate::runner::Error;
 use crate::runner::target::Meeting;
-
-/// More injections than these are no cause that a reader could act on.
-pub(super) const MAX_DECIDING: usize = 4;
 
 /// How a run ended, compared with the failure that is being examined.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -44,16 +41,21 @@ impl Attempts<'_> {
         if best.delays() > 0 && best.fired.len() <= MAX_DECIDING {
             self.find_margin(best)?;
         }
-        if best.fired.len() > MAX_DECIDING || self.target.session().is_interrupted() {
+        // A sum of many random draws, for example, has no single one that decides.
+        let is_one_kind = best.plan.iter().all(|it| it.is_choice() && it.effect == best.plan[0].effect);
+        let is_few = best.fired.len() <= MAX_DECIDING;
+        if !(is_few || is_one_kind) || self.target.session().is_interrupted() {
             return Ok(None);
+        } else if is_few {
+            self.reduce_base(best)?;
+            // The simulators record more about a rule for one line, and a replay has the rules in this order.
+            let (setup, mut exact) = (best.setup.clone(), best.by_arrival());
+            exact.sort_by_key(schedule::position);
+            if !self.replace(best, (&setup, &exact), fails_alike)? {
+                return Ok(None);
+            }
         }
-        self.reduce_base(best)?;
-        // The simulators record more about a rule for one line, and a replay has the rules in this order.
-        let (setup, mut exact) = (best.setup.clone(), best.by_arrival());
-        exact.sort_by_key(schedule::position);
-        if !self.replace(best, (&setup, &exact), fails_alike)? {
-            return Ok(None);
-        }
+        let setup = best.setup.clone();
         // One that does not count has had its control, which is its twin.
         if best.counts() {
             let Some(twin) = self.keep_twin(&setup)? else { return Ok(None) };

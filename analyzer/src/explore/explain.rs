@@ -2,6 +2,8 @@
 //!
 //! An experiment has found that choice. The words add only what the failing run's events state.
 
+use std::collections::BTreeSet;
+
 use peerscope_format::vocabulary::Kind;
 
 use super::choices::Choice;
@@ -13,6 +15,9 @@ use crate::facts::Facts;
 use crate::model::{Event, Trace};
 use crate::report::twin::{Cause, CauseKind};
 use crate::text::duration;
+
+/// More injections than these are no cause that a reader could act on, unless they are all values of one kind.
+pub(crate) const MAX_DECIDING: usize = 4;
 
 const UNAWAITED: &str =
     "The test assumes that this task is done. Make it wait, unless the program promises to do that.";
@@ -49,7 +54,12 @@ impl<'t> Deciding<'t> {
             _ if self.needs_clock => described(value(Choice::Clock, event)),
             _ => described(self.pause(first)),
         };
-        if self.fired.len() > 1 {
+        if self.fired.len() > MAX_DECIDING {
+            let lines = BTreeSet::from_iter(self.fired.iter().filter_map(|it| it.exact.rule.at.as_deref()));
+            let more = if lines.len() > MAX_DECIDING { " and elsewhere" } else { "" };
+            let lines = Vec::from_iter(lines.into_iter().take(MAX_DECIDING)).join(", ");
+            cause.text = format!("many such choices at {lines}{more} decide the result together");
+        } else if self.fired.len() > 1 {
             cause.text += &format!(" (one of {} choices that it needs)", self.fired.len());
         }
         Some(cause)
