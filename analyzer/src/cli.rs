@@ -23,6 +23,7 @@ mod state;
 mod stats;
 mod stuck;
 mod test;
+mod versions;
 mod why;
 
 use std::ffi::OsString;
@@ -190,7 +191,7 @@ pub(crate) fn dispatch(args: &[OsString]) -> Exit {
     };
     let is_document = match &cli.command {
         Command::Test(args) => args.format != args::ReportFormat::Text,
-        Command::Search(args) => args.format != args::Format::Text,
+        Command::Search(args) => args.is_document(),
         Command::Confirm(args) => args.format != args::ReportFormat::Text,
         _ => false,
     };

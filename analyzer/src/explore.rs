@@ -43,7 +43,7 @@ pub(crate) use self::source::{is_test_code, start_of_tests};
 
 /// A trace of test `T`, from the fields of each event as JSON. Events are 10 ns apart.
 #[cfg(test)]
-fn trace_of(events: &[&str]) -> crate::model::Trace {
+pub(crate) fn trace_of(events: &[&str]) -> crate::model::Trace {
     let lines = events.iter().zip(1..).map(|(fields, at)| format!("{{\"ts\":{},\"test\":\"T\",{fields}}}\n", at * 10));
     crate::testing::trace_from_jsonl(&format!("{{\"peerscope\":1}}\n{}", String::from_iter(lines)))
 }

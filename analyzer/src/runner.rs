@@ -21,7 +21,7 @@ pub(crate) mod replay;
 mod run;
 mod scratch;
 pub(crate) mod session;
-mod shell;
+pub(crate) mod shell;
 pub(crate) mod simulation;
 pub(crate) mod supervisor;
 pub(crate) mod target;

@@ -2,8 +2,6 @@
 
 mod answer;
 mod compare;
-mod copy;
-mod versions;
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -11,6 +9,7 @@ use std::time::Duration;
 
 use super::args::selection::Selection;
 use super::args::{self, ReportFormat};
+use super::versions::Versions;
 use super::{Exit, Failure, output};
 use crate::engine::comparison::Comparison;
 use crate::engine::saved::Saved;
@@ -99,8 +98,8 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let (repeated, settings) = (args.selection.words(), args.selection.settings()?);
     let given = args.schedule.as_deref().map(Saved::load).transpose()?;
     let versions = match &args.patch {
-        Some(patch) => versions::Versions::with_patch(patch)?,
-        None => versions::Versions::against(&args.against)?,
+        Some(patch) => Versions::with_patch(patch)?,
+        None => Versions::against(&args.against, "--against", "give the change as --patch FILE")?,
     };
     let directory = cache::run_directory(args.output.as_deref())?;
     let comparison = Comparison {

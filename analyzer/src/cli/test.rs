@@ -186,8 +186,12 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         format!("{phase}, {} s  {}", begin.elapsed().as_secs(), clip(&Escaped(last).to_string(), 48))
     };
     let (variables, has_started) = (plan.as_slice(), Some(&has_started));
-    let run =
+    let mut run =
         Run { seed, variables, echo: args.verbose, has_started, jobs, is_together: args.together, ..Run::default() };
+    // A saved failure names its tests.
+    if let Some(failure) = schedule.as_ref().and_then(|(_, it)| it.failure()) {
+        (run.test, run.others, run.shuffle) = (failure.test.as_deref(), &failure.others, failure.shuffle);
+    }
     let remove_if_empty = |_: &Error| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
     let detailed;
     let (outcome, replays) = if args.simulation.simulate {

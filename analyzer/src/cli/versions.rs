@@ -1,7 +1,9 @@
-//! The two versions that `confirm` compares: where they come from, and in which directory each one runs.
+//! The two versions that `confirm` and `search --changed-since` compare: where they come from, and in which directory each one runs.
 //!
 //! A version is the working tree with some files replaced. If no file is replaced, it runs in the working tree, and
 //! otherwise in a copy. Git is used only through commands that write nothing to the repository.
+
+mod copy;
 
 use std::ffi::{OsStr, OsString};
 use std::io::{self, Read};
@@ -11,10 +13,12 @@ use std::{env, fs};
 
 use peerscope_analyzer::explore::change::{self, Change};
 
-use super::copy::{self, Files, ProjectCopy};
+use self::copy::ProjectCopy;
 use crate::cli::Failure;
 use crate::engine::saved::relative;
 use crate::runner::cache;
+
+pub(super) use self::copy::Files;
 
 const MAX_PATCH: u64 = 64 << 20;
 const WORKING_TREE: &str = "the working tree";
@@ -24,7 +28,7 @@ pub(super) struct Versions {
     here: PathBuf,
     root: PathBuf,
     /// The contents of the files that differ, in each version.
-    old: Files,
+    pub(super) old: Files,
     pub(super) new: Files,
     /// The source files that git does not track. They may be a part of the fix, or older than it.
     untracked: Vec<PathBuf>,
@@ -33,14 +37,13 @@ pub(super) struct Versions {
 }
 
 impl Versions {
-    /// The git `revision` is the old version, and the working tree is the new one.
-    pub(super) fn against(revision: &str) -> Result<Versions, Failure> {
+    /// The git `revision` is the old version, and the working tree is the new one. The other arguments are for errors.
+    pub(super) fn against(revision: &str, option: &str, without_git: &str) -> Result<Versions, Failure> {
         let here = working_directory()?;
-        let no_git = |why| Failure::Input(format!("{why}; without a git repository, give the change as --patch FILE"));
+        let no_git = |why| Failure::Input(format!("{why}; without a git repository, {without_git}"));
         let root = repository(&here).map_err(no_git)?;
         let commit = git(&root, ["rev-parse", "--verify", "--end-of-options", &format!("{revision}^{{commit}}")]);
-        let commit =
-            commit.map_err(|_| Failure::Input(format!("invalid --against `{revision}`: expected a commit")))?;
+        let commit = commit.map_err(|_| Failure::Input(format!("invalid {option} `{revision}`: expected a commit")))?;
         let commit = String::from_utf8_lossy(&commit).trim().to_owned();
         let mut versions = Versions::new(here, root, [revision.into(), WORKING_TREE.into()]);
         versions.add_changes(Path::new(""), &commit)?;
@@ -181,7 +184,7 @@ impl Entered<'_> {
         let Some(copy) = &self.copy else { return Ok(directory.to_owned()) };
         let inside = directory.strip_prefix(&copy.base).map(|rest| Path::new("/").join(rest));
         inside.map_err(|_| {
-            let advice = "run `confirm` in the project, and use no absolute path in the command";
+            let advice = "run Peerscope in the project, and use no absolute path in the command";
             Failure::Input(format!("the command builds {} in both versions; {advice}", directory.display()))
         })
     }
@@ -241,7 +244,8 @@ fn git_command(directory: &Path) -> Command {
 
 /// What git printed, or the first line of its error.
 fn output_of(command: &mut Command) -> Result<Vec<u8>, String> {
-    let done = command.output().map_err(|error| format!("cannot run git, which `confirm` needs: {error}"))?;
+    let done =
+        command.output().map_err(|error| format!("cannot run git, which is needed to compare versions: {error}"))?;
     let error = String::from_utf8_lossy(&done.stderr);
     let why = error.lines().next().unwrap_or_default().trim_start_matches("fatal: ").trim_start_matches("error: ");
     if done.status.success() { Ok(done.stdout) } else { Err(why.to_owned()) }

@@ -120,6 +120,19 @@ impl Done {
         Ok(Some(saved::describe(schedule, failure, session, (&self.run(), &self.outcome))))
     }
 
+    /// The same, also for a run in real time. Its schedule then only identifies the failure.
+    pub(crate) fn to_any_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
+        let Some(failure) = self.verdict.failure.clone().filter(|_| self.run.seed.is_none()) else {
+            return self.to_saved(session);
+        };
+        Ok(Some(saved::describe(
+            Schedule::of(0, false, &[], &|_| None),
+            failure,
+            session,
+            (&self.run(), &self.outcome),
+        )))
+    }
+
     /// The plan that found this run's failure.
     pub(crate) fn origin(&self, session: &Session) -> Schedule {
         Schedule::of(0, true, &self.origin, &schedules::sources(session.source_root()))

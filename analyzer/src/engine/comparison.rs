@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, mem, slice};
 
-use super::campaign::Done;
+use super::campaign::{Done, Job};
 use super::provoker::Provoker;
 use super::saved::Saved;
 use super::series::{Others, Series, Tally, Try};
@@ -31,7 +31,7 @@ use crate::report::verdicts::Verdict;
 use crate::runner::place::Place;
 use crate::runner::session::Session;
 use crate::runner::supervisor::{End, ns};
-use crate::runner::target::{Presence, Run, Target};
+use crate::runner::target::{Allowance, Presence, Run, Target};
 use crate::runner::{Error, cache};
 
 pub(crate) use self::known::Known;
@@ -108,6 +108,7 @@ impl Comparison {
             seed,
             pause: self.pause,
             faults: self.faults.clone(),
+            focus: None,
             directory: self.directory.join(name),
         };
         let suite = Suite::new(target, target.tests()?, &[], options);
@@ -326,12 +327,29 @@ impl Comparison {
             .collect())
     }
 
+    /// Whether `test` of the `other` version fails in one of a few runs in real time.
+    fn fails_in_real_time(&self, other: &dyn Target, test: Option<&str>) -> Result<bool, Error> {
+        let (each, folder) = (self.time.mul_f64(tuning::RECHECK_SHARE), self.directory.join("in-real-time"));
+        let allowance = Allowance { each, until: other.now() + each };
+        while other.now() < allowance.until && !other.session().is_interrupted() {
+            let (run, test) = (Run { allowance: Some(allowance), ..Run::default() }, test.map(str::to_owned));
+            let done = Job { folder: folder.clone(), run, test, others: Vec::new(), plan: None }.execute(other);
+            let _ = fs::remove_dir_all(&folder);
+            if done?.verdict.has_failed() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads.
     pub(crate) fn has_failure(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<bool, Error> {
         let aim = &Aim::new(failure, &schedules::sources(other.session().source_root()), change)
             .pausing(longest_pause_ns(ns(self.pause)));
         if aim.test().is_some_and(|test| other.presence(test) != Presence::Selected) {
             return Ok(false);
+        } else if !failure.is_simulated {
+            return self.fails_in_real_time(other, aim.test());
         }
         let series = self.series(other, &format!("again-{}", cache::key(failure.to_text())), &[]);
         series.add(series.run(Try::Exact(aim))?);

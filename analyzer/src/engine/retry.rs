@@ -25,6 +25,7 @@ pub(crate) fn saved(series: &Series<'_>, saved: &Saved) -> Result<Option<String>
     let result = match aim.test().map(|test| (test, series.target.presence(test))) {
         Some((test, Presence::Absent)) => format!("no longer applies: there is no test {test}"),
         Some((_, Presence::LeftOut)) => return Ok(None),
+        _ if !schedule.is_simulated => return Ok(None),
         _ if aim.is_gone() => "no longer applies: the code of its schedule is gone".into(),
         _ => match run(series, &aim)? {
             Some(_) if series.has_shown(&aim) => "happened again".into(),

@@ -18,6 +18,8 @@ use crate::runner::target::Run;
 use crate::runner::{Error, Observer};
 
 const DIRECTORY: &str = "peerscope-failures";
+/// The failures in this one do not fail a search.
+const ACCEPTED: &str = "peerscope-failures/accepted";
 /// The plan that found a failure of a suite's search, beside its schedule.
 pub(crate) const ORIGIN: &str = "origin.toml";
 
@@ -58,18 +60,37 @@ pub(crate) fn describe(
 
 /// Writes a saved failure below `source_root`. The same failure gets the same file, even after its line has moved.
 pub(crate) fn save(source_root: &Path, saved: &Schedule, observer: &dyn Observer) -> Result<PathBuf, Error> {
+    let path = write(&source_root.join(DIRECTORY), saved)?;
+    observer.note(&format!("saved the failure as {}; commit it, and later runs try it first", path.display()));
+    Ok(path)
+}
+
+/// As [`save`], for a failure that later searches are to tolerate.
+pub(crate) fn accept(source_root: &Path, saved: &Schedule) -> Result<String, Error> {
+    write(&source_root.join(ACCEPTED), saved).map(|path| relative(source_root, &path))
+}
+
+fn write(directory: &Path, saved: &Schedule) -> Result<PathBuf, Error> {
     let test = saved.failure().and_then(|it| it.test.as_deref()).unwrap_or("run");
     let name = String::from_iter(test.chars().take(80).map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }));
     let key = cache::key(saved.failure().map(schedule::Failure::identity));
-    let (directory, file) = (source_root.join(DIRECTORY), format!("{name}-{}.toml", &key[..8]));
-    let path = directory.join(file);
-    fs::create_dir_all(&directory).and_then(|()| fs::write(&path, saved.to_text())).map_err(Error::at(&path))?;
-    observer.note(&format!("saved the failure as {}; commit it, and later runs try it first", path.display()));
+    let path = directory.join(format!("{name}-{}.toml", &key[..8]));
+    fs::create_dir_all(directory).and_then(|()| fs::write(&path, saved.to_text())).map_err(Error::at(&path))?;
     Ok(path)
 }
 
 /// The saved failures that may concern the command, with paths that are relative to its source root.
 pub(crate) fn find(session: &Session) -> Result<Vec<Saved>, Error> {
+    let named = |saved: Saved| Saved { name: format!("saved failure {}", saved.name), ..saved };
+    Ok(find_in(DIRECTORY, session)?.into_iter().map(named).collect())
+}
+
+/// The same for the accepted ones. Their names are their paths.
+pub(crate) fn accepted(session: &Session) -> Result<Vec<Saved>, Error> {
+    find_in(ACCEPTED, session)
+}
+
+fn find_in(directory: &str, session: &Session) -> Result<Vec<Saved>, Error> {
     let Some(root) = session.source_root() else { return Ok(Vec::new()) };
     let module = root.ancestors().position(|directory| directory.join("go.mod").is_file()).unwrap_or(0);
     let mut holders = Vec::from_iter(root.ancestors().take(module + 1));
@@ -77,7 +98,7 @@ pub(crate) fn find(session: &Session) -> Result<Vec<Saved>, Error> {
     holders.extend(packages.filter(|it| it.starts_with(root) && *it != root));
     let mut all = Vec::new();
     for holder in holders {
-        let entries = fs::read_dir(holder.join(DIRECTORY)).into_iter().flatten().flatten().map(|entry| entry.path());
+        let entries = fs::read_dir(holder.join(directory)).into_iter().flatten().flatten().map(|entry| entry.path());
         // macOS and some editors leave hidden files with the same extension.
         let is_hidden = |file: &Path| file.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
         let mut files =
@@ -87,7 +108,7 @@ pub(crate) fn find(session: &Session) -> Result<Vec<Saved>, Error> {
             let mut schedule = schedules::load(&file)?;
             schedule.rename_files(|name| relative(root, &holder.join(name)));
             schedule.follow_renames(&schedules::sources(Some(root)), |gone| neighbors(root, gone));
-            let name = format!("saved failure {}", file.strip_prefix(root).unwrap_or(&file).display());
+            let name = file.strip_prefix(root).unwrap_or(&file).display().to_string();
             all.push(Saved { name, schedule, origin: None });
         }
     }

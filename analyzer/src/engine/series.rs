@@ -18,7 +18,7 @@ use crate::detect::finding::Severity;
 use crate::explore::aim::Aim;
 use crate::explore::choices;
 use crate::explore::evidence::Count;
-use crate::explore::plan::{Effect, Injection};
+use crate::explore::plan::Injection;
 use crate::parallel::lock;
 use crate::report::escape::quoted;
 use crate::report::{FindingNote, verdicts};
@@ -152,7 +152,7 @@ impl<'t> Series<'t> {
             Try::Around(aim, recipe) => {
                 let mut plan = self.provoker.search().plan_around(aim, recipe.unwrap_or(own), own);
                 // These also show which lines the test reaches.
-                let base = || [choices::all(own), vec![Injection::everywhere(Effect::Pause)]].concat();
+                let base = || [choices::all(own), vec![Injection::census()]].concat();
                 plan.extend(self.provoker.judge.pause_ns.map(|_| base()).unwrap_or_default());
                 (own, aim.test(), plan)
             }

@@ -1,5 +1,6 @@
 //! The search of a suite: each test gets a search of its own, and a share of the time.
 
+pub(crate) mod focus;
 pub(crate) mod test;
 mod together;
 
@@ -9,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use std::{fs, mem};
 
+use self::focus::{Focus, Relation};
 use self::test::{Searched, Step, TestResult};
 use super::blame::inquiry::{Blame, Opinion};
 use super::campaign::{Campaign, Done, Event, Job, Next, Plan, Strategy};
@@ -19,6 +21,7 @@ use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::explore::choices;
 use crate::explore::network::Fault;
+use crate::explore::plan::Injection;
 use crate::explore::search::Means;
 use crate::explore::shares::{Ending, Shares, Turn};
 use crate::explore::steering;
@@ -41,6 +44,8 @@ pub(crate) struct Options {
     /// The longest pause that a test must survive.
     pub(crate) pause: Duration,
     pub(crate) faults: Vec<Fault>,
+    /// Limits the search to the tests that a change concerns.
+    pub(crate) focus: Option<Focus>,
     /// Each run has a numbered directory in this one. Only those of failures are kept.
     pub(crate) directory: PathBuf,
 }
@@ -119,8 +124,9 @@ impl<'t> Suite<'t> {
     fn add(&self, state: &mut State, id: TestId, weight: f64, guess: Option<Duration>) {
         let saved = self.saved.iter().enumerate().filter(|(_, aim)| aim.test() == id.name.as_deref());
         let steps = [Step::First].into_iter().chain(saved.map(|(index, _)| Step::Saved(index))).collect();
-        state.tests.push(Searched::new(id, steps, self.provoker()));
-        state.shares.add(weight, guess);
+        let relation = self.options.focus.as_ref().map_or(Relation::RunsFunction, |focus| focus.of_name(&id));
+        state.tests.push(Searched::new(id, steps, self.provoker()).with(relation));
+        state.shares.add(weight * relation.weight(), guess);
     }
 
     fn job(&self, test: &mut Searched, step: Step, limit: Duration, number: usize) -> Job {
@@ -136,7 +142,11 @@ impl<'t> Suite<'t> {
             Step::Again(index) if index < test.failures.len() => {
                 (test.failures[index].run.seed.unwrap_or(first), test.failures[index].origin.clone())
             }
-            Step::First => (first, choices::all(first)),
+            Step::First => {
+                // A census reports the lines that the test reaches.
+                let census = (test.relation == Relation::Unknown).then(Injection::census);
+                (first, choices::all(first).into_iter().chain(census).collect())
+            }
             _ => (first, Vec::new()),
         };
         let failure = if let Step::Saved(index) = step { self.saved[index].failure.as_ref() } else { None };
@@ -194,6 +204,12 @@ impl<'t> Suite<'t> {
                 // Those of later runs include the injections.
                 let gaps = done.outcome.reports.iter().filter(|_| step == Step::First).flat_map(|report| &report.gaps);
                 state.gaps.extend(gaps.filter(|gap| gap.detector == INSTRUMENTATION).map(|gap| gap.why.clone()));
+                if let Some(focus) = self.options.focus.as_ref().filter(|_| test.relation == Relation::Unknown) {
+                    // A run in real time has no census.
+                    let traces = &done.outcome.traces;
+                    test.relation = if done.run.seed.is_some() { focus.of_run(traces) } else { Relation::RunsFile };
+                    state.shares.tests[index].weight *= test.relation.weight() / Relation::Unknown.weight();
+                }
                 let (ending, parts) = (test.observe(step, &done), test.parts(step, &done.outcome));
                 done.outcome.traces.clear();
                 let discarded = test.count(done);
@@ -234,7 +250,9 @@ impl<'t> Suite<'t> {
             Step::First => test.steps.push_front(Step::First),
             _ => test.set_aside += u64::from(!is_over && test.runs > 0),
         }
-        if !done.outcome.subtests.is_empty() {
+        if test.relation == Relation::Unknown {
+            test.is_too_long_for_change = true;
+        } else if !done.outcome.subtests.is_empty() {
             test.list_subtests();
         }
         Ending::SetAside

@@ -39,6 +39,7 @@ fn search_in(target: Fake, check: impl FnOnce(&[&Searched], &Fake)) {
         seed: 1,
         pause: Duration::from_millis(100),
         faults: Vec::new(),
+        focus: None,
         directory: directory.path().into(),
     };
     let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
@@ -170,6 +171,12 @@ fn a_random_draw_is_named_whether_it_fails_seldom_or_often() {
             assert_eq!((deciding(test).kind, deciding(test).src.as_deref()), (CauseKind::Random, Some(src)));
         }
     });
+}
+
+#[test]
+fn many_draws_can_decide_together() {
+    let test = FakeTest::new("A", |now| (now.drawn.values().fold(0, |all, it| all ^ it) % 16 == 0).then_some(10));
+    search(&[test], |tests, _| assert_eq!(deciding(tests[0]).kind, CauseKind::Random));
 }
 
 #[test]

@@ -33,15 +33,23 @@ impl Change {
         Change { files: self.files.iter().map(swap).collect(), ..*self }
     }
 
-    /// All lines of the functions that differ, as "file:line" after the change.
-    pub(super) fn touched_lines(&self) -> BTreeSet<String> {
-        let mut touched = BTreeSet::new();
-        for (name, [before, after]) in &self.files {
+    /// The lines of the functions that differ, each with its file, after the change.
+    fn touched(&self) -> impl Iterator<Item = (&String, Line<'_>)> {
+        self.files.iter().flat_map(|(name, [before, after])| {
             let (old, new) = (bodies(before), bodies(after));
-            let lines = code(after).filter(|line| old.get(&line.function) != new.get(&line.function));
-            touched.extend(lines.map(|line| format!("{name}:{}", line.number)));
-        }
-        touched
+            code(after).filter(move |line| old.get(&line.function) != new.get(&line.function)).map(move |it| (name, it))
+        })
+    }
+
+    /// The same as "file:line".
+    pub(crate) fn touched_lines(&self) -> BTreeSet<String> {
+        self.touched().map(|(name, line)| format!("{name}:{}", line.number)).collect()
+    }
+
+    /// The names of those functions.
+    #[cfg(feature = "cli")]
+    pub(crate) fn touched_functions(&self) -> BTreeSet<String> {
+        self.touched().map(|(_, line)| line.function).collect()
     }
 
     /// The lines that the change adds or edits, as "file:line" after the change, with their text.

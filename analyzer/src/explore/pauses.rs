@@ -27,11 +27,13 @@ struct Line {
 #[derive(Debug, Default)]
 pub(super) struct Pauses(BTreeMap<String, Line>);
 
-impl Pauses {
-    pub(super) fn census() -> Injection {
+impl Injection {
+    pub(crate) fn census() -> Injection {
         Injection::everywhere(Effect::Pause)
     }
+}
 
+impl Pauses {
     pub(super) fn learn(&mut self, trace: &Trace) {
         for event in trace.events_saying(&[Kind::Log], "nth").filter(|event| event.topic() == Some("arrival")) {
             let Some((src, nth)) = event.src().zip(event.field::<u64>("nth")) else { continue };
@@ -53,7 +55,7 @@ impl Pauses {
             // Only the first arrival is certain to exist in every run.
             let nth = if line.tries == 0 { 1 } else { 1 + random.below((2 * line.arrivals).max(2) - 1) };
             let effect = if line.tries > 0 && random.below(4) == 0 { Effect::Stall } else { Effect::Pause };
-            let rule = Rule { at: Some(at.clone()), nth: Some(nth), duration_ns, ..Pauses::census().rule };
+            let rule = Rule { at: Some(at.clone()), nth: Some(nth), duration_ns, ..Injection::census().rule };
             plan.push(Injection { rule, effect });
             (weights[index], line.tries) = (0.0, line.tries + 1);
         }

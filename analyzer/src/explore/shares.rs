@@ -12,7 +12,7 @@ use super::tuning::suite as tuning;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Share {
     /// 1 for an ordinary test.
-    weight: f64,
+    pub(crate) weight: f64,
     /// Whether it needs no more runs.
     pub(crate) is_settled: bool,
     /// Whether its next run comes before the later runs of other tests, and beside none of its own.

@@ -4,6 +4,8 @@ pub(super) mod github;
 pub(super) mod junit;
 mod paths;
 pub(super) mod sarif;
+#[cfg(feature = "cli")]
+pub(crate) mod suite;
 
 use std::collections::BTreeSet;
 use std::io;

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use crate::report::escape::Escaped;
 
 /// A command line of `peerscope`, quoted for a shell.
-pub(super) fn command(subcommand: &str, options: &[OsString], command: &[OsString]) -> String {
+pub(crate) fn command(subcommand: &str, options: &[OsString], command: &[OsString]) -> String {
     let words = [&["peerscope".into(), subcommand.into()], options, &["--".into()], command].concat();
     Vec::from_iter(words.iter().map(|word| shell_word(&word.to_string_lossy()))).join(" ")
 }

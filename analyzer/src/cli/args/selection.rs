@@ -11,7 +11,7 @@ use peerscope_analyzer::settings::Settings;
 use crate::cli::args::{self, Names};
 use crate::cli::{Failure, input};
 
-#[derive(clap::Args)]
+#[derive(Clone, clap::Args)]
 #[command(next_help_heading = "Detectors")]
 pub(crate) struct Selection {
     /// Run only these detectors or families, such as `raft,data-race` or `raft/election` (list: `peerscope explain`)

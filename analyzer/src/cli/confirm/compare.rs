@@ -9,8 +9,7 @@ use std::time::Duration;
 use peerscope_analyzer::settings::Settings;
 
 use super::answer::{Answer, NewFailure};
-use super::copy::Files;
-use super::versions::{Entered, Versions};
+use crate::cli::versions::{Entered, Files, Versions};
 use crate::cli::{Failure, args, progress};
 use crate::engine::comparison::Comparison;
 use crate::engine::saved::{self, Saved};
@@ -72,7 +71,7 @@ pub(super) fn compare(
         Some(given) => vec![given],
         None => {
             let latest = if setup.uses_latest { saved::latest(&new.source_root) } else { Vec::new() };
-            Vec::from_iter(latest.into_iter().chain(saved::find(new.launcher.session())?))
+            [latest, saved::find(new.launcher.session())?, saved::accepted(new.launcher.session())?].concat()
         }
     };
     drop(new);

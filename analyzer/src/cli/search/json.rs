@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use peerscope_analyzer::report::{self, twin::PASSING};
 use serde_json::{Value, json};
 
-use super::summary::{Kept, Summary, Test};
+use super::summary::{Found, Kept, Standing, Summary, Test};
 use crate::engine::schedules::SCHEDULE;
 use crate::engine::suite::test::TestResult;
 
@@ -19,6 +19,7 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
         "version": 1, "status": summary.exit().status(), "seed": summary.seed,
         "elapsed_ms": summary.elapsed.as_millis() as u64, "interrupted": summary.is_interrupted,
         "tests": Vec::from_iter(tests), "skipped": Vec::from_iter(skipped), "not_checked": summary.gaps,
+        "gone": Vec::from_iter(summary.gone.iter().map(|(file, _)| file)), "not_searched": summary.out_of_focus.iter().sum::<usize>(),
         "source_root": summary.source_root.as_ref().map(|root| root.to_string_lossy()),
         "text": String::from_utf8_lossy(&text),
     });
@@ -33,10 +34,21 @@ fn test(test: &Test) -> Value {
         "runs": test.runs, "failed": test.failed, "set_aside": test.set_aside, "has_choices": test.has_choices,
         "real_time": test.real_time, "shortfall": test.shortfall,
         "cause": test.failures.iter().find_map(|found| found.run.verdict.deciding.as_ref()),
-        "failures": Vec::from_iter(test.failures.iter().map(|found| failure(&found.run))),
+        "failures": Vec::from_iter(test.failures.iter().map(counted)),
         "not_counted": Vec::from_iter(test.excused.iter().chain(&test.differences).map(failure)),
         "warnings": Vec::from_iter(warnings),
     })
+}
+
+fn counted(found: &Found) -> Value {
+    let mut all = failure(&found.run);
+    all["saved"] = found.saved.to_text().into();
+    all["known"] = match found.standing {
+        Standing::New => Value::Null,
+        Standing::Old(_) => "old".into(),
+        Standing::Accepted(_) => "accepted".into(),
+    };
+    all
 }
 
 fn failure(Kept { verdict, folder }: &Kept) -> Value {

@@ -1,6 +1,7 @@
 //! The results of a search, in the form that its reports need.
 
-use std::path::PathBuf;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, mem};
 
@@ -14,20 +15,28 @@ use crate::engine::Verdict;
 use crate::engine::campaign::Done;
 use crate::engine::saved::ORIGIN;
 use crate::engine::suite::Suite;
+use crate::engine::suite::focus::Relation;
 use crate::engine::suite::test::{Searched, TestResult};
 use crate::explore::shares::Share;
 use crate::runner::launcher::Launcher;
+use crate::runner::shell;
 use crate::runner::supervisor::ns;
 use crate::runner::target::TestId;
 
 /// Fewer runs than these hardly reach each stage of a search twice.
 const FEW_RUNS: u64 = 10;
 
+#[derive(Default)]
 pub(super) struct Summary {
     pub(super) tests: Vec<Test>,
     /// Each simulated failure, with the plan that found it.
     pub(super) saved: Vec<[Schedule; 2]>,
     pub(super) gaps: Vec<String>,
+    /// The files of the accepted failures that the search has not seen, each with how it tried.
+    pub(super) gone: Vec<(String, String)>,
+    /// In the search of a change: how many tests it does not concern, and of how many that is not known.
+    pub(super) out_of_focus: [usize; 2],
+    pub(super) command: Vec<OsString>,
     pub(super) seed: u64,
     pub(super) elapsed: Duration,
     pub(super) is_interrupted: bool,
@@ -38,6 +47,7 @@ pub(super) struct Test {
     pub(super) id: TestId,
     pub(super) result: TestResult,
     pub(super) runs: u64,
+    pub(super) spent: Duration,
     pub(super) failed: u64,
     pub(super) set_aside: u64,
     pub(super) has_choices: bool,
@@ -62,6 +72,40 @@ pub(super) struct Kept {
 pub(super) struct Found {
     pub(super) run: Kept,
     pub(super) results: Results,
+    pub(super) saved: Schedule,
+    pub(super) standing: Standing,
+}
+
+/// Whether a failure fails the search.
+#[derive(PartialEq, Eq)]
+pub(super) enum Standing {
+    New,
+    /// This revision has it too.
+    Old(String),
+    /// This file accepts it.
+    Accepted(String),
+}
+
+impl Standing {
+    /// Why it does not count.
+    pub(super) fn label(&self) -> Option<String> {
+        match self {
+            Standing::New => None,
+            Standing::Old(revision) => Some(format!("also in {revision}")),
+            Standing::Accepted(file) => Some(format!("accepted in {file}")),
+        }
+    }
+}
+
+impl Test {
+    pub(super) fn new_failures(&self) -> impl Iterator<Item = &Found> {
+        self.failures.iter().filter(|found| found.standing == Standing::New)
+    }
+
+    /// Whether it has failed, but only in ways that do not count.
+    pub(super) fn is_known(&self) -> bool {
+        !self.failures.is_empty() && self.new_failures().next().is_none()
+    }
 }
 
 impl Summary {
@@ -69,16 +113,20 @@ impl Summary {
     pub(super) fn new(suite: &Suite<'_>, launcher: &Launcher, seed: u64, values: When) -> Result<Summary, Failure> {
         let (state, session) = (&mut *suite.conclude(), launcher.session());
         let mut summary = Summary {
-            tests: Vec::new(),
-            saved: Vec::new(),
+            command: session.command.clone(),
             gaps: state.gaps.iter().cloned().chain(launcher.unsearched()).collect(),
             seed,
             elapsed: suite.elapsed(),
             is_interrupted: session.is_interrupted(),
             source_root: session.source_root().map(PathBuf::from),
+            ..Summary::default()
         };
         let listed = Vec::from_iter(state.tests.iter().map(|test| test.is_listed(&state.tests)));
         for ((test, share), _) in state.tests.iter_mut().zip(&state.shares.tests).zip(listed).filter(|it| it.1) {
+            if test.is_out_of_focus() {
+                summary.out_of_focus[usize::from(test.relation == Relation::Unknown)] += 1;
+                continue;
+            }
             let mut failures = Vec::new();
             for mut done in mem::take(&mut test.failures) {
                 summary.saved.extend(done.to_saved(session)?.map(|saved| [saved, done.origin(session)]));
@@ -86,15 +134,18 @@ impl Summary {
                 let _ = fs::write(done.folder.join(ORIGIN), done.origin(session).to_text());
                 // The time of the search does not limit a detailed replay.
                 done.run.allowance = None;
-                let folder = done.folder.clone();
+                let Some((saved, folder)) = done.to_any_saved(session)?.zip(Some(done.folder.clone())) else {
+                    continue;
+                };
                 let (results, verdict) = Results::of_search(done, launcher, values)?;
-                failures.push(Found { run: Kept { verdict, folder }, results });
+                failures.push(Found { run: Kept { verdict, folder }, results, saved, standing: Standing::New });
             }
             let kept = |done: Done| Kept { verdict: done.verdict, folder: done.folder };
             summary.tests.push(Test {
                 id: test.id.clone(),
                 result: test.result(),
                 runs: test.runs,
+                spent: share.spent,
                 failed: test.failed,
                 set_aside: test.set_aside,
                 has_choices: test.has_choices,
@@ -114,8 +165,18 @@ impl Summary {
         self.tests.iter().filter(move |test| test.result == result)
     }
 
+    /// The directory to which source lines are relative.
+    pub(super) fn root(&self) -> &Path {
+        self.source_root.as_deref().unwrap_or(Path::new("."))
+    }
+
+    /// The command that replays the saved failure in `file`.
+    pub(super) fn replay_of(&self, file: &str) -> String {
+        shell::command("test", &["--schedule".into(), file.into()], &self.command)
+    }
+
     pub(super) fn exit(&self) -> Exit {
-        match self.tests.iter().map(|test| test.result).min() {
+        match self.tests.iter().filter(|test| !test.is_known()).map(|test| test.result).min() {
             Some(TestResult::Fails | TestResult::Flaky) => Exit::Found,
             _ if self.is_interrupted => Exit::INTERRUPTED,
             Some(TestResult::Unfinished) => Exit::Unusable,

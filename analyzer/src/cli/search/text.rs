@@ -22,11 +22,12 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     let common = Path::new(first).ancestors().filter_map(Path::to_str).find(is_common).unwrap_or_default();
     let report = Report { summary, common };
     report.write_failures(out)?;
+    report.write_known(out)?;
     report.write_passed(out)?;
     report.write_thin(out)?;
     report.write_doubts(out)?;
     summary.gaps.iter().try_for_each(|gap| writeln!(out, "not checked: {}", Escaped(clip(gap, 600))))?;
-    report.write_total(out)
+    writeln!(out, "{}", total(summary))
 }
 
 struct Report<'s> {
@@ -46,7 +47,7 @@ impl Report<'_> {
     fn write_failures(&self, out: &mut dyn Write) -> io::Result<()> {
         let (mut groups, mut places) = (Vec::<Vec<(&Test, &Found)>>::new(), BTreeMap::new());
         for test in [TestResult::Flaky, TestResult::Fails].into_iter().flat_map(|result| self.summary.with(result)) {
-            for found in &test.failures {
+            for found in test.new_failures() {
                 // Without a line, two tests need not fail for the same reason.
                 let line = found.run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
                 let deciding = found.run.verdict.deciding.as_ref().map(|it| (it.kind.label(), &it.src));
@@ -60,20 +61,10 @@ impl Report<'_> {
         let margin = |(_, found): &(&Test, &Found)| found.run.verdict.deciding.as_ref().and_then(|it| it.margin_ms);
         groups.sort_by(|one, other| margin(&one[0]).unwrap_or(0.0).total_cmp(&margin(&other[0]).unwrap_or(0.0)));
         for (number, group) in groups.iter().enumerate() {
-            let (test, Found { run, results }) = group[0];
+            let (test, Found { run, results, .. }) = group[0];
             let Verdict { deciding, provocation, replay, .. } = &run.verdict;
-            let label = if test.real_time.is_some() { " in real time" } else { "" };
             let is_assertion = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.is_assertion());
-            let is_unconfirmed = is_assertion && !test.fails_in_real_time && test.real_time.is_none();
-            match deciding {
-                Some(deciding) => writeln!(out, "{}", Escaped(clip(&deciding.headline(), 600)))?,
-                None if test.result == TestResult::Fails && is_unconfirmed => writeln!(
-                    out,
-                    "fails in every simulated run; none in real time has finished, so this may be our doing"
-                )?,
-                None if test.result == TestResult::Fails => writeln!(out, "fails in every run{label}")?,
-                None => writeln!(out, "flaky{label}, cause unknown")?,
-            }
+            writeln!(out, "{}", Escaped(headline(test, run)))?;
             for (test, Found { run, .. }) in group.iter().take(MAX_LINES) {
                 let counts = format!("{} of {} failed", test.failed, plural(test.runs, "run"));
                 writeln!(out, "  {} ({counts}): {}", self.name(test), Escaped(run.verdict.cause()))?;
@@ -184,22 +175,59 @@ impl Report<'_> {
         list(out, "warning", warnings)
     }
 
-    fn write_total(&self, out: &mut dyn Write) -> io::Result<()> {
-        use TestResult::*;
-        let count = |result: TestResult| {
-            let name = if result == Fails { "failing" } else { result.name() };
-            Some(self.summary.with(result).count()).filter(|count| *count > 0).map(|count| format!("{count} {name}"))
-        };
-        let counts = Vec::from_iter([Flaky, Fails, Unfinished, Passed, Skipped].into_iter().filter_map(count));
-        let counts = if counts.is_empty() { "no tests".into() } else { counts.join(", ") };
-        let runs = plural(self.summary.tests.iter().map(|test| test.runs).sum(), "run");
-        let end = if self.summary.is_interrupted { ", then interrupted" } else { "" };
-        writeln!(out, "{counts}; {runs} in {:.1} s{end}", self.summary.elapsed.as_secs_f64())
+    /// The failures that were there before, and the tests that a change does not concern.
+    fn write_known(&self, out: &mut dyn Write) -> io::Result<()> {
+        let failures = self.summary.tests.iter().flat_map(|test| test.failures.iter().map(move |found| (test, found)));
+        let known = failures.filter_map(|(test, Found { run, standing, .. })| {
+            let (label, headline) = (Escaped(standing.label()?), Escaped(headline(test, run)));
+            Some(format!("{} ({label}): {headline}", self.name(test)))
+        });
+        list(out, "known failure", known)?;
+        let advice = "delete the file if `peerscope confirm` shows that it is fixed";
+        list(
+            out,
+            "gone",
+            self.summary.gone.iter().map(|(file, why)| format!("{}: {}; {advice}", Escaped(file), Escaped(why))),
+        )?;
+        let reasons = ["that the change does not concern", "whose first run takes too long to see whether it does"];
+        let counts = self.summary.out_of_focus.into_iter().zip(reasons).filter(|(count, _)| *count > 0);
+        list(out, "not searched", counts.map(|(count, why)| format!("{} {why}", plural(count as u64, "test"))))
+    }
+}
+
+/// The last line of the report.
+pub(super) fn total(summary: &Summary) -> String {
+    use TestResult::*;
+    let counted = |result| summary.with(result).filter(|test| !test.is_known()).count();
+    let known = summary.tests.iter().filter(|test| test.is_known()).count();
+    let counts = [(counted(Flaky), "flaky"), (counted(Fails), "failing"), (known, "with known failures")];
+    let counts = counts.into_iter().chain([Unfinished, Passed, Skipped].map(|it| (counted(it), it.name())));
+    let counts = Vec::from_iter(counts.filter(|(count, _)| *count > 0).map(|(count, name)| format!("{count} {name}")));
+    let counts = if counts.is_empty() { "no tests".into() } else { counts.join(", ") };
+    let runs = plural(summary.tests.iter().map(|test| test.runs).sum(), "run");
+    let end = if summary.is_interrupted { ", then interrupted" } else { "" };
+    format!("{counts}; {runs} in {:.1} s{end}", summary.elapsed.as_secs_f64())
+}
+
+/// The first line of a failure of `test`. It is not escaped.
+pub(super) fn headline(test: &Test, run: &Kept) -> String {
+    let label = if test.real_time.is_some() { " in real time" } else { "" };
+    let is_assertion = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.is_assertion());
+    let is_unconfirmed = is_assertion && !test.fails_in_real_time && test.real_time.is_none();
+    match &run.verdict.deciding {
+        Some(deciding) => clip(&deciding.headline(), 600).into(),
+        None if test.result == TestResult::Fails && is_unconfirmed => {
+            "fails in every simulated run; none in real time has finished, so this may be our doing".into()
+        }
+        None if test.result == TestResult::Fails && is_assertion => format!("fails in every run{label}"),
+        None if test.result == TestResult::Fails => format!("fails in every run{label}: {}", run.verdict.cause()),
+        None if !is_assertion => format!("flaky{label}: {}", run.verdict.cause()),
+        None => format!("flaky{label}, cause unknown"),
     }
 }
 
 /// The first line of a failure's message.
-fn title(run: &Kept) -> String {
+pub(super) fn title(run: &Kept) -> String {
     let failure = run.verdict.failure.as_ref().map(|(_, title)| title);
     let title = failure.or(run.verdict.provocation.excused.as_ref()).and_then(|title| title.lines().next());
     Escaped(clip(title.unwrap_or_default(), 200)).to_string()

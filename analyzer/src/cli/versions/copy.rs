@@ -19,7 +19,7 @@ const MAX_FILES: usize = 200_000;
 const KEPT: usize = 8;
 
 /// Files by their paths in the project. `None` is a file that does not exist.
-pub(super) type Files = BTreeMap<PathBuf, Option<Vec<u8>>>;
+pub(in crate::cli) type Files = BTreeMap<PathBuf, Option<Vec<u8>>>;
 
 #[derive(PartialEq)]
 enum Entry {

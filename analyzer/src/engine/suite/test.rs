@@ -6,6 +6,7 @@ use std::{fs, mem};
 
 use peerscope_format::value::Value;
 
+use super::focus::Relation;
 use crate::detect::finding::{Class, Severity};
 use crate::engine::blame::inquiry::{Blame, Inquiry, Opinion};
 use crate::engine::campaign::Done;
@@ -83,6 +84,9 @@ pub(crate) struct Searched {
     pub(super) suspect: Option<Blame>,
     /// Why it cannot be searched, if so.
     pub(crate) obstacle: Option<String>,
+    pub(crate) relation: Relation,
+    /// Whether the search of a change has given up on finding out that relation.
+    pub(super) is_too_long_for_change: bool,
     /// Whether another seed can change anything.
     pub(crate) has_choices: bool,
     /// Whether other entries stand for it, such as its subtests.
@@ -118,6 +122,8 @@ impl Searched {
             inquiry: Inquiry::default(),
             suspect: None,
             obstacle: None,
+            relation: Relation::RunsFunction,
+            is_too_long_for_change: false,
             has_choices: true,
             is_replaced: false,
             is_group: false,
@@ -130,6 +136,15 @@ impl Searched {
             provoker,
             novelty: Novelty::default(),
         }
+    }
+
+    pub(super) fn with(self, relation: Relation) -> Searched {
+        Searched { relation, ..self }
+    }
+
+    /// Whether the search of a change has no reason to look at it.
+    pub(crate) fn is_out_of_focus(&self) -> bool {
+        self.relation >= Relation::Unknown && self.failed == 0
     }
 
     pub(crate) fn result(&self) -> TestResult {
@@ -153,13 +168,15 @@ impl Searched {
         let always_fails = self.passed == 0 && self.failed >= tuning::RUNS_OF_FAILING_TEST;
         self.is_replaced
             || self.is_skipped
+            || self.is_out_of_focus() && (self.runs > 0 || self.is_too_long_for_change)
             || self.obstacle.is_some()
             || self.steps.is_empty() && (!self.has_choices || always_fails || self.runs >= most_runs)
     }
 
     /// Whether it has a failure that no second opinion will take back.
     pub(super) fn has_certain_failure(&self) -> bool {
-        let is_examined = self.has_asked && self.steps.is_empty() && self.suspect.is_none() || self.real_time.is_some();
+        let is_examined = self.has_asked && self.steps.is_empty() && self.suspect.is_none()
+            || self.real_time.is_some() && self.runs >= tuning::RUNS_BEFORE_OPINION;
         self.result() == TestResult::Flaky && self.steps.is_empty() || self.result() == TestResult::Fails && is_examined
     }
 
@@ -198,6 +215,7 @@ impl Searched {
         let left_out = outcome.left_out.iter().flat_map(|tests| &tests.tests);
         match &self.id.name {
             _ if step != Step::First || self.has_listed || self.is_subtest() => Vec::new(),
+            _ if self.relation == Relation::Unrelated => Vec::new(),
             None => outcome.tests.iter().map(|test| &test.name).chain(left_out).cloned().collect(),
             Some(_) if choices(outcome).is_some_and(|choices| !choices.contains("order")) => Vec::new(),
             Some(_) => outcome.subtests.clone(),

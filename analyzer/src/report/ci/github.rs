@@ -17,11 +17,11 @@ const MAX_ANNOTATIONS: usize = 10;
 /// How many of the rest the last annotation lists.
 const MAX_LISTED: usize = 40;
 
-struct Annotation<'r> {
-    severity: Severity,
-    location: Option<(String, usize)>,
-    title: &'r str,
-    message: String,
+pub(super) struct Annotation<'r> {
+    pub(super) severity: Severity,
+    pub(super) location: Option<(String, usize)>,
+    pub(super) title: &'r str,
+    pub(super) message: String,
 }
 
 pub(crate) fn write(report: &Report, out: &mut dyn Write, invocation: &Invocation) -> io::Result<()> {
@@ -36,20 +36,25 @@ pub(crate) fn write(report: &Report, out: &mut dyn Write, invocation: &Invocatio
     let general = |severity, title, message| Annotation { severity, location: None, title, message };
     all.extend(invocation.unreadable.iter().map(|error| general(Severity::Error, "unreadable trace", line(error))));
     all.extend(gaps.iter().map(|gap| general(invocation.gap_severity(), "coverage gap", gap.clone())));
+    write_all(out, &all, "run `peerscope check --verbose` for all")?;
+    let findings = if report.checked_nothing() { "nothing was checked".into() } else { count(groups.len(), "finding") };
+    let gaps = count(gaps.len(), "coverage gap");
+    writeln!(out, "peerscope: {findings}, {gaps}, {} clean", count(report.clean.len(), "detector"))
+}
+
+/// `advice` says how to see those that GitHub would drop.
+pub(super) fn write_all(out: &mut dyn Write, all: &[Annotation<'_>], advice: &str) -> io::Result<()> {
     for severity in [Severity::Error, Severity::Warning, Severity::Info] {
         let mut shown: Vec<_> = all.iter().filter(|annotation| annotation.severity == severity).collect();
         let rest = if shown.len() > MAX_ANNOTATIONS { shown.split_off(MAX_ANNOTATIONS - 1) } else { Vec::new() };
         shown.iter().try_for_each(|annotation| annotate(out, annotation))?;
         if !rest.is_empty() {
             let listed: Vec<_> = rest.iter().take(MAX_LISTED).map(|annotation| summary(annotation)).collect();
-            let message =
-                format!("{} more; run `peerscope check --verbose` for all:\n{}", rest.len(), listed.join("\n"));
-            annotate(out, &general(severity, "more annotations", message))?;
+            let message = format!("{} more; {advice}:\n{}", rest.len(), listed.join("\n"));
+            annotate(out, &Annotation { severity, location: None, title: "more annotations", message })?;
         }
     }
-    let findings = if report.checked_nothing() { "nothing was checked".into() } else { count(groups.len(), "finding") };
-    let gaps = count(gaps.len(), "coverage gap");
-    writeln!(out, "peerscope: {findings}, {gaps}, {} clean", count(report.clean.len(), "detector"))
+    Ok(())
 }
 
 fn summary(annotation: &Annotation<'_>) -> String {

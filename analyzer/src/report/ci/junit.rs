@@ -117,7 +117,7 @@ pub(crate) fn write(report: &Report, out: &mut dyn Write, invocation: &Invocatio
 }
 
 /// Escapes text whose only control characters are line feeds. XML cannot represent U+FFFE and U+FFFF.
-fn xml(text: &str) -> String {
+pub(super) fn xml(text: &str) -> String {
     let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;");
     text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
 }

@@ -29,6 +29,12 @@ pub(crate) fn write(report: &Report, out: &mut dyn Write, invocation: &Invocatio
     let unreadable = invocation.unreadable.iter().map(|error| notification(Severity::Error, &line(error)));
     let gaps = gaps(report).into_iter().map(|gap| notification(invocation.gap_severity(), &gap));
     let notifications: Vec<_> = unreadable.chain(gaps).collect();
+    let properties = json!({"clean": report.clean, "skipped": report.skipped, "suppressed": report.suppressed});
+    write_run(out, [rules, results, notifications], properties)
+}
+
+pub(super) fn write_run(out: &mut dyn Write, lists: [Vec<Value>; 3], properties: Value) -> io::Result<()> {
+    let [rules, results, notifications] = lists;
     let run = json!({
         "tool": {"driver": {"name": "Peerscope", "version": env!("CARGO_PKG_VERSION"), "rules": rules}},
         "invocations": [{
@@ -36,7 +42,7 @@ pub(crate) fn write(report: &Report, out: &mut dyn Write, invocation: &Invocatio
             "toolExecutionNotifications": notifications,
         }],
         "results": results,
-        "properties": {"clean": report.clean, "skipped": report.skipped, "suppressed": report.suppressed},
+        "properties": properties,
     });
     write_json(out, &json!({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}))
 }
@@ -95,7 +101,7 @@ fn step(report: &Report, witness: &WitnessNote, paths: &mut Paths) -> Value {
     json!({"location": location, "properties": {"event": witness.event, "ts": witness.ts, "peer": witness.peer}})
 }
 
-fn location((file, line): (String, usize)) -> Value {
+pub(super) fn location((file, line): (String, usize)) -> Value {
     let encode = |byte: u8| match byte.is_ascii_alphanumeric() || b"/-._~".contains(&byte) {
         true => char::from(byte).to_string(),
         false => format!("%{byte:02X}"),
@@ -105,10 +111,10 @@ fn location((file, line): (String, usize)) -> Value {
 }
 
 /// Even in plain text, SARIF reads `{0}` as a placeholder and `[text](target)` as a link.
-fn message(text: &str) -> Value {
+pub(super) fn message(text: &str) -> Value {
     json!({"text": text.replace('{', "{{").replace('}', "}}").replace("](", "] (")})
 }
 
-fn level(severity: Severity) -> &'static str {
+pub(super) fn level(severity: Severity) -> &'static str {
     if severity == Severity::Info { "note" } else { severity.name() }
 }

@@ -1,0 +1,87 @@
+//! Decides which tests a change concerns, for a search that is limited to those.
+
+use std::collections::BTreeSet;
+
+use crate::explore::change::Change;
+use crate::explore::tuning::suite as tuning;
+use crate::model::Trace;
+use crate::runner::target::TestId;
+
+/// How a test is related to a change, from the closest to the farthest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Relation {
+    /// The test is new or edited.
+    Edited,
+    /// It runs a function that has changed, or there is no change to compare with.
+    RunsFunction,
+    /// It runs a file that has changed. A trace has no line of a constant, or of a function that only computes.
+    RunsFile,
+    /// Its first run has not finished.
+    Unknown,
+    Unrelated,
+}
+
+impl Relation {
+    pub(super) fn weight(self) -> f64 {
+        match self {
+            Relation::Edited => tuning::EDITED_WEIGHT,
+            Relation::RunsFunction => 1.0,
+            _ => tuning::CHANGED_FILE_WEIGHT,
+        }
+    }
+}
+
+/// What a change has touched.
+pub(crate) struct Focus {
+    /// The names of the functions, and their lines as "file:line".
+    functions: BTreeSet<String>,
+    lines: BTreeSet<String>,
+    files: BTreeSet<String>,
+    /// Whether something has changed that no trace shows, such as the version of a dependency.
+    has_other_files: bool,
+}
+
+impl Focus {
+    pub(crate) fn new(change: &Change) -> Focus {
+        let lines = change.touched_lines();
+        let files = lines.iter().filter_map(|line| Some(line.rsplit_once(':')?.0.to_owned())).collect();
+        Focus { functions: change.touched_functions(), lines, files, has_other_files: change.has_other_program_files }
+    }
+
+    /// What is known before a test has run.
+    pub(crate) fn of_name(&self, test: &TestId) -> Relation {
+        let Some(name) = &test.name else { return Relation::RunsFunction };
+        // A Go subtest is in the function of its test, and the name of a Rust test can end with that of a generated case.
+        let is_edited = name.split('/').take(1).flat_map(|path| path.split("::")).any(|it| self.functions.contains(it));
+        if is_edited { Relation::Edited } else { Relation::Unknown }
+    }
+
+    /// What the first run of a test shows.
+    pub(super) fn of_run(&self, traces: &[Trace]) -> Relation {
+        let reached = BTreeSet::from_iter(traces.iter().flat_map(Trace::events).filter_map(|event| event.src()));
+        let is_changed = |line: &&str| line.rsplit_once(':').is_some_and(|(file, _)| self.files.contains(file));
+        match reached.iter().any(|line| self.lines.contains(*line)) {
+            true => Relation::RunsFunction,
+            false if self.has_other_files || reached.iter().any(is_changed) => Relation::RunsFile,
+            false => Relation::Unrelated,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explore::trace_of;
+
+    #[test]
+    fn a_test_is_related_by_its_name_or_by_the_lines_that_it_reaches() {
+        let (old, mut change) = ("func TestA() {\n\ta()\n}\nfunc TestB() {\n}\n", Change::default());
+        change.add("a_test.go".into(), old.into(), old.replace("a()", "b()"));
+        let focus = Focus::new(&change);
+        let of_name = |name: &str| focus.of_name(&TestId { name: Some(name.into()), ..TestId::default() });
+        assert_eq!(["TestA/x", "TestB"].map(of_name), [Relation::Edited, Relation::Unknown]);
+        let of_run = |src| focus.of_run(&[trace_of(&[&format!(r#""kind":"log","task":1,"src":"{src}""#)])]);
+        let expected = [Relation::RunsFunction, Relation::RunsFile, Relation::Unrelated];
+        assert_eq!(["a_test.go:2", "a_test.go:5", "b.go:2"].map(of_run), expected);
+    }
+}
