@@ -33,7 +33,9 @@ jobs:
         os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
     runs-on: ${{ matrix.os }}
     env:
-      BUILD: cargo build --release --locked -p peerscope-analyzer -p peerscope-viewer
+      BUILD: >-
+        cargo build --release --locked -p peerscope-analyzer -p peerscope-viewer &&
+        cargo build --release --locked --manifest-path analyzer/mcp/Cargo.toml --target-dir target
     steps:
       - run: git config --global core.autocrlf false
       - uses: actions/checkout@v5
@@ -61,10 +63,10 @@ jobs:
           mkdir dist "$name"
           cp README.md LICENSE-* "$name"
           if [ "$RUNNER_OS" = Windows ]; then
-            cp target/release/peerscope{,-viewer}.exe "$name"
+            cp target/release/peerscope{,-viewer,-mcp}.exe "$name"
             7z a "dist/$name.zip" "$name"
           else
-            cp target/release/peerscope{,-viewer} "$name"
+            cp target/release/peerscope{,-viewer,-mcp} "$name"
             tar -czf "dist/$name.tar.gz" "$name"
           fi
           .ci/smoke "$name"

@@ -110,6 +110,7 @@ impl From<io::Error> for Failure {
 const HELP: &str = "\
 Examples:
   peerscope search -- go test ./...
+  peerscope confirm -- go test ./...
   peerscope test -- go test -run 3C
   peerscope run -o traces -- cargo test
   peerscope check traces
@@ -120,7 +121,7 @@ Exit status (`search`, `test`, `confirm`, `run`, `soak`, `diff`, `stuck` and `vi
   2  invalid arguments or unreadable input
   3  with --strict: no errors found, but the check has coverage gaps";
 
-/// Find Raft and concurrency bugs in Peerscope traces
+/// Find flaky tests and concurrency bugs in Go and Rust, see why they fail, and confirm the fix
 #[derive(clap::Parser)]
 #[command(name = "peerscope", bin_name = "peerscope", version = env!("PEERSCOPE_VERSION"), after_help = HELP)]
 #[command(args_override_self = true, max_term_width = 100)]
@@ -135,10 +136,10 @@ struct Cli {
 #[derive(clap::Subcommand)]
 enum Command {
     Search(search::Args),
+    Confirm(confirm::Args),
     Test(test::Args),
     Check(check::Args),
     Why(why::Args),
-    Confirm(confirm::Args),
     View(view::Args),
     Stuck(stuck::Args),
     State(state::Args),
