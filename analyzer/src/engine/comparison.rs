@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, mem, slice};
 
-use super::campaign::{Done, Job};
+use super::campaign::Done;
 use super::provoker::Provoker;
 use super::saved::Saved;
 use super::series::{Others, Series, Tally, Try};
@@ -31,12 +31,13 @@ use crate::report::verdicts::Verdict;
 use crate::runner::place::Place;
 use crate::runner::session::Session;
 use crate::runner::supervisor::{End, ns};
-use crate::runner::target::{Allowance, Presence, Run, Target};
+use crate::runner::target::{Presence, Run, Target};
 use crate::runner::{Error, cache};
 
 pub(crate) use self::known::Known;
 
 /// What is the same for both versions.
+#[derive(Clone)]
 pub(crate) struct Comparison {
     pub(crate) time: Duration,
     pub(crate) workers: usize,
@@ -59,6 +60,8 @@ pub(crate) struct Evidence {
     before: Vec<Schedule>,
     /// Whether the program is the same in both versions.
     pub(crate) has_same_program: bool,
+    /// Whether the old program has passed with the new tests.
+    pub(crate) passes_with_new_tests: bool,
     /// What the change costs, even if it is a fix.
     pub(crate) costs: Vec<String>,
     /// How many runs the general search of the new version had.
@@ -71,6 +74,14 @@ pub(crate) struct Evidence {
     spent: Duration,
 }
 
+impl Evidence {
+    /// Whether the change to the tests is what has removed the first failure, if that is gone.
+    pub(crate) fn is_about_tests(&self) -> bool {
+        let is_assumption = self.known.first().is_some_and(|known| known.needs_other_program().is_none());
+        self.has_same_program || self.passes_with_new_tests && is_assumption
+    }
+}
+
 /// The end of a step that may use this share of the time before `end`.
 fn share(target: &dyn Target, end: Duration, share: f64) -> Duration {
     let now = target.now();
@@ -78,6 +89,11 @@ fn share(target: &dyn Target, end: Duration, share: f64) -> Duration {
 }
 
 impl Comparison {
+    /// A comparison with this share of the time, and a directory below this one.
+    pub(crate) fn part(&self, name: &str, share: f64) -> Comparison {
+        Comparison { time: self.time.mul_f64(share), directory: self.directory.join(name), ..self.clone() }
+    }
+
     fn series<'t>(&self, target: &'t dyn Target, name: &str, aims: &[Aim]) -> Series<'t> {
         let provoker = Provoker::new(target.session(), Means::Both, Strategy::Steered, self.faults.clone());
         let provoker = provoker.shrinking_for(self.time.mul_f64(tuning::SHRINK_SHARE)).explaining(self.pause);
@@ -117,9 +133,10 @@ impl Comparison {
         Ok((suite.take_failures(), runs))
     }
 
-    /// Searches the old version. Returns its failures, and the number of runs.
-    fn find(&self, old: &dyn Target, end: Duration) -> Result<(Vec<Saved>, u64), Error> {
-        let survey = (tuning::SURVEY_RUNS, false);
+    /// Searches the old version. Returns its simulated failures, and the number of runs. A failure in real time cannot
+    /// be replayed, so it joins `series` at once.
+    fn find(&self, series: &Series<'_>, end: Duration) -> Result<(Vec<Saved>, u64), Error> {
+        let (old, survey) = (series.target, (tuning::SURVEY_RUNS, false));
         let (mut failures, mut runs) =
             self.search(old, ("survey", self.seed), share(old, end, tuning::SURVEY_SHARE), survey)?;
         if failures.is_empty() && self.most_runs as u64 > tuning::SURVEY_RUNS {
@@ -128,7 +145,9 @@ impl Comparison {
             (failures, runs) = (found, runs + more);
         }
         let mut found = Vec::new();
-        for done in failures {
+        let (simulated, real): (Vec<_>, Vec<_>) = failures.into_iter().partition(|done| done.run.seed.is_some());
+        real.into_iter().filter(|_| simulated.is_empty()).for_each(|done| series.add(done));
+        for done in simulated {
             let (name, origin) = (String::new(), Some(done.origin(old.session())));
             found.extend(done.to_saved(old.session())?.map(|schedule| Saved { name, schedule, origin }));
             let _ = fs::remove_dir_all(done.folder);
@@ -174,12 +193,12 @@ impl Comparison {
         let mut runs = 0;
         if series.failures().is_empty() {
             let found;
-            (found, runs) = observer.phase("searching the old version", || self.find(old, end))?;
+            (found, runs) = observer.phase("searching the old version", || self.find(&series, end))?;
             self.retry(&series, &found, change, &mut evidence)?;
         }
         if series.failures().is_empty() {
             // The tests may fail only when all of them run, or may not be recorded.
-            let whole = series.run(Try::Search)?;
+            let whole = run_whole(&series)?;
             if whole.outcome.reports.is_empty() && whole.outcome.end != End::Interrupted {
                 let why =
                     whole.outcome.unrecorded.first().map_or_else(|| whole.outcome.end.to_string(), ToString::to_string);
@@ -207,7 +226,8 @@ impl Comparison {
                 .phase("measuring the old version", || series.direct(until, (&aims, &[]), &is_enough))?
                 .swap_remove(0);
             // An edited assertion may need less, and the answer shows that edit.
-            if index == 0 && change.has_same_program() && !known.has_edited_assertion(change) {
+            if index == 0 && (change.has_same_program() || change.edits_tests()) && !known.has_edited_assertion(change)
+            {
                 known.needs_late_task = self.hold(old, &aims[0])?.is_some_and(|(_, is_ignored)| !is_ignored);
             }
             let is_slow = known.old.any.runs < tuning::MEASURED_RUNS.min(self.most_runs as u64) / 2;
@@ -312,6 +332,11 @@ impl Comparison {
                 });
             }
             evidence.costs = known.costs(change);
+            if !known.saved.is_simulated {
+                evidence
+                    .notes
+                    .push("this test cannot be simulated, so its runs were in real time and not directed".into());
+            }
         }
         evidence.others = mem::take(&mut *series.others());
 
@@ -327,29 +352,12 @@ impl Comparison {
             .collect())
     }
 
-    /// Whether `test` of the `other` version fails in one of a few runs in real time.
-    fn fails_in_real_time(&self, other: &dyn Target, test: Option<&str>) -> Result<bool, Error> {
-        let (each, folder) = (self.time.mul_f64(tuning::RECHECK_SHARE), self.directory.join("in-real-time"));
-        let allowance = Allowance { each, until: other.now() + each };
-        while other.now() < allowance.until && !other.session().is_interrupted() {
-            let (run, test) = (Run { allowance: Some(allowance), ..Run::default() }, test.map(str::to_owned));
-            let done = Job { folder: folder.clone(), run, test, others: Vec::new(), plan: None }.execute(other);
-            let _ = fs::remove_dir_all(&folder);
-            if done?.verdict.has_failed() {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
     /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads.
     pub(crate) fn has_failure(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<bool, Error> {
         let aim = &Aim::new(failure, &schedules::sources(other.session().source_root()), change)
             .pausing(longest_pause_ns(ns(self.pause)));
         if aim.test().is_some_and(|test| other.presence(test) != Presence::Selected) {
             return Ok(false);
-        } else if !failure.is_simulated {
-            return self.fails_in_real_time(other, aim.test());
         }
         let series = self.series(other, &format!("again-{}", cache::key(failure.to_text())), &[]);
         series.add(series.run(Try::Exact(aim))?);
@@ -361,10 +369,18 @@ impl Comparison {
     }
 }
 
+/// Runs the command once without injections. That is in real time if none of its tests can be simulated.
+fn run_whole(series: &Series<'_>) -> Result<Done, Error> {
+    match series.run(Try::Search) {
+        Err(Error::Refused(_)) => series.run(Try::InRealTime),
+        other => other,
+    }
+}
+
 /// Runs all tests once without injections, including those that cannot be simulated.
 fn run_suite(series: &Series<'_>, notes: &mut Vec<String>) -> Result<Done, Error> {
-    let mut done = series.run(Try::Search)?;
-    if !done.verdict.has_failed() {
+    let mut done = run_whole(series)?;
+    if !done.verdict.has_failed() && done.run.seed.is_some() {
         let place = Place::new(Some(&done.folder), Path::new("")).map_err(Error::Other)?;
         series.target.complete(&place, &Run::default(), &mut done.outcome)?;
         let Done { outcome, verdict, .. } = &mut done;

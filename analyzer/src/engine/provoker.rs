@@ -117,7 +117,13 @@ impl Provoker {
     /// The length of the pauses at this position in a search. Once a test has a margin, most runs look for a shorter one.
     pub(super) fn next_pause_ns(&self, position: u64) -> u64 {
         let shorter = lock(&self.examined).values().filter_map(|it| it.shorter_ns).min();
-        shorter.filter(|_| !position.is_multiple_of(3)).or(self.judge.pause_ns).unwrap_or(0)
+        let usual = self.judge.pause_ns.unwrap_or(0);
+        match shorter {
+            Some(ns) if !position.is_multiple_of(3) => ns,
+            // The plan at this position has nothing but pauses.
+            None if position % tuning::LONG_PAUSE_PERIOD == 18 => usual.saturating_mul(tuning::LONG_PAUSE_FACTOR),
+            _ => usual,
+        }
     }
 
     /// Whether the failure of `trial` is to be shrunk now.

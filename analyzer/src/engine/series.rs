@@ -31,6 +31,8 @@ use crate::runner::target::{Run, Target};
 pub(crate) enum Try<'a> {
     /// The next plan of the general search, on all tests.
     Search,
+    /// All tests, without the simulator.
+    InRealTime,
     /// The seed and the schedule of a known failure.
     Exact(&'a Aim),
     /// A directed run, with this recipe or a new one.
@@ -145,7 +147,14 @@ impl<'t> Series<'t> {
     fn job(&self, next: Try<'_>) -> Job {
         let index = self.begun.fetch_add(1, Relaxed);
         let own = self.first.seed.unwrap_or(0).wrapping_add(index);
+        let aim = match next {
+            Try::Search | Try::InRealTime => None,
+            Try::Exact(aim) | Try::Around(aim, _) | Try::With(aim, _) => Some(aim),
+        };
+        let is_simulated = !matches!(next, Try::InRealTime) && aim.is_none_or(|aim| aim.is_simulated);
         let (seed, test, injections) = match next {
+            Try::InRealTime => (own, None, Vec::new()),
+            _ if !is_simulated => (own, aim.and_then(Aim::test), Vec::new()),
             Try::Search => (own, None, self.provoker.search().plan(self.searched.fetch_add(1, Relaxed), own)),
             Try::Exact(aim) => (aim.seed, aim.test(), aim.exact()),
             Try::With(aim, plan) => (aim.seed, aim.test(), plan.to_vec()),
@@ -157,14 +166,11 @@ impl<'t> Series<'t> {
                 (own, aim.test(), plan)
             }
         };
-        let failure = match next {
-            Try::Search => None,
-            Try::Exact(aim) | Try::Around(aim, _) | Try::With(aim, _) => aim.failure.as_ref(),
-        };
+        let failure = aim.and_then(|aim| aim.failure.as_ref());
         Job {
             folder: self.directory.join((index + 1).to_string()),
             run: Run {
-                seed: self.first.seed.and(Some(seed)),
+                seed: self.first.seed.and(is_simulated.then_some(seed)),
                 shuffle: failure.and_then(|it| it.shuffle),
                 ..self.first
             },
@@ -204,13 +210,9 @@ impl<'t> Series<'t> {
         }
     }
 
-    fn campaign(&self, until: Duration, strategy: &impl Strategy) -> Result<(), Error> {
-        Campaign::new(self.target).workers(self.workers).until(until).run(strategy, &|_| {})
-    }
-
     /// Searches all tests until one fails, or until the general search has had `most` runs.
     pub(crate) fn search(&self, until: Duration, most: u64) -> Result<(), Error> {
-        self.campaign(until, &Searching { series: self, most })
+        Campaign::new(self.target).workers(self.workers).until(until).run(&Searching { series: self, most }, &|_| {})
     }
 
     /// Directs runs at `aims` in turn, until `is_enough` holds for each one's index and tally.
@@ -229,7 +231,9 @@ impl<'t> Series<'t> {
         };
         let directing =
             Directing { series: self, aims, tallies: Mutex::new((0..aims.len()).map(start).collect()), is_enough };
-        self.campaign(until, &directing)?;
+        // Runs in real time could meet on a port or a file.
+        let workers = if aims.iter().all(|aim| aim.is_simulated) { self.workers } else { 1 };
+        Campaign::new(self.target).workers(workers).until(until).run(&directing, &|_| {})?;
         Ok(mem::take(&mut lock(&directing.tallies)))
     }
 }

@@ -202,6 +202,8 @@ fn a_pause_has_a_margin_and_counts_only_within_the_limit() {
         let Cause { kind, margin_ms, .. } = deciding(tests[0]);
         assert!(*kind == CauseKind::Pause && (7.0..=7.5).contains(&margin_ms.unwrap()), "{margin_ms:?}");
         assert_eq!(tests[1].result(), TestResult::Passed);
+        let listed = tests[1].excused[0].verdict.deciding.as_ref().unwrap().margin_ms.unwrap();
+        assert!((100.0..=135.0).contains(&listed), "{listed}");
     });
 }
 
@@ -256,6 +258,15 @@ fn a_comparison_distinguishes_a_fix_from_the_same_and_another_failure() {
 
     let doubt = compare(&old, &[FakeTest::new("B", passes)], &[]).0.doubt;
     assert_eq!(doubt.as_deref(), Some("the new version does not run the test A"));
+}
+
+#[test]
+fn a_test_that_cannot_be_simulated_is_compared_in_real_time() {
+    let forks = |failure| [FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", failure) }];
+    let (evidence, failure) = compare(&forks(|_| Some(10)), &forks(passes), &[]);
+    assert!(failure.is_none() && evidence.doubt.is_none() && evidence.known[0].is_gone());
+    let failure = compare(&forks(|_| Some(10)), &forks(|_| Some(10)), &[]).1;
+    assert_eq!(failure, Some(("test-failed at a_test.go:10".into(), true)));
 }
 
 #[test]

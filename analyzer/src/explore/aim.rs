@@ -43,6 +43,9 @@ struct Entry {
 pub struct Aim {
     /// The seed with which it was found.
     pub seed: u64,
+    /// Whether it was found in a simulation. Otherwise its runs are in real time, and nothing directs them.
+    #[cfg(feature = "cli")]
+    pub(crate) is_simulated: bool,
     /// How it showed. It is `None` for a schedule that does not say.
     pub failure: Option<Failure>,
     /// The lines at which it may be reported now.
@@ -73,7 +76,8 @@ impl Aim {
             let (at, anchor) = (injection.rule.at.as_deref(), anchor.as_ref());
             let lines = at.map(|at| nearest(at, anchor, sources)).unwrap_or_default();
             let now = lines.first().and_then(|line| Some((line, Anchor::of(line, sources)?)));
-            if let Some((line, now)) = now.as_ref().filter(|(line, _)| !source::is_test_code(line, sources)) {
+            let in_function = now.as_ref().filter(|(_, now)| !now.function.is_empty());
+            if let Some((line, now)) = in_function.filter(|(line, _)| !source::is_test_code(line, sources)) {
                 functions.entry(now.function.clone()).or_insert_with(|| function_of(line, now, sources));
             }
             let has_same_text = anchor.zip(now).is_none_or(|(anchor, (_, now))| anchor.text == now.text);
@@ -90,6 +94,8 @@ impl Aim {
         let nearby = keyed(functions.values().chain(&failing_function).flatten().chain(&touched), sources);
         Aim {
             seed: schedule.seed,
+            #[cfg(feature = "cli")]
+            is_simulated: schedule.is_simulated,
             failure: schedule.failure.clone(),
             failing_lines,
             entries,

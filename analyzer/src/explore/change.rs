@@ -95,6 +95,11 @@ impl Change {
         !self.has_other_program_files && !self.differs(|start, line| start.is_none_or(|start| line.number <= start))
     }
 
+    /// Whether the code of tests differs.
+    pub(crate) fn edits_tests(&self) -> bool {
+        self.differs(|start, line| start.is_some_and(|start| line.number > start))
+    }
+
     /// Whether code differs, but only in its sleeps and yields. `confirm` does not ask this: it measures margins.
     pub fn is_only_waiting(&self) -> bool {
         // The lines above the first function are left out, because a new sleep often needs a new import.
@@ -105,8 +110,7 @@ impl Change {
 
     /// Whether code differs, but only that of tests.
     pub fn is_only_tests(&self) -> bool {
-        let is_test = |start: Option<usize>, line: &Line<'_>| start.is_some_and(|start| line.number > start);
-        self.differs(|start, line| is_test(start, line)) && !self.differs(|start, line| !is_test(start, line))
+        self.edits_tests() && !self.differs(|start, line| start.is_none_or(|start| line.number <= start))
     }
 
     /// Whether the lines that `is_compared` selects differ. It gets the start of the file's tests, and a line.

@@ -37,7 +37,12 @@ pub(crate) struct Deciding<'t> {
 impl<'t> Deciding<'t> {
     pub(crate) fn cause(&self) -> Option<Cause> {
         let slow = self.fired.iter().filter(|it| it.exact.takes_time());
-        let first = slow.clone().max_by_key(|it| it.exact.rule.duration_ns).or(self.fired.first())?;
+        // Of several preemptions, one that the test does not wait for says most about the remedy.
+        let is_unawaited =
+            |it: &&Fired| it.exact.is_preemption() && self.assertion_without(self.trace.event(it.event)).is_some();
+        let unawaited = || self.fired.iter().take(MAX_DECIDING).find(is_unawaited).filter(|_| self.fired.len() > 1);
+        let first =
+            slow.clone().max_by_key(|it| it.exact.rule.duration_ns).or_else(unawaited).or(self.fired.first())?;
         let margin_ns = rounded(slow.map(|it| it.exact.rule.duration_ns).sum());
         let event = self.trace.event(first.event);
         let described = |(kind, text, remedy): (CauseKind, String, &str)| {

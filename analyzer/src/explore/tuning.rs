@@ -43,6 +43,9 @@ pub(crate) mod suite {
     pub(crate) const OPINION_SHARE: f64 = 0.25;
     /// A test that has failed in this many runs and passed in none gets no more.
     pub(crate) const RUNS_OF_FAILING_TEST: u64 = 100;
+    /// A search that ends at the first failure gives a test this many runs to show the cause. A seed that fails by itself
+    /// may need a pause, which only a later run tries.
+    pub(crate) const RUNS_TO_EXPLAIN: u64 = 40;
     /// More subtests than this are a table of cases, and stay together.
     pub(crate) const MAX_SUBTESTS: usize = 300;
 
@@ -83,6 +86,9 @@ pub(crate) mod experiment {
     pub(crate) fn longest_pause_ns(limit_ns: u64) -> u64 {
         limit_ns - limit_ns / PRECISION
     }
+    /// One run in this many has a pause that is this many times longer, to find the margins that are only listed.
+    pub(crate) const LONG_PAUSE_PERIOD: u64 = 32;
+    pub(crate) const LONG_PAUSE_FACTOR: u64 = 20;
     /// Tests that run at once get this many seeds to meet in the same way again.
     pub(crate) const SEEDS_AT_ONCE: u64 = 8;
 }
@@ -123,6 +129,9 @@ pub(crate) mod confirm {
     /// Of the whole time: to shrink one failure, and to look in the old version for a failure of the new one.
     pub(crate) const SHRINK_SHARE: f64 = 0.125;
     pub(crate) const RECHECK_SHARE: f64 = 1.0 / 6.0;
+
+    /// In addition to the whole time, to search with the old tests if the old program passes with the new ones.
+    pub(crate) const OLD_TESTS_SHARE: f64 = 0.5;
 
     /// One bug often shows in several ways. Following more of them than this, beyond the failures that were known
     /// before, leaves too few runs for each.

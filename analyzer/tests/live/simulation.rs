@@ -87,7 +87,8 @@ fn a_soak_verifies_each_cause_once_and_keeps_the_command() {
     let mut soak = with_go(&stage, "soak --simulate -n 3 -j 1 -o runs go test -n={run}", "record a.jsonl 1; exit 1");
     let command = "peerscope test --simulate --seed 1 -- go test -run '^TestB$' -n=1";
     expect(&mut soak, 1, &[&format!("replay: {command}\n")]);
-    assert_eq!(calls(&stage, "test").iter().filter(|call| call.contains("TestB")).count(), 1);
+    let alone = calls(&stage, "test").iter().filter(|call| call.contains("TestB")).count();
+    assert_eq!(alone, 3, "another seed, the plain command, and one replay");
     let mut elsewhere = stage.peerscope(&["soak", "--summary", "."]);
     expect(elsewhere.current_dir(stage.path("runs")), 1, &["replay: cd /", &format!(" && {command}\n")]);
     let json = expect(&mut stage.peerscope(&["soak", "--summary", "runs", "--format", "json"]), 1, &[]);
@@ -107,8 +108,9 @@ fn a_soak_of_one_package_runs_its_binary_without_go() {
     let build = r#"cp lab.test "$3"; eval "${4#-exec=} /gone/lab.test -test.run=A -test.v"; printf 'ok  \tlab\t0s\n'"#;
     let mut soak = with_go(&stage, "soak --simulate -n 1 go test -v -run A", "");
     expect(soak.env("BUILD", build), 1, &["run 1 (exit status 1)", "verified"]);
-    assert_eq!(calls(&stage, "binary"), ["binary -test.run=A -test.v", "binary -test.run ^TestA$ -test.v"]);
-    assert_eq!(calls(&stage, "test").len(), 1);
+    assert_eq!(calls(&stage, "binary")[..2], ["binary -test.run=A -test.v", "binary -test.run ^TestA$ -test.v"]);
+    let with_go = calls(&stage, "test");
+    assert!(with_go[1..].iter().all(|call| call.contains("^TestA$")), "only second opinions need `go`: {with_go:?}");
 }
 
 #[test]
@@ -182,7 +184,9 @@ fn a_search_leaves_out_tests_that_cannot_be_simulated_and_does_not_pass() {
             write(&stage, "a.jsonl", &test("TestA", 1, 5, verdict));
             let mut command = refusing(&stage, search);
             expect(&mut command, status, &["2 tests (TestB, TestC): cannot simulate: a socket; run it in real time"]);
-            assert!(calls(&stage, "rules")[3..].iter().all(|rules| rules == "rules except:TestB TestC:/;"));
+            // A second opinion on `TestA` is in real time, and needs no rules.
+            let later = Vec::from_iter(calls(&stage, "rules").into_iter().skip(3).filter(|rules| rules != "rules "));
+            assert!(later.iter().all(|rules| rules == "rules except:TestB TestC:/;"), "{later:?}");
         }
     }
 }

@@ -49,7 +49,7 @@ pub(super) struct Answer {
     /// What the old and the new version are called.
     pub(super) names: [String; 2],
     pub(super) pause: Duration,
-    /// The reason to give if there are too few failures.
+    /// The reason to give if there are too few runs or failures.
     pub(super) too_rare: String,
     pub(super) evidence: Evidence,
     /// The failure that the change is about comes first, if it is still there.
@@ -99,7 +99,7 @@ impl Answer {
 
     /// The answer, and its subject or reason.
     fn headline(&self) -> (String, &str) {
-        let fixed = if self.evidence.has_same_program { "fixed in the test" } else { "fixed" };
+        let fixed = if self.evidence.is_about_tests() { "fixed in the test" } else { "fixed" };
         let cause = self.failure().map_or("", |failure| &failure.cause);
         match self.verdict() {
             Verdict::Fixed(known) => (fixed.into(), &known.cause),

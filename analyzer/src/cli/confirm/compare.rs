@@ -56,10 +56,9 @@ pub(super) fn compare(
     given: Option<Saved>,
 ) -> Result<Answer, Failure> {
     let mut answer = Answer { names: versions.names.clone(), pause: comparison.pause, ..Answer::default() };
-    answer.too_rare = format!(
-        "the new version did not fail, but the old one fails too rarely to tell them apart; {}",
-        comparison.advice()
-    );
+    let advice = comparison.advice();
+    answer.too_rare =
+        format!("the new version did not fail, but it needs more runs to tell it from the old one; {advice}");
     if versions.new.is_empty() {
         let advice = "if the fix is committed, name an earlier commit with --against, such as HEAD~1";
         answer.evidence.doubt = Some(format!("the two versions are the same; {advice}"));
@@ -77,12 +76,20 @@ pub(super) fn compare(
     drop(new);
 
     let forms = versions.old_forms();
-    let (old, form) = setup.build(versions, "old", &forms, false)?;
-    let change = versions.change(form, &old.source_root);
-    answer.evidence = comparison.examine_old(old.launcher.target(), &saved, &change)?;
-    answer.is_interrupted = old.launcher.session().is_interrupted();
-    let source_root = old.source_root.clone();
-    drop(old);
+    let examine = |forms, comparison: &Comparison, answer: &mut Answer| {
+        let (old, form) = setup.build(versions, "old", forms, false)?;
+        let change = versions.change(form, &old.source_root);
+        answer.evidence = comparison.examine_old(old.launcher.target(), &saved, &change)?;
+        answer.is_interrupted = old.launcher.session().is_interrupted();
+        Ok::<_, Failure>((form, change, old.source_root.clone()))
+    };
+    let (mut form, mut change, source_root) = examine(&forms, comparison, &mut answer)?;
+    // A commit can change the program too, while its fix is in the tests.
+    let with_old_tests = forms.iter().position(|it| *it == versions.old).filter(|at| *at > 0 && *form == forms[0]);
+    if let Some(at) = with_old_tests.filter(|_| answer.evidence.known.is_empty() && !answer.is_interrupted) {
+        (form, change, _) = examine(&forms[at..], &comparison.part("old-tests", tuning::OLD_TESTS_SHARE), &mut answer)?;
+        answer.evidence.passes_with_new_tests = true;
+    }
     if let Some(known) = answer.evidence.known.first().filter(|_| setup.save) {
         saved::save(&source_root, &known.saved, progress::STDERR)?;
     }
@@ -94,7 +101,7 @@ pub(super) fn compare(
     let failures = comparison.examine_new(new.launcher.target(), &change, &mut answer.evidence)?;
     let mut unknown = Vec::new();
     for (index, (done, is_in_old)) in failures.into_iter().enumerate() {
-        unknown.extend(done.to_saved(new.launcher.session())?.filter(|_| !is_in_old).map(|saved| (index, saved)));
+        unknown.extend(done.to_any_saved(new.launcher.session())?.filter(|_| !is_in_old).map(|saved| (index, saved)));
         let values = if index == 0 { setup.values } else { args::launch::When::Never };
         answer.failures.push(NewFailure::new(done, &new.launcher, values, is_in_old)?);
     }

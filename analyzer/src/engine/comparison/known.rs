@@ -7,7 +7,8 @@ use crate::engine::verdict::Provocation;
 use crate::explore::change::Change;
 use crate::explore::is_test_code;
 use crate::explore::schedule::Schedule;
-use crate::report::{FindingNote, twin};
+use crate::report::FindingNote;
+use crate::report::twin::{self, CauseKind};
 use crate::runner::Error;
 use crate::runner::session::Session;
 
@@ -44,7 +45,7 @@ impl Known {
         let is_proved_in_program = done.verdict.failure.as_ref().is_some_and(|(cause, _)| {
             !cause.is_assertion() && cause.finding().1.is_some_and(|at| !is_test_code(at, &sources))
         });
-        Ok(done.to_saved(session)?.map(|saved| Known {
+        Ok(done.to_any_saved(session)?.map(|saved| Known {
             saved,
             origin,
             cause,
@@ -79,6 +80,9 @@ impl Known {
     /// Why passing runs of the new version do not show that this failure is fixed.
     pub(super) fn doubt(&self, change: &Change, not_reached: Option<String>) -> Option<String> {
         let assertion = self.saved.failure().and_then(|it| it.at.as_deref()).filter(|at| change.edits_assertion(at));
+        // The usual fix for these replaces the code that reads the clock or draws the number.
+        let is_faked = self.deciding.as_ref().is_some_and(|it| matches!(it.kind, CauseKind::Clock | CauseKind::Random));
+        let not_reached = not_reached.filter(|_| !is_faked);
         let doubts = [
             (self.new.skipped > 0 && self.old.skipped == 0).then(|| "the test now skips itself in some runs".into()),
             self.needs_other_program().filter(|_| change.has_same_program()).map(Into::into),
@@ -96,7 +100,7 @@ impl Known {
             let what = if change.edits_assertion(at) { "assertion" } else { "test around the assertion" };
             let lines =
                 String::from_iter(change.edits_around(at).iter().take(MAX_EDITS).map(|line| format!("\n{line}")));
-            let is_shown = change.edits_assertion(at) || change.has_same_program() && !lines.is_empty();
+            let is_shown = change.edits_assertion(at) || !lines.is_empty();
             is_shown.then(|| format!("the {what} at {at} has changed; check that it still tests what it should{lines}"))
         });
         let describe = |warning: &FindingNote| {

@@ -173,11 +173,16 @@ impl Searched {
             || self.steps.is_empty() && (!self.has_choices || always_fails || self.runs >= most_runs)
     }
 
-    /// Whether it has a failure that no second opinion will take back.
+    /// Whether it has a failure that no second opinion will take back, and that further runs are unlikely to explain.
     pub(super) fn has_certain_failure(&self) -> bool {
-        let is_examined = self.has_asked && self.steps.is_empty() && self.suspect.is_none()
-            || self.real_time.is_some() && self.runs >= tuning::RUNS_BEFORE_OPINION;
-        self.result() == TestResult::Flaky && self.steps.is_empty() || self.result() == TestResult::Fails && is_examined
+        let is_explained = self.real_time.is_some() || self.failures.iter().any(|it| it.verdict.deciding.is_some());
+        self.steps.is_empty()
+            && match self.result() {
+                TestResult::Flaky => is_explained || self.runs >= tuning::RUNS_TO_EXPLAIN,
+                TestResult::Fails if self.real_time.is_some() => self.runs >= tuning::RUNS_BEFORE_OPINION,
+                TestResult::Fails => self.has_asked && self.suspect.is_none(),
+                _ => false,
+            }
     }
 
     pub(super) fn next_step(&mut self) -> Step {
