@@ -14,8 +14,7 @@ pub(crate) const REALTIME: usize = 0;
 pub(crate) const MONOTONIC: usize = 1;
 const ABSOLUTE: usize = 1;
 
-/// The wall clock starts within a day of 2026-01-01, as in Go. The machine has been up for a day.
-const WALL_START: u64 = 1_767_225_600 * SECOND;
+/// The wall clock starts within a day after the date of the run. The machine has been up for a day.
 const DAY: u64 = 86_400 * SECOND;
 
 /// Seconds and nanoseconds.
@@ -26,13 +25,6 @@ pub(crate) fn ns([seconds, ns]: Timespec) -> u64 {
     Some(seconds.saturating_mul(SECOND).saturating_add(ns)).filter(|it| *it < 1 << 62).unwrap_or(NEVER)
 }
 
-/// Moves a real time to before the start of the wall clock. The order of times stays the same.
-pub(crate) fn before_start(real: u64) -> u64 {
-    // This factor fits 270 years into the last day.
-    const FACTOR: u64 = 100_000;
-    real.checked_sub(WALL_START - DAY).map_or(real, |since| WALL_START - DAY + since / FACTOR)
-}
-
 /// A `timerfd`. The descriptor is really an `eventfd`, which is read in the same way.
 struct Alarm {
     clock: usize,
@@ -41,14 +33,23 @@ struct Alarm {
 }
 
 pub(crate) struct Clock {
+    date: u64,
     wall_start: u64,
     pub(crate) has_chosen_phase: bool,
     alarms: BTreeMap<i32, Alarm>,
 }
 
 impl Clock {
-    pub(crate) fn new(seed: u64) -> Clock {
-        Clock { wall_start: WALL_START + mix(seed, 3) % DAY, has_chosen_phase: false, alarms: BTreeMap::new() }
+    pub(crate) fn new(seed: u64, date: u64) -> Clock {
+        Clock { date, wall_start: date + mix(seed, 3) % DAY, has_chosen_phase: false, alarms: BTreeMap::new() }
+    }
+
+    /// Moves a real time to before the start of the wall clock. The order of times stays the same.
+    pub(crate) fn before_start(&self, real: u64) -> u64 {
+        // This factor fits 270 years into the last day.
+        const FACTOR: u64 = 100_000;
+        let eve = self.date.saturating_sub(DAY);
+        real.checked_sub(eve).map_or(real, |since| eve + since / FACTOR)
     }
 
     /// What a clock reads at virtual time 0.

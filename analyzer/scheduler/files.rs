@@ -213,7 +213,7 @@ impl Simulation {
                         let inode = load(status + INODE).unwrap_or(0);
                         *self.files.changed.entry(inode).or_insert(self.queue.now) + self.clock.start(REALTIME)
                     }
-                    real if is_unchanged && real < *run.start() => clock::before_start(real),
+                    real if is_unchanged && real < *run.start() => self.clock.before_start(real),
                     _ => continue,
                 };
                 store(time, [ns / SECOND, ns % SECOND]);

@@ -121,7 +121,7 @@ pub(crate) struct Simulation {
 }
 
 impl Simulation {
-    pub(crate) fn new(log: Log, places: Places, plan: Plan, files: Files) -> Simulation {
+    pub(crate) fn new(log: Log, places: Places, plan: Plan, files: Files, date: u64) -> Simulation {
         let tests = log.tests();
         let seed = mix(log.get(Header::Seed), tests[0]);
         Simulation {
@@ -132,7 +132,7 @@ impl Simulation {
             queue: Queue::new(seed),
             futexes: BTreeSet::new(),
             descriptors: Descriptors::default(),
-            clock: Clock::new(seed),
+            clock: Clock::new(seed, date),
             files,
             sockets: Sockets::default(),
             holds: Holds::default(),

@@ -49,7 +49,9 @@ unsafe extern "C" fn start(_: c_int, arguments: usize, environment: *const *cons
     let (base, code) = executable(headers);
     crate::calls::id_address();
     let files = Files::new(variable("TMPDIR"));
-    let mut baton = Baton::start(Simulation::new(log, Places::new(base, code), plan, files));
+    let date = variable("PEERSCOPE_DATE").and_then(|text| text.to_str().ok()?.parse().ok());
+    let date = crate::clock::ns([date.unwrap_or_else(|| kernel::give_up("it cannot read PEERSCOPE_DATE")), 0]);
+    let mut baton = Baton::start(Simulation::new(log, Places::new(base, code), plan, files, date));
     baton.me().handle = thread_pointer();
     // SAFETY: no arguments.
     baton.begin_thread(unsafe { kernel::call(kernel::GETTID, []) } as u64, main_stack(arguments));

@@ -13,6 +13,7 @@ use super::versions::Versions;
 use super::{Exit, Failure, output};
 use crate::engine::comparison::Comparison;
 use crate::engine::saved::Saved;
+use crate::explore::schedule::Date;
 use crate::runner::cache;
 
 const HELP: &str = "\
@@ -63,6 +64,8 @@ pub(super) struct Args {
     /// Number the seeds from N [default: a new one]
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
+    #[arg(long, value_name = "DATE", help = args::launch::DATE_HELP)]
+    date: Option<Date>,
     /// Execute N runs in parallel [default: the number of CPUs]
     #[arg(short, value_name = "N", value_parser = args::count)]
     jobs: Option<usize>,
@@ -96,7 +99,12 @@ pub(super) struct Args {
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let (repeated, settings) = (args.selection.words(), args.selection.settings()?);
-    let given = args.schedule.as_deref().map(Saved::load).transpose()?;
+    let mut given = args.schedule.as_deref().map(Saved::load).transpose()?;
+    let simulated = given.as_ref().map(|it| &it.schedule).filter(|it| it.is_simulated);
+    let date = args::launch::date_or_next(args.date.or(simulated.map(|it| it.date)))?;
+    if let Some(given) = &mut given {
+        given.schedule.date = date;
+    }
     let versions = match &args.patch {
         Some(patch) => Versions::with_patch(patch)?,
         None => Versions::against(&args.against, "--against", "give the change as --patch FILE")?,
@@ -116,6 +124,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         go: args.go,
         settings,
         repeated,
+        date,
         stall: args.stall,
         time_limit: args.time_limit,
         uses_latest: args.seed.is_none(),

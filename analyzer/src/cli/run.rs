@@ -64,7 +64,7 @@ pub(super) struct Args {
     /// Kill the program if it takes longer than this
     #[arg(long, value_name = "TIME", value_parser = args::duration)]
     time_limit: Option<Duration>,
-    /// Repeat the preemptions and delays in this file from --provoke; its seed and mode are the defaults
+    /// Repeat the preemptions and delays in this file from --provoke; its seed, date and mode are the defaults
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
     /// Start a simulated Rust program or test in gdb
@@ -93,6 +93,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     if let Some((_, schedule)) = &schedule {
         args.simulation.follow(schedule);
     }
+    let date = args::launch::date_or_next(args.simulation.date)?;
     let (path, simulate, project) =
         (Path::new(&args.command[0]), args.simulation.simulate, args.go.project(&args.command));
     let is_rust = simulate && project.is_none() && cargo::command::runs_binaries(&args.command);
@@ -108,7 +109,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     };
     let plan = schedule.as_ref().zip(scratch.as_ref()).map(install).transpose()?;
     let overlay = match program {
-        Program::Simulated(suite) => return simulated::run(&suite, &args, plan),
+        Program::Simulated(suite) => return simulated::run(&suite, &args, date, plan),
         Program::Go(_, overlay) => Some(overlay),
         Program::Plain => None,
     };
@@ -121,7 +122,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     if let Some(overlay) = &overlay {
         overlay.apply(&mut program, &place);
     }
-    program.envs(simulation::variables(args.simulation.choose_seed(), None)).envs(plan);
+    program.envs(simulation::variables(args.simulation.choose_seed(), date, None)).envs(plan);
     if args.native_stacks {
         program.env(stacks::DEBUGGER_VARIABLE, std::process::id().to_string());
     }

@@ -24,6 +24,7 @@ use crate::engine::comparison::Comparison;
 use crate::engine::saved;
 use crate::engine::suite::focus::Focus;
 use crate::engine::suite::{self, Suite};
+use crate::explore::schedule::Date;
 use crate::parallel::lock;
 use crate::runner::launcher::Launcher;
 use crate::runner::recording::NO_MATCH;
@@ -83,6 +84,8 @@ pub(super) struct Args {
     /// Number the seeds of each test from N [default: a new one]
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
+    #[arg(long, value_name = "DATE", help = args::launch::DATE_HELP)]
+    date: Option<Date>,
     /// Save each failure in peerscope-failures/, so that later runs try it first
     #[arg(long)]
     save: bool,
@@ -125,6 +128,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     progress::show_when_redirected();
     let against = |revision: &String| Versions::against(revision, "--changed-since", "leave out --changed-since");
     let (versions, files) = (args.changed_since.as_ref().map(against).transpose()?, Files::create(&args.reports)?);
+    let date = launch::date_or_next(args.date)?;
     let (seed, directory) = (launch::seed_or_new(args.seed), cache::run_directory(args.output.as_deref())?);
     let comparison = Comparison {
         time: args.time,
@@ -159,7 +163,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
             ..Summary::default()
         });
     }
-    let mut launcher = build(&args)?;
+    let mut launcher = build(&args, date)?;
     let focus = |versions: &Versions| {
         Focus::new(&versions.change(&versions.old, launcher.session().source_root().unwrap_or(Path::new("."))))
     };
@@ -177,7 +181,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let Some(mut summary) = search(&args, &launcher, options, &report)? else { return Ok(Exit::INTERRUPTED) };
     if let Some(versions) = &versions {
         launcher.release();
-        known::match_old(&mut summary, (versions, &comparison), || build(&args))?;
+        known::match_old(&mut summary, (versions, &comparison), || build(&args, date))?;
     }
     report(summary)
 }
@@ -229,7 +233,7 @@ fn search(
 }
 
 /// Builds the tests in the working directory.
-fn build(Args { command, go, selection, .. }: &Args) -> Result<Launcher, Failure> {
+fn build(Args { command, go, selection, .. }: &Args, date: Date) -> Result<Launcher, Failure> {
     let (command, removed) =
         if go::is_test(command) { go::flags::without_reports(command) } else { (command.to_vec(), Vec::new()) };
     if !removed.is_empty() {
@@ -244,6 +248,7 @@ fn build(Args { command, go, selection, .. }: &Args) -> Result<Launcher, Failure
         time_limit: None,
         first: None,
         simulate: true,
+        date,
         repeated,
         runs_doc_tests: false,
         observer,

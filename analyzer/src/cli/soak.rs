@@ -19,6 +19,7 @@ use super::args::selection::Selection;
 use super::args::{self, Format};
 use super::{Exit, Failure, output, progress};
 use crate::engine::Provoker;
+use crate::explore::schedule::Date;
 use crate::runner::launcher::Launcher;
 use crate::runner::session::Options;
 
@@ -64,6 +65,8 @@ pub(super) struct Args {
     /// Simulate the seeds N, N+1, ...; the same as --first
     #[arg(long, value_name = "N", requires = "simulate", conflicts_with = "first")]
     seed: Option<usize>,
+    #[arg(long, value_name = "DATE", help = args::launch::DATE_HELP, requires = "simulate")]
+    date: Option<Date>,
     /// Replay each simulated run that passes, and count it as failed if the events differ
     #[arg(long, requires = "simulate")]
     verify: bool,
@@ -152,11 +155,13 @@ fn execute(args: Args) -> Result<Summary, Failure> {
     };
     let folder = args.output.unwrap_or_else(|| named_after(Path::new(&args.command[0])));
     let at_once = args.jobs.unwrap_or_else(args::cores);
+    let earlier = resume.then(|| journal::date(&folder)).flatten();
     let options = Options {
         stall,
         time_limit: Some(time_limit),
         first: Some(first),
         simulate,
+        date: args::launch::date_or_next(args.date.or(earlier))?,
         repeated,
         runs_doc_tests: false,
         observer: progress::STDERR,

@@ -109,7 +109,7 @@ pub(super) struct Args {
     pub(super) format: ReportFormat,
     #[command(flatten)]
     search: args::launch::Faults,
-    /// Repeat the preemptions and delays in this file from --provoke; its seed and mode are the defaults
+    /// Repeat the preemptions and delays in this file from --provoke; its seed, date and mode are the defaults
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
     /// Replay a simulated Go failure with all its values recorded; `auto` skips lock deadlocks and data races, and `always`
@@ -143,6 +143,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         time_limit: args.time_limit.or(args.provoke.then_some(provoked::TIME_LIMIT)),
         first: None,
         simulate: args.simulation.simulate,
+        date: args::launch::date_or_next(args.simulation.date)?,
         repeated,
         runs_doc_tests: true,
         observer: progress::STDERR,

@@ -246,7 +246,7 @@ impl Attempts<'_> {
         let folder = self.folder.join(PASSING);
         match self.execute_in(&folder, setup, &[]) {
             Ok(twin) if twin.has_passed() => {
-                schedules::save(&folder, (setup.seed, true), &twin.used_base(), self.target.session())?;
+                schedules::save(&folder, (setup.seed, self.run), &twin.used_base(), self.target.session())?;
                 Ok(Some(twin))
             }
             Ok(_) | Err(Error::Refused(_)) => fs::remove_dir_all(&folder).map(|()| None).map_err(Error::at(&folder)),

@@ -124,8 +124,17 @@ impl Fake {
     pub(super) fn new(tests: &[FakeTest]) -> Fake {
         let stall = Duration::from_secs(2);
         let (repeated, observer) = (Vec::new(), &Silent);
-        let options =
-            Options { stall, time_limit: None, first: None, simulate: true, repeated, runs_doc_tests: false, observer };
+        let date = crate::explore::schedule::Date::UNNAMED;
+        let options = Options {
+            stall,
+            time_limit: None,
+            first: None,
+            simulate: true,
+            date,
+            repeated,
+            runs_doc_tests: false,
+            observer,
+        };
         let checker = Checker { settings: Settings::default(), packages: None, is_test: true };
         let session = Session::new(vec!["fake".into()], options, checker);
         session.release();

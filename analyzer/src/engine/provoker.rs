@@ -239,7 +239,7 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
     let (setup, mut options) = (Setup { base: trial.used_base(), ..trial.setup.clone() }, Vec::new());
     if !plan.is_empty() || !setup.base.is_empty() {
         options = vec!["--schedule".into(), folder.join(SCHEDULE).into()];
-        schedules::save(folder, (setup.seed, run.seed.is_some()), &[&*plan, &setup.base].concat(), target.session())?;
+        schedules::save(folder, (setup.seed, run), &[&*plan, &setup.base].concat(), target.session())?;
         if verify && trial.counts() && run.seed.is_none() {
             note.reproduced = attempts.repeat(trial, &plan)?;
         }

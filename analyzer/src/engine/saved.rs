@@ -55,7 +55,7 @@ pub(crate) fn describe(
     let sources = schedules::sources(session.source_root());
     let mut failure = schedule::Failure::new(test, detector.map(Into::into), at.map(Into::into), title, &sources);
     (failure.others, failure.shuffle) = (run.others.to_vec(), run.shuffle);
-    schedule.with_failure(failure)
+    schedule.on(session.date(run)).with_failure(failure)
 }
 
 /// Writes a saved failure below `source_root`. The same failure gets the same file, even after its line has moved.

@@ -12,6 +12,7 @@ use crate::report::Report;
 use crate::runner::Error;
 use crate::runner::private;
 use crate::runner::session::Session;
+use crate::runner::target::Run;
 
 /// The schedule in the directory of a provoked run that failed.
 pub(crate) const SCHEDULE: &str = "schedule.toml";
@@ -48,11 +49,12 @@ pub(crate) fn fit(path: &Path, schedule: &Schedule, root: Option<&Path>) -> Resu
 
 pub(super) fn save(
     folder: &Path,
-    (seed, is_simulated): (u64, bool),
+    (seed, run): (u64, &Run<'_>),
     rules: &[Injection],
     session: &Session,
 ) -> Result<(), Error> {
-    write(&folder.join(SCHEDULE), &Schedule::of(seed, is_simulated, rules, &sources(session.source_root())).to_text())
+    let schedule = Schedule::of(seed, run.seed.is_some(), rules, &sources(session.source_root()));
+    write(&folder.join(SCHEDULE), &schedule.on(session.date(run)).to_text())
 }
 
 /// Writes a plan to the directory of a run, and returns the environment variable that names it.

@@ -171,6 +171,7 @@ impl<'t> Series<'t> {
             folder: self.directory.join((index + 1).to_string()),
             run: Run {
                 seed: self.first.seed.and(is_simulated.then_some(seed)),
+                date: if let Try::Exact(aim) | Try::With(aim, _) = next { Some(aim.date) } else { None },
                 shuffle: failure.and_then(|it| it.shuffle),
                 ..self.first
             },

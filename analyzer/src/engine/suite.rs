@@ -155,6 +155,11 @@ impl<'t> Suite<'t> {
         let each = if is_opinion { self.options.time.mul_f64(tuning::OPINION_SHARE).max(limit) } else { limit };
         let run = Run {
             seed: Some(seed).filter(|_| step != Step::Repeat),
+            date: match step {
+                Step::Saved(index) => Some(self.saved[index].date),
+                Step::Again(index) => test.failures.get(index).and_then(|it| it.run.date),
+                _ => None,
+            },
             binary: test.id.binary,
             shuffle: failure.and_then(|it| it.shuffle),
             allowance: Some(Allowance { each, until: self.after(1.0 + tuning::OVERTIME_SHARE) }),

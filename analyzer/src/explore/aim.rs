@@ -46,6 +46,8 @@ pub struct Aim {
     /// Whether it was found in a simulation. Otherwise its runs are in real time, and nothing directs them.
     #[cfg(feature = "cli")]
     pub(crate) is_simulated: bool,
+    #[cfg(feature = "cli")]
+    pub(crate) date: super::schedule::Date,
     /// How it showed. It is `None` for a schedule that does not say.
     pub failure: Option<Failure>,
     /// The lines at which it may be reported now.
@@ -96,6 +98,8 @@ impl Aim {
             seed: schedule.seed,
             #[cfg(feature = "cli")]
             is_simulated: schedule.is_simulated,
+            #[cfg(feature = "cli")]
+            date: schedule.date,
             failure: schedule.failure.clone(),
             failing_lines,
             entries,

@@ -2,6 +2,7 @@
 //!
 //! A *saved failure* is a schedule that also says how the run failed. `docs/reference/schedule.md` describes the format.
 
+mod date;
 mod parse;
 
 use std::ops::RangeInclusive;
@@ -10,11 +11,13 @@ use super::plan::{Effect, Injection, Rule};
 use super::source::split;
 use crate::report::escape::clip;
 
+pub(crate) use self::date::Date;
 pub use super::source::{Anchor, Sources};
 
 /// Version 2 added preemptions, network faults, and delays of a test's own goroutine. Version 3 added `[failure]`.
-/// Version 4 added pauses, choices, the other tests of a failure, and schedules that are only a seed.
-const VERSION: u64 = 4;
+/// Version 4 added pauses, choices, the other tests of a failure, and schedules that are only a seed. Version 5
+/// added the date.
+const VERSION: u64 = 5;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
 /// An hour. A longer delay is a typing error, since tests time out sooner.
@@ -73,6 +76,7 @@ pub struct Schedule {
     pub seed: u64,
     /// Whether it was found in a simulation.
     pub is_simulated: bool,
+    pub(crate) date: Date,
     pub(super) entries: Vec<(Injection, Option<Anchor>)>,
     pub(super) failure: Option<Failure>,
 }
@@ -97,7 +101,13 @@ impl Schedule {
         let anchor = |rule: &Rule| Anchor::of(rule.at.as_deref()?, sources);
         let mut entries = Vec::from_iter(injections.iter().map(|it| (it.clone(), anchor(&it.rule))));
         entries.sort_by_key(|(it, _)| position(it));
-        Schedule { seed, is_simulated, entries, failure: None }
+        Schedule { seed, is_simulated, date: Date::UNNAMED, entries, failure: None }
+    }
+
+    /// Sets the date, unless the run was in real time.
+    #[cfg(feature = "cli")]
+    pub(crate) fn on(self, date: Date) -> Schedule {
+        if self.is_simulated { Schedule { date, ..self } } else { self }
     }
 
     /// Makes this a saved failure.
@@ -178,13 +188,16 @@ impl Schedule {
 
     /// The contents of the file, in the oldest version that can express it.
     pub fn to_text(&self) -> String {
-        let Schedule { seed, is_simulated, entries, failure } = self;
+        let Schedule { seed, is_simulated, date, entries, failure } = self;
         let (comment, least) = match failure {
             Some(failure) => (SAVED_COMMENT, if failure.others.is_empty() { 3 } else { 4 }),
             None => (SCHEDULE_COMMENT, if entries.is_empty() { 4 } else { 1 }),
         };
+        let date = (*date != Date::UNNAMED).then(|| quote(&date.to_string()));
+        let least = if date.is_some() { 5 } else { least };
         let version = entries.iter().map(|(it, _)| first_version(it.effect)).fold(least, u64::max);
         let mut out = format!("# {comment}\nversion = {version}\nseed = {seed}\nsimulated = {is_simulated}\n");
+        write_keys(&mut out, [("date", date)]);
         if let Some(Failure { test, detector, at, anchor, title, others, shuffle }) = failure {
             out += "\n[failure]\n";
             let keys =

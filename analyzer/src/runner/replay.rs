@@ -45,7 +45,9 @@ pub(crate) struct Replay {
 impl Replay {
     /// The command that repeats `run`, unverified. `options` are added to those of `peerscope test`, such as `--schedule FILE`.
     pub(crate) fn new(target: &dyn Target, run: &Run<'_>, outcome: &Outcome, options: &[OsString]) -> Replay {
-        let seed = run.seed.map(|seed| ["--simulate".into(), "--seed".into(), seed.to_string().into()]);
+        let date = target.session().date(run).to_string();
+        let seed =
+            run.seed.map(|seed| ["--date", &date, "--simulate", "--seed", &seed.to_string()].map(OsString::from));
         let mut own: Vec<OsString> = seed.into_iter().flatten().chain(options.iter().cloned()).collect();
         // Tests that ran in one process can have affected each other. A schedule implies one process.
         let is_together = run.test.is_none() && !outcome.is_split && !options.iter().any(|word| word == "--schedule");

@@ -4,6 +4,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use crate::explore::plan;
+use crate::explore::schedule::Date;
 
 /// One execution of a target.
 #[derive(Clone, Copy, Default)]
@@ -12,6 +13,8 @@ pub(crate) struct Run<'a> {
     pub(crate) number: Option<usize>,
     /// Determines a simulated run. Without it, the run is in real time.
     pub(crate) seed: Option<u64>,
+    /// Replaces the command's date, to repeat a saved failure exactly.
+    pub(crate) date: Option<Date>,
     /// Runs Go code as the user's command builds it, without a trace. Only its exit status is known then.
     pub(crate) is_plain: bool,
     /// Restricts the command to this test or Go subtest, if its arguments allow that.

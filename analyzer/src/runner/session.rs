@@ -13,6 +13,7 @@ use super::run::Run;
 use super::simulation::refusal;
 use super::supervisor::End;
 use super::{Error, Observer};
+use crate::explore::schedule::Date;
 use crate::parallel::{self, lock};
 use crate::report;
 
@@ -25,6 +26,7 @@ pub(crate) struct Options {
     pub(crate) first: Option<usize>,
     /// Build with the deterministic runtime. A [`Run`] is then simulated if it has a seed.
     pub(crate) simulate: bool,
+    pub(crate) date: Date,
     /// The options that `peerscope test` needs to check a run in the same way.
     pub(crate) repeated: Vec<OsString>,
     /// Whether a simulated Cargo command runs its doc tests, once and in real time.
@@ -110,6 +112,11 @@ impl Session {
         let built = build();
         lock(&self.clock).started = Some(Instant::now());
         built
+    }
+
+    /// The day on which the wall clock of `run` starts, if it is simulated.
+    pub(crate) fn date(&self, run: &Run<'_>) -> Date {
+        run.date.unwrap_or(self.options.date)
     }
 
     /// The options of the checks.

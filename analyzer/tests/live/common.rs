@@ -61,6 +61,8 @@ impl Stage {
     pub(crate) fn peerscope(&self, args: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_peerscope"));
         command.args(args).current_dir(self.folder.path()).env_remove("PEERSCOPE_TRACE").env("RUST_BACKTRACE", "0");
+        // The next day is 2027-03-01.
+        command.env("PEERSCOPE_DATE", "1803859000");
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         with_plain_signals(&mut command);
         command

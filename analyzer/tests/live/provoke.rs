@@ -44,7 +44,7 @@ fn a_provoked_failure_leads_with_its_delay_and_has_a_schedule() {
     let stage = stage("wrong value");
     let parts = [
         "fails when the lock acquisition at lab.go:2 is delayed by 7 ms (arrival 1)",
-        "replay: peerscope test --simulate --seed 2 --schedule runs/2/schedule.toml -- go test",
+        "replay: peerscope test --date 2027-03-01 --simulate --seed 2 --schedule runs/2/schedule.toml -- go test",
     ];
     expect(
         &mut with_go(&stage, "soak --simulate --provoke --stage delays -j 1 -n 2 -o runs go test", SCRIPT),
@@ -59,8 +59,8 @@ fn a_provoked_failure_leads_with_its_delay_and_has_a_schedule() {
     expect(&mut replay("record plain.jsonl 1"), 2, &["delay 1 of the schedule never fired"]);
     fs::write(stage.path("lab.go"), "func write() {\n}\n").unwrap();
     expect(&mut replay(SCRIPT), 2, &["schedule.toml: delay 1 does not fit the source"]);
-    fs::write(stage.path("runs/2/schedule.toml"), "version = 5").unwrap();
-    expect(&mut replay(SCRIPT), 2, &["schedule.toml:1: schedule version 5 is newer"]);
+    fs::write(stage.path("runs/2/schedule.toml"), "version = 6").unwrap();
+    expect(&mut replay(SCRIPT), 2, &["schedule.toml:1: schedule version 6 is newer"]);
 }
 
 #[test]

@@ -54,12 +54,36 @@ fn the_seed_is_given_or_chosen_and_is_the_number_of_a_soak_run() {
 }
 
 #[test]
+fn the_date_is_ahead_of_the_real_one_and_stays_with_a_soak_and_a_saved_failure() {
+    let stage = Stage::new();
+    write(&stage, "a.jsonl", &test("TestA", 1, 5, "pass"));
+    write(&stage, "b.jsonl", &test("TestA", 1, 5, "fail"));
+    let script = r#"echo "date $PEERSCOPE_DATE" >>"$CALLS"
+        case $PEERSCOPE_DATE in 946684800 | "") record b.jsonl 1; exit 1 ;; *) record a.jsonl 1 ;; esac"#;
+    let manifest = json!({"packages": [{"path": "lab", "dir": stage.path(""), "tests": ["TestA"]}]}).to_string();
+    let run = |line: &str, status, parts: &[&str]| {
+        expect(with_go(&stage, line, script).env("MANIFEST", &manifest).env_remove("PEERSCOPE_DATE"), status, parts);
+        calls(&stage, "date").iter().rev().find_map(|call| call["date ".len()..].parse::<u64>().ok()).unwrap()
+    };
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
+    assert!((now..now + 2 * 86_400).contains(&run("test --simulate go test", 0, &[])));
+    assert_eq!(run("soak --simulate --resume --date 1970-01-02 -n 1 -o runs go test", 0, &[]), 86_400);
+    assert_eq!(run("soak --simulate --resume -n 2 -o runs go test", 0, &[]), 86_400);
+    run("soak --simulate --resume --date 1970-01-03 -o runs go test", 2, &["with the date 1970-01-02"]);
+    run("test --simulate --date 2027-02-29 go test", 2, &["expected a date"]);
+    for line in ["test --simulate --date 2000-01-01 --save go test", "test --simulate go test"] {
+        run(line, 1, &["replay: peerscope test --date 2000-01-01 --simulate"]);
+    }
+}
+
+#[test]
 fn a_failure_gets_the_narrowest_command_that_repeats_it() {
     let stage = Stage::new();
     suite(&stage, "suite.jsonl", 5);
     let script = "case $* in *TestB*) record alone.jsonl 1 ;; *) record suite.jsonl 1 ;; esac; exit 1";
     let run = || with_go(&stage, "test --simulate --seed 3 --deny warning go test -count=2 -run Test", script);
-    let command = "replay: peerscope test --simulate --seed 3 --deny warning -- go test -count=2 -run";
+    let command =
+        "replay: peerscope test --date 2027-03-01 --simulate --seed 3 --deny warning -- go test -count=2 -run";
     write(&stage, "alone.jsonl", &test("TestB", 1, 5, "fail"));
     expect(&mut run(), 1, &[&format!("{command} '^TestB$'\n"), "verified: a replay gave the same events"]);
     write(&stage, "alone.jsonl", &test("TestB", 1, 6, "fail"));
@@ -85,7 +109,7 @@ fn a_soak_verifies_each_cause_once_and_keeps_the_command() {
     let stage = Stage::new();
     suite(&stage, "a.jsonl", 5);
     let mut soak = with_go(&stage, "soak --simulate -n 3 -j 1 -o runs go test -n={run}", "record a.jsonl 1; exit 1");
-    let command = "peerscope test --simulate --seed 1 -- go test -run '^TestB$' -n=1";
+    let command = "peerscope test --date 2027-03-01 --simulate --seed 1 -- go test -run '^TestB$' -n=1";
     expect(&mut soak, 1, &[&format!("replay: {command}\n")]);
     let alone = calls(&stage, "test").iter().filter(|call| call.contains("TestB")).count();
     assert_eq!(alone, 3, "another seed, the plain command, and one replay");
@@ -94,7 +118,7 @@ fn a_soak_verifies_each_cause_once_and_keeps_the_command() {
     let json = expect(&mut stage.peerscope(&["soak", "--summary", "runs", "--format", "json"]), 1, &[]);
     let cause = &serde_json::from_str::<Value>(&json).unwrap()["causes"][0];
     assert_eq!((&cause["replay"]["command"], &cause["replay"]["verified"]), (&json!(command), &json!(true)));
-    assert_eq!(cause["runs"][2]["replay"], "peerscope test --simulate --seed 3 -- go test -n=3");
+    assert_eq!(cause["runs"][2]["replay"], "peerscope test --date 2027-03-01 --simulate --seed 3 -- go test -n=3");
 }
 
 #[test]

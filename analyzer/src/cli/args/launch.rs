@@ -2,14 +2,19 @@
 
 use std::ffi::OsString;
 use std::hash::{BuildHasher, RandomState};
+use std::time::UNIX_EPOCH;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use peerscope_analyzer::explore::network::Fault;
-use peerscope_analyzer::explore::schedule::Schedule;
+use peerscope_analyzer::explore::schedule::{Date, Schedule};
 
-use crate::cli::input;
+use crate::cli::{Failure, input};
 use crate::runner::go::{Instrument, Project};
 use crate::runner::launcher::detailed;
+use crate::runner::simulation;
+
+pub(crate) const DATE_HELP: &str =
+    "Start the simulated wall clock on this day in UTC, such as 2026-01-31 [default: tomorrow]";
 
 #[derive(Clone, Copy, Default, clap::ValueEnum)]
 pub(crate) enum When {
@@ -62,6 +67,8 @@ pub(crate) struct Simulation {
     /// Simulate with this seed, to replay a run [default: a new one]
     #[arg(long, value_name = "N", requires = "simulate")]
     pub(crate) seed: Option<u64>,
+    #[arg(long, value_name = "DATE", help = DATE_HELP, requires = "simulate")]
+    pub(crate) date: Option<Date>,
 }
 
 impl Simulation {
@@ -69,6 +76,7 @@ impl Simulation {
     pub(crate) fn follow(&mut self, schedule: &Schedule) {
         self.simulate |= schedule.is_simulated;
         self.seed.get_or_insert(schedule.seed);
+        self.date = self.date.or(schedule.is_simulated.then_some(schedule.date));
     }
 
     /// The seed, if the run is simulated.
@@ -85,6 +93,17 @@ pub(crate) fn seed_or_new(seed: Option<u64>) -> u64 {
         input::say(&[format!("simulating with --seed {seed}")]);
         seed
     })
+}
+
+/// The default is the next day, so that nothing which exists already lies in the future, and a seed gives the same run
+/// all day.
+pub(crate) fn date_or_next(date: Option<Date>) -> Result<Date, Failure> {
+    let seconds = match std::env::var(simulation::DATE) {
+        Ok(text) if !text.is_empty() => text.parse().ok(),
+        _ => Some(UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() + 1),
+    };
+    let invalid = || Failure::Input(format!("invalid {}: expected a Unix time before the year 2100", simulation::DATE));
+    date.or_else(|| Date::not_before(seconds?)).ok_or_else(invalid)
 }
 
 /// The options of a search.

@@ -13,6 +13,7 @@ use crate::cli::versions::{Entered, Files, Versions};
 use crate::cli::{Failure, args, progress};
 use crate::engine::comparison::Comparison;
 use crate::engine::saved::{self, Saved};
+use crate::explore::schedule::Date;
 use crate::explore::tuning::confirm as tuning;
 use crate::runner::captured::Tail;
 use crate::runner::launcher::Launcher;
@@ -24,6 +25,7 @@ pub(super) struct Setup {
     pub(super) go: args::launch::Go,
     pub(super) settings: Settings,
     pub(super) repeated: Vec<OsString>,
+    pub(super) date: Date,
     pub(super) stall: Duration,
     pub(super) time_limit: Duration,
     /// Whether to try the failure of the latest search. With a given seed, the result must not depend on the cache.
@@ -163,6 +165,7 @@ impl Setup {
                 time_limit,
                 first: None,
                 simulate: true,
+                date: self.date,
                 repeated,
                 runs_doc_tests,
                 observer: progress::STDERR,

@@ -9,6 +9,7 @@ use peerscope_analyzer::report::escape::quoted;
 use super::children::{FETCHED, Family};
 use super::{Args, FAILED, STOPPED, move_old_trace, say};
 use crate::cli::{Exit, Failure, live};
+use crate::explore::schedule::Date;
 use crate::runner::cache;
 use crate::runner::captured::Tail;
 use crate::runner::cargo::process::{Ending, Process};
@@ -28,7 +29,7 @@ const GDB: &[&str] = &[
 ];
 
 /// `plan` is the environment variable of a schedule.
-pub(super) fn run(suite: &Suite, args: &Args, plan: Option<(&str, String)>) -> Result<Exit, Failure> {
+pub(super) fn run(suite: &Suite, args: &Args, date: Date, plan: Option<(&str, String)>) -> Result<Exit, Failure> {
     if let Some(messages) = &suite.build_failure {
         return Err(Failure::Build(Tail(messages.clone())));
     }
@@ -46,7 +47,7 @@ pub(super) fn run(suite: &Suite, args: &Args, plan: Option<(&str, String)>) -> R
         let own = Place::new(Some(scratch.path()), Path::new("")).map_err(Failure::Input)?;
         let mut command = suite.command(unit, if args.gdb { GDB } else { &[] }, None);
         command.envs(own.variables().map_err(Failure::Input)?);
-        command.envs(simulation::variables(seed, None)).envs(plan.clone());
+        command.envs(simulation::variables(seed, date, None)).envs(plan.clone());
         let program = command.get_program().display().to_string();
         let unusable = |error: io::Error| Failure::Input(format!("{program}: {error}"));
         let stall = args.stall.unwrap_or(DEFAULT_STALL);

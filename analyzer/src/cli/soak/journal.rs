@@ -10,17 +10,27 @@ use serde::{Deserialize, Serialize};
 use crate::cli::Failure;
 use crate::engine::Provocation;
 use crate::engine::causes::Cause;
+use crate::explore::schedule::Date;
 use crate::runner::private;
 use crate::runner::recording::Unrecorded;
 use crate::runner::replay::Replay;
+use crate::runner::session::Options;
 use crate::runner::{Error, os};
 
 /// Not `.jsonl`, which would be read as a trace.
 pub(super) const JOURNAL: &str = "journal.ndjson";
 
-#[derive(Deserialize, Serialize)]
+#[derive(Default, Deserialize, Serialize)]
 struct Header {
     command: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    date: Option<String>,
+}
+
+impl Header {
+    fn date(&self) -> Date {
+        self.date.as_ref().and_then(|text| text.parse().ok()).unwrap_or(Date::UNNAMED)
+    }
 }
 
 /// A finished run.
@@ -82,7 +92,7 @@ impl Journal {
         folder: &Path,
         command: &[String],
         resume: bool,
-        simulate: bool,
+        &Options { simulate, date, .. }: &Options,
     ) -> Result<(Journal, Records), Failure> {
         let path = folder.join(JOURNAL);
         let refuse = |why: &str| Err(Failure::Input(format!("{} {why}, or choose another -o", folder.display())));
@@ -95,18 +105,21 @@ impl Journal {
         if !records.is_empty() && !resume {
             return refuse("already exists and holds a soak; continue it with --resume");
         }
-        if !records.is_empty() && earlier != command {
-            return refuse(&format!("holds a soak of `{}`; repeat that command", earlier.join(" ")));
+        if !records.is_empty() && earlier.command != command {
+            return refuse(&format!("holds a soak of `{}`; repeat that command", earlier.command.join(" ")));
         }
         if records.values().any(|record| record.recorded && record.simulated_ms.is_some() != simulate) {
             let (kind, remedy) = if simulate { ("real-time", "drop") } else { ("simulated", "add") };
             return refuse(&format!("holds a {kind} soak; {remedy} --simulate"));
         }
+        if simulate && !records.is_empty() && earlier.date() != date {
+            return refuse(&format!("holds a soak with the date {}; drop --date", earlier.date()));
+        }
         file.set_len(if records.is_empty() { 0 } else { length }).map_err(Failure::at(&path))?;
         file.seek(SeekFrom::End(0)).map_err(Failure::at(&path))?;
         let journal = Journal { file, path };
         if records.is_empty() {
-            journal.append(&Header { command: command.to_vec() })?;
+            journal.append(&Header { command: command.to_vec(), date: simulate.then(|| date.to_string()) })?;
         }
         Ok((journal, records))
     }
@@ -122,8 +135,14 @@ pub(super) fn read(folder: &Path) -> Result<Records, Failure> {
     parse(&folder.join(JOURNAL)).map(|(_, records, _)| records)
 }
 
-/// The command, the records, and the length without a last line that a crash left incomplete.
-fn parse(path: &Path) -> Result<(Vec<String>, Records, u64), Failure> {
+/// The date of the soak in `folder`, if a run of it has finished.
+pub(super) fn date(folder: &Path) -> Option<Date> {
+    let (header, records, _) = parse(&folder.join(JOURNAL)).ok()?;
+    (!records.is_empty()).then(|| header.date())
+}
+
+/// The header, the records, and the length without a last line that a crash left incomplete.
+fn parse(path: &Path) -> Result<(Header, Records, u64), Failure> {
     if !path.is_file() {
         return Err(Failure::Input(format!(
             "{}: no such file; expected the output directory of a soak",
@@ -131,12 +150,12 @@ fn parse(path: &Path) -> Result<(Vec<String>, Records, u64), Failure> {
         )));
     }
     let bytes = fs::read(path).map_err(Failure::at(path))?;
-    let (mut command, mut records, mut length) = (Vec::new(), Records::new(), 0);
+    let (mut header, mut records, mut length) = (Header::default(), Records::new(), 0);
     for (index, line) in bytes.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n")).enumerate() {
         let remedy = if index == 0 { "start a new soak" } else { "delete the line to repeat its run" };
         let invalid = |_| Failure::Input(format!("{}:{}: invalid journal entry; {remedy}", path.display(), index + 1));
         if index == 0 {
-            command = serde_json::from_slice::<Header>(line).map_err(invalid)?.command;
+            header = serde_json::from_slice(line).map_err(invalid)?;
         } else {
             let mut record: Record = serde_json::from_slice(line).map_err(invalid)?;
             record.unrecorded.iter_mut().for_each(Unrecorded::restore_kind);
@@ -144,5 +163,5 @@ fn parse(path: &Path) -> Result<(Vec<String>, Records, u64), Failure> {
         }
         length += line.len() as u64;
     }
-    Ok((command, records, length))
+    Ok((header, records, length))
 }

@@ -78,8 +78,7 @@ struct Soak<'p> {
 pub(super) fn all(plan: &Plan) -> Result<Summary, Failure> {
     let made = if plan.folder.exists() { Ok(()) } else { private::create_dir_all(&plan.folder) };
     made.map_err(|error| Failure::Input(format!("cannot create {}: {error}", plan.folder.display())))?;
-    let (journal, records) =
-        Journal::open(&plan.folder, &plan.command, plan.resume, plan.launcher.session().options.simulate)?;
+    let (journal, records) = Journal::open(&plan.folder, &plan.command, plan.resume, &plan.launcher.session().options)?;
     let summary = Summary::new(plan.folder.clone(), records);
     let soak = Soak {
         plan,

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{Failure, MAX_DELAY_NS, MAX_RANK, POSITIVE, RANDOM, Schedule, TABLES, VERSION};
+use super::{Date, Failure, MAX_DELAY_NS, MAX_RANK, POSITIVE, RANDOM, Schedule, TABLES, VERSION};
 use crate::explore::choices::Choice;
 use crate::explore::network::Fault;
 use crate::explore::plan::{Effect, Injection, Point, Rule};
@@ -64,6 +64,7 @@ pub(super) fn parse(text: &str) -> Result<Schedule, Problem> {
     }
     let seed = keys.number("seed", 0..=u64::MAX)?;
     let is_simulated = keys.take("simulated", "true or false", DeValue::as_bool)?;
+    let date = keys.take("date", "a date in quotes, such as \"2026-01-31\"", |value| value.as_str()?.parse().ok())?;
     let offset = keys.table.get("failure").map_or(0, |it| it.span().start);
     let failure =
         keys.take("failure", "a [failure] table", |it| Some(Keys { table: it.as_table()?.clone(), offset }))?;
@@ -89,6 +90,7 @@ pub(super) fn parse(text: &str) -> Result<Schedule, Problem> {
     Ok(Schedule {
         seed: keys.require("seed", seed)?,
         is_simulated: keys.require("simulated", is_simulated)?,
+        date: date.unwrap_or(Date::UNNAMED),
         entries: keys.require("[[delay]]", Some(entries).filter(|all| !all.is_empty() || may_be_empty))?,
         failure,
     })

@@ -11,6 +11,7 @@ use crate::explore::plan::Point;
 const VERSION_1: &str = include_str!("../schedule-1.toml");
 const VERSION_3: &str = include_str!("../schedule-3.toml");
 const VERSION_4: &str = include_str!("../schedule-4.toml");
+const VERSION_5: &str = include_str!("../schedule-5.toml");
 const SOURCE: &str = "func other() {\n\trf.mu.Lock()\n}\nfunc (rf *Raft) vote() {\n\trf.mu.Lock()\n\trf.mu.Lock()\n}\n";
 
 fn lines_in(source: &str) -> Result<Vec<String>, String> {
@@ -63,7 +64,7 @@ fn a_delay_follows_its_rust_function_and_needs_no_source_of_a_dependency() {
 #[test]
 fn errors_name_the_line_and_the_cause() {
     for (from, to, line, why) in [
-        ("version = 1", "version = 5\nnovel = 1", 1, "upgrade Peerscope"),
+        ("version = 1", "version = 6\nnovel = 1", 1, "upgrade Peerscope"),
         ("nth = 3", "nth = 0", 17, "invalid `nth`"),
         ("nth = 3", "ntth = 3", 17, "unknown key `ntth`"),
         ("\"700ms\"", "\"700", 18, "invalid TOML"),
@@ -122,6 +123,17 @@ fn version_4_opens_whole() {
     assert_eq!(Schedule::parse(&only_seed.to_text()), Ok(only_seed));
 }
 
+#[test]
+fn version_5_has_a_date_and_older_ones_keep_theirs() {
+    let schedule = Schedule::parse(VERSION_5).unwrap();
+    assert_eq!((schedule.date.seconds(), &*schedule.to_text()), (1_835_395_200, VERSION_5));
+    assert_eq!(Schedule::parse(VERSION_4).unwrap().date.to_string(), "2026-01-01");
+    for date in ["2027-02-29", "2100-01-01", "1969-12-31", "2028-02", "2028-02-01-01", ""] {
+        let error = Schedule::parse(&VERSION_5.replace("2028-02-29", date)).unwrap_err();
+        assert!(error.line == 5 && error.why.contains("invalid `date`"), "{error:?}");
+    }
+}
+
 prop_compose! {
     fn rule()(
         at in of(("\\PC*", 1..8usize)), point in 0..7usize, test in of(any::<String>()), peer in of("(?s).*"),
@@ -162,8 +174,8 @@ proptest! {
     }
 
     #[test]
-    fn damage_never_panics(version in 0..3usize, at: prop::sample::Index, removed in 0..30usize, inserted in "(?s).{0,4}|[0-9]{1,25}") {
-        let whole = [VERSION_1, VERSION_3, VERSION_4][version];
+    fn damage_never_panics(version in 0..4usize, at: prop::sample::Index, removed in 0..30usize, inserted in "(?s).{0,4}|[0-9]{1,25}") {
+        let whole = [VERSION_1, VERSION_3, VERSION_4, VERSION_5][version];
         let at = at.index(whole.len());
         let text = [&whole[..at], &inserted, whole.get(at + removed..).unwrap_or("")].concat();
         match Schedule::parse(&text) {

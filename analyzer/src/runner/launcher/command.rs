@@ -375,9 +375,11 @@ impl CommandTarget {
         if let Some(overlay) = &build.overlay {
             overlay.apply(&mut command, place);
         }
-        command
-            .envs(build.direct(run).map(|direct| ("PATH", &direct.path)))
-            .envs(simulation::variables(run.seed, run.number));
+        command.envs(build.direct(run).map(|direct| ("PATH", &direct.path))).envs(simulation::variables(
+            run.seed,
+            self.session.date(run),
+            run.number,
+        ));
         command.envs(subtests::variables(place, run.subtests));
         command.envs(run.variables.iter().map(|(name, value)| (name, value)));
         Ok(command)

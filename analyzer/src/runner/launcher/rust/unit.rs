@@ -52,7 +52,7 @@ impl Execution<'_> {
         let mut command = rust.suite.command_of_group(&group, run.number);
         command.envs(place.variables().map_err(io::Error::other)?);
         command
-            .envs(simulation::variables(run.seed, run.number))
+            .envs(simulation::variables(run.seed, session.date(run), run.number))
             .envs(run.variables.iter().map(|(name, value)| (name, value)));
         if run.is_provoked() {
             // A backtrace takes longer than most tests, and shrinking repeats a failure hundreds of times.
