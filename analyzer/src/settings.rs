@@ -275,12 +275,12 @@ fn go(value: &Spanned<DeValue<'_>>) -> Result<Vec<(String, String)>, Wrong> {
             _ => wrong(value.span(), "invalid `rpc_values` in [go]: expected true or false"),
         },
         Some(expression) => Ok((key.get_ref().to_string(), expression.to_owned())),
-        None if key.get_ref() == "intentional_waits" => {
+        None if matches!(key.get_ref().as_ref(), "intentional_waits" | "dependencies") => {
             let names =
                 value.get_ref().as_array().and_then(|names| names.iter().map(|it| it.get_ref().as_str()).collect());
             let names: Option<Vec<&str>> = names;
             let invalid =
-                || wrong(value.span(), "invalid `intentional_waits` in [go]: expected a list of function names");
+                || wrong(value.span(), format!("invalid `{}` in [go]: expected a list of quoted names", key.get_ref()));
             names.map_or_else(invalid, |names| Ok((key.get_ref().to_string(), names.join(" "))))
         }
         None => wrong(value.span(), format!("invalid `{}` in [go]: expected a quoted Go expression", key.get_ref())),

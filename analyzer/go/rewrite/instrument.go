@@ -48,6 +48,8 @@ type instrumenter struct {
 	handled  map[ast.Node]bool // Operations that their select or go statement has rewritten.
 	function string
 	inDebug  bool
+
+	isDependency bool // It gets only preemption points.
 }
 
 func instrument(p *Package, isTraced func(*types.Package) bool) {

@@ -505,7 +505,7 @@ func (m *stateMapping) infer() {
 		keys, fields = concat(nodeKeys, keys), ownFields(m.raft)
 	}
 	for key := range p.Map {
-		if known := strings.Join(keys, ", "); key != waitsKey && key != rpcValuesKey && !strings.Contains(" "+known+",", " "+key+",") {
+		if known := strings.Join(keys, ", "); key != waitsKey && key != rpcValuesKey && key != dependenciesKey && !strings.Contains(" "+known+",", " "+key+",") {
 			m.reject(key, "expected one of the keys "+known)
 		}
 	}

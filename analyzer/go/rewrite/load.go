@@ -27,7 +27,7 @@ type listing struct {
 	GoFiles, CgoFiles, TestGoFiles, XTestGoFiles, IgnoredGoFiles []string
 	Imports, TestImports, XTestImports                           []string
 	CompiledGoFiles                                              []string
-	Module                                                       *struct{ GoVersion string }
+	Module                                                       *struct{ Path, Dir, GoVersion string }
 }
 
 // language returns the minor version of the language that the compiler uses for the package.
@@ -109,11 +109,12 @@ func (p *project) listPackages() ([]*listing, error) {
 // loader reads the user's packages and the runtime from source, and all others from export data.
 type loader struct {
 	*project
-	fset     *token.FileSet
-	packages []*listing
-	local    map[string]*listing // By import path and by directory.
-	compiled types.Importer
-	cgoTypes map[*listing]*ast.File
+	fset         *token.FileSet
+	packages     []*listing
+	dependencies []*listing
+	local        map[string]*listing // By import path and by directory.
+	compiled     types.Importer
+	cgoTypes     map[*listing]*ast.File
 }
 
 func newLoader(p *project) (*loader, error) {
@@ -135,14 +136,14 @@ func newLoader(p *project) (*loader, error) {
 			imports = append(imports, "runtime/cgo", "syscall")
 		}
 	}
-	args, exports := []string{"-export", "-json=ImportPath,Export", "--"}, map[string]string{"C": ""}
+	args, exports := []string{"-export", "-deps", "-json=ImportPath,Export,Dir,GoFiles,CgoFiles,Module", "--"}, map[string]string{"C": ""}
 	for _, path := range imports {
 		if _, seen := exports[path]; !seen && l.local[path] == nil && !build.IsLocalImport(path) {
 			args, exports[path] = append(args, path), ""
 		}
 	}
-	dependencies, err := goList(p.home(), args...)
-	for _, pkg := range dependencies {
+	l.dependencies, err = goList(p.home(), args...)
+	for _, pkg := range l.dependencies {
 		exports[pkg.ImportPath] = pkg.Export
 	}
 	l.compiled = importer.ForCompiler(l.fset, "gc", func(path string) (io.ReadCloser, error) {

@@ -4,12 +4,14 @@ package main
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -79,16 +81,22 @@ func prepare(dir, base, out, runtimeSource string, chosen options) (env []string
 	}
 	stampPath, fingerprint := filepath.Join(p.out, "stamp"), p.fingerprint()
 	stamp, _ := os.ReadFile(stampPath)
-	if mapping, current := strings.CutPrefix(string(stamp), fingerprint); current {
-		return p.environment(), mapping, nil
+	var last overlayStamp
+	if json.Unmarshal(stamp, &last) == nil && last.Project == fingerprint && last.Dependencies == hashSources(last.Replaced) {
+		return p.environment(), last.Mapping, nil
 	}
 	os.Remove(stampPath)
 	l, err := newLoader(p)
 	if err != nil {
 		return nil, "", err
 	}
+	dependencies, err := l.chooseDependencies()
+	if err != nil {
+		return nil, "", err
+	}
+	next := overlayStamp{Project: fingerprint, Replaced: p.replaced, Dependencies: hashSources(p.replaced)}
 	r := rewriteAll(l)
-	if err = errors.Join(r.checkWaits(), r.checkRaftType()); err != nil {
+	if err = errors.Join(r.checkWaits(), r.checkRaftType(), r.addPointsTo(dependencies)); err != nil {
 		return nil, "", err
 	}
 	if err = p.writeOverlay(r.files); err != nil {
@@ -102,25 +110,45 @@ func prepare(dir, base, out, runtimeSource string, chosen options) (env []string
 			return nil, "", err
 		}
 	}
-	mapping = strings.Join(r.mapping, "\n")
-	return p.environment(), mapping, writeIfChanged(stampPath, []byte(fingerprint+mapping))
+	next.Mapping = strings.Join(r.mapping, "\n")
+	stamp, _ = json.Marshal(next)
+	return p.environment(), next.Mapping, writeIfChanged(stampPath, stamp)
 }
 
-// fingerprint hashes everything that the overlay depends on.
+// overlayStamp says what an overlay was made from.
+type overlayStamp struct {
+	Project, Dependencies string   // Hashes.
+	Replaced              []string // The directories of those dependencies.
+	Mapping               string
+}
+
+// fingerprint hashes everything that the overlay depends on, except for dependencies outside the project.
 func (p *project) fingerprint() string {
-	sum := sha256.New()
-	fmt.Fprintln(sum, p.root, p.base, p.trees, p.vendored, p.env, p.options)
+	workspace, _ := os.ReadFile(p.env.GOWORK)
+	sources := hashSources(concat(p.trees, []string{p.runtimeDir()}))
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(workspace, p.root, p.base, p.trees, p.vendored, p.env, p.options, executableStamp(), sources)))
+}
+
+func executableStamp() string {
 	self, _ := os.Executable()
 	if info, err := os.Stat(self); err == nil {
-		fmt.Fprintln(sum, self, info.Size(), info.ModTime().UnixNano())
+		return fmt.Sprint(self, info.Size(), info.ModTime().UnixNano())
 	}
+	return self
+}
+
+// hiddenDirectory matches a path through a directory that the pattern ./... leaves out.
+var hiddenDirectory = regexp.MustCompile(`/([._]|testdata/)`)
+
+func hashSources(roots []string) string {
+	sum := sha256.New()
 	// The trailing slash follows a root that is a symbolic link.
-	for _, root := range concat(p.trees, []string{p.runtimeDir()}) {
+	for _, root := range roots {
 		root += "/"
 		filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 			switch {
 			case err != nil, path == root:
-			case entry.IsDir() && (strings.ContainsAny(entry.Name()[:1], "._") || entry.Name() == "testdata"):
+			case entry.IsDir() && hiddenDirectory.MatchString("/"+entry.Name()+"/"):
 				return filepath.SkipDir
 			case listed(".go .mod .sum .work .h", filepath.Ext(path)):
 				content, _ := os.ReadFile(path)
@@ -130,5 +158,5 @@ func (p *project) fingerprint() string {
 			return nil
 		})
 	}
-	return fmt.Sprintf("%x\n", sum.Sum(nil))
+	return fmt.Sprintf("%x", sum.Sum(nil))
 }

@@ -31,6 +31,8 @@ type project struct {
 	trees     []string // The directories of the main modules, or the root in GOPATH mode.
 	isGopath  bool
 	vendored  bool
+	replaced  []string          // The directories of the dependencies that can be edited, and are in none of the trees.
+	links     map[string]string // The links to the modules that the settings name, by module path.
 	options
 	env struct{ GOMOD, GOWORK, GOFLAGS, GOPATH, GOROOT, GOMODCACHE, GOVERSION, GOOS, GOARCH, CGO_ENABLED string }
 }
@@ -183,6 +185,9 @@ func (p *project) writeOverlay(files map[string][]byte) error {
 		}
 		path := filepath.Join(tree, "go.mod")
 		goMod, err := os.ReadFile(path)
+		if len(p.links) > 0 {
+			goMod, err = p.linkModules(path, files)
+		}
 		if module := moduleDirective.FindSubmatch(goMod); module != nil && p.vendored {
 			err = p.vendorRuntime(files, string(module[1]))
 		} else {

@@ -6,6 +6,7 @@
 package main
 
 import (
+	"fmt"
 	"go/ast"
 	"go/token"
 	"go/types"
@@ -76,22 +77,45 @@ func isUnrecordedSync(function string) bool {
 		strings.HasPrefix(function, "(*sync.Map).") || function == "(context.Context).Err"
 }
 
-// preemptionPoint adds a point before an atomic operation, or a use of a sync.Map or a context.
+// operandPoint starts a call that wraps an operand of an operation.
+func (in *instrumenter) operandPoint(pos token.Pos, kind, operation string) string {
+	if in.isDependency {
+		return fmt.Sprintf(" _ps.DependencyOperand(%s, %q, ", in.namedSite(pos, operation), kind)
+	}
+	return "_ps.Shared(" + in.namedSite(pos, operation) + ", "
+}
+
+// resultPoint starts a call that wraps an argument of an operation, which another one has produced.
+func (in *instrumenter) resultPoint(pos token.Pos, operation string) string {
+	if in.isDependency {
+		return " _ps.DependencyResult(" + in.namedSite(pos, operation) + ", "
+	}
+	return "_ps.SharedResult(" + in.namedSite(pos, operation) + ", "
+}
+
+// preemptionPoint adds a point before a call that synchronizes and is not recorded: an atomic operation, a use of a
+// sync.Map or a context, and in a dependency, a use of a lock too.
 func (in *instrumenter) preemptionPoint(call *ast.CallExpr, name string) {
 	t := in.pkg.Info.Types[call.Fun]
 	isCancel := t.IsValue() && listed("context.CancelFunc context.CancelCauseFunc", t.Type.String())
-	if in.isDeferred() || !isCancel && !isUnrecordedSync(name) {
+	kind := "sync"
+	if !isCancel && !isUnrecordedSync(name) {
+		if kind = dependencyPoint(name); !in.isDependency {
+			return
+		}
+	}
+	if kind == "" || in.isDeferred() {
 		return
 	}
 	operation := "cancel"
 	if !isCancel {
 		operation = in.callee(call).Name()
 	}
-	shared := "_ps.Shared(" + in.namedSite(call.Pos(), operation) + ", "
+	shared := in.operandPoint(call.Pos(), kind, operation)
 	// The point of an enclosing operation comes before its arguments: x.Store(x.Load() + 1) needs one after the load.
 	_, isTuple := in.pkg.Info.TypeOf(call).(*types.Tuple)
 	if outer := in.enclosingSync(); outer != nil && !isTuple && !isCancel {
-		in.Wrap(call, "_ps.SharedResult("+in.namedSite(call.Pos(), outer.Name())+", ", ")")
+		in.Wrap(call, in.resultPoint(call.Pos(), outer.Name()), ")")
 	}
 	method, _ := stripParens(call.Fun).(*ast.SelectorExpr)
 	switch selection := in.pkg.Info.Selections[method]; {

@@ -9,10 +9,12 @@ import "unsafe"
 type operation struct {
 	call   string
 	object uint64 // An address, or 0 if there is no single object. A pointer would hide leaks from the collector.
+
+	isInDependency bool
 }
 
 func operationOn(object unsafe.Pointer, call string) operation {
-	return operation{call, addressKey(object)}
+	return operation{call: call, object: addressKey(object)}
 }
 
 // preemption is a task that is held back, and has not been overtaken yet.

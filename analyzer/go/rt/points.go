@@ -37,7 +37,7 @@ func (s *Site) pause(at point, op operation) {
 // Shared wraps an operand of an operation that synchronizes and is not recorded, such as an atomic one. It takes no
 // step, so only a pause or a preemption lets another goroutine in. The site is named after the operation.
 func Shared[T any](site *Site, operand T) T {
-	g, op := Current(), operation{site.Name, operandAddress(operand)}
+	g, op := Current(), operation{call: site.Name, object: operandAddress(operand)}
 	g.lastShared = op.object
 	site.share(g, op)
 	site.perform(op)
@@ -48,7 +48,7 @@ func Shared[T any](site *Site, operand T) T {
 // The site is named after the outer operation, which is assumed to have the same object.
 func SharedResult[T any](site *Site, result T) T {
 	g := Current()
-	site.share(g, operation{site.Name, g.lastShared})
+	site.share(g, operation{call: site.Name, object: g.lastShared})
 	return result
 }
 

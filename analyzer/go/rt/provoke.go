@@ -74,11 +74,11 @@ func (s *Site) offerTurn(at point, op operation) {
 	if plan == nil || s == nil || !isSimulated {
 		return
 	}
-	g := Current()
-	if g.test != nil && g.test.ended {
+	v := currentVisitor()
+	if g := v.task; g != nil && g.test != nil && g.test.ended {
 		return
 	}
-	nth, rule, draw := plan.arrive(s, at, preempts, g.Scope)
+	nth, rule, draw := plan.arrive(s, at, preempts, v.scope)
 	if rule == nil {
 		return
 	}
@@ -87,6 +87,10 @@ func (s *Site) offerTurn(at point, op operation) {
 		return
 	}
 	fields := []interface{}{"what", "preempt", "detail", "other tasks go first", "before", string(at), "rank", rank, "rule", rule.index, "nth", nth}
+	if op.isInDependency {
+		fields = push(push(fields, "dependency"), true)
+	}
+	g := Current()
 	if rule.at == "" {
 		g.Emit(s, "fault", fields...)
 		preempt(rank)

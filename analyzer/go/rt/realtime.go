@@ -7,6 +7,7 @@ package rt
 const isSimulated = false
 
 func step()                          {}
+func mayYield() bool                 { return false }
 func beginSimulatedTest(uint64, int) {}
 func nextSimulatedEvent() int64      { return 0 }
 func slowedBy() int64                { return 0 }

@@ -26,6 +26,9 @@ func simMayHook() bool {
 	return gp.sim.isUser && gp.m.locks == 0
 }
 
+// PeerscopeMayYield is false in a finalizer, and while the caller is pinned to its processor.
+func PeerscopeMayYield() bool { return simMayHook() }
+
 // PeerscopeUseClock is called before a reading of the clock, and after a sleep.
 func PeerscopeUseClock(use PeerscopeClockUse) {
 	if PeerscopeHooks.Clock != nil && simMayHook() {
