@@ -119,8 +119,7 @@ func (in *instrumenter) rangeLoop(loop *ast.RangeStmt) {
 		in.prepend(loop.Body.Lbrace+1, in.Text(loop.Key)+" = _psValue;")
 	}
 	in.Replace(loop.For, loop.X.Pos(), fmt.Sprintf("for _psChan, %s, _psOK := _ps.Range(%s, ", variable, site))
-	// The variable keeps its last value at the end. It is assigned here, where the race detector sees it.
-	in.Insert(loop.X.End(), fmt.Sprintf("); _psOK; func() { _psNext, _psMore := _ps.RecvOK(%s, _psChan); if _psOK = _psMore; _psOK { %s = _psNext; _ = %[2]s } }()", site, variable))
+	in.Insert(loop.X.End(), fmt.Sprintf("); _psOK; _psOK = _ps.RangeNext(%s, _psChan, &%s)", site, variable))
 }
 
 // selectStatement keeps the select and reports its operands and its choice. The enclosing switch

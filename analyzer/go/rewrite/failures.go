@@ -25,13 +25,18 @@ func peerscopeFailure(method, message string) string {
 
 var packageClause = regexp.MustCompile(`(?m)^package testing\b`)
 
-// hookFailures adds package testing's main file with the hook to files. The lines keep their numbers.
-func hookFailures(goroot string, files map[string][]byte) {
-	path := filepath.Join(goroot, "src/testing/testing.go")
-	source := files[path]
-	if source == nil {
+// testingSource returns package testing's main file, with the edits that it has in files.
+func testingSource(goroot string, files map[string][]byte) (path string, source []byte) {
+	path = filepath.Join(goroot, "src/testing/testing.go")
+	if source = files[path]; source == nil {
 		source, _ = os.ReadFile(path)
 	}
+	return path, source
+}
+
+// hookFailures adds package testing's main file with the hook to files. The lines keep their numbers.
+func hookFailures(goroot string, files map[string][]byte) {
+	path, source := testingSource(goroot, files)
 	if failureMessage.Match(source) {
 		source = failureMessage.ReplaceAll(source, []byte(`${1}peerscopeFailure("$2", $3)`))
 		files[path] = append(packageClause.ReplaceAll(source, []byte(`$0; import _ "unsafe"`)), failureHook...)

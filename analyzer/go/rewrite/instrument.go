@@ -226,10 +226,13 @@ func (in *instrumenter) goStatement(s *ast.GoStmt) {
 		generic = "[" + generic + " interface{}]"
 	}
 	helper := fmt.Sprintf("_psGo%x_%d", uint32(hashText(in.relative)), len(in.appended))
-	site := in.goSite(s, name)
+	task := "_ps.Go(" + in.goSite(s, name) + ")"
+	if in.pkg.Simulated {
+		task += ".Calling(f)"
+	}
 	in.Append(fmt.Sprintf("//line %s:%d", in.Path, in.line(s.Pos())))
-	in.Append(fmt.Sprintf("func %s%s(f func(%s) (%s)) func(%[3]s) { return func(%[3]s) { go _ps.Go(%[5]s).Run(func() { f(%s) }) } }",
-		helper, generic, strings.Join(params, ", "), strings.Join(results, ", "), site, strings.Join(args, ", ")))
+	in.Append(fmt.Sprintf("func %s%s(f func(%s) (%s)) func(%[3]s) { return func(%[3]s) { go %[5]s.Run(func() { f(%s) }) } }",
+		helper, generic, strings.Join(params, ", "), strings.Join(results, ", "), task, strings.Join(args, ", ")))
 	in.Replace(s.Go, s.Go+token.Pos(len("go")), "")
 	in.Wrap(s.Call.Fun, helper+"(", typeArguments+")")
 }
@@ -279,6 +282,20 @@ func (in *instrumenter) tracesLog(name string) bool {
 	return listed(tracedMethods["log.Logger"], name) && (strings.HasPrefix(name, "Fatal") || !in.inDebug && !in.pkg.Quiet)
 }
 
+// outputDirectly makes a statement that prints a line call Logger.Output itself, and returns the text that must then
+// follow the stand-in of the logger.
+func (in *instrumenter) outputDirectly(function ast.Expr, name string) string {
+	call, isCall := in.stack[len(in.stack)-1].(*ast.CallExpr)
+	if !isCall || call.Fun != function || !strings.HasPrefix(name, "Print") {
+		return ""
+	}
+	if _, isStatement := in.stack[len(in.stack)-2].(*ast.ExprStmt); !isStatement {
+		return ""
+	}
+	in.Wrap(call, "(*_ps.Logger).Output(", ")")
+	return ".Line()"
+}
+
 // libraryFunction replaces a function of package time, log or os with a method of its site.
 func (in *instrumenter) libraryFunction(e ast.Expr, ident *ast.Ident) {
 	in.noteCallback(ident)
@@ -295,7 +312,7 @@ func (in *instrumenter) libraryFunction(e ast.Expr, ident *ast.Ident) {
 		}
 	case path == "time" && !in.pkg.Quiet && listed("Sleep After Tick NewTimer NewTicker", f.Name()):
 	case path == "log" && in.tracesLog(f.Name()):
-		receiver += ".DefaultLogger()"
+		receiver += ".DefaultLogger()" + in.outputDirectly(e, f.Name())
 	default:
 		return
 	}
@@ -342,10 +359,14 @@ func (in *instrumenter) method(e *ast.SelectorExpr, selection *types.Selection) 
 	if _, pointer := receiver.Underlying().(*types.Pointer); pointer || types.IsInterface(receiver) {
 		address = ""
 	}
+	suffix := ""
+	if owner == "log.Logger" {
+		suffix = in.outputDirectly(e, name)
+	}
 	if in.handoffs.includes(e) {
 		standIn = "Handoff()." + standIn
 	}
-	in.Wrap(e.X, fmt.Sprintf("%s.%s(%s", in.siteOf(e.X), standIn, address), path+")")
+	in.Wrap(e.X, fmt.Sprintf("%s.%s(%s", in.siteOf(e.X), standIn, address), path+")"+suffix)
 }
 
 // embeddedPath returns the implicit field selectors that lead to a method's receiver, and its type.

@@ -85,6 +85,9 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 		r.traced[p.Path] = !p.Quiet
 		instrument(p, func(other *types.Package) bool { return other != nil && r.traced[other.Path()] })
 		addTestMain(p, u.pkg)
+		if p.Simulated && p.Name == "labrpc" {
+			p.Files[0].Append("func init() { _ps.GiveEachTestADay() }")
+		}
 		r.host(p, u)
 	}
 	without := func(what string) string {

@@ -49,6 +49,7 @@ func (p *project) patchGo(replace map[string]string) error {
 	if goroot != p.env.GOROOT || !p.isGoDownloaded() {
 		hookFailures(goroot, files)
 		hookSubtests(goroot, files)
+		hookExit(goroot, minor, files)
 	}
 	std := map[string]string{}
 	for path, content := range files {

@@ -102,6 +102,10 @@ func TestSimulation(t *testing.T) {
 	run := simulatedBinary(t)
 	checkReplay(t, run)
 	checkPreemptedReplay(t, run)
+	const in2031 = "PEERSCOPE_DATE=1930000000"
+	if out, _ := run("PEERSCOPE_SEED=1 LEASE=1 "+in2031, "-test.run=Faithful", "-test.timeout=2s"); out != "PASS\n" {
+		t.Errorf("the simulation differs from a real run:\n%s", out)
+	}
 	for tests, want := range map[string]string{
 		"Works|works": `^PASS\n$`,
 		"^TestSocket": `cannot simulate: the program opens a socket that .*\n(.*\n)*.*simulated_test.go:\d+\n(.*\n)*\tblamed TestSocket\n$`,

@@ -1,13 +1,9 @@
-// Adds a hook to (*testing.T).Run, with which the peerscope command lists the subtests of a test. Their names are often
-// computed, or come from a library such as testify's suite, so only a run can tell.
+// Adds a hook to (*testing.T).Run, with which the peerscope command lists the subtests of a test, or leaves one out.
+// Their names are often computed, or come from a library such as testify's suite, so only a run can tell.
 
 package main
 
-import (
-	"os"
-	"path/filepath"
-	"regexp"
-)
+import "regexp"
 
 var subtestMatch = regexp.MustCompile(`testName, ok, _ := t\.\w+\.match\.fullName\(&t\.common, name\)`)
 
@@ -27,7 +23,13 @@ func peerscopeSubtestSettings() (path string, skips bool) {
 	return path, skips
 }
 
+//go:linkname peerscopeIsLeftOut peerscope.isLeftOut
+var peerscopeIsLeftOut func(subtest string) bool
+
 func peerscopeRunsSubtest(parentLevel int, name string) bool {
+	if parentLevel == 1 && peerscopeIsLeftOut != nil && peerscopeIsLeftOut(name) {
+		return false
+	}
 	if parentLevel != 1 || peerscopeSubtests == "" {
 		return true
 	}
@@ -49,13 +51,9 @@ func peerscopeRunsSubtest(parentLevel int, name string) bool {
 
 // hookSubtests adds package testing's main file with the hook to files. The lines keep their numbers.
 func hookSubtests(goroot string, files map[string][]byte) {
-	path := filepath.Join(goroot, "src/testing/testing.go")
-	source := files[path]
-	if source == nil {
-		source, _ = os.ReadFile(path)
-	}
+	path, source := testingSource(goroot, files)
 	if subtestMatch.Match(source) {
 		source = subtestMatch.ReplaceAll(source, []byte(`$0; ok = ok && peerscopeRunsSubtest(t.level, testName)`))
-		files[path] = append(packageClause.ReplaceAll(source, []byte(`$0; import peerscopeSyscall "syscall"`)), subtestHook...)
+		files[path] = append(packageClause.ReplaceAll(source, []byte(`$0; import _ "unsafe"; import peerscopeSyscall "syscall"`)), subtestHook...)
 	}
 }

@@ -267,7 +267,7 @@ func (d *detailer) rangeStatement(n *ast.RangeStmt, loop *statement, label strin
 	round := d.newStatement(n.Pos(), "round")
 	round.Loop = loop.id
 	flows := []*flow{{Kind: "compute", Parts: []*flow{over}}, {Kind: "element", Parts: []*flow{over}}}
-	switch t := d.pkg.Info.TypeOf(n.X).Underlying().(type) {
+	switch t := d.coreType(n.X).(type) {
 	case *types.Chan:
 		flows[0], loop.Awaits, round.Awaits = &flow{Kind: "receive"}, []string{channelTarget(t)}, []string{channelTarget(t)}
 	case *types.Map:

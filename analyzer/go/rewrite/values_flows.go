@@ -172,7 +172,7 @@ func (d *detailer) simple(node ast.Stmt) (definitions []string) {
 			}
 		}
 	case *ast.SendStmt:
-		if t, ok := d.pkg.Info.TypeOf(n.Chan).Underlying().(*types.Chan); ok {
+		if t, ok := d.coreType(n.Chan).(*types.Chan); ok {
 			s.Targets = append(s.Targets, channelTarget(t))
 		}
 		s.Flows = append(s.Flows, d.expression(n.Value))
@@ -224,8 +224,25 @@ func (d *detailer) assign(e ast.Expr, value *flow, isUpdate bool) {
 	d.current.Targets = append(d.current.Targets, old.Target)
 }
 
+// coreType returns the underlying type of e. For a type parameter, it is that of the first type in its constraint.
+func (d *detailer) coreType(e ast.Expr) types.Type { return firstTerm(d.pkg.Info.TypeOf(e)) }
+
+func firstTerm(t types.Type) types.Type {
+	switch t := t.Underlying().(type) {
+	case *types.Union:
+		return firstTerm(t.Term(0).Type())
+	case *types.Interface:
+		for i := 0; i < t.NumEmbeddeds(); i++ {
+			if term := firstTerm(t.EmbeddedType(i)); !types.IsInterface(term) {
+				return term
+			}
+		}
+	}
+	return t.Underlying()
+}
+
 func (d *detailer) isMap(e ast.Expr) bool {
-	_, isMap := d.pkg.Info.TypeOf(e).Underlying().(*types.Map)
+	_, isMap := d.coreType(e).(*types.Map)
 	return isMap
 }
 
@@ -255,7 +272,7 @@ func (d *detailer) isTypedConstant(e ast.Expr) bool {
 func (d *detailer) place(e ast.Expr) *flow {
 	through := func(inner ast.Expr, names ...string) *flow {
 		result := &flow{Kind: "load", Parts: []*flow{constantFlow, constantFlow}}
-		switch d.pkg.Info.TypeOf(inner).Underlying().(type) {
+		switch d.coreType(inner).(type) {
 		case *types.Struct, *types.Array:
 			result = d.place(inner)
 		default:
@@ -392,7 +409,7 @@ func (d *detailer) binary(n *ast.BinaryExpr) *flow {
 }
 
 func (d *detailer) await(receive *ast.UnaryExpr) {
-	if t, ok := d.pkg.Info.TypeOf(receive.X).Underlying().(*types.Chan); ok {
+	if t, ok := d.coreType(receive.X).(*types.Chan); ok {
 		d.current.Awaits = append(d.current.Awaits, channelTarget(t))
 	}
 	// As in <-time.After(d), its arguments can decide how long the wait is.

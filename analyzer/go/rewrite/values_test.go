@@ -61,7 +61,7 @@ func TestValuesLeaveOutOnlyTheFunctionThatDoesNotCompile(t *testing.T) {
 			recorded = append(recorded, s.Function)
 		}
 	}
-	if got := strings.Join(recorded, " "); got != "Start Run Submit Save Load Method" {
+	if got := strings.Join(recorded, " "); got != "Start Run Submit Save Load Method Generic" {
 		t.Errorf("the recorded functions are %s", got)
 	}
 }

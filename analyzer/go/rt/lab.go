@@ -33,6 +33,7 @@ type labNet struct {
 	hasLongValues, failureReported bool
 	clientCalls                    int // in progress
 	requests, operations           queue
+	retries                        retries
 	layout                         logLayout // as reported by peers in other processes
 
 	// Outside the labs, each cluster is a network.
@@ -234,6 +235,7 @@ func emitIn(g *G, scope *Scope, site *Site, name string, fields ...interface{}) 
 }
 
 func (net *labNet) fault(g *G, group, what string, fields ...interface{}) {
+	net.retries.reset()
 	emitIn(g, NewScope(net.test, net.cluster(group), nil, 0), nil, "fault", append([]interface{}{"what", what}, fields...)...)
 }
 

@@ -192,6 +192,9 @@ func CallRPC(end interface{}, method string, args, reply interface{}) *RPC {
 	if p == nil {
 		net.clientCalls++
 	}
+	if t.inClerk && isSimulated {
+		net.retries.add(g)
+	}
 	call.latency = net.latency()
 	return call
 }
@@ -342,6 +345,7 @@ func CallClerk(site *Site, op, key string, value ...string) *ClerkOp {
 		fields = append(fields, "args", value[0])
 	}
 	t.inClerk = true
+	net.retries.reset()
 	g.Emit(site, "op.call", fields...)
 	return &ClerkOp{site}
 }
@@ -363,6 +367,7 @@ func (op *ClerkOp) Return(value *string, status interface{}) {
 	g, net := lockNet()
 	defer labMu.Unlock()
 	labTaskOf(g).inClerk = false
+	net.retries.reset()
 	outcome := "unknown"
 	switch err := labName(reflect.ValueOf(status)); {
 	case status == nil || err == "OK" || err == "ErrNoKey" && value != nil:

@@ -190,6 +190,11 @@ func flushState(g *G, final bool) {
 	if p.stopped && p.isWiped(dirty) {
 		p.Mapped = 0
 	}
+	// A panic can come between the change of the log and that of its offset. Half of that change would be misread.
+	if (dirty&PartOffset != 0 || dirty&PartLog != 0 && t.snapshot > 0) && panicSite() != nil {
+		dirty &= electionParts
+		t.dirty = dirty
+	}
 	if !final && t.held > 0 && dirty&(PartVote|PartTerm) == PartVote && p.has(PartVote) && p.voteAwaitsTerm(t) {
 		dirty &^= PartVote
 	}

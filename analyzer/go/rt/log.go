@@ -44,28 +44,52 @@ func (l TracedLogger) exit(text string) {
 	os.Exit(1)
 }
 
+// Logger lets a file that does not import package log name its method Output.
+type Logger = log.Logger
+
+// LineLogger is a TracedLogger whose methods return the arguments of Logger.Output. The user's function calls that
+// itself, because some writers count the frames up to the line that logs.
+type LineLogger TracedLogger
+
+func (l TracedLogger) Line() LineLogger { return LineLogger(l) }
+
+func (l LineLogger) record(text string) (*Logger, int, string) {
+	logLine(l.site, "info", text)
+	return l.logger, 1, text
+}
+
+func (l LineLogger) discard(format string, args []interface{}) (*Logger, int, string) {
+	logPassively(l.site, format, args)
+	return l.logger, 1, ""
+}
+
+func (l LineLogger) Printf(format string, args ...interface{}) (*Logger, int, string) {
+	if TracedLogger(l).discards() {
+		return l.discard(format, args)
+	}
+	return l.record(fmt.Sprintf(format, args...))
+}
+
+func (l LineLogger) Print(args ...interface{}) (*Logger, int, string) {
+	if TracedLogger(l).discards() {
+		return l.discard("", args)
+	}
+	return l.record(fmt.Sprint(args...))
+}
+
+func (l LineLogger) Println(args ...interface{}) (*Logger, int, string) {
+	if TracedLogger(l).discards() {
+		return l.discard("", args)
+	}
+	return l.record(fmt.Sprintln(args...))
+}
+
+func outputForCaller(logger *Logger, depth int, text string) { logger.Output(depth+2, text) }
+
+func (l TracedLogger) Print(args ...interface{})   { outputForCaller(l.Line().Print(args...)) }
+func (l TracedLogger) Println(args ...interface{}) { outputForCaller(l.Line().Println(args...)) }
 func (l TracedLogger) Printf(format string, args ...interface{}) {
-	if l.discards() {
-		logPassively(l.site, format, args)
-	} else {
-		l.output("info", fmt.Sprintf(format, args...))
-	}
-}
-
-func (l TracedLogger) Print(args ...interface{}) {
-	if l.discards() {
-		logPassively(l.site, "", args)
-	} else {
-		l.output("info", fmt.Sprint(args...))
-	}
-}
-
-func (l TracedLogger) Println(args ...interface{}) {
-	if l.discards() {
-		logPassively(l.site, "", args)
-	} else {
-		l.output("info", fmt.Sprintln(args...))
-	}
+	outputForCaller(l.Line().Printf(format, args...))
 }
 
 func (l TracedLogger) Fatal(args ...interface{})   { l.exit(l.output("error", fmt.Sprint(args...))) }

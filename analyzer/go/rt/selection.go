@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	_ "unsafe" // For go:linkname.
 )
 
-// selectionEnv names a file with one rule per line: `only` or `except`, top-level tests, and the directory of their
+// selectionEnv names a file with one rule per line: `only` or `except`, tests, and the directory of their
 // package, separated by tabs. A rule without a directory applies to the packages that have none of their own.
+// Only `except` can name a subtest.
 const selectionEnv = "PEERSCOPE_SELECTION"
 
 var selection struct {
@@ -43,13 +45,25 @@ func selectTests() {
 	}
 }
 
+// isLeftOut is called by the overlay of package testing before each subtest.
+//
+//go:linkname isLeftOut peerscope.isLeftOut
+var isLeftOut func(subtest string) bool
+
+func init() { isLeftOut = isInSelection }
+
+func isInSelection(name string) bool {
+	for _, test := range selection.tests {
+		if test == name {
+			return true
+		}
+	}
+	return false
+}
+
 // skipUnlessSelected ends a top-level test that is not selected, without recording it.
 func skipUnlessSelected(t TB) {
-	name, isListed := t.Name(), false
-	for _, test := range selection.tests {
-		isListed = isListed || test == name
-	}
-	if isListed != selection.isOnly && !strings.Contains(name, "/") {
+	if name := t.Name(); isInSelection(name) != selection.isOnly && !strings.Contains(name, "/") {
 		fmt.Println("peerscope: not in this run:", name)
 		t.(interface{ SkipNow() }).SkipNow()
 	}

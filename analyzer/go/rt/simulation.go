@@ -21,6 +21,21 @@ func stall(duration uint64)                 { runtime.PeerscopeStall(int64(durat
 func simulatedTest() uint8                  { return runtime.PeerscopeTest() }
 func setPhase(beforeSecond, draw uint64)    { runtime.PeerscopeSetPhase(int64(beforeSecond), draw) }
 
+func init() { runtime.PeerscopeOnTimeout = noteTimeout }
+
+// GiveEachTestADay is called by a lab's package labrpc while it is initialized.
+func GiveEachTestADay() { runtime.PeerscopeGiveEachTestADay() }
+
+// Calling follows Go in the helper of a go statement. It gives stack dumps the function and the statement.
+//
+//go:noinline
+func (g *G) Calling(function interface{}) *G {
+	if closure := (*uintptr)(dataWord(function)); closure != nil {
+		runtime.PeerscopeBeforeGo(*closure, uintptr(framePointer().caller.returnTo))
+	}
+	return g
+}
+
 // Refuse ends a run that cannot be simulated.
 func Refuse(cause string) { runtime.PeerscopeRefuse(cause) }
 

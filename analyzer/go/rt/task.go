@@ -423,11 +423,39 @@ func (s *Site) Exit(code int) {
 	os.Exit(code)
 }
 
-var exitStatus int
+// onExit is called by the overlay of package testing, whichever code ends the process.
+//
+//go:linkname onExit peerscope.onExit
+var onExit func(isSuccess bool)
+
+func init() { onExit = noteUntracedExit }
+
+func noteUntracedExit(isSuccess bool) {
+	if !rec.open {
+		return
+	}
+	g, how := Current(), "exit with a status other than 0"
+	if isSuccess {
+		how = "exit 0"
+	}
+	if g == mainTask && !haveTestsRun && runsOfTest.size > 0 {
+		settle()
+	}
+	site := messageSite(nil)
+	rec.Lock()
+	defer rec.Unlock()
+	g.abortTest(site, "a dependency called os.Exit")
+	endProcess(how)
+}
+
+var (
+	exitStatus   int
+	haveTestsRun bool
+)
 
 // TestsRan wraps testing.M.Run, whose result is the exit status if TestMain returns.
 func TestsRan(code int) int {
-	exitStatus = code
+	exitStatus, haveTestsRun = code, true
 	settle()
 	return code
 }

@@ -151,14 +151,29 @@ func (g *G) endTest(verdict string) {
 	if verdict == "fail" && run.why != "" {
 		why = run.why
 	}
-	// Less than this is within the noise of a real machine.
-	if verdict == "fail" && slowedBy() > 100e6 {
-		text := run.name + " was so busy that the simulation slowed it down; if it failed by a timeout, run it without --simulate"
-		g.emit(run.site, "log", "msg", text, "topic", "coverage", "level", "warn", "slowed", slowedBy())
+	if verdict == "fail" && slowedBy() > noticeableSlowdown {
+		g.emit(run.site, "log", run.slowdownFields()...)
 	}
 	recordChoices()
 	g.emit(run.site, "test.end", "name", run.name, "verdict", verdict, "why", why)
 	g.Scope = scope
+}
+
+// noticeableSlowdown is more than the noise of a real machine.
+const noticeableSlowdown = 100e6
+
+func (run *TestRun) slowdownFields() []interface{} {
+	text := run.name + " was so busy that the simulation slowed it down; if it failed by a timeout, run it without --simulate"
+	return []interface{}{"msg", text, "topic", "coverage", "level", "warn", "slowed", slowedBy()}
+}
+
+// noteTimeout is called in a simulation, on behalf of the latest test, before -timeout ends the process.
+func noteTimeout() {
+	for _, g := range testTasks {
+		if run := g.test; run.task == g && run.scope == testScopes[simulatedTest()] && slowedBy() > noticeableSlowdown {
+			visitor{nil, run.scope}.note(run.site, "log", run.slowdownFields()...)
+		}
+	}
 }
 
 func (g *G) noteFailure(site *Site, why string) {

@@ -1,7 +1,8 @@
 // The only functions of the runtime that the race detector instruments; see hidden.go.
 //
-// A send can race with a close. A race report names the caller of each instrumented function, so it has the user's line
-// only if these are instrumented. They must not touch the runtime's own state.
+// A send can race with a close, and a loop's variable with a read.
+// A race report names the caller of each instrumented function, so it has the user's line only if these are
+// instrumented. They must not touch the runtime's own state.
 
 package rt
 
@@ -23,4 +24,13 @@ func (s Sender[T]) Value(value T) {
 		s.ch <- value
 	}
 	op.succeed()
+}
+
+// RangeNext is the post statement of a range loop. The variable keeps its last value at the end.
+func RangeNext[T any](site *Site, ch <-chan T, variable *T) bool {
+	value, ok := RecvOK(site, ch)
+	if ok {
+		*variable = value
+	}
+	return ok
 }

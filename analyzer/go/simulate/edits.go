@@ -17,6 +17,19 @@ var clockEdits = []edit{
 	// Output gets no playback headers, and only the scheduler moves the clock.
 	replace("runtime/time_fake.go", "if !(fd == 1 || fd == 2) {", "if true {"),
 	replace(proc, "when := timeSleepUntil(); when < maxWhen {", "when := timeSleepUntil(); when < maxWhen { unlock(&sched.lock); simRefuse(simOutside);"),
+	replace("runtime/time.go", "t.period * (1 + -delta/t.period)", "t.period * (1 + (simSkippedByTicker(t.period)-delta)/t.period)").until(22),
+	replace("runtime/time.go", "t.period*(1+delay/t.period)", "t.period*(1+(delay+simSkippedByTicker(t.period))/t.period)").from(23),
+}
+
+var testingEdits = []edit{
+	replace("testing/testing.go", "m.timer = time.AfterFunc(*timeout, func() {", "$0 if simPostponesAlarm(m) { return };"),
+	replace("testing/testing.go", "return deadline, !deadline.IsZero()", "deadline = simPostpone(deadline); $0"),
+	atStart("testing/testing.go", "tRunner", "simBeginRun(t)"),
+}
+
+var stackEdits = []edit{
+	atStart("runtime/traceback.go", "showfuncinfo", "if simHidesFrame(sf) { return false }"),
+	replace("runtime/traceback.go", "if tracebackWithRuntime(false) == 0 ", "$0&& !simPrintEntry(gp) "),
 }
 
 var schedulerEdits = []edit{
@@ -37,6 +50,7 @@ var schedulerEdits = []edit{
 	atStart(proc, "Gosched", "simEndTurn()"),
 	atStart("runtime/lock_futex.go", "notetsleepg", "simEndTurn()"),
 	atStart("runtime/lock_sema.go", "notetsleepg", "simEndTurn()"),
+	atStart("runtime/os_darwin.go", "sigNoteSleep", "simEndTurn()"),
 
 	// Most simulated programs have a small heap and allocate quickly.
 	replace("runtime/mgcpacer.go", "defaultHeapMinimum = ", "${0}12<<20 + "),

@@ -76,6 +76,9 @@ func (kv *KVServer) Command(op *Op, reply *Reply) {
 	if bug == "kv-wrong-command" && op.Kind == Append {
 		command.Kind = Put
 	}
+	if bug == "kv-no-client" {
+		command.Client = 0
+	}
 	reply.Err = "ErrWrongLeader"
 	done := make(chan result, 1)
 	kv.mu.Lock()
@@ -89,7 +92,7 @@ func (kv *KVServer) Command(op *Op, reply *Reply) {
 	}
 	select {
 	case applied := <-done:
-		if applied.op == command || bug == "kv-wrong-entry" {
+		if applied.op.Client == op.Client && applied.op.Seq == op.Seq || bug == "kv-wrong-entry" { // finding: kv-no-client
 			reply.Err, reply.Value = "OK", applied.value
 		}
 	case <-time.After(commitTimeout):

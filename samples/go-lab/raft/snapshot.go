@@ -35,6 +35,11 @@ func (rf *Raft) InstallSnapshot(args *InstallSnapshotArgs, reply *InstallSnapsho
 }
 
 func (rf *Raft) compact(index, term int, snapshot []byte) {
+	if bug == "compact-by-raft-index" {
+		rf.lastIncludedIndex = index
+		rf.log = rf.log[index:]
+		return
+	}
 	kept := []Entry{{Term: term}}
 	if rf.contains(index, term) {
 		kept = append(kept, rf.log[index-rf.lastIncludedIndex+1:]...)

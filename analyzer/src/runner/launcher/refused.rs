@@ -9,12 +9,13 @@ use std::sync::{Arc, MutexGuard};
 
 use super::command::{Attempt, Build, CommandTarget};
 use crate::parallel::lock;
+use crate::report::verdicts::Verdict;
 use crate::runner::Error;
 use crate::runner::captured::OUTPUT;
-use crate::runner::outcome::Outcome;
+use crate::runner::outcome::{Outcome, Test};
 use crate::runner::place::Place;
 use crate::runner::recording::{Missing, Unrecorded};
-use crate::runner::simulation::left_out::LeftOut;
+use crate::runner::simulation::left_out::{LeftOut, top_level};
 use crate::runner::simulation::refusal::PREFIX;
 use crate::runner::supervisor::End;
 use crate::runner::target::Run;
@@ -109,12 +110,12 @@ impl CommandTarget {
         let end =
             if run.echo { attempt() } else { self.session.options.observer.phase("testing in real time", attempt) }?
                 .end;
-        let real = self.session.options.observer.phase("checking", || self.session.checker.check(&inner, end))?;
+        let mut real = self.session.options.observer.phase("checking", || self.session.checker.check(&inner, end))?;
         for (group, missing) in
             left_out.by_cause(self.session.checker.packages.as_ref()).into_iter().zip(&mut outcome.left_out)
         {
             // The command may have ended before it got to them.
-            let has_run = |name: &String| real.tests.iter().any(|test| test.name == *name);
+            let has_run = |name: &String| real.tests.iter().any(|test| test.name == top_level(name));
             let tests = Vec::from_iter(missing.tests.extract_if(.., |name| has_run(name)));
             let packages = Vec::from_iter(missing.packages.extract_if(.., |_| !real.reports.is_empty()));
             outcome.real_time.push(Unrecorded {
@@ -130,6 +131,16 @@ impl CommandTarget {
         if outcome.tests.is_empty() {
             // The processes only skipped their tests.
             outcome.simulated_ns = 0;
+        }
+        // A test with a subtest that was left out has run twice. It counts once, unless both runs have something to show.
+        for name in outcome.real_time.iter().flat_map(|it| &it.tests).filter(|name| name.contains('/')) {
+            let is_quiet =
+                |it: &Test| it.name == top_level(name) && it.verdict == Verdict::Passed && it.findings.1.is_empty();
+            let count = |tests: &[Test]| tests.iter().filter(|it| it.name == top_level(name)).count();
+            if count(&outcome.tests) > 0 && count(&real.tests) > 0 {
+                let tests = if real.tests.iter().any(is_quiet) { &mut real.tests } else { &mut outcome.tests };
+                tests.retain(|it| !is_quiet(it));
+            }
         }
         outcome.append(real);
         append_output(&inner, place).map_err(|error| Error::Other(format!("{}: {error}", place.path().display())))

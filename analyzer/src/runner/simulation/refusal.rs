@@ -15,7 +15,7 @@ pub(crate) struct Refusal {
     pub(crate) cause: String,
     /// The directory of the package, if the process was an instrumented test binary that ran there.
     pub(super) directory: Option<String>,
-    /// The top-level tests that it is attributed to; empty if it happened outside of any test.
+    /// The tests or the subtest that it is attributed to; empty if it happened outside of any test.
     pub(super) blamed: Vec<String>,
     /// The other tests that the process had finished.
     pub(super) finished: Vec<String>,

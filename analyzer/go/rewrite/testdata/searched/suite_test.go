@@ -66,10 +66,11 @@ func (c *callerOfLog) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// The recorder adds frames to a call of package log.
+// The recorder adds frames to an indirect call of package log.
 func TestSuiteCountsFrames(t *testing.T) {
 	var caller callerOfLog
-	log.New(&caller, "", 0).Print("here")
+	write := log.New(&caller, "", 0).Print
+	write("here")
 	if !strings.HasSuffix(caller.file, "suite_test.go") {
 		t.Fatal(caller.file)
 	}

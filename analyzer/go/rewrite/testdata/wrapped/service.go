@@ -37,6 +37,24 @@ func (s *Server) Load(decoder *gob.Decoder, targets chan *Op) bool {
 
 func Method(op Op) func() { return op.Run }
 
+type Table[K comparable] interface {
+	any
+	~map[K]int
+}
+
+// Generic uses containers whose types are parameters.
+func Generic[K comparable, M Table[K], S ~[]K, A ~[2]int, C ~chan K](m M, keys S, pair A, c C) M {
+	for key, n := range m {
+		m[key], keys[0], pair[1] = n, key, m[key]
+		m[key]++
+		if _, ok := m[<-c]; ok {
+			delete(m, key)
+		}
+		c <- key
+	}
+	return m
+}
+
 // Shadowed hides a name that the inserted code uses.
 func Shadowed(true int) int {
 	for {

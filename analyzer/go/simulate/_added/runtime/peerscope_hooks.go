@@ -31,6 +31,9 @@ func PeerscopeMayYield() bool { return simMayHook() }
 
 // PeerscopeUseClock is called before a reading of the clock, and after a sleep.
 func PeerscopeUseClock(use PeerscopeClockUse) {
+	if use == PeerscopeReadsWall {
+		simNoteWallReading()
+	}
 	if PeerscopeHooks.Clock != nil && simMayHook() {
 		PeerscopeHooks.Clock(use)
 	}

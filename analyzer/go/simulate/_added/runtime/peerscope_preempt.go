@@ -39,7 +39,7 @@ func PeerscopeWouldBeOvertaken(rank int64) bool {
 	releasem(mp)
 	if !isSettled {
 		gp.sim.due, gp.sim.isSettling = faketime, true
-		Gosched()
+		simYield()
 	}
 	mp = acquirem()
 	timer, next := simNextTimer(mp.p.ptr()), simPreempted.ranked.ptr()
@@ -52,7 +52,7 @@ func PeerscopeWouldBeOvertaken(rank int64) bool {
 func PeerscopePreempt(rank int64) {
 	s := &getg().sim
 	s.due, s.isPreempted = rank, true
-	Gosched()
+	simYield()
 }
 
 func simQueuePreempted(gp *g) {

@@ -1,4 +1,4 @@
-// Derives a simulated program's randomness and its wall clock from the seed. Each goroutine has its own random streams.
+// Derives a simulated program's randomness from the seed. Each goroutine has its own random streams.
 //
 // A map's hash seed and iteration order come from the stream that also times the goroutine's steps, but do not advance
 // it. Using a map in a print statement, or in a library's first call, therefore changes no later choice.
@@ -11,13 +11,10 @@ const simMapSalt = 0x6d6170
 
 // simEpoch is the latest test to begin, or the start of the process.
 var simEpoch struct {
-	isSet      bool
-	run, seed  uint64 // The seed of the run, and that of the test.
-	test       uint8
-	start      int64
-	wallOffset int64
-
-	dayStart, earlierOffset int64 // The test's day on the wall clock, and wallOffset before the test.
+	isSet     bool
+	run, seed uint64 // The seed of the run, and that of the test.
+	test      uint8
+	start     int64
 
 	callbackAt int64 // The time of the latest timer callback, and the number of callbacks at that time.
 	callbacks  uint64
@@ -40,17 +37,23 @@ func (s *simG) seed(seed uint64) {
 	s.steps, s.values, s.choices, s.children = simDraw(&seed), simDraw(&seed), simDraw(&seed), simDraw(&seed)
 }
 
+func simNumberIn(variable string) (n uint64) {
+	for _, digit := range gogetenv(variable) {
+		n = n*10 + uint64(digit-'0')
+	}
+	return n
+}
+
 func simInherit(gp, parent *g) {
 	e := &simEpoch
 	if !e.isSet {
-		for _, digit := range gogetenv("PEERSCOPE_SEED") {
-			e.run = e.run*10 + uint64(digit-'0')
-		}
+		e.run = simNumberIn("PEERSCOPE_SEED")
 		e.isSet, e.seed, e.start = true, simMix(e.run), faketime
+		simStartWall(e.seed)
 		simWatchProgram()
 	}
 	if parent.sim.isUser {
-		gp.sim.test, gp.sim.killed = parent.sim.test, parent.sim.killed
+		gp.sim.test, gp.sim.subtest, gp.sim.killed = parent.sim.test, parent.sim.subtest, parent.sim.killed
 		gp.sim.seed(simDraw(&parent.sim.children))
 		return
 	}
@@ -62,22 +65,16 @@ func simInherit(gp, parent *g) {
 }
 
 // PeerscopeBeginTest makes what the calling goroutine does from now on independent of earlier tests. The key
-// identifies the test, and its position in the source selects its day on the wall clock, which never goes back.
+// identifies the test, and its position in the source selects its time on the wall clock.
 func PeerscopeBeginTest(key uint64, position int) {
-	const day, origin = 86400 * 1e9, 1767225600 * 1e9
 	e, gp := &simEpoch, getg()
 	e.seed, e.start = simMix(simMix(e.run)^key), faketime
-	e.dayStart, e.earlierOffset = origin+int64(position)*day, e.wallOffset
-	e.wallOffset = max(e.wallOffset, e.dayStart+int64(e.seed%(day/24))-faketime)
+	simMoveWall(e.seed, position)
+	sim.excused += max(sim.tests[e.test].slowed-simMaxExcused, 0) // That test has ended after all.
 	e.test++
 	sim.tests[e.test].streak, sim.tests[e.test].slowed, sim.tests[e.test].last = 0, 0, faketime
 	gp.sim.test = e.test
 	gp.sim.seed(e.seed)
-}
-
-func simNow() (sec int64, nsec int32, mono int64) {
-	wall := faketime + simEpoch.wallOffset
-	return wall / 1e9, int32(wall % 1e9), faketime
 }
 
 // PeerscopeRandom is the source of math/rand and crypto/rand.

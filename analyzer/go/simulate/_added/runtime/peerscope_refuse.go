@@ -30,6 +30,9 @@ func PeerscopeNameTest(name string) *bool {
 	return &run.isOpen
 }
 
+// PeerscopeNameSubtest names the subtest that the caller has just begun.
+func PeerscopeNameSubtest(name *string) { getg().sim.subtest = name }
+
 // PeerscopeRefuse prints the line that the launcher looks for, and the caller's stack.
 func PeerscopeRefuse(cause string) {
 	pcs := simStack[:]
@@ -40,16 +43,16 @@ func PeerscopeRefuse(cause string) {
 		frame, more = frames.Next()
 		print("\t", frame.File, ":", frame.Line, "\n")
 	}
-	simBlame(getg().sim.test)
+	simBlame(getg().sim.test, getg().sim.subtest)
 }
 
 func simRefuse(cause string) {
 	print("\npeerscope: cannot simulate: ", cause, "\n")
-	simBlame(0)
+	simBlame(0, nil)
 }
 
-// simBlame ends the process. It blames the test that has this index, or, if there is none, all that are running.
-func simBlame(index uint8) {
+// simBlame ends the process. It blames the subtest, or else the test that has this index, or else all that are running.
+func simBlame(index uint8, subtest *string) {
 	var owner *simTestRun
 	for run := simPackage.latest; run != nil && owner == nil && index != 0; run = run.earlier {
 		if run.index == index {
@@ -60,7 +63,9 @@ func simBlame(index uint8) {
 		print("\tdirectory ", simPackage.directory, "\n")
 	}
 	for run := simPackage.latest; run != nil; run = run.earlier {
-		if run == owner || owner == nil && run.isOpen {
+		if run == owner && subtest != nil {
+			print("\tblamed ", *subtest, "\n")
+		} else if run == owner || owner == nil && run.isOpen {
 			print("\tblamed ", run.name, "\n")
 		} else if !run.isOpen {
 			print("\tfinished ", run.name, "\n")

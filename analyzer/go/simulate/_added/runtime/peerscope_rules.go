@@ -76,15 +76,3 @@ func simChooseCase(earlier int) uint32 {
 	}
 	return uint32(draw % uint64(earlier+1))
 }
-
-// PeerscopeSetPhase follows PeerscopeBeginTest, and replaces the seed's wall clock. The test begins the given time
-// before a whole second, which the draw selects.
-func PeerscopeSetPhase(beforeSecond int64, draw uint64) {
-	const second = 1e9
-	e := &simEpoch
-	wall := e.dayStart + int64(1+draw%3600)*second - beforeSecond
-	if behind := faketime + e.earlierOffset - wall; behind > 0 {
-		wall += (behind + second - 1) / second * second
-	}
-	e.wallOffset = wall - faketime
-}

@@ -28,6 +28,10 @@ type simG struct {
 
 	pollOrder    uint64 // Replaces the stream of choices in the current select, if a rule has matched that.
 	hasPollOrder bool
+
+	subtest                    *string // The name of the subtest that it descends from, directly under its test.
+	entry                      uintptr // Its function, if the recorder has started it.
+	childEntry, childStatement uintptr // See PeerscopeBeforeGo.
 }
 
 // simTest measures for how long a test's goroutines have kept the machine busy.
@@ -42,6 +46,7 @@ var sim struct {
 	isBusy  bool     // A goroutine has the turn.
 	byTimer bool     // No goroutine has run since the clock moved to a timer.
 	turns   uint64   // Shows the monitor that the simulation advances.
+	excused int64    // The slowdown that does not count against -timeout.
 	tests   [256]simTest
 }
 
@@ -53,6 +58,9 @@ const (
 	// time quickly, and is never further from a real run than a loaded machine is.
 	simPatience = 100_000
 	simSlowStep = 50_000
+
+	// A running test gets at most this much of its slowdown back, which is six million steps. It may be a livelock.
+	simMaxExcused = 300e9
 )
 
 // simDelay draws the time until gp's next step. Rare long delays stand for page faults and other threads.
@@ -69,12 +77,29 @@ func simDelay(gp *g) int64 {
 	test := &sim.tests[gp.sim.test]
 	test.streak++
 	slowdown := min(max(test.streak-simPatience, 0)/10, simSlowStep)
-	test.slowed += slowdown
+	if test.slowed += slowdown; test.slowed <= simMaxExcused {
+		sim.excused += slowdown
+	}
 	return 1 + int64(r>>16)%scale + slowdown
 }
 
 // PeerscopeSlowedBy returns the time that the caller's test has lost for being busy, summed over its goroutines.
 func PeerscopeSlowedBy() int64 { return sim.tests[getg().sim.test].slowed }
+
+// PeerscopeExcused returns the time by which the deadline of -timeout has moved so far.
+func PeerscopeExcused() int64 { return sim.excused }
+
+// PeerscopeOnTimeout is set by the recorder. It is called when that deadline has passed.
+var PeerscopeOnTimeout func()
+
+// simSkippedByTicker returns for how long a ticker that is firing skips its ticks. A goroutine that it wakes is that
+// late anyway, and the clock would otherwise stop at each of them, even if the period is 1 ns.
+func simSkippedByTicker(period int64) int64 {
+	if sim.byTimer && period < simTimerLate {
+		return simTimerLate
+	}
+	return 0
+}
 
 // PeerscopeStep lets time pass, and any goroutine or timer that is due before the caller run.
 func PeerscopeStep() {
@@ -93,7 +118,7 @@ func PeerscopeStep() {
 	}
 	releasem(mp)
 	if !isNext {
-		Gosched()
+		simYield()
 	}
 }
 
@@ -112,6 +137,7 @@ func simCreated(gp, parent *g) {
 			simChooseOrder(parent) // For the main goroutine, nothing is watched yet.
 		}
 		simInherit(gp, parent)
+		simNameChild(gp, parent)
 	}
 }
 

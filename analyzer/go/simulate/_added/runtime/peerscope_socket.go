@@ -40,6 +40,7 @@ type PeerscopeSocket struct {
 	ReusesPort, ResetsOnClose bool
 	SendBuffer, ReceiveBuffer int
 	Local, Remote             PeerscopeAddress
+	Options                   *PeerscopeOption // The latest that was set.
 
 	isBound, isListening, isConnected bool
 	isClosed, cannotRead, cannotWrite bool
@@ -52,6 +53,13 @@ type PeerscopeSocket struct {
 	backlog   *PeerscopeSocket // The first connection that a listener has not accepted, or the next such one.
 	nextBound *PeerscopeSocket
 	pd        *pollDesc
+}
+
+// PeerscopeOption is a call of setsockopt. It never changes, so a connection shares those of its listener.
+type PeerscopeOption struct {
+	Name    [2]uintptr // With its level.
+	Value   [4]int32
+	Earlier *PeerscopeOption
 }
 
 // PeerscopeSocketEvent is something that the calling goroutine has done with a socket.
@@ -264,7 +272,7 @@ func (s *PeerscopeSocket) Connect(to PeerscopeAddress) (errno int) {
 	}
 	end := simNewSocket(s.IsUnix, listener.IsIPv6, false)
 	end.Local, end.Remote, end.isConnected = s.Remote, s.Local, true
-	end.SendBuffer, end.ReceiveBuffer = listener.SendBuffer, listener.ReceiveBuffer
+	end.SendBuffer, end.ReceiveBuffer, end.Options = listener.SendBuffer, listener.ReceiveBuffer, listener.Options
 	s.Peer, s.Listener, end.Peer, end.Listener = end, listener, s, listener
 	last := listener
 	for last.backlog != nil {
@@ -276,6 +284,7 @@ func (s *PeerscopeSocket) Connect(to PeerscopeAddress) (errno int) {
 	return 0
 }
 
+func (s *PeerscopeSocket) IsListener() bool  { return s.isListening && !s.IsDatagram }
 func (s *PeerscopeSocket) IsConnected() bool { return s.isConnected }
 
 func (s *PeerscopeSocket) Accept() (end *PeerscopeSocket, errno int) {

@@ -100,9 +100,9 @@ func (c *simCall) execute(trap, a1 uintptr) (n, errno int) {
 		}
 		simEncode(s, s.Remote, p[0], (*uint32)(p[1]))
 	case SYS_SETSOCKOPT:
-		simSetOption(s, size[0], size[1], simBytes(p[2], size[3]))
+		simSetOption(s, simOptionName{size[0], size[1]}, simBytes(p[2], size[3]))
 	case SYS_GETSOCKOPT:
-		simGetOption(s, size[0], size[1], p[2], *(*uint32)(p[3]))
+		errno = simGetOption(s, simOptionName{size[0], size[1]}, p[2], (*uint32)(p[3]))
 	case SYS_WRITE, SYS_SENDTO:
 		return simSend(s, simBytes(p[0], size[1]), p[3], size[4])
 	case SYS_WRITEV:
@@ -183,42 +183,4 @@ func simReceive(s *simSocket, buffer []byte, flags uintptr, address unsafe.Point
 		}
 	}
 	return n, result, errno
-}
-
-// simSetOption ignores the options that make no difference on loopback.
-//
-//go:norace
-func simSetOption(s *simSocket, level, name uintptr, bytes []byte) {
-	const reusePort, joinGroup, minBuffer = 15, 42, 2304
-	var value [2]int32
-	copy(unsafe.Slice((*byte)(unsafe.Pointer(&value)), 8), bytes)
-	switch [2]uintptr{level, name} {
-	case [2]uintptr{SOL_SOCKET, SO_SNDBUF}:
-		s.SendBuffer = max(2*int(value[0]), minBuffer)
-	case [2]uintptr{SOL_SOCKET, SO_RCVBUF}:
-		s.ReceiveBuffer = max(2*int(value[0]), minBuffer)
-	case [2]uintptr{SOL_SOCKET, SO_LINGER}:
-		s.ResetsOnClose = value[0] != 0 && value[1] == 0 && !s.IsUnix
-	case [2]uintptr{SOL_SOCKET, reusePort}:
-		s.ReusesPort = value[0] != 0
-	case [2]uintptr{IPPROTO_IPV6, IPV6_V6ONLY}:
-		s.IsV6Only = value[0] != 0
-	case [2]uintptr{IPPROTO_IP, IP_ADD_MEMBERSHIP}, [2]uintptr{IPPROTO_IPV6, IPV6_JOIN_GROUP}, [2]uintptr{IPPROTO_IP, joinGroup}, [2]uintptr{IPPROTO_IPV6, joinGroup}:
-		simRefuse("the program uses multicast")
-	}
-}
-
-//go:norace
-//go:nocheckptr
-func simGetOption(s *simSocket, level, name uintptr, result unsafe.Pointer, size uint32) {
-	switch {
-	case level != SOL_SOCKET || size != 4 || name != SO_ERROR && name != SO_SNDBUF && name != SO_RCVBUF:
-		simRefuse("the program reads an option of a socket")
-	case name == SO_SNDBUF:
-		*(*int32)(result) = int32(s.SendBuffer)
-	case name == SO_RCVBUF:
-		*(*int32)(result) = int32(s.ReceiveBuffer)
-	default:
-		*(*int32)(result) = 0
-	}
 }

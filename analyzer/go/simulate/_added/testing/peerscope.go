@@ -4,6 +4,7 @@ import (
 	"os"
 	"runtime"
 	"strings"
+	"time"
 )
 
 // A simulated `go test` gets its timeout negated, which turns off the go command's watchdog. See rewrite/watchdog.go.
@@ -12,6 +13,35 @@ func init() {
 		if timeout, isNegated := strings.CutPrefix(arg, "-test.timeout=-"); isNegated {
 			os.Args[i] = "-test.timeout=" + timeout
 		}
+	}
+}
+
+var simPostponed int64
+
+// simPostponesAlarm is called when -timeout expires. It starts the timer again for the time that the simulator has
+// added to the steps of busy tests.
+//
+//go:norace
+func simPostponesAlarm(m *M) bool {
+	extra := runtime.PeerscopeExcused() - simPostponed
+	if simPostponed += extra; extra > 0 {
+		m.timer.Reset(time.Duration(extra))
+	} else if runtime.PeerscopeOnTimeout != nil {
+		runtime.PeerscopeOnTimeout()
+	}
+	return extra > 0
+}
+
+func simPostpone(deadline time.Time) time.Time {
+	if deadline.IsZero() {
+		return deadline
+	}
+	return deadline.Add(time.Duration(runtime.PeerscopeExcused()))
+}
+
+func simBeginRun(t *T) {
+	if t.level == 2 {
+		runtime.PeerscopeNameSubtest(&t.name)
 	}
 }
 

@@ -1,0 +1,49 @@
+// Ends a simulated lab test whose clerks retry forever.
+//
+// Such a test has no deadline of its own. It would run until the -timeout of `go test`, which can take many minutes of
+// real time, because each retry may lengthen the log.
+
+package rt
+
+import (
+	"fmt"
+	"os"
+	"time"
+)
+
+const (
+	// livelockTime is far above the few seconds for which the labs' tests keep a client from making progress.
+	livelockTime = 30 * time.Second
+	// livelockRequests separates retrying from a few requests that the network delayed.
+	livelockRequests = 30
+)
+
+// retries counts the clerks' requests since an operation last began or ended, or the tester last changed the network.
+type retries struct {
+	since    uint64
+	requests int
+}
+
+func (r *retries) reset() { *r = retries{since: now()} }
+
+// add counts a request of the clerk that g runs, and ends the process in a livelock.
+func (r *retries) add(g *G) {
+	r.requests++
+	if r.requests < livelockRequests || time.Duration(now()-r.since) < livelockTime || g.test == nil {
+		return
+	}
+	rec.Lock()
+	test := g.test.task
+	// A test that waits for a timer will continue without its clerks.
+	if g.test.ended || test.wakeAt != 0 && !labTaskOf(test).inClerk {
+		rec.Unlock()
+		return
+	}
+	why := fmt.Sprintf("stopped as a livelock: the clerks sent %d requests in %v and did not complete an operation", r.requests, livelockTime)
+	name := g.test.name
+	test.abortTest(nil, why)
+	endProcess("exit 1")
+	rec.Unlock()
+	fmt.Printf("--- FAIL: %s\n    peerscope: %s\n", name, why)
+	os.Exit(1)
+}
