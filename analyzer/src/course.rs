@@ -9,7 +9,7 @@ mod timing;
 
 use peerscope_format::vocabulary::Kind;
 
-pub(crate) use self::messages::{Symptom, classify, number_after};
+pub(crate) use self::messages::{Symptom, classify, number_after, numbers_after};
 pub(crate) use self::timing::{assumes_instant_kill, assumes_timing};
 use crate::model::{Event, Source, Trace};
 

@@ -6,7 +6,8 @@
 //! - [`stall`] and [`hang`] find what the test was waiting for.
 //! - [`links`] connects findings to each other as cause and effect.
 //! - [`path`] decides which findings concern the log entry, term, task or lock that failed.
-//! - [`steps`] lists the events that led to the failure if no finding explains it.
+//! - [`proof`] decides whether the failure depends on one of them. Only then is that a cause.
+//! - [`steps`] lists the events before the failure if it has no cause.
 //!
 //! Finally, findings of one detector with the same peers, source lines and causes are merged into one with a count.
 
@@ -18,6 +19,7 @@ mod hang;
 mod links;
 mod noise;
 mod path;
+mod proof;
 mod stall;
 mod steps;
 
@@ -73,14 +75,20 @@ pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -
     }
     let extents = Extents::new(facts, raised.len());
     let mut causes = links::causes(facts, &extents, &raised);
-    explain::failed_tests(facts, &extents, &mut raised, &mut causes, family);
-    let on_path = links::ancestors(&causes, (0..raised.len()).filter(|place| raised[*place].detector == TEST_FAILED));
+    let guesses = explain::failed_tests(facts, &extents, &mut raised, &mut causes, family);
+    let failed = (0..raised.len()).filter(|place| raised[*place].detector == TEST_FAILED);
+    let on_path = links::ancestors(&causes, failed.chain(guesses.iter().map(|(_, guess)| *guess)));
     let order = order(&causes, 0..causes.len());
-    failures_first(facts.trace(), group(facts.trace(), raised, &causes, &order, &on_path))
+    let (linked, group_of) = group(facts.trace(), raised, &causes, &order, &on_path);
+    let guesses = guesses.into_iter().map(|(failure, guess)| (group_of[failure], group_of[guess]));
+    failures_first(facts.trace(), linked, guesses)
 }
 
 /// Moves each failed or hung test, after its causes, ahead of the other findings.
-fn failures_first(trace: &Trace, linked: Vec<Linked>) -> Vec<Linked> {
+///
+/// The errors that only fit a failure, given as `(failure, error)`, precede it too. The first error of a run identifies
+/// its failure in a search, and says more than the tester's message does.
+fn failures_first(trace: &Trace, linked: Vec<Linked>, guesses: impl Iterator<Item = (usize, usize)>) -> Vec<Linked> {
     let tests = trace.events_of(&[Kind::TestBegin]).filter_map(|begin| begin.task());
     let tests: FxHashSet<_> = tests.map(Object::Task).collect();
     let is_failure = |Linked { detector, finding, .. }: &Linked| {
@@ -91,7 +99,12 @@ fn failures_first(trace: &Trace, linked: Vec<Linked>) -> Vec<Linked> {
     if failures.is_empty() {
         return linked;
     }
-    let causes: Vec<_> = linked.iter().map(|it| it.caused_by.clone()).collect();
+    let mut causes: Vec<_> = linked.iter().map(|it| it.caused_by.clone()).collect();
+    for (failure, guess) in guesses {
+        if !links::ancestors(&causes, [guess]).contains(&failure) {
+            causes[failure].push(guess);
+        }
+    }
     let mut new_places = vec![0; linked.len()];
     for (new, old) in order(&causes, failures.into_iter().chain(0..linked.len())).into_iter().enumerate() {
         new_places[old] = new;
@@ -146,13 +159,14 @@ struct Group<'t> {
     caused_by: Vec<usize>,
 }
 
+/// Returns the groups, and the index of each finding's group.
 fn group(
     trace: &Trace,
     raised: Vec<Raised>,
     causes: &[Vec<usize>],
     order: &[usize],
     on_path: &FxHashSet<usize>,
-) -> Vec<Linked> {
+) -> (Vec<Linked>, Vec<usize>) {
     let mut raised: Vec<Option<Raised>> = raised.into_iter().map(Some).collect();
     let mut group_of = vec![0; raised.len()];
     let mut groups: FxHashMap<Group<'_>, usize> = FxHashMap::default();
@@ -192,7 +206,7 @@ fn group(
         let (id, count) = (format!("{detector}/{number}"), finding.count);
         linked.push(Linked { id, detector, finding, count, caused_by });
     }
-    linked
+    (linked, group_of)
 }
 
 /// Returns what two findings of a detector must share to be merged: their class and the source lines of their

@@ -41,12 +41,15 @@ fn matters(finding: &&FindingNote) -> bool {
     finding.severity != Severity::Info
 }
 
-/// The detectors of findings that no other finding causes, each once.
+/// The detectors of findings that no other finding causes, each once. The trace may not prove why the test has failed.
 fn roots(report: &Report) -> Vec<&str> {
     let mut roots: Vec<_> =
         report.findings.iter().filter(matters).filter(|it| it.caused_by.is_empty()).map(|it| it.detector).collect();
     roots.sort_unstable();
     roots.dedup();
+    if roots.len() > 1 {
+        roots.retain(|detector| *detector != "test-failed");
+    }
     roots
 }
 
@@ -59,8 +62,9 @@ fn every_variant_has_exactly_its_findings() {
             let report = check(&record(folder.path(), sample.name, variant.name, 1));
             assert_eq!(roots(&report), variant.expect, "{name}: {:#?}", report.findings);
             for also in variant.also {
-                let consequence =
-                    |it: &FindingNote| it.detector == *also && (!it.caused_by.is_empty() || !matters(&it));
+                let consequence = |it: &FindingNote| {
+                    it.detector == *also && (!it.caused_by.is_empty() || !matters(&it) || *also == "test-failed")
+                };
                 assert!(report.findings.iter().any(consequence), "{name}: {also} is missing");
             }
             if variant.expect.is_empty() && variant.also.is_empty() {

@@ -77,6 +77,7 @@ const PHRASES: &[(Symptom, &[&str])] = &[
             "time limit",
             "no progress",
             "hung",
+            "blocked forever",
             "timed out",
             "timeout",
             "deadlock",
@@ -104,7 +105,12 @@ pub(crate) fn classify(message: &str) -> Symptom {
 
 /// The number after the first of `labels` that has one, as in `index=2` or `server 1`.
 pub(crate) fn number_after(message: &str, labels: &[&str]) -> Option<u64> {
-    labels.iter().flat_map(|label| message.split(label).skip(1)).find_map(|rest| {
+    numbers_after(message, labels).next()
+}
+
+/// All numbers that follow one of `labels`.
+pub(crate) fn numbers_after(message: &str, labels: &[&str]) -> impl Iterator<Item = u64> {
+    labels.iter().flat_map(|label| message.split(label).skip(1)).filter_map(|rest| {
         let rest = rest.trim_start_matches([' ', '=']);
         rest[..rest.find(|it: char| !it.is_ascii_digit()).unwrap_or(rest.len())].parse().ok()
     })

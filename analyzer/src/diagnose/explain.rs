@@ -1,17 +1,17 @@
 //! Chooses the causes of each failed test among the findings that the detectors reported.
 //!
-//! Every earlier finding of the test is ranked by how directly it explains the failure, and only those of the best rank
-//! become causes. If none qualifies, the report says that the cause is unknown and lists the events that led to the
-//! failure.
+//! Every earlier finding of the test is ranked by how well it fits the failure. Of those that the failure provably
+//! depends on, the best become its causes. If there are none, the report says that the cause is unknown and lists the
+//! events before the failure.
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::extent::Extents;
 use super::failure::Failure;
-use super::links::{MAX_CAUSES, ancestors};
-use super::path::{self, Fit, Suspect};
-use super::{Family, Raised, TASK_PANICKED, steps};
+use super::links::ancestors;
+use super::path::{self, Suspect};
+use super::{Family, Raised, TASK_PANICKED, proof, steps};
 use crate::course::{self, Symptom};
 use crate::diagnose::finding::{Class, Object, Severity, TEST_FAILED};
 use crate::facts::trace::panics;
@@ -33,21 +33,21 @@ const MAX_SUSPECTS: usize = 64;
 /// in a crash.
 const NEEDS_RESTART: &str = "answer-before-persist";
 
-/// Adds the causes of each failed test to `causes`. If a test has none, adds the events that led to the failure to its
-/// finding.
+/// Adds the causes of each failed test to `causes`. If a test has none, adds the events before the failure to its
+/// finding. Returns each failure without a cause, paired with the errors that fit it best.
 pub(super) fn failed_tests(
     facts: &Facts<'_>,
     extents: &Extents<'_, '_>,
     raised: &mut [Raised],
     causes: &mut [Vec<usize>],
     family: Family,
-) {
-    let trace = facts.trace();
+) -> Vec<(usize, usize)> {
+    let (trace, mut guesses) = (facts.trace(), Vec::new());
     let failed = raised.iter().enumerate().filter(|(_, it)| it.detector == TEST_FAILED);
     let failed: FxHashMap<EventId, usize> =
         failed.filter_map(|(place, it)| Some((it.finding.affected_by().first()?.1, place))).collect();
     if failed.is_empty() {
-        return;
+        return guesses;
     }
     // In a trace with only one test, events of peers may not name the test, so everything shares one key.
     let key = |test: Option<TestId>| test.filter(|_| trace.tests().len() > 1);
@@ -91,18 +91,25 @@ pub(super) fn failed_tests(
         }
         let target = crash.unwrap_or(place);
         if let Some(crash) = crash.filter(|crash| !causes[place].contains(crash)) {
-            causes[place].push(crash);
+            // A panic ends a Go process. In Rust it ends one thread, which the test may never hear from.
+            match trace.source(event.source()).is_go() || facts.precedes(event.id(), recorded.event) {
+                true => causes[place].push(crash),
+                false => guesses.push((place, crash)),
+            }
         }
-        link(&failure, extents, raised, causes, family, suspects, target);
+        let unproved = link(&failure, extents, raised, causes, family, suspects, target);
+        guesses.extend(unproved.into_iter().map(|guess| (target, guess)));
         if failure.symptom == Symptom::Crash && number < MAX_FOLLOWED {
             steps::show_crash(&failure, &mut raised[target].finding);
         } else if causes[place].is_empty() && number < MAX_FOLLOWED {
             steps::show_path(&failure, extents, &mut raised[place].finding);
         }
     }
+    guesses
 }
 
 /// Makes the best-fitting `suspects` the causes of `target`, the index of the finding that reports the failure.
+/// Returns them instead if the trace does not show that the failure depends on them.
 fn link(
     failure: &Failure<'_, '_>,
     extents: &Extents<'_, '_>,
@@ -111,9 +118,9 @@ fn link(
     family: Family,
     suspects: &[usize],
     target: usize,
-) {
+) -> Vec<usize> {
     let trace = failure.facts.trace();
-    let (mut fits, mut restating) = (Vec::new(), Vec::new());
+    let (mut fits, mut proved) = (Vec::new(), FxHashSet::default());
     for &place in suspects.iter().filter(|place| **place != target) {
         let Raised { detector, finding } = &raised[place];
         // Peers keep running while the test unwinds, so the last witness may come after the failure.
@@ -124,10 +131,12 @@ fn link(
         let suspect = Suspect { finding, family: family(detector), event, extent };
         if let Some(fit) = path::fit(failure, extents, &suspect) {
             fits.push((fit, place));
-            restating.extend(suspect.restates_wrong_value().then_some(place));
+            proved.extend(proof::holds(failure, &suspect).then_some(place));
         }
     }
-    let Some(best) = fits.iter().map(|(fit, _)| *fit).min() else { return };
+    let is_proved = fits.iter().any(|(_, place)| proved.contains(place));
+    fits.retain(|(_, place)| !is_proved || proved.contains(place));
+    let Some(best) = fits.iter().map(|(fit, _)| *fit).min() else { return Vec::new() };
     let best_fits = fits.iter().rev().filter(|(fit, _)| *fit == best).take(MAX_SUSPECTS);
     let chains = best_fits.map(|(_, place)| (ancestors(causes, [*place]), *place));
     // Among equal fits, the one whose chain of causes starts earliest comes first.
@@ -141,19 +150,16 @@ fn link(
         let is_new = chosen.iter().all(|other| raised[*other].detector != raised[place].detector);
         chosen.extend(is_new.then_some(place));
     }
-    // Prefer a step that corrupted a result which the test checked to any other wrong step. These steps are found as
-    // causes of the findings that only report a wrong client history.
-    let spoilers: Vec<usize> = restating.iter().take(MAX_CAUSES).flat_map(|place| causes[*place].clone()).collect();
-    if best == Fit::Step && !spoilers.is_empty() {
-        chosen.clear();
+    chosen.retain(|place| !causes[target].contains(place));
+    // Reports say of a warning only that it may have led to a failed test, which needs no proof.
+    let is_error = |place: usize| raised[place].finding.severity() == Severity::Error;
+    let is_hedged = raised[target].detector == TEST_FAILED
+        && !ancestors(causes, chosen.iter().copied()).into_iter().any(is_error)
+        && !(0..raised.len()).any(|it| it != target && is_error(it) && causes[it].iter().any(|it| chosen.contains(it)));
+    if !is_proved && !is_hedged {
+        return chosen;
     }
-    if let Some(&history) = restating.first().filter(|place| !chosen.contains(place)) {
-        if causes[history].is_empty() && !ancestors(causes, chosen.iter().copied()).contains(&history) {
-            causes[history].clone_from(&chosen);
-        }
-        chosen.push(history);
-    }
-    for &place in &chosen {
+    for &place in chosen.iter().filter(|_| is_proved) {
         // The failure confirms a suspected hang.
         let finding = &mut raised[place].finding;
         if finding.class == Class::Suspected && finding.affects().iter().any(|object| matches!(object, Object::Task(_)))
@@ -161,8 +167,8 @@ fn link(
             finding.class = Class::Happened;
         }
     }
-    chosen.retain(|place| !causes[target].contains(place));
     causes[target].extend(chosen);
+    Vec::new()
 }
 
 fn harmless(facts: &Facts<'_>) -> impl Fn(&Raised) -> bool {

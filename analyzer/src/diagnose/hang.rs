@@ -10,7 +10,7 @@ use super::Raised;
 use crate::describe::Words;
 use crate::diagnose::finding::{Class, Object, Witness};
 use crate::facts::{Facts, Outlook, Root, Stuck, Wait, WaitGraph, WaitOn};
-use crate::model::{Event, EventId, TaskId, TestId};
+use crate::model::{Event, EventId, PeerId, TaskId, TestId};
 use crate::text::{duration, enumerate};
 
 /// One second, in ns: a wait or a stall of this length is no longer ordinary contention. The other time thresholds of
@@ -29,8 +29,9 @@ pub(super) fn elapsed(then: Event<'_>, now: Event<'_>) -> u64 {
 /// The waits that obstruct a test or its live peers when it fails.
 #[derive(Default)]
 pub(super) struct Obstructions {
-    /// Every task on a chain of waits that starts at the test's task or at a long-blocked task of a live peer.
-    pub(super) tasks: FxHashSet<TaskId>,
+    /// Every task on a chain of waits that starts at the test's task or at a long-blocked task of a live peer. Each has
+    /// the peers at which those chains start, and `None` for the test.
+    pub(super) tasks: FxHashMap<TaskId, FxHashSet<Option<PeerId>>>,
     /// The tasks at the ends of those chains that have waited for at least [`LONG_NS`], either to send on a channel or
     /// while holding a lock that another task wants.
     pub(super) roots: FxHashSet<TaskId>,
@@ -59,7 +60,8 @@ impl Obstructions {
             let Some(last) = chain.last() else { continue };
             let holds_lock = matches!(chain[..], [.., Wait { on: WaitOn::Lock(_), .. }, _]);
             let is_root = is_long(last) && (holds_lock || is_send(last));
-            found.tasks.extend(chain.iter().map(|wait| wait.task));
+            let waiter = trace.event(chain[0].begin).peer().filter(|_| Some(start) != test_task);
+            chain.iter().for_each(|wait| _ = found.tasks.entry(wait.task).or_default().insert(waiter));
             if is_root && found.roots.is_empty() || Some(start) == test_task {
                 found.chain.clone_from(&chain);
             }

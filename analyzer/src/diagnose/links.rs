@@ -104,10 +104,7 @@ fn share_entries(
         _ if matches!(object, Object::Progress(_)) => {
             event.incarnation() == facts.trace().event(other.key_event()).incarnation()
         }
-        // A stall affects no object. Any wrong step of the same term may have blocked the entries after it.
-        (Some(indexes), Some(_)) if !is_election(facts, &raised[actor]) => {
-            path.overlaps(indexes) || shares_term && other.affects().is_empty() && is_stall(facts, other.key_event())
-        }
+        (Some(indexes), Some(_)) if !is_election(facts, &raised[actor]) => path.overlaps(indexes),
         // A warning may explain a stall of its term, but a wrong entry needs a wrong step.
         _ => {
             shares_term

@@ -1,4 +1,5 @@
-//! Decides whether a finding (a reported bug) can explain a test failure, and how directly.
+//! Guesses how well a finding (a reported bug) fits a test failure. This orders the findings; [`proof`] decides which
+//! of them is called a cause.
 //!
 //! Each kind of failure has a path: the tasks, locks, log entries or terms that the failed check depends on. For
 //! example, if two peers apply different entries at one index, the path is the writes of that index and the elections
@@ -11,12 +12,13 @@ use peerscope_format::vocabulary::{Kind, RpcReturn};
 use super::extent::{Extent, Extents};
 use super::failure::Failure;
 use super::hang::{LONG_NS, elapsed};
+use super::proof;
 use super::stall::{Stall, Step};
 use crate::course::{self, Symptom};
 use crate::diagnose::finding::{Class, Finding, Object, Severity};
 use crate::model::{Event, EventId};
 
-/// How directly a finding explains a failure, best first. Only the best findings become its causes.
+/// How directly a finding explains a failure, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fit {
     /// It left the task, lock or entry that failed unusable.
@@ -38,7 +40,7 @@ pub(super) struct Suspect<'a> {
 }
 
 impl Suspect<'_> {
-    fn is_error(&self) -> bool {
+    pub(super) fn is_error(&self) -> bool {
         self.finding.severity() == Severity::Error
     }
 
@@ -58,7 +60,7 @@ impl Suspect<'_> {
         self.finding.affected_by().iter().any(|(object, _)| test(*object))
     }
 
-    fn blocks(&self) -> bool {
+    pub(super) fn blocks(&self) -> bool {
         self.acts_on(|object| matches!(object, Object::Task(_) | Object::Hold(_)))
     }
 
@@ -131,20 +133,12 @@ fn blocked(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
         return None;
     }
     let (facts, waits) = (failure.facts, &failure.obstructions);
-    let owner = |object| match object {
-        Object::Task(task) => Some(task),
-        Object::Hold(acquire) => facts
-            .holds()
-            .began_at(acquire)
-            .filter(|hold| hold.covers(failure.event.id()))
-            .and_then(|_| facts.trace().event(acquire).task()),
-        _ => None,
-    };
+    let owner = |object| proof::owner(failure, object);
     let is_root = suspect.acts_on(|object| owner(object).is_some_and(|task| waits.roots.contains(&task)));
     if !suspect.is_error() {
         return is_root.then_some(Fit::Step);
     }
-    let is_awaited = suspect.acts_on(|object| owner(object).is_some_and(|task| waits.tasks.contains(&task)));
+    let is_awaited = suspect.acts_on(|object| owner(object).is_some_and(|task| waits.tasks.contains_key(&task)));
     let is_deadlock = matches!(suspect.family, "locks" | "distributed");
     let is_live = !failure.is_lab || !facts.stops().killed(suspect.event, failure.event.id());
     (is_awaited || is_live && (is_deadlock || !failure.is_lab)).then_some(Fit::Decisive)

@@ -23,7 +23,7 @@ pub(super) fn index(out: &mut Markup, report: &Report, groups: &[Group]) {
     for bug in groups.chunk_by(|_, next| next.depth > 0) {
         let relation = if has_proven_error(report, bug) { "led to" } else { "may have led to" };
         let label =
-            |group: &Group| if group.depth > 0 { Some(relation) } else { group.is_unrelated.then_some("unrelated") };
+            |group: &Group| if group.depth > 0 { Some(relation) } else { group.is_unrelated.then_some("also found") };
         entries.extend(bug.iter().map(|group| (&report.findings[group.shown], label(group))));
     }
     out.nest("nav.card", |out| {
@@ -85,11 +85,9 @@ pub(super) fn write(
                 out.text(format_args!(", {UNRELATED}"));
             }
             let causes = || group.causes.iter().map(|cause| &report.findings[*cause]);
-            let is_proven = causes().any(|cause| cause.severity == Severity::Error)
-                || has_proven_error(report, std::slice::from_ref(group));
-            let relation = if is_proven { ", caused by " } else { ", possibly caused by " };
+            let relation = format!(", {} ", crate::report::text::finding::relation(report, group));
             for (index, cause) in causes().take(MAX_CAUSES).enumerate() {
-                out.text(if index == 0 { relation } else { ", " });
+                out.text(if index == 0 { &relation } else { ", " });
                 out.leaf_with("a", &[("href", &cause.id)], &cause.id);
             }
             if group.causes.len() > MAX_CAUSES {

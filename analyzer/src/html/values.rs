@@ -13,7 +13,7 @@ pub(super) fn write(out: &mut Markup, story: &Story) {
         out.leaf("h2", "Values");
         out.leaf(
             "p.faint",
-            "What led to the failure in a detailed replay. Each line explains the one that it is under.",
+            "The statements before the failure, traced back in a detailed replay. Each line explains the one that it is under.",
         );
         places(out, &story.places);
         story.log.iter().for_each(|message| out.leaf("p.faint", format_args!("Last logged: {message}")));

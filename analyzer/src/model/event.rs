@@ -171,6 +171,11 @@ impl<'t> Event<'t> {
         self.kind() == Some(Kind::Log) && matches!(self.topic(), Some("choice" | "arrival" | "overtake"))
     }
 
+    /// Whether a Go program printed this. The notes of the Go runtime have topics of their own.
+    pub(crate) fn is_printed(self) -> bool {
+        self.kind() == Some(Kind::Log) && matches!(self.topic(), None | Some("test"))
+    }
+
     /// The field `name`, if it is present and has type `T`: `event.field::<u64>("txn")`. Works for custom kinds too.
     pub fn field<T: FromValue<'t>>(self, name: &str) -> Option<T> {
         T::from_value(self.record().field(name)?)

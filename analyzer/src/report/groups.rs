@@ -7,7 +7,6 @@ use std::collections::{HashMap, HashSet};
 
 use super::{FindingNote, Report, WitnessNote};
 use crate::detect::finding::{Severity, TEST_FAILED};
-use crate::detect::registry;
 
 /// The occurrences of one bug. Every index refers to [`Report::findings`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -148,8 +147,7 @@ fn merge(findings: &[FindingNote], group_of: &[usize]) -> Vec<Group> {
 /// consequence.
 fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[usize]) -> Vec<Group> {
     let on_path = on_path(findings);
-    // Without peers the path is too coarse to rule a finding out.
-    let failed = findings.iter().filter(|it| it.detector == TEST_FAILED && !it.peers.is_empty());
+    let failed = findings.iter().filter(|it| it.detector == TEST_FAILED);
     let failed: HashSet<_> = failed.map(|it| &it.test).collect();
     let rank = |group: &Group| {
         let finding = &findings[group.shown];
@@ -167,16 +165,7 @@ fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[us
             None => stack.push((number, 0)),
         }
     }
-    // A service's error is a better start than a failure of unknown cause, even without a link to it.
-    let unexplained = findings.iter().filter(|it| it.detector == TEST_FAILED && it.caused_by.is_empty());
-    let unexplained: HashSet<_> = unexplained.map(|it| &it.test).collect();
-    let leads = |root: usize| {
-        let finding = &findings[groups[root].shown];
-        finding.severity == Severity::Error
-            && unexplained.contains(&finding.test)
-            && registry::find(finding.detector).is_some_and(|detector| detector.family() == "service")
-    };
-    stack.sort_by_key(|(root, _)| std::cmp::Reverse((!leads(*root), worst[*root], *root)));
+    stack.sort_by_key(|(root, _)| std::cmp::Reverse((worst[*root], *root)));
     // The stack reverses them, so a failed test follows its siblings.
     children.iter_mut().for_each(|it| it.sort_by_key(|child| findings[groups[*child].shown].detector != TEST_FAILED));
     let mut groups: Vec<Option<Group>> = groups.into_iter().map(Some).collect();

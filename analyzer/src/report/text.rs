@@ -10,7 +10,7 @@ use std::io::{self, Write};
 
 use super::escape::{clip, quoted};
 use super::style::{Ink, Pen, Style};
-use super::{Detail, Format, Group, Report};
+use super::{Detail, FindingNote, Format, Group, Report};
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::gaps::{CUT_OFF, LOG_ENDS, STOPPED};
 use crate::detect::registry;
@@ -27,7 +27,7 @@ const MAX_ROOTS: usize = 20;
 const MAX_CONSEQUENCES: usize = 4;
 
 /// What every format says of a [`Group`] that is unrelated. Diagnosis can miss a link, so this does not rule one out.
-pub(crate) const UNRELATED: &str = "no link to the failure was found";
+pub(crate) const UNRELATED: &str = "also found, with no proven link to the failure";
 
 /// The entry in [`super::FORMATS`].
 pub(super) const FORMAT: Format = Format { name: "text", write: Report::write_text };
@@ -105,13 +105,15 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
     }
     let mut line = match groups.first().map(|group| &report.findings[group.shown]) {
         Some(first) => {
-            let at = first.src().map_or_else(String::new, |src| format!(" at {}", clip(src, 120)));
             let is_only_bug = groups[1..].iter().all(|group| group.depth > 0 || is_side_finding(report, groups, group));
             let bug = &groups[..=groups[1..].iter().take_while(|group| group.depth > 0).count()];
             let unknown = if first.fix.starts_with(CAUSE_UNKNOWN) { " (cause unknown)" } else { "" };
-            let is_root = is_only_bug && has_proven_error(report, bug) && unknown.is_empty();
+            let is_root = is_only_bug && bug.iter().any(|it| is_cause(report, it)) && unknown.is_empty();
             let label = if is_root { "root cause" } else { "first" };
-            format!("{}; {label}: {}{at}{unknown}", parts.join(", "), first.detector)
+            let is_other_error = |it: &&Group| it.is_unrelated && report.findings[it.shown].severity == Severity::Error;
+            let other = groups.iter().find(is_other_error).filter(|_| !bug.iter().any(|it| is_cause(report, it)));
+            let other = other.map(|it| format!("; also found: {}", named(&report.findings[it.shown])));
+            format!("{}; {label}: {}{unknown}{}", parts.join(", "), named(first), other.unwrap_or_default())
         }
         None if report.checked_nothing() => "nothing was checked: no detector can use these events".to_owned(),
         None if report.gaps.iter().any(|gap| gap.why == CUT_OFF) => {
@@ -136,18 +138,24 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
     line
 }
 
+fn named(finding: &FindingNote) -> String {
+    let at = finding.src().map_or_else(String::new, |src| format!(" at {}", clip(src, 120)));
+    format!("{}{at}", finding.detector)
+}
+
+/// Whether `group` can be called a cause. A panic is the failure itself, and a warning may or may not explain one.
+fn is_cause(report: &Report, group: &Group) -> bool {
+    let finding = &report.findings[group.shown];
+    finding.severity == Severity::Error && ![TEST_FAILED, TASK_PANICKED].contains(&finding.detector)
+}
+
 /// Whether `group` is unrelated and needs no attention first: it is no error, or every failure has a known cause.
 fn is_side_finding(report: &Report, groups: &[Group], group: &Group) -> bool {
-    // A panic is the failure itself, and a warning may or may not explain one.
-    let is_cause = |group: &Group| {
-        let finding = &report.findings[group.shown];
-        finding.severity == Severity::Error && ![TEST_FAILED, TASK_PANICKED].contains(&finding.detector)
-    };
     let fails = |group: &Group| report.findings[group.shown].detector == TEST_FAILED;
     let mut bugs = groups.chunk_by(|_, next| next.depth > 0);
     group.is_unrelated
         && (report.findings[group.shown].severity != Severity::Error
-            || bugs.all(|bug| !bug.iter().any(fails) || bug.iter().any(is_cause)))
+            || bugs.all(|bug| !bug.iter().any(fails) || bug.iter().any(|it| is_cause(report, it))))
 }
 
 /// Whether there is an error other than a failed test, which a warning alone may or may not explain.
@@ -181,22 +189,20 @@ fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool,
         pen.copy(std::mem::take(&mut aside))?;
     }
     let has_worse = report.worst() != Some(Severity::Info);
-    let (mut hidden, mut is_listing_unrelated, mut leads) = (0, false, true);
+    let (mut hidden, mut is_listing_unrelated) = (0, false);
     for (number, bug) in groups.chunk_by(|_, next| next.depth > 0).enumerate() {
         let is_info = bug.iter().all(|group| report.findings[group.shown].severity == Severity::Info);
         if !in_full && (number >= MAX_ROOTS || is_info && has_worse) {
             hidden += bug.len();
             continue;
         }
-        // An error that precedes a failure of unknown cause is not set aside.
-        leads &= bug[0].is_unrelated;
         let is_brief = !in_full && is_side_finding(report, groups, &bug[0]);
-        if bug[0].is_unrelated && !is_listing_unrelated && !leads {
+        if bug[0].is_unrelated && !is_listing_unrelated {
             pen.end()?;
             let hint = if is_brief { " (see `check --verbose`)" } else { "" };
             pen.line(Ink::Faint, format_args!("{UNRELATED}{hint}:"))?;
         }
-        is_listing_unrelated = bug[0].is_unrelated && !leads;
+        is_listing_unrelated = bug[0].is_unrelated;
         if is_brief {
             finding::title(pen, report, &bug[0], 0)?;
             hidden += bug.len() - 1;

@@ -6,6 +6,7 @@
 //! [`Story::of_loops`]. `docs/design/values.md` describes the design.
 
 mod branches;
+mod costs;
 mod files;
 mod links;
 mod log;

@@ -107,7 +107,7 @@ fn tests_and_peers_are_reported_separately() {
 }
 
 #[test]
-fn an_unsaved_vote_explains_a_failed_test_only_if_its_peer_restarts() {
+fn an_unsaved_vote_is_no_proven_cause_even_if_its_peer_restarts() {
     let is_linked = |restart: &str| {
         let trace = crate::testing::trace_from_jsonl(&format!(
             r#"
@@ -128,6 +128,5 @@ fn an_unsaved_vote_explains_a_failed_test_only_if_its_peer_restarts() {
         !failure.caused_by.is_empty()
     };
     let start = |peer: u32| format!(r#"{{"ts":5,"peer":{peer},"inc":1,"kind":"peer.start","how":"restarted"}}"#);
-    assert_eq!([is_linked(""), is_linked(&start(1)), is_linked(&start(2))], [false, false, true]);
-    assert!(is_linked(r#"{"ts":5,"peer":2,"inc":1,"kind":"log","msg":"up again"}"#), "a restart without `peer.start`");
+    assert_eq!([is_linked(""), is_linked(&start(1)), is_linked(&start(2))], [false; 3]);
 }

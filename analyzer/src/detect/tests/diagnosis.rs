@@ -54,7 +54,7 @@ fn an_earlier_error_off_the_path_leaves_the_cause_unknown() {
         "(cause unknown)",
         "entry 1 did not reach peers 1 and 2",
         "count=0",
-        "no link to the failure was found",
+        "also found, with no proven link to the failure",
         "2 votes for peer 1 in term 1",
     ] {
         assert!(text.contains(part), "{part}: {text}");
@@ -62,7 +62,7 @@ fn an_earlier_error_off_the_path_leaves_the_cause_unknown() {
 }
 
 #[test]
-fn a_service_error_precedes_a_failure_of_unknown_cause() {
+fn the_headline_names_an_error_that_is_no_proven_cause() {
     let events = r#"{"ts":5,"test":"t","peer":0,"task":2,"kind":"log","service":"take","msg":"take","args":{"index":5,"digest":"a"}}
         {"ts":6,"test":"t","peer":0,"task":2,"kind":"log","service":"write","msg":"write","args":{"field":"KV.data","key":"k","value":"x"}}
         {"ts":7,"test":"t","peer":0,"task":2,"kind":"log","service":"write","msg":"write","args":{"field":"KV.seq","key":1,"value":1}}
@@ -70,10 +70,10 @@ fn a_service_error_precedes_a_failure_of_unknown_cause() {
         {"ts":9,"test":"t","peer":1,"task":3,"kind":"log","service":"install","msg":"install","args":{"index":5}}
         {"ts":10,"test":"t","peer":1,"task":3,"kind":"log","service":"decode","msg":"decode","args":{"target":"kv.data","fields":"KV.data"}}"#;
     let report = check(events, "one(1) failed to reach agreement", &["state-not-restored"]);
-    assert_eq!(outline(&report), "-state-not-restored test-failed -double-vote");
+    assert_eq!(outline(&report), "test-failed -double-vote -state-not-restored");
     let text = text(&report);
-    assert!(text.contains("; first: state-not-restored") && !text.contains("which led to"), "{text}");
-    assert!(text.find("[test-failed/1]") < text.find("no link to the failure"), "{text}");
+    assert!(text.contains("(cause unknown); also found: ") && !text.contains("which led to"), "{text}");
+    assert!(text.find("[test-failed/1]") < text.find("no proven link to the failure"), "{text}");
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn a_wrong_get_state_explains_two_leaders() {
     let returns = |peer: u32, term: u32| {
         let events = format!(
             r#"{{"ts":5,"test":"t","peer":{peer},"term":2,"kind":"role","role":"follower"}}
-            {{"ts":4999999999,"test":"t","peer":{peer},"term":2,"kind":"log","returned_term":{term},"returned_leader":true}}"#
+            {{"ts":4999999999,"test":"t","peer":{peer},"task":1,"term":2,"kind":"log","returned_term":{term},"returned_leader":true}}"#
         );
         check(&events, "term 2 has 2 (>1) leaders", &["invalid-step"])
     };
@@ -162,7 +162,7 @@ fn a_wrong_get_state_explains_two_leaders() {
 }
 
 #[test]
-fn a_wrong_request_explains_an_exit_over_its_reply() {
+fn a_wrong_request_is_no_proven_cause_of_an_exit_over_its_reply() {
     let events = r#"{"ts":5,"test":"t","peer":3,"term":0,"kind":"peer.start","how":"fresh"}
         {"ts":5,"test":"t","peer":3,"term":2,"kind":"role","role":"leader"}
         {"ts":5,"test":"t","peer":3,"term":2,"kind":"log.append","first":1,"entries":[{"term":2}]}
@@ -175,12 +175,12 @@ fn a_wrong_request_explains_an_exit_over_its_reply() {
         {"ts":12,"test":"t","peer":3,"task":2,"kind":"log","topic":"panic","msg":"bad ack","status":1}
         {"ts":13,"test":"t","peer":3,"task":2,"kind":"task.end","how":"panic: bad ack"}"#;
     let report = check(events, "", &["task-panicked", "invalid-step"]);
-    assert_eq!(outline(&report), "invalid-step >task-panicked >test-failed -double-vote");
+    assert_eq!(outline(&report), "task-panicked >test-failed -invalid-step -double-vote");
     assert!(text(&report).contains("sends entries up to index 2, but its own log ends at index 1"));
 }
 
 #[test]
-fn a_wrong_step_explains_a_panic_over_its_reply() {
+fn a_wrong_step_whose_reply_ends_in_a_panic_is_the_first_other_error() {
     let outline = |rpc: u32| {
         let events = format!(
             r#"{{"ts":5,"test":"t","peer":1,"task":3,"term":0,"kind":"peer.start","how":"fresh"}}
@@ -195,6 +195,6 @@ fn a_wrong_step_explains_a_panic_over_its_reply() {
         );
         outline(&check(&events, "", &["task-panicked", "commit-beyond-log"]))
     };
-    assert_eq!(outline(1), "commit-beyond-log >task-panicked >test-failed -double-vote");
+    assert_eq!(outline(1), "task-panicked >test-failed -commit-beyond-log -double-vote");
     assert_eq!(outline(2), "task-panicked >test-failed -double-vote -commit-beyond-log");
 }

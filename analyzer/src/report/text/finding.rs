@@ -6,6 +6,7 @@ use std::io;
 
 use super::lanes::Lanes;
 use super::{MAX_TITLE, WIDTH};
+use crate::detect::finding::Severity;
 use crate::report::escape::clip;
 use crate::report::style::{Ink, Pen};
 use crate::report::{FindingNote, Group, Report, WitnessNote};
@@ -55,13 +56,20 @@ pub(crate) fn context(report: &Report, note: &FindingNote) -> String {
     context
 }
 
+/// The words between `group` and its causes. A warning may or may not explain a failed test.
+pub(crate) fn relation(report: &Report, group: &Group) -> &'static str {
+    let is_proven = group.causes.iter().any(|cause| report.findings[*cause].severity == Severity::Error)
+        || super::has_proven_error(report, std::slice::from_ref(group));
+    if is_proven { "caused by" } else { "possibly caused by" }
+}
+
 /// When and where the shown occurrence happened, and its witnesses.
 pub(super) fn proof(pen: &mut Pen<'_>, report: &Report, group: &Group, indent: usize, in_full: bool) -> io::Result<()> {
     let note = &report.findings[group.shown];
     let mut context = context(report, note);
     if in_full && !group.causes.is_empty() {
         let causes: Vec<_> = group.causes.iter().map(|cause| &*report.findings[*cause].id).collect();
-        context.push_str(&format!(", caused by {}", causes.join(", ")));
+        context.push_str(&format!(", {} {}", relation(report, group), causes.join(", ")));
     }
     pen.paragraph(Ink::Faint, indent, WIDTH, &context)?;
     witnesses(pen, report, &note.witnesses, indent, if in_full { usize::MAX } else { MAX_WITNESSES })

@@ -6,9 +6,10 @@
 
 use std::ops::Range;
 
+use super::costs;
 use super::log::{Number, Record};
 use super::program::{Guard, Statement, StatementKind};
-use super::search::{Ask, DETOUR, SHORT_DETOUR, Search, Trail};
+use super::search::{Ask, Search, Trail};
 
 /// How many executions of a statement, or steps of a call, are looked at.
 pub(super) const MAX_STEPS: usize = 100_000;
@@ -47,7 +48,7 @@ impl Search<'_> {
         for (rank, guard) in (0..).zip(statement.guards.iter().rev().filter(is_check)) {
             let is_branch = |it: &Number| log.get(*it).is_some_and(|it| it.id() == guard.statement);
             if let Some(branch) = log.back_in_call(step).take(MAX_STEPS).find(is_branch) {
-                self.lead(branch, Ask::Inputs, trail.plus(rank * DETOUR / 2));
+                self.lead(branch, Ask::Inputs, trail.plus(rank * costs::EARLIER_CHECK));
             }
         }
     }
@@ -57,8 +58,8 @@ impl Search<'_> {
         let log = self.log;
         let (record, statement) = log.get(step).zip(log.statement(step))?;
         let trail = trail.with_obstacle(false);
-        self.follow_idle_branch(step, trail.plus(SHORT_DETOUR));
-        self.follow_early_exit(step, trail.plus(SHORT_DETOUR));
+        self.follow_idle_branch(step, trail.plus(costs::IDLE_BRANCH));
+        self.follow_early_exit(step, trail.plus(costs::EARLY_EXIT));
         // A branch that jumps over the step says less than one that contains it.
         let mut extra = 0;
         for guard in statement.guards.iter().rev().take(4) {
@@ -75,13 +76,13 @@ impl Search<'_> {
             }
             // A switch mostly dispatches on the kind of a request.
             let cost = extra
-                + if guard.avoided { SHORT_DETOUR } else { 0 }
-                + if kind == StatementKind::Switch { DETOUR } else { 0 };
+                + if guard.avoided { costs::AVOIDED_BRANCH } else { 0 }
+                + if kind == StatementKind::Switch { costs::SWITCH } else { 0 };
             self.lead(branch, Ask::Inputs, trail.plus(cost));
             if !guard.avoided {
                 return None;
             }
-            extra += DETOUR / 2;
+            extra += costs::OUTER_BRANCH;
         }
         Some(extra)
     }
@@ -114,7 +115,7 @@ impl Search<'_> {
         }
         let object =
             self.receiver(step).filter(|_| is_own || is_local).map(|(address, _)| (address, &*reader.receiver));
-        let trail = trail.plus(if trail.is_obstacle { SHORT_DETOUR } else { 2 * DETOUR });
+        let trail = trail.plus(if trail.is_obstacle { costs::ABSENT_WRITE_OF_OBSTACLE } else { costs::ABSENT_WRITE });
         self.follow_companions(step, target, within.clone(), trail);
         for (id, statement) in log.program.statements() {
             // A definition of a variable makes a new one.
@@ -179,7 +180,7 @@ impl Search<'_> {
                     self.show(other, Ask::Nothing, trail, note);
                 } else if let Some(last) = blocked.first() {
                     let note = obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src);
-                    self.show(**last, Ask::Nothing, trail.plus(2 * DETOUR), note);
+                    self.show(**last, Ask::Nothing, trail.plus(costs::OTHER_SELECT_CASE), note);
                 }
                 awaited = &branch.awaits;
                 break;
@@ -189,7 +190,7 @@ impl Search<'_> {
             } else if let Some(last) = blocked.first() {
                 let note = obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src);
                 // That a switch took another case is to be expected.
-                let trail = trail.plus(if branch.kind == StatementKind::Switch { 2 * DETOUR } else { 0 });
+                let trail = trail.plus(if branch.kind == StatementKind::Switch { costs::OTHER_SWITCH_CASE } else { 0 });
                 return self.show(**last, Ask::Inputs, trail.with_obstacle(true).lasting(within.end), note);
             } else if !steps.is_empty() {
                 return;
@@ -206,7 +207,14 @@ impl Search<'_> {
             // Another object can send to this one.
             let object = object.filter(|_| awaited.is_empty());
             if self.note_missed(other, object.map(|it| it.0), trail) {
-                self.follow_obstacle(wanted, other, within.clone(), object, trail.plus(SHORT_DETOUR), depth + 1);
+                self.follow_obstacle(
+                    wanted,
+                    other,
+                    within.clone(),
+                    object,
+                    trail.plus(costs::ABSENT_CALLER),
+                    depth + 1,
+                );
             }
         }
     }

@@ -10,9 +10,10 @@ use std::ops::Range;
 use peerscope_format::vocabulary::Kind;
 
 use super::branches::{MAX_STEPS, obstacle_note};
+use super::costs;
 use super::log::{Number, Record};
 use super::program::{Flow, FlowKind, StatementKind};
-use super::search::{Ask, DETOUR, Search, Trail};
+use super::search::{Ask, Search, Trail};
 use crate::text::duration;
 
 /// A loop with fewer rounds, or one that took less time, is not retrying.
@@ -47,7 +48,7 @@ impl Search<'_> {
         for (top, record) in current.iter().filter_map(|top| Some((*top, log.get(*top)?))).collect::<Vec<_>>() {
             let sends = log.statement(top).is_some_and(|it| it.awaits.is_empty() && it.sends());
             if sends && !self.is_tester(top) && now.saturating_sub(record.ts()) >= MIN_BLOCKED_NS {
-                self.show(top, Ask::Nothing, trail.plus(DETOUR), "still waits to send".into());
+                self.show(top, Ask::Nothing, trail.plus(costs::BLOCKED_SEND), "still waits to send".into());
             }
         }
         let all = current.clone();
@@ -62,20 +63,25 @@ impl Search<'_> {
         let loops = Vec::from_iter(current.iter().flat_map(|top| log.stack(*top)).flat_map(|step| self.retries(step)));
         let longest = loops.iter().map(|it| it.waited_ns).max().unwrap_or(0);
         if loops.is_empty() {
-            all.into_iter().for_each(|top| self.follow_timer(top, trail.plus(DETOUR).with_obstacle(true)));
+            all.into_iter().for_each(|top| self.follow_timer(top, trail.plus(costs::TIMER).with_obstacle(true)));
         }
         for retry in loops {
             // The loop that has lasted longest comes first.
-            let trail = trail.plus(DETOUR * (longest / retry.waited_ns).ilog2());
+            let trail = trail.plus(costs::SHORTER_LOOP * (longest / retry.waited_ns).ilog2());
             self.follow_retry(&retry, trail.with_obstacle(true));
         }
         for top in current {
             let awaits = log.statement(top).filter(|_| !self.is_tester(top)).map_or(&[][..], |it| &it.awaits);
             if !awaits.is_empty() {
-                self.show(top, Ask::Nothing, trail.plus(DETOUR), "a call of the test is waiting here".into());
+                self.show(
+                    top,
+                    Ask::Nothing,
+                    trail.plus(costs::WAITING_CALL),
+                    "a call of the test is waiting here".into(),
+                );
             }
             for (id, _) in log.program.statements().filter(|(_, it)| it.targets.iter().any(|it| awaits.contains(it))) {
-                self.follow_absent(id, top..moment, None, trail.plus(DETOUR), 0);
+                self.follow_absent(id, top..moment, None, trail.plus(costs::ABSENT_SEND), 0);
             }
         }
     }
@@ -114,7 +120,7 @@ impl Search<'_> {
             self.show(
                 step,
                 Ask::Inputs,
-                trail.plus(rank * DETOUR / 2),
+                trail.plus(rank * costs::OLDER_BRANCH),
                 "one of the last branches before the failure".into(),
             );
         }
@@ -161,7 +167,7 @@ impl Search<'_> {
         let ask = if round.exits.is_empty() { Ask::Inputs } else { Ask::Nothing };
         let (rounds, known) = (format!("went round {at_least}{} times in {time}", retry.count), self.fresh.len());
         for exit in &round.exits {
-            self.follow_exit(*exit, retry.records.clone(), Some(record.frame()), trail.plus(1));
+            self.follow_exit(*exit, retry.records.clone(), Some(record.frame()), trail.plus(costs::PASSED));
         }
         // The tester's loop does not get a place of its own.
         let is_tester = self.is_tester(retry.last);

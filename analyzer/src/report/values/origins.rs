@@ -6,9 +6,10 @@
 
 use peerscope_format::vocabulary::Kind as EventKind;
 
+use super::costs;
 use super::log::{Kind, Number, Record};
 use super::program::{Flow, FlowKind, StatementKind};
-use super::search::{Ask, DETOUR, Part, SHORT_DETOUR, Search, Trail};
+use super::search::{Ask, Part, Search, Trail};
 
 /// How many writes to the parts of a struct or map are followed when all of it matters.
 const MAX_PARTIAL_WRITES: usize = 3;
@@ -48,7 +49,7 @@ impl<'r> Search<'r> {
             // The value may be right, and the key wrong.
             let keys = self.log.values(step).take_while(|(number, _)| *number < write);
             let key = keys.filter(|(_, it)| it.is(Kind::Read) && it.summary() == record.summary()).last();
-            key.inspect(|(number, key)| _ = self.follow_record(*number, *key, &[], trail.plus(SHORT_DETOUR)));
+            key.inspect(|(number, key)| _ = self.follow_record(*number, *key, &[], trail.plus(costs::STORED_KEY)));
         }
         match &operand.flow {
             Some(flow) if flow.kind == FlowKind::Output => self.follow_output(write, flow, path, trail),
@@ -101,7 +102,7 @@ impl<'r> Search<'r> {
                 } else if flow.kind == FlowKind::Member {
                     // The order of a map's entries is a decision of its own.
                     self.decides = true;
-                    self.follow_sort(step, trail.plus(SHORT_DETOUR));
+                    self.follow_sort(step, trail.plus(costs::SORT));
                 }
                 let index = Some(Part::Index(Some(rounds))).filter(|_| flow.kind == FlowKind::Element);
                 let path = if index.is_some() { joined(index, path) } else { Vec::new() };
@@ -152,7 +153,7 @@ impl<'r> Search<'r> {
         }
         self.decides = true;
         self.follow_all(step, if flow.kind == FlowKind::Zero { &flow.parts } else { &[] }, trail);
-        self.follow_guards(step, trail.plus(SHORT_DETOUR));
+        self.follow_guards(step, trail.plus(costs::GUARD_OF_CONSTANT));
     }
 
     /// Follows one element through an operation on slices, which is only shown if it adds or moves that element.
@@ -173,7 +174,7 @@ impl<'r> Search<'r> {
         };
         if flow.kind == FlowKind::Slice && bound != 0 {
             self.decides = true;
-            flow.parts.get(1).inspect(|low| self.follow(step, low, &[], trail.plus(SHORT_DETOUR)));
+            flow.parts.get(1).inspect(|low| self.follow(step, low, &[], trail.plus(costs::SLICE_BOUND)));
         } else if flow.kind != FlowKind::Slice {
             self.decides = part > 0 || flow.kind == FlowKind::Elements;
         }
@@ -198,13 +199,14 @@ impl<'r> Search<'r> {
             && flow.parts.first().is_some_and(|it| it.kind == FlowKind::Constant)
             && self.receiver(step).is_some_and(|object| self.is_inside(object, record.address()));
         if let Some(index) = flow.parts.get(1).filter(|index| index.kind != FlowKind::Constant) {
-            self.follow(step, index, &[], trail.plus(DETOUR / 2));
+            self.follow(step, index, &[], trail.plus(costs::INDEX));
         }
         // A task that waits after its check is still held up by the value, for as long as that does not change.
         let mut later = self.log.writes_to(record.address()..record.address() + 1, trail.until);
         let lasts = trail.is_obstacle && trail.until > number && later.next().is_none_or(|it| it.number < number);
         // Why it did not change then matters more than where it came from.
-        let written = self.follow_record(number, record, path, trail.plus(if lasts { DETOUR / 2 } else { 0 }));
+        let written =
+            self.follow_record(number, record, path, trail.plus(if lasts { costs::ORIGIN_OF_OBSTACLE } else { 0 }));
         if written.is_none() {
             let index = Part::Index(self.recorded(step, flow.key));
             let names = flow.names.iter().map(|name| if name == "[]" { index } else { Part::Field(name) });
@@ -215,7 +217,7 @@ impl<'r> Search<'r> {
         }
         let end = if lasts { trail.until } else { number };
         self.follow_absent_writes(step, &flow.target, written.unwrap_or(0)..end, trail);
-        self.follow_skipped_update(step, &flow.target, written.unwrap_or(0)..number, trail.plus(SHORT_DETOUR));
+        self.follow_skipped_update(step, &flow.target, written.unwrap_or(0)..number, trail.plus(costs::SKIPPED_UPDATE));
     }
 
     /// Follows a value that was read from memory. Returns the last write to it.
@@ -240,12 +242,12 @@ impl<'r> Search<'r> {
             }
         } else if shown.kind == "map" {
             for (write, record) in self.log.writes_to_map(read.summary(), moment).take(MAX_PARTIAL_WRITES) {
-                self.lead(record.step(), Ask::Write(write, Vec::new()), trail.plus(SHORT_DETOUR));
+                self.lead(record.step(), Ask::Write(write, Vec::new()), trail.plus(costs::ANY_ENTRY));
             }
         }
         // Which object a pointer leads to is seldom in doubt.
         let is_identity = shown.kind == "ptr" && read.summary() != 0 && path.is_empty();
-        let trail = trail.plus(if is_identity { 3 * DETOUR } else { 0 });
+        let trail = trail.plus(if is_identity { costs::POINTER } else { 0 });
         // Uninstrumented code has changed it since, or the memory was reused.
         let range = read.address()..read.address() + 1;
         let last = self.log.writes_to(range, moment).next().and_then(|write| self.log.get(write.number));
@@ -335,7 +337,7 @@ impl<'r> Search<'r> {
         flow.parts
             .get(1)
             .filter(|it| it.kind != FlowKind::Constant)
-            .inspect(|key| self.follow(step, key, &[], trail.plus(DETOUR / 2)));
+            .inspect(|key| self.follow(step, key, &[], trail.plus(costs::KEY)));
         let Some((number, key)) = self.log.value(step, flow.key) else {
             return self.follow_first(step, flow, &[], trail);
         };
@@ -343,7 +345,9 @@ impl<'r> Search<'r> {
         match write {
             Some((write, record)) => self.lead(record.step(), Ask::Write(write, path.to_vec()), trail),
             // The map may have been decoded from another one, which had the entry.
-            None => self.follow_first(step, flow, &joined([Part::Key(key.summary())], path), trail.plus(2 * DETOUR)),
+            None => {
+                self.follow_first(step, flow, &joined([Part::Key(key.summary())], path), trail.plus(costs::COPIED_MAP))
+            }
         }
         let is_deleted = |(_, it): (Number, Record)| {
             self.log
@@ -371,7 +375,7 @@ impl<'r> Search<'r> {
     fn follow_call(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
         let log = self.log;
         let end = log.value(step, flow.operand).map_or(Number::MAX, |(number, _)| number);
-        let trail = trail.plus(if self.is_steady_flag(step, flow) { 2 * DETOUR } else { 0 });
+        let trail = trail.plus(if self.is_steady_flag(step, flow) { costs::STEADY_FLAG } else { 0 });
         let is_callee =
             |call: &&Number| log.statement(**call).is_some_and(|it| flow.name.is_empty() || it.function == flow.name);
         let call = log.calls_of(step).iter().filter(|call| **call < end).rfind(is_callee);

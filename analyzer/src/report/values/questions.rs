@@ -5,8 +5,9 @@
 
 use peerscope_format::vocabulary::Kind;
 
+use super::costs;
 use super::log::{Number, Record};
-use super::search::{Ask, DETOUR, SHORT_DETOUR, Search, Trail};
+use super::search::{Ask, Search, Trail};
 use super::{Question, Replay, links};
 use crate::detect::finding::{Class, Severity, TEST_FAILED};
 use crate::diagnose::finding::{CAUSE_UNKNOWN, TASK_PANICKED};
@@ -14,8 +15,6 @@ use crate::facts::Facts;
 use crate::model::{EventId, Trace};
 use crate::report::{FindingNote, Report};
 
-/// The cost of places that nothing connects with the failure.
-const LAST_RESORT: u32 = 100 * DETOUR;
 /// How many errors without a known link to the failure are followed.
 const MAX_OTHER_ERRORS: usize = 2;
 
@@ -50,10 +49,10 @@ pub fn start_of_failure(facts: &Facts<'_>, report: &Report) -> Option<(EventId, 
 fn start(search: &mut Search<'_>, step: Number) -> Number {
     // What an assertion prints matters less than what it tested.
     let is_message = search.log.statement(step).is_some_and(|it| search.is_tester(step) && !it.guards.is_empty());
-    search.lead(step, Ask::Inputs, Trail::default().plus(if is_message { 3 * DETOUR } else { 0 }));
+    search.lead(step, Ask::Inputs, Trail::default().plus(if is_message { costs::MESSAGE } else { 0 }));
     search.lead(step, Ask::Guards, Trail::default());
     if !search.is_tester(step) {
-        search.follow_checks(step, Trail::default().plus(DETOUR / 2));
+        search.follow_checks(step, Trail::default().plus(costs::CHECK));
     }
     step + 1
 }
@@ -72,26 +71,31 @@ fn follow_findings(search: &mut Search<'_>, (trace, report): (&Trace, &Report), 
             // The last exchange of a stalled cluster: what made its reply?
             Some(Kind::RpcReturn) if is_context => {
                 for (write, _) in log.values(step).filter(|(_, record)| record.is_write()) {
-                    search.lead(step, Ask::Write(write, Vec::new()), trail.plus(DETOUR));
+                    search.lead(step, Ask::Write(write, Vec::new()), trail.plus(costs::LAST_REPLY));
                 }
             }
             Some(Kind::ChanSend | Kind::LockWait) if is_context => {
-                search.show(step, Ask::Nothing, trail.plus(2 * DETOUR), "still waits here".into());
+                search.show(step, Ask::Nothing, trail.plus(costs::CITED_WAIT), "still waits here".into());
             }
             _ if is_context => {}
             _ => {
-                search.lead(step, Ask::Guards, trail.plus(DETOUR));
-                search.follow_early_exit(step, trail.plus(SHORT_DETOUR));
-                search.follow_sort(step, trail.plus(SHORT_DETOUR));
+                search.lead(step, Ask::Guards, trail.plus(costs::WITNESS));
+                search.follow_early_exit(step, trail.plus(costs::EARLY_EXIT));
+                search.follow_sort(step, trail.plus(costs::SORT));
                 for target in log.statement(step).map_or(&[][..], |it| &it.targets) {
-                    search.follow_companions(main.unwrap_or(step), target, 0..moment, trail.plus(SHORT_DETOUR));
+                    search.follow_companions(
+                        main.unwrap_or(step),
+                        target,
+                        0..moment,
+                        trail.plus(costs::COMPANION_OF_WITNESS),
+                    );
                 }
             }
         }
     }
     for error in roots.filter(|it| is_symptom(first) && !is_symptom(it)).take(MAX_OTHER_ERRORS) {
         if let Some(step) = breach(error).and_then(step_of) {
-            search.show(step, Ask::Inputs, trail.plus(DETOUR), format!("reported as {}", error.id));
+            search.show(step, Ask::Inputs, trail.plus(costs::OTHER_ERROR), format!("also found here: {}", error.id));
         }
     }
 }
@@ -146,7 +150,7 @@ impl Replay {
         search.show(record.step(), Ask::Nothing, trail, format!("`{name}` is used here"));
         match record.is_write() {
             true => search.lead(record.step(), Ask::Write(number, Vec::new()), trail),
-            false => _ = search.follow_record(number, record, &[], trail.plus(1)),
+            false => _ = search.follow_record(number, record, &[], trail.plus(costs::PASSED)),
         }
         Ok(number)
     }
@@ -177,12 +181,12 @@ impl Replay {
         // What else was going on has little bearing on a wrong value, and none on a panic.
         if step.is_none_or(|step| search.is_tester(step)) {
             let has_waited = step.is_none_or(|step| !is_symptom || search.has_waited(step));
-            search.follow_unfinished(moment, trail.plus(if has_waited { 0 } else { 6 * DETOUR }));
-            search.follow_dropped_result(moment, trail.plus(3 * DETOUR));
+            search.follow_unfinished(moment, trail.plus(if has_waited { 0 } else { costs::UNAWAITED_LOOP }));
+            search.follow_dropped_result(moment, trail.plus(costs::DROPPED_RESULT));
         }
-        search.follow_swapped_fields(moment, trail.plus(SHORT_DETOUR));
+        search.follow_swapped_fields(moment, trail.plus(costs::SWAPPED_FIELDS));
         follow_findings(search, (facts.trace(), report), step, moment);
-        search.follow_recent(moment, trail.plus(LAST_RESORT));
+        search.follow_recent(moment, trail.plus(costs::RECENT_BRANCH));
         Ok(moment)
     }
 

@@ -3,11 +3,12 @@
 //! A decoded value is matched with an encoded one by its position among the calls of its function. This also finds fields
 //! that a restore left at their initial value, and fields that are restored from another field's position.
 
+use super::costs;
 use super::log::{Kind, Number, Record};
 use super::omissions::field_name;
 use super::origins::Location;
 use super::program::{Statement, StatementKind};
-use super::search::{Ask, Part, SHORT_DETOUR, Search, Trail};
+use super::search::{Ask, Part, Search, Trail};
 
 const ENCODERS: [&str; 2] = ["Encode", "Marshal"];
 const DECODERS: [&str; 2] = ["Decode", "Unmarshal"];
@@ -119,7 +120,7 @@ impl<'r> Search<'r> {
         let offset = place.address.saturating_sub(object.range.start);
         if let Some(field) = fields.and_then(|fields| fields.iter().rfind(|field| field.offset <= offset)) {
             let note = format!("this restores other fields; `{}` keeps its initial value", field.name);
-            self.show(last, Ask::Nothing, trail.plus(SHORT_DETOUR), note);
+            self.show(last, Ask::Nothing, trail.plus(costs::UNRESTORED_FIELD), note);
         }
     }
 }

@@ -9,19 +9,11 @@ use std::collections::BinaryHeap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::costs::{self, PASSED, SHOWN};
 use super::links::Links;
 use super::log::{Log, Number};
 use super::omissions::Deviant;
 use super::program::{Flow, Statement, StatementKind};
-
-/// What it costs to pass a step.
-const SHOWN: u32 = 10;
-const PASSED: u32 = 1;
-/// What it costs to turn from a value to its index, to the branch that let it be computed, or to what else could have
-/// changed it.
-pub(super) const DETOUR: u32 = 12;
-/// The same, where the value alone explains little, such as a constant.
-pub(super) const SHORT_DETOUR: u32 = 2;
 
 const MAX_LEADS: usize = 20_000;
 /// How many executions of one statement are followed, unless they only pass a value on.
@@ -184,7 +176,7 @@ impl<'r> Search<'r> {
                 && !self.is_tester(step)
                 && ![*home.get_or_insert(statement.package()), ""].contains(&statement.package())
             {
-                leads[index].trail = Trail { is_abroad: true, ..trail.plus(4 * DETOUR) };
+                leads[index].trail = Trail { is_abroad: true, ..trail.plus(costs::OTHER_PACKAGE) };
                 queue.push(Reverse((leads[index].trail.cost, index)));
                 continue;
             }
@@ -218,7 +210,7 @@ impl<'r> Search<'r> {
                 }
                 // Another execution of a line explains the one that is shown only in part.
                 let is_same = is_tester || trail.parent == Some(known) || found[known].step == step;
-                let cost = if is_again { SHOWN } else { SHOWN + 2 * DETOUR };
+                let cost = if is_again { SHOWN } else { SHOWN + costs::OTHER_EXECUTION };
                 last = (if is_same { PASSED } else { cost }, Some(known));
             } else if !is_tester || tester_places < MAX_TESTER_PLACES + usize::from(!self.notes.is_empty()) {
                 tester_places += usize::from(is_tester);
@@ -226,8 +218,8 @@ impl<'r> Search<'r> {
                 // What did not happen is the main question of a wait, and a side question otherwise.
                 let cost = match (trail.is_obstacle, trail.is_wait) {
                     _ if is_tester => PASSED,
-                    (true, true) if !self.notes.is_empty() => SHOWN / 2,
-                    (true, false) => SHOWN + 2 * DETOUR,
+                    (true, true) if !self.notes.is_empty() => SHOWN - costs::OBSTACLE_REBATE,
+                    (true, false) => SHOWN + costs::SIDE_OBSTACLE,
                     _ => SHOWN,
                 };
                 last = (cost, Some(found.len()));
@@ -267,7 +259,10 @@ impl<'r> Search<'r> {
                 self.decides |= sent.is_some_and(|it| self.is_chosen(it) && self.has_alternative(it));
                 self.follow(step, flow, &path, trail);
                 if !self.decides && returned.is_some() {
-                    self.follow_branches(step, trail.plus(if is_helper { 4 * DETOUR } else { DETOUR }));
+                    self.follow_branches(
+                        step,
+                        trail.plus(if is_helper { costs::BRANCH_OF_HELPER } else { costs::BRANCH_OF_RETURN }),
+                    );
                 }
             }
             Ask::Again(flow) => {
@@ -284,7 +279,7 @@ impl<'r> Search<'r> {
             Ask::Nothing | Ask::Sequel => return,
         }
         if self.decides {
-            self.follow_guards(step, trail.plus(DETOUR / 2));
+            self.follow_guards(step, trail.plus(costs::GUARD));
         }
     }
 }

@@ -15,7 +15,7 @@ use super::search::{Found, Search};
 use super::{Replay, StepId, Value};
 use crate::course;
 use crate::facts::Facts;
-use crate::model::{Event, EventId};
+use crate::model::EventId;
 use crate::report::escape::{Escaped, clip};
 use crate::report::excerpt::Excerpts;
 use crate::report::log::describe;
@@ -122,10 +122,7 @@ impl Replay {
         let places = in_tree_order(&found).into_iter().filter(|(index, _)| places.contains(index)).map(place).collect();
         let end = log.get(moment.saturating_sub(1)).map_or(0, |record| record.events());
         let messages = trace.events_of(&[Kind::Log]).filter(|it| it.id().0 < end && !it.src().is_some_and(is_tester));
-        let is_users = |it: &Event<'_>| {
-            !it.is_search_note() && it.topic() != Some("clock") && it.record().field("service").is_none()
-        };
-        let messages = Vec::from_iter(messages.filter(|event| event.src().is_some()).filter(is_users));
+        let messages = Vec::from_iter(messages.filter(|event| event.src().is_some() && event.is_printed()));
         let last = &messages[messages.len().saturating_sub(MAX_LOG_LINES)..];
         let log = last.iter().map(|message| clip(describe(*message).trim_end(), 200).into_owned()).collect();
         Ok(Story { places, log, continues, incomplete: search.is_cut_off })

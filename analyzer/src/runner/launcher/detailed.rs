@@ -115,7 +115,7 @@ impl Detailed {
             }
             (Ok(story), Some(directory)) => {
                 let finding = Escaped(clip(self.finding.as_deref().unwrap_or(&self.test), 100));
-                writeln!(out, "\nvalues: what led to: {finding}")?;
+                writeln!(out, "\nvalues: tracing back from: {finding}")?;
                 story.write_text(out, style)?;
                 let question = if story.continues { " --continue" } else { " FILE:LINE" };
                 writeln!(out, "  more: peerscope why {directory}{}", if self.is_shortened { "" } else { question })

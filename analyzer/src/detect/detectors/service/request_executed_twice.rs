@@ -187,13 +187,8 @@ fn witness_table(
     let (trace, replicas) = (facts.trace(), &facts.service().replicas);
     let is_table =
         |write: &&Write<'_>| write.key.is_some() && !request.is_stored_by(write) && replicas.is_replicated(write);
-    let Some(record) = first.writes.iter().find(is_table) else {
-        let is_other = |write: &Write<'_>| !request.is_stored_by(write) && !write.tracks(first.index);
-        if request.execution(first).is_some() && !first.writes.iter().any(is_other) {
-            finding.title += "; applying the first did not record the request";
-        }
-        return;
-    };
+    // Not every write is in the trace, so a missing one proves nothing.
+    let Some(record) = first.writes.iter().find(is_table) else { return };
     shared::witness_write(trace, finding, first.index, record);
     if replicas.restore_before(second).is_some_and(|restore| restore.event > first.event) {
         shared::witness_restore(facts, finding, second);

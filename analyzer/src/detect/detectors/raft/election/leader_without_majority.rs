@@ -4,6 +4,9 @@
 //! possible voter unless the trace shows all that it did in the term. A recorded vote counts unless it was certainly
 //! cast after the peer became leader.
 
+use std::collections::BTreeMap;
+
+use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
 
 use crate::describe;
@@ -16,7 +19,7 @@ use crate::detect::gaps;
 use crate::facts::raft::quorums::{Minority, Quorum, Quorums};
 use crate::facts::raft::steps::last_input;
 use crate::facts::{Claim, Facts};
-use crate::model::PeerId;
+use crate::model::{EventId, PeerId};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -59,7 +62,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let is_readable = facts.ballots().unreadable().binary_search(&peer).is_err();
         facts.accounts().since(peer).filter(|_| is_readable && facts.coverage().peer(peer).writes(Kind::Vote))
     });
-    let mut found = Vec::new();
+    let (mut found, mut grants) = (Vec::new(), None);
     let (mut lonely, mut unsure) = (Vec::new(), Vec::new());
     for claim in facts.roles().claims().iter().filter(|claim| !trace.event(claim.event).restored()) {
         let only = || facts.configs().only(trace, claim.peer);
@@ -68,7 +71,12 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             continue;
         };
         let event = trace.event(claim.event);
-        match quorums.evaluate(config, claim.term, event, &voters(facts, claim)) {
+        let mut quorum = quorums.evaluate(config, claim.term, event, &voters(facts, claim, &[]));
+        if let Quorum::Missing(_) = quorum {
+            let granted = grants.get_or_insert_with(|| grants_by_candidacy(facts)).get(&(claim.peer, claim.term));
+            quorum = quorums.evaluate(config, claim.term, event, &voters(facts, claim, granted.map_or(&[], |it| it)));
+        }
+        match quorum {
             Quorum::Seen => {}
             Quorum::Possible => unsure.push(claim.peer),
             Quorum::Missing(minority) => found.push((claim, minority)),
@@ -93,14 +101,27 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
+/// The replies that grant a vote, each with its voter. A faulty voter may grant one without storing it.
+fn grants_by_candidacy(facts: &Facts<'_>) -> BTreeMap<(PeerId, Term), Vec<(PeerId, EventId)>> {
+    let mut grants = BTreeMap::<_, Vec<_>>::new();
+    for rpc in facts.rpcs().all().filter(|rpc| !rpc.ambiguous) {
+        let reply = rpc.return_.filter(|reply| facts.trace().event(*reply).field("granted") == Some(true));
+        if let (Some(candidacy), Some(grant)) = (rpc.caller.zip(rpc.msg_term), rpc.callee.zip(reply)) {
+            grants.entry(candidacy).or_default().push(grant);
+        }
+    }
+    grants
+}
+
 /// The peers whose votes may have preceded the claim to lead. The candidate's own vote counts unless it voted for
 /// another peer, because some programs do not record it.
-fn voters(facts: &Facts<'_>, claim: &Claim) -> Vec<PeerId> {
+fn voters(facts: &Facts<'_>, claim: &Claim, granted: &[(PeerId, EventId)]) -> Vec<PeerId> {
     let in_time = facts
         .ballots()
         .cast_for(claim.peer, claim.term)
         .filter(|ballot| !facts.order().before(claim.event, ballot.event));
     let mut voters: Vec<_> = in_time.map(|ballot| ballot.voter).collect();
+    voters.extend(granted.iter().filter(|(_, reply)| *reply < claim.event).map(|(voter, _)| *voter));
     if facts.ballots().of(claim.peer, claim.term).is_empty() {
         voters.push(claim.peer);
     }
@@ -197,6 +218,14 @@ mod tests {
         let own = r#"{"ts":2,"peer":0,"term":1,"kind":"vote","for":0}"#;
         let leads = r#"{"ts":60,"peer":0,"term":1,"kind":"role","role":"leader","src":"raft.rs:65"}"#;
         format!("{own}\n{}{leads}", (1..5).map(vote).collect::<String>())
+    }
+
+    #[test]
+    fn a_vote_that_was_granted_but_not_stored_counts() {
+        let call = r#"{"ts":51,"peer":0,"term":1,"kind":"rpc.send","rpc":1,"to":3,"msg_term":1}
+            {"ts":52,"peer":0,"term":1,"kind":"rpc.return","rpc":1,"from":3,"granted":true,"outcome":"ok"}"#;
+        let events = votes(1).replace(r#"{"ts":60,"#, &format!("{call}\n{}", r#"{"ts":60,"#));
+        check(&format!("{}{events}\n{END}\n\nclean leader-without-majority", five()));
     }
 
     #[test]
