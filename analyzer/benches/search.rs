@@ -1,5 +1,7 @@
 //! Measures what a run of `peerscope search` costs beside a start of the plain test binary, and how it scales to two cores.
 //!
+//! It also measures what recording tokio's tasks costs, in the async tests of `samples/flaky`.
+//!
 //! It builds a small test in Rust, and one in Go if `go` is on the `PATH`. `PEERSCOPE_TEST_COMMAND` replaces the command.
 
 use std::path::Path;
@@ -45,6 +47,22 @@ fn main() {
         );
     }
     fs::remove_dir_all(directory).unwrap();
+    let [with, without] = ["on", "off"].map(async_runs_per_second);
+    println!("tokio: recording its tasks makes a simulated run take {:.2} times as long", without / with);
+}
+
+fn peerscope() -> Command {
+    Command::new(env::var("PEERSCOPE_TEST_COMMAND").unwrap_or(env!("CARGO_BIN_EXE_peerscope").into()))
+}
+
+/// These runs have no injections, so both settings execute the same steps.
+fn async_runs_per_second(tasks: &str) -> f64 {
+    let mut soak = peerscope();
+    let tests = "cargo test --features libraries --test tasks --test libraries correct";
+    soak.args(format!("soak --simulate --format json --for {SECONDS}s -j 1 -- {tests}").split(' '));
+    soak.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/flaky")).env("PEERSCOPE_TASKS", tasks);
+    let report: serde_json::Value = serde_json::from_slice(&soak.output().unwrap().stdout).unwrap();
+    report["runs"].as_f64().unwrap() / SECONDS as f64
 }
 
 fn command(line: &str, directory: &Path) -> Command {
@@ -64,8 +82,7 @@ fn starts_per_second(binary: &Path) -> f64 {
 }
 
 fn runs_per_second(directory: &Path, test: &str, jobs: usize) -> f64 {
-    let peerscope = env::var("PEERSCOPE_TEST_COMMAND").unwrap_or(env!("CARGO_BIN_EXE_peerscope").into());
-    let mut search = Command::new(peerscope);
+    let mut search = peerscope();
     search.args(format!("search --for {SECONDS}s -j {jobs} -- {test}").split(' '));
     let done = search.current_dir(directory).env_remove("CARGO_TARGET_DIR").output().unwrap();
     let text = String::from_utf8_lossy(&done.stdout);

@@ -10,7 +10,7 @@ use crate::threads::Change;
 
 /// Takes a step, and then runs `operation`, which returns the values before and after it.
 #[inline(always)]
-fn access<A, T: Ord>(atomic: &A, operation: impl FnOnce() -> (T, T)) -> T {
+pub(crate) fn access<A, T: Ord>(atomic: &A, operation: impl FnOnce() -> (T, T)) -> T {
     let address = atomic as *const A as usize;
     let baton = Baton::take().and_then(|mut baton| baton.point(Some(address)).then_some(baton));
     let (old, new) = operation();
@@ -53,20 +53,6 @@ atomics!(8, AtomicU8, u8);
 atomics!(16, AtomicU16, u16);
 atomics!(32, AtomicU32, u32);
 atomics!(64, AtomicU64, u64);
-
-/// Stable Rust has no other 128-bit operation.
-#[no_mangle]
-#[target_feature(enable = "cmpxchg16b")]
-#[allow(improper_ctypes_definitions, reason = "older compilers warn about u128")]
-unsafe extern "C" fn __tsan_atomic128_compare_exchange_val(atomic: *mut u128, expected: u128, new: u128) -> u128 {
-    // SAFETY: the program was about to execute the same instruction.
-    let exchange = || unsafe { core::arch::x86_64::cmpxchg16b(atomic, expected, new, SeqCst, SeqCst) };
-    // SAFETY: as above; only the address of the reference is used.
-    access(unsafe { &*atomic.cast::<AtomicU64>() }, || match exchange() {
-        old if old == expected => (old, new),
-        old => (old, old),
-    })
-}
 
 #[no_mangle]
 extern "C" fn __tsan_atomic_thread_fence() {

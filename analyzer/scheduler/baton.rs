@@ -2,11 +2,11 @@
 //! it passes on at a switch. The baton is also the only way to access the [`Simulation`], so that needs no lock.
 
 use alloc::boxed::Box;
-use core::arch::asm;
 use core::ops::{Deref, DerefMut};
 use core::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use core::sync::atomic::{AtomicPtr, AtomicU32, AtomicUsize, compiler_fence};
 
+use crate::arch::thread_pointer;
 use crate::kernel::{self, FUTEX, FUTEX_PRIVATE, FUTEX_WAIT, FUTEX_WAKE, input};
 use crate::simulation::Simulation;
 
@@ -44,14 +44,6 @@ impl Turn {
             unsafe { kernel::call(FUTEX, [ending, FUTEX_WAIT, id as usize]) };
         }
     }
-}
-
-/// The address of the calling thread's descriptor, which is also its `pthread_t`.
-pub(crate) fn thread_pointer() -> usize {
-    let pointer;
-    // SAFETY: the x86-64 ABI keeps that address in the first word of the thread's segment.
-    unsafe { asm!("mov {}, fs:0", out(reg) pointer, options(nostack, readonly, preserves_flags)) };
-    pointer
 }
 
 /// Exists only on the running thread, and only once. Dropping it returns to the program.

@@ -86,8 +86,8 @@ impl Baton {
                 // This is how `std` asks for the keys of a thread's hash maps.
                 GETRANDOM if b == 16 && c as u32 == INSECURE => self.fill(array(a, b), Choice::MapOrder),
                 GETRANDOM => self.fill(array(a, b), Choice::Random),
-                // Panic messages show it.
-                GETTID => 1 + self.running as isize,
+                // `std` asks for it to print it in the message of a panic, which must be the same in a replay.
+                GETTID if self.look().place.is_quiet => 1 + self.running as isize,
                 SCHED_GETAFFINITY => {
                     array::<u8>(c, b).fill(0);
                     store(c, (1_u8 << PROCESSORS) - 1);
@@ -96,6 +96,7 @@ impl Baton {
                 SCHED_SETAFFINITY => 0,
                 POLL | PPOLL | EPOLL_WAIT | EPOLL_PWAIT | EPOLL_PWAIT2 => {
                     self.point(None);
+                    self.tasks.has_unseen_input = false;
                     let timeout = if matches!(number, POLL | PPOLL) { c } else { d };
                     let deadline = match u64::try_from(timeout as i32) {
                         _ if matches!(number, PPOLL | EPOLL_PWAIT2) => self.deadline(load(timeout), None),

@@ -161,8 +161,7 @@ impl Baton {
 
     /// Precedes the setting of a `timerfd`, which is not a step.
     pub(crate) fn pause_before_alarm(&mut self) {
-        let stack = self.me().stack.clone();
-        let site = self.places.locate(&stack);
+        let site = self.look();
         self.inject_pause(&site, Point::Clock);
     }
 }

@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use crate::baton::Baton;
 use crate::files::{FileType, file_type};
 use crate::kernel::{self, Arguments, EAGAIN, SOL_SOCKET, array, output};
+use crate::log::word;
 use crate::protocol::{Awaited, Choice, Kind};
 use crate::queue::{NEVER, ThreadId};
 use crate::simulation::Simulation;
@@ -31,6 +32,11 @@ pub(crate) struct Poll {
 fn poll_now(all: &mut [Poll]) -> isize {
     // SAFETY: the array is valid for its length.
     unsafe { kernel::call(kernel::POLL, [output(all), all.len(), 0]) }
+}
+
+/// Whether the other end of a socket is closed.
+pub(crate) fn is_hung_up(descriptor: i32) -> bool {
+    poll_now(&mut [Poll { descriptor, wanted: 0, found: 0 }]) > 0
 }
 
 pub(crate) fn is_readable(descriptor: i32) -> bool {
@@ -70,6 +76,8 @@ impl Simulation {
     /// Follows a call that may have made a descriptor ready.
     pub(crate) fn wake_pollers(&mut self) {
         self.changed_at = self.steps;
+        self.tasks.has_unseen_input = true;
+        self.deliver();
         self.descriptors.ready_waiters().into_iter().for_each(|thread| self.wake(thread));
     }
 }
@@ -116,6 +124,9 @@ impl Baton {
         unsafe {
             if descriptor as u32 == 2 && number == kernel::WRITE {
                 self.note_panic(array(buffer, length));
+            }
+            if matches!(descriptor as u32, 1 | 2) && number == kernel::WRITE {
+                self.note_log_line(array(buffer, length));
             }
             match kind {
                 FileType::Regular(inode) if is_output => self.note_change(inode),
@@ -178,6 +189,18 @@ impl Baton {
         if text.windows(WORDS.len()).any(|part| part == WORDS) {
             let (origin, running) = (self.locate(None).origin, self.running);
             self.record_for(running, origin, Kind::Panic, [0; 3]);
+        }
+    }
+
+    /// Copies what a logger prints into the trace. The `peerscope` crate does that itself.
+    fn note_log_line(&mut self, text: &[u8]) {
+        const MAX_BYTES: usize = 480;
+        let (site, running, text) = (self.look(), self.running, &text[..text.len().min(MAX_BYTES)]);
+        if site.place.is_logging && self.recorder.is_none() && self.has_room() {
+            for chunk in text.chunks(24) {
+                self.record_for(running, site.origin, Kind::Text, [0, 8, 16].map(|start| word(chunk, start)));
+            }
+            self.record_for(running, site.origin, Kind::Print, [text.len() as u64, 0, 0]);
         }
     }
 

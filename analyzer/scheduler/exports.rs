@@ -7,9 +7,11 @@
 use core::ffi::{CStr, c_char, c_int, c_long, c_void};
 use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
+use crate::arch::{frame_pointer, thread_pointer};
 use crate::baton::{Baton, Turn};
 use crate::calls::{PROCESSORS, dispatch};
 use crate::kernel::{self, load, padded};
+use crate::log::word;
 use crate::protocol::{Kind, Refusal};
 
 #[link(name = "c")]
@@ -17,7 +19,14 @@ extern "C" {
     fn __errno_location() -> *mut c_int;
     fn __sysconf(name: c_int) -> c_long;
     fn dlsym(handle: isize, name: *const c_char) -> *mut c_void;
+    fn pthread_self() -> usize;
     fn pthread_attr_getstacksize(attributes: usize, size: *mut usize) -> c_int;
+}
+
+/// The calling thread's `pthread_t`.
+pub(crate) fn own_handle() -> usize {
+    // SAFETY: no arguments.
+    unsafe { pthread_self() }
 }
 
 /// Converts a result to the C library's convention.
@@ -151,11 +160,18 @@ unsafe extern "C" fn pthread_create(
 }
 
 extern "C" fn run_thread(start: &'static Start) -> usize {
-    // The thread's descriptor is at the top of the block that the C library has allocated for its stack.
-    let stack = crate::baton::thread_pointer() - start.stack_size..crate::stack::frame_pointer();
+    let stack = thread_pointer() - start.stack_size..frame_pointer();
     // SAFETY: no arguments.
     Baton::receive(start.turn).begin_thread(unsafe { kernel::call(kernel::GETTID, []) } as u64, stack);
     (start.function)(start.argument)
+}
+
+/// The original would bypass [`pthread_create`].
+#[no_mangle]
+unsafe extern "C" fn thrd_create(handle: usize, function: extern "C" fn(usize) -> usize, argument: usize) -> c_int {
+    const ERROR: c_int = 2;
+    // SAFETY: the C function requires the same of its arguments.
+    if unsafe { pthread_create(handle, 0, function, argument) } == 0 { 0 } else { ERROR }
 }
 
 #[no_mangle]
@@ -169,11 +185,10 @@ unsafe extern "C" fn pthread_join(handle: usize, result: usize) -> c_int {
 #[no_mangle]
 unsafe extern "C" fn pthread_setname_np(handle: usize, name: *const c_char) -> c_int {
     static ORIGINAL: AtomicUsize = AtomicUsize::new(0);
-    if let Some(mut baton) = Baton::take().filter(|_| handle == crate::baton::thread_pointer()) {
+    if let Some(mut baton) = (handle == own_handle()).then(Baton::take).flatten() {
         // SAFETY: the C function requires a string.
         let text = unsafe { CStr::from_ptr(name) }.to_bytes();
-        let word = |start: usize| u64::from_le_bytes(core::array::from_fn(|at| *text.get(start + at).unwrap_or(&0)));
-        baton.record(Kind::Name, [word(0), word(8), 0]);
+        baton.record(Kind::Name, [word(text, 0), word(text, 8), 0]);
     }
     // SAFETY: the C function requires the same of its arguments.
     unsafe { original(c"pthread_setname_np", &ORIGINAL, [handle, name as usize]) }

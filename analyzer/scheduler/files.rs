@@ -2,9 +2,11 @@
 //! machine are hidden, and modification times come from the virtual clock.
 
 use alloc::collections::BTreeMap;
+use alloc::ffi::CString;
 use alloc::vec::Vec;
 use core::ffi::CStr;
 
+use crate::arch::{STAT_DEVICE, STAT_MODE};
 use crate::clock::{self, REALTIME, SECOND, Timespec};
 use crate::kernel::{self, *};
 use crate::protocol::Header;
@@ -16,9 +18,6 @@ pub(crate) const CHANGING: &[usize] = &[
     CREAT, OPENAT2, TRUNCATE, CHMOD, FCHMODAT, MKDIRAT, MKNOD, MKNODAT, RMDIR, UNLINKAT, RENAME, RENAMEAT, RENAMEAT2, LINK,
     LINKAT, SYMLINK, SYMLINKAT,
 ];
-
-/// `AT_FDCWD`.
-const WORKING_DIRECTORY: usize = -100_isize as usize;
 
 /// What a descriptor refers to.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,7 +36,7 @@ pub(crate) fn file_type(descriptor: usize) -> FileType {
     let mut status = [0_u64; 18];
     // SAFETY: the buffer has the size of `struct stat`.
     unsafe { kernel::call(FSTAT, [descriptor, output(&mut status)]) };
-    let [_, inode, _, mode, _, device, ..] = status;
+    let (inode, mode, device) = (status[1], status[STAT_MODE], status[STAT_DEVICE]);
     match (mode & 0o170_000, device) {
         (0o100_000, _) => FileType::Regular(inode),
         (0o140_000, _) => FileType::Socket(inode),
@@ -86,6 +85,24 @@ fn absolute(directory: usize, path: &[u8]) -> Vec<u8> {
         }
     }
     clean
+}
+
+fn inode_at(directory: usize, path: &CStr) -> Option<u64> {
+    const WITHOUT_FOLLOWING: usize = 0x100;
+    const WANTS_INODE: usize = 0x100;
+    let mut status = [0_u64; 32];
+    // SAFETY: the buffer has the size of `struct statx`.
+    let result =
+        unsafe { kernel::call(STATX, [directory, input(path), WITHOUT_FOLLOWING, WANTS_INODE, output(&mut status)]) };
+    (result == 0).then_some(status[4])
+}
+
+/// The directory that has the entry `path`.
+fn parent(path: &CStr) -> CString {
+    let path = path.to_bytes();
+    let end = path.iter().rposition(|byte| *byte != b'/').unwrap_or(0);
+    let start = path[..end].iter().rposition(|byte| *byte == b'/').map_or(0, |slash| slash + 1);
+    CString::new([&path[..start], b"."].concat()).unwrap_or_default()
 }
 
 fn is_under(path: &[u8], directory: &[u8]) -> bool {
@@ -143,20 +160,17 @@ impl Simulation {
     ///
     /// # Safety
     /// The arguments must be valid for the call.
-    pub(crate) unsafe fn change_files(&self, number: usize, arguments: Arguments) -> isize {
+    pub(crate) unsafe fn change_files(&mut self, number: usize, arguments: Arguments) -> isize {
         /// `O_WRONLY`, `O_RDWR`, `O_CREAT` and `O_TRUNC`.
         const WRITING: usize = 0o1103;
         const HERE: usize = WORKING_DIRECTORY;
         let [a, b, c, d, ..] = arguments;
         // SAFETY: the caller's promise.
         unsafe {
-            let result = kernel::call(number, arguments);
             let paths: &[(usize, usize)] = match number {
                 OPEN if b & WRITING == 0 => &[],
                 OPENAT if c & WRITING == 0 => &[],
                 OPENAT2 if load::<usize>(c).unwrap_or(0) & WRITING == 0 => &[],
-                // `create_dir_all` tries this before it checks.
-                MKDIR | MKDIRAT if result == EEXIST => &[],
                 OPENAT | OPENAT2 | FCHMODAT | MKDIRAT | MKNODAT | UNLINKAT => &[(a, b)],
                 RENAME => &[(HERE, a), (HERE, b)],
                 RENAMEAT | RENAMEAT2 => &[(a, b), (c, d)],
@@ -165,8 +179,18 @@ impl Simulation {
                 SYMLINKAT => &[(b, c)],
                 _ => &[(HERE, a)],
             };
-            for (directory, path) in paths.iter().filter(|(_, path)| *path != 0) {
-                self.note_write(*directory, CStr::from_ptr(*path as _).to_bytes());
+            let paths = paths.iter().filter(|(_, path)| *path != 0).map(|(at, path)| (*at, CStr::from_ptr(*path as _)));
+            let before = Vec::from_iter(paths.clone().map(|(directory, path)| inode_at(directory, path)));
+            let result = kernel::call(number, arguments);
+            // `create_dir_all` tries this before it checks.
+            if matches!(number, MKDIR | MKDIRAT) && result == EEXIST {
+                return result;
+            }
+            for ((directory, path), before) in paths.zip(before) {
+                self.note_write(directory, path.to_bytes());
+                if inode_at(directory, path) != before {
+                    inode_at(directory, &parent(path)).into_iter().for_each(|inode| self.note_change(inode));
+                }
             }
             result
         }

@@ -21,7 +21,7 @@ impl Injection {
 impl Simulation {
     /// The running thread at the line with this hash.
     pub(crate) fn arrival(&self, line: u64) -> Arrival {
-        Arrival { thread: self.running, test: self.owners.name(self.running), line }
+        Arrival { thread: self.running, test: self.owners.name(self.running), line, is_pinned: false }
     }
 
     pub(crate) fn can_record_injections(&self) -> bool {
@@ -34,7 +34,7 @@ impl Simulation {
     }
 
     /// The running thread at `site`, if the plan applies there.
-    fn arrival_at(&self, site: &Site) -> Option<Arrival> {
+    pub(crate) fn arrival_at(&self, site: &Site) -> Option<Arrival> {
         // The harness's `main` has a line in the user's file, but its thread is not in the trace. A schedule is made from
         // the trace, so it could not repeat an injection there.
         let is_in_test = !self.is_in_harness() && !self.owners.leaders().is_empty();

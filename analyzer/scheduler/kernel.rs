@@ -1,28 +1,17 @@
 //! Makes the scheduler's own system calls, which must reach the real kernel. They bypass the C library and the
-//! [filter](crate::traps) that intercepts the program's calls. Also defines Linux's constants for x86-64.
+//! [filter](crate::traps) that intercepts the program's calls. Also defines Linux's constants.
 
-use core::arch::global_asm;
+use crate::arch;
+pub(crate) use crate::arch::calls::*;
 
 macro_rules! constants {
     ($type:ty: $($name:ident = $value:expr),* $(,)?) => { $(pub(crate) const $name: $type = $value;)* };
 }
+pub(crate) use constants;
 
+// Newer calls have the same number everywhere.
 constants! { usize:
-    READ = 0, WRITE = 1, OPEN = 2, CLOSE = 3, FSTAT = 5, POLL = 7, MMAP = 9, SIGACTION = 13, SIGPROCMASK = 14, READV = 19,
-    WRITEV = 20, ACCESS = 21, SELECT = 23, SCHED_YIELD = 24, DUP2 = 33, PAUSE = 34, NANOSLEEP = 35, ALARM = 37,
-    SETITIMER = 38, GETPID = 39, SENDFILE = 40, SOCKET = 41, CONNECT = 42, ACCEPT = 43, SENDTO = 44, RECVFROM = 45,
-    SENDMSG = 46, RECVMSG = 47, SHUTDOWN = 48, BIND = 49, LISTEN = 50, GETSOCKNAME = 51, GETPEERNAME = 52,
-    SETSOCKOPT = 54, GETSOCKOPT = 55, CLONE = 56, FORK = 57, VFORK = 58, EXECVE = 59, EXIT = 60, KILL = 62, FCNTL = 72,
-    GETTIMEOFDAY = 96, GETRLIMIT = 97, SIGTIMEDWAIT = 128, SIGSUSPEND = 130, PRCTL = 157, GETTID = 186, TKILL = 200,
-    TIME = 201, FUTEX = 202, SCHED_SETAFFINITY = 203, SCHED_GETAFFINITY = 204, IO_SETUP = 206, TIMER_CREATE = 222,
-    CLOCK_GETTIME = 228, CLOCK_NANOSLEEP = 230, EXIT_GROUP = 231, EPOLL_WAIT = 232, EPOLL_CTL = 233, TGKILL = 234,
-    INOTIFY_INIT = 253, OPENAT = 257, PSELECT = 270, PPOLL = 271, SPLICE = 275, EPOLL_PWAIT = 281,
-    TIMERFD_CREATE = 283, TIMERFD_SETTIME = 286, TIMERFD_GETTIME = 287, ACCEPT4 = 288, SIGNALFD = 289, EVENTFD = 290,
-    DUP3 = 292, INOTIFY_INIT1 = 294, RECVMMSG = 299, SENDMMSG = 307, SECCOMP = 317, GETRANDOM = 318,
-    EXECVEAT = 322, STATX = 332, IO_URING_SETUP = 425, PIDFD_OPEN = 434, CLONE3 = 435, EPOLL_PWAIT2 = 441,
-    FUTEX_WAITV = 449, MKDIR = 83, UNLINK = 87, SCHED_SETSCHEDULER = 144, TRUNCATE = 76, GETCWD = 79, RENAME = 82,
-    RMDIR = 84, CREAT = 85, LINK = 86, SYMLINK = 88, READLINK = 89, CHMOD = 90, MKNOD = 133, MKDIRAT = 258, MKNODAT = 259,
-    UNLINKAT = 263, RENAMEAT = 264, LINKAT = 265, SYMLINKAT = 266, FCHMODAT = 268, RENAMEAT2 = 316, OPENAT2 = 437,
+    IO_URING_SETUP = 425, PIDFD_OPEN = 434, CLONE3 = 435, OPENAT2 = 437, EPOLL_PWAIT2 = 441, FUTEX_WAITV = 449,
 }
 
 // Results are negated error numbers.
@@ -33,21 +22,10 @@ constants! { isize:
 
 constants! { usize: FUTEX_WAIT = 0, FUTEX_WAKE = 1, FUTEX_PRIVATE = 128, SOL_SOCKET = 1 }
 
-pub(crate) type Arguments = [usize; 6];
+/// `AT_FDCWD`.
+pub(crate) const WORKING_DIRECTORY: usize = -100_isize as usize;
 
-// The filter recognizes our calls by the address after this one instruction.
-global_asm!(
-    ".globl peerscope_kernel, peerscope_kernel_return",
-    ".hidden peerscope_kernel, peerscope_kernel_return",
-    "peerscope_kernel:",
-    ".cfi_startproc",
-    "mov rax, [rsp + 8]",
-    "mov r10, rcx",
-    "syscall",
-    "peerscope_kernel_return:",
-    "ret",
-    ".cfi_endproc",
-);
+pub(crate) type Arguments = [usize; 6];
 
 extern "C" {
     fn peerscope_kernel(a: usize, b: usize, c: usize, d: usize, e: usize, f: usize, number: usize) -> isize;
@@ -66,9 +44,12 @@ pub(crate) fn padded<const N: usize>(arguments: [usize; N]) -> Arguments {
 /// # Safety
 /// The arguments must be valid for the call.
 pub(crate) unsafe fn call<const N: usize>(number: usize, arguments: [usize; N]) -> isize {
-    let [a, b, c, d, e, f] = padded(arguments);
+    unsafe fn directly(number: usize, [a, b, c, d, e, f]: Arguments) -> isize {
+        // SAFETY: the caller's promise.
+        unsafe { peerscope_kernel(a, b, c, d, e, f, number) }
+    }
     // SAFETY: the caller's promise.
-    unsafe { peerscope_kernel(a, b, c, d, e, f, number) }
+    unsafe { arch::adapt(number, padded(arguments), directly) }
 }
 
 /// An argument through which the kernel reads.

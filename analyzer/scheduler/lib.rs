@@ -21,6 +21,9 @@
 
 extern crate alloc;
 
+#[cfg_attr(target_arch = "x86_64", path = "arch/x86_64.rs")]
+#[cfg_attr(target_arch = "aarch64", path = "arch/aarch64.rs")]
+mod arch;
 mod atomics;
 mod baton;
 mod calls;
@@ -43,18 +46,11 @@ mod simulation;
 mod sockets;
 mod stack;
 mod start;
+mod tasks;
 mod threads;
 mod traps;
+mod vdso;
 mod wakers;
-
-// The precompiled `alloc` refers to these, although nothing here unwinds.
-core::arch::global_asm!(
-    ".globl rust_eh_personality, _Unwind_Resume",
-    ".hidden rust_eh_personality, _Unwind_Resume",
-    "rust_eh_personality:",
-    "_Unwind_Resume:",
-    "ud2",
-);
 
 #[panic_handler]
 fn panic(info: &core::panic::PanicInfo<'_>) -> ! {

@@ -45,3 +45,8 @@ impl Log {
         self.set(Header::Records, self.length as u64);
     }
 }
+
+/// The 8 bytes of `text` from `start`, as a value of a record.
+pub(crate) fn word(text: &[u8], start: usize) -> u64 {
+    u64::from_le_bytes(core::array::from_fn(|at| *text.get(start + at).unwrap_or(&0)))
+}

@@ -7,7 +7,7 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use crate::protocol::{CHOICES, Choice, POINTS, hash, mix};
+use crate::protocol::{CHOICES, Choice, FAULTS, POINTS, hash, mix};
 use crate::queue::{Random, ThreadId};
 
 const MAX_RANK: u64 = 1_000_000;
@@ -30,6 +30,8 @@ pub(crate) enum Point {
     Clock,
     /// After a sleep. Only for pauses.
     Wake,
+    /// Before an operation of tokio. Only for async tasks.
+    Await,
 }
 
 /// The rules that compete for an arrival. Each class counts arrivals for itself.
@@ -40,12 +42,17 @@ enum Class {
     Preempt(usize),
     /// Pauses and stalls.
     Pause,
-    /// It uses the counts of [`Class::Pause`].
+    /// It uses the counts of [`Class::Pause`] and [`Class::PauseTask`].
     Census,
     /// With the number of the [`Choice`].
     Choose(usize),
     /// Readings of the clock, which are only counted.
     Reading,
+    /// These hold up an async task, at any point.
+    PreemptTask,
+    PauseTask,
+    /// With the position in [`FAULTS`].
+    Fault(usize),
 }
 
 impl Class {
@@ -58,6 +65,9 @@ impl Class {
             Class::Census => 17,
             Class::Reading => 18,
             Class::Choose(choice) => 19 + choice as u64,
+            Class::PreemptTask => 24,
+            Class::PauseTask => 25,
+            Class::Fault(fault) => 26 + fault as u64,
         }
     }
 
@@ -81,14 +91,17 @@ struct Rule {
     rank: u64,
     salt: u64,
     is_stall: bool,
+    with_test: bool,
 }
 
-/// A thread at a line. The test and the line are hashes.
+/// A thread or an async task at a line. The test and the line are hashes.
 #[derive(Clone, Copy)]
 pub(crate) struct Arrival {
     pub(crate) thread: ThreadId,
     pub(crate) test: u64,
     pub(crate) line: u64,
+    /// Whether it is an async task that cannot move to another thread, as the test's own cannot.
+    pub(crate) is_pinned: bool,
 }
 
 /// A rule that applies.
@@ -101,11 +114,14 @@ pub(crate) struct Injection {
     pub(crate) is_stall: bool,
     /// Whether the rule names a line.
     pub(crate) has_line: bool,
+    /// Whether it applies to pinned tasks, and lets them overtake others.
+    pub(crate) with_test: bool,
 }
 
 impl Rule {
     fn inject(&self, nth: u64, amount: u64) -> Injection {
-        Injection { rule: self.index, nth, amount, is_stall: self.is_stall, has_line: self.line != 0 }
+        let Rule { index, is_stall, with_test, .. } = *self;
+        Injection { rule: index, nth, amount, is_stall, has_line: self.line != 0, with_test }
     }
 }
 
@@ -127,7 +143,7 @@ pub(crate) struct Chosen {
 #[derive(Default)]
 pub(crate) struct Plan {
     /// False in a run without a plan.
-    is_given: bool,
+    pub(crate) is_given: bool,
     seed: u64,
     /// By [`Class::at`] and arrival, either with 0 for any. A shrinking plan has thousands of rules for single arrivals.
     rules: BTreeMap<(u64, u64), Vec<Rule>>,
@@ -175,13 +191,16 @@ impl Plan {
                 }
             }
             rule.is_stall = effect == Some("stall");
+            rule.with_test = effect == Some("preempt-any-task");
             let class = match effect {
                 None => point.map(Class::Delay),
                 Some("preempt") => point.map(Class::Preempt),
                 Some("pause") if rule.duration == 0 => Some(Class::Census),
                 Some("pause" | "stall") if rule.duration != 0 => Some(Class::Pause),
                 Some("choose") => choice.map(Class::Choose),
-                Some(_) => None,
+                Some("preempt-task" | "preempt-any-task") => Some(Class::PreemptTask),
+                Some("pause-task") => Some(Class::PauseTask),
+                Some(name) => FAULTS.iter().position(|it| *it == name).map(Class::Fault),
             };
             if choice == Some(Choice::Clock as usize) {
                 (rule.line, rule.nth) = (0, 0);
@@ -209,11 +228,13 @@ impl Plan {
         // The draw of a delay or pause does not depend on the line of its rule, which edits change. That of a preemption
         // is the same whether its rule names one line or all, which shrinking changes.
         let draw = |rule: &Rule| {
-            let place = if matches!(class, Class::Delay(_) | Class::Pause) && rule.line != 0 { anywhere } else { here };
+            let takes_time = matches!(class, Class::Delay(_) | Class::Pause | Class::PauseTask | Class::Fault(_));
+            let place = if takes_time && rule.line != 0 { anywhere } else { here };
             mix(mix(mix(self.seed, place ^ u64::from(rule.is_stall)), rule.duration), nth)
         };
         let is_selected = |rule: &&Rule| {
             (rule.test == 0 || rule.test == arrival.test || self.ignores_tests)
+                && (rule.with_test || !arrival.is_pinned)
                 && (rule.per_million == 0 || draw(rule) % 1_000_000 < rule.per_million)
                 && (rule.limit == 0 || self.fired.get(&(rule.index, arrival.test)).is_none_or(|it| *it < rule.limit))
         };
@@ -241,8 +262,16 @@ impl Plan {
     }
 
     pub(crate) fn delay(&mut self, arrival: Arrival, point: Point) -> Option<Injection> {
-        let class = Some(Class::Delay(point as usize)).filter(|class| self.has(*class))?;
-        let nth = self.count(class, arrival);
+        self.delay_in(Class::Delay(point as usize), arrival)
+    }
+
+    /// The fault of a write, at this position in [`FAULTS`].
+    pub(crate) fn fault(&mut self, arrival: Arrival, fault: usize) -> Option<Injection> {
+        self.delay_in(Class::Fault(fault), arrival)
+    }
+
+    fn delay_in(&mut self, class: Class, arrival: Arrival) -> Option<Injection> {
+        let nth = self.has(class).then(|| self.count(class, arrival))?;
         self.select(class, arrival, nth).map(|rule| rule.inject(nth, rule.duration))
     }
 
@@ -251,7 +280,19 @@ impl Plan {
         if !(0..POINTS.len()).any(|point| self.has(Class::Preempt(point))) {
             return None;
         }
-        let class = Class::Preempt(point as usize);
+        self.preempt_in(Class::Preempt(point as usize), arrival)
+    }
+
+    pub(crate) fn preempt_task(&mut self, arrival: Arrival) -> Option<Injection> {
+        self.has(Class::PreemptTask).then(|| self.preempt_in(Class::PreemptTask, arrival))?
+    }
+
+    /// Whether any rule concerns async tasks.
+    pub(crate) fn watches_tasks(&self) -> bool {
+        [Class::PreemptTask, Class::PauseTask, Class::Census].into_iter().any(|class| self.has(class))
+    }
+
+    fn preempt_in(&mut self, class: Class, arrival: Arrival) -> Option<Injection> {
         let nth = self.count(class, arrival);
         let random_rank = self.rank(arrival.thread, class.at(arrival.line), nth);
         let rule = self.select(class, arrival, nth)?;
@@ -259,12 +300,20 @@ impl Plan {
     }
 
     pub(crate) fn pause(&mut self, arrival: Arrival) -> Pause {
-        if !self.has(Class::Pause) && !self.has(Class::Census) {
+        self.pause_in(Class::Pause, arrival)
+    }
+
+    pub(crate) fn pause_task(&mut self, arrival: Arrival) -> Pause {
+        self.pause_in(Class::PauseTask, arrival)
+    }
+
+    fn pause_in(&mut self, class: Class, arrival: Arrival) -> Pause {
+        if !self.has(class) && !self.has(Class::Census) {
             return Pause::default();
         }
-        let nth = self.count(Class::Pause, arrival);
+        let nth = self.count(class, arrival);
         let is_reported = nth.is_power_of_two() && self.select(Class::Census, arrival, nth).is_some();
-        let injection = self.select(Class::Pause, arrival, nth).map(|rule| rule.inject(nth, rule.duration));
+        let injection = self.select(class, arrival, nth).map(|rule| rule.inject(nth, rule.duration));
         Pause { reported: is_reported.then_some(nth), injection }
     }
 

@@ -18,6 +18,10 @@ pub(crate) const ANSWER_DESCRIPTOR: i32 = 202;
 pub(crate) const STOPPED: i32 = 86;
 /// The exit status if the scheduler cannot work at all. It has printed why.
 pub(crate) const BROKEN: i32 = 87;
+/// Why it cannot work on a system where no test could be simulated.
+pub(crate) const NO_SECCOMP: &str = "this kernel, container or emulator does not allow seccomp filters";
+/// Is set in the number of an async task, which otherwise is like that of a thread.
+pub(crate) const TASK: u32 = 1 << 31;
 
 /// Locks and waits are recorded in this many records. The rest is for threads and injections.
 pub(crate) const DETAILED_RECORDS: usize = 200_000;
@@ -25,7 +29,7 @@ pub(crate) const MAX_RECORDS: usize = 2_000_000;
 /// The most tests that can share a process.
 pub(crate) const MAX_TESTS: usize = 1 << 15;
 pub(crate) const HEADER_WORDS: usize = 16;
-pub(crate) const RECORD_WORDS: usize = 7;
+pub(crate) const RECORD_WORDS: usize = 8;
 pub(crate) const LOG_BYTES: usize = 8 * (HEADER_WORDS + MAX_RECORDS * RECORD_WORDS);
 
 /// The positions of the header's words.
@@ -48,7 +52,7 @@ pub(crate) enum Header {
     Running,
     /// As [`Record::test`], for the running thread.
     RunningTest,
-    /// How many threads there have been.
+    /// How many threads and async tasks there have been.
     Threads,
     /// How much virtual time was added because the program never paused.
     Slowed,
@@ -60,6 +64,8 @@ pub(crate) enum Header {
     Choices,
     /// 1 if the test has changed a path, or bound a named Unix socket, outside `TMPDIR` and `/dev`.
     HasWritten,
+    /// An [`Unordered`].
+    Unordered,
 }
 
 /// What a test can leave to the seed. Each is the number of a bit in [`Header::Choices`].
@@ -105,7 +111,44 @@ numbered! {
         Wait,
         Notify,
         Channel,
+        /// Those of tokio's locks.
+        AsyncLock,
+        AsyncRead,
     }
+}
+
+numbered! {
+    /// Why the order of some async tasks was left to their executor.
+    Unordered {
+        None,
+        /// It is not tokio, or our edits do not fit that version.
+        Executor,
+        /// Tokio would move a paused clock ahead while a task is held back.
+        PausedClock,
+    }
+}
+
+numbered! {
+    /// How a poll has ended.
+    Polled {
+        Pending,
+        Ready,
+        Panicked,
+        Cancelled,
+    }
+}
+
+/// The bits that an injection adds to the number of its point.
+pub(crate) mod hold {
+    pub(crate) const POINT: usize = 0xf;
+    /// It holds up an async task, and not its thread.
+    pub(crate) const TASK: usize = 0x10;
+    /// Its rule applies to the test's own future as well.
+    pub(crate) const WITH_TEST: usize = 0x20;
+    /// Only one thread can run the task.
+    pub(crate) const ONE_THREAD: usize = 0x40;
+    /// That is because it is in a `LocalSet`.
+    pub(crate) const LOCAL: usize = 0x80;
 }
 
 numbered! {
@@ -152,7 +195,7 @@ numbered! {
         End,
         /// The lock, 1 if it is shared, and 1 if the attempt failed.
         Acquire,
-        /// The lock.
+        /// The lock, and 1 if it is async.
         Release,
         /// An [`Awaited`], its object, and the timeout in ns or `u64::MAX`.
         Block,
@@ -188,6 +231,29 @@ numbered! {
         /// An async task that is suspended at a [`Kind::Stop`]: since when, 1 if its waker was its thread's first, and 1
         /// if its poll was seen to return.
         Await,
+        /// The new task. Its other records are those that have it as [`Record::task`].
+        TaskSpawn,
+        /// The task, or the future of a `block_on`, is polled.
+        Poll,
+        /// It returns `Pending` at the line that it waits at: an [`Awaited`] or `u64::MAX` if it can continue, and the lock.
+        Pend,
+        /// A [`Polled`].
+        TaskEnd,
+        /// The task or the thread of the future that is woken, 1 if a timer does that, and 1 if the executor does.
+        TaskWake,
+        /// The task whose result is taken.
+        TaskJoin,
+        /// Follows the first use of memory by a task that was held back, if another has written to it meanwhile: the
+        /// `caller` and the `callee` of that write.
+        Conflict,
+        /// 24 bytes of the next [`Kind::Print`].
+        Text,
+        /// A logger prints a line: its length.
+        Print,
+        /// The first write on a connection to the server that listens here.
+        Stream,
+        /// As [`Kind::Delay`], with the position in [`FAULTS`] for the point. Its origin is that of the server.
+        Fault,
         /// A [`Hang`].
         Stop,
         /// A [`Refusal`], and the number of the system call.
@@ -241,7 +307,9 @@ numbered! {
 /// The names of the points in a plan that the scheduler has, by their numbers in a record.
 pub(crate) const POINTS: [&str; 4] = ["lock", "channel", "sync", "start"];
 /// The further places at which a thread can pause. Their numbers follow those of [`POINTS`].
-pub(crate) const PLACES: [&str; 2] = ["clock", "wake"];
+pub(crate) const PLACES: [&str; 3] = ["clock", "wake", "await"];
+/// The faults of the network that the scheduler has.
+pub(crate) const FAULTS: [&str; 2] = ["late", "split"];
 
 /// What debug information says about a return address, or about a stack up to the user's innermost frame.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -261,6 +329,12 @@ pub(crate) struct Place {
     pub(crate) is_tokio_seed: bool,
     /// Whether the outermost frame is in the code of a test, or is inlined into that.
     pub(crate) is_in_test: bool,
+    /// Whether the outermost frame is at an `.await`, or in a macro that awaits.
+    pub(crate) is_await: bool,
+    /// Whether a value is being dropped.
+    pub(crate) is_drop: bool,
+    /// Whether it handles an event of the `log` or `tracing` crate.
+    pub(crate) is_logging: bool,
 }
 
 impl Place {
@@ -273,6 +347,8 @@ impl Place {
             is_tokio_seed: self.is_tokio_seed || outer.is_tokio_seed,
             is_quiet: self.is_quiet || outer.is_quiet,
             is_tracked: self.is_tracked || outer.is_tracked,
+            is_drop: self.is_drop || outer.is_drop,
+            is_logging: self.is_logging || outer.is_logging,
             ..outer
         }
     }
@@ -281,6 +357,8 @@ impl Place {
         let flags = u64::from(self.is_quiet) | u64::from(self.is_tracked) << 1 | (self.waker as u64) << 2;
         let flags =
             flags | (self.purpose as u64) << 4 | u64::from(self.is_tokio_seed) << 6 | u64::from(self.is_in_test) << 7;
+        let flags = flags | u64::from(self.is_await) << 32 | u64::from(self.is_drop) << 33;
+        let flags = flags | u64::from(self.is_logging) << 34;
         [self.line, u64::from(self.column) << 16 | (self.operation as u64) << 8 | flags]
     }
 
@@ -295,6 +373,9 @@ impl Place {
             purpose: Purpose::from_number(rest >> 4 & 3).unwrap_or_default(),
             is_tokio_seed: rest >> 6 & 1 != 0,
             is_in_test: rest >> 7 & 1 != 0,
+            is_await: rest >> 32 & 1 != 0,
+            is_drop: rest >> 33 & 1 != 0,
+            is_logging: rest >> 34 & 1 != 0,
             is_quiet: rest & 1 != 0,
             is_tracked: rest & 2 != 0,
         }
@@ -319,6 +400,8 @@ pub(crate) struct Record {
     pub(crate) kind: Kind,
     /// Threads are numbered from 0 in the order of their creation.
     pub(crate) thread: u32,
+    /// The spawned task of tokio that it concerns, or 0.
+    pub(crate) task: u32,
     /// The position of the thread's test among those of the process.
     pub(crate) test: u16,
     /// The IDs that the recorder of the `peerscope` crate has for the thread, and for the task that it runs; or 0.
@@ -339,19 +422,19 @@ impl Record {
 
     pub(crate) fn encode(&self) -> [u64; RECORD_WORDS] {
         let pair = |high: u32, low: u32| u64::from(high) << 32 | u64::from(low);
-        let Record { stamp, kind, thread, test, tasks, origin, values: [a, b, c] } = *self;
+        let Record { stamp, kind, thread, task, test, tasks, origin, values: [a, b, c] } = *self;
         let tags =
             u32::from(test) << 17 | u32::from(origin.is_tracked) << 16 | (origin.operation as u32) << 8 | kind as u32;
-        [stamp, pair(thread, tags), pair(tasks[0], tasks[1]), pair(origin.caller, origin.callee), a, b, c]
+        [stamp, pair(thread, tags), pair(tasks[0], tasks[1]), pair(origin.caller, origin.callee), a, b, c, task.into()]
     }
 
-    pub(crate) fn decode([stamp, tags, tasks, addresses, a, b, c]: [u64; RECORD_WORDS]) -> Option<Record> {
+    pub(crate) fn decode([stamp, tags, tasks, addresses, a, b, c, task]: [u64; RECORD_WORDS]) -> Option<Record> {
         let halves = |word: u64| [(word >> 32) as u32, word as u32];
         let ([caller, callee], operation) = (halves(addresses), Operation::from_number(tags >> 8 & 0xff)?);
         let origin = Origin { caller, callee, operation, is_tracked: tags >> 16 & 1 != 0 };
         let (kind, thread) = (Kind::from_number(tags & 0xff)?, halves(tags)[0]);
-        let test = (tags as u32 >> 17) as u16;
-        Some(Record { stamp, kind, thread, test, tasks: halves(tasks), origin, values: [a, b, c] })
+        let (test, task) = ((tags as u32 >> 17) as u16, task as u32);
+        Some(Record { stamp, kind, thread, task, test, tasks: halves(tasks), origin, values: [a, b, c] })
     }
 }
 

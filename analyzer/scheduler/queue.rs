@@ -13,7 +13,7 @@
 use alloc::collections::BTreeSet;
 use core::ops::Range;
 
-use crate::protocol::mix;
+use crate::protocol::{TASK, mix};
 
 pub(crate) type ThreadId = u32;
 pub(crate) const NEVER: u64 = u64::MAX;
@@ -63,6 +63,10 @@ pub(crate) enum Timer {
     Thread(ThreadId),
     /// A `timerfd` expires.
     Descriptor(i32),
+    /// The pause of an async task ends.
+    Task(ThreadId),
+    /// Late bytes arrive on a socket.
+    Socket,
 }
 
 pub(crate) enum Next {
@@ -138,15 +142,27 @@ impl Queue {
 
     /// Whether another thread would run if the running one were preempted with this rank.
     pub(crate) fn would_overtake(&self, rank: u64) -> bool {
-        self.may_preempt() && (self.has_ready() || self.preempted.first().is_some_and(|next| next.0 < rank))
+        let next = self.preempted.iter().find(|(_, id)| id & TASK == 0);
+        self.may_preempt() && (self.has_ready() || next.is_some_and(|next| next.0 < rank))
+    }
+
+    /// The same for an async task. `has_rival` says whether another task can be polled.
+    pub(crate) fn would_overtake_task(&self, rank: u64, has_rival: bool) -> bool {
+        let is_behind = self.preempted.first().is_some_and(|next| next.0 < rank);
+        self.may_preempt() && (has_rival || self.has_ready() || is_behind)
+    }
+
+    pub(crate) fn cancel_preemption(&mut self, id: ThreadId, rank: u64) {
+        self.preempted.remove(&(rank, id));
     }
 
     pub(crate) fn preempt(&mut self, thread: ThreadId, rank: u64) {
         self.preempted.insert((rank, thread));
     }
 
+    /// The preempted threads, without async tasks.
     pub(crate) fn preempted(&self) -> impl Iterator<Item = ThreadId> + '_ {
-        self.preempted.iter().map(|(_, thread)| *thread)
+        self.preempted.iter().map(|(_, id)| *id).filter(|id| id & TASK == 0)
     }
 
     /// Whether anything waits for the end of the running thread's slice.

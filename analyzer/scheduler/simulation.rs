@@ -15,10 +15,12 @@ use crate::locks::{Call, Hold, Holds};
 use crate::log::Log;
 use crate::owners::Owners;
 use crate::plan::{Injection, Plan};
-use crate::protocol::{Awaited, Choice, DETAILED_RECORDS, Hang, Header, Kind, Origin, Record, Refusal, STOPPED, mix};
+use crate::protocol::{Awaited, Choice, DETAILED_RECORDS, Hang, Header, Kind, Origin, Record, Refusal, STOPPED};
+use crate::protocol::{TASK, Unordered, WakerCall, mix};
 use crate::queue::{NEVER, Next, Queue, Random, ThreadId, Timer, WAKE_UP};
 use crate::sockets::Sockets;
 use crate::stack::{Places, Site};
+use crate::tasks::{Polls, Tasks};
 use crate::wakers::{Cloned, Wakers};
 
 /// A test is endless once it has run for as long as `go test` allows by default, and this many timers have fired. A
@@ -59,6 +61,7 @@ pub(crate) struct Thread {
     pub(crate) names_callers: bool,
     pub(crate) call: Option<Call>,
     pub(crate) cloned: Cloned,
+    pub(crate) polls: Polls,
     pub(crate) wait: Option<Wait>,
     pub(crate) has_timed_out: bool,
     /// As in [`Record::tasks`], when it last ran.
@@ -82,6 +85,7 @@ impl Thread {
             names_callers: false,
             call: None,
             cloned: Cloned::default(),
+            polls: Polls::default(),
             wait: None,
             has_timed_out: false,
             tasks: [0; 2],
@@ -103,6 +107,7 @@ pub(crate) struct Simulation {
     pub(crate) sockets: Sockets,
     pub(crate) holds: Holds,
     wakers: Wakers,
+    pub(crate) tasks: Tasks,
     pub(crate) plan: Plan,
     /// The rule that has set the phase of the wall clock, until the program reads that clock.
     pub(crate) unreported_phase: Option<Injection>,
@@ -117,7 +122,7 @@ pub(crate) struct Simulation {
     pub(crate) spin_samples: Vec<u64>,
     stamp: u64,
     fired_timers: u64,
-    is_truncated: bool,
+    pub(crate) is_truncated: bool,
 }
 
 impl Simulation {
@@ -137,6 +142,7 @@ impl Simulation {
             sockets: Sockets::default(),
             holds: Holds::default(),
             wakers: Wakers::default(),
+            tasks: Tasks::default(),
             plan,
             unreported_phase: None,
             places,
@@ -180,13 +186,25 @@ impl Simulation {
         self.log.set(Header::Choices, self.log.get(Header::Choices) | 1 << choice as u64);
     }
 
+    /// Where the running thread is. This changes nothing, so it cannot affect the run.
+    #[inline(always)]
+    pub(crate) fn look(&mut self) -> Site {
+        self.places.locate(&self.threads[&self.running].stack)
+    }
+
     /// Finds the running thread's site, where it may access `address`, and whether it has entered or left a lock's call.
     pub(crate) fn locate(&mut self, address: Option<usize>) -> Site {
         let me = self.threads.get_mut(&self.running).expect("the running thread");
         let site = self.places.locate(&me.stack);
         if let Some(tasks) = self.recorder.map(|ask| ask()) {
             me.tasks = [(tasks >> 32) as u32, tasks as u32];
-        } else if let Some(address) = address {
+        }
+        let is_clone = site.place.waker == WakerCall::Clone;
+        let is_of_tokio = me.polls.observe(&site);
+        if is_clone && !is_of_tokio && site.place.line != 0 {
+            self.log.set(Header::Unordered, Unordered::Executor as u64);
+        }
+        if let Some(address) = address.filter(|_| self.recorder.is_none() && !(is_clone && is_of_tokio)) {
             self.wakers.observe((self.running, &mut me.cloned), &site, address, self.queue.now);
         }
         let ended = me.call.take_if(|call| !call.includes(&site));
@@ -198,6 +216,11 @@ impl Simulation {
             self.end_call(&call);
         }
         site
+    }
+
+    /// Notes that the running thread has left the call of a lock, if it was in one.
+    pub(crate) fn end_pending_call(&mut self) {
+        self.me().call.take().into_iter().for_each(|call| self.end_call(&call));
     }
 
     fn end_call(&mut self, call: &Call) {
@@ -225,8 +248,16 @@ impl Simulation {
     }
 
     pub(crate) fn record_for(&mut self, thread: ThreadId, origin: Origin, kind: Kind, values: [u64; 3]) {
+        self.record_of_task((thread, self.recorded_task(thread)), origin, kind, values);
+    }
+
+    /// The same for a task that its thread need not be polling.
+    pub(crate) fn record_of_task(&mut self, (thread, task): (u32, u32), origin: Origin, kind: Kind, values: [u64; 3]) {
+        if self.tasks.is_helper(thread) {
+            return;
+        }
         let (stamp, tasks) = (self.stamp(), self.threads.get(&thread).map_or([0; 2], |it| it.tasks));
-        self.log.push(&Record { stamp, kind, thread, test: self.owners.test(thread), tasks, origin, values });
+        self.log.push(&Record { stamp, kind, thread, task, test: self.owners.test(thread), tasks, origin, values });
         self.log.set(Header::Slowed, self.queue.slowed);
     }
 
@@ -238,11 +269,18 @@ impl Simulation {
 
     /// Records a lock or a wait, unless there are too many.
     pub(crate) fn detail(&mut self, thread: ThreadId, origin: Origin, kind: Kind, values: [u64; 3]) {
-        if self.log.len() < DETAILED_RECORDS {
+        if self.has_room() {
             self.record_for(thread, origin, kind, values);
-        } else if !core::mem::replace(&mut self.is_truncated, true) {
+        }
+    }
+
+    /// Whether locks and waits are still recorded.
+    pub(crate) fn has_room(&mut self) -> bool {
+        let is_recorded = !self.tasks.is_helper(self.running);
+        if self.log.len() >= DETAILED_RECORDS && is_recorded && !core::mem::replace(&mut self.is_truncated, true) {
             self.record(Kind::Truncate, [0; 3]);
         }
+        !self.is_truncated
     }
 
     /// The values of the [`Kind::Block`] record of a blocked thread.
@@ -265,7 +303,9 @@ impl Simulation {
             self.release(lock);
         }
         let origin = self.me().site.origin;
-        self.detail(running, origin, Kind::Wake, [thread.into(), 0, 0]);
+        if !self.is_in_executor(running) && !self.is_in_executor(thread) && !self.tasks.is_helper(thread) {
+            self.detail(running, origin, Kind::Wake, [thread.into(), 0, 0]);
+        }
         self.unblock(thread, false);
     }
 
@@ -284,6 +324,7 @@ impl Simulation {
     pub(crate) fn choose(&mut self) -> &'static Turn {
         loop {
             match self.queue.next() {
+                Next::Run(id) if id & TASK != 0 => self.release_task(id),
                 Next::Run(id) => {
                     self.running = id;
                     let thread = self.me();
@@ -316,6 +357,8 @@ impl Simulation {
         match timer {
             Timer::Thread(thread) => self.unblock(thread, true),
             Timer::Descriptor(descriptor) => self.expire(descriptor),
+            Timer::Task(task) => self.release_task(task),
+            Timer::Socket => self.deliver_late(),
         }
         // Each check follows a chain of threads, and one in a few timers is soon enough.
         let leaders = self.owners.leaders();
@@ -353,8 +396,10 @@ impl Simulation {
                 self.record_for(thread, site.origin, Kind::Acquire, [lock as u64, is_shared.into(), 0]);
             }
             for (thread, origin) in Vec::from_iter(self.threads.iter().map(|(id, it)| (*id, it.site.origin))) {
-                self.wait_values(thread).into_iter().for_each(|it| self.record_for(thread, origin, Kind::Block, it));
+                let values = self.wait_values(thread).filter(|_| !self.is_in_executor(thread));
+                values.into_iter().for_each(|it| self.record_for(thread, origin, Kind::Block, it));
             }
+            self.record_waits_of_tasks();
         }
         for task in self.wakers.awaits() {
             let values = [task.since, task.is_first.into(), task.has_returned.into()];

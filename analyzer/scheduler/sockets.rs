@@ -4,18 +4,21 @@
 //! `epoll` work on them. Where a program could tell the difference, it is refused rather than misled.
 
 mod address;
+mod backlog;
 mod transfer;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use self::address::{Address, Name, UNIX, V4, V6};
+use self::backlog::{Backlog, Route};
 use crate::descriptors::without_blocking;
 use crate::files::{FileType, file_type};
 use crate::kernel::{self, Arguments, SOL_SOCKET, array, input, output};
 use crate::kernel::{EADDRINUSE, EAFNOSUPPORT, EAGAIN, ECONNREFUSED, ENOTCONN};
 use crate::protocol::{Kind, Refusal};
 use crate::simulation::Simulation;
+use crate::stack::Site;
 
 const STREAM: usize = 1;
 const DATAGRAM: usize = 2;
@@ -23,9 +26,11 @@ const FIRST_PORT: u16 = 32_768;
 /// Linux's limit. A client whose connection does not fit would retry, which needs timers.
 const BACKLOG: usize = 4096;
 
+const REUSE_ADDRESS: usize = 2;
 const SEND_BUFFER: usize = 7;
 const LINGER: usize = 13;
 const REUSE_PORT: usize = 15;
+const V6_ONLY: (usize, usize) = (41, 26);
 /// The options at the socket level that mean the same for a Unix socket: `SO_TYPE`, `SO_ERROR`, both timeouts, and
 /// `SO_ACCEPTCONN`. All others are only stored.
 const REAL_OPTIONS: [usize; 5] = [3, 4, 20, 21, 30];
@@ -34,14 +39,37 @@ const MULTICAST: [(usize, usize); 3] = [(0, 35), (0, 39), (41, 20)];
 
 #[derive(Clone)]
 struct Socket {
+    inode: u64,
     family: u16,
     kind: usize,
+    /// Where the server of a stream has begun to listen.
+    server: Site,
     local: Option<Address>,
     remote: Option<Address>,
     /// The values of its options, by level and name.
     options: BTreeMap<(usize, usize), Vec<u8>>,
     /// Whether a write to a closed connection fails. In TCP, the first one succeeds.
     knows_of_close: bool,
+}
+
+impl Socket {
+    fn has(&self, option: (usize, usize)) -> bool {
+        self.options.get(&option).is_some_and(|value| value.iter().any(|byte| *byte != 0))
+    }
+
+    /// Whether it would get what is sent to `other`, if it were bound to `own`.
+    fn covers(&self, own: Address, other: Address) -> bool {
+        let is_dual = own.family() == V6 && !self.has(V6_ONLY);
+        own.port == other.port && own != own.specified() && (own.family() == other.family() || is_dual)
+    }
+
+    /// The address that keeps `other` from being bound to `wanted`, as long as this socket is open.
+    fn conflict(&self, other: &Socket, wanted: Address) -> Option<Address> {
+        let both = |name| self.has((SOL_SOCKET, name)) && other.has((SOL_SOCKET, name));
+        let may_share = both(REUSE_PORT) || both(REUSE_ADDRESS) && (self.kind == DATAGRAM || self.remote.is_some());
+        let overlaps = |own: &Address| self.covers(*own, wanted) || other.covers(wanted, *own);
+        self.local.filter(|own| self.kind == other.kind && !may_share && *own != wanted && overlaps(own))
+    }
 }
 
 #[derive(Default)]
@@ -52,6 +80,10 @@ pub(crate) struct Sockets {
     used_ports: BTreeSet<u16>,
     /// The names to which the program has bound Unix sockets of its own.
     unix_names: BTreeSet<Vec<u8>>,
+    backlogs: BTreeMap<Route, Backlog>,
+    /// The last site that has listened on each port, and the lines of those whose connections have had a write.
+    servers: BTreeMap<u16, Site>,
+    used_servers: BTreeSet<u64>,
 }
 
 fn inode_of(descriptor: usize) -> Option<u64> {
@@ -87,6 +119,8 @@ impl Simulation {
                 },
                 kernel::LISTEN => {
                     self.bind_if_unbound(descriptor, &mut socket, None);
+                    socket.server = self.me().site;
+                    self.sockets.servers.extend(socket.local.map(|local| (local.port, socket.server)));
                     kernel::call(number, [descriptor, BACKLOG])
                 }
                 kernel::GETSOCKNAME | kernel::GETPEERNAME => {
@@ -95,8 +129,12 @@ impl Simulation {
                     address.inspect(|it| it.write(socket.family, pointer, length)).map_or(ENOTCONN, |_| 0)
                 }
                 kernel::SHUTDOWN => {
-                    socket.knows_of_close |= pointer as u32 != 0;
-                    if socket.remote.is_some() || socket.local.is_some() {
+                    socket.knows_of_close |= pointer as u32 != 0 || socket.remote.is_none();
+                    if let Some(backlog) = self.sockets.backlogs.get_mut(&(inode, None)).filter(|_| pointer as u32 != 0)
+                    {
+                        backlog.shutdown = Some(pointer);
+                        if pointer as u32 == 2 { kernel::call(number, [descriptor, 0]) } else { 0 }
+                    } else if socket.remote.is_some() || socket.local.is_some() {
                         kernel::call(number, arguments)
                     } else {
                         ENOTCONN
@@ -118,9 +156,9 @@ impl Simulation {
         let real = if is_internet { [UNIX.into(), flags, 0] } else { [family.into(), flags, protocol] };
         // SAFETY: no pointers.
         let descriptor = unsafe { kernel::call(kernel::SOCKET, real) };
-        let options = BTreeMap::new();
+        let (inode, server, local, remote, options, knows_of_close) = Default::default();
         if is_internet {
-            self.adopt(descriptor, Socket { family, kind, local: None, remote: None, options, knows_of_close: false });
+            self.adopt(descriptor, Socket { inode, family, kind, server, local, remote, options, knows_of_close });
         }
         descriptor
     }
@@ -131,7 +169,7 @@ impl Simulation {
         let Some(inode) = usize::try_from(descriptor).ok().and_then(inode_of) else { return };
         // SAFETY: the buffer is valid for its length.
         unsafe { kernel::call(kernel::SETSOCKOPT, [descriptor as usize, SOL_SOCKET, SEND_BUFFER, input(&BYTES), 4]) };
-        self.sockets.all.insert(inode, socket);
+        self.sockets.all.insert(inode, Socket { inode, ..socket });
     }
 
     /// # Safety
@@ -164,6 +202,10 @@ impl Simulation {
 
     fn bind(&mut self, descriptor: usize, socket: &mut Socket, wanted: Address) -> isize {
         let mut result = EADDRINUSE;
+        let others = self.sockets.all.values().filter(|_| wanted.port != 0);
+        if others.filter_map(|other| other.conflict(socket, wanted)).any(|address| is_bound(socket.kind, address)) {
+            return result;
+        }
         for _ in 0..if wanted.port == 0 { FIRST_PORT } else { 1 } {
             let mut address = wanted;
             if wanted.port == 0 {
@@ -199,20 +241,23 @@ impl Simulation {
     fn connect(&mut self, descriptor: usize, socket: &mut Socket, remote: Address) -> isize {
         self.bind_if_unbound(descriptor, socket, Some(remote));
         // SAFETY: the name is valid for its length.
-        let connect = |name: &Name| unsafe { kernel::call(kernel::CONNECT, [descriptor, input(name), name.len()]) };
+        let connect = |_: &mut Simulation, name: &Name| unsafe {
+            kernel::call(kernel::CONNECT, [descriptor, input(name), name.len()])
+        };
         let result = match socket.kind {
             STREAM => without_blocking(descriptor, || self.reach(remote, connect)).0,
             _ => 0,
         };
         if result == 0 {
             (socket.local, socket.remote) = (socket.local.map(Address::specified), Some(remote.specified()));
+            socket.server = self.sockets.servers.get(&remote.port).copied().unwrap_or_default();
         }
         result
     }
 
     /// Calls `attempt` with each name that `remote` can have, until a socket has it.
-    fn reach(&mut self, remote: Address, attempt: impl Fn(&Name) -> isize) -> isize {
-        let mut results = remote.receivers().into_iter().map(|address| attempt(&address.name()));
+    fn reach(&mut self, remote: Address, attempt: impl Fn(&mut Simulation, &Name) -> isize) -> isize {
+        let mut results = remote.receivers().into_iter().map(|address| attempt(self, &address.name()));
         match results.find(|result| *result != ECONNREFUSED) {
             Some(EAGAIN) => self.refuse(Refusal::SocketBuffer, 0),
             Some(result) => return result,
@@ -269,6 +314,17 @@ impl Simulation {
             self.adopt(result, Socket { local, remote: Some(remote), ..listener.clone() });
         }
         result
+    }
+}
+
+/// Whether a socket still has this address. We do not see when the last descriptor of one is closed.
+fn is_bound(kind: usize, address: Address) -> bool {
+    // SAFETY: the name is valid for its length.
+    unsafe {
+        let probe = kernel::call(kernel::SOCKET, [UNIX.into(), kind]) as usize;
+        let result = kernel::call(kernel::BIND, [probe, input(&address.name()), size_of::<Name>()]);
+        kernel::close(probe as i32);
+        result == EADDRINUSE
     }
 }
 

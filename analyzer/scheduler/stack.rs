@@ -6,9 +6,9 @@
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
-use core::arch::asm;
 use core::ops::Range;
 
+use crate::arch::{any_word, frame_pointer};
 use crate::kernel::{self, input};
 use crate::protocol::{ANSWER_DESCRIPTOR, Origin, Place, QUESTION_DESCRIPTOR, mix};
 
@@ -23,6 +23,8 @@ pub(crate) struct Site {
     pub(crate) origin: Origin,
     /// A hash of the return addresses up to the user's frame.
     pub(crate) path: u64,
+    /// The frame that returns to the user's code.
+    pub(crate) frame: usize,
 }
 
 pub(crate) struct Places {
@@ -43,13 +45,13 @@ impl Places {
     /// Where the calling thread is. `stack` is the memory of its stack; on any other, the site is unknown.
     pub(crate) fn locate(&mut self, stack: &Range<usize>) -> Site {
         let mut site = Site::default();
-        for (_, address) in frames(stack) {
+        for (frame, address) in frames(stack).take(MAX_FRAMES) {
             if self.code.contains(&address) {
                 let offset = (address - self.base) as u32;
                 site.place = site.place.called_from(self.get(offset));
                 site.path = site.path.rotate_left(23).wrapping_add(offset.into());
                 if site.place.line != 0 {
-                    site.origin.caller = offset;
+                    (site.origin.caller, site.frame) = (offset, frame);
                     break;
                 }
                 site.origin.callee = offset;
@@ -74,11 +76,26 @@ impl Places {
         self.offsets(stack).find(|offset| self.get(*offset).is_in_test).unwrap_or(0)
     }
 
+    /// Whether each of the user's frames inside the frame `boundary` is at an `.await`.
+    pub(crate) fn is_awaited(&mut self, stack: &Range<usize>, boundary: usize) -> bool {
+        for (frame, address) in frames(stack) {
+            if frame >= boundary {
+                return true;
+            }
+            let place = self.code.contains(&address).then(|| self.get((address - self.base) as u32));
+            if place.is_some_and(|place| place.line != 0 && !place.is_await) {
+                break;
+            }
+        }
+        false
+    }
+
     /// The calling thread's return addresses in the executable, from the innermost.
     #[inline(always)]
     fn offsets(&self, stack: &Range<usize>) -> impl Iterator<Item = u32> {
         let (base, code) = (self.base, self.code.clone());
         frames(stack)
+            .take(MAX_FRAMES)
             .filter(move |(_, address)| code.contains(address))
             .map(move |(_, address)| (address - base) as u32)
     }
@@ -86,12 +103,8 @@ impl Places {
     /// A hash of the program's local variables on the calling thread, as far as they are in `stack`.
     pub(crate) fn hash_locals(&self, stack: &Range<usize>) -> u64 {
         let start = frames(stack).find(|(_, address)| self.code.contains(address)).map_or(stack.end, |it| it.0);
-        (start..stack.end.saturating_sub(7)).step_by(8).fold(0, |sum, address| {
-            let word;
-            // SAFETY: the word is in the used part of the stack. It may be uninitialized, so Rust must not read it.
-            unsafe { asm!("mov {}, [{}]", out(reg) word, in(reg) address, options(nostack, readonly)) };
-            mix(sum, word)
-        })
+        // SAFETY: the words are in the used part of the stack.
+        (start..stack.end.saturating_sub(7)).step_by(8).fold(0, |sum, address| mix(sum, unsafe { any_word(address) }))
     }
 
     #[inline]
@@ -132,7 +145,7 @@ fn frames(stack: &Range<usize>) -> impl Iterator<Item = (usize, usize)> {
         (next, rest.start) = (outer, frame + 1);
         Some((frame, address))
     };
-    core::iter::from_fn(step).take(MAX_FRAMES)
+    core::iter::from_fn(step)
 }
 
 fn receive(words: usize) -> Vec<u64> {
@@ -141,12 +154,4 @@ fn receive(words: usize) -> Vec<u64> {
         kernel::give_up("its connection to the peerscope command was closed");
     }
     bytes.chunks_exact(8).map(|word| u64::from_ne_bytes(word.try_into().unwrap_or_default())).collect()
-}
-
-#[inline(always)]
-pub(crate) fn frame_pointer() -> usize {
-    let frame;
-    // SAFETY: it only reads a register.
-    unsafe { asm!("mov {}, rbp", out(reg) frame, options(nomem, nostack, preserves_flags)) };
-    frame
 }

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 use core::ffi::{CStr, c_char, c_int};
 use core::ops::Range;
 
-use crate::baton::{Baton, thread_pointer};
+use crate::baton::Baton;
 use crate::files::Files;
 use crate::kernel::{self, array, input, output};
 use crate::log::Log;
@@ -27,7 +27,6 @@ unsafe extern "C" fn start(_: c_int, arguments: usize, environment: *const *cons
     const PROGRAM_HEADERS: usize = 3;
     const PROGRAM_HEADER_COUNT: usize = 5;
     const VDSO: usize = 33;
-    const VDSO_SIZE: usize = 0x4000;
     // SAFETY: the environment is an array of strings that ends with a null pointer.
     let variable = |name: &str| unsafe {
         let entries = (0..).map(|index| *environment.add(index)).take_while(|entry| !entry.is_null());
@@ -46,16 +45,20 @@ unsafe extern "C" fn start(_: c_int, arguments: usize, environment: *const *cons
     // SAFETY: any key is allowed, and the kernel has mapped the executable's program headers.
     let (headers, vdso) =
         unsafe { (array(getauxval(PROGRAM_HEADERS), getauxval(PROGRAM_HEADER_COUNT)), getauxval(VDSO)) };
+    // SAFETY: `main` has not begun.
+    unsafe { crate::vdso::redirect(vdso) };
     let (base, code) = executable(headers);
     crate::calls::id_address();
     let files = Files::new(variable("TMPDIR"));
     let date = variable("PEERSCOPE_DATE").and_then(|text| text.to_str().ok()?.parse().ok());
     let date = crate::clock::ns([date.unwrap_or_else(|| kernel::give_up("it cannot read PEERSCOPE_DATE")), 0]);
+    let handle = crate::exports::own_handle();
     let mut baton = Baton::start(Simulation::new(log, Places::new(base, code), plan, files, date));
-    baton.me().handle = thread_pointer();
+    baton.me().handle = handle;
+    baton.tasks.is_off = variable("PEERSCOPE_TASKS") == Some(c"off");
     // SAFETY: no arguments.
     baton.begin_thread(unsafe { kernel::call(kernel::GETTID, []) } as u64, main_stack(arguments));
-    crate::traps::install(vdso..vdso + VDSO_SIZE);
+    crate::traps::install();
 }
 
 /// Opens the descriptors in [`VARIABLE`], unblocks all signals, and makes this process end with the command.

@@ -144,6 +144,7 @@ impl Baton {
         if change != Change::None {
             self.changed_at = self.steps;
         }
+        self.task_accessed(address, change != Change::None);
         // One read and one write are enough to describe a preemption.
         let access = Some(change != Change::None);
         let is_news = |thread: &Thread| thread.address == address && thread.overtaken_by_write < access;
@@ -178,7 +179,11 @@ impl Baton {
             self.futexes.insert((object, since, running));
         }
         let (origin, values) = (self.me().site.origin, self.wait_values(running).unwrap_or_default());
-        self.detail(running, origin, Kind::Block, values);
+        // The future of a `block_on` has its own wait.
+        let is_recorded = !self.is_in_executor(running);
+        if is_recorded {
+            self.detail(running, origin, Kind::Block, values);
+        }
         self.steps += 1;
         self.changed_at = self.steps;
         self.log.set(Header::Heartbeat, self.steps);
@@ -186,7 +191,9 @@ impl Baton {
         let me = self.me();
         let has_timed_out = me.has_timed_out;
         me.call.iter_mut().for_each(|call| call.has_timed_out = has_timed_out);
-        self.detail(running, origin, Kind::Resume, [has_timed_out.into(), 0, 0]);
+        if is_recorded {
+            self.detail(running, origin, Kind::Resume, [has_timed_out.into(), 0, 0]);
+        }
         has_timed_out
     }
 
@@ -203,7 +210,8 @@ impl Baton {
             self.set_choice(Choice::Order);
         }
         self.created += 1;
-        self.log.set(Header::Threads, self.created.into());
+        self.count_threads();
+        self.tasks.claim_helper(id, parent);
         (id, self.threads.entry(id).or_insert(thread).turn)
     }
 
@@ -217,6 +225,9 @@ impl Baton {
         let thread = self.thread(id);
         thread.handle = handle;
         let (site, latency) = (thread.site, thread.random.within(START_UP));
+        if self.tasks.is_helper(id) {
+            return self.rest_helper(id);
+        }
         self.me().site = site;
         self.record(Kind::Spawn, [id.into(), 0, 0]);
         self.queue.make_ready(id, latency);
@@ -232,7 +243,7 @@ impl Baton {
         self.record(Kind::Begin, [0; 3]);
         if self.is_leader() {
             self.choose_phase();
-        } else {
+        } else if !self.tasks.is_helper(self.running) {
             self.inject(&site, Point::Start);
         }
     }

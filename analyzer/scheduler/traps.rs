@@ -1,13 +1,13 @@
-//! Catches what bypasses [`crate::exports`]: system calls inside the C library or in inline assembly, and `rdtsc`.
+//! Catches what bypasses [`crate::exports`]: system calls inside the C library or in inline assembly, and readings of
+//! the processor's counter, such as `rdtsc`.
 //!
-//! A seccomp filter turns those calls into `SIGSYS`, and the processor turns `rdtsc` into `SIGSEGV`. The program must
-//! never block or replace either signal, so its calls for that are caught as well.
+//! A seccomp filter turns those calls into `SIGSYS`, and the processor turns those readings into `SIGSEGV`. The program
+//! must never block or replace either signal, so its calls for that are caught as well.
 
 use alloc::vec::Vec;
-use core::arch::global_asm;
-use core::ops::Range;
 use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
+use crate::arch::{self, ARGUMENTS, BLOCKED_SIGNALS, NUMBER, RESULT};
 use crate::baton::Baton;
 use crate::calls::{REFUSED, SIMULATED, dispatch};
 use crate::files::CHANGING;
@@ -23,37 +23,20 @@ type Action = [usize; 4];
 
 /// What the program believes to be its action for `SIGSEGV`. Rust reports stack overflows with it.
 static PROGRAM_ACTION: [AtomicUsize; 4] = [const { AtomicUsize::new(0) }; 4];
-/// The code with which the kernel lets the C library read the real clock.
-static VDSO: [AtomicUsize; 2] = [const { AtomicUsize::new(0) }; 2];
 
 /// The start of the kernel's `ucontext_t`.
-#[repr(C)]
-struct Context {
-    head: [usize; 5],
-    registers: [usize; 32],
-    blocked_signals: usize,
-}
-
-const ARGUMENTS: [usize; 6] = [8, 9, 12, 2, 0, 1];
-const RDX: usize = 12;
-const RAX: usize = 13;
-const RCX: usize = 14;
-const RIP: usize = 16;
-
-// Debuggers and unwinders recognize a signal's frame by this name and by these exact instructions.
-global_asm!(".globl __restore_rt", ".hidden __restore_rt", "nop", "__restore_rt:", "mov rax, 15", "syscall");
+type Context = [usize; 56];
 
 extern "C" {
     fn __restore_rt();
 }
 
-pub(crate) fn install(vdso: Range<usize>) {
+pub(crate) fn install() {
     const WITH_CONTEXT_AND_REENTRANT: usize = 0x4400_0004;
     const ON_SIGNAL_STACK: usize = 0x0800_0000;
     const NO_NEW_PRIVILEGES: usize = 38;
     const SET_FILTER: usize = 1;
     const WITHOUT_SPECULATION_BARRIER: usize = 4;
-    VDSO.iter().zip([vdso.start, vdso.end]).for_each(|(bound, address)| bound.store(address, Relaxed));
     let filter = filter();
     // SAFETY: the actions and the filter have the kernel's layouts.
     let result = unsafe {
@@ -67,7 +50,7 @@ pub(crate) fn install(vdso: Range<usize>) {
         kernel::call(kernel::SECCOMP, [SET_FILTER, WITHOUT_SPECULATION_BARRIER, input(&program)])
     };
     if result != 0 {
-        kernel::give_up("this kernel or container does not allow seccomp filters");
+        kernel::give_up(crate::protocol::NO_SECCOMP);
     }
     trap_counter(true);
 }
@@ -98,11 +81,11 @@ fn filter() -> Vec<u64> {
 }
 
 extern "C" fn on_call(_: i32, _: usize, context: &mut Context) {
-    let (number, arguments) = (context.registers[RAX], ARGUMENTS.map(|index| context.registers[index]));
+    let (number, arguments) = (context[NUMBER], ARGUMENTS.map(|index| context[index]));
     // SAFETY: the program has made this call with these arguments.
-    context.registers[RAX] = unsafe {
+    context[RESULT] = unsafe {
         match number {
-            SIGPROCMASK => set_mask(arguments, &mut context.blocked_signals),
+            SIGPROCMASK => set_mask(arguments, &mut context[BLOCKED_SIGNALS]),
             SIGACTION => set_action(arguments),
             _ => dispatch(number, arguments),
         }
@@ -154,38 +137,23 @@ fn program_action() -> Action {
 
 extern "C" fn on_fault(_: i32, information: &[i32; 3], context: &mut Context) {
     const PRIVILEGED: i32 = 0x80;
-    let address = context.registers[RIP];
-    // SAFETY: after this kind of fault, the address is that of an instruction. Each read stays within it.
-    let byte = |offset| unsafe { load::<u8>(address + offset) }.unwrap_or(0);
-    let length = match information[2] == PRIVILEGED && byte(0) == 0x0f {
-        true if byte(1) == 0x31 => 2,
-        true if byte(1) == 0x01 && byte(2) == 0xf9 => 3,
-        _ => {
-            // The instruction faults again, with the program's action.
-            // SAFETY: the program has provided the action.
-            unsafe { kernel::call(SIGACTION, [SIGSEGV, output(&mut program_action()), 0, 8]) };
-            return;
-        }
-    };
-    let is_vdso = (VDSO[0].load(Relaxed)..VDSO[1].load(Relaxed)).contains(&address);
-    let ticks = match Baton::take().filter(|_| !is_vdso) {
-        // This stack is too small for a switch of threads.
-        Some(mut baton) => {
-            baton.note_choice(Choice::Clock);
-            baton.queue.advance(1, true);
-            baton.queue.now
-        }
-        None => {
-            trap_counter(false);
-            // SAFETY: it only reads a register.
-            let ticks = unsafe { core::arch::x86_64::_rdtsc() };
-            trap_counter(true);
-            ticks
-        }
-    } as usize;
-    (context.registers[RAX], context.registers[RDX]) = (ticks & 0xffff_ffff, ticks >> 32);
-    if length == 3 {
-        context.registers[RCX] = 0;
+    // SAFETY: after this kind of fault, the address is that of an instruction.
+    if information[2] != PRIVILEGED || !unsafe { arch::emulate_counter(context, read_counter) } {
+        // The instruction faults again, with the program's action.
+        // SAFETY: the program has provided the action.
+        unsafe { kernel::call(SIGACTION, [SIGSEGV, output(&mut program_action()), 0, 8]) };
     }
-    context.registers[RIP] += length;
+}
+
+fn read_counter() -> u64 {
+    let Some(mut baton) = Baton::take() else {
+        trap_counter(false);
+        let ticks = arch::read_counter();
+        trap_counter(true);
+        return ticks;
+    };
+    // This stack is too small for a switch of threads.
+    baton.note_choice(Choice::Clock);
+    baton.queue.advance(1, true);
+    arch::ticks(baton.queue.now)
 }

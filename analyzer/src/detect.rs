@@ -73,7 +73,7 @@ pub fn run_unless(
         outcome.gaps.extend(filtered::gaps(facts, detector.judges_by));
         ambiguous::apply(facts, detector, &mut outcome);
         unscoped::apply(facts, detector, &mut outcome);
-        inferred::apply(facts.trace(), &mut outcome);
+        inferred::apply(facts.trace(), detector.name, &mut outcome);
         go_wording::apply(facts.trace(), &mut outcome);
         if outcome.findings.is_empty() && outcome.gaps.is_empty() {
             match (detector.idle)(facts) {

@@ -1,11 +1,14 @@
 //! Makes one nonblocking attempt to send, receive or accept on a simulated socket. The caller waits and retries if
 //! needed.
 
+use alloc::vec::Vec;
+
 use super::address::{Address, Name};
 use super::{STREAM, Socket};
+use crate::descriptors::is_hung_up;
 use crate::kernel::{self, Arguments, array, input, output, store};
-use crate::kernel::{EAGAIN, ECONNREFUSED, EDESTADDRREQ, EMSGSIZE, EPIPE};
-use crate::protocol::{Header, Refusal};
+use crate::kernel::{EAGAIN, ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE};
+use crate::protocol::{Header, Kind, Refusal, mix};
 use crate::simulation::Simulation;
 
 const OUT_OF_BAND: usize = 1;
@@ -36,6 +39,7 @@ impl Simulation {
         let result = unsafe {
             match number {
                 _ if flags & OUT_OF_BAND != 0 => self.refuse(Refusal::SocketFeature, number),
+                kernel::ACCEPT4 if socket.knows_of_close => EINVAL,
                 kernel::ACCEPT4 => self.accept(&socket, arguments),
                 _ if socket.kind == STREAM => self.transfer_on_stream(&mut socket, number, arguments),
                 kernel::SENDTO => self.send_datagram(&mut socket, arguments),
@@ -55,21 +59,72 @@ impl Simulation {
         let [descriptor, buffer, length, flags, _, address_length] = arguments;
         // SAFETY: the caller's promise. A stream has no address for each message.
         unsafe {
-            if number == kernel::RECVFROM {
-                store(address_length, 0_u32);
-            }
-            let result = kernel::call(number, [descriptor, buffer, length, flags]);
-            let written = match number {
-                kernel::WRITE | kernel::SENDTO => length,
-                kernel::WRITEV => array::<[usize; 2]>(buffer, length).iter().map(|[_, length]| length).sum(),
-                _ => return result,
+            let joined = |parts: &[[usize; 2]]| {
+                Vec::from_iter(parts.iter().map(|[start, length]| &*array::<u8>(*start, *length))).concat()
             };
-            if result == EAGAIN {
-                self.log.set(Header::HasFilledBuffer, 1);
+            match number {
+                kernel::WRITE | kernel::SENDTO => self.write_stream(socket, descriptor, array(buffer, length)),
+                kernel::WRITEV => self.write_stream(socket, descriptor, &joined(array(buffer, length))),
+                _ => {
+                    if number == kernel::RECVFROM {
+                        store(address_length, 0_u32);
+                    }
+                    kernel::call(number, [descriptor, buffer, length, flags])
+                }
             }
-            let is_unnoticed = result == EPIPE && !core::mem::replace(&mut socket.knows_of_close, true);
-            if is_unnoticed { written as isize } else { result }
         }
+    }
+
+    fn write_stream(&mut self, socket: &mut Socket, descriptor: usize, data: &[u8]) -> isize {
+        const WITHOUT_SIGNAL: usize = 0x4000;
+        if socket.knows_of_close {
+            return EPIPE;
+        }
+        let (route, (early, late_ns)) = ((socket.inode, None), self.disturb(socket, data.len()));
+        let mut result = EAGAIN;
+        if !self.sockets.backlogs.contains_key(&route) && (early > 0 || data.is_empty()) {
+            // SAFETY: the data is valid for its length.
+            result = unsafe { kernel::call(kernel::SENDTO, [descriptor, input(data), early, WITHOUT_SIGNAL]) };
+        }
+        if result == EPIPE {
+            // If the other end has only stopped reading, TCP takes all further writes too.
+            socket.knows_of_close = is_hung_up(descriptor as i32);
+            return data.len() as isize;
+        } else if result < 0 && result != EAGAIN {
+            return result;
+        }
+        let (mut done, now) = (result.max(0) as usize, self.queue.now);
+        for (end, due) in [(early, 0), (data.len(), now + late_ns)] {
+            if done < end {
+                done += self.keep((descriptor, route), &data[done..end], due).max(0) as usize;
+            }
+        }
+        if done == 0 && !data.is_empty() {
+            self.log.set(Header::HasFilledBuffer, 1);
+            return EAGAIN;
+        }
+        done as isize
+    }
+
+    /// Applies the plan to a write. Returns how many of its bytes arrive at once, and how late the others are.
+    fn disturb(&mut self, socket: &Socket, length: usize) -> (usize, u64) {
+        /// Long enough for a waiting reader to take the first piece.
+        const SPLIT_NS: u64 = 200_000;
+        let (server, running) = (socket.server, self.running);
+        let Some(arrival) = self.arrival_at(&server).filter(|_| self.plan.is_given && length > 0) else {
+            return (length, 0);
+        };
+        if self.sockets.used_servers.insert(arrival.line) {
+            self.record_for(running, server.origin, Kind::Stream, [0; 3]);
+        }
+        let [late, split] = [0, 1].map(|fault| self.plan.fault(arrival, fault));
+        let (fault, injection, result) = match (late, split.filter(|_| length > 1)) {
+            (Some(late), _) => (0, late, (0, late.amount)),
+            (_, Some(split)) => (1, split, (1 + mix(split.nth, length as u64) as usize % (length - 1), SPLIT_NS)),
+            _ => return (length, 0),
+        };
+        self.record_for(running, server.origin, Kind::Fault, injection.values(fault));
+        result
     }
 
     /// # Safety
@@ -85,8 +140,13 @@ impl Simulation {
         }
         self.bind_if_unbound(descriptor, socket, None);
         // SAFETY: the caller's promise, and the name is valid for its length.
-        let send = |name: &Name| unsafe {
-            kernel::call(kernel::SENDTO, [descriptor, buffer, length, flags, input(name), name.len()])
+        let send = |own: &mut Simulation, name: &Name| unsafe {
+            let route = (socket.inode, Some(*name));
+            let result = match own.sockets.backlogs.contains_key(&route) {
+                true => EAGAIN,
+                false => kernel::call(kernel::SENDTO, [descriptor, buffer, length, flags, input(name), name.len()]),
+            };
+            if result == EAGAIN { own.keep((descriptor, route), array(buffer, length), 0) } else { result }
         };
         match self.reach(remote, send) {
             // Linux would fail a later call, and wake those that wait.

@@ -47,6 +47,8 @@ impl Judge {
         trial.failed = failure(trial, target.session(), twin).map(|failed| {
             let is_unusual = trial.setup.shuffle.is_some() && target.meeting() != Meeting::Shuffled;
             let doubt = failed.limit.clone().filter(|limit| !self.must_survive(trial, &failed, limit));
+            let has_reordered_test = trial.traces().any(|(trace, _)| fairness::has_reordered_test(trace));
+            let doubt = has_reordered_test.then_some(Doubt::OneThread).or(doubt);
             Failed { doubt: if is_unusual { Some(Doubt::Shuffled) } else { doubt }, ..failed }
         });
         self.has_passed.fetch_or(trial.has_passed(), Relaxed);

@@ -13,7 +13,7 @@ use crate::explore::explain::{self, Deciding, MAX_DECIDING};
 use crate::explore::fairness::Baseline;
 use crate::explore::plan::{Effect, Injection, Rule};
 use crate::explore::tuning::experiment as tuning;
-use crate::explore::{aim, order, schedule};
+use crate::explore::{order, schedule};
 use crate::report::twin::{Cause, PASSING};
 use crate::runner::Error;
 use crate::runner::target::Meeting;
@@ -179,7 +179,7 @@ impl Attempts<'_> {
     fn find_margin(&self, best: &mut Trial) -> Result<(), Error> {
         let (setup, exact, whole) = (best.setup.clone(), best.by_arrival(), best.paused_ns());
         let as_preemption = |it: &Injection| match it.takes_time() {
-            true => aim::at_every_point(&Rule { at: it.rule.at.clone(), ..Rule::default() }, order::LAST),
+            true => order::at_every_point(&Rule { at: it.rule.at.clone(), ..Rule::default() }, order::LAST),
             false => vec![it.clone()],
         };
         if self.adopt(best, &setup, &Vec::from_iter(exact.iter().flat_map(as_preemption)))? == Some(true) {

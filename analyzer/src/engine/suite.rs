@@ -10,6 +10,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use std::{fs, mem};
 
+use peerscope_format::value::Value;
+
 use self::focus::{Focus, Relation};
 use self::test::{Searched, Step, TestResult};
 use super::blame::inquiry::{Blame, Opinion};
@@ -27,7 +29,7 @@ use crate::explore::shares::{Ending, Shares, Turn};
 use crate::explore::steering;
 use crate::explore::tuning::suite as tuning;
 use crate::parallel::lock;
-use crate::report::instrumentation::INSTRUMENTATION;
+use crate::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS};
 use crate::runner::Error;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Allowance, Run, Sharing, Subtests, Target, TestId};
@@ -209,6 +211,11 @@ impl<'t> Suite<'t> {
                 // Those of later runs include the injections.
                 let gaps = done.outcome.reports.iter().filter(|_| step == Step::First).flat_map(|report| &report.gaps);
                 state.gaps.extend(gaps.filter(|gap| gap.detector == INSTRUMENTATION).map(|gap| gap.why.clone()));
+                for source in done.outcome.traces.iter().flat_map(|trace| trace.sources()) {
+                    if let Some(Value::Text(which)) = source.header.meta(UNORDERED_TASKS) {
+                        state.gaps.insert(format!("other orders of async tasks {which}; only threads were reordered"));
+                    }
+                }
                 if let Some(focus) = self.options.focus.as_ref().filter(|_| test.relation == Relation::Unknown) {
                     // A run in real time has no census.
                     let traces = &done.outcome.traces;

@@ -16,8 +16,8 @@ use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::change::Change;
 use super::fairness::Doubt;
-use super::order;
-use super::plan::{Effect, Injection, Point, Rule};
+use super::order::{self, at_every_point};
+use super::plan::{Effect, Injection, Rule};
 use super::schedule::{Failure, Schedule};
 use super::source::{self, Anchor, Sources};
 use super::steering::Random;
@@ -181,7 +181,7 @@ impl Aim {
         let is_added = |line: &String| self.added.contains(line) || waits.iter().any(|(at, _)| *at == line);
         match doubt {
             // A wait that is longer than before is the fix for a test that needed a pause.
-            _ if self.entries.iter().any(|it| matches!(it.injection.effect, Effect::Pause | Effect::Stall)) => false,
+            _ if self.entries.iter().any(|it| it.injection.is_pause()) => false,
             Doubt::Slept(line) | Doubt::Timeout(line) | Doubt::Deadline(line) if is_added(line) => true,
             _ if waits.iter().all(|(_, ns)| delay_ns > ns.saturating_mul(DELAY_PER_SLEEP)) => false,
             // An older limit is no excuse if it is longer than our delay. A sleep must be far longer, because the
@@ -228,7 +228,7 @@ impl Aim {
 
         let mut plan = Vec::new();
         let mut known = Vec::new();
-        for Entry { injection: Injection { rule, effect }, lines, has_same_text } in &self.entries {
+        for Entry { injection: injection @ Injection { rule, effect }, lines, has_same_text } in &self.entries {
             let key = (&rule.at, rule.point, discriminant(effect), rule.duration_ns);
             // A new seed makes its own choices, with their natural odds.
             let is_choice = matches!(effect, Effect::Choose { .. });
@@ -240,13 +240,15 @@ impl Aim {
             let at = random.pick(if executed.is_empty() { &all } else { &executed }).map(|line| (*line).clone());
             let mut rule = widened(Rule { at, ..rule.clone() }, random, seen);
             let mut effect = *effect;
-            let has_point = !matches!(effect, Effect::Network(_) | Effect::Pause | Effect::Stall);
+            let has_point = !injection.is_pause() && !matches!(effect, Effect::Network(_) | Effect::PreemptTask { .. });
             if uses_delays && has_point {
                 (rule.duration_ns, effect) = (delay_ns, delay);
             } else if matches!(effect, Effect::Delay | Effect::DelayTest) && self.pause_ns.is_some() {
                 // The schedule has the shortest delay that works with its own seed.
                 rule.duration_ns = rule.duration_ns.saturating_mul(1 + random.below(DELAY_PER_SLEEP));
-            } else if matches!(effect, Effect::Pause | Effect::Stall) {
+            } else if uses_delays && matches!(effect, Effect::PreemptTask { with_test: false, .. }) {
+                (rule.duration_ns, effect) = (delay_ns, Effect::PauseTask);
+            } else if injection.is_pause() {
                 (rule.duration_ns, rule.limit) = (self.pause_ns.unwrap_or(rule.duration_ns), Some(1));
             }
             let is_one_point = *has_same_text || !has_point;
@@ -296,11 +298,6 @@ fn widened(rule: Rule, random: &mut Random, seen: &Seen) -> Rule {
     let keeps_arrival = random.below(4) == 0 && rule.nth.is_some();
     let rule = Rule { cluster: None, peer: None, incarnation: None, ..rule };
     if keeps_arrival { rule } else { Rule { nth: None, per_million, limit: Some(2 * expected), ..rule } }
-}
-
-/// Copies of `rule` for a line whose kind of operation is unknown.
-pub(crate) fn at_every_point(rule: &Rule, effect: Effect) -> Vec<Injection> {
-    Vec::from(Point::ALL.map(|(point, ..)| Injection { rule: Rule { point, ..rule.clone() }, effect }))
 }
 
 /// Where "file:line" may be now. A line without an anchor is in a dependency, and has not moved.

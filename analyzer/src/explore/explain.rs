@@ -51,7 +51,7 @@ impl<'t> Deciding<'t> {
         };
         let mut cause = match first.exact.effect {
             Effect::Choose { kind, .. } => described(value(kind, event)),
-            Effect::Preempt { .. } => self.order(first),
+            Effect::Preempt { .. } | Effect::PreemptTask { .. } => self.order(first),
             Effect::Network(_) => {
                 let remedy = "Handle partial reads and late messages, or wait for the message instead of for a time.";
                 described((CauseKind::Network, format!("fails if {}", first.exact), remedy))
@@ -67,6 +67,12 @@ impl<'t> Deciding<'t> {
         } else if self.fired.len() > 1 {
             cause.text += &format!(" (one of {} choices that it needs)", self.fired.len());
         }
+        let any_is = |field| self.fired.iter().any(|it| self.trace.event(it.event).field(field) == Some(true));
+        if any_is("local") {
+            cause.text += "; today's `LocalSet` does not use this order";
+        } else if any_is("one_thread") {
+            cause.text += "; this order needs a multi-threaded runtime";
+        }
         Some(cause)
     }
 
@@ -75,7 +81,7 @@ impl<'t> Deciding<'t> {
         let (at, arrival) = (event.src().unwrap_or_default(), arrival(event));
         let what = match fired.exact.effect {
             Effect::Stall => format!("the whole process stalls for {time} at {at}"),
-            _ if event.field("place") == Some("wake") => format!("the sleep at {at} ends {time} late"),
+            Effect::Pause if event.field("place") == Some("wake") => format!("the sleep at {at} ends {time} late"),
             _ if is_test_task(event) => format!("the test is {time} late at {at}"),
             _ => format!("the {} at {at} is {time} late", noun(event)),
         };
@@ -226,7 +232,11 @@ fn is_test_task(event: Event<'_>) -> bool {
 }
 
 fn noun(event: Event<'_>) -> &'static str {
-    if event.trace().source(event.source()).is_go() { "goroutine" } else { "thread" }
+    match event.field("async") {
+        Some(true) => "task",
+        _ if event.trace().source(event.source()).is_go() => "goroutine",
+        _ => "thread",
+    }
 }
 
 fn arrival(event: Event<'_>) -> String {

@@ -49,13 +49,15 @@ pub enum Doubt {
     Paused,
     /// The tests ran in an order that the user's command does not use.
     Shuffled,
+    /// The test's own future has changed places with a task, which its runtime of one thread does not do.
+    OneThread,
 }
 
 impl Doubt {
     /// Whether the test assumes that the machine is fast. It is then flaky if a short pause breaks it.
     #[cfg(feature = "cli")]
     pub(crate) fn is_about_speed(&self) -> bool {
-        !matches!(self, Doubt::Unfinished | Doubt::TimeLimit | Doubt::LabTiming | Doubt::Shuffled)
+        !matches!(self, Doubt::Unfinished | Doubt::TimeLimit | Doubt::LabTiming | Doubt::Shuffled | Doubt::OneThread)
     }
 }
 
@@ -71,6 +73,7 @@ impl fmt::Display for Doubt {
             Doubt::Deadline(at) => write!(f, "the delays can change the comparison of times at {at}"),
             Doubt::Paused => write!(f, "the pauses together are longer than --pause"),
             Doubt::Shuffled => write!(f, "the command does not run the tests in this order"),
+            Doubt::OneThread => write!(f, "the test assumes the order in which one thread runs its tasks"),
         }
     }
 }
@@ -84,6 +87,12 @@ impl Baseline {
     pub fn add(&mut self, trace: &Trace) {
         self.0.extend(clocks::read(trace).into_iter().map(|(test, clocks)| (test, clocks.decisions)));
     }
+}
+
+/// Whether the async tasks of `trace` have run in an order that a test on one thread may assume never happens.
+#[cfg(feature = "cli")]
+pub(crate) fn has_reordered_test(trace: &Trace) -> bool {
+    trace.events_saying(&[Kind::Fault], "with_test").any(|event| event.field("one_thread") == Some(true))
 }
 
 /// Whether there is a [`doubt`], when nothing is known beyond the trace.

@@ -19,9 +19,29 @@ pub(crate) const LAST: Effect = Effect::Preempt { rank: Some(1_000_000) };
 
 /// The plan of a run. Its seed decides the ranks.
 pub(crate) fn sample() -> Vec<Injection> {
-    let everywhere =
-        |point| Injection { rule: Rule { point, ..Rule::default() }, effect: Effect::Preempt { rank: None } };
-    Vec::from(Point::ALL.map(|(point, ..)| everywhere(point)))
+    at_every_point(&Rule::default(), Effect::Preempt { rank: None })
+}
+
+/// The same, but the test's own future takes part too. On one thread, a test may rely on its place among its tasks.
+#[cfg(feature = "cli")]
+pub(super) fn sample_with_test() -> Vec<Injection> {
+    let mut plan = sample();
+    for injection in &mut plan {
+        if let Effect::PreemptTask { with_test, .. } = &mut injection.effect {
+            *with_test = true;
+        }
+    }
+    plan
+}
+
+/// Copies of `rule` for a line whose kind of operation is unknown. A preemption applies to async tasks too.
+pub(crate) fn at_every_point(rule: &Rule, effect: Effect) -> Vec<Injection> {
+    let at = |point, effect| Injection { rule: Rule { point, ..rule.clone() }, effect };
+    let mut all = Vec::from(Point::ALL.map(|(point, ..)| at(point, effect)));
+    if let Effect::Preempt { rank } = effect {
+        all.push(at(Point::Sync, Effect::PreemptTask { rank, with_test: false }));
+    }
+    all
 }
 
 /// One injection for each line at which a rule of `plan` has fired. Together they repeat the run.
@@ -70,12 +90,26 @@ fn words(event: Event<'_>) -> Option<String> {
 /// What an injection did in `trace`. For a preemption: "the close at bus.go:25 runs before the send at bus.go:42".
 pub fn describe(trace: &Trace, fired: &Fired) -> String {
     let preemption = Some(trace.event(fired.event)).filter(|_| fired.exact.is_preemption());
-    let described = preemption.and_then(|it| overtaking(it, &fired.exact.rule).or_else(|| conflict_in_memory(it)));
+    let described = preemption.and_then(|it| match it.field("dependency") {
+        Some(true) => conflict_in_dependency(it),
+        _ => overtaking(it, &fired.exact.rule).or_else(|| conflict_in_memory(it)),
+    });
     described.unwrap_or_else(|| fired.exact.to_string())
+}
+
+/// The operations of a Go dependency have no events. Only a note says which one came first.
+fn conflict_in_dependency(preemption: Event<'_>) -> Option<String> {
+    let (src, mut notes) = (preemption.src()?, preemption.trace().events_saying(&[Kind::Log], "preempted"));
+    let early = notes.find(|it| it.id() > preemption.id() && it.field("preempted") == Some(src))?;
+    let (first, second) = (early.field::<&str>("call")?, early.field::<&str>("preempted_call")?);
+    Some(format!("`{first}` at {} runs before `{second}` at {src}", early.src()?))
 }
 
 /// The Rust simulator notes which call has used the memory that a preempted one was about to use.
 fn conflict_in_memory(preemption: Event<'_>) -> Option<String> {
+    if let Some((other, own)) = preemption.field::<&str>("overtaken_by").zip(preemption.field::<&str>("overtaken")) {
+        return Some(format!("{other} runs before {own}"));
+    }
     let (call, src) = (preemption.field::<&str>("call")?, preemption.src()?);
     Some(match preemption.field::<&str>("overtaken_by") {
         Some(other) => format!("{other} runs before `{call}` at {src}"),

@@ -24,8 +24,9 @@ struct Line {
     tries: u32,
 }
 
+/// By line, and whether its arrivals are those of async tasks.
 #[derive(Debug, Default)]
-pub(super) struct Pauses(BTreeMap<String, Line>);
+pub(super) struct Pauses(BTreeMap<(String, bool), Line>);
 
 impl Injection {
     pub(crate) fn census() -> Injection {
@@ -37,9 +38,9 @@ impl Pauses {
     pub(super) fn learn(&mut self, trace: &Trace) {
         for event in trace.events_saying(&[Kind::Log], "nth").filter(|event| event.topic() == Some("arrival")) {
             let Some((src, nth)) = event.src().zip(event.field::<u64>("nth")) else { continue };
-            let line = self.0.entry(src.to_owned()).or_default();
+            let line = self.0.entry((src.to_owned(), event.field("async") == Some(true))).or_default();
             line.arrivals = line.arrivals.max(nth);
-            line.uses_clock |= event.field::<&str>("place").is_some();
+            line.uses_clock |= matches!(event.field("place"), Some("clock" | "wake"));
         }
     }
 
@@ -51,10 +52,11 @@ impl Pauses {
         let mut plan = Vec::new();
         for _ in 0..if untried > MANY_LINES { MOST_AT_ONCE } else { 1 } {
             let Some(index) = random.weighted(&weights) else { break };
-            let Some((at, line)) = self.0.iter_mut().nth(index) else { break };
+            let Some(((at, is_async), line)) = self.0.iter_mut().nth(index) else { break };
             // Only the first arrival is certain to exist in every run.
             let nth = if line.tries == 0 { 1 } else { 1 + random.below((2 * line.arrivals).max(2) - 1) };
             let effect = if line.tries > 0 && random.below(4) == 0 { Effect::Stall } else { Effect::Pause };
+            let effect = if *is_async { Effect::PauseTask } else { effect };
             let rule = Rule { at: Some(at.clone()), nth: Some(nth), duration_ns, ..Injection::census().rule };
             plan.push(Injection { rule, effect });
             (weights[index], line.tries) = (0.0, line.tries + 1);

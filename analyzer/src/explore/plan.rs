@@ -132,6 +132,17 @@ pub enum Effect {
         /// Decides them, together with the line and the number of each arrival.
         salt: u64,
     },
+    /// As [`Effect::Preempt`], for a task of tokio. Its thread runs other tasks meanwhile. The rule's point is ignored: an
+    /// arrival is a poll of a task that waits at the line or was spawned there, or an operation that is awaited there.
+    PreemptTask {
+        /// As that of [`Effect::Preempt`].
+        rank: Option<u64>,
+        /// Whether the test's own future and the tasks of a `LocalSet` are reordered too, and not only tasks that could
+        /// run on different threads.
+        with_test: bool,
+    },
+    /// As [`Effect::Pause`], for a spawned task of tokio.
+    PauseTask,
 }
 
 /// A rule with its effect.
@@ -147,7 +158,11 @@ pub struct Injection {
 impl Injection {
     /// Whether it changes only the order of tasks, and spends no time.
     pub fn is_preemption(&self) -> bool {
-        matches!(self.effect, Effect::Preempt { .. })
+        matches!(self.effect, Effect::Preempt { .. } | Effect::PreemptTask { .. })
+    }
+
+    pub(crate) fn is_pause(&self) -> bool {
+        matches!(self.effect, Effect::Pause | Effect::Stall | Effect::PauseTask)
     }
 
     pub(crate) fn is_choice(&self) -> bool {
@@ -165,7 +180,6 @@ impl Injection {
     }
 
     /// An effect that ignores the point, at every arrival.
-    #[cfg(feature = "cli")]
     pub(crate) fn everywhere(effect: Effect) -> Injection {
         Injection { rule: Rule { point: Point::Sync, ..Rule::default() }, effect }
     }
@@ -183,6 +197,8 @@ impl fmt::Display for Injection {
         let (at, duration) = (self.rule.at.as_deref().unwrap_or("any line"), duration::format(self.rule.duration_ns));
         match self.effect {
             Effect::Pause => write!(f, "the task at {at} pauses for {duration}{conditions}"),
+            Effect::PauseTask => write!(f, "the async task at {at} pauses for {duration}{conditions}"),
+            Effect::PreemptTask { .. } => write!(f, "other tasks overtake the async task at {at}{conditions}"),
             Effect::Stall => write!(f, "the whole process stalls for {duration} at {at}{conditions}"),
             Effect::Choose { kind, salt } => write!(f, "{} at {at} is drawn from {salt}{conditions}", kind.subject()),
             Effect::Delay | Effect::DelayTest => write!(f, "{subject} is delayed by {duration}{conditions}"),
@@ -212,6 +228,11 @@ pub fn encode_all(seed: u64, injections: &[Injection]) -> String {
             Effect::Preempt { rank } => text += &format!("\teffect=preempt\trank={}", rank.unwrap_or(0)),
             Effect::Network(fault) => text += &format!("\teffect={}", fault.name()),
             Effect::Pause => text += "\teffect=pause",
+            Effect::PreemptTask { rank, with_test } => {
+                let name = if *with_test { "preempt-any-task" } else { "preempt-task" };
+                text += &format!("\teffect={name}\trank={}", rank.unwrap_or(0));
+            }
+            Effect::PauseTask => text += "\teffect=pause-task",
             Effect::Stall => text += "\teffect=stall",
             Effect::Choose { kind, salt } => text += &format!("\teffect=choose\tkind={}\tsalt={salt}", kind.name()),
         }
@@ -263,6 +284,11 @@ pub fn fired(trace: &Trace) -> Vec<Fired> {
     let fired = |event: Event<'_>| {
         let (point, effect) = match (event.field("point"), event.field("own")) {
             _ if event.kind() == Some(Kind::Log) => (Point::Sync.name(), choices::recorded(event)?),
+            (Some(_), _) if event.field("async") == Some(true) => (Point::Sync.name(), Effect::PauseTask),
+            (None, _) if event.field("async") == Some(true) => {
+                let with_test = event.field("with_test") == Some(true);
+                (Point::Sync.name(), Effect::PreemptTask { rank: event.field("rank"), with_test })
+            }
             _ if event.field("what") == Some("pause") => (Point::Sync.name(), Effect::Pause),
             _ if event.field("what") == Some("stall") => (Point::Sync.name(), Effect::Stall),
             (Some(point), Some(true)) => (point, Effect::DelayTest),

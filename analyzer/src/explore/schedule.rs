@@ -16,7 +16,7 @@ pub use super::source::{Anchor, Sources};
 
 /// Version 2 added preemptions, network faults, and delays of a test's own goroutine. Version 3 added `[failure]`.
 /// Version 4 added pauses, choices, the other tests of a failure, and schedules that are only a seed. Version 5
-/// added the date.
+/// added the date, and async tasks.
 const VERSION: u64 = 5;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
@@ -211,7 +211,9 @@ impl Schedule {
             let ns = rule.duration_ns;
             let duration = if ns % 1_000_000 == 0 { format!("{}ms", ns / 1_000_000) } else { format!("{ns}ns") };
             let last = match effect {
-                Effect::Preempt { rank } => ("rank", Some(rank.map_or(quote(RANDOM), |rank| rank.to_string()))),
+                Effect::Preempt { rank } | Effect::PreemptTask { rank, .. } => {
+                    ("rank", Some(rank.map_or(quote(RANDOM), |rank| rank.to_string())))
+                }
                 Effect::Network(fault) => ("kind", Some(quote(fault.name()))),
                 Effect::Choose { kind, .. } => ("kind", Some(quote(kind.name()))),
                 _ => ("duration", Some(quote(&duration))),
@@ -234,8 +236,7 @@ impl Schedule {
                 ("nth", number(rule.nth)),
                 ("per_million", number(rule.per_million)),
                 ("limit", number(rule.limit)),
-                ("task", (*effect == Effect::DelayTest).then(|| quote("test"))),
-                ("task", (*effect == Effect::Stall).then(|| quote("all"))),
+                ("task", task(*effect).map(quote)),
                 ("salt", number(salt)),
                 ("duration", (is_fault && ns > 0).then(|| quote(&duration))),
                 last,
@@ -260,10 +261,10 @@ impl Schedule {
 /// Where the entries with this effect stand in a file, and so in the plan of its replay.
 pub(crate) fn position(injection: &Injection) -> usize {
     match injection.effect {
-        Effect::Preempt { .. } => 0,
+        Effect::Preempt { .. } | Effect::PreemptTask { .. } => 0,
         Effect::Delay | Effect::DelayTest => 1,
         Effect::Network(_) => 2,
-        Effect::Pause | Effect::Stall => 3,
+        Effect::Pause | Effect::Stall | Effect::PauseTask => 3,
         Effect::Choose { .. } => 4,
     }
 }
@@ -277,6 +278,18 @@ fn first_version(effect: Effect) -> u64 {
         Effect::Delay => 1,
         Effect::DelayTest | Effect::Preempt { .. } | Effect::Network(_) => 2,
         Effect::Pause | Effect::Stall | Effect::Choose { .. } => 4,
+        Effect::PreemptTask { .. } | Effect::PauseTask => 5,
+    }
+}
+
+/// The value of the key `task`.
+fn task(effect: Effect) -> Option<&'static str> {
+    match effect {
+        Effect::DelayTest => Some("test"),
+        Effect::Stall => Some("all"),
+        Effect::PauseTask | Effect::PreemptTask { with_test: false, .. } => Some("spawned"),
+        Effect::PreemptTask { with_test: true, .. } => Some("async"),
+        _ => None,
     }
 }
 

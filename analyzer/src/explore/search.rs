@@ -115,6 +115,7 @@ impl Search {
         let plan = match position % 8 {
             _ if position == 0 => Vec::new(),
             1 if has_pauses => [order::sample(), vec![Injection::census()]].concat(),
+            6 if position % 16 == 14 => order::sample_with_test(),
             1 | 3 | 6 => order::sample(),
             7 if !pauses.is_empty() => [order::sample(), pauses].concat(),
             _ if !pauses.is_empty() => pauses,

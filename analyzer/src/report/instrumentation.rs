@@ -43,8 +43,12 @@ const TIMING: &[&str] = &[
 /// The key in the header of a trace that only the Rust simulator has written.
 pub const SCHEDULER_ONLY: &str = "scheduler_only";
 
-/// The detectors of locks and signals that such a trace can support. They report hangs.
-const OF_HANGS: &[&str] = &["deadlock-cycle", "lock-never-released", "lost-wakeup", "self-deadlock"];
+/// The key in the header that says which async tasks the Rust simulator could not reorder.
+pub(crate) const UNORDERED_TASKS: &str = "unordered_tasks";
+
+/// The detectors of locks and signals that such a trace can support. Most report hangs.
+const OF_HANGS: &[&str] =
+    &["lock-held-across-await", "deadlock-cycle", "lock-never-released", "lost-wakeup", "self-deadlock"];
 
 /// Runs `check` without the detectors whose input is known to be wrong, and adds the recorded gaps.
 pub(super) fn complete(
@@ -69,7 +73,8 @@ pub(super) fn complete(
         let why = "liveness and slowness, in a run with injected delays".into();
         gaps.push(GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() });
     }
-    if trace.sources().iter().all(|source| source.header.meta(SCHEDULER_ONLY).is_some()) && !trace.is_empty() {
+    let is_scheduler_only = trace.sources().iter().all(|source| source.header.meta(SCHEDULER_ONLY).is_some());
+    if is_scheduler_only && !trace.is_empty() {
         let is_skipped = |it: &&Detector| matches!(it.family(), "locks" | "signaling") && !OF_HANGS.contains(&it.name);
         options.skip.extend(DETECTORS.iter().filter(is_skipped).map(|detector| detector.name.to_owned()));
         if trace.count_of(&[Kind::LockAcquire]) > 0 {
@@ -78,6 +83,8 @@ pub(super) fn complete(
         }
     }
     let mut report = check(&options)?;
+    // The user cannot add fields to the scheduler's events.
+    report.gaps.retain(|gap| !(is_scheduler_only && gap.advice.starts_with("record `")));
     if trace.sources().iter().any(|source| source.is_go()) {
         // Advice to add Rust macros does not apply.
         report.gaps.iter_mut().filter(|gap| gap.advice.contains('!')).for_each(|gap| gap.advice = "");

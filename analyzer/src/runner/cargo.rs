@@ -6,14 +6,15 @@
 pub(crate) mod command;
 mod events;
 mod functions;
+mod nextest;
 mod output;
 pub(crate) mod process;
 #[path = "../../scheduler/protocol.rs"]
 #[rustfmt::skip]
 mod protocol;
+mod source;
 pub(crate) mod suite;
 mod symbols;
-mod test_code;
 mod toolchain;
 mod unused;
 mod workspace;

@@ -39,10 +39,3 @@ pub(super) fn restrict(path: &Path) {
         let _ = fs::set_permissions(path, fs::Permissions::from_mode(metadata.permissions().mode() & 0o700));
     }
 }
-
-/// Lets the owner execute a script.
-#[cfg_attr(not(unix), expect(unused_variables))]
-pub(super) fn make_executable(path: &Path) {
-    #[cfg(unix)]
-    let _ = fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o700));
-}

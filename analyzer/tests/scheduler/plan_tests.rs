@@ -17,7 +17,7 @@ impl Interpreter for Plan {
         assert_eq!(["cluster", "peer", "inc"].map(|key| keys[key]), ["", "", "0"]);
         let point = POINTS.iter().position(|name| *name == keys["point"]).expect("a point of the scheduler");
         let point = [Point::Lock, Point::Channel, Point::Sync, Point::Start][point];
-        let arrival = Arrival { thread: 0, test: hash(keys["test"]), line: hash(keys["at"]) };
+        let arrival = Arrival { thread: 0, test: hash(keys["test"]), line: hash(keys["at"]), is_pinned: false };
         let injection = match keys["effect"] {
             "" => self.delay(arrival, point),
             "preempt" => self.preempt(arrival, point),
@@ -29,7 +29,7 @@ impl Interpreter for Plan {
 }
 
 fn at(line: &str) -> Arrival {
-    Arrival { thread: 0, test: hash("t"), line: hash(line) }
+    Arrival { thread: 0, test: hash("t"), line: hash(line), is_pinned: false }
 }
 
 /// A plan of rules whose fields are separated by spaces.
@@ -104,4 +104,14 @@ fn reports_of_choices_and_readings_are_bounded() {
     assert_eq!((0..300).filter(|_| plan.choose(at("a:1"), Choice::Random).unwrap().is_reported).count(), 256);
     assert!((0..300).filter_map(|_| plan.read_clock(at("a:1"))).eq((1..=64).chain([128, 256])));
     assert_eq!(Plan::default().read_clock(at("a:1")), None);
+}
+
+#[test]
+fn only_a_rule_for_any_task_holds_one_that_is_pinned() {
+    let pinned = Arrival { is_pinned: true, ..at("a:1") };
+    let mut spawned = plan(1, &["for=0 effect=preempt-task rank=3", "for=7 effect=pause-task"]);
+    assert!(spawned.preempt_task(pinned).is_none() && spawned.pause_task(pinned).injection.is_none());
+    assert_eq!(spawned.preempt_task(at("a:1")).map(|it| (it.nth, it.amount, it.with_test)), Some((2, 3, false)));
+    assert!(spawned.preempt(at("a:1"), Point::Sync).is_none() && spawned.pause(at("a:1")).injection.is_none());
+    assert!(plan(1, &["for=0 effect=preempt-any-task rank=0"]).preempt_task(pinned).is_some_and(|it| it.with_test));
 }

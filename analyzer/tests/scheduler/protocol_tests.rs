@@ -21,6 +21,9 @@ fn places_are_read_back() {
             purpose: any(&mut random, Purpose::from_number),
             is_tokio_seed: random.next() & 1 == 0,
             is_in_test: random.next() & 1 == 0,
+            is_await: random.next() & 1 == 0,
+            is_drop: random.next() & 1 == 0,
+            is_logging: random.next() & 1 == 0,
             is_quiet: random.next() & 1 == 0,
             is_tracked: random.next() & 1 == 0,
         };
@@ -37,7 +40,7 @@ fn records_are_read_back() {
         let origin = Origin { caller, callee, operation, is_tracked: random.next() & 1 == 0 };
         let [stamp, values @ ..] = [(); 4].map(|()| random.next());
         let test = random.within(0..MAX_TESTS as u64) as u16;
-        let record = Record { stamp, kind, thread, test, tasks: [own, task], origin, values };
+        let record = Record { stamp, kind, thread, task: !task, test, tasks: [own, task], origin, values };
         assert_eq!(Record::decode(record.encode()), Some(record));
     }
 }
@@ -62,6 +65,9 @@ fn a_stack_has_the_outer_line_and_the_outermost_operation() {
         purpose: Purpose::Reading,
         is_tokio_seed: true,
         is_in_test: false,
+        is_await: false,
+        is_drop: true,
+        is_logging: true,
         is_quiet: true,
         is_tracked: true,
     };

@@ -9,7 +9,7 @@ fn drain(queue: &mut Queue) -> Vec<(&'static str, ThreadId, u64)> {
     Vec::from_iter(std::iter::from_fn(|| match queue.next() {
         Next::Run(thread) => Some(("run", thread, queue.now)),
         Next::Fire(Timer::Thread(thread)) => Some(("fire", thread, queue.now)),
-        Next::Fire(Timer::Descriptor(_)) => panic!("no test sets such a timer"),
+        Next::Fire(_) => panic!("no test sets such a timer"),
         Next::Nothing => None,
     }))
 }
@@ -121,4 +121,13 @@ fn no_thread_is_lost_no_timer_is_early_and_the_clock_never_goes_back() {
         order.sort_by_key(|it| it.1);
         assert!(order.iter().map(|it| it.1).eq(0..20), "seed {seed}");
     }
+}
+
+#[test]
+fn a_task_that_is_held_back_is_no_reason_to_preempt_a_thread() {
+    let mut queue = Queue::new(1);
+    queue.preempt(crate::protocol::TASK | 1, 5);
+    assert!(!queue.would_overtake(9) && queue.preempted().next().is_none());
+    assert!(queue.would_overtake_task(9, false) && !queue.would_overtake_task(2, false));
+    assert!(queue.would_overtake_task(2, true));
 }

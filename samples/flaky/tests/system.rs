@@ -165,3 +165,86 @@ fn sleeping_takes_no_cpu_time() {
     // SAFETY: the buffer is a `timespec`.
     assert_eq!((unsafe { clock_gettime(THREAD_CPU, &mut time) }, time[0]), (0, 0));
 }
+
+#[test]
+fn a_wildcard_address_overlaps_loopback() {
+    let first = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = first.local_addr().unwrap().port();
+    assert_eq!(TcpListener::bind(("0.0.0.0", port)).unwrap_err().kind(), ErrorKind::AddrInUse);
+    drop(first);
+    let _any = TcpListener::bind(("0.0.0.0", port)).unwrap();
+    assert_eq!(TcpListener::bind(("127.0.0.1", port)).unwrap_err().kind(), ErrorKind::AddrInUse);
+}
+
+#[test]
+fn small_writes_arrive_before_the_end_of_the_stream() {
+    let (mut client, mut server) = connection();
+    (0..3000_u32).for_each(|number| client.write_all(&number.to_be_bytes()).unwrap());
+    client.shutdown(Shutdown::Write).unwrap();
+    let mut all = Vec::new();
+    server.read_to_end(&mut all).unwrap();
+    assert_eq!(all, Vec::from_iter((0..3000_u32).flat_map(u32::to_be_bytes)));
+}
+
+#[test]
+fn many_datagrams_wait_for_their_receiver() {
+    let [sender, receiver] = [(); 2].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
+    (0..50).for_each(|number| _ = sender.send_to(&[number], receiver.local_addr().unwrap()).unwrap());
+    let mut buffer = [0; 2];
+    (0..50).for_each(|number| assert_eq!((receiver.recv(&mut buffer).unwrap(), buffer[0]), (1, number)));
+}
+
+#[test]
+fn shutting_down_ends_only_the_own_side() {
+    let (mut client, server) = connection();
+    server.shutdown(Shutdown::Read).unwrap();
+    (0..4).for_each(|_| client.write_all(b"ignored").unwrap());
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let same = TcpStream::from(std::os::fd::OwnedFd::from(listener.try_clone().unwrap()));
+    let accepting = spawn(move || listener.accept().unwrap_err().kind());
+    same.shutdown(Shutdown::Both).unwrap();
+    assert_eq!(accepting.join().unwrap(), ErrorKind::InvalidInput);
+}
+
+#[test]
+fn removing_a_file_modifies_its_directory() {
+    let directory = temporary("entries");
+    std::fs::create_dir_all(directory.join("inner")).unwrap();
+    let before = directory.metadata().unwrap().modified().unwrap();
+    sleep(SHORT);
+    std::fs::remove_dir(directory.join("inner")).unwrap();
+    assert!(directory.metadata().unwrap().modified().unwrap() > before);
+    std::fs::remove_dir(directory).unwrap();
+}
+
+#[test]
+fn a_thread_of_c_has_its_real_id() {
+    unsafe extern "C" {
+        safe fn gettid() -> i32;
+        fn thrd_create(thread: &mut usize, run: extern "C" fn(usize) -> i32, argument: usize) -> i32;
+        fn thrd_join(thread: usize, result: &mut i32) -> i32;
+    }
+    extern "C" fn run(_: usize) -> i32 {
+        sleep(SHORT);
+        std::fs::exists(format!("/proc/self/task/{}", gettid())).unwrap().into()
+    }
+    let (mut thread, mut result, start) = (0, 0, Instant::now());
+    // SAFETY: the thread is joined once.
+    assert_eq!(unsafe { [thrd_create(&mut thread, run, 0), thrd_join(thread, &mut result)] }, [0, 0]);
+    assert!(result == 1 && start.elapsed() >= SHORT);
+}
+
+#[test]
+fn the_vdso_has_the_same_clock() {
+    type Clock = extern "C" fn(i32, &mut [u64; 2]) -> i32;
+    unsafe extern "C" {
+        fn dlopen(name: *const std::ffi::c_char, flags: i32) -> usize;
+        fn dlsym(library: usize, name: *const std::ffi::c_char) -> Option<Clock>;
+    }
+    let name = if cfg!(target_arch = "aarch64") { c"__kernel_clock_gettime" } else { c"__vdso_clock_gettime" };
+    // SAFETY: the function has this type.
+    let read = unsafe { dlsym(dlopen(c"linux-vdso.so.1".as_ptr(), 1), name.as_ptr()) }.unwrap();
+    let mut time = [0; 2];
+    assert_eq!(read(0, &mut time), 0);
+    assert!(SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs().abs_diff(time[0]) < 60);
+}

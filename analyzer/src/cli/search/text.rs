@@ -10,6 +10,7 @@ use peerscope_analyzer::report::twin::CauseKind;
 use super::summary::{Found, Kept, Summary, Test};
 use crate::engine::Verdict;
 use crate::engine::suite::test::TestResult;
+use crate::explore::fairness::Doubt;
 
 /// Further failures get their first lines and their replay, which prints the rest.
 const MAX_STORIES: usize = 5;
@@ -155,10 +156,16 @@ impl Report<'_> {
             tests().filter_map(|test| Some(with_replay(test, test.differences.first()?))),
         )?;
         let is_shuffled = |run: &Kept| run.verdict.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::OtherTest);
-        for (label, wanted) in [("fails only when shuffled", true), ("fails only with delays", false)] {
+        let labels = ["fails only when shuffled", "fails only with reordered tasks", "fails only with delays"];
+        let label_of = |run: &Kept| match &run.verdict.provocation.doubt {
+            _ if is_shuffled(run) => labels[0],
+            Some(doubt) if *doubt == Doubt::OneThread.to_string() => labels[1],
+            _ => labels[2],
+        };
+        for label in labels {
             let first = |test: &'_ Test| {
                 let run =
-                    test.excused.iter().find(|run| is_shuffled(run) == wanted).filter(|_| test.failures.is_empty())?;
+                    test.excused.iter().find(|run| label_of(run) == label).filter(|_| test.failures.is_empty())?;
                 let why = run.verdict.deciding.as_ref().map(|it| Escaped(clip(&it.text, 300)).to_string());
                 Some(why.map_or_else(|| with_replay(test, run), |why| format!("{}: {why}", self.name(test))))
             };

@@ -12,7 +12,11 @@ pub(crate) const WHY: &str = "lock orders, and other risky uses of locks and wai
 pub(crate) const ADVICE: &str = "use the locks of the peerscope crate to check them";
 
 /// Replaces the findings that such events cannot support with a gap.
-pub(crate) fn apply(trace: &Trace, outcome: &mut Outcome) {
+pub(crate) fn apply(trace: &Trace, detector: &str, outcome: &mut Outcome) {
+    // This one needs only a hold, and the poll that ends during it.
+    if detector == "lock-held-across-await" {
+        return;
+    }
     let is_inferred = |finding: &Finding| {
         finding.witnesses.iter().any(|witness| trace.event(witness.event).field("scheduler") == Some(true))
     };

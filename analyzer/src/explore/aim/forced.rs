@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{Aim, Seen, at_every_point};
+use super::{Aim, Entry, Seen};
 use crate::explore::choices::{self, Choice};
-use crate::explore::order;
+use crate::explore::order::{self, at_every_point};
 use crate::explore::plan::{Effect, Injection, Point, Rule};
 use crate::explore::steering::Random;
 
@@ -18,11 +18,14 @@ fn rule(at: &str) -> Rule {
     Rule { at: Some(at.into()), point: Point::Sync, ..Rule::default() }
 }
 
-fn pause(at: &str, duration_ns: u64, nth: u64) -> Vec<Injection> {
-    vec![Injection { rule: Rule { duration_ns, nth: Some(nth), ..rule(at) }, effect: Effect::Pause }]
-}
-
 impl Aim {
+    /// If the failure has held up an async task, this does too. Pausing its thread would pause the other tasks.
+    fn pause(&self, at: &str, duration_ns: u64, nth: u64) -> Vec<Injection> {
+        let is_async = |it: &Entry| matches!(it.injection.effect, Effect::PreemptTask { .. } | Effect::PauseTask);
+        let effect = if self.entries.iter().any(is_async) { Effect::PauseTask } else { Effect::Pause };
+        vec![Injection { rule: Rule { duration_ns, nth: Some(nth), ..rule(at) }, effect }]
+    }
+
     /// Some directed runs force the choice of the failure at every arrival, so that a bounded retry loses every round.
     /// Others hold up one arrival for so long that any wait which the change has added runs out.
     pub(super) fn forced(&self, random: &mut Random, seen: &Seen) -> Option<Vec<Injection>> {
@@ -46,10 +49,10 @@ impl Aim {
             0 => lines.iter().flat_map(|at| at_every_point(&rule(at), Effect::Preempt { rank: None })).collect(),
             1 => (1..=ARRIVALS_IN_TURNS).flat_map(turn).collect(),
             2 => at_every_point(&rule(line), order::LAST),
-            3 if pause_ns > 0 => pause(line, pause_ns, nth),
+            3 if pause_ns > 0 => self.pause(line, pause_ns, nth),
             4 => {
                 let wait_ns = *random.pick(&self.added_waits(seen))?.1;
-                pause(line, wait_ns.saturating_mul(WAITS_OUTLASTED).clamp(1, MAX_PAUSE_NS), nth)
+                self.pause(line, wait_ns.saturating_mul(WAITS_OUTLASTED).clamp(1, MAX_PAUSE_NS), nth)
             }
             _ => return None,
         })
@@ -61,9 +64,9 @@ impl Aim {
         let late = self
             .exact()
             .into_iter()
-            .find(|it| it.is_preemption() || matches!(it.effect, Effect::Pause | Effect::Delay))?;
+            .find(|it| it.is_preemption() || matches!(it.effect, Effect::Pause | Effect::PauseTask | Effect::Delay))?;
         let at = late.rule.at?;
-        let plan = pause(&at, MAX_PAUSE_NS, late.rule.nth.unwrap_or(1));
+        let plan = self.pause(&at, MAX_PAUSE_NS, late.rule.nth.unwrap_or(1));
         Some((at, plan))
     }
 }

@@ -134,8 +134,11 @@ fn parse_effect(keys: &mut Keys<'_>, table: &str) -> Result<Result<(Point, Effec
         return Ok(fault.ok_or("kind").and_then(|fault| Ok((Point::Request, Effect::Network(fault), ns?))));
     }
     if table == "pause" {
-        let stall = keys.take("task", "\"all\"", |value| (value.as_str()? == "all").then_some(Effect::Stall))?;
-        return Ok(duration(keys)?.map(|ns| (Point::Sync, stall.unwrap_or(Effect::Pause), ns)));
+        let effect = keys.take("task", "\"all\" or \"spawned\"", |value| match value.as_str()? {
+            "all" => Some(Effect::Stall),
+            name => (name == "spawned").then_some(Effect::PauseTask),
+        })?;
+        return Ok(duration(keys)?.map(|ns| (Point::Sync, effect.unwrap_or(Effect::Pause), ns)));
     }
     if table == "choice" {
         let kinds = Choice::ALL.map(|(_, name, _)| name).join(", ");
@@ -149,6 +152,10 @@ fn parse_effect(keys: &mut Keys<'_>, table: &str) -> Result<Result<(Point, Effec
         let rank = keys.take("rank", &format!("an integer from 1 to {MAX_RANK}, or \"{RANDOM}\""), |value| {
             if value.as_str() == Some(RANDOM) { Some(None) } else { integer(value, &(1..=MAX_RANK)).map(Some) }
         })?;
+        let tasks = |value: &DeValue<'_>| ["spawned", "async"].iter().position(|name| value.as_str() == Some(name));
+        if let Some(with_test) = keys.take("task", "\"spawned\" or \"async\"", tasks)?.map(|position| position == 1) {
+            return Ok(rank.map(|rank| (Point::Sync, Effect::PreemptTask { rank, with_test }, 0)).ok_or("rank"));
+        }
         rank.map(|rank| (Effect::Preempt { rank }, 0)).ok_or("rank")
     } else {
         let effect = keys.take("task", "\"test\"", |value| (value.as_str()? == "test").then_some(Effect::DelayTest))?;

@@ -162,7 +162,10 @@ proptest! {
         let write = Rule { point: Point::Request, duration_ns, ..rule.clone() };
         let fault = Injection { rule: write, effect: Effect::Network(fault) };
         let preemption = Injection { rule: Rule { duration_ns: 0, ..rule.clone() }, effect: Effect::Preempt { rank } };
-        let schedule = Schedule::of(1, true, &[fault, Injection { rule, effect: Effect::DelayTest }, preemption], &|_| None);
+        let of_task = |duration_ns, effect| Injection { rule: Rule { point: Point::Sync, duration_ns, ..rule.clone() }, effect };
+        let mut all = Vec::from([true, false].map(|with_test| of_task(0, Effect::PreemptTask { rank, with_test })));
+        all.extend([of_task(rule.duration_ns, Effect::PauseTask), fault, Injection { rule, effect: Effect::DelayTest }, preemption]);
+        let schedule = Schedule::of(1, true, &all, &|_| None);
         prop_assert_eq!(Schedule::parse(&schedule.to_text()), Ok(schedule));
     }
 

@@ -3,6 +3,8 @@
 //! If the program records itself, the primitives of the `peerscope` crate have their own events. These add the others.
 
 mod injections;
+mod printed;
+mod tasks;
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -47,6 +49,7 @@ pub(super) enum Blame {
     All,
 }
 
+/// A thread, or a task of tokio.
 #[derive(Default)]
 struct Thread {
     id: u64,
@@ -67,11 +70,13 @@ struct Thread {
     preemption: usize,
     /// The message of a panic after which it has not waited again.
     panic: Option<String>,
+    polls: tasks::Polls,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Object {
     Lock(u64),
+    AsyncLock(u64),
     Condition(u64),
     /// Whatever a thread waits for in a function.
     Call(u32, String),
@@ -79,6 +84,8 @@ enum Object {
 
 pub(super) struct Translator<'a> {
     pub(super) events: Vec<Event>,
+    /// The lines of the servers whose connections have had a write.
+    pub(super) servers: Vec<String>,
     symbols: &'a Symbols,
     /// The messages for the records of panics.
     panics: &'a [Panic],
@@ -92,6 +99,8 @@ pub(super) struct Translator<'a> {
     counts: HashMap<u64, u64>,
     /// By lock and thread.
     holds: BTreeMap<(u64, u32), Vec<Hold>>,
+    /// The start of a line that a logger prints.
+    text: Vec<u8>,
     /// The record that is being translated.
     record: Record,
 }
@@ -126,13 +135,20 @@ impl<'a> Translator<'a> {
         for join in records.iter().filter(|it| it.kind == Kind::Block && it.values[0] == Awaited::Thread as u64) {
             threads.entry(join.values[1] as u32).and_modify(|joined| joined.is_idle = false);
         }
+        // A thread that never ran has no records, but has a number.
+        let spawns = |kind| records.iter().filter(move |it| it.kind == kind);
+        let last = spawns(Kind::Spawn).map(|it| it.values[0]).chain(threads.keys().map(|it| u64::from(*it))).max();
+        for (spawn, id) in spawns(Kind::TaskSpawn).zip(first + last.unwrap_or(0) + 1..) {
+            threads.insert(spawn.values[0] as u32, Thread { id, ..Thread::default() });
+        }
         for (thread, name) in leaders {
             let leader = threads.entry(*thread).or_default();
             (leader.name, leader.is_idle, leader.is_leader) = (Some((*name).into()), false, true);
         }
-        let (events, objects, counts, holds, record) = Default::default();
+        let (events, servers, objects, counts, holds, text, record) = Default::default();
         Translator {
             events,
+            servers,
             symbols,
             panics,
             blames: Vec::new(),
@@ -142,6 +158,7 @@ impl<'a> Translator<'a> {
             objects,
             counts,
             holds,
+            text,
             record,
         }
     }
@@ -155,8 +172,13 @@ impl<'a> Translator<'a> {
         self.threads.values().map(|thread| thread.id)
     }
 
+    /// The key of the task that the record concerns, or else of its thread.
+    fn actor(&self) -> u32 {
+        if self.record.task == 0 { self.record.thread } else { self.record.task }
+    }
+
     fn me(&mut self) -> &mut Thread {
-        self.threads.entry(self.record.thread).or_default()
+        self.threads.entry(self.actor()).or_default()
     }
 
     /// The task that the record's thread is running.
@@ -190,10 +212,11 @@ impl<'a> Translator<'a> {
         }
         let id = self.objects.len() as u64 + if self.has_recorder { FIRST_BESIDE_RECORDER } else { 1 };
         match &object {
-            Object::Lock(_) => {
+            Object::Lock(_) | Object::AsyncLock(_) => {
                 let is_rw = self.callee(self.record.origin).is_some_and(|callee| callee.starts_with("RwLock"));
                 let name = if is_rw { "RwLock" } else { "Mutex" };
-                self.emit("lock.new", [("lock", some(id)), ("name", some(name)), ("rw", is_rw.then(|| true.into()))]);
+                let (rw, awaited) = (is_rw.then(|| true.into()), some(matches!(object, Object::AsyncLock(_))));
+                self.emit("lock.new", [("lock", some(id)), ("name", some(name)), ("rw", rw), ("awaited", awaited)]);
             }
             Object::Condition(_) => self.emit("cond.new", [("cond", some(id)), ("name", some("Condvar"))]),
             Object::Call(_, name) => self.emit("cond.new", [("cond", some(id)), ("name", some(format!("{name}()")))]),
@@ -214,10 +237,21 @@ impl<'a> Translator<'a> {
             Kind::Preempt | Kind::Delay | Kind::Pause | Kind::Stall => self.inject(),
             Kind::Choose => self.choose(),
             Kind::Arrive => self.arrive(a as usize, b),
+            Kind::Fault => self.disturb(),
+            Kind::Stream => self.servers.extend(self.symbols.src(record.origin).map(|src| src.to_string())),
+            Kind::Conflict => self.conflict(Origin { caller: a as u32, callee: b as u32, ..Origin::default() }),
+            Kind::Text => self.text.extend(record.values.into_iter().flat_map(u64::to_le_bytes)),
+            Kind::Print => self.print(a as usize),
+            Kind::TaskSpawn => self.spawn_task(a as u32),
+            Kind::Poll => self.poll(),
+            Kind::Pend => self.pend(Awaited::from_number(a), b),
+            Kind::TaskEnd => self.end_task(a),
+            Kind::TaskWake => self.wake_task(a as u32, b == 1, c == 1),
+            Kind::TaskJoin => self.join_task(a as u32),
             Kind::Reading => self.read_clock(a),
             Kind::Overtake => self.overtake(a as u32, b == 1, c as u32),
             Kind::Caller => self.add_caller(a as u32),
-            Kind::Release => self.release(a),
+            Kind::Release => self.release(a, b == 1),
             Kind::Resume => self.resume(a == 1),
             Kind::Wake => self.wake(a as u32),
             Kind::Truncate => self.truncate(),
@@ -250,12 +284,15 @@ impl<'a> Translator<'a> {
     }
 
     fn acquire(&mut self, address: u64, is_shared: bool, has_failed: bool) {
-        let (lock, mode) = (self.object(Object::Lock(address)), if is_shared { "shared" } else { "exclusive" });
+        let is_async = matches!(self.record.origin.operation, Operation::AsyncLock | Operation::AsyncRead);
+        let lock = self.object(if is_async { Object::AsyncLock(address) } else { Object::Lock(address) });
+        let mode = if is_shared { "shared" } else { "exclusive" };
+        self.me().polls.lock.take_if(|awaited| *awaited == lock);
         let has_waited = self.me().wait.take().is_some();
         let (mut seq, mut outcome) = (None, Some(if has_waited { "timeout" } else { "busy" }));
         if !has_failed {
             let hold = (self.task(), mode, self.count(lock));
-            self.holds.entry((lock, self.record.thread)).or_default().push(hold);
+            self.holds.entry((lock, self.holder(is_async))).or_default().push(hold);
             (seq, outcome) = (some(hold.2), None);
         }
         // An attempt cannot wait forever, which matters for deadlocks.
@@ -268,16 +305,23 @@ impl<'a> Translator<'a> {
         );
     }
 
-    fn release(&mut self, address: u64) {
-        let Some(lock) = self.objects.get(&Object::Lock(address)).copied() else { return };
-        let Some((task, mode, seq)) = self.holds.get_mut(&(lock, self.record.thread)).and_then(Vec::pop) else {
+    /// The scheduler knows only the thread that holds a blocking lock.
+    fn holder(&self, is_async: bool) -> u32 {
+        if is_async { self.actor() } else { self.record.thread }
+    }
+
+    fn release(&mut self, address: u64, is_async: bool) {
+        let object = if is_async { Object::AsyncLock(address) } else { Object::Lock(address) };
+        let Some(lock) = self.objects.get(&object).copied() else { return };
+        let Some((task, mode, seq)) = self.holds.get_mut(&(lock, self.holder(is_async))).and_then(Vec::pop) else {
             return;
         };
         self.me().released = Some(lock);
         self.emit_inferred("lock.release", [("lock", some(lock)), ("mode", some(mode)), ("seq", some(seq))]);
         self.events.last_mut().into_iter().for_each(|event| event.task = Some(task));
         // Another thread can release the lock of one that is blocked. Any event ends a task's wait, so it begins again.
-        if let Thread { wait: Some(_), wait_event, .. } = *self.me() {
+        if let (Thread { wait: Some(_), wait_event, .. }, false) = (&*self.me(), is_async) {
+            let wait_event = *wait_event;
             self.events.push(Event { ts: self.record.stamp, ..self.events[wait_event].clone() });
         }
     }
@@ -285,7 +329,8 @@ impl<'a> Translator<'a> {
     fn block(&mut self, on: Awaited, object: u64, limit: Option<u64>) {
         let Record { thread, origin, tasks: [own, current], .. } = self.record;
         // An async task that blocks keeps its thread from running others.
-        let (limit, blocked) = (limit.map(Value::from), (own != current).then(|| u64::from(own).into()));
+        let blocked = (own != current).then_some(own.into()).or(self.id(thread).filter(|_| self.record.task != 0));
+        let (limit, blocked) = (limit.map(Value::from), blocked.map(Value::from));
         self.me().panic = None;
         let wait = match on {
             Awaited::Lock | Awaited::SharedLock => {
@@ -316,9 +361,7 @@ impl<'a> Translator<'a> {
                 let is_condition = origin.operation == Operation::Wait
                     && self.symbols.callee(origin).is_some_and(|path| path.starts_with("std::"));
                 let fallback = if on == Awaited::Futex { "futex" } else { "poll" };
-                // A hand-written future is suspended where it has cloned its waker.
-                let callee = self.callee(origin).map(|name| name.replace("Waker::clone", "Future::poll"));
-                let call = Object::Call(thread, callee.unwrap_or(fallback.into()));
+                let call = self.call(fallback);
                 let condition = self.object(if is_condition { Object::Condition(object) } else { call });
                 let lock = self.me().released.filter(|_| is_condition).map(Value::from);
                 self.emit_inferred(
@@ -332,6 +375,13 @@ impl<'a> Translator<'a> {
         self.me().wait_event = self.events.len() - 1;
     }
 
+    /// What the record's task waits for, by the function that it waits in.
+    fn call(&self, fallback: &str) -> Object {
+        // A hand-written future is suspended where it has cloned its waker.
+        let callee = self.callee(self.record.origin).map(|name| name.replace("Waker::clone", "Future::poll"));
+        Object::Call(self.actor(), callee.unwrap_or(fallback.into()))
+    }
+
     fn notify(&mut self, condition: u64, is_for_all: bool, waiters: u64) -> u64 {
         let seq = self.count(condition);
         let fields =
@@ -341,6 +391,8 @@ impl<'a> Translator<'a> {
     }
 
     fn wake(&mut self, thread: u32) {
+        // The thread may be blocked inside a task.
+        let thread = self.threads.get(&thread).and_then(|it| it.polls.current).unwrap_or(thread);
         let Some(Wait::Condition(condition, None)) = self.threads.get(&thread).and_then(|it| it.wait) else { return };
         let seq = match self.record.origin.operation {
             Operation::Notify => self.counts.get(&condition).copied(),
@@ -355,7 +407,10 @@ impl<'a> Translator<'a> {
             Some(Wait::Condition(condition, seq)) => {
                 // The timer of an async runtime can stand for any sleep or timeout of the program.
                 let is_library = has_timed_out
-                    && (self.record.origin.operation == Operation::Library || self.record.origin.caller == 0);
+                    && (matches!(
+                        self.record.origin.operation,
+                        Operation::Library | Operation::AsyncLock | Operation::AsyncRead
+                    ) || self.record.origin.caller == 0);
                 let (outcome, library) = (has_timed_out.then(|| "timeout".into()), is_library.then(|| true.into()));
                 let seq = seq.map(Value::from);
                 self.emit_inferred(
@@ -381,7 +436,7 @@ impl<'a> Translator<'a> {
         }
         for thread in self.threads.values_mut() {
             let cancelled = ("outcome", "cancelled".into());
-            let (kind, fields) = match thread.wait.take() {
+            let (kind, fields) = match thread.wait.take().or(thread.polls.lock.take().map(Wait::Lock)) {
                 Some(Wait::Lock(lock)) => ("lock.acquire", vec![("lock", lock.into()), cancelled]),
                 Some(Wait::Condition(condition, _)) => ("cond.wake", vec![("cond", condition.into()), cancelled]),
                 Some(Wait::Sleep) => ("sleep.end", vec![cancelled]),

@@ -6,7 +6,10 @@ use super::protocol::{Operation, Place, Purpose, WakerCall};
 const PLAIN: [&str; 7] = ["std", "core", "alloc", "test", "lock_api", "parking_lot", "parking_lot_core"];
 
 /// Code that a new line of logging calls, and bookkeeping that no bug depends on.
-const QUIET: [&str; 12] = [
+const QUIET: [&str; 15] = [
+    "std::thread::current::current_os_id",
+    "std::sys::thread::unix::current_os_id",
+    "tokio::peerscope::held::",
     "std::io::stdio::",
     "std::panicking::panic_count::",
     "std::sync::poison::Flag::",
@@ -49,9 +52,11 @@ pub(super) fn classify(path: &str) -> Place {
     let (owner, (kind, method)) =
         (path.split("::").next().unwrap_or(path), short(path).split_once("::").unwrap_or_default());
     let is_attempt = method.starts_with("try_");
-    let action = method.trim_start_matches("try_").split('_').next().unwrap_or(method);
+    let action = method.trim_start_matches("try_").trim_start_matches("blocking_").split('_').next().unwrap_or(method);
     let operation = match (kind, action) {
         _ if kind.ends_with("Sender") || kind.ends_with("Receiver") => Operation::Channel,
+        ("Mutex", "lock") | ("RwLock", "write") if path.starts_with("tokio::sync::") => Operation::AsyncLock,
+        ("RwLock", "read") if path.starts_with("tokio::sync::") => Operation::AsyncRead,
         // A function of C has no crate.
         _ if !PLAIN.contains(&owner) && path.contains("::") => Operation::Library,
         // A guard of `std` calls `RwLock::read_unlock` or `RwLock::write_unlock`.
@@ -80,7 +85,9 @@ pub(super) fn classify(path: &str) -> Place {
     };
     let is_quiet = QUIET.iter().any(|start| path.starts_with(start));
     let is_tokio_seed = owner == "tokio" && path.contains("::rand::");
-    Place { operation, waker, purpose, is_quiet, is_tokio_seed, is_tracked: owner == "peerscope", ..Place::default() }
+    let (is_tracked, is_logging) = (owner == "peerscope", matches!(owner, "log" | "tracing_core"));
+    let is_drop = path.starts_with("core::ptr::drop_");
+    Place { operation, waker, purpose, is_quiet, is_tokio_seed, is_tracked, is_drop, is_logging, ..Place::default() }
 }
 
 #[cfg(test)]
@@ -110,7 +117,8 @@ mod tests {
             ("std::sys::sync::rwlock::futex::RwLock::read_unlock", Operation::Plain),
             ("lock_api::rwlock::RwLock::read_recursive", Operation::Read),
             ("std::sync::poison::condvar::Condvar::wait_timeout", Operation::Wait),
-            ("tokio::sync::mutex::Mutex::lock", Operation::Library),
+            ("tokio::sync::mutex::Mutex::lock", Operation::AsyncLock),
+            ("tokio::loom::std::mutex::Mutex::lock", Operation::Library),
             ("crossbeam_channel::channel::Receiver::recv", Operation::Channel),
             ("core::ptr::drop_in_place", Operation::Plain),
             ("main", Operation::Plain),

@@ -13,7 +13,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::output::Output;
-use super::protocol::{self, HEADER_WORDS, Hang, Header, Kind, LOG_BYTES, MAX_RECORDS, Record};
+use super::protocol::{self, HEADER_WORDS, Hang, Header, Kind, LOG_BYTES, MAX_RECORDS, Record, Unordered};
 use super::suite::{Suite, Unit};
 use crate::parallel::lock;
 use crate::runner::os::{self, ProcessId};
@@ -27,6 +27,9 @@ const LOG: &str = "scheduler.log";
 /// The scheduler has lost control if the running thread sleeps in the kernel, or runs without a step, for this long.
 const MAX_BLOCKED: Duration = Duration::from_secs(2);
 const MAX_COMPUTING: Duration = Duration::from_secs(10);
+
+/// The number of the system call `read`. That of `write` follows it.
+const READ: u32 = if cfg!(target_arch = "aarch64") { 63 } else { 0 };
 
 /// The numbers of the processors that simulated processes of ours are using.
 static PROCESSORS: Mutex<Vec<u32>> = Mutex::new(Vec::new());
@@ -50,6 +53,7 @@ pub(super) struct Log {
     choices: u64,
     /// The position of the test whose thread ran last.
     running_test: usize,
+    unordered: Unordered,
 }
 
 impl Log {
@@ -228,7 +232,7 @@ impl<'s> Process<'s> {
             }
             let call = fs::read_to_string(thread.join("syscall")).unwrap_or_default();
             // It may be reading our answer, or using the terminal.
-            let expected = [(0, protocol::ANSWER_DESCRIPTOR), (0, 0), (1, 1), (1, 2)];
+            let expected = [(READ, protocol::ANSWER_DESCRIPTOR), (READ, 0), (READ + 1, 1), (READ + 1, 2)];
             let is_expected = expected.iter().any(|(number, file)| call.starts_with(&format!("{number} {file:#x} ")));
             let is_asleep = is_sleeping && !is_expected;
             asleep_since = asleep_since.or_else(|| Some(Instant::now())).filter(|_| is_asleep);
@@ -250,10 +254,11 @@ impl<'s> Process<'s> {
             slowed_ns: header[Header::Slowed as usize],
             choices: header[Header::Choices as usize],
             running_test: header[Header::RunningTest as usize] as usize,
+            unordered: Unordered::from_number(header[Header::Unordered as usize]).unwrap_or_default(),
         })
     }
 
-    /// How many threads the process has started, besides the test's own.
+    /// How many threads and async tasks the process has started, besides the test's own.
     pub(crate) fn threads(&self) -> u64 {
         let all = self.header().map_or(0, |(header, _)| header[Header::Threads as usize]);
         all.saturating_sub(1 + u64::from(self.unit.has_harness))
@@ -280,6 +285,10 @@ impl<'s> Process<'s> {
         let mut log = if self.seed.is_some() { self.read_log()? } else { Log::default() };
         let (output, symbols) =
             (Output::read(&self.directory, &self.own_threads()), &self.suite.binaries[self.unit.binary].symbols);
+        if output.scheduler_error.as_ref().is_some_and(|why| why.ends_with(protocol::NO_SECCOMP)) {
+            let remedy = "allow them, or use `peerscope soak` without --simulate";
+            return Err(io::Error::other(format!("cannot simulate Rust: {}; {remedy}", protocol::NO_SECCOMP)));
+        }
         let refusal = self.seed.and_then(|_| refusal::find(&log, end, &output, symbols));
         if let Some(cause) = refusal {
             return Ok(Ending::Refused(cause));

@@ -11,7 +11,7 @@ use std::{env, fs, io};
 use super::symbols::Symbols;
 use super::toolchain::{self, TARGET, Toolchain};
 use super::workspace::Workspace;
-use super::{command, unused};
+use super::{command, nextest, unused};
 use crate::report::verdicts::Verdict;
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::transcript::Transcript;
@@ -106,6 +106,11 @@ impl Suite {
             }
             unused.clear();
         };
+        let junit = nextest::junit_file(&command, &workspace.root).filter(|_| command::is_nextest(&command));
+        if junit.is_some_and(|file| fs::remove_file(file).is_ok()) {
+            observer
+                .note("nextest has no results for its JUnit file; `peerscope search --report junit=FILE` writes one");
+        }
         let doc_tests = DocTests::read(calls.path());
         let mut suite = Suite { root: workspace.root, doc_tests, ..Suite::default() };
         if !status.success() && suite.doc_tests.failed.is_empty() {
@@ -281,8 +286,10 @@ fn test_threads(commands: [&[OsString]; 2], variables: &[(OsString, OsString)]) 
 
 /// Whether a binary has Rust's test harness. Any other might run its tests when asked to list them.
 fn has_harness(binary: &Path) -> bool {
-    // Link-time optimization inlines the first, and keeps the module `test::formatters`.
-    ["test_main_static", "4test10formatters"].iter().any(|name| super::symbols::has_function(binary, name))
+    // Link-time optimization inlines these functions, and keeps the module `test::formatters`.
+    ["test_main_static", "test_main_env_args", "4test10formatters"]
+        .iter()
+        .any(|name| super::symbols::has_function(binary, name))
 }
 
 /// The name of a binary without Cargo's hash.

@@ -8,7 +8,7 @@ use addr2line::Loader;
 
 use super::functions;
 use super::protocol::{self, Origin, Place};
-use super::test_code::TestCode;
+use super::source::Source;
 use crate::parallel::lock;
 
 /// What is at one return address.
@@ -43,8 +43,10 @@ pub(crate) struct Symbols {
     /// The user's code is in the workspace, and not in its build directory.
     root: PathBuf,
     target: PathBuf,
+    /// The root without symbolic links, as debug information has it.
+    real_root: PathBuf,
     cache: Mutex<Cache>,
-    test_code: Mutex<TestCode>,
+    source: Mutex<Source>,
 }
 
 impl Symbols {
@@ -53,8 +55,9 @@ impl Symbols {
             binary: binary.into(),
             root: root.into(),
             target: target.into(),
+            real_root: root.canonicalize().unwrap_or(root.into()),
             cache: Mutex::default(),
-            test_code: Mutex::default(),
+            source: Mutex::default(),
         }
     }
 
@@ -98,7 +101,9 @@ impl Symbols {
             let in_library = frame.location.as_ref().and_then(|it| library_line(it.file?, it.line?));
             let location = frame.location.filter(|_| !place.is_tracked && !path.starts_with("peerscope_format::"));
             if let Some((src, column)) = location.and_then(|it| Some((self.own_line(it.file?, it.line?)?, it.column))) {
-                place = Place { line: protocol::hash(&src), column: column.unwrap_or(0) as u16, ..Place::default() };
+                let column = column.unwrap_or(0) as u16;
+                let is_await = lock(&self.source).is_await(&self.root, &src, column.into());
+                place = Place { line: protocol::hash(&src), column, is_await, ..Place::default() };
                 return Frame {
                     place: result.place.called_from(place),
                     src: Some(src.into()),
@@ -122,14 +127,14 @@ impl Symbols {
         std::iter::from_fn(|| frames.next().ok()?).find_map(|frame| {
             let (file, line) = frame.location.and_then(|it| it.file.zip(it.line))?;
             let src = self.own_line(file, line)?;
-            lock(&self.test_code).contains(&self.root, src.rsplit_once(':')?.0, line).then(|| src.into())
+            lock(&self.source).is_test(&self.root, &src).then(|| src.into())
         })
     }
 
     /// "file:line" as in the message of a panic, if the file is the user's.
     fn own_line(&self, file: &str, line: u32) -> Option<String> {
         // A path is relative if the build has remapped it.
-        let file = self.root.join(file);
+        let file = self.root.join(Path::new(file).strip_prefix(&self.real_root).unwrap_or(file.as_ref()));
         let relative =
             file.strip_prefix(&self.root).ok().filter(|_| !file.starts_with(&self.target) && file.is_file())?;
         // `cargo vendor` leaves this file in each crate, and a registry this one.

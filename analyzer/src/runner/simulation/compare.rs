@@ -17,6 +17,9 @@ use crate::runner::processes::{Process, process_of};
 use crate::vocabulary::Kind;
 use crate::{read, words};
 
+/// The topic of a line that a Rust logger has printed. Its text can have a process ID or a temporary name.
+pub(crate) const PRINTED_TOPIC: &str = "printed";
+
 /// The fields with the number of a task or object, which depends on the tests that ran before.
 const IDS: [&str; 13] =
     ["child", "lock", "chan", "cond", "group", "once", "timer", "rpc", "msg", "select", "op", "client", "var"];
@@ -106,8 +109,10 @@ fn steps<'t>(trace: &'t Trace, test: Option<&str>) -> impl Iterator<Item = Step<
             || kind.starts_with("once.")
             || kind.starts_with("lock.") && event.field::<Id<'_>>("lock").is_some_and(|lock| onces.contains(&lock))
     };
+    // Only the runs of a search note how they use the clock, so a replay without a schedule has no such events.
+    let is_note = |event: &Event<'_>| event.is_search_note() || matches!(event.topic(), Some("clock" | PRINTED_TOPIC));
     let mut numbers = FxHashMap::default();
-    events.filter(move |event| !is_first_use(event) && !event.is_search_note()).map(move |event| {
+    events.filter(move |event| !is_first_use(event) && !is_note(event)).map(move |event| {
         let at_ns = event.ts().saturating_sub(begin.map_or(0, Event::ts));
         Step { event, at_ns, key: key(event, at_ns, &mut numbers) }
     })
@@ -142,4 +147,26 @@ fn key<'t>(event: Event<'t>, at_ns: u64, numbers: &mut FxHashMap<(&'t str, Id<'t
 fn without_pointers(text: &str) -> Cow<'_, str> {
     static POINTER: LazyLock<Regex> = LazyLock::new(|| Regex::new("0x[0-9a-f]{6,}").expect("a valid pattern"));
     if text.contains("0x") { POINTER.replace_all(text, "0x") } else { text.into() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::between;
+    use crate::testing::trace_from_jsonl;
+
+    #[test]
+    fn the_notes_of_a_search_make_no_difference() {
+        let run = |topic: &str| {
+            let note = format!(r#"{{"ts":1,"task":1,"kind":"log","msg":"m","topic":"{topic}"}}"#);
+            trace_from_jsonl(&format!(
+                "{}\n{}",
+                if topic.is_empty() { "" } else { &note },
+                r#"{"ts":2,"task":1,"kind":"sleep"}"#
+            ))
+        };
+        for topic in ["clock", "choice", "arrival", "overtake"] {
+            assert_eq!(between(&run(topic), &run(""), None), None, "{topic}");
+        }
+        assert!(between(&run("test"), &run(""), None).is_some());
+    }
 }

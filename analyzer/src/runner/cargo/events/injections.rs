@@ -4,22 +4,29 @@ use peerscope_format::value::Value;
 
 use super::{Translator, some};
 use crate::report::duration;
-use crate::runner::cargo::protocol::{CHOICES, Choice, Draw, Kind, PLACES, POINTS, Record};
+use crate::runner::cargo::protocol::{CHOICES, Choice, Draw, FAULTS, Kind, Origin, PLACES, POINTS, Record, hold};
 
 /// `Instant::now` and `SystemTime::now` jump to this function, and leave no frame of their own.
 const INNER_READING: &str = "Timespec::now";
 
 /// The fields `point` and `place` for the number of a point.
 fn point_and_place(number: usize) -> (&'static str, Option<Value>) {
+    let number = number & hold::POINT;
     let place = number.checked_sub(POINTS.len()).and_then(|index| PLACES.get(index));
     (POINTS.get(number).unwrap_or(&"sync"), place.map(|name| Value::from(*name)))
+}
+
+fn flag(detail: usize, bit: usize) -> Option<Value> {
+    (detail & bit != 0).then(|| true.into())
 }
 
 impl Translator<'_> {
     pub(super) fn inject(&mut self) {
         let Record { kind, origin, values: [rule, nth, amount], .. } = self.record;
-        let (rule, point) = Record::split_rule(rule);
-        let (point, place) = point_and_place(point);
+        let (rule, detail) = Record::split_rule(rule);
+        let (point, place) = point_and_place(detail);
+        let [is_async, with_test, has_one_thread, is_local] =
+            [hold::TASK, hold::WITH_TEST, hold::ONE_THREAD, hold::LOCAL].map(|it| flag(detail, it));
         let (what, detail) = match kind {
             Kind::Delay => ("delay", format!("delayed by {}", duration::format(amount))),
             Kind::Pause => ("pause", format!("paused for {}", duration::format(amount))),
@@ -29,6 +36,7 @@ impl Translator<'_> {
         let (point_key, amount_key) = if kind == Kind::Preempt { ("before", "rank") } else { ("point", "for") };
         let is_own = matches!(kind, Kind::Pause | Kind::Stall) && self.me().is_leader;
         self.me().preemption = self.events.len();
+        self.threads.entry(self.record.thread).or_default().preemption = self.events.len();
         let call = self.callee(origin).filter(|call| point != "start" && call != INNER_READING).map(Value::from);
         self.emit(
             "fault",
@@ -42,8 +50,45 @@ impl Translator<'_> {
                 ("call", call),
                 ("place", place),
                 ("own", is_own.then(|| true.into())),
+                ("async", is_async),
+                ("with_test", with_test),
+                ("one_thread", has_one_thread),
+                ("local", is_local),
             ],
         );
+    }
+
+    /// A fault of the network.
+    pub(super) fn disturb(&mut self) {
+        let [rule, nth, duration] = self.record.values;
+        let (rule, fault) = Record::split_rule(rule);
+        let detail = if duration == 0 {
+            "a write is split".into()
+        } else {
+            format!("a write is {} late", duration::format(duration))
+        };
+        self.emit(
+            "fault",
+            [
+                ("what", some("network")),
+                ("detail", some(detail)),
+                ("network", FAULTS.get(fault).map(|name| Value::from(*name))),
+                ("point", some("request")),
+                ("for", some(duration)),
+                ("rule", some(rule)),
+                ("nth", some(nth)),
+            ],
+        );
+    }
+
+    /// Adds to the preemption of an async task the write that went first, and the task's own operation that met it.
+    pub(super) fn conflict(&mut self, write: Origin) {
+        let words = |origin| Some(format!("`{}` at {}", self.callee(origin)?, self.symbols.src(origin)?));
+        let Some((other, own)) = words(write).zip(words(self.record.origin)) else { return };
+        let position = self.me().preemption;
+        if let Some(event) = self.events.get_mut(position) {
+            event.fields.extend([("overtaken_by", other.into()), ("overtaken", own.into())]);
+        }
     }
 
     /// The test's line at this return address, unless that is the record's own line.
@@ -77,7 +122,12 @@ impl Translator<'_> {
 
     /// An arrival that a census reports.
     pub(super) fn arrive(&mut self, point: usize, nth: u64) {
-        self.observe("arrival", "could pause here", nth, [("place", point_and_place(point).1)]);
+        self.observe(
+            "arrival",
+            "could pause here",
+            nth,
+            [("place", point_and_place(point).1), ("async", flag(point, hold::TASK))],
+        );
     }
 
     pub(super) fn read_clock(&mut self, nth: u64) {

@@ -1,4 +1,5 @@
-//! Rewrites the records of a hang, so that they show the `.await` at which each async task is suspended.
+//! Rewrites the records of a hang, so that they show the `.await` at which each task of an executor other than tokio
+//! is suspended.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +31,7 @@ pub(super) fn apply(log: &mut Log, symbols: &Symbols) {
         if is_first == 1 && !waits.is_empty() {
             waits.into_iter().for_each(|wait| wait.origin = task.origin);
         } else if hang == Hang::Blocked && has_returned == 1 && lines.insert(task.origin.caller) {
-            let record = |kind, values| Record { stamp: since, kind, thread: unused_thread, values, ..task };
+            let record = |kind, values| Record { stamp: since, kind, thread: unused_thread, task: 0, values, ..task };
             let name = record(Kind::Name, [u64::from_le_bytes(*b"async\0\0\0"), 0, 0]);
             let (wait, stop) = (record(Kind::Block, [Awaited::Futex as u64, 0, u64::MAX]), log.records.len() - 1);
             log.records.splice(stop..stop, [name, record(Kind::Begin, [0; 3]), wait]);

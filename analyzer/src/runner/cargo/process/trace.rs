@@ -15,10 +15,10 @@ use super::verdicts::{self, Verdict};
 use super::{Log, Process};
 use crate::model::{self, Trace};
 use crate::read;
-use crate::report::instrumentation::SCHEDULER_ONLY;
+use crate::report::instrumentation::{SCHEDULER_ONLY, UNORDERED_TASKS};
 use crate::runner::cargo::events::{self, Blame, Event, Translator};
 use crate::runner::cargo::output::Output;
-use crate::runner::cargo::protocol::{self, Hang};
+use crate::runner::cargo::protocol::{self, Hang, Unordered};
 use crate::runner::cargo::suite::crate_name;
 use crate::runner::os::ProcessId;
 use crate::runner::processes::process_of;
@@ -54,6 +54,15 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
         let made = protocol::CHOICES.iter().enumerate().filter(|(bit, _)| log.choices >> bit & 1 == 1);
         header.meta.push(("choices".into(), Vec::from_iter(made.map(|(_, name)| *name)).join(" ").into()));
     }
+    if !translator.servers.is_empty() {
+        header.meta.push(("stream_servers".into(), translator.servers.join("\t").into()));
+    }
+    let unordered = match log.unordered {
+        Unordered::None => None,
+        Unordered::Executor => Some("on an executor other than tokio 1.32 or later"),
+        Unordered::PausedClock => Some("in tests that pause tokio's clock"),
+    };
+    header.meta.extend(unordered.map(|why| (UNORDERED_TASKS.into(), why.into())));
     if log.hang().is_some_and(|(hang, _)| hang == Hang::Blocked) {
         let parked = Value::List(translator.ids().map(Value::U64).collect());
         let (at, zero) = (Value::U64(now + ns(process.stall).max(1)), || Value::U64(0));
@@ -119,7 +128,9 @@ impl Owners {
         let mut owners = HashMap::new();
         for record in log.records.iter().filter(|record| record.test != 0) {
             let recorded = record.tasks.into_iter().filter(|task| *task != 0).map(u64::from);
-            owners.extend(recorded.chain(translator.id(record.thread)).map(|task| (task, record.test.into())));
+            let spawned = (record.kind == protocol::Kind::TaskSpawn).then_some(record.values[0] as u32);
+            let own = [Some(record.thread), spawned].into_iter().filter_map(|it| translator.id(it?));
+            owners.extend(recorded.chain(own).map(|task| (task, record.test.into())));
         }
         Owners(owners)
     }

@@ -1,0 +1,100 @@
+//! Keeps what the program has written to a socket, and the kernel has not taken yet.
+//!
+//! A Unix socket is full after a few hundred writes, however small they are, and TCP is not. The plan can also make a
+//! write late, or split it in two.
+
+use alloc::collections::VecDeque;
+use alloc::collections::btree_map::Entry;
+use alloc::vec::Vec;
+
+use super::address::Name;
+use crate::kernel::{self, EAGAIN, input};
+use crate::queue::Timer;
+use crate::simulation::Simulation;
+
+/// With these, a socket holds about as much as on Linux by default.
+const MAX_BYTES: usize = 2 << 20;
+const MAX_DATAGRAMS: usize = 256;
+/// The copies of descriptors are high, so that the program's own have their usual numbers.
+const FIRST_COPY: usize = 256;
+
+/// The inode of the sender, and the receiver of a datagram.
+pub(super) type Route = (u64, Option<Name>);
+
+pub(super) struct Backlog {
+    /// A copy of the sender's descriptor, which the program may close meanwhile.
+    descriptor: usize,
+    /// Each with the time before which it must not arrive.
+    writes: VecDeque<(u64, Vec<u8>)>,
+    bytes: usize,
+    /// The kind of `shutdown` that follows the last write.
+    pub(super) shutdown: Option<usize>,
+}
+
+impl Backlog {
+    /// Hands the writes that are due to the kernel. Returns whether any are left.
+    fn deliver(&mut self, receiver: Option<&Name>, now: u64) -> bool {
+        const DONT_WAIT_OR_SIGNAL: usize = 0x4040;
+        let (name, length) = receiver.map_or((0, 0), |name| (input(name), name.len()));
+        while let Some((due, data)) = self.writes.front_mut() {
+            let arguments = [self.descriptor, input(&data[..]), data.len(), DONT_WAIT_OR_SIGNAL, name, length];
+            // SAFETY: the data and the name are valid for their lengths.
+            let sent = match if *due > now { EAGAIN } else { unsafe { kernel::call(kernel::SENDTO, arguments) } } {
+                EAGAIN => return true,
+                // After an error, the receiver is gone.
+                result => usize::try_from(result).unwrap_or(data.len()),
+            };
+            data.drain(..sent);
+            self.bytes -= sent;
+            if data.is_empty() {
+                self.writes.pop_front();
+            }
+        }
+        // SAFETY: no pointers.
+        self.shutdown.into_iter().for_each(|how| _ = unsafe { kernel::call(kernel::SHUTDOWN, [self.descriptor, how]) });
+        kernel::close(self.descriptor as i32);
+        false
+    }
+}
+
+impl Simulation {
+    /// Keeps `data` until the time `due`, and until the receiver has room. Returns how much of it fits, or `EAGAIN`.
+    pub(super) fn keep(&mut self, (descriptor, route): (usize, Route), data: &[u8], due: u64) -> isize {
+        const DUPLICATE: usize = 1030;
+        const MAX_JOINED: usize = 1 << 15;
+        let backlog = match self.sockets.backlogs.entry(route) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => {
+                // SAFETY: no pointers.
+                let copy = unsafe { kernel::call(kernel::FCNTL, [descriptor, DUPLICATE, FIRST_COPY]) };
+                let Ok(descriptor) = usize::try_from(copy) else { return EAGAIN };
+                entry.insert(Backlog { descriptor, writes: VecDeque::new(), bytes: 0, shutdown: None })
+            }
+        };
+        let is_stream = route.1.is_none();
+        if backlog.bytes >= MAX_BYTES || !is_stream && backlog.writes.len() >= MAX_DATAGRAMS {
+            return EAGAIN;
+        }
+        let data = if is_stream { &data[..data.len().min(MAX_BYTES - backlog.bytes)] } else { data };
+        backlog.bytes += data.len();
+        match backlog.writes.back_mut() {
+            Some((last, joined)) if is_stream && due <= *last && joined.len() < MAX_JOINED => joined.extend(data),
+            _ => backlog.writes.push_back((due, data.to_vec())),
+        }
+        self.queue.timers.extend((due > self.queue.now).then_some((due, Timer::Socket)));
+        data.len() as isize
+    }
+
+    /// Follows a call that may have made room in a socket.
+    pub(crate) fn deliver(&mut self) {
+        let now = self.queue.now;
+        self.sockets.backlogs.retain(|(_, receiver), backlog| backlog.deliver(receiver.as_ref(), now));
+    }
+
+    pub(crate) fn deliver_late(&mut self) {
+        self.deliver();
+        for thread in self.descriptors.ready_waiters() {
+            self.unblock(thread, false);
+        }
+    }
+}

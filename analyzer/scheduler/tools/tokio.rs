@@ -1,0 +1,151 @@
+//! Makes a copy of tokio's source that calls `tokio/hooks.rs`. No line moves, so the copy can stand for the original in
+//! debug information and in the messages of panics.
+
+use std::path::Path;
+use std::{fs, io};
+
+/// A change that must apply at least once. Its alternatives are for different versions of tokio.
+struct Edit {
+    files: &'static [&'static str],
+    anchors: &'static [&'static str],
+    /// `$0` is the anchor.
+    replacement: &'static str,
+}
+
+const fn edit(files: &'static [&'static str], anchors: &'static [&'static str], replacement: &'static str) -> Edit {
+    Edit { files, anchors, replacement }
+}
+
+const CURRENT_THREAD: &str = "runtime/scheduler/current_thread/mod.rs";
+const SEMAPHORE: &[&str] = &["sync/batch_semaphore.rs"];
+
+const EDITS: &[Edit] = &[
+    edit(&["runtime/task/mod.rs"], &["let raw = RawTask::new::<T, S>("], "crate::peerscope::spawn::<S, _>(&id); $0"),
+    edit(
+        &["runtime/task/core.rs"],
+        &["future.poll(&mut cx)"],
+        "crate::peerscope::poll_task::<S, _, _>(&self.task_id, &mut cx, |cx| future.poll(cx))",
+    ),
+    edit(
+        &[CURRENT_THREAD],
+        &["future.as_mut().poll(&mut cx)"],
+        "crate::peerscope::poll(0, crate::peerscope::Flavor::Main, &mut cx, |cx| future.as_mut().poll(cx))",
+    ),
+    edit(
+        &["runtime/park.rs"],
+        &["f.as_mut().poll(&mut cx)"],
+        "crate::peerscope::poll(0, crate::peerscope::Flavor::Blocking, &mut cx, |cx| f.as_mut().poll(cx))",
+    ),
+    edit(
+        &["runtime/task/harness.rs"],
+        &["fn cancel_task<T: Future, S: Schedule>(core: &Core<T, S>) {"],
+        "$0 let _leave = crate::peerscope::cancel::<S, _>(&core.task_id);",
+    ),
+    edit(
+        &["runtime/task/core.rs"],
+        &["fn take_output(&self) -> super::Result<T::Output> {"],
+        "$0 crate::peerscope::join(&self.task_id);",
+    ),
+    edit(
+        &["runtime/task/waker.rs", CURRENT_THREAD],
+        &["unsafe fn wake_by_val(ptr: *const ()) {", "unsafe fn wake_by_ref(ptr: *const ()) {"],
+        "$0 crate::peerscope::wake(ptr);",
+    ),
+    edit(
+        &["runtime/park.rs"],
+        &["unsafe fn wake(raw: *const ()) {", "unsafe fn wake_by_ref(raw: *const ()) {"],
+        "$0 crate::peerscope::wake(raw);",
+    ),
+    edit(&["runtime/scheduler/defer.rs"], &["fn defer(&self, waker: &Waker) {"], "$0 crate::peerscope::defer(waker);"),
+    // Tokio calls this at the start of each operation, and can cope with `Pending` there.
+    edit(
+        &["lib.rs"],
+        &["fn trace_leaf(_: &mut std::task::Context<'_>) -> std::task::Poll<()> {"],
+        "fn trace_leaf(cx: &mut std::task::Context<'_>) -> std::task::Poll<()> { \
+         if crate::peerscope::yields(cx) { return std::task::Poll::Pending; }",
+    ),
+    edit(
+        &["sync/notify.rs"],
+        &["fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {"],
+        "$0 if crate::peerscope::yields(cx) { return Poll::Pending; }",
+    ),
+    edit(
+        &["runtime/time/mod.rs"],
+        &[
+            "fn process_at_time(&self, mut now: u64) {",
+            "fn process_at_sharded_time(&self, id: u32, mut now: u64) -> Option<u64> {",
+        ],
+        "$0 let _timers = crate::peerscope::fire_timers();",
+    ),
+    edit(&["time/clock.rs"], &["fn pause(&self) -> Result<(), &'static str> {"], "$0 crate::peerscope::pause_clock();"),
+    edit(SEMAPHORE, &["fn release(&self, added: usize) {"], "$0 crate::peerscope::release(self);"),
+    edit(
+        SEMAPHORE,
+        &["fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {"],
+        "$0 crate::peerscope::acquire(self.semaphore, self.poll_plainly(cx)) } } impl Acquire<'_> { \
+         fn poll_plainly(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Result<(), AcquireError>> {",
+    ),
+    edit(
+        SEMAPHORE,
+        &[
+            "fn try_acquire(&self, num_permits: usize) -> Result<(), TryAcquireError> {",
+            "fn try_acquire(&self, num_permits: u32) -> Result<(), TryAcquireError> {",
+        ],
+        "$0 crate::peerscope::try_acquire(self, self.try_plainly(num_permits as _)) } \
+         fn try_plainly(&self, num_permits: usize) -> Result<(), TryAcquireError> {",
+    ),
+];
+
+/// These apply only to older versions.
+const OPTIONAL: &[Edit] = &[
+    edit(
+        SEMAPHORE,
+        &["AcquireError>> {\n        #[cfg(all(tokio_unstable"],
+        "AcquireError>> { ready!(crate::trace::trace_leaf(cx));\n #[cfg(all(tokio_unstable",
+    ),
+    edit(
+        &["util/wake.rs"],
+        &["fn wake_arc_raw<T: Wake>(data: *const ()) {", "fn wake_by_ref_arc_raw<T: Wake>(data: *const ()) {"],
+        "$0 crate::peerscope::wake(data);",
+    ),
+];
+
+/// Writes the edited `source` to the directory `copy`. Fails if an edit does not fit.
+pub(crate) fn edit_copy(source: &Path, copy: &Path, hooks: &Path) -> io::Result<()> {
+    copy_directory(source, copy)?;
+    for edit in EDITS {
+        if !edit.apply(copy)? {
+            return Err(io::Error::other(format!("no `{}`", edit.anchors[0])));
+        }
+    }
+    OPTIONAL.iter().try_for_each(|edit| edit.apply(copy).map(drop))?;
+    let root = fs::read_to_string(copy.join("lib.rs"))?;
+    fs::write(
+        copy.join("lib.rs"),
+        format!("{root}\n#[allow(warnings, dead_code)] #[path = {hooks:?}] mod peerscope;\n"),
+    )
+}
+
+impl Edit {
+    fn apply(&self, directory: &Path) -> io::Result<bool> {
+        let mut has_applied = false;
+        for path in self.files.iter().map(|file| directory.join(file)) {
+            let Ok(old) = fs::read_to_string(&path) else { continue };
+            let replace = |text: String, anchor: &&str| text.replace(anchor, &self.replacement.replace("$0", anchor));
+            let new = self.anchors.iter().fold(old.clone(), replace);
+            has_applied |= new != old;
+            fs::write(path, new)?;
+        }
+        Ok(has_applied)
+    }
+}
+
+fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let (path, copy) = entry.map(|entry| (entry.path(), to.join(entry.file_name())))?;
+        // The original may be read-only.
+        if path.is_dir() { copy_directory(&path, &copy) } else { fs::write(copy, fs::read(path)?) }?;
+    }
+    Ok(())
+}

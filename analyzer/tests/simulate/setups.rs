@@ -1,0 +1,49 @@
+//! Ordinary projects whose layout or tools must not change the result.
+
+use std::fs;
+
+use super::{Done, shell};
+
+/// Runs `line` in a new package with these files.
+fn in_package(name: &str, files: &[(&str, &str)], line: &str) -> Done {
+    let directory = tempfile::tempdir().unwrap();
+    let manifest = format!("[workspace]\n[package]\nname = '{name}'\nversion = '0.1.0'\nedition = '2021'");
+    for (path, text) in files.iter().chain([&("Cargo.toml", &*manifest)]) {
+        let path = directory.path().join("package").join(path);
+        fs::create_dir_all(path.parent().unwrap()).and_then(|()| fs::write(path, text)).unwrap();
+    }
+    shell(&format!("cd '{}/package' && {line}", directory.path().display()), &[])
+}
+
+#[test]
+fn a_test_finds_a_binary_with_a_hyphen() {
+    let test = "#[test] fn runs() { assert!(std::fs::metadata(env!(\"CARGO_BIN_EXE_two-words\")).is_ok()) }";
+    let files = [("src/main.rs", "fn main() {}"), ("tests/binary.rs", test)];
+    in_package("two-words", &files, "peerscope test -o \"$OUT\" --simulate -- cargo test").expect(0, &["1 passed"]);
+}
+
+#[test]
+fn a_race_of_fetch_min_is_found_through_a_symbolic_link() {
+    const TEST: &str = "use std::sync::atomic::{AtomicI8, Ordering::SeqCst};
+        static BOUNDS: [AtomicI8; 2] = [AtomicI8::new(9), AtomicI8::new(9)];
+        #[test] fn bounds_are_ordered() {
+            let lowering = std::thread::spawn(|| BOUNDS.iter().for_each(|bound| _ = bound.fetch_min(1, SeqCst)));
+            assert!(BOUNDS[1].load(SeqCst) == BOUNDS[0].load(SeqCst) || BOUNDS[1].load(SeqCst) == 1);
+            lowering.join().unwrap();
+        }";
+    let search = "peerscope search -o \"$OUT\" --seed 1 -j 1 -n 200 --for 60min";
+    let line = format!("cd .. && ln -s package link && {search} -- cargo test --lib --manifest-path link/Cargo.toml");
+    in_package("bounds", &[("src/lib.rs", TEST)], &line).expect(1, &["flaky, order", "src/lib.rs:4"]);
+}
+
+#[test]
+#[ignore = "needs nextest"]
+fn nextest_leaves_no_junit_file_of_tests_that_it_has_not_run() {
+    let files = [
+        ("src/lib.rs", "#[test] fn fails() { panic!() }"),
+        (".config/nextest.toml", "profile.ci.junit.path = 'junit.xml'"),
+    ];
+    let line =
+        "peerscope test -o \"$OUT\" --simulate -- cargo nextest run --profile ci; echo files: $(find . -name '*.xml')";
+    assert_eq!(in_package("junit", &files, line).expect(0, &["1 failed", "--report junit"]).line("files:"), "");
+}
