@@ -138,23 +138,43 @@ enum Command {
     Search(search::Args),
     Confirm(confirm::Args),
     Test(test::Args),
+    Run(run::Args),
+    Soak(soak::Args),
     Check(check::Args),
-    Why(why::Args),
     View(view::Args),
+    Why(why::Args),
     Stuck(stuck::Args),
     State(state::Args),
     Log(log::Args),
+    Diff(diff::Args),
+    Explain(explain::Args),
     Stats(stats::Args),
     Export(export::Args),
     Info(info::Args),
-    Explain(explain::Args),
     Convert(convert::Args),
-    Run(run::Args),
-    Soak(soak::Args),
-    Diff(diff::Args),
     Mcp(mcp::Args),
     Completions(generate::Completions),
     Man(generate::Man),
+}
+
+/// The headings of `--help`, each with its first command.
+const GROUPS: [(&str, &str); 5] = [
+    ("search", "Find and fix flaky tests"),
+    ("test", "Record runs"),
+    ("check", "Understand a run"),
+    ("stats", "Use a trace in scripts"),
+    ("mcp", "Set up"),
+];
+
+fn grouped_commands(all: &clap::Command) -> String {
+    let mut text = String::new();
+    for command in all.get_subcommands() {
+        if let Some((_, heading)) = GROUPS.iter().find(|(first, _)| *first == command.get_name()) {
+            text += &format!("\n{heading}:\n");
+        }
+        text += &format!("  {:13}{}\n", command.get_name(), command.get_about().cloned().unwrap_or_default());
+    }
+    text.trim_start().to_owned() + "\n"
 }
 
 /// The complete definition. An option's value may start with a hyphen, as in `--peer -1`.
@@ -164,7 +184,13 @@ fn definition() -> clap::Command {
     };
     // `search` and `confirm` always simulate and search, so options that need either one are allowed.
     let always = |arg: Arg| arg.requires(Resettable::Reset);
-    Cli::command()
+    let command = Cli::command();
+    let template = format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{}Options:\n{{options}}{{after-help}}",
+        grouped_commands(&command)
+    );
+    command
+        .help_template(template)
         .mut_subcommands(|command| command.mut_args(allow_hyphens))
         .mut_subcommand("search", |it| it.mut_arg("faults", always))
         .mut_subcommand("confirm", |it| it.mut_arg("faults", always))

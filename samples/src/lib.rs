@@ -45,10 +45,10 @@ mod guides {
     mod hangs {}
     #[doc = include_str!("../../docs/guide/rust.md")]
     mod rust {}
-    #[doc = include_str!("../../docs/guide/raft.md")]
+    #[doc = include_str!("../../docs/topics/raft.md")]
     mod raft {}
-    #[doc = include_str!("../../docs/guide/rust-labs.md")]
+    #[doc = include_str!("../../docs/topics/rust-labs.md")]
     mod rust_labs {}
-    #[doc = include_str!("../../docs/guide/reports.md")]
+    #[doc = include_str!("../../docs/topics/reports.md")]
     mod reports {}
 }

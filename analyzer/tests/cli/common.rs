@@ -61,11 +61,11 @@ pub(crate) fn peerscope_in(folder: &Path, args: &[&str]) -> Run {
     run
 }
 
-/// The commands that `--help` lists, except `help`.
+/// The commands that `--help` lists.
 pub(crate) fn commands() -> Vec<String> {
     let help = peerscope(&["--help"]).out;
-    let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
-    let names = lines.map_while(|line| line.split(' ').nth(2)).filter(|name| !["", "help"].contains(name));
+    let lines = help.lines().take_while(|line| *line != "Options:");
+    let names = lines.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     let names: Vec<_> = names.map(str::to_owned).collect();
     assert!(names.len() >= 9, "{help}");
     names

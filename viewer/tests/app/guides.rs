@@ -75,7 +75,7 @@ fn check_options(folder: &Folder, block: &str) {
 fn examples_run_and_print_what_the_documentation_quotes() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut pages = vec![root.join("README.md"), root.join("samples/README.md")];
-    for folder in ["docs/guide", "docs/reference"] {
+    for folder in ["docs/guide", "docs/topics", "docs/reference"] {
         pages.extend(fs::read_dir(root.join(folder)).expect("a folder").map(|entry| entry.expect("a page").path()));
     }
     let mut sessions = 0;
