@@ -20,7 +20,10 @@ pub(super) fn holds(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
         return true;
     }
     let witnesses = || finding.witnesses.iter().map(|witness| failure.facts.trace().event(witness.event));
-    let response = failure.latest(1, |it| it.kind() == Some(Kind::OpReturn) && it.task() == failure.event.task());
+    // The test may have made its call from another task.
+    let is_seen =
+        |it: Event<'_>| it.kind() == Some(Kind::OpReturn) && failure.facts.precedes(it.id(), failure.event.id());
+    let response = if failure.symptom == Symptom::WrongValue { failure.latest(1, is_seen) } else { Vec::new() };
     let is_own_check = |it: Event<'_>| match failure.symptom {
         Symptom::WrongValue => response.iter().any(|last| last.id() == it.id()),
         _ => it.kind() == Some(Kind::Invariant) && it.task() == failure.event.task(),
