@@ -1,6 +1,6 @@
 //! Reads a binary's debug information: which return addresses are in the user's code, and what that code calls.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -19,6 +19,7 @@ struct Frame {
     src: Option<Arc<str>>,
     /// Otherwise the innermost "file:line" in a dependency, if there is one.
     library_src: Option<Arc<str>>,
+    library_hash: u64,
     /// The innermost "file:line" in test code. The function at `src` can be inlined there.
     test_src: Option<Arc<str>>,
     /// The path of the outermost function, or of the outermost one that is inlined into the user's.
@@ -27,7 +28,8 @@ struct Frame {
 
 impl Frame {
     fn with_test(self, test_src: Option<Arc<str>>) -> Frame {
-        Frame { place: Place { is_in_test: test_src.is_some(), ..self.place }, test_src, ..self }
+        let library_hash = self.library_src.as_deref().map_or(0, protocol::hash);
+        Frame { place: Place { is_in_test: test_src.is_some(), ..self.place }, test_src, library_hash, ..self }
     }
 }
 
@@ -35,7 +37,8 @@ impl Frame {
 struct Cache {
     /// Is opened on demand, because a suite can have hundreds of binaries.
     loader: Option<Loader>,
-    frames: HashMap<u32, Frame>,
+    /// The scheduler loads all of them in each run, which is faster in order.
+    frames: BTreeMap<u32, Frame>,
 }
 
 pub(crate) struct Symbols {
@@ -85,7 +88,7 @@ impl Symbols {
         let entries = Vec::from_iter(all.chain(cache.frames.get_key_value(&address)));
         let words = entries.iter().flat_map(|(address, frame)| {
             let [line, rest] = frame.place.encode();
-            [u64::from(**address), line, rest, frame.library_src.as_deref().map_or(0, protocol::hash)]
+            [u64::from(**address), line, rest, frame.library_hash]
         });
         [entries.len() as u64].into_iter().chain(words).collect()
     }
