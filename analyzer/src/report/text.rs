@@ -111,7 +111,7 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
             let is_root = is_only_bug && bug.iter().any(|it| is_cause(report, it)) && unknown.is_empty();
             let label = if is_root { "root cause" } else { "first" };
             let is_other_error = |it: &&Group| it.is_unrelated && report.findings[it.shown].severity == Severity::Error;
-            let other = groups.iter().find(is_other_error).filter(|_| !bug.iter().any(|it| is_cause(report, it)));
+            let other = groups.iter().find(is_other_error).filter(|_| first.detector == TEST_FAILED);
             let other = other.map(|it| format!("; also found: {}", named(&report.findings[it.shown])));
             format!("{}; {label}: {}{unknown}{}", parts.join(", "), named(first), other.unwrap_or_default())
         }

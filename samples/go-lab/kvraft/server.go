@@ -77,7 +77,7 @@ func (kv *KVServer) Command(op *Op, reply *Reply) {
 		command.Kind = Put
 	}
 	if bug == "kv-no-client" {
-		command.Client = 0
+		command.Client = 0 // finding: kv-no-client
 	}
 	reply.Err = "ErrWrongLeader"
 	done := make(chan result, 1)
@@ -92,7 +92,7 @@ func (kv *KVServer) Command(op *Op, reply *Reply) {
 	}
 	select {
 	case applied := <-done:
-		if applied.op.Client == op.Client && applied.op.Seq == op.Seq || bug == "kv-wrong-entry" { // finding: kv-no-client
+		if applied.op.Client == op.Client && applied.op.Seq == op.Seq || bug == "kv-wrong-entry" {
 			reply.Err, reply.Value = "OK", applied.value
 		}
 	case <-time.After(commitTimeout):

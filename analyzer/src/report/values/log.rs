@@ -266,6 +266,11 @@ impl Log {
         self.leaves.get(&call).copied()
     }
 
+    /// Whether `step` begins a call that has not returned.
+    pub(super) fn is_open_call(&self, step: Number) -> bool {
+        self.get(step).is_some_and(|record| record.is(Kind::Enter)) && self.leave(step).is_none()
+    }
+
     pub(super) fn last_step(&self, call: Number) -> Option<Number> {
         Some(self.get(self.leave(call)?)?.step())
     }

@@ -166,6 +166,8 @@ impl Replay {
         // A failure without a message is reported at the test's first line. The test's last statement is what failed.
         let step = step.map(|step| log.last_step(step).unwrap_or(step));
         let step = step.or_else(|| links::cause_of(log, event).filter(|_| is_telling));
+        // A test that was stopped has no last statement.
+        let step = step.filter(|step| asserted.is_none() || !log.is_open_call(*step));
         // A reply is recorded at its handler's first line, but the question is what the handler put in it.
         let calls = step.into_iter().flat_map(|step| log.stack(step)).filter_map(|step| log.get(step));
         let is_handler = |call: &Number| log.statement(*call).map(|it| &*it.src) == event.src();
