@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -49,11 +50,20 @@ func tracedBinaryOf(t *testing.T, dir string, chosen options, flags ...string) f
 		trace := filepath.Join(t.TempDir(), "trace.pscope")
 		limit, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 		defer cancel()
-		command := exec.CommandContext(limit, binary, args...)
+		words := concat(emulator(), []string{binary}, args)
+		command := exec.CommandContext(limit, words[0], words[1:]...)
 		command.Env = concat(command.Environ(), strings.Fields(env), []string{"PEERSCOPE_TRACE=" + trace})
 		out, _ := command.CombinedOutput()
 		return string(out), trace
 	}
+}
+
+// emulator returns the program through which the go command starts binaries of another architecture, if GOARCH names one.
+func emulator() []string {
+	if build.Default.GOARCH == runtime.GOARCH {
+		return nil
+	}
+	return []string{"go_" + runtime.GOOS + "_" + build.Default.GOARCH + "_exec"}
 }
 
 func checkReplay(t *testing.T, run func(string, ...string) (string, []traceEvent)) {
