@@ -1,7 +1,7 @@
 //! Removes findings (reported bugs) from a Go run that the programmer cannot act on.
 //!
 //! These are warnings about the course's test harness, Raft findings on a peer that the test has already killed, and
-//! waits for a task that panicked or for a lock that it still held. Left in the report, they would distract from the
+//! waits for a task that panicked, or for a lock that it or a failed test still held. Left in the report, they would distract from the
 //! real bug.
 
 use rustc_hash::FxHashSet;
@@ -27,6 +27,15 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
         }
         _ => false,
     };
+    // `t.Fatal` skips the test's own `Unlock`. A lock that the program has taken and kept may be why the test failed.
+    let failed: FxHashSet<_> = facts.failures().iter().filter_map(|it| trace.event(it.event).task()).collect();
+    let is_held_by_failed_test = |object: &Object| {
+        let Object::Hold(acquire) = *object else { return false };
+        let has_ended = |task| failed.contains(&task) && trace.lifetime(task).end.is_some();
+        trace.event(acquire).task().is_some_and(has_ended)
+            && trace.event(acquire).src().is_some_and(|src| src.contains("_test.go:"))
+            && facts.holds().began_at(acquire).is_some_and(|hold| hold.is_open())
+    };
     let is_lab = course::is_lab(trace);
     let is_course = |event| is_lab && trace.event(event).src().is_some_and(course::is_tester_file);
     raised.retain(|Raised { detector, finding }| {
@@ -47,6 +56,7 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
         let is_about_course = holds_course_lock || is_course(finding.key_event()) && placed.all(is_course);
         // An error in the course's code is kept: it is a hang or a race in which the user's code takes part.
         let is_noise = is_about_course && finding.severity() != Severity::Error;
-        !is_noise && !finding.affected_by().iter().any(is_abandoned)
+        let mut objects = finding.affects().iter().chain(finding.affected_by().iter().map(|(object, _)| object));
+        !is_noise && !finding.affected_by().iter().any(is_abandoned) && !objects.any(is_held_by_failed_test)
     });
 }

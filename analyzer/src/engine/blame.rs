@@ -76,16 +76,18 @@ impl Judge {
 /// How `trial` has failed. A failure that no limit of time decided is preferred to one that a limit did.
 fn failure(trial: &Trial, session: &Session, twin: &Baseline) -> Option<Failed> {
     let (options, end) = (session.checks(), trial.outcome.end);
-    // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
-    let is_open = trial.delays() > 0 && !matches!(end, End::Hung(_));
     let sources = schedules::sources(session.source_root());
     let (mut all, mut certain, mut limits) = (Report::default(), Report::default(), Vec::new());
     for (trace, report) in trial.traces() {
         all.append(report.clone());
+        let doubt = |finding: &FindingNote| match end {
+            End::Hung(_) => fairness::doubt_in_hang(trace, (finding, &report.findings), twin, &sources),
+            _ => fairness::doubt(trace, finding, twin, &sources),
+        };
         let mut report = report.clone();
         report.findings.retain(|finding: &FindingNote| {
             let fails = || Report { findings: vec![finding.clone()], ..Report::default() }.fails(options);
-            let limit = (is_open && fails()).then(|| fairness::doubt(trace, finding, twin, &sources)).flatten();
+            let limit = (trial.delays() > 0 && fails()).then(|| doubt(finding)).flatten();
             limit.map(|limit| limits.push((limit, finding.title.clone()))).is_none()
         });
         certain.append(report);

@@ -31,7 +31,7 @@ use crate::report::verdicts::Verdict;
 use crate::runner::place::Place;
 use crate::runner::session::Session;
 use crate::runner::supervisor::{End, ns};
-use crate::runner::target::{Presence, Run, Target};
+use crate::runner::target::{Allowance, Presence, Run, Target};
 use crate::runner::{Error, cache};
 
 pub(crate) use self::known::Known;
@@ -360,11 +360,19 @@ impl Comparison {
             return Ok(false);
         }
         let series = self.series(other, &format!("again-{}", cache::key(failure.to_text())), &[]);
-        series.add(series.run(Try::Exact(aim))?);
+        // The question is only whether the simulation fails in the same way, so these runs get no second opinion.
+        let series = series.allowing(Allowance { each: self.time, until: Duration::MAX });
+        let observer = other.session().options.observer;
         let is_enough = |_, tally: &Tally| series.has_shown(aim) || tally.any.runs >= 5 * tuning::MEASURED_RUNS;
-        let until = other.now() + self.time.mul_f64(tuning::RECHECK_SHARE);
-        let direct = || series.direct(until, (slice::from_ref(aim), &[]), &is_enough);
-        other.session().options.observer.phase("trying the failure in another version", direct)?;
+        let direct = || {
+            series.add(series.run(Try::Exact(aim))?);
+            let until = other.now() + self.time.mul_f64(tuning::RECHECK_SHARE);
+            series.direct(until, (slice::from_ref(aim), &[]), &is_enough)
+        };
+        match observer.phase("trying the failure in another version", direct) {
+            Err(Error::Refused(cause)) => observer.note(&format!("cannot try a failure in the other version: {cause}")),
+            result => _ = result?,
+        }
         Ok(series.has_shown(aim))
     }
 }

@@ -44,6 +44,7 @@ pub(super) struct FakeTest {
     pub(super) cost: Duration,
     pub(super) choices: &'static str,
     pub(super) refusal: Option<&'static str>,
+    pub(super) is_slowed_past_limit: bool,
     /// The line of `a_test.go` at which it fails, if it does.
     pub(super) failure: fn(&Circumstances) -> Option<u32>,
 }
@@ -51,7 +52,14 @@ pub(super) struct FakeTest {
 impl FakeTest {
     /// A name with a `/` is that of a subtest.
     pub(super) fn new(name: &'static str, failure: fn(&Circumstances) -> Option<u32>) -> FakeTest {
-        FakeTest { name, cost: Duration::from_millis(50), choices: "order", refusal: None, failure }
+        FakeTest {
+            name,
+            cost: Duration::from_millis(50),
+            choices: "order",
+            refusal: None,
+            is_slowed_past_limit: false,
+            failure,
+        }
     }
 
     fn top(&self) -> &'static str {
@@ -204,7 +212,12 @@ impl Target for Fake {
         }
         fs::write(place.path().join("fake.jsonl"), String::from_iter(lines.iter().map(|it| format!("{it}\n"))))
             .unwrap();
-        Ok(Outcome { subtests, ..self.session.checker.check(place, End::Status(has_failed.into()))? })
+        let was_slowed_past_limit = selected[0].is_slowed_past_limit;
+        Ok(Outcome {
+            subtests,
+            was_slowed_past_limit,
+            ..self.session.checker.check(place, End::Status(has_failed.into()))?
+        })
     }
 
     fn complete(&self, _: &Place, _: &Run<'_>, _: &mut Outcome) -> Result<(), Error> {

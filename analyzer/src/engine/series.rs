@@ -24,7 +24,7 @@ use crate::report::escape::quoted;
 use crate::report::{FindingNote, verdicts};
 use crate::runner::Error;
 use crate::runner::supervisor::End;
-use crate::runner::target::{Run, Target};
+use crate::runner::target::{Allowance, Run, Target};
 
 /// What a run tries.
 #[derive(Clone, Copy)]
@@ -121,6 +121,11 @@ impl<'t> Series<'t> {
     /// Executes this many runs at once, and at most `most_runs` in each step.
     pub(crate) fn with(self, workers: usize, most_runs: usize) -> Series<'t> {
         Series { workers, most_runs, ..self }
+    }
+
+    /// Limits the time of each run.
+    pub(crate) fn allowing(self, allowance: Allowance) -> Series<'t> {
+        Series { first: Run { allowance: Some(allowance), ..self.first }, ..self }
     }
 
     pub(crate) fn begun(&self) -> u64 {

@@ -97,6 +97,8 @@ impl<'t> Suite<'t> {
     pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
         let mut state = self.state();
         (0..state.tests.len()).for_each(|index| self.acquit(&mut state, index));
+        state.tests.iter_mut().for_each(Searched::excuse_slowdown);
+        test::leave_failures_to_subtests(&mut state.tests);
         state
     }
 

@@ -45,7 +45,7 @@ fn search_in(target: Fake, check: impl FnOnce(&[&Searched], &Fake)) {
     let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
     suite.search(&|_| {}).unwrap();
     assert!(target.now() <= TIME + TIME / 10, "{:?}", target.now());
-    let state = suite.state();
+    let state = suite.conclude();
     let kept = state.tests.iter().map(|it| it.failures.len() + it.excused.len() + it.differences.len()).sum::<usize>();
     assert_eq!(directory.path().read_dir().unwrap().count(), kept, "only the runs of failures are kept");
     check(&Vec::from_iter(state.tests.iter().filter(|test| test.is_listed(&state.tests))), &target);
@@ -109,10 +109,7 @@ fn subtests_are_searched_by_themselves() {
     let tests =
         [FakeTest::new("Short/a", passes), FakeTest::new("Short/b", race), endless, FakeTest::new("Long/b", race)];
     search(&tests, |tests, _| {
-        assert_eq!(
-            results(tests),
-            ["Short flaky", "Short/a passed", "Short/b flaky", "Long/a unfinished", "Long/b flaky"]
-        );
+        assert_eq!(results(tests), ["Short/a passed", "Short/b flaky", "Long/a unfinished", "Long/b flaky"]);
     });
 }
 
@@ -138,6 +135,15 @@ fn a_failure_that_comes_from_the_way_we_run_a_test_does_not_count() {
 fn a_slow_test_gets_more_seeds_before_the_simulation_is_blamed() {
     let test = FakeTest { cost: TIME / 20, ..FakeTest::new("A", |now| now.seed.filter(|it| *it < 5).map(|_| 10)) };
     search(&[test], |tests, _| assert_eq!(results(tests), ["A flaky"]));
+}
+
+#[test]
+fn a_time_limit_that_our_slowdown_has_used_up_is_no_failure() {
+    let busy = FakeTest { cost: TIME.mul_f64(0.6), is_slowed_past_limit: true, ..FakeTest::new("A", |_| Some(10)) };
+    search(std::slice::from_ref(&busy), |tests, _| {
+        assert!(results(tests) == ["A unfinished"] && tests[0].excused.len() == 1)
+    });
+    search(&[FakeTest { cost: TIME / 1000, ..busy }], |tests, _| assert_eq!(results(tests), ["A fails"]));
 }
 
 #[test]
@@ -228,17 +234,21 @@ fn compare(old: &[FakeTest], new: &[FakeTest], saved: &[Saved]) -> Compared {
 
 type Compared = (Evidence, Option<(String, bool)>);
 
-fn compare_as(change: &Change, old: &[FakeTest], new: &[FakeTest], saved: &[Saved]) -> Compared {
-    let directory = tempfile::tempdir().unwrap();
-    let comparison = Comparison {
+fn comparison(directory: &std::path::Path) -> Comparison {
+    Comparison {
         time: 100 * TIME,
         workers: 1,
         most_runs: 100,
         seed: 1,
         pause: Duration::from_millis(100),
         faults: Vec::new(),
-        directory: directory.path().into(),
-    };
+        directory: directory.into(),
+    }
+}
+
+fn compare_as(change: &Change, old: &[FakeTest], new: &[FakeTest], saved: &[Saved]) -> Compared {
+    let directory = tempfile::tempdir().unwrap();
+    let comparison = comparison(directory.path());
     let mut evidence = comparison.examine_old(&Fake::new(old), saved, change).unwrap();
     let failure = comparison.examine_new(&Fake::new(new), change, &mut evidence).unwrap();
     (evidence, failure.first().map(|(done, is_known)| (done.verdict.cause(), *is_known)))
@@ -258,6 +268,17 @@ fn a_comparison_distinguishes_a_fix_from_the_same_and_another_failure() {
 
     let doubt = compare(&old, &[FakeTest::new("B", passes)], &[]).0.doubt;
     assert_eq!(doubt.as_deref(), Some("the new version does not run the test A"));
+}
+
+#[test]
+fn a_failure_is_looked_for_in_a_version_whose_test_passes_only_in_real_time_or_cannot_be_simulated() {
+    let (evidence, _) = compare(&[FakeTest::new("A", race)], &[FakeTest::new("A", passes)], &[]);
+    let has_failure = |test: FakeTest| {
+        let (directory, failure) = (tempfile::tempdir().unwrap(), &evidence.known[0].saved);
+        comparison(directory.path()).has_failure(&Fake::new(&[test]), failure, &Change::default()).unwrap()
+    };
+    assert!(has_failure(FakeTest::new("A", |now| now.seed.map(|_| 10))));
+    assert!(!has_failure(FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", race) }));
 }
 
 #[test]

@@ -17,6 +17,7 @@ use super::source::{Sources, start_of_tests};
 use crate::course;
 use crate::detect::finding::TEST_FAILED;
 use crate::detect::registry;
+use crate::facts::trace::failures::is_failed_assertion;
 use crate::model::{Event, EventId, Trace};
 use crate::report::FindingNote;
 
@@ -143,9 +144,26 @@ pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources:
         .or((is_assertion(failure) && delays.iter().any(is_pause)).then_some(Doubt::Paused))
 }
 
+/// As [`doubt`], for one of the `findings` of a run that has hung.
+///
+/// Nothing can end the waits of such a run, not even the end of a delay. But a test that goes on after a failed assertion
+/// often waits for what has just failed to happen, so the waits that begin then share the doubt about that assertion.
+#[cfg(feature = "cli")]
+pub(crate) fn doubt_in_hang(
+    trace: &Trace,
+    (finding, findings): (&FindingNote, &[FindingNote]),
+    baseline: &Baseline,
+    sources: Sources<'_>,
+) -> Option<Doubt> {
+    let assertion = trace.events_of(&[Kind::Log]).find(|log| is_failed_assertion(*log))?;
+    let is_later = finding.witnesses.iter().any(|witness| witness.event > assertion.id().0);
+    let failure = findings.iter().find(|it| it.detector == TEST_FAILED)?;
+    (finding.id == failure.id || reports_wait(finding) && is_later).then(|| doubt(trace, failure, baseline, sources))?
+}
+
 /// Whether a `log` event is a panic or a failed assertion.
 pub(super) fn is_failure(log: &Event<'_>) -> bool {
-    log.topic() == Some(PANIC_TOPIC) || log.topic() == Some("test") && log.level() == Some("error")
+    log.topic() == Some(PANIC_TOPIC) || is_failed_assertion(*log)
 }
 
 fn is_pause(delay: &Event<'_>) -> bool {

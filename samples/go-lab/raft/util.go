@@ -15,9 +15,9 @@ func init() {
 		return // The service has it.
 	}
 	switch bug {
-	case "", "race", "relock", "lock-across-rpc", "stale-votes", "truncate", "early-commit", "reject-match":
+	case "", "race", "relock", "lock-across-rpc", "stale-votes", "truncate", "early-commit", "reject-match", "compact-by-raft-index":
 	default:
-		log.Fatalf("invalid LAB_BUG `%s`: expected race, relock, lock-across-rpc, stale-votes, truncate, early-commit or reject-match", bug)
+		log.Fatalf("invalid LAB_BUG `%s`: expected race, relock, lock-across-rpc, stale-votes, truncate, early-commit, reject-match or compact-by-raft-index", bug)
 	}
 }
 

@@ -67,7 +67,9 @@ impl Report<'_> {
             let is_assertion = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.is_assertion());
             writeln!(out, "{}", Escaped(headline(test, run)))?;
             for (test, Found { run, .. }) in group.iter().take(MAX_LINES) {
-                let counts = format!("{} of {} failed", test.failed, plural(test.runs, "run"));
+                let ways =
+                    if test.failures.len() > 1 { format!(", in {} ways", test.failures.len()) } else { "".into() };
+                let counts = format!("{} of {} failed{ways}", test.failed, plural(test.runs, "run"));
                 writeln!(out, "  {} ({counts}): {}", self.name(test), Escaped(run.verdict.cause()))?;
             }
             if group.len() > MAX_LINES {

@@ -198,3 +198,21 @@ fn a_wrong_step_whose_reply_ends_in_a_panic_is_the_first_other_error() {
     assert_eq!(outline(1), "task-panicked >test-failed -commit-beyond-log -double-vote");
     assert_eq!(outline(2), "task-panicked >test-failed -double-vote -commit-beyond-log");
 }
+
+#[test]
+fn a_lock_that_a_failed_assertion_keeps_the_test_from_releasing_is_no_finding() {
+    let detectors = |src: &str| {
+        let trace = trace_from_jsonl(&format!(
+            r#"{GO}
+            {{"ts":1,"test":"t","task":1,"kind":"test.begin","name":"t"}}
+            {{"ts":2,"test":"t","task":1,"kind":"lock.acquire","lock":"m","src":"{src}"}}
+            {{"ts":3,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"not equal","src":"a_test.go:9"}}
+            {{"ts":4,"test":"t","task":1,"kind":"task.end","how":"ok"}}
+            {{"ts":5,"test":"t","task":2,"kind":"lock.wait","lock":"m","src":"a.go:20"}}
+            {{"ts":6,"kind":"process.end","how":"exit 1"}}"#
+        ));
+        Vec::from_iter(report::check(&trace, &[], &Options::default()).findings.iter().map(|it| it.detector))
+    };
+    assert_eq!(detectors("a_test.go:8"), ["test-failed"]);
+    assert!(detectors("a.go:8").contains(&"lock-never-released"));
+}

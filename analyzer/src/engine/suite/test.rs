@@ -334,12 +334,38 @@ impl Searched {
         self.obstacle = Some("it fails whenever Peerscope records it, and passes otherwise".into());
     }
 
+    /// Takes back the failures of a test that has only reached its time limit after the simulator slowed it down, unless
+    /// it has failed in real time too.
+    pub(super) fn excuse_slowdown(&mut self) {
+        let is_ours = self.failures.iter().all(|done| done.outcome.was_slowed_past_limit);
+        if self.result() == TestResult::Fails && is_ours && !self.inquiry.fails_in_real_time {
+            self.excused.append(&mut self.failures);
+            (self.runs, self.failed) = (0, 0);
+            let why = "it is so busy that the simulation slows it down past its time limit, or it never ends";
+            self.obstacle = Some(format!("{why}; no run in real time has finished"));
+        }
+    }
+
     /// Takes back the failures of a test that has passed in real time.
     pub(super) fn differs_in_simulation(&mut self, provoker: Arc<Provoker>) {
         self.differences = mem::take(&mut self.failures);
         self.steps.clear();
         self.real_time = Some("it fails in every simulated run, so the simulation differs".into());
         (self.runs, self.failed, self.passed, self.has_choices, self.provoker) = (1, 0, 1, true, provoker);
+    }
+}
+
+/// Removes the failures of each test that one of its subtests has by itself, so that a report has each failure once.
+pub(super) fn leave_failures_to_subtests(tests: &mut [Searched]) {
+    let failures = tests.iter().flat_map(|test| test.failures.iter().map(move |done| (test, done)));
+    let of_subtests = Vec::from_iter(
+        failures.filter(|(test, _)| test.is_subtest()).map(|(test, done)| (test.id.parent(), done.verdict.cause())),
+    );
+    for test in tests.iter_mut().filter(|test| !test.failures.is_empty()) {
+        let id = Some(test.id.clone());
+        let repeated = test.failures.extract_if(.., |done| of_subtests.contains(&(id.clone(), done.verdict.cause())));
+        repeated.for_each(|done| _ = fs::remove_dir_all(done.folder));
+        test.is_replaced |= test.failures.is_empty();
     }
 }
 

@@ -141,3 +141,24 @@ fn every_assertion_of_a_lab_counts_unless_it_assumes_timing() {
     let stop = (5, r#""kind":"peer.stop","task":1,"peer":0"#);
     assert_eq!(doubt(&[stop], "server 0 apply out of order 3"), Some(Doubt::LabTiming));
 }
+
+#[test]
+#[cfg(feature = "cli")]
+fn a_hang_that_follows_a_failed_assertion_shares_its_doubt() {
+    const ERROR: &str = r#""kind":"log","task":1,"topic":"test","level":"error","msg":"late","src":"a_test.go:3""#;
+    let doubts = |ms_of_wait: u64| {
+        let meta = r#""language":"go","stopped_at":9000000000,"stopped_why":"hang""#;
+        let own =
+            [(0, r#""kind":"task.begin","task":1"#), (700, ERROR), (800, r#""kind":"chan.recv","task":1,"chan":8"#)];
+        let other = [(0, r#""kind":"task.begin","task":4"#), (ms_of_wait, r#""kind":"chan.recv","task":4,"chan":9"#)];
+        let delay = DELAY.1.replace(r#""task":2"#, r#""task":1,"own":true"#);
+        let hung = trace(meta, &[&own[..], &other, &[(1, &*delay)]].concat());
+        let findings = check(&hung, &[], &Options::default()).findings;
+        assert_eq!(findings.iter().find(|it| it.detector == TEST_FAILED).unwrap().title, "test `T` failed: late");
+        let doubt = |it| doubt_in_hang(&hung, (it, &findings), &Baseline::default(), &|_| None);
+        assert!(findings.len() > 1);
+        findings.iter().filter(|it| doubt(it).is_none()).count()
+    };
+    assert_eq!(doubts(750), 0);
+    assert_ne!(doubts(650), 0, "a task was blocked for good before the assertion");
+}

@@ -9,7 +9,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
 
 use super::panics::{last_panic, message};
-use crate::model::{EventId, Trace};
+use crate::model::{Event, EventId, Trace};
 
 /// A failed test.
 pub(crate) struct Failure<'t> {
@@ -63,8 +63,24 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
     if failures.is_empty() {
         failures.extend(timed_out(trace));
     }
+    if failures.is_empty() {
+        failures.extend(failed_before_hang(trace));
+    }
     failures.sort_by_key(|failure| failure.event);
     failures
+}
+
+/// The first failed assertion of a test that went on, and then hung before its verdict.
+fn failed_before_hang(trace: &Trace) -> Option<Failure<'_>> {
+    trace.sources().iter().find(|source| source.header.stopped().is_some_and(|it| it.why == StopReason::Hang))?;
+    let assertion = trace.events_of(&[Kind::Log]).find(|log| is_failed_assertion(*log))?;
+    let name = assertion.test().map(|test| trace.tests().name(test));
+    Some(Failure { name: name.unwrap_or_default(), message: message(assertion), event: assertion.id() })
+}
+
+/// Whether a `log` event is an error that a test has reported without a panic, as with Go's `t.Error`.
+pub(crate) fn is_failed_assertion(log: Event<'_>) -> bool {
+    log.topic() == Some("test") && log.level() == Some("error")
 }
 
 /// The failure of a run that was killed because it did not finish. It is placed at the run's last event.

@@ -33,12 +33,14 @@ func simPointers(trap uintptr) int {
 	return -1
 }
 
-// simIsSocketCall lets netlink through, with which package net lists the machine's interfaces.
+// simIsSocketCall lets netlink through, with which package net lists the machine's interfaces. It also catches the
+// call that starts to watch a file, which is refused.
 //
 //go:nosplit
 //go:norace
 func simIsSocketCall(trap, a1 uintptr) bool {
-	return trap == SYS_SOCKET && a1 != AF_NETLINK || a1 >= runtime.PeerscopeFirstSocket && a1 <= runtime.PeerscopeLastSocket && simPointers(trap) >= 0
+	return trap == SYS_SOCKET && a1 != AF_NETLINK || trap == SYS_INOTIFY_ADD_WATCH ||
+		a1 >= runtime.PeerscopeFirstSocket && a1 <= runtime.PeerscopeLastSocket && simPointers(trap) >= 0
 }
 
 // simCall has the arguments after the descriptor, as numbers and, where they are, as pointers.
@@ -71,6 +73,10 @@ func simSocketCall(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Er
 func (c *simCall) execute(trap, a1 uintptr) (n, errno int) {
 	if trap == SYS_SOCKET {
 		return simNewSocket(a1, c.numbers[0], c.numbers[1])
+	}
+	if trap == SYS_INOTIFY_ADD_WATCH {
+		// Its events come in real time, and include our own changes to modification times.
+		simRefuse("the program watches files with inotify")
 	}
 	s, p, size := runtime.PeerscopeSocketOf(a1), &c.pointers, &c.numbers
 	if s == nil {
