@@ -88,6 +88,11 @@ fn term_of(object: Object) -> Option<u64> {
 /// How well `suspect` explains `failure`; `None` if it is not on the path.
 pub(super) fn fit(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, suspect: &Suspect<'_>) -> Option<Fit> {
     let facts = failure.facts;
+    // A test that has failed often blocks in its cleanup.
+    let is_aftermath = |it: Event<'_>| it.id() > failure.event.id() && it.task() == failure.event.task();
+    if suspect.blocks() && suspect.finding.witnesses.iter().any(|it| is_aftermath(facts.trace().event(it.event))) {
+        return None;
+    }
     if suspect.blocks() && facts.stops().before(suspect.event).is_some_and(|stop| stop.by_force) {
         // The tester has disconnected a killed peer, so its tasks matter only to a test that checks for them.
         return ["kill", "leak"].iter().any(|word| failure.message.contains(word)).then_some(Fit::Hazard);

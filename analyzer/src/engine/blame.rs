@@ -80,9 +80,11 @@ fn failure(trial: &Trial, session: &Session, twin: &Baseline) -> Option<Failed> 
     let (mut all, mut certain, mut limits) = (Report::default(), Report::default(), Vec::new());
     for (trace, report) in trial.traces() {
         all.append(report.clone());
-        let doubt = |finding: &FindingNote| match end {
-            End::Hung(_) => fairness::doubt_in_hang(trace, (finding, &report.findings), twin, &sources),
-            _ => fairness::doubt(trace, finding, twin, &sources),
+        let doubt = |finding: &FindingNote| {
+            // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
+            let own = Some(finding).filter(|_| !matches!(end, End::Hung(_)));
+            let deciding = fairness::failure_before(trace, finding, &report.findings).or(own)?;
+            fairness::doubt(trace, deciding, twin, &sources)
         };
         let mut report = report.clone();
         report.findings.retain(|finding: &FindingNote| {
@@ -95,6 +97,9 @@ fn failure(trial: &Trial, session: &Session, twin: &Baseline) -> Option<Failed> 
     // Injections also cost real time.
     if matches!(end, End::TookTooLong(_)) && !trial.fired.is_empty() {
         limits.push((Doubt::TimeLimit, end.to_string()));
+    }
+    if matches!(end, End::Status(1..)) && trial.traces().any(|(trace, _)| fairness::has_delay_after_tests(trace)) {
+        limits.push((Doubt::Paused, end.to_string()));
     }
     let (limit, own_title) = limits.into_iter().next().filter(|_| !certain.fails(options)).unzip();
     let report = if limit.is_some() { all } else { certain };

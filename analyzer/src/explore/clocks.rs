@@ -32,7 +32,11 @@ enum Outcome {
 
 /// The decisions of one test: when each line had each outcome, counted from the test's start.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Decisions(BTreeMap<(String, Outcome), Vec<u64>>);
+pub(super) struct Decisions {
+    times: BTreeMap<(String, Outcome), Vec<u64>>,
+    /// The names of the tasks for which a timer has expired at each line, with the times.
+    expired_for: BTreeMap<String, BTreeMap<u64, String>>,
+}
 
 /// What clocks did in one test.
 #[derive(Default)]
@@ -64,7 +68,7 @@ pub(super) fn read(trace: &Trace) -> BTreeMap<Option<String>, Clocks> {
         let (Some(kind), Some(task)) = (event.kind(), event.task()) else { continue };
         let new = || (test_name(event), Clocks { start: event.ts(), ..Clocks::default() });
         let (_, Clocks { decisions, wake_ups, start }) = tests.entry(event.test()).or_insert_with(new);
-        let mut decide = |src: &str, outcome| decisions.add(src, outcome, event.ts().saturating_sub(*start));
+        let mut decide = |src: &str, outcome| decisions.add(event, src, outcome, event.ts().saturating_sub(*start));
         let (wait, src) = (tasks.entry(task).or_default(), event.src().unwrap_or_default());
         let is_select = event.field::<u64>("select").is_some();
         match kind {
@@ -93,7 +97,7 @@ pub(super) fn read(trace: &Trace) -> BTreeMap<Option<String>, Clocks> {
     }
     for (set, outcome, ts) in context_deadlines(trace, previous_ts) {
         if let Some((_, clocks)) = tests.get_mut(&set.test()) {
-            clocks.decisions.add(set.src().unwrap_or_default(), outcome, ts.saturating_sub(clocks.start));
+            clocks.decisions.add(set, set.src().unwrap_or_default(), outcome, ts.saturating_sub(clocks.start));
         }
     }
     // The repetitions of a test have the same name. The first stands for all.
@@ -143,13 +147,20 @@ fn follows_unrecorded_wait(last: Option<Event<'_>>, event: Event<'_>) -> bool {
 }
 
 impl Decisions {
-    fn add(&mut self, src: &str, outcome: Outcome, at: u64) {
-        let times = self.0.entry((src.to_owned(), outcome)).or_default();
+    fn add(&mut self, event: Event<'_>, src: &str, outcome: Outcome, at: u64) {
+        if let Some(task) = event.task().filter(|_| outcome == Outcome::Expired) {
+            self.expired_for.entry(src.to_owned()).or_default().insert(at, event.trace().tasks().name(task).into());
+        }
+        let times = self.times.entry((src.to_owned(), outcome)).or_default();
         times.insert(times.partition_point(|other| *other <= at), at);
     }
 
     fn times(&self, src: &str, outcome: Outcome) -> &[u64] {
-        self.0.get(&(src.to_owned(), outcome)).map_or(&[], Vec::as_slice)
+        self.times.get(&(src.to_owned(), outcome)).map_or(&[], Vec::as_slice)
+    }
+
+    fn task_at(&self, src: &str, at: u64) -> Option<&String> {
+        self.expired_for.get(src)?.get(&at)
     }
 
     /// Whether a line has this outcome again and again, and seldom another: a ticker, or a deadline that is far away.
@@ -166,14 +177,18 @@ impl Decisions {
     pub(super) fn changed(&self, plain: &Decisions, delays: &[Range<u64>], end: u64) -> Option<(&str, bool)> {
         let first_delay = delays.iter().map(|delay| delay.start).min()?;
         let mut changed = Vec::new();
-        for ((src, outcome), times) in &self.0 {
+        for ((src, outcome), times) in &self.times {
             if *outcome == Outcome::InTime || plain.is_routine(src, *outcome) {
                 continue;
             }
             let usual = plain.times(src, *outcome);
             let is_usual = |index: usize, at: u64| {
                 let next = usual.partition_point(|other| other + JITTER_NS < at);
-                let is_simultaneous = usual.get(next).is_some_and(|other| *other <= at + JITTER_NS);
+                let mut simultaneous = usual[next..].iter().take_while(|other| **other <= at + JITTER_NS);
+                // It is another wait if its task differs, or if fewer waits at this line have ended in time before it.
+                let in_time = |all: &Decisions| all.times(src, Outcome::InTime).partition_point(|other| *other <= at);
+                let is_simultaneous = simultaneous.any(|other| plain.task_at(src, *other) == self.task_at(src, at))
+                    && in_time(self) >= in_time(plain);
                 // After a delay, the same decision may only come later.
                 let is_postponed = usual.get(index).is_some_and(|other| *other <= at);
                 let is_during_delay = delays.iter().any(|delay| delay.contains(&at));

@@ -144,21 +144,29 @@ pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources:
         .or((is_assertion(failure) && delays.iter().any(is_pause)).then_some(Doubt::Paused))
 }
 
-/// As [`doubt`], for one of the `findings` of a run that has hung.
-///
-/// Nothing can end the waits of such a run, not even the end of a delay. But a test that goes on after a failed assertion
-/// often waits for what has just failed to happen, so the waits that begin then share the doubt about that assertion.
+/// Whether a delay was still in progress when the last test ended. A check for leaks may then have seen its task.
 #[cfg(feature = "cli")]
-pub(crate) fn doubt_in_hang(
+pub(crate) fn has_delay_after_tests(trace: &Trace) -> bool {
+    let last = trace.events_of(&[Kind::TestEnd]).last();
+    last.is_some_and(|last| delay_events(trace).any(|delay| end_of(delay) > last.ts()))
+}
+
+/// The failed test that `finding` only follows, among the `findings` of `trace`.
+///
+/// A test that goes on after a failed assertion, or cleans up, often waits for what has just failed to happen.
+#[cfg(feature = "cli")]
+pub(crate) fn failure_before<'f>(
     trace: &Trace,
-    (finding, findings): (&FindingNote, &[FindingNote]),
-    baseline: &Baseline,
-    sources: Sources<'_>,
-) -> Option<Doubt> {
-    let assertion = trace.events_of(&[Kind::Log]).find(|log| is_failed_assertion(*log))?;
+    finding: &FindingNote,
+    findings: &'f [FindingNote],
+) -> Option<&'f FindingNote> {
+    let is_own = |log: &Event<'_>| {
+        is_failed_assertion(*log) && finding.test.as_ref().is_none_or(|_| test_name(*log) == finding.test)
+    };
+    let assertion = trace.events_of(&[Kind::Log]).find(is_own)?;
     let is_later = finding.witnesses.iter().any(|witness| witness.event > assertion.id().0);
-    let failure = findings.iter().find(|it| it.detector == TEST_FAILED)?;
-    (finding.id == failure.id || reports_wait(finding) && is_later).then(|| doubt(trace, failure, baseline, sources))?
+    let failure = findings.iter().find(|it| it.detector == TEST_FAILED && it.test == test_name(assertion))?;
+    (finding.id == failure.id || reports_wait(finding) && is_later).then_some(failure)
 }
 
 /// Whether a `log` event is a panic or a failed assertion.

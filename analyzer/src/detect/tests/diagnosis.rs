@@ -216,3 +216,19 @@ fn a_lock_that_a_failed_assertion_keeps_the_test_from_releasing_is_no_finding() 
     assert_eq!(detectors("a_test.go:8"), ["test-failed"]);
     assert!(detectors("a.go:8").contains(&"lock-never-released"));
 }
+
+#[test]
+fn a_hang_in_the_cleanup_of_a_failed_test_is_not_its_cause() {
+    let trace = trace_from_jsonl(&format!(
+        r#"{GO}
+        {{"ts":1,"test":"t","task":1,"kind":"test.begin","name":"t"}}
+        {{"ts":2,"test":"t","task":2,"kind":"lock.acquire","lock":"m","src":"a.go:8"}}
+        {{"ts":3,"test":"t","task":2,"kind":"task.end","how":"ok"}}
+        {{"ts":4,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"timed out","src":"a_test.go:9"}}
+        {{"ts":5,"test":"t","task":1,"kind":"lock.wait","lock":"m","src":"a.go:20"}}
+        {{"ts":6,"kind":"process.end","how":"exit 1"}}"#
+    ));
+    let report = report::check(&trace, &[], &Options::default());
+    assert!(report.findings.len() > 1 && report.findings[0].detector == "test-failed", "{}", outline(&report));
+    assert!(report.findings[0].caused_by.is_empty());
+}

@@ -144,21 +144,35 @@ fn every_assertion_of_a_lab_counts_unless_it_assumes_timing() {
 
 #[test]
 #[cfg(feature = "cli")]
-fn a_hang_that_follows_a_failed_assertion_shares_its_doubt() {
-    const ERROR: &str = r#""kind":"log","task":1,"topic":"test","level":"error","msg":"late","src":"a_test.go:3""#;
-    let doubts = |ms_of_wait: u64| {
-        let meta = r#""language":"go","stopped_at":9000000000,"stopped_why":"hang""#;
-        let own =
-            [(0, r#""kind":"task.begin","task":1"#), (700, ERROR), (800, r#""kind":"chan.recv","task":1,"chan":8"#)];
-        let other = [(0, r#""kind":"task.begin","task":4"#), (ms_of_wait, r#""kind":"chan.recv","task":4,"chan":9"#)];
-        let delay = DELAY.1.replace(r#""task":2"#, r#""task":1,"own":true"#);
-        let hung = trace(meta, &[&own[..], &other, &[(1, &*delay)]].concat());
-        let findings = check(&hung, &[], &Options::default()).findings;
-        assert_eq!(findings.iter().find(|it| it.detector == TEST_FAILED).unwrap().title, "test `T` failed: late");
-        let doubt = |it| doubt_in_hang(&hung, (it, &findings), &Baseline::default(), &|_| None);
-        assert!(findings.len() > 1);
-        findings.iter().filter(|it| doubt(it).is_none()).count()
+fn a_wait_that_begins_after_a_failed_assertion_only_follows_it() {
+    const ERROR: &str = r#""kind":"log","task":1,"topic":"test","level":"error","msg":"timed out","src":"a_test.go:3""#;
+    let hung = |ms_of_wait: u64| {
+        let added = (1, r#""kind":"group.add","task":1,"group":1,"n":1,"now":1"#);
+        let steps = [added, (700, ERROR), (ms_of_wait, r#""kind":"group.wait","task":5,"group":1"#)];
+        trace(r#""language":"go","stopped_at":9000000000,"stopped_why":"hang""#, &steps)
     };
-    assert_eq!(doubts(750), 0);
-    assert_ne!(doubts(650), 0, "a task was blocked for good before the assertion");
+    let follows = |trace: &Trace| {
+        let findings = check(trace, &[], &Options::default()).findings;
+        let stuck = findings.iter().find(|it| reports_wait(it)).unwrap();
+        failure_before(trace, stuck, &findings).map(|it| it.title.clone())
+    };
+    assert_eq!(follows(&hung(750)).as_deref(), Some("test `T` failed: timed out"));
+    assert_eq!(follows(&hung(650)), None);
+}
+
+#[test]
+#[cfg(feature = "cli")]
+fn a_delay_can_outlast_the_tests() {
+    let ending_at = |ms| trace("", &[DELAY, (ms, r#""kind":"test.end","task":1,"name":"T","verdict":"pass""#)]);
+    assert!(has_delay_after_tests(&ending_at(500)) && !has_delay_after_tests(&ending_at(700)));
+}
+
+#[test]
+fn a_timeout_is_ours_if_another_wait_at_its_line_expires_without_delays() {
+    let plain = [select(1, 2, RECEIVES), select(2, 501, EXPIRES)].concat();
+    assert_eq!(doubt_of(&select(1, 500, EXPIRES), &plain), Some(Doubt::Timeout("lib.go:9".into())));
+    assert_eq!(doubt_of(&plain, &plain), None);
+    let of_other = select(1, 500, EXPIRES).map(|(ms, fields)| (ms, fields.replace(r#""task":3"#, r#""task":4"#)));
+    let of_other = of_other.each_ref().map(|(ms, fields)| (*ms, &**fields));
+    assert_eq!(doubt_of(&select(1, 500, EXPIRES), &of_other), Some(Doubt::Timeout("lib.go:9".into())));
 }

@@ -14,7 +14,7 @@ use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILED, Witness};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::trace::failures::Failure;
+use crate::facts::trace::failures::{Failure, is_failed_assertion};
 use crate::facts::{Facts, Link, PeerState, PeerStates, STATE_KINDS};
 use crate::model::{Event, EventId, PeerId, TestId, Trace};
 use crate::text::duration;
@@ -110,7 +110,7 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
 /// The last event of the test's own task, if the run was stopped at `failure`, which may be any task's event.
 fn last_step_of_test(trace: &Trace, failure: EventId) -> Option<EventId> {
     let failure = trace.event(failure);
-    if failure.kind() == Some(Kind::TestEnd) || failure.topic() == Some(PANIC_TOPIC) {
+    if failure.kind() == Some(Kind::TestEnd) || failure.topic() == Some(PANIC_TOPIC) || is_failed_assertion(failure) {
         return None;
     }
     let running = trace.events_of(&[Kind::TestBegin]).filter_map(|begin| Some((begin, trace.lifetime(begin.task()?))));
