@@ -31,7 +31,7 @@ use crate::report::verdicts::Verdict;
 use crate::runner::place::Place;
 use crate::runner::session::Session;
 use crate::runner::supervisor::{End, ns};
-use crate::runner::target::{Allowance, Presence, Run, Target};
+use crate::runner::target::{Allowance, Presence, Run, Target, TestId};
 use crate::runner::{Error, cache};
 
 pub(crate) use self::known::Known;
@@ -108,10 +108,10 @@ impl Comparison {
         aim.pausing(longest_pause_ns(ns(self.pause)))
     }
 
-    /// Searches each test until `end`, or for `runs` runs. Returns the failures, and the number of runs.
+    /// Searches each of the `tests` until `end`, or for `runs` runs. Returns the failures, and the number of runs.
     fn search(
         &self,
-        target: &dyn Target,
+        (target, tests): (&dyn Target, Vec<TestId>),
         (name, seed): (&str, u64),
         end: Duration,
         (runs, until_failure): (u64, bool),
@@ -127,7 +127,7 @@ impl Comparison {
             focus: None,
             directory: self.directory.join(name),
         };
-        let suite = Suite::new(target, target.tests()?, &[], options);
+        let suite = Suite::new(target, tests, &[], options);
         suite.search(&|_| {})?;
         let runs = suite.state().tests.iter().map(|test| test.runs).sum();
         Ok((suite.take_failures(), runs))
@@ -138,10 +138,11 @@ impl Comparison {
     fn find(&self, series: &Series<'_>, end: Duration) -> Result<(Vec<Saved>, u64), Error> {
         let (old, survey) = (series.target, (tuning::SURVEY_RUNS, false));
         let (mut failures, mut runs) =
-            self.search(old, ("survey", self.seed), share(old, end, tuning::SURVEY_SHARE), survey)?;
+            self.search((old, old.tests()?), ("survey", self.seed), share(old, end, tuning::SURVEY_SHARE), survey)?;
         if failures.is_empty() && self.most_runs as u64 > tuning::SURVEY_RUNS {
             let (seed, until) = (self.seed.wrapping_add(tuning::SURVEY_RUNS), share(old, end, tuning::FIND_SHARE));
-            let (found, more) = self.search(old, ("search", seed), until, (tuning::MOST_TO_FIND, true))?;
+            let (found, more) =
+                self.search((old, old.tests()?), ("search", seed), until, (tuning::MOST_TO_FIND, true))?;
             (failures, runs) = (found, runs + more);
         }
         let mut found = Vec::new();
@@ -313,7 +314,7 @@ impl Comparison {
         }
         if series.failures().is_empty() && !session.is_interrupted() {
             series.add(run_suite(&series, &mut evidence.notes)?);
-            let search = || self.search(new, ("suite", self.seed), end, (tuning::SUITE_RUNS, false));
+            let search = || self.search((new, new.tests()?), ("suite", self.seed), end, (tuning::SUITE_RUNS, false));
             let (failures, runs) = observer.phase("searching the new version", search)?;
             failures.into_iter().for_each(|done| series.add(done));
             evidence.suite_runs = runs;
@@ -359,19 +360,33 @@ impl Comparison {
         if aim.test().is_some_and(|test| other.presence(test) != Presence::Selected) {
             return Ok(false);
         }
-        let series = self.series(other, &format!("again-{}", cache::key(failure.to_text())), &[]);
+        let name = format!("again-{}", cache::key(failure.to_text()));
+        let series = self.series(other, &name, &[]);
         // The question is only whether the simulation fails in the same way, so these runs get no second opinion.
         let series = series.allowing(Allowance { each: self.time, until: Duration::MAX });
         let observer = other.session().options.observer;
         let is_enough = |_, tally: &Tally| series.has_shown(aim) || tally.any.runs >= 5 * tuning::MEASURED_RUNS;
-        let direct = || {
+        let end = || other.now() + self.time.mul_f64(tuning::RECHECK_SHARE);
+        let attempt = || {
             series.add(series.run(Try::Exact(aim))?);
-            let until = other.now() + self.time.mul_f64(tuning::RECHECK_SHARE);
-            series.direct(until, (slice::from_ref(aim), &[]), &is_enough)
+            series.direct(end(), (slice::from_ref(aim), &[]), &is_enough)?;
+            // The lines of the schedule may be new, while the same failure has other ways to happen.
+            let mut tests = other.tests()?;
+            let top = aim.test().and_then(|name| name.split('/').next());
+            tests.retain(|test| test.name.as_deref() == top && top.is_some() && !series.has_shown(aim));
+            tests.iter_mut().for_each(|test| test.name = aim.test().map(str::to_owned));
+            let (found, _) = self.search(
+                (other, tests),
+                (&format!("{name}-search"), self.seed),
+                end(),
+                (tuning::RECHECK_RUNS, false),
+            )?;
+            found.into_iter().for_each(|done| series.add(done));
+            Ok(())
         };
-        match observer.phase("trying the failure in another version", direct) {
+        match observer.phase("trying the failure in another version", attempt) {
             Err(Error::Refused(cause)) => observer.note(&format!("cannot try a failure in the other version: {cause}")),
-            result => _ = result?,
+            result => result?,
         }
         Ok(series.has_shown(aim))
     }

@@ -44,7 +44,7 @@ pub(super) struct FakeTest {
     pub(super) cost: Duration,
     pub(super) choices: &'static str,
     pub(super) refusal: Option<&'static str>,
-    pub(super) is_slowed_past_limit: bool,
+    pub(super) is_slowed: bool,
     /// The line of `a_test.go` at which it fails, if it does.
     pub(super) failure: fn(&Circumstances) -> Option<u32>,
 }
@@ -52,14 +52,7 @@ pub(super) struct FakeTest {
 impl FakeTest {
     /// A name with a `/` is that of a subtest.
     pub(super) fn new(name: &'static str, failure: fn(&Circumstances) -> Option<u32>) -> FakeTest {
-        FakeTest {
-            name,
-            cost: Duration::from_millis(50),
-            choices: "order",
-            refusal: None,
-            is_slowed_past_limit: false,
-            failure,
-        }
+        FakeTest { name, cost: Duration::from_millis(50), choices: "order", refusal: None, is_slowed: false, failure }
     }
 
     fn top(&self) -> &'static str {
@@ -212,12 +205,8 @@ impl Target for Fake {
         }
         fs::write(place.path().join("fake.jsonl"), String::from_iter(lines.iter().map(|it| format!("{it}\n"))))
             .unwrap();
-        let was_slowed_past_limit = selected[0].is_slowed_past_limit;
-        Ok(Outcome {
-            subtests,
-            was_slowed_past_limit,
-            ..self.session.checker.check(place, End::Status(has_failed.into()))?
-        })
+        let was_slowed = selected[0].is_slowed;
+        Ok(Outcome { subtests, was_slowed, ..self.session.checker.check(place, End::Status(has_failed.into()))? })
     }
 
     fn complete(&self, _: &Place, _: &Run<'_>, _: &mut Outcome) -> Result<(), Error> {

@@ -138,8 +138,8 @@ fn a_slow_test_gets_more_seeds_before_the_simulation_is_blamed() {
 }
 
 #[test]
-fn a_time_limit_that_our_slowdown_has_used_up_is_no_failure() {
-    let busy = FakeTest { cost: TIME.mul_f64(0.6), is_slowed_past_limit: true, ..FakeTest::new("A", |_| Some(10)) };
+fn a_failure_under_our_slowdown_counts_only_if_real_time_confirms_it() {
+    let busy = FakeTest { cost: TIME.mul_f64(0.6), is_slowed: true, ..FakeTest::new("A", |_| Some(10)) };
     search(std::slice::from_ref(&busy), |tests, _| {
         assert!(results(tests) == ["A unfinished"] && tests[0].excused.len() == 1)
     });
@@ -271,13 +271,14 @@ fn a_comparison_distinguishes_a_fix_from_the_same_and_another_failure() {
 }
 
 #[test]
-fn a_failure_is_looked_for_in_a_version_whose_test_passes_only_in_real_time_or_cannot_be_simulated() {
+fn a_failure_is_found_in_another_version_however_it_happens_there() {
     let (evidence, _) = compare(&[FakeTest::new("A", race)], &[FakeTest::new("A", passes)], &[]);
     let has_failure = |test: FakeTest| {
         let (directory, failure) = (tempfile::tempdir().unwrap(), &evidence.known[0].saved);
         comparison(directory.path()).has_failure(&Fake::new(&[test]), failure, &Change::default()).unwrap()
     };
     assert!(has_failure(FakeTest::new("A", |now| now.seed.map(|_| 10))));
+    assert!(has_failure(FakeTest::new("A", |now| (now.paused > Duration::from_millis(5)).then_some(10))));
     assert!(!has_failure(FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", race) }));
 }
 

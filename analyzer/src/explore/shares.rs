@@ -80,12 +80,14 @@ pub(crate) struct Shares {
     capacity: Duration,
     retried: Duration,
     retrying: usize,
+    /// The time of the runs of tests that had finished before.
+    repeated: Duration,
 }
 
 impl Shares {
     pub(crate) fn new(time: Duration, workers: usize) -> Shares {
         let capacity = time.saturating_mul(workers.try_into().unwrap_or(u32::MAX));
-        Shares { tests: Vec::new(), workers, capacity, retried: Duration::ZERO, retrying: 0 }
+        Shares { tests: Vec::new(), workers, capacity, retried: Duration::ZERO, retrying: 0, repeated: Duration::ZERO }
     }
 
     /// Adds a test. It starts level with the others, so that it does not get all the time until it has caught up.
@@ -136,7 +138,8 @@ impl Shares {
         let has_room = self.retrying == 0 || self.retrying + 1 < self.workers;
         let pooled = || retry(pool.filter(|_| has_room)?).filter(|turn| Some(turn.limit) <= pool);
         let spare = || retry(left.saturating_mul(self.workers as u32));
-        let turn = first().or_else(urgent).or_else(pooled).or_else(fair).or_else(spare)?;
+        let early = || (self.repeated < self.capacity.mul_f64(tuning::SHARE_BEFORE_RETRIES)).then(fair).flatten();
+        let turn = first().or_else(urgent).or_else(early).or_else(pooled).or_else(fair).or_else(spare)?;
         let turn = Turn { limit: turn.limit.min(left), ..turn };
         self.tests[turn.test].running += 1;
         if turn.is_retry {
@@ -159,6 +162,7 @@ impl Shares {
             self.retrying -= 1;
         }
         let share = &mut self.tests[turn.test];
+        self.repeated += if share.finished > 0 { used } else { Duration::ZERO };
         share.running -= 1;
         share.spent += used;
         share.served += used.as_secs_f64() / share.current_weight();

@@ -14,6 +14,9 @@ pub(crate) mod suite {
     /// Further attempts at tests that have never finished get this share, unless nothing else is left to do. It is the
     /// larger part, because a test without a run has no verdict at all.
     pub(crate) const RETRIES_SHARE: f64 = 0.6;
+    /// Those attempts wait until the tests that have finished have had this share. A long test that fails can use up all
+    /// the time after it.
+    pub(crate) const SHARE_BEFORE_RETRIES: f64 = 0.15;
     /// Each attempt gets at least this many times as long as the last, which bounds the time lost in earlier ones.
     pub(crate) const RETRY_GROWTH: u32 = 3;
     /// A later run is set aside after this many times its test's mean time, or after the minimum. If that would be more
@@ -144,6 +147,8 @@ pub(crate) mod confirm {
     pub(crate) const MOST_TO_FIND: u64 = 5000;
     pub(crate) const MOST_TO_MEASURE: u64 = 1000;
     pub(crate) const SUITE_RUNS: u64 = 400;
+    /// If directed runs do not show a failure in the other version, its test gets a search of this many runs.
+    pub(crate) const RECHECK_RUNS: u64 = 300;
     /// This many other failures of the new version are looked for in the old one.
     pub(crate) const MAX_RECHECKS: usize = 5;
 }

@@ -4,8 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use peerscope_format::header::StopReason;
-
 use super::captured::Tail;
 use super::go::packages::Packages;
 use super::go::races;
@@ -77,8 +75,6 @@ pub(crate) struct Outcome {
     pub(crate) simulated_ns: u64,
     /// Whether a failed test was so busy that the simulator added to its time.
     pub(crate) was_slowed: bool,
-    /// Whether such a test was stopped at a time limit, and is not a lab's.
-    pub(crate) was_slowed_past_limit: bool,
     /// Whether tests ran in processes of their own, each with its own report.
     pub(crate) is_split: bool,
     /// Whether all tests are known to have run, even if one of them was stopped.
@@ -110,7 +106,6 @@ impl Outcome {
             build_failure: None,
             simulated_ns: 0,
             was_slowed: false,
-            was_slowed_past_limit: false,
             is_split: false,
             has_run_all: false,
             has_doc_tests: false,
@@ -183,7 +178,6 @@ impl Outcome {
         self.build_failure = self.build_failure.take().or(other.build_failure);
         self.simulated_ns = self.simulated_ns.saturating_add(other.simulated_ns);
         self.was_slowed |= other.was_slowed;
-        self.was_slowed_past_limit |= other.was_slowed_past_limit;
     }
 
     /// Whether it is a run of a lab's tester.
@@ -282,10 +276,7 @@ impl Checker {
         if let Some(source) = trace.sources().iter().find(|source| source.header.meta("simulated").is_some()) {
             let end = trace.events().next_back().map(|last| last.ts()).max(source.stopped_ns());
             outcome.simulated_ns = outcome.simulated_ns.saturating_add(end.unwrap_or(0));
-            let was_slowed = trace.events_saying(&[Kind::Log], "slowed").next().is_some();
-            let is_past_limit = source.header.stopped().is_some_and(|it| it.why == StopReason::TimeLimit);
-            outcome.was_slowed |= was_slowed;
-            outcome.was_slowed_past_limit |= was_slowed && is_past_limit && !crate::course::is_lab(&trace);
+            outcome.was_slowed |= trace.events_saying(&[Kind::Log], "slowed").next().is_some();
         }
         outcome.reports.push(report);
         outcome.traces.push(trace);

@@ -59,7 +59,7 @@ func TestStaleVotes(t *testing.T) {
 	vote2.Open()
 	cfg.awaitVotes(0)
 	if state := cfg.call(0, "GetState", ""); state.Leads {
-		t.Fatalf("peers 0 and 1 were both elected in term %d", state.Term)
+		t.Fatalf("term %d has two leaders", state.Term)
 	}
 }
 

@@ -305,8 +305,6 @@ impl Searched {
             return;
         }
         self.has_asked = true;
-        // What a detector proves from the events is a bug even if a real machine seldom shows it.
-        let is_unproved = |done: &Done| done.verdict.failure.as_ref().is_none_or(|(cause, _)| cause.is_assertion());
         let is_comparable = self.failures.iter().all(is_unproved);
         let real = is_go.then_some(Opinion::Plain).into_iter().chain([Opinion::InRealTime]).filter(|_| is_comparable);
         // The group of a subtest is cheap to run, but that of a test is its whole package.
@@ -334,14 +332,14 @@ impl Searched {
         self.obstacle = Some("it fails whenever Peerscope records it, and passes otherwise".into());
     }
 
-    /// Takes back the failures of a test that has only reached its time limit after the simulator slowed it down, unless
-    /// it has failed in real time too.
+    /// Takes back the failures of a test that has only failed its own checks while the simulator slowed it down, unless it
+    /// has failed in real time too. The labs' testers allow for that.
     pub(super) fn excuse_slowdown(&mut self) {
-        let is_ours = self.failures.iter().all(|done| done.outcome.was_slowed_past_limit);
-        if self.result() == TestResult::Fails && is_ours && !self.inquiry.fails_in_real_time {
+        let is_ours = |done: &Done| done.outcome.was_slowed && is_unproved(done) && !done.outcome.is_lab();
+        if self.result() == TestResult::Fails && self.failures.iter().all(is_ours) && !self.inquiry.fails_in_real_time {
             self.excused.append(&mut self.failures);
             (self.runs, self.failed) = (0, 0);
-            let why = "it is so busy that the simulation slows it down past its time limit, or it never ends";
+            let why = "it is so busy that the simulation slows it down, and it then fails";
             self.obstacle = Some(format!("{why}; no run in real time has finished"));
         }
     }
@@ -353,6 +351,11 @@ impl Searched {
         self.real_time = Some("it fails in every simulated run, so the simulation differs".into());
         (self.runs, self.failed, self.passed, self.has_choices, self.provoker) = (1, 0, 1, true, provoker);
     }
+}
+
+/// What a detector proves from the events is a bug even if a real machine seldom shows it. A failed assertion may be ours.
+fn is_unproved(done: &Done) -> bool {
+    done.verdict.failure.as_ref().is_none_or(|(cause, _)| cause.is_assertion())
 }
 
 /// Removes the failures of each test that one of its subtests has by itself, so that a report has each failure once.
