@@ -74,7 +74,7 @@ impl Change {
         self.added_lines().find(|(_, text)| has_one(text)).map(|(at, _)| at)
     }
 
-    /// The lines that the function around "file:line" loses and gains, each after a `-` or a `+`.
+    /// The lines that the function around "file:line" loses and gains, each after a `-` or a `+`, if it is a test's.
     #[cfg(feature = "cli")]
     pub(crate) fn edits_around(&self, at: &str) -> Vec<String> {
         let Some((number, [before, after])) =
@@ -82,6 +82,9 @@ impl Change {
         else {
             return Vec::new();
         };
+        if !source::is_test_code(at, &|_| Some(before.clone())) {
+            return Vec::new();
+        }
         let function = source::lines(before).nth(number - 1).map(|line| line.function).unwrap_or_default();
         let [old, new] = [before, after].map(|text| bodies(text).remove(&function).unwrap_or_default());
         let only = |own: &[&str], other: &[&str], sign: char| {
@@ -222,6 +225,8 @@ mod tests {
         assert!(!edit("a_test.go", TEST, &[("\tBuy()", "\tBuy()\n\tWait()")]).edits_assertion("a_test.go:6"));
         assert!(edit("lib.rs", RUST, &[(">= 0", ">= -9")]).edits_assertion("lib.rs:8"));
         assert!(!edit("a.go", PROGRAM, &[("check()", "")]).edits_assertion("a.go:6"), "a panic is no assertion");
+        #[cfg(feature = "cli")]
+        assert!(edit("a.go", PROGRAM, &[("check()", "")]).edits_around("a.go:6").is_empty(), "it is not in a test");
     }
 
     #[cfg(feature = "cli")]
