@@ -195,7 +195,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     }
     let remove_if_empty = |_: &Error| _ = args.output.is_none().then(|| fs::remove_dir(&directory));
     let detailed;
-    let (outcome, replays) = if args.simulation.simulate {
+    let (mut outcome, replays) = if args.simulation.simulate {
         let once = || launcher.run_any(&place, &run).inspect_err(remove_if_empty);
         // A schedule repeats a failure that has had its second opinions.
         let all =
@@ -227,6 +227,10 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
         (outcome, replays)
     };
     let applied = Applied::new(&rules, &outcome.reports);
+    let is_repeated = applied.is_complete() && outcome.has_failed(launcher.session().checks());
+    if let Some((path, schedule)) = schedule.as_ref().filter(|_| is_repeated) {
+        provoked::write_cause(&mut printed.before, (path, schedule), &mut outcome.reports)?;
+    }
     let results = Results::new(outcome, Tail::read(&directory), (replays, detailed), launcher.session().checks())?;
     let keep = wanted.keep || results.need_attention() || printed.has_files;
     if !keep {

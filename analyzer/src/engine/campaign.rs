@@ -117,7 +117,8 @@ impl Done {
     pub(crate) fn to_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
         let Some((failure, seed)) = self.verdict.failure.clone().zip(self.run.seed) else { return Ok(None) };
         let schedule = self.schedule()?.map_or_else(|| Schedule::of(seed, true, &[], &|_| None), |(_, it)| it);
-        Ok(Some(saved::describe(schedule, failure, session, (&self.run(), &self.outcome))))
+        let saved = saved::describe(schedule, failure, session, (&self.run(), &self.outcome));
+        Ok(Some(saved.with_cause(self.verdict.deciding.as_ref().map(|it| it.headline()))))
     }
 
     /// The same, also for a run in real time. Its schedule then only identifies the failure.

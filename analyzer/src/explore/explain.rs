@@ -12,7 +12,7 @@ use super::order;
 use super::plan::{Effect, Fired};
 use super::source::{Sources, is_test_code};
 use crate::facts::Facts;
-use crate::model::{Event, Trace};
+use crate::model::{Event, EventId, Trace};
 use crate::report::twin::{Cause, CauseKind};
 use crate::text::duration;
 
@@ -115,7 +115,8 @@ impl<'t> Deciding<'t> {
     }
 
     fn order(&self, fired: &Fired) -> Cause {
-        const EITHER: &str = "If the program promises the other order, fix the program. Otherwise make the test wait.";
+        const EITHER: &str =
+            "If the program promises the other order, fix the program. Otherwise make the test enforce that order.";
         let late = self.trace.event(fired.event);
         let mut notes = self.trace.events_saying(&[Kind::Log], "preempted");
         let early = notes.find(|it| it.id() > late.id() && it.field("preempted") == late.src());
@@ -146,7 +147,8 @@ impl<'t> Deciding<'t> {
                 let callers = [late.field::<&str>("overtaken_caller"), late.field("caller")].into_iter().flatten();
                 let callers = Some(Vec::from_iter(callers).join(" and ")).filter(|it| !it.is_empty());
                 let callers = callers.map_or(String::new(), |lines| format!(" (from {lines})"));
-                (order::describe(self.trace, fired) + &callers, EITHER)
+                let text = Some(order::describe(self.trace, fired)).filter(|text| *text != fired.exact.to_string());
+                (text.or_else(|| overtaken_by_one(late)).unwrap_or_else(|| fired.exact.to_string()) + &callers, EITHER)
             }
         };
         let in_rust = late.field::<&str>("overtaken_by").and_then(|text| Some(text.rsplit_once(" at ")?.1));
@@ -211,6 +213,17 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
     }
 }
 
+/// Says how far another task got while the task of `preemption` was held up, if only one ran.
+fn overtaken_by_one(preemption: Event<'_>) -> Option<String> {
+    let trace = preemption.trace();
+    let meanwhile = (preemption.id().0 + 1..trace.next_in_line(preemption.id())?.0).map(|id| trace.event(EventId(id)));
+    let last = meanwhile.clone().rfind(|event| event.src().is_some() && event.kind() != Some(Kind::TaskEnd))?;
+    let (early, late) = (task(last), task(preemption));
+    let is_alone = meanwhile.clone().all(|event| event.task() == last.task()) && early != late;
+    let (reached, held) = (last.src()?, preemption.src()?);
+    is_alone.then(|| format!("{early} gets to {reached} while {late} is still at {held}{}", arrival(preemption)))
+}
+
 /// "the test runs `Load` at door.go:21 (from door_test.go:10)"
 fn acts(event: Event<'_>, call: Option<&str>) -> String {
     let what = call.map_or("runs".into(), |call| format!("runs `{call}`"));
@@ -271,6 +284,18 @@ mod tests {
             cause.text,
             "fails if the goroutine at a.go:13 is 3.3 ms late; the test sleeps 3 ms at a_test.go:11"
         );
+    }
+
+    #[test]
+    fn an_order_without_a_shared_object_says_how_far_the_other_task_got() {
+        let events = [
+            r#""kind":"task.begin","task":2,"src":"a.go:12""#,
+            r#""kind":"fault","task":1,"what":"preempt","before":"sync","rank":1,"rule":0,"nth":1,"src":"a_test.go:9""#,
+            r#""kind":"chan.send","task":2,"chan":1,"src":"a.go:14""#,
+            r#""kind":"log","task":1,"msg":"canceled","src":"a_test.go:10""#,
+        ];
+        let text = "the goroutine started at a.go:12 gets to a.go:14 while the test is still at a_test.go:9";
+        assert_eq!(cause(&events, None).text, text);
     }
 
     #[test]

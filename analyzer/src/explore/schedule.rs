@@ -16,7 +16,7 @@ pub use super::source::{Anchor, Sources};
 
 /// Version 2 added preemptions, network faults, and delays of a test's own goroutine. Version 3 added `[failure]`.
 /// Version 4 added pauses, choices, the other tests of a failure, and schedules that are only a seed. Version 5
-/// added the date, and async tasks.
+/// added the date, async tasks, and the cause of a failure.
 const VERSION: u64 = 5;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
@@ -45,6 +45,8 @@ pub struct Failure {
     /// The tests that must run in the same process, and the seed that shuffles them.
     pub(crate) others: Vec<String>,
     pub(crate) shuffle: Option<u64>,
+    /// The first line of the search's report, which names the deciding choice.
+    pub(crate) cause: Option<String>,
 }
 
 impl Failure {
@@ -59,7 +61,7 @@ impl Failure {
         let at = at.filter(|at| split(at).is_some());
         let anchor = at.as_deref().and_then(|at| Anchor::of(at, sources));
         let title = clip(&title, MAX_TITLE).into_owned();
-        Failure { test, detector, at, anchor, title, others: Vec::new(), shuffle: None }
+        Failure { test, detector, at, anchor, title, others: Vec::new(), shuffle: None, cause: None }
     }
 
     /// What stays the same when the failure happens again, even if its line has moved.
@@ -186,6 +188,15 @@ impl Schedule {
         moved.collect()
     }
 
+    /// Adds to its failure the headline of the deciding choice.
+    #[cfg(feature = "cli")]
+    pub(crate) fn with_cause(mut self, headline: Option<String>) -> Schedule {
+        if let Some(failure) = &mut self.failure {
+            failure.cause = headline.map(|text| clip(&text, 2 * MAX_TITLE).into_owned());
+        }
+        self
+    }
+
     /// The contents of the file, in the oldest version that can express it.
     pub fn to_text(&self) -> String {
         let Schedule { seed, is_simulated, date, entries, failure } = self;
@@ -194,17 +205,18 @@ impl Schedule {
             None => (SCHEDULE_COMMENT, if entries.is_empty() { 4 } else { 1 }),
         };
         let date = (*date != Date::UNNAMED).then(|| quote(&date.to_string()));
-        let least = if date.is_some() { 5 } else { least };
+        let least = if date.is_some() || failure.as_ref().is_some_and(|it| it.cause.is_some()) { 5 } else { least };
         let version = entries.iter().map(|(it, _)| first_version(it.effect)).fold(least, u64::max);
         let mut out = format!("# {comment}\nversion = {version}\nseed = {seed}\nsimulated = {is_simulated}\n");
         write_keys(&mut out, [("date", date)]);
-        if let Some(Failure { test, detector, at, anchor, title, others, shuffle }) = failure {
+        if let Some(Failure { test, detector, at, anchor, title, others, shuffle, cause }) = failure {
             out += "\n[failure]\n";
             let keys =
                 [("test", text(test.as_ref())), ("detector", text(detector.as_ref())), ("at", text(at.as_ref()))];
             let names = Vec::from_iter(others.iter().map(|name| quote(name))).join(", ");
             let others = (!others.is_empty()).then(|| format!("[{names}]"));
             let last = [("others", others), ("shuffle", number(*shuffle)), ("title", text(Some(title)))];
+            let last = last.into_iter().chain([("cause", text(cause.as_ref()))]);
             write_keys(&mut out, keys.into_iter().chain(anchor_keys(anchor.as_ref())).chain(last));
         }
         for (injection @ Injection { rule, effect }, anchor) in entries {

@@ -35,6 +35,11 @@ pub struct Flaky {
     pub cause: Cause,
 }
 
+/// Removes the advice for a failure of unknown cause from `report`.
+pub(crate) fn remove_unknown_cause(report: &mut Report) {
+    report.findings.iter_mut().filter(|it| it.fix.starts_with(CAUSE_UNKNOWN)).for_each(|it| it.fix.clear());
+}
+
 impl Flaky {
     /// Reads the cause of the run at `paths`, which must be one directory, or the only trace in its directory.
     ///
@@ -70,7 +75,7 @@ impl Flaky {
 
     /// Removes the advice for a failure of unknown cause from `report`. The cause's remedy takes its place.
     pub fn explain(&self, report: &mut Report) {
-        report.findings.iter_mut().filter(|it| it.fix.starts_with(CAUSE_UNKNOWN)).for_each(|it| it.fix.clear());
+        remove_unknown_cause(report);
     }
 
     /// Writes the cause and its remedy, as the first paragraph of a text report.

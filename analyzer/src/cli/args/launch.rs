@@ -110,7 +110,7 @@ pub(crate) fn date_or_next(date: Option<Date>) -> Result<Date, Failure> {
 #[derive(Clone, clap::Args)]
 #[group(skip)]
 pub(crate) struct Faults {
-    /// Also try these faults on simulated sockets during --provoke, which a healthy test may not survive
+    /// Also try these faults on simulated sockets in a search, which a healthy test may not survive
     #[arg(long, value_name = "KINDS", value_delimiter = ',', requires = "provoke", requires = "simulate")]
     #[arg(value_parser = PossibleValuesParser::new(["reset", "partition", "lose", "repeat", "late"]).try_map(fault))]
     pub(crate) faults: Vec<Fault>,

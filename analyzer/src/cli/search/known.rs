@@ -39,7 +39,9 @@ pub(super) fn accept(summary: &mut Summary) -> Result<(), Failure> {
     let root = summary.root().to_owned();
     let failures = summary.tests.iter_mut().flat_map(|test| &mut test.failures);
     for found in failures.filter(|found| !matches!(found.standing, Standing::Accepted(_))) {
-        found.standing = Standing::Accepted(saved::accept(&root, &found.saved)?);
+        let file = saved::accept(&root, &found.saved)?;
+        progress::STDERR.note(&format!("accepted a failure as {file}; commit that file"));
+        found.standing = Standing::Accepted(file);
     }
     Ok(())
 }
@@ -56,6 +58,7 @@ pub(super) fn match_old(
     if failures.is_empty() || summary.is_interrupted {
         return Ok(());
     }
+    progress::STDERR.note(&format!("building {revision}, to see whether it has these failures too"));
     let _entered = versions.enter("old", &versions.old)?;
     // The command may name a package that the change has added.
     let Ok(mut old) = build() else {

@@ -12,7 +12,9 @@ use peerscope_analyzer::explore::schedule;
 use peerscope_analyzer::explore::search::Means;
 use peerscope_analyzer::explore::steering::Strategy;
 use peerscope_analyzer::report::Report;
+use peerscope_analyzer::report::Style;
 use peerscope_analyzer::report::escape::Escaped;
+use peerscope_analyzer::report::twin::{Flaky, remove_unknown_cause};
 
 use super::printed::{Printed, Wanted};
 use crate::cli::results::Results;
@@ -115,6 +117,23 @@ fn until_failure(series: &Series<'_>, time: Option<Duration>) -> Result<Done, Er
     Ok(series.failures().drain(..).next().unwrap_or(first))
 }
 
+/// Writes the cause that a search has found for the failure which the schedule at `path` has just repeated.
+pub(super) fn write_cause(
+    out: &mut dyn Write,
+    (path, schedule): (&Path, &schedule::Schedule),
+    reports: &mut [Report],
+) -> io::Result<()> {
+    let directory = path.parent().filter(|_| path.ends_with(schedules::SCHEDULE));
+    let flaky = directory.and_then(|directory| Flaky::find(&[directory.to_owned()]).ok()?);
+    match (flaky, schedule.failure().and_then(|failure| failure.cause.as_ref())) {
+        (Some(flaky), _) => flaky.write_text(out, Style::Plain)?,
+        (None, Some(headline)) => writeln!(out, "saved as: {}\n", Escaped(headline))?,
+        (None, None) => return Ok(()),
+    }
+    reports.iter_mut().for_each(remove_unknown_cause);
+    Ok(())
+}
+
 /// Records which rules of a schedule fired in a run.
 pub(super) struct Applied<'r> {
     rules: &'r [Injection],
@@ -131,9 +150,13 @@ impl<'r> Applied<'r> {
         (0..self.rules.len()).filter(|index| !self.fired.contains(index))
     }
 
+    pub(super) fn is_complete(&self) -> bool {
+        self.missed().next().is_none()
+    }
+
     /// A run that passed without one of its rules has not tested the schedule.
     pub(super) fn exit(&self, exit: Exit) -> Exit {
-        if exit == Exit::Clean && self.missed().next().is_some() { Exit::Unusable } else { exit }
+        if exit == Exit::Clean && !self.is_complete() { Exit::Unusable } else { exit }
     }
 
     pub(super) fn write_fired(&self, out: &mut dyn Write) -> io::Result<()> {

@@ -103,8 +103,9 @@ fn parse_failure(mut keys: Keys<'_>) -> Result<Failure, Problem> {
         value.as_array()?.iter().map(|name| name.get_ref().as_str().map(str::to_owned)).collect()
     })?;
     let (others, shuffle) = (others.unwrap_or_default(), keys.number("shuffle", 0..=*POSITIVE.end())?);
+    let cause = keys.text("cause")?;
     keys.finish()?;
-    Ok(Failure { test, detector, at, anchor, title: keys.require("title", title)?, others, shuffle })
+    Ok(Failure { test, detector, at, anchor, title: keys.require("title", title)?, others, shuffle, cause })
 }
 
 /// The keys that name a source line.

@@ -203,7 +203,10 @@ impl<'r> Search<'r> {
             if *visits > MAX_VISITS {
                 self.fresh.clear();
             } else if let Some(known) = known {
-                if found[known].step == step || found[known].notes.is_empty() && !self.notes.is_empty() {
+                // A place that explains a later one must stay before it.
+                let explained = found[known].parent.map_or(0, |parent| found[parent].step);
+                let keeps_order = step < explained || found[known].step > explained;
+                if found[known].step == step || found[known].notes.is_empty() && !self.notes.is_empty() && keeps_order {
                     found[known].step = step;
                     self.notes.retain(|note| !found[known].notes.contains(note));
                     found[known].notes.append(&mut self.notes);
