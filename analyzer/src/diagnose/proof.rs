@@ -45,7 +45,7 @@ pub(super) fn holds(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
     match failure.symptom {
         Symptom::NoAgreement | Symptom::Hang if concerns_stalled_entry(failure, suspect) => true,
         // The run cannot end while these tasks are blocked.
-        Symptom::Hang => suspect.is_error() && suspect.blocks() && witnesses().all(|it| it.id() <= failure.event.id()),
+        Symptom::Hang => suspect.is_error() && suspect.blocks() && witnesses().all(|it| it.ts() <= failure.event.ts()),
         // Go's race detector both reports the race and fails the test.
         Symptom::Race => true,
         Symptom::Divergence | Symptom::ApplyOrder => {

@@ -135,7 +135,7 @@ impl Attempts<'_> {
     }
 
     /// Makes a failure that needs no injection one that does.
-    fn move_to_passing_setup(&self, best: &mut Trial) -> Result<bool, Error> {
+    pub(super) fn move_to_passing_setup(&self, best: &mut Trial) -> Result<bool, Error> {
         let (setup, values) = (best.setup.clone(), best.used_base());
         let is_moved = !values.is_empty()
             && self.always(best, &setup, &[], Probe::FailsAlike)?

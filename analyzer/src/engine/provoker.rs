@@ -48,6 +48,8 @@ pub(crate) struct Provoker {
     examined: Mutex<BTreeMap<(Cause, bool), Examined>>,
     pub(super) judge: Judge,
     limits: Limits,
+    /// Whether a failure that a seed has by itself is replaced by one that needs preemptions, which say where it lies.
+    needs_schedule: bool,
 }
 
 /// How often a failure has been shrunk, and what would be worth doing that again.
@@ -77,13 +79,18 @@ impl Provoker {
         let means = if session.options.simulate { means } else { Means::Delays };
         let search = Mutex::new(Search::new(means, strategy).with_faults(faults));
         let limits = Limits { each: SHRINK_TIME, until: Duration::MAX };
-        Provoker { search, examined: Mutex::default(), judge: Judge::default(), limits }
+        Provoker { search, examined: Mutex::default(), judge: Judge::default(), limits, needs_schedule: false }
     }
 
     /// Also finds the deciding choice of each failure, and counts those that need a pause of less than this length.
     pub(crate) fn explaining(mut self, pause: Duration) -> Provoker {
         self.judge.pause_ns = Some(tuning::longest_pause_ns(ns(pause)));
         self
+    }
+
+    /// Reports a failure with the preemptions that bring it about, even if a seed has had it without any.
+    pub(crate) fn locating(self) -> Provoker {
+        Provoker { needs_schedule: true, ..self }
     }
 
     /// Shortens the shrinking of each failure to this time.
@@ -208,6 +215,10 @@ impl Provoker {
             return Ok(deciding);
         }
         attempts.shrink(trial)?;
+        let is_unlocated = trial.fired.is_empty() && kind.0.is_assertion() && attempts.run.seed.is_some();
+        if self.needs_schedule && is_unlocated && self.judge.has_passed() {
+            attempts.move_to_passing_setup(trial)?;
+        }
         if self.judge.pause_ns.is_some() && attempts.run.seed.is_some() {
             deciding = attempts.explain(trial)?;
             // A detector knows the fix for what it has proved, and a wider margin is not that.

@@ -51,7 +51,7 @@ pub(super) fn search(
     // A run that has a process for each test uses the cores by itself, unless the user wants whole runs in parallel.
     let splits = target.sharing() == Sharing::Never && jobs.is_none();
     let first = Run { seed, echo: wanted.verbose, jobs: splits.then(args::cores), ..Run::default() };
-    let provoker = Provoker::new(session, Means::Both, Strategy::Steered, args.faults);
+    let provoker = Provoker::new(session, Means::Both, Strategy::Steered, args.faults).locating();
     let (mut series, mut notes) = (Series::new(target, provoker, directory.into(), first), Vec::new());
     for saved in failures {
         if series.failures().is_empty() && !session.is_interrupted() {
