@@ -146,22 +146,17 @@ fn every_assertion_of_a_lab_counts_unless_it_assumes_timing() {
 #[cfg(feature = "cli")]
 fn a_wait_that_begins_after_a_failed_assertion_only_follows_it() {
     const ERROR: &str = r#""kind":"log","task":1,"topic":"test","level":"error","msg":"timed out","src":"a_test.go:3""#;
-    let hung = |ms_of_wait: u64| {
-        let added = (1, r#""kind":"group.add","task":1,"group":1,"n":1,"now":1"#);
-        let waits = [
-            (ms_of_wait, r#""kind":"group.wait","task":5,"group":1"#),
-            (800, r#""kind":"task.join","task":1,"child":5"#),
-        ];
-        let steps = [[added, (700, ERROR)], waits].concat();
-        trace(r#""language":"go","stopped_at":9000000000,"stopped_why":"hang""#, &steps)
+    let meta = r#""language":"go","stopped_at":9000000000,"stopped_why":"hang""#;
+    let hung = trace(meta, &[WAIT, JOINED, (701, ERROR), (702, WAIT.1)]);
+    let findings = check(&hung, &[], &Options::default()).findings;
+    let failure = findings.iter().find(|it| it.detector == TEST_FAILED).unwrap();
+    assert_eq!(failure.title, "test `T` failed: timed out");
+    let follows = |event: u32| {
+        let mut stuck = FindingNote { id: "stuck-task/9".into(), detector: "stuck-task", ..failure.clone() };
+        stuck.witnesses.iter_mut().for_each(|witness| witness.event = event);
+        failure_before(&hung, &stuck, &findings).is_some_and(|it| it.id == failure.id)
     };
-    let follows = |trace: &Trace| {
-        let findings = check(trace, &[], &Options::default()).findings;
-        let stuck = findings.iter().find(|it| it.detector == "wait-group-never-done").unwrap();
-        failure_before(trace, stuck, &findings).map(|it| it.title.clone())
-    };
-    assert_eq!(follows(&hung(750)).as_deref(), Some("test `T` failed: timed out"));
-    assert_eq!(follows(&hung(650)), None);
+    assert!(follows(4) && !follows(1));
 }
 
 #[test]
