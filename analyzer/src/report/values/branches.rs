@@ -178,9 +178,6 @@ impl Search<'_> {
                 if let Some(other) = other {
                     let note = format!("this case ran, and not the one with {}", line_from(&goal.src, &branch.src));
                     self.show(other, Ask::Nothing, trail, note);
-                } else if let Some(last) = blocked.first() {
-                    let note = obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src);
-                    self.show(**last, Ask::Nothing, trail.plus(costs::OTHER_SELECT_CASE), note);
                 }
                 awaited = &branch.awaits;
                 break;
@@ -189,8 +186,6 @@ impl Search<'_> {
                 return;
             } else if let Some(last) = blocked.first() {
                 let note = obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src);
-                // That a switch took another case is to be expected.
-                let trail = trail.plus(if branch.kind == StatementKind::Switch { costs::OTHER_SWITCH_CASE } else { 0 });
                 return self.show(**last, Ask::Inputs, trail.with_obstacle(true).lasting(within.end), note);
             } else if !steps.is_empty() {
                 return;

@@ -14,22 +14,12 @@ const SHORT_DETOUR: u32 = 2;
 
 /// From a value to the branch that let it be computed.
 pub(super) const GUARD: u32 = DETOUR / 2;
-/// The same for a constant, which explains little by itself.
-pub(super) const GUARD_OF_CONSTANT: u32 = SHORT_DETOUR;
-/// From a result that is only passed on to the branch that chose its `return`.
-pub(super) const BRANCH_OF_RETURN: u32 = DETOUR;
-/// The same in a helper that returns an argument, such as `min`.
-pub(super) const BRANCH_OF_HELPER: u32 = 4 * DETOUR;
 /// From the failing statement to the checks that could have returned before it.
 pub(super) const CHECK: u32 = DETOUR / 2;
-/// From an element to its index.
+/// From an element to its index, its key, or the lower bound of a slice expression that moved it.
 pub(super) const INDEX: u32 = DETOUR / 2;
-/// From a map's entry to the key that it was read with.
-pub(super) const KEY: u32 = DETOUR / 2;
 /// From a map's entry to the key that it was stored with.
 pub(super) const STORED_KEY: u32 = SHORT_DETOUR;
-/// From an element to the lower bound of a slice expression that moved it.
-pub(super) const SLICE_BOUND: u32 = SHORT_DETOUR;
 /// From a whole map to its last stores.
 pub(super) const ANY_ENTRY: u32 = SHORT_DETOUR;
 /// From an entry that was never stored to the origin of its map.
@@ -42,12 +32,8 @@ pub(super) const ABSENT_WRITE_OF_OBSTACLE: u32 = SHORT_DETOUR;
 pub(super) const ABSENT_CALLER: u32 = SHORT_DETOUR;
 /// From a waiting call of the test to the sends that did not run.
 pub(super) const ABSENT_SEND: u32 = DETOUR;
-/// To a `select` that took another case.
-pub(super) const OTHER_SELECT_CASE: u32 = 2 * DETOUR;
 /// To the receive in which a call of the test waits.
 pub(super) const WAITING_CALL: u32 = DETOUR;
-/// To a send that has long been blocked.
-pub(super) const BLOCKED_SEND: u32 = DETOUR;
 /// To the length of a wait that has not ended.
 pub(super) const TIMER: u32 = DETOUR;
 /// To the end of a branch without an effect.
@@ -56,22 +42,12 @@ pub(super) const IDLE_BRANCH: u32 = SHORT_DETOUR;
 pub(super) const EARLY_EXIT: u32 = SHORT_DETOUR;
 /// From a loop over a map to the comparison that sorts its results.
 pub(super) const SORT: u32 = SHORT_DETOUR;
-/// To the branch that let one field change without another.
-pub(super) const SKIPPED_UPDATE: u32 = SHORT_DETOUR;
 /// To a restore that left a field at its initial value.
 pub(super) const UNRESTORED_FIELD: u32 = SHORT_DETOUR;
 /// To a field that is saved where another is restored from.
 pub(super) const SWAPPED_FIELDS: u32 = SHORT_DETOUR;
 /// To a call whose result only other callers use.
 pub(super) const DROPPED_RESULT: u32 = 3 * DETOUR;
-/// To the branch before a finding's witness.
-pub(super) const WITNESS: u32 = DETOUR;
-/// To a change of a field without the one that a witness changes.
-pub(super) const COMPANION_OF_WITNESS: u32 = SHORT_DETOUR;
-/// To the last reply in a stalled cluster.
-pub(super) const LAST_REPLY: u32 = DETOUR;
-/// To a wait that the failure cites.
-pub(super) const CITED_WAIT: u32 = 2 * DETOUR;
 /// To an error with no proven link to the failure.
 pub(super) const OTHER_ERROR: u32 = DETOUR;
 /// To the last branches of the run, which nothing connects with the failure.
@@ -85,29 +61,19 @@ pub(super) const OTHER_PACKAGE: u32 = 4 * DETOUR;
 pub(super) const OTHER_EXECUTION: u32 = 2 * DETOUR;
 /// What did not happen, in a failure that is no wait.
 pub(super) const SIDE_OBSTACLE: u32 = 2 * DETOUR;
-/// What did not happen, in a wait. This one is subtracted.
-pub(super) const OBSTACLE_REBATE: u32 = SHOWN / 2;
 /// The origin of a value that a task still waits to see changed.
 pub(super) const ORIGIN_OF_OBSTACLE: u32 = DETOUR / 2;
 /// What an assertion prints, as opposed to what it tested.
 pub(super) const MESSAGE: u32 = 3 * DETOUR;
 /// Which object a pointer leads to.
 pub(super) const POINTER: u32 = 3 * DETOUR;
-/// A call such as `killed()`, which has long returned the same truth value.
-pub(super) const STEADY_FLAG: u32 = 2 * DETOUR;
 /// A `switch` around a step.
 pub(super) const SWITCH: u32 = DETOUR;
-/// A `switch` that took another case.
-pub(super) const OTHER_SWITCH_CASE: u32 = 2 * DETOUR;
 /// A branch that could have jumped over a step.
 pub(super) const AVOIDED_BRANCH: u32 = SHORT_DETOUR;
 /// Each such branch that lies nearer to the step.
 pub(super) const OUTER_BRANCH: u32 = DETOUR / 2;
 /// Each check that lies nearer to the failing statement.
 pub(super) const EARLIER_CHECK: u32 = DETOUR / 2;
-/// Each halving of a loop's duration, relative to the longest.
-pub(super) const SHORTER_LOOP: u32 = DETOUR;
-/// An unfinished loop, if the test did not fail by waiting.
-pub(super) const UNAWAITED_LOOP: u32 = 6 * DETOUR;
 /// Each later one among the last branches of the run.
 pub(super) const OLDER_BRANCH: u32 = DETOUR / 2;

@@ -19,8 +19,6 @@ use crate::text::duration;
 /// A loop with fewer rounds, or one that took less time, is not retrying.
 const MIN_ROUNDS: usize = 3;
 const MIN_WAIT_NS: u64 = 1_000_000;
-/// A send that takes this long has no receiver.
-const MIN_BLOCKED_NS: u64 = 1_000_000_000;
 /// How many of the last executions of an exit's condition are compared.
 const MAX_COMPARED: usize = 30;
 const MAX_RECENT: u32 = 24;
@@ -44,13 +42,6 @@ impl Search<'_> {
         let (log, trail) = (self.log, trail.of_wait());
         let mut current = Vec::from_iter(log.tasks().filter_map(|task| log.current_step(task, moment)));
         current.sort_by_cached_key(|step| Reverse(*step));
-        let now = current.first().and_then(|step| log.get(*step)).map_or(0, Record::ts);
-        for (top, record) in current.iter().filter_map(|top| Some((*top, log.get(*top)?))).collect::<Vec<_>>() {
-            let sends = log.statement(top).is_some_and(|it| it.awaits.is_empty() && it.sends());
-            if sends && !self.is_tester(top) && now.saturating_sub(record.ts()) >= MIN_BLOCKED_NS {
-                self.show(top, Ask::Nothing, trail.plus(costs::BLOCKED_SEND), "still waits to send".into());
-            }
-        }
         let all = current.clone();
         // A call that began before the log does may have been the tester's too.
         let is_cut_off = |step| log.get(step).is_some_and(|it| (1..log.first()).contains(&it.caller()));
@@ -61,13 +52,10 @@ impl Search<'_> {
             all.iter().filter(|top| !current.contains(top) && caller(**top).is_some_and(|it| current.contains(&it)));
         current.extend(Vec::from_iter(handlers));
         let loops = Vec::from_iter(current.iter().flat_map(|top| log.stack(*top)).flat_map(|step| self.retries(step)));
-        let longest = loops.iter().map(|it| it.waited_ns).max().unwrap_or(0);
         if loops.is_empty() {
             all.into_iter().for_each(|top| self.follow_timer(top, trail.plus(costs::TIMER).with_obstacle(true)));
         }
         for retry in loops {
-            // The loop that has lasted longest comes first.
-            let trail = trail.plus(costs::SHORTER_LOOP * (longest / retry.waited_ns).ilog2());
             self.follow_retry(&retry, trail.with_obstacle(true));
         }
         for top in current {
@@ -97,14 +85,6 @@ impl Search<'_> {
             let note = "its goroutine is still waiting at the failure".into();
             self.show(timer, Ask::Flow(call, Vec::new()), trail, note);
         }
-    }
-
-    /// Whether the task of `step` had been retrying, or ran it because a wait ended.
-    pub(super) fn has_waited(&self, step: Number) -> bool {
-        let (log, guards) = (self.log, self.log.statement(step).map_or(&[][..], |it| &it.guards));
-        let is_select =
-            guards.last().and_then(|it| log.program.statement(it.statement)).is_some_and(|it| !it.awaits.is_empty());
-        is_select || log.stack(step).any(|step| !self.retries(step).is_empty())
     }
 
     /// Leads to the last decisions of the user's code, for a failure that no value connects with it.

@@ -5,12 +5,12 @@
 //! its usual companion changes, an assignment that only some paths make, and a result that is dropped. The notes say what
 //! ran, not that it is wrong.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::iter::successors;
 use std::ops::Range;
 
 use super::branches::{MAX_STEPS, line_from};
-use super::log::{Kind, Number, Record};
+use super::log::{Number, Record};
 use super::program::{Flow, FlowKind, Guard, Statement, StatementKind};
 use super::search::{Ask, Search, Trail};
 
@@ -195,42 +195,6 @@ impl<'r> Search<'r> {
         })?;
         let line = line_from(&writer.src, &log.statement(last)?.src);
         self.show(last, Ask::Sequel, trail, format!("this branch ends without assigning `{field}`, as {line} does"));
-        Some(())
-    }
-
-    /// `step` found no entry for `key` in the map of `flow`. If an earlier execution looked for the same one, leads to
-    /// the branch that then kept its call from adding it.
-    pub(super) fn follow_skipped_entry(&mut self, step: Number, flow: &Flow, key: Record, trail: Trail) -> Option<()> {
-        let log = self.log;
-        let is_same = |(_, it): (Number, Record)| it.address() == key.address() && it.summary() == key.summary();
-        let mut earlier = log.steps_of_statement(log.get(step)?.id(), 0..step).iter().rev().take(MAX_STEPS);
-        let earlier = *earlier.find(|it| log.value(**it, flow.key).is_some_and(is_same))?;
-        self.follow_skipped_write(earlier, &flow.target, trail)
-    }
-
-    /// `step` read the field `target`, which did not change within these records, and another field of the same object,
-    /// which did. Leads to the branch that kept `target` from changing in the same call.
-    pub(super) fn follow_skipped_update(&mut self, step: Number, target: &str, within: Range<Number>, trail: Trail) {
-        let log = self.log;
-        let Some(object) = self.receiver(step).filter(|_| log.statement(step).is_some_and(|it| it.owns(target))) else {
-            return;
-        };
-        let reads = log.values(step).filter(|(_, it)| it.is(Kind::Read) && self.is_inside(object, it.address()));
-        let writes = reads.filter_map(|(number, it)| log.writes_to(it.address()..it.address() + 1, number).next());
-        let changes = writes.filter_map(|write| Some(log.get(write.number)?.step())).filter(|it| within.contains(it));
-        for change in BTreeSet::from_iter(changes) {
-            self.follow_skipped_write(change, target, trail);
-        }
-    }
-
-    /// Leads to the branch that kept a later statement in the call of `step` from changing `target`.
-    fn follow_skipped_write(&mut self, step: Number, target: &str, trail: Trail) -> Option<()> {
-        let (log, program) = (self.log, &self.log.program);
-        let (record, function) = (log.get(step)?, &log.statement(step)?.function);
-        let later =
-            (record.id()..).map_while(|id| Some((id, program.statement(id).filter(|it| it.function == *function)?)));
-        let (writer, _) = { later }.find(|(_, it)| it.targets.iter().any(|it| it == target))?;
-        self.follow_exit(writer, step..log.leave(record.frame())?, Some(record.frame()), trail);
         Some(())
     }
 

@@ -13,8 +13,6 @@ use super::search::{Ask, Part, Search, Trail};
 
 /// How many writes to the parts of a struct or map are followed when all of it matters.
 const MAX_PARTIAL_WRITES: usize = 3;
-/// After this many equal results, a flag is taken to say little about any one of them.
-const MIN_STEADY: usize = 30;
 /// Bounds the walks through types, which a damaged file could make circular.
 const MAX_NESTING: usize = 16;
 
@@ -153,7 +151,6 @@ impl<'r> Search<'r> {
         }
         self.decides = true;
         self.follow_all(step, if flow.kind == FlowKind::Zero { &flow.parts } else { &[] }, trail);
-        self.follow_guards(step, trail.plus(costs::GUARD_OF_CONSTANT));
     }
 
     /// Follows one element through an operation on slices, which is only shown if it adds or moves that element.
@@ -174,7 +171,7 @@ impl<'r> Search<'r> {
         };
         if flow.kind == FlowKind::Slice && bound != 0 {
             self.decides = true;
-            flow.parts.get(1).inspect(|low| self.follow(step, low, &[], trail.plus(costs::SLICE_BOUND)));
+            flow.parts.get(1).inspect(|low| self.follow(step, low, &[], trail.plus(costs::INDEX)));
         } else if flow.kind != FlowKind::Slice {
             self.decides = part > 0 || flow.kind == FlowKind::Elements;
         }
@@ -217,7 +214,6 @@ impl<'r> Search<'r> {
         }
         let end = if lasts { trail.until } else { number };
         self.follow_absent_writes(step, &flow.target, written.unwrap_or(0)..end, trail);
-        self.follow_skipped_update(step, &flow.target, written.unwrap_or(0)..number, trail.plus(costs::SKIPPED_UPDATE));
     }
 
     /// Follows a value that was read from memory. Returns the last write to it.
@@ -337,7 +333,7 @@ impl<'r> Search<'r> {
         flow.parts
             .get(1)
             .filter(|it| it.kind != FlowKind::Constant)
-            .inspect(|key| self.follow(step, key, &[], trail.plus(costs::KEY)));
+            .inspect(|key| self.follow(step, key, &[], trail.plus(costs::INDEX)));
         let Some((number, key)) = self.log.value(step, flow.key) else {
             return self.follow_first(step, flow, &[], trail);
         };
@@ -365,9 +361,6 @@ impl<'r> Search<'r> {
             let target = stored.filter(|_| flow.target.contains('@')).unwrap_or(&flow.target);
             self.follow_absent_writes(step, &format!("{target} deleted"), write.map_or(0, |it| it.0)..number, trail);
         }
-        if is_missing {
-            self.follow_skipped_entry(step, flow, key, trail);
-        }
         let trail = trail.with_obstacle(trail.is_obstacle || is_missing);
         self.follow_absent_writes(step, &flow.target, write.map_or(0, |it| it.0)..number, trail);
     }
@@ -375,7 +368,6 @@ impl<'r> Search<'r> {
     fn follow_call(&mut self, step: Number, flow: &'r Flow, path: &[Part<'r>], trail: Trail) {
         let log = self.log;
         let end = log.value(step, flow.operand).map_or(Number::MAX, |(number, _)| number);
-        let trail = trail.plus(if self.is_steady_flag(step, flow) { costs::STEADY_FLAG } else { 0 });
         let is_callee =
             |call: &&Number| log.statement(**call).is_some_and(|it| flow.name.is_empty() || it.function == flow.name);
         let call = log.calls_of(step).iter().filter(|call| **call < end).rfind(is_callee);
@@ -396,18 +388,6 @@ impl<'r> Search<'r> {
             }
             _ => self.compute(step, flow, trail),
         }
-    }
-
-    /// Whether `call` has no arguments and has long given its statement the same truth value, as a check for shutdown does.
-    fn is_steady_flag(&self, step: Number, call: &Flow) -> bool {
-        let log = self.log;
-        let is_bool = |it: &Record| log.program.type_of(it.shown_type()).is_some_and(|it| it.kind == "bool");
-        let result = |step| log.value(step, call.operand).map(|(_, it)| it).filter(is_bool).map(Record::summary);
-        let Some((record, own)) = log.get(step).zip(result(step)).filter(|_| call.parts.len() == 1) else {
-            return false;
-        };
-        let earlier = log.steps_of_statement(record.id(), 0..step).iter().rev().take(MIN_STEADY);
-        earlier.filter(|it| result(**it) == Some(own)).count() == MIN_STEADY
     }
 
     fn is_guarded(&self, step: Number) -> bool {

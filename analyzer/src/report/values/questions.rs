@@ -57,40 +57,17 @@ fn start(search: &mut Search<'_>, step: Number) -> Number {
     step + 1
 }
 
-/// Leads to the events that `report` cites, beside the `main` step of the failure.
-fn follow_findings(search: &mut Search<'_>, (trace, report): (&Trace, &Report), main: Option<Number>, moment: Number) {
+/// Leads to the events that `report` cites.
+fn follow_findings(search: &mut Search<'_>, (trace, report): (&Trace, &Report), moment: Number) {
     let (log, trail, groups) = (search.log, Trail::default(), report.groups());
     let mut roots = groups.iter().filter(|group| group.depth == 0).map(|group| &report.findings[group.shown]);
     let Some(first) = roots.next() else { return };
     let step_of = |event| links::cause_of(log, trace.event(event)).filter(|step| *step < moment);
-    let is_context = first.fix.starts_with(CAUSE_UNKNOWN);
-    for witness in first.witnesses.iter().rev() {
-        let Some(step) = step_of(EventId(witness.event)).filter(|step| !search.is_tester(*step)) else { continue };
-        match trace.event(EventId(witness.event)).kind() {
-            Some(Kind::OpCall | Kind::OpReturn) => {}
-            // The last exchange of a stalled cluster: what made its reply?
-            Some(Kind::RpcReturn) if is_context => {
-                for (write, _) in log.values(step).filter(|(_, record)| record.is_write()) {
-                    search.lead(step, Ask::Write(write, Vec::new()), trail.plus(costs::LAST_REPLY));
-                }
-            }
-            Some(Kind::ChanSend | Kind::LockWait) if is_context => {
-                search.show(step, Ask::Nothing, trail.plus(costs::CITED_WAIT), "still waits here".into());
-            }
-            _ if is_context => {}
-            _ => {
-                search.lead(step, Ask::Guards, trail.plus(costs::WITNESS));
-                search.follow_early_exit(step, trail.plus(costs::EARLY_EXIT));
-                search.follow_sort(step, trail.plus(costs::SORT));
-                for target in log.statement(step).map_or(&[][..], |it| &it.targets) {
-                    search.follow_companions(
-                        main.unwrap_or(step),
-                        target,
-                        0..moment,
-                        trail.plus(costs::COMPANION_OF_WITNESS),
-                    );
-                }
-            }
+    for witness in first.witnesses.iter().rev().filter(|_| !first.fix.starts_with(CAUSE_UNKNOWN)) {
+        let is_operation = matches!(trace.event(EventId(witness.event)).kind(), Some(Kind::OpCall | Kind::OpReturn));
+        if let Some(step) = step_of(EventId(witness.event)).filter(|step| !is_operation && !search.is_tester(*step)) {
+            search.follow_early_exit(step, trail.plus(costs::EARLY_EXIT));
+            search.follow_sort(step, trail.plus(costs::SORT));
         }
     }
     for error in roots.filter(|it| is_symptom(first) && !is_symptom(it)).take(MAX_OTHER_ERRORS) {
@@ -182,12 +159,11 @@ impl Replay {
         };
         // What else was going on has little bearing on a wrong value, and none on a panic.
         if step.is_none_or(|step| search.is_tester(step)) {
-            let has_waited = step.is_none_or(|step| !is_symptom || search.has_waited(step));
-            search.follow_unfinished(moment, trail.plus(if has_waited { 0 } else { costs::UNAWAITED_LOOP }));
+            search.follow_unfinished(moment, trail);
             search.follow_dropped_result(moment, trail.plus(costs::DROPPED_RESULT));
         }
         search.follow_swapped_fields(moment, trail.plus(costs::SWAPPED_FIELDS));
-        follow_findings(search, (facts.trace(), report), step, moment);
+        follow_findings(search, (facts.trace(), report), moment);
         search.follow_recent(moment, trail.plus(costs::RECENT_BRANCH));
         Ok(moment)
     }

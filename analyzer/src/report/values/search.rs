@@ -221,7 +221,6 @@ impl<'r> Search<'r> {
                 // What did not happen is the main question of a wait, and a side question otherwise.
                 let cost = match (trail.is_obstacle, trail.is_wait) {
                     _ if is_tester => PASSED,
-                    (true, true) if !self.notes.is_empty() => SHOWN - costs::OBSTACLE_REBATE,
                     (true, false) => SHOWN + costs::SIDE_OBSTACLE,
                     _ => SHOWN,
                 };
@@ -261,12 +260,6 @@ impl<'r> Search<'r> {
                 let sent = self.log.statement(step).filter(|it| it.sends() && it.kind == StatementKind::Simple);
                 self.decides |= sent.is_some_and(|it| self.is_chosen(it) && self.has_alternative(it));
                 self.follow(step, flow, &path, trail);
-                if !self.decides && returned.is_some() {
-                    self.follow_branches(
-                        step,
-                        trail.plus(if is_helper { costs::BRANCH_OF_HELPER } else { costs::BRANCH_OF_RETURN }),
-                    );
-                }
             }
             Ask::Again(flow) => {
                 self.decides = true;
