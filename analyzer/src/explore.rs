@@ -4,7 +4,8 @@
 //! change the [`order`] of tasks. Later plans have delays, which [`steering`] places, and faults of the [`network`].
 //!
 //! In the search of a suite, `shares` decides which test runs next, by its cost and by the `novelty` of its runs. Those runs
-//! also have the `pauses` of a busy machine, and rules for all their [`choices`]. `explain` describes the one that decides.
+//! also have the `pauses` of a busy machine, and rules for all their [`choices`]. `explain` describes the one that decides,
+//! and `margin` finds the limit of time that a pause has exceeded.
 //!
 //! When a run fails, [`fairness`] decides whether our own delays may be to blame. [`shrink`] then reduces the plan, and
 //! [`schedule`] stores it.
@@ -21,6 +22,8 @@ pub mod evidence;
 #[cfg(feature = "cli")]
 pub(crate) mod explain;
 pub mod fairness;
+#[cfg(feature = "cli")]
+pub(crate) mod margin;
 pub mod network;
 #[cfg(feature = "cli")]
 pub(crate) mod novelty;

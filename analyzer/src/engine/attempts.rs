@@ -143,7 +143,7 @@ impl Attempts<'_> {
         setup.test = setup.test.or(only.map(|test| test.name.clone()));
         let mut baseline = Baseline::default();
         let is_replaced = self.replace(best, (&setup, &[]), |control, _| {
-            control.traces().for_each(|(trace, _)| baseline.add(trace));
+            baseline = control.baseline();
             control.counts()
         })?;
         if !is_replaced {

@@ -44,7 +44,7 @@ impl Judge {
 
     /// Sets whether `trial` has failed, and whether that counts. `twin` is what clocks decided without its injections.
     pub(super) fn assess(&self, trial: &mut Trial, target: &dyn Target, twin: &Baseline) {
-        trial.failed = failure(trial, target.session(), twin).map(|failed| {
+        trial.failed = self.failure(trial, target.session(), twin).map(|failed| {
             let is_unusual = trial.setup.shuffle.is_some() && target.meeting() != Meeting::Shuffled;
             let doubt = failed.limit.clone().filter(|limit| !self.must_survive(trial, &failed, limit));
             let has_reordered_test = trial.traces().any(|(trace, _)| fairness::has_reordered_test(trace));
@@ -71,39 +71,40 @@ impl Judge {
             aim.dismisses(limit, longest, &seen)
         })
     }
-}
 
-/// How `trial` has failed. A failure that no limit of time decided is preferred to one that a limit did.
-fn failure(trial: &Trial, session: &Session, twin: &Baseline) -> Option<Failed> {
-    let (options, end) = (session.checks(), trial.outcome.end);
-    let sources = schedules::sources(session.source_root());
-    let (mut all, mut certain, mut limits) = (Report::default(), Report::default(), Vec::new());
-    for (trace, report) in trial.traces() {
-        all.append(report.clone());
-        let doubt = |finding: &FindingNote| {
-            // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
-            let own = Some(finding).filter(|_| !matches!(end, End::Hung(_)));
-            let deciding = fairness::failure_before(trace, finding, &report.findings).or(own)?;
-            fairness::doubt(trace, deciding, twin, &sources)
-        };
-        let mut report = report.clone();
-        report.findings.retain(|finding: &FindingNote| {
-            let fails = || Report { findings: vec![finding.clone()], ..Report::default() }.fails(options);
-            let limit = (trial.delays() > 0 && fails()).then(|| doubt(finding)).flatten();
-            limit.map(|limit| limits.push((limit, finding.title.clone()))).is_none()
-        });
-        certain.append(report);
+    /// How `trial` has failed. A failure that no limit of time decided is preferred to one that a limit did.
+    fn failure(&self, trial: &Trial, session: &Session, twin: &Baseline) -> Option<Failed> {
+        let (options, end) = (session.checks(), trial.outcome.end);
+        let sources = schedules::sources(session.source_root());
+        let (mut all, mut certain, mut limits) = (Report::default(), Report::default(), Vec::new());
+        let doubt_of = if self.pause_ns.is_some() { fairness::doubt_with_margins } else { fairness::doubt };
+        for (trace, report) in trial.traces() {
+            all.append(report.clone());
+            let doubt = |finding: &FindingNote| {
+                // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
+                let own = Some(finding).filter(|_| !matches!(end, End::Hung(_)));
+                let deciding = fairness::failure_before(trace, finding, &report.findings).or(own)?;
+                doubt_of(trace, deciding, twin, &sources)
+            };
+            let mut report = report.clone();
+            report.findings.retain(|finding: &FindingNote| {
+                let fails = || Report { findings: vec![finding.clone()], ..Report::default() }.fails(options);
+                let limit = (trial.delays() > 0 && fails()).then(|| doubt(finding)).flatten();
+                limit.map(|limit| limits.push((limit, finding.title.clone()))).is_none()
+            });
+            certain.append(report);
+        }
+        // Injections also cost real time.
+        if matches!(end, End::TookTooLong(_)) && !trial.fired.is_empty() {
+            limits.push((Doubt::TimeLimit, end.to_string()));
+        }
+        if matches!(end, End::Status(1..)) && trial.traces().any(|(trace, _)| fairness::has_delay_after_tests(trace)) {
+            limits.push((Doubt::Paused, end.to_string()));
+        }
+        let (limit, own_title) = limits.into_iter().next().filter(|_| !certain.fails(options)).unzip();
+        let report = if limit.is_some() { all } else { certain };
+        let test = report.first_failure(options).and_then(|finding| finding.test.clone());
+        let (cause, title) = causes::of(end, Some(Ok(report)), options).filter(|_| end != End::Interrupted)?;
+        Some(Failed { cause, title: own_title.unwrap_or(title), test, doubt: None, limit })
     }
-    // Injections also cost real time.
-    if matches!(end, End::TookTooLong(_)) && !trial.fired.is_empty() {
-        limits.push((Doubt::TimeLimit, end.to_string()));
-    }
-    if matches!(end, End::Status(1..)) && trial.traces().any(|(trace, _)| fairness::has_delay_after_tests(trace)) {
-        limits.push((Doubt::Paused, end.to_string()));
-    }
-    let (limit, own_title) = limits.into_iter().next().filter(|_| !certain.fails(options)).unzip();
-    let report = if limit.is_some() { all } else { certain };
-    let test = report.first_failure(options).and_then(|finding| finding.test.clone());
-    let (cause, title) = causes::of(end, Some(Ok(report)), options).filter(|_| end != End::Interrupted)?;
-    Some(Failed { cause, title: own_title.unwrap_or(title), test, doubt: None, limit })
 }

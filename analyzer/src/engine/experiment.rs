@@ -10,7 +10,7 @@ use super::schedules;
 use super::trial::{Setup, Trial};
 use crate::explore::choices::{self, Choice};
 use crate::explore::explain::{self, Deciding, MAX_DECIDING};
-use crate::explore::fairness::Baseline;
+use crate::explore::margin::NearMiss;
 use crate::explore::plan::{Effect, Injection, Rule};
 use crate::explore::tuning::experiment as tuning;
 use crate::explore::{order, schedule};
@@ -38,8 +38,12 @@ impl Attempts<'_> {
         if best.fired.is_empty() && !(self.judge.has_passed() && self.move_to_passing_setup(best)?) {
             return Ok(None);
         }
+        let mut near_miss = None;
         if best.delays() > 0 && best.fired.len() <= MAX_DECIDING {
-            self.find_margin(best)?;
+            near_miss = self.find_margin(best)?;
+            if !self.pause_matters(best)? {
+                return Ok(None);
+            }
         }
         // A sum of many random draws, for example, has no single one that decides.
         let is_one_kind = best.plan.iter().all(|it| it.is_choice() && it.effect == best.plan[0].effect);
@@ -59,15 +63,20 @@ impl Attempts<'_> {
         // One that does not count has had its control, which is its twin.
         if best.counts() {
             let Some(twin) = self.keep_twin(&setup)? else { return Ok(None) };
-            self.baseline = Baseline::default();
-            twin.traces().for_each(|(trace, _)| self.baseline.add(trace));
+            self.baseline = twin.baseline();
+            self.assess(best);
+        }
+        // A timeout that the twin has too may still be one that decides.
+        if let Some(near_miss) = near_miss.as_ref().filter(|_| best.counts()) {
+            self.baseline = near_miss.baseline.clone();
             self.assess(best);
         }
         let sources = schedules::sources(self.target.session().source_root());
         let is_clock = |it: &Injection| matches!(it.effect, Effect::Choose { kind: Choice::Clock, .. });
         let ([trace], Some(failed)) = (&best.outcome.traces[..], &best.failed) else { return Ok(None) };
         let needs_clock = matches!(&setup.base[..], [only] if is_clock(only)) && best.counts() && !self.is_spent(best);
-        Ok(Deciding { trace, fired: &best.fired, limit: failed.limit.as_ref(), needs_clock, sources: &sources }.cause())
+        let limit = near_miss.map_or(failed.limit.clone(), |it| it.limit(trace, failed.limit.as_ref()));
+        Ok(Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, sources: &sources }.cause())
     }
 
     /// Reduces the tests that share a process with the one that failed. Returns a cause if it needs any of them.
@@ -176,14 +185,15 @@ impl Attempts<'_> {
     }
 
     /// Shortens the delays and pauses as far as the failure allows. If it needs no time at all, preemptions replace them.
-    fn find_margin(&self, best: &mut Trial) -> Result<(), Error> {
+    /// Returns the last run that passed with shorter ones.
+    fn find_margin(&self, best: &mut Trial) -> Result<Option<NearMiss>, Error> {
         let (setup, exact, whole) = (best.setup.clone(), best.by_arrival(), best.paused_ns());
         let as_preemption = |it: &Injection| match it.takes_time() {
             true => order::at_every_point(&Rule { at: it.rule.at.clone(), ..Rule::default() }, order::LAST),
             false => vec![it.clone()],
         };
         if self.adopt(best, &setup, &Vec::from_iter(exact.iter().flat_map(as_preemption)))? == Some(true) {
-            return self.minimize(best);
+            return self.minimize(best).map(|()| None);
         }
         let scaled = |ns: u64| {
             let scale = |own: u64| (u128::from(own) * u128::from(ns) / u128::from(whole)) as u64;
@@ -194,7 +204,8 @@ impl Attempts<'_> {
             plan
         };
         let (limit, mut passes, mut fails) = (self.judge.pause_ns.unwrap_or(0), 0, whole);
-        loop {
+        let mut passing = None;
+        while !self.is_spent(best) {
             let precision = if best.counts() { tuning::PRECISION } else { tuning::PRECISION_IN_DOUBT };
             // The first question is whether the failure counts. Short margins are the most common.
             let ns = match passes {
@@ -203,18 +214,34 @@ impl Attempts<'_> {
                 0 => fails / 4,
                 _ => passes.midpoint(fails),
             };
-            match self.adopt(best, &setup, &scaled(ns))? {
-                Some(true) => fails = ns,
-                Some(false) => passes = ns,
-                None => break,
-            }
+            let is_alike = self.replace(best, (&setup, &scaled(ns)), |trial, best| {
+                passing = trial.has_passed().then(|| (ns, trial.baseline())).or(passing.take());
+                fails_alike(trial, best)
+            })?;
+            *(if is_alike { &mut fails } else { &mut passes }) = ns;
         }
         if (1..tuning::SHORT_PAUSE_NS).contains(&fails)
             && self.blame_order(best, &setup, tuning::TRIES_WITHOUT_PAUSE)?
         {
-            self.minimize(best)?;
+            return self.minimize(best).map(|()| None);
         }
-        Ok(())
+        Ok(passing.map(|(ns, baseline)| NearMiss { baseline, shorter_ns: fails - ns }))
+    }
+
+    /// Whether the place of the pauses matters. Steps and timers have random delays too, so a very short pause can break
+    /// one seed merely by shifting all later events.
+    fn pause_matters(&self, best: &mut Trial) -> Result<bool, Error> {
+        if !(1..tuning::SHORT_PAUSE_NS).contains(&best.paused_ns()) {
+            return Ok(true);
+        }
+        let (setup, mut plan) = (best.setup.clone(), best.by_arrival());
+        plan.iter_mut().for_each(|it| it.rule.duration_ns *= tuning::LONG_PAUSE_FACTOR);
+        for number in 1..=tuning::OTHER_SEEDS {
+            if self.probe(best, &reseeded(&setup, number), &plan)? != Probe::Passes {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Leaves to the seed all kinds of choice that can be left to it, so that the schedule is small.

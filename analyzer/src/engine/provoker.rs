@@ -185,6 +185,8 @@ impl Provoker {
         let is_repeatable = note.shrunk && !matches!(trial.outcome.end, End::TookTooLong(_));
         let deciding = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
         let replay = save(&attempts, &mut trial, &mut note, is_repeatable)?;
+        // If the same choices can also pass, the experiments have shown nothing.
+        let deciding = deciding.filter(|_| !replay.has_passed);
         deciding.iter().filter(|_| trial.counts()).try_for_each(|it| it.write(folder)).map_err(Error::at(folder))?;
         let failure = match trial.failed {
             Some(Failed { cause, title, doubt: Some(doubt), .. }) => {

@@ -201,6 +201,16 @@ fn a_failure_that_no_choice_decides_gets_no_cause() {
 }
 
 #[test]
+fn a_very_short_pause_that_breaks_only_some_seeds_is_no_cause() {
+    // The seeds of the search are consecutive, and those of an experiment are far from them.
+    let shifted = FakeTest::new("A", |now| (!now.paused.is_zero() && now.seed < Some(1_000_000)).then_some(10));
+    search(&[shifted], |tests, _| {
+        assert_eq!(tests[0].result(), TestResult::Flaky);
+        assert!(tests[0].failures[0].verdict.deciding.is_none());
+    });
+}
+
+#[test]
 fn a_pause_has_a_margin_and_counts_only_within_the_limit() {
     let short = FakeTest::new("A", |now| (now.paused >= Duration::from_millis(7)).then_some(10));
     let long = FakeTest::new("B", |now| (now.paused > Duration::from_millis(100)).then_some(10));

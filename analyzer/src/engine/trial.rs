@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::causes::Cause;
-use crate::explore::fairness::Doubt;
+use crate::explore::fairness::{Baseline, Doubt};
 use crate::explore::order;
 use crate::explore::plan::{self, Effect, Fired, Injection};
 use crate::model::Trace;
@@ -73,6 +73,13 @@ impl Trial {
 
     pub(super) fn traces(&self) -> impl Iterator<Item = (&Trace, &Report)> {
         self.outcome.traces.iter().zip(&self.outcome.reports)
+    }
+
+    /// What clocks have decided in it.
+    pub(super) fn baseline(&self) -> Baseline {
+        let mut baseline = Baseline::default();
+        self.outcome.traces.iter().for_each(|trace| baseline.add(trace));
+        baseline
     }
 
     pub(super) fn delays(&self) -> usize {

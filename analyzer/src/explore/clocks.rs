@@ -159,6 +159,13 @@ impl Decisions {
         self.times.get(&(src.to_owned(), outcome)).map_or(&[], Vec::as_slice)
     }
 
+    /// The line and the time of each timeout that has expired.
+    #[cfg(feature = "cli")]
+    pub(super) fn expiries(&self) -> impl Iterator<Item = (&str, u64)> {
+        let expired = self.times.iter().filter(|((_, outcome), _)| *outcome == Outcome::Expired);
+        expired.flat_map(|((src, _), times)| times.iter().map(|at| (&**src, *at)))
+    }
+
     fn task_at(&self, src: &str, at: u64) -> Option<&String> {
         self.expired_for.get(src)?.get(&at)
     }

@@ -154,8 +154,24 @@ impl<'t> Deciding<'t> {
         let in_rust = late.field::<&str>("overtaken_by").and_then(|text| Some(text.rsplit_once(" at ")?.1));
         let mut lines = [late.src(), early.and_then(Event::src), in_rust].into_iter().flatten();
         let mut cause = Cause::new(CauseKind::Order, late.src().map(str::to_owned), None, text, remedy);
-        cause.is_race_in_program = assertion.is_none() && !lines.any(|line| is_test_code(line, self.sources));
+        cause.is_race_in_program =
+            assertion.is_none() && !self.is_idle_worker(late) && !lines.any(|line| is_test_code(line, self.sources));
         cause
+    }
+
+    /// Whether `preemption` holds a task of the program before it takes its next job, while only the test goes on. That
+    /// splits no work of the program: the test has assumed that the task keeps up.
+    fn is_idle_worker(&self, preemption: Event<'_>) -> bool {
+        let trace = self.trace;
+        let begin = trace.events_of(&[Kind::TaskBegin]).find(|begin| begin.task() == preemption.task());
+        let is_worker = begin.and_then(Event::src).is_some_and(|src| !is_test_code(src, self.sources));
+        let Some(next) = trace.next_in_line(preemption.id()).filter(|_| is_worker) else { return false };
+        let mut meanwhile = (preemption.id().0 + 1..next.0).map(|id| trace.event(EventId(id)));
+        let is_idle = match preemption.field("before") {
+            Some("channel") => matches!(trace.event(next).kind(), Some(Kind::ChanRecv | Kind::ChanReceived)),
+            point => point == Some("start"),
+        };
+        is_idle && meanwhile.all(is_test_task)
     }
 
     /// The test's failed assertion, if nothing orders it after the operation that `preemption` holds up.
@@ -207,7 +223,7 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
         }
         Choice::Clock => (
             CauseKind::Clock,
-            format!("fails if the wall clock reaches the next second around {at}"),
+            format!("fails at one phase of the wall clock, such as the turn of a second, around {at}"),
             "Read the clock once, allow for a difference, or inject a fake clock.",
         ),
     }
@@ -312,5 +328,19 @@ mod tests {
             cause(&events, None).text,
             "the test runs `Load` at a.go:21 (from a_test.go:10) before the goroutine started at a.go:12 runs `Add` at a.go:14"
         );
+    }
+
+    #[test]
+    fn a_worker_that_is_late_for_its_next_job_does_not_race() {
+        let is_race = |start: &str, point: &str, next: &str| {
+            let begin = format!(r#""kind":"task.begin","task":2,"src":"{start}""#);
+            let late =
+                format!(r#""kind":"fault","task":2,"what":"preempt","before":"{point}","rule":0,"src":"a.go:14""#);
+            let next = format!(r#""kind":"{next}","task":2,"chan":1,"lock":1,"src":"a.go:14""#);
+            let test = r#""kind":"chan.sent","task":1,"chan":1,"src":"a.go:30""#;
+            cause(&[&begin, &late, test, &next], None).is_race_in_program
+        };
+        assert!(!is_race("a.go:12", "channel", "chan.received"));
+        assert!(is_race("a.go:12", "lock", "lock.acquire") && is_race("a_test.go:5", "channel", "chan.received"));
     }
 }

@@ -46,7 +46,7 @@ pub enum Doubt {
     Timeout(String),
     /// The program read the clock here.
     Deadline(String),
-    /// Several pauses together took longer than a test must survive.
+    /// The pauses together took longer than a test must survive.
     Paused,
     /// The tests ran in an order that the user's command does not use.
     Shuffled,
@@ -72,7 +72,7 @@ impl fmt::Display for Doubt {
             Doubt::Slept(at) => write!(f, "the test waited for time, not for the program, at {at}"),
             Doubt::Timeout(at) => write!(f, "a timeout won at {at}, and does not without delays"),
             Doubt::Deadline(at) => write!(f, "the delays can change the comparison of times at {at}"),
-            Doubt::Paused => write!(f, "the pauses together are longer than --pause"),
+            Doubt::Paused => write!(f, "it needs a pause that is longer than --pause"),
             Doubt::Shuffled => write!(f, "the command does not run the tests in this order"),
             Doubt::OneThread => write!(f, "the test assumes the order in which one thread runs its tasks"),
         }
@@ -81,7 +81,7 @@ impl fmt::Display for Doubt {
 
 /// What clocks decided in a run without delays, by test.
 #[derive(Clone, Debug, Default)]
-pub struct Baseline(BTreeMap<Option<String>, Decisions>);
+pub struct Baseline(pub(super) BTreeMap<Option<String>, Decisions>);
 
 impl Baseline {
     /// Adds the tests of a trace.
@@ -103,6 +103,30 @@ pub fn is_excused(trace: &Trace, finding: &FindingNote) -> bool {
 
 /// How the delays in `trace` may explain `finding` in a correct program, if they can.
 pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources: Sources<'_>) -> Option<Doubt> {
+    doubt_of(trace, finding, (baseline, sources), is_pause)
+}
+
+/// The same for a search that measures margins.
+///
+/// Only a limit of time can make an assertion depend on the length of a delay, whether or not the trace shows that limit.
+/// So every delay is like a pause, unless it has made a check stale.
+#[cfg(feature = "cli")]
+pub(crate) fn doubt_with_margins(
+    trace: &Trace,
+    finding: &FindingNote,
+    baseline: &Baseline,
+    sources: Sources<'_>,
+) -> Option<Doubt> {
+    let is_like_pause = |it: &Event<'_>| is_pause(it) || end_of(*it) > it.ts() && !splits_critical_sections(*it);
+    doubt_of(trace, finding, (baseline, sources), is_like_pause)
+}
+
+fn doubt_of(
+    trace: &Trace,
+    finding: &FindingNote,
+    (baseline, sources): (&Baseline, Sources<'_>),
+    is_pause: fn(&Event<'_>) -> bool,
+) -> Option<Doubt> {
     let in_test = |event: &Event<'_>| finding.test.is_none() || test_name(*event) == finding.test;
     let delays: Vec<_> = delay_events(trace).filter(in_test).collect();
     let ends = || trace.events_of(&[Kind::TestEnd]).filter(|_| finding.test.is_some()).filter(in_test);
@@ -194,7 +218,7 @@ fn is_assertion(failure: Event<'_>) -> bool {
                 .any(|spawn| spawn.field("child").and_then(|child| trace.task_of(spawn, child)) == failure.task())
 }
 
-fn end_of(delay: Event<'_>) -> u64 {
+pub(super) fn end_of(delay: Event<'_>) -> u64 {
     delay.ts().saturating_add(delay.field("for").unwrap_or(0))
 }
 

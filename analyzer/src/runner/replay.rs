@@ -38,6 +38,9 @@ pub(crate) struct Replay {
     pub(crate) verified: bool,
     /// Where its events differed.
     pub(crate) difference: Option<String>,
+    /// Whether it passed, although the first run failed.
+    #[serde(skip)]
+    pub(crate) has_passed: bool,
     /// The failed test, if it does not repeat without the other tests.
     needs_suite: Option<String>,
 }
@@ -137,7 +140,8 @@ impl Replay {
             let (first, second) = (result(outcome), result(&repeated));
             (first != second).then(|| format!("the first run {first}, but the replay {second} with the same events"))
         });
-        Ok(Replay { verified: difference.is_none(), difference, ..self })
+        let has_passed = outcome.has_failed(options) && !repeated.has_failed(options);
+        Ok(Replay { verified: difference.is_none(), difference, has_passed, ..self })
     }
 
     /// Writes the command and the result of its verification, each line after `indent`.

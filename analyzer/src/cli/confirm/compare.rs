@@ -1,17 +1,16 @@
 //! Builds the two versions for `confirm`, one at a time, and hands each to the comparison.
 
 use std::ffi::OsString;
-use std::io;
 use std::path::{Path, PathBuf};
-use std::slice;
 use std::time::Duration;
+use std::{io, mem, slice};
 
 use peerscope_analyzer::settings::Settings;
 
 use super::answer::{Answer, NewFailure};
 use crate::cli::versions::{Entered, Files, Versions};
 use crate::cli::{Failure, args, progress};
-use crate::engine::comparison::Comparison;
+use crate::engine::comparison::{Comparison, Known};
 use crate::engine::saved::{self, Saved};
 use crate::explore::schedule::Date;
 use crate::explore::tuning::confirm as tuning;
@@ -88,9 +87,17 @@ pub(super) fn compare(
     let (mut form, mut change, source_root) = examine(&forms, comparison, &mut answer)?;
     // A commit can change the program too, while its fix is in the tests.
     let with_old_tests = forms.iter().position(|it| *it == versions.old).filter(|at| *at > 0 && *form == forms[0]);
-    if let Some(at) = with_old_tests.filter(|_| answer.evidence.known.is_empty() && !answer.is_interrupted) {
-        (form, change, _) = examine(&forms[at..], &comparison.part("old-tests", tuning::OLD_TESTS_SHARE), &mut answer)?;
-        answer.evidence.passes_with_new_tests = true;
+    // New tests that always fail with the old program may only need what the change adds for them, such as a fake clock.
+    let is_unclear = answer.evidence.known.first().is_none_or(Known::is_unconditional);
+    if let Some(at) = with_old_tests.filter(|_| is_unclear && !answer.is_interrupted) {
+        let with_new_tests = mem::take(&mut answer.evidence);
+        let old = examine(&forms[at..], &comparison.part("old-tests", tuning::OLD_TESTS_SHARE), &mut answer)?;
+        if with_new_tests.known.is_empty() || answer.evidence.known.first().is_some_and(|it| !it.is_unconditional()) {
+            answer.evidence.passes_with_new_tests = with_new_tests.known.is_empty();
+            (form, change, _) = old;
+        } else {
+            answer.evidence = with_new_tests;
+        }
     }
     if let Some(known) = answer.evidence.known.first().filter(|_| setup.save) {
         saved::save(&source_root, &known.saved, progress::STDERR)?;

@@ -65,12 +65,16 @@ impl Report<'_> {
             let (test, Found { run, results, .. }) = group[0];
             let Verdict { deciding, provocation, replay, .. } = &run.verdict;
             let is_assertion = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.is_assertion());
-            writeln!(out, "{}", Escaped(headline(test, run)))?;
+            let first_line = headline(test, run);
+            writeln!(out, "{}", Escaped(&first_line))?;
             for (test, Found { run, .. }) in group.iter().take(MAX_LINES) {
                 let ways =
                     if test.failures.len() > 1 { format!(", in {} ways", test.failures.len()) } else { "".into() };
                 let counts = format!("{} of {} failed{ways}", test.failed, plural(test.runs, "run"));
                 writeln!(out, "  {} ({counts}): {}", self.name(test), Escaped(run.verdict.cause()))?;
+                // The same line can decide with another margin, or at another arrival.
+                let own = Some(headline(test, run)).filter(|own| *own != first_line);
+                own.iter().try_for_each(|own| writeln!(out, "    {}", Escaped(own)))?;
             }
             if group.len() > MAX_LINES {
                 writeln!(out, "  and {} more tests (see --format json)", group.len() - MAX_LINES)?;

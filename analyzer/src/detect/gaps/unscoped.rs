@@ -14,8 +14,8 @@ use crate::facts::Facts;
 pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcome) {
     let trace = facts.trace();
     let marks: Vec<_> = trace.sources().iter().filter_map(|source| source.header.meta(UNSCOPED_PEERS)).collect();
-    let checks_clusters = detector.matches("raft") || detector.matches("not-linearizable");
-    if marks.is_empty() || !checks_clusters || outcome.findings.is_empty() && (detector.idle)(facts).is_some() {
+    let checks_clusters = || detector.matches("raft") || detector.matches("not-linearizable");
+    if marks.is_empty() || !checks_clusters() || outcome.findings.is_empty() && (detector.idle)(facts).is_some() {
         return;
     }
     let (unscoped, scoped): (Vec<_>, Vec<_>) =

@@ -63,9 +63,21 @@ impl Known {
     pub(crate) fn needs_other_program(&self) -> Option<&'static str> {
         match &self.deciding {
             Some(cause) if !cause.is_race_in_program && !self.is_proved_in_program => None,
+            None if self.is_outside_points() => None,
             None if !self.is_proved_in_program => Some("only tests have changed, and the failure's cause is unknown"),
             _ => Some("the test no longer shows this failure; the program still has it"),
         }
+    }
+
+    /// Whether some runs pass and others fail, although no line of the program has been found to decide that.
+    fn is_outside_points(&self) -> bool {
+        let is_flaky = self.old.any.failed < self.old.any.runs;
+        self.deciding.is_none() && !self.is_proved_in_program && self.provocation.needed == 0 && is_flaky
+    }
+
+    /// Whether every run of the old version has had it, and no choice decides it.
+    pub(crate) fn is_unconditional(&self) -> bool {
+        self.deciding.is_none() && self.provocation.needed == 0 && self.old.any.failed == self.old.any.runs
     }
 
     /// Whether the runs are evidence that this failure is gone, whatever other failures remain.
@@ -80,8 +92,11 @@ impl Known {
     /// Why passing runs of the new version do not show that this failure is fixed.
     pub(super) fn doubt(&self, change: &Change, not_reached: Option<String>) -> Option<String> {
         let assertion = self.saved.failure().and_then(|it| it.at.as_deref()).filter(|at| change.edits_assertion(at));
-        // The usual fix for these replaces the code that reads the clock or draws the number.
-        let is_faked = self.deciding.as_ref().is_some_and(|it| matches!(it.kind, CauseKind::Clock | CauseKind::Random));
+        // The usual fix for these replaces the code that reads the clock, sets the timer or draws the number.
+        let is_faked = self.deciding.as_ref().is_some_and(|it| match it.kind {
+            CauseKind::Pause => !self.needs_late_task && assertion.is_none(),
+            kind => matches!(kind, CauseKind::Clock | CauseKind::Random),
+        });
         let not_reached = not_reached.filter(|_| !is_faked);
         let doubts = [
             (self.new.skipped > 0 && self.old.skipped == 0).then(|| "the test now skips itself in some runs".into()),
@@ -117,6 +132,8 @@ impl Known {
         let recovery = change.adds_word(&["recover", "catch_unwind"]);
         let recovery =
             recovery.map(|at| format!("panics are now recovered at {at}, so what caused them may still happen"));
-        edited.into_iter().chain(warnings).chain(ordering).chain(recovery).collect()
+        let unknown = (change.has_same_program() && self.is_outside_points())
+            .then(|| "the cause of the old failure is unknown, so the program may still have it".into());
+        unknown.into_iter().chain(edited).chain(warnings).chain(ordering).chain(recovery).collect()
     }
 }

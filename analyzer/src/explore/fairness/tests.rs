@@ -26,6 +26,12 @@ fn trace(meta: &str, steps: &[Step<'_>]) -> Trace {
 
 /// The doubt about a test that does `steps` and fails at 700 ms, and that does `plain` without delays.
 fn doubt_in(meta: &str, steps: &[Step<'_>], plain: &[Step<'_>], message: &str) -> Option<Doubt> {
+    doubt_by(doubt, meta, [steps, plain], message)
+}
+
+type Doubter = fn(&Trace, &FindingNote, &Baseline, Sources<'_>) -> Option<Doubt>;
+
+fn doubt_by(doubt: Doubter, meta: &str, [steps, plain]: [&[Step<'_>]; 2], message: &str) -> Option<Doubt> {
     let (topic, src) = if meta.contains("go") { ("test", "a_test.go:3") } else { ("panic", "a.rs:3") };
     let log = format!(r#""kind":"log","task":1,"topic":"{topic}","level":"error","msg":"{message}","src":"{src}""#);
     let end = format!(r#""kind":"test.end","task":1,"name":"T","verdict":"fail","why":"{message}""#);
@@ -174,4 +180,22 @@ fn a_timeout_is_ours_if_another_wait_at_its_line_expires_without_delays() {
     let of_other = select(1, 500, EXPIRES).map(|(ms, fields)| (ms, fields.replace(r#""task":3"#, r#""task":4"#)));
     let of_other = of_other.each_ref().map(|(ms, fields)| (*ms, &**fields));
     assert_eq!(doubt_of(&select(1, 500, EXPIRES), &of_other), Some(Doubt::Timeout("lib.go:9".into())));
+}
+
+#[cfg(feature = "cli")]
+#[test]
+fn with_margins_a_delay_is_like_a_pause_unless_it_makes_a_check_stale() {
+    let with_margins = |steps: &[Step<'_>]| {
+        doubt_by(doubt_with_margins, r#""language":"go""#, [&[steps, &[WAIT, JOINED]].concat(), &[]], "wrong")
+    };
+    assert_eq!((doubt_of(&[], &[]), with_margins(&[DELAY])), (None, Some(Doubt::Paused)));
+    let stale = [
+        (0, r#""kind":"lock.acquire","task":2,"lock":1"#),
+        (0, r#""kind":"lock.release","task":2,"lock":1"#),
+        DELAY,
+        (300, r#""kind":"lock.acquire","task":3,"lock":1"#),
+        (300, r#""kind":"lock.release","task":3,"lock":1"#),
+        (600, r#""kind":"lock.acquire","task":2,"lock":1"#),
+    ];
+    assert_eq!(with_margins(&stale), None);
 }

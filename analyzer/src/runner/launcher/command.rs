@@ -1,6 +1,6 @@
 //! The target for Go code, and for any other command that runs as it is: starts it, and supervises it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
@@ -80,7 +80,7 @@ impl Target for CommandTarget {
         let mut all = Vec::new();
         for (index, binary) in self.build.binaries.iter().enumerate() {
             let whole = TestId { binary: Some(index), package: binary.package.clone(), name: None };
-            let can_select = packages.has_filter() && binary.can_narrow();
+            let (can_select, mut seen) = (packages.has_filter() && binary.can_narrow(), BTreeSet::new());
             match can_select
                 .then(|| self.session.options.observer.phase("listing the tests", || binary.list(&self.session)))
                 .flatten()
@@ -88,7 +88,8 @@ impl Target for CommandTarget {
                 Some(names) => all.extend(
                     names
                         .into_iter()
-                        .filter(|name| packages.may_select(name))
+                        // A package and its external tests can have functions with the same name.
+                        .filter(|name| packages.may_select(name) && seen.insert(name.clone()))
                         .map(|name| TestId { name: Some(name), ..whole.clone() }),
                 ),
                 None => all.push(whole),

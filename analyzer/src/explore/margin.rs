@@ -1,0 +1,99 @@
+//! Finds the limit of time that a pause has exceeded, from two runs that differ only in the length of that pause.
+//!
+//! A run without any pause differs from the failure in many ways, and most of them decide nothing. The last run that
+//! passed while the margin was measured differs in few.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::clocks::{self, Decisions};
+use super::fairness::{self, Baseline, Doubt};
+use super::plan::{delay_events, test_name};
+use crate::model::{Event, Trace};
+
+/// A line that wakes a task more often than this has a ticker, which can fall into any stretch of time.
+const MAX_WAKE_UPS: usize = 5;
+
+/// A run that passes with slightly shorter pauses than a failure needs.
+#[derive(Default)]
+pub(crate) struct NearMiss {
+    pub(crate) baseline: Baseline,
+    /// How much shorter they are in all.
+    pub(crate) shorter_ns: u64,
+}
+
+impl NearMiss {
+    /// The limit that decides the failure in `trace`. `suspected` is the one that a run without pauses suggests.
+    pub(crate) fn limit(&self, trace: &Trace, suspected: Option<&Doubt>) -> Option<Doubt> {
+        let failure = trace.events_of(&[Kind::Log]).find(fairness::is_failure);
+        let delays = Vec::from_iter(delay_events(trace).filter(|it| failure.is_none_or(|last| it.id() < last.id())));
+        let test = test_name(*delays.first()?);
+        let clocks = clocks::read(trace).remove(&test)?;
+        let since_start = |ts: u64| ts.saturating_sub(clocks.start);
+        let spans = Vec::from_iter(delays.iter().map(|it| since_start(it.ts())..since_start(fairness::end_of(*it))));
+        let wake_ups = Vec::from_iter(clocks.wake_ups.iter().map(|id| trace.event(*id)));
+
+        let sleeps = wake_ups.iter().filter_map(|it| Some((it.src()?, since_start(it.ts()))));
+        let waits = BTreeSet::from_iter(sleeps.chain(clocks.decisions.expiries()));
+        let overtaking = self.overtaking(&waits, &spans).map(|line| {
+            let is_timeout = clocks.decisions.expiries().any(|(other, _)| other == line);
+            (if is_timeout { Doubt::Timeout } else { Doubt::Slept })(line.into())
+        });
+        let changed = || {
+            let (end, none) = (failure.map_or(u64::MAX, |it| since_start(it.ts())), Decisions::default());
+            let passing = self.baseline.0.get(&test).unwrap_or(&none);
+            let (line, is_comparison) = clocks.decisions.changed(passing, &spans, end)?;
+            Some(if is_comparison { Doubt::Deadline } else { Doubt::Timeout }(line.into()))
+        };
+        // Nothing records that a sleep ended too early for the work after the pause, or a comparison of times in Rust.
+        let is_unrecorded = |limit: &&Doubt| match limit {
+            Doubt::Slept(line) => {
+                let mut sleeps = wake_ups.iter().filter(|it| it.src() == Some(line));
+                sleeps.any(|sleep| delays.iter().any(|delay| lasts_through(*sleep, *delay)))
+            }
+            other => matches!(other, Doubt::Deadline(_)) && !trace.source(delays[0].source()).is_go(),
+        };
+        overtaking.or_else(changed).or_else(|| suspected.filter(is_unrecorded).cloned())
+    }
+
+    /// The only line at which one of the `waits` ends in the last stretch of a pause, and so after the shorter pause.
+    fn overtaking<'l>(&self, waits: &BTreeSet<(&'l str, u64)>, pauses: &[Range<u64>]) -> Option<&'l str> {
+        let is_late = |ts: &u64| pauses.iter().any(|it| (it.end.saturating_sub(self.shorter_ns)..it.end).contains(ts));
+        let is_rare = |line: &&str| waits.range((*line, 0)..=(*line, u64::MAX)).nth(MAX_WAKE_UPS).is_none();
+        let lines = BTreeSet::from_iter(waits.iter().filter(|(_, ts)| is_late(ts)).map(|it| it.0).filter(is_rare));
+        lines.first().copied().filter(|_| lines.len() == 1)
+    }
+}
+
+/// Whether the wait that ends with `wake_up` is another task's, and is in progress during `delay`.
+fn lasts_through(wake_up: Event<'_>, delay: Event<'_>) -> bool {
+    let begin = wake_up.trace().previous_in_line(wake_up.id()).map(|id| wake_up.trace().event(id).ts());
+    wake_up.task() != delay.task() && wake_up.ts() > delay.ts() && begin < Some(fairness::end_of(delay))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explore::trace_of;
+
+    /// Events are 10 ns apart, so this pause ends after the third one.
+    const PAUSE: &str = r#""kind":"fault","task":2,"what":"pause","point":"lock","for":25,"rule":0,"src":"a.go:1""#;
+    const EARLY: &str = r#""kind":"sleep.end","task":3,"src":"a.go:5""#;
+
+    fn limit(last: &str, shorter_ns: u64) -> Option<Doubt> {
+        let suspected = Doubt::Timeout("a.go:99".into());
+        NearMiss { shorter_ns, ..NearMiss::default() }.limit(&trace_of(&[PAUSE, EARLY, last]), Some(&suspected))
+    }
+
+    #[test]
+    fn the_wait_that_ends_just_before_the_pause_is_the_limit() {
+        let sleep = r#""kind":"sleep.end","task":1,"src":"a_test.go:7""#;
+        assert_eq!(limit(sleep, 6), Some(Doubt::Slept("a_test.go:7".into())));
+        let timeout = r#""kind":"chan.received","task":1,"chan":1,"outcome":"timeout","src":"a_test.go:8""#;
+        assert_eq!(limit(timeout, 6), Some(Doubt::Timeout("a_test.go:8".into())));
+        assert_eq!(limit(sleep, 2), None, "it ends during the shorter pause too");
+        assert_eq!(limit(sleep, 20), None, "either of two sleeps may decide");
+    }
+}
