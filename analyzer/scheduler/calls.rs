@@ -3,7 +3,7 @@
 
 use crate::baton::Baton;
 use crate::clock::{MONOTONIC, REALTIME, SECOND};
-use crate::files::CHANGING;
+use crate::files::{CHANGING, FileType, file_type};
 use crate::kernel::{self, *};
 use crate::protocol::{Choice, Refusal};
 use crate::queue::NEVER;
@@ -18,7 +18,7 @@ pub(crate) const SIMULATED: &[usize] = &[
     TIMERFD_SETTIME, GETRANDOM, SCHED_GETAFFINITY, SCHED_SETAFFINITY, POLL, PPOLL, EPOLL_WAIT, EPOLL_PWAIT, EPOLL_PWAIT2,
     EPOLL_CTL, READ, READV, WRITE, WRITEV, SENDTO, RECVFROM, SENDMSG, RECVMSG, ACCEPT, ACCEPT4, SOCKET, BIND, CONNECT,
     LISTEN, SHUTDOWN, GETSOCKNAME, GETPEERNAME, SETSOCKOPT, GETSOCKOPT, CLOSE, DUP2, DUP3, OPEN, OPENAT, STATX, SENDFILE,
-    SPLICE, CLONE3, MKDIR, UNLINK,
+    SPLICE, CLONE3, MKDIR, UNLINK, FSYNC, FDATASYNC,
 ];
 
 /// The calls through which something outside the simulation could affect it.
@@ -130,6 +130,8 @@ impl Baton {
                 OPEN | MKDIR | UNLINK => self.file_call(number, arguments, a),
                 OPENAT | STATX => self.file_call(number, arguments, b),
                 _ if CHANGING.contains(&number) => self.change_files(number, arguments),
+                // No simulation loses power, and waiting for the disk can take most of a run.
+                FSYNC | FDATASYNC if matches!(file_type(a), FileType::Regular(_) | FileType::Directory) => 0,
                 // Callers fall back to calls that we can inspect.
                 SENDFILE | SPLICE | CLONE3 => ENOSYS,
                 KILL | TKILL if matches!(b as u32, 0 | ABORT) => kernel::call(number, arguments),

@@ -133,7 +133,7 @@ impl Baton {
                 FileType::Random if number == kernel::READ => return self.fill(array(buffer, length), Choice::Random),
                 FileType::Regular(_) | FileType::Random => {}
                 FileType::Socket(inode) => return self.transfer_all(number, arguments, is_output, Some(inode)),
-                FileType::Other => return self.transfer_all(number, arguments, is_output, None),
+                FileType::Directory | FileType::Other => return self.transfer_all(number, arguments, is_output, None),
             }
             kernel::call(number, arguments)
         }

@@ -25,6 +25,7 @@ pub(crate) enum FileType {
     /// With its inode.
     Regular(u64),
     Socket(u64),
+    Directory,
     Random,
     /// A pipe, an `eventfd`, a terminal, or nothing.
     Other,
@@ -40,6 +41,7 @@ pub(crate) fn file_type(descriptor: usize) -> FileType {
     match (mode & 0o170_000, device) {
         (0o100_000, _) => FileType::Regular(inode),
         (0o140_000, _) => FileType::Socket(inode),
+        (0o040_000, _) => FileType::Directory,
         (0o020_000, DEV_RANDOM | DEV_URANDOM) => FileType::Random,
         _ => FileType::Other,
     }

@@ -178,7 +178,10 @@ impl Aim {
     /// added to the program. `delay_ns` is the longest of them, and `seen` is of that run alone.
     pub fn dismisses(&self, doubt: &Doubt, delay_ns: u64, seen: &Seen) -> bool {
         let waits = self.added_waits(seen);
-        let is_added = |line: &String| self.added.contains(line) || waits.iter().any(|(at, _)| *at == line);
+        // A timer can expire at another line of its function than the one that has set it.
+        let only_receives = |line: &String| self.touched.contains(line) && seen.waits().all(|(at, _)| at != line);
+        let is_added =
+            |line: &String| self.added.contains(line) || waits.iter().any(|(at, _)| *at == line || only_receives(line));
         match doubt {
             // A wait that is longer than before is the fix for a test that needed a pause.
             _ if self.entries.iter().any(|it| it.injection.is_pause()) => false,
@@ -358,11 +361,26 @@ mod tests {
         }
         let (own, other) = (Doubt::Slept("a.go:2".into()), Doubt::Slept("a_test.go:9".into()));
         assert!(aim.dismisses(&own, u64::MAX, &seen) && !aim.dismisses(&Doubt::TestDelayed, 15_001, &seen));
+        assert!(aim.dismisses(&Doubt::Timeout("a.go:3".into()), u64::MAX, &seen), "the timer is received there");
         assert!(!aim.dismisses(&other, 1, &seen) && !aim.dismisses(&Doubt::Timeout("a.go:9".into()), 1, &seen));
         assert!(
             !aim.dismisses(&Doubt::TestDelayed, 1, &Seen::default()),
             "a sleep that did not run has hidden nothing"
         );
+    }
+
+    #[cfg(feature = "cli")]
+    #[test]
+    fn some_pauses_outlast_an_added_deadline_or_comparison_of_times() {
+        let aim = aim_at(&OLD.replace("\tcheck()", "\twait()\n\tcheck()")).pausing(9);
+        let longest = |fields: &str| {
+            let seen = seen(&[&format!(r#""kind":"log","task":1,"src":"a.go:2",{fields}"#)]);
+            let plans = (0..200).flat_map(|recipe| aim.plan(&mut Random(recipe), 7, &seen));
+            plans.map(|it| it.rule.duration_ns).max().unwrap()
+        };
+        assert_eq!(longest(r#""topic":"other""#), 9);
+        assert_eq!(longest(r#""topic":"clock","deadline":1,"after":50"#), 50_000);
+        assert!(longest(r#""topic":"clock","compared":true"#) > 60_000_000_000);
     }
 
     #[cfg(feature = "cli")]

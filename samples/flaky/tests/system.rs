@@ -248,3 +248,13 @@ fn the_vdso_has_the_same_clock() {
     assert_eq!(read(0, &mut time), 0);
     assert!(SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs().abs_diff(time[0]) < 60);
 }
+
+#[test]
+fn only_files_and_directories_can_be_synced() {
+    let path = temporary("synced");
+    std::fs::File::create(&path).unwrap().sync_data().unwrap();
+    std::fs::File::open(std::env::temp_dir()).unwrap().sync_all().unwrap();
+    let socket = std::fs::File::from(std::os::fd::OwnedFd::from(UnixStream::pair().unwrap().0));
+    assert_eq!(socket.sync_all().unwrap_err().kind(), ErrorKind::InvalidInput);
+    std::fs::remove_file(path).unwrap();
+}

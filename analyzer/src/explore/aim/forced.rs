@@ -48,10 +48,19 @@ impl Aim {
         Some(match way {
             0 => lines.iter().flat_map(|at| at_every_point(&rule(at), Effect::Preempt { rank: None })).collect(),
             1 => (1..=ARRIVALS_IN_TURNS).flat_map(turn).collect(),
+            // The task that has lost every round then races in what it does instead.
+            5 | 6 => {
+                let nth = Some(1 + random.below(3));
+                let last = |at: &&String| at_every_point(&Rule { nth, ..rule(at) }, order::LAST);
+                let others = lines.iter().filter(|at| **at != line).flat_map(last);
+                (1..=ARRIVALS_IN_TURNS).flat_map(turn).chain(others).collect()
+            }
             2 => at_every_point(&rule(line), order::LAST),
             3 if pause_ns > 0 => self.pause(line, pause_ns, nth),
             4 => {
-                let wait_ns = *random.pick(&self.added_waits(seen))?.1;
+                // A comparison of times has a limit that no event shows.
+                let unknown = self.added.iter().find(|line| seen.clocks.contains(*line)).map(|_| MAX_PAUSE_NS);
+                let wait_ns = random.pick(&self.added_waits(seen)).map(|(_, ns)| **ns).or(unknown)?;
                 self.pause(line, wait_ns.saturating_mul(WAITS_OUTLASTED).clamp(1, MAX_PAUSE_NS), nth)
             }
             _ => return None,

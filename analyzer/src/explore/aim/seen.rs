@@ -1,11 +1,11 @@
 //! Which lines the runs of one version have executed, and how long they waited there.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::model::Trace;
+use crate::model::{Event, Trace};
 
 /// What the runs of one version have executed.
 #[derive(Debug, Default)]
@@ -14,8 +14,10 @@ pub struct Seen {
     pub(super) lines: BTreeMap<String, u64>,
     /// By "file:line", the longest sleep in ns.
     pub(super) sleeps: BTreeMap<String, u64>,
-    /// The same for timers.
+    /// The same for timers, and the deadlines of contexts.
     pub(super) timers: BTreeMap<String, u64>,
+    /// The lines that compare times, or in Rust read the clock.
+    pub(super) clocks: BTreeSet<String>,
 }
 
 impl Seen {
@@ -26,10 +28,18 @@ impl Seen {
         for (src, count) in counts {
             self.lines.entry(src.to_owned()).and_modify(|most| *most = count.max(*most)).or_insert(count);
         }
-        for (all, kind, field) in [(&mut self.sleeps, Kind::Sleep, "for"), (&mut self.timers, Kind::TimerSet, "after")]
-        {
-            let mut waits = FxHashMap::<&str, u64>::default();
-            waits.extend(trace.events_of(&[kind]).filter_map(|wait| Some((wait.src()?, wait.field(field)?))));
+        let (mut sleeps, mut timers, mut clocks) = (FxHashMap::default(), FxHashMap::default(), FxHashSet::default());
+        let is_relevant = |event: &Event<'_>| event.kind() != Some(Kind::Log) || event.topic() == Some("clock");
+        for event in trace.events_of(&[Kind::Sleep, Kind::TimerSet, Kind::Log]).filter(is_relevant) {
+            match (event.src(), event.field::<u64>("for"), event.field::<u64>("after")) {
+                (Some(src), Some(ns), _) => _ = sleeps.insert(src, ns),
+                (Some(src), _, Some(ns)) => _ = timers.insert(src, ns),
+                (Some(src), ..) if event.kind() == Some(Kind::Log) => _ = clocks.insert(src),
+                _ => {}
+            }
+        }
+        self.clocks.extend(clocks.into_iter().map(str::to_owned));
+        for (all, waits) in [(&mut self.sleeps, sleeps), (&mut self.timers, timers)] {
             for (src, ns) in waits {
                 all.entry(src.to_owned()).and_modify(|longest| *longest = ns.max(*longest)).or_insert(ns);
             }

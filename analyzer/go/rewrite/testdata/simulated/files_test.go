@@ -49,3 +49,12 @@ func TestWorksWithFileTimes(t *testing.T) {
 		t.Error("Chtimes had no effect:", modified(a))
 	}
 }
+
+func TestWorksWithSync(t *testing.T) {
+	dir, _ := os.Open(t.TempDir())
+	file, _ := os.Create(filepath.Join(dir.Name(), "a"))
+	pipe, _, _ := os.Pipe()
+	if dir.Sync() != nil || file.Sync() != nil || pipe.Sync() == nil {
+		t.Error("only a file or a directory can be synced")
+	}
+}

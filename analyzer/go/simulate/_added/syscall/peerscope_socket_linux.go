@@ -34,12 +34,12 @@ func simPointers(trap uintptr) int {
 }
 
 // simIsSocketCall lets netlink through, with which package net lists the machine's interfaces. It also catches the
-// call that starts to watch a file, which is refused.
+// call that starts to watch a file, which is refused, and those that wait for the disk.
 //
 //go:nosplit
 //go:norace
 func simIsSocketCall(trap, a1 uintptr) bool {
-	return trap == SYS_SOCKET && a1 != AF_NETLINK || trap == SYS_INOTIFY_ADD_WATCH ||
+	return trap == SYS_SOCKET && a1 != AF_NETLINK || trap == SYS_INOTIFY_ADD_WATCH || trap == SYS_FSYNC || trap == SYS_FDATASYNC ||
 		a1 >= runtime.PeerscopeFirstSocket && a1 <= runtime.PeerscopeLastSocket && simPointers(trap) >= 0
 }
 
@@ -77,6 +77,9 @@ func (c *simCall) execute(trap, a1 uintptr) (n, errno int) {
 	if trap == SYS_INOTIFY_ADD_WATCH {
 		// Its events come in real time, and include our own changes to modification times.
 		simRefuse("the program watches files with inotify")
+	}
+	if trap == SYS_FSYNC || trap == SYS_FDATASYNC {
+		return 0, simSync(a1)
 	}
 	s, p, size := runtime.PeerscopeSocketOf(a1), &c.pointers, &c.numbers
 	if s == nil {
@@ -189,4 +192,17 @@ func simReceive(s *simSocket, buffer []byte, flags uintptr, address unsafe.Point
 		}
 	}
 	return n, result, errno
+}
+
+// simSync only checks the descriptor. No simulation loses power, and waiting for the disk can take most of a run.
+func simSync(fd uintptr) (errno int) {
+	var stat Stat_t
+	if runtime.PeerscopeSocketOf(fd) != nil {
+		return int(EINVAL)
+	} else if Fstat(int(fd), &stat) != nil {
+		return int(EBADF)
+	} else if kind := stat.Mode & S_IFMT; kind != S_IFREG && kind != S_IFDIR && kind != S_IFBLK {
+		return int(EINVAL)
+	}
+	return 0
 }
