@@ -99,6 +99,7 @@ impl<'t> Suite<'t> {
         (0..state.tests.len()).for_each(|index| self.acquit(&mut state, index));
         state.tests.iter_mut().for_each(Searched::excuse_slowdown);
         test::leave_failures_to_subtests(&mut state.tests);
+        self.note_tests_left_alone(&mut state);
         state
     }
 

@@ -29,9 +29,8 @@ fn search(tests: &[FakeTest], check: impl FnOnce(&[&Searched], &Fake)) {
     search_in(Fake::new(tests), check);
 }
 
-fn search_in(target: Fake, check: impl FnOnce(&[&Searched], &Fake)) {
-    let directory = tempfile::tempdir().unwrap();
-    let options = Options {
+fn options(directory: &std::path::Path) -> Options {
+    Options {
         time: TIME,
         workers: 1,
         most_runs: 120,
@@ -40,9 +39,13 @@ fn search_in(target: Fake, check: impl FnOnce(&[&Searched], &Fake)) {
         pause: Duration::from_millis(100),
         faults: Vec::new(),
         focus: None,
-        directory: directory.path().into(),
-    };
-    let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
+        directory: directory.into(),
+    }
+}
+
+fn search_in(target: Fake, check: impl FnOnce(&[&Searched], &Fake)) {
+    let directory = tempfile::tempdir().unwrap();
+    let suite = Suite::new(&target, target.tests().unwrap(), &[], options(directory.path()));
     suite.search(&|_| {}).unwrap();
     assert!(target.now() <= TIME + TIME / 10, "{:?}", target.now());
     let state = suite.conclude();
@@ -119,6 +122,19 @@ fn a_test_that_cannot_be_simulated_is_repeated_in_real_time() {
         assert_eq!((tests[0].result(), tests[0].real_time.as_deref()), (TestResult::Passed, Some("it forks")));
         assert!(tests[0].runs > 100);
     });
+}
+
+#[test]
+fn a_test_in_real_time_meets_no_other_which_is_a_gap() {
+    let gaps = |refusal| {
+        let mut target = Fake::new(&[FakeTest { refusal, ..FakeTest::new("A", passes) }, FakeTest::new("B", passes)]);
+        let directory = tempfile::tempdir().unwrap();
+        target.meeting = Meeting::InOrder;
+        let suite = Suite::new(&target, target.tests().unwrap(), &[], options(directory.path()));
+        suite.search(&|_| {}).unwrap();
+        suite.conclude().gaps.iter().filter(|gap| gap.contains("each ran alone")).count()
+    };
+    assert_eq!((gaps(Some("it starts a process")), gaps(None)), (1, 0));
 }
 
 #[test]

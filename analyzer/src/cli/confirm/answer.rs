@@ -122,7 +122,7 @@ impl Answer {
         match (old, new) {
             (None, Some(new)) => Some(format!("narrowed: it needed no pause, and now needs a pause of {}", time(new))),
             (Some(old), Some(new)) => Some(format!("margin: {} before, and {} now", time(old), time(new))),
-            (Some(old), None) if known.is_gone() => {
+            (Some(old), None) if known.is_gone() && old < self.pause.as_secs_f64() * 1e3 => {
                 Some(format!("margin: {} before, and at least {} now", time(old), duration::format(ns(self.pause))))
             }
             _ => None,

@@ -71,6 +71,15 @@ impl Suite<'_> {
         group.position >= most.min(self.options.most_runs) || self.members(state, group.id.binary).len() < 2
     }
 
+    /// Adds a gap if the user's command runs a test with others, and we cannot because it is not simulated.
+    pub(super) fn note_tests_left_alone(&self, state: &mut State) {
+        let own = || state.tests.iter().filter(|test| test.id.name.is_some() && !test.is_subtest());
+        let has_others = |test: &Searched| own().filter(|other| other.id.binary == test.id.binary).count() > 1;
+        if self.target.meeting() != Meeting::Never && own().any(|test| test.real_time.is_some() && has_others(test)) {
+            state.gaps.insert("whether the tests that run in real time share state with others; each ran alone".into());
+        }
+    }
+
     /// Passes a new failure of a group's run on to the test that failed. Returns the run unless its files are to be kept.
     pub(super) fn count_together(&self, state: &mut State, done: Done) -> Option<Done> {
         let is_victim = |test: &Searched| test.id.binary == done.run.binary && test.id.name == done.test;

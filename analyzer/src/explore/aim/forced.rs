@@ -8,9 +8,10 @@ use crate::explore::order::{self, at_every_point};
 use crate::explore::plan::{Effect, Injection, Point, Rule};
 use crate::explore::steering::Random;
 
-/// A wait can be in a loop, so the longest pause outlasts it this many times. No test waits for ten minutes.
+/// A wait can be in a loop, so the longest pause outlasts it this many times. No test waits for five minutes,
+/// and `go test` gives up after ten.
 const WAITS_OUTLASTED: u64 = 1000;
-const MAX_PAUSE_NS: u64 = 600_000_000_000;
+const MAX_PAUSE_NS: u64 = 300_000_000_000;
 /// This is enough for a few tasks to use up a few retries.
 const ARRIVALS_IN_TURNS: u64 = 60;
 
