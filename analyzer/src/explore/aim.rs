@@ -186,6 +186,8 @@ impl Aim {
             // A wait that is longer than before is the fix for a test that needed a pause.
             _ if self.entries.iter().any(|it| it.injection.is_pause()) => false,
             Doubt::Slept(line) | Doubt::Timeout(line) | Doubt::Deadline(line) if is_added(line) => true,
+            // Of several comparisons in a changed function, the doubt names only the first.
+            Doubt::Deadline(line) if self.touched.contains(line) && self.adds_clock(seen) => true,
             _ if waits.iter().all(|(_, ns)| delay_ns > ns.saturating_mul(DELAY_PER_SLEEP)) => false,
             // An older limit is no excuse if it is longer than our delay. A sleep must be far longer, because the
             // program has work to do in it.
@@ -193,6 +195,11 @@ impl Aim {
             Doubt::Timeout(line) => seen.timers.get(line).is_some_and(|ns| ns / 2 >= delay_ns),
             other => matches!(other, Doubt::TestDelayed | Doubt::Paused),
         }
+    }
+
+    /// Whether the change has made the program compare times. No event shows the limit of that.
+    fn adds_clock(&self, seen: &Seen) -> bool {
+        self.added.iter().any(|line| seen.clocks.contains(line))
     }
 
     /// The lines at which the change has made the program wait, or wait much longer, each with the length in ns.

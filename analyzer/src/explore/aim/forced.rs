@@ -59,8 +59,7 @@ impl Aim {
             2 => at_every_point(&rule(line), order::LAST),
             3 if pause_ns > 0 => self.pause(line, pause_ns, nth),
             4 => {
-                // A comparison of times has a limit that no event shows.
-                let unknown = self.added.iter().find(|line| seen.clocks.contains(*line)).map(|_| MAX_PAUSE_NS);
+                let unknown = self.adds_clock(seen).then_some(MAX_PAUSE_NS);
                 let wait_ns = random.pick(&self.added_waits(seen)).map(|(_, ns)| **ns).or(unknown)?;
                 self.pause(line, wait_ns.saturating_mul(WAITS_OUTLASTED).clamp(1, MAX_PAUSE_NS), nth)
             }
