@@ -231,6 +231,10 @@ impl Target for Fake {
         self.meeting
     }
 
+    fn has_seed_per_test(&self) -> bool {
+        true
+    }
+
     fn now(&self) -> Duration {
         *lock(&self.now)
     }

@@ -50,6 +50,8 @@ pub(crate) struct Provoker {
     limits: Limits,
     /// Whether a failure that a seed has by itself is replaced by one that needs preemptions, which say where it lies.
     needs_schedule: bool,
+    /// Whether the caller only wants the outcome of the first execution.
+    is_screening: bool,
 }
 
 /// How often a failure has been shrunk, and what would be worth doing that again.
@@ -79,7 +81,8 @@ impl Provoker {
         let means = if session.options.simulate { means } else { Means::Delays };
         let search = Mutex::new(Search::new(means, strategy).with_faults(faults));
         let limits = Limits { each: SHRINK_TIME, until: Duration::MAX };
-        Provoker { search, examined: Mutex::default(), judge: Judge::default(), limits, needs_schedule: false }
+        let (examined, judge) = Default::default();
+        Provoker { search, examined, judge, limits, needs_schedule: false, is_screening: false }
     }
 
     /// Also finds the deciding choice of each failure, and counts those that need a pause of less than this length.
@@ -91,6 +94,11 @@ impl Provoker {
     /// Reports a failure with the preemptions that bring it about, even if a seed has had it without any.
     pub(crate) fn locating(self) -> Provoker {
         Provoker { needs_schedule: true, ..self }
+    }
+
+    /// Neither learns from a run nor judges it.
+    pub(super) fn screening(self) -> Provoker {
+        Provoker { is_screening: true, ..self }
     }
 
     /// Shortens the shrinking of each failure to this time.
@@ -162,8 +170,11 @@ impl Provoker {
         let (base, plan): (Vec<_>, Vec<_>) = plan.into_iter().partition(is_base);
         let (test, others) = (run.test.map(str::to_owned), run.others.to_vec());
         let mut trial = attempts.execute(&Setup { seed, base, test, others, shuffle: run.shuffle }, &plan)?;
-        trial.traces().for_each(|(trace, report)| self.search().learn(trace, report));
         let took = target.now() - begin;
+        if self.is_screening {
+            return Ok(Executed { outcome: trial.outcome, verdict: Verdict::default(), took, setup: trial.setup });
+        }
+        trial.traces().for_each(|(trace, report)| self.search().learn(trace, report));
         let Outcome { end, reports, unreadable, unrecorded, .. } = &trial.outcome;
         let is_silent = reports.is_empty() && unreadable.is_none() && unrecorded.is_empty();
         if *end == End::Status(0) && is_silent && !target.session().is_go() {

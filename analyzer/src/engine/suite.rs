@@ -1,5 +1,6 @@
 //! The search of a suite: each test gets a search of its own, and a share of the time.
 
+mod batch;
 pub(crate) mod focus;
 pub(crate) mod test;
 mod together;
@@ -13,7 +14,7 @@ use std::{fs, mem};
 use peerscope_format::value::Value;
 
 use self::focus::{Focus, Relation};
-use self::test::{Searched, Step, TestResult};
+use self::test::{Role, Searched, Step, TestResult};
 use super::blame::inquiry::{Blame, Opinion};
 use super::campaign::{Campaign, Done, Event, Job, Next, Plan, Strategy};
 use super::provoker::Provoker;
@@ -118,12 +119,16 @@ impl<'t> Suite<'t> {
     }
 
     fn provoker(&self) -> Arc<Provoker> {
+        Arc::new(self.new_provoker())
+    }
+
+    fn new_provoker(&self) -> Provoker {
         let provoker =
             Provoker::new(self.target.session(), Means::Both, steering::Strategy::Steered, self.options.faults.clone());
         // The other half of the overtime is for the replay.
         let until = self.after(1.0 + tuning::OVERTIME_SHARE / 2.0);
         let provoker = provoker.shrinking_for(self.options.time.mul_f64(tuning::SHRINK_SHARE)).shrinking_until(until);
-        Arc::new(provoker.explaining(self.options.pause))
+        provoker.explaining(self.options.pause)
     }
 
     fn add(&self, state: &mut State, id: TestId, weight: f64, guess: Option<Duration>) {
@@ -147,6 +152,7 @@ impl<'t> Suite<'t> {
             Step::Again(index) if index < test.failures.len() => {
                 (test.failures[index].run.seed.unwrap_or(first), test.failures[index].origin.clone())
             }
+            Step::Suspected => test.suspected.take().unwrap_or((first, Vec::new())),
             Step::First => {
                 // A census reports the lines that the test reaches.
                 let census = (test.relation == Relation::Unknown).then(Injection::census);
@@ -199,6 +205,10 @@ impl<'t> Suite<'t> {
             Step::Together => {
                 done.outcome.traces.clear();
                 (Ending::Familiar, self.count_together(state, done))
+            }
+            Step::Batch => {
+                self.count_batch(state, index, &done);
+                (Ending::New, Some(done))
             }
             Step::List => {
                 self.split(state, index, done.outcome.subtests.clone());
@@ -261,7 +271,7 @@ impl<'t> Suite<'t> {
     fn set_aside(&self, test: &mut Searched, step: Step, done: &Done) -> Ending {
         let is_over = self.target.now() >= self.after(1.0) || self.target.session().is_interrupted();
         match step {
-            Step::List | Step::Together => return Ending::Other,
+            Step::List | Step::Together | Step::Batch => return Ending::Other,
             Step::First => test.steps.push_front(Step::First),
             _ => test.set_aside += u64::from(!is_over && test.runs > 0),
         }
@@ -306,9 +316,10 @@ impl<'t> Suite<'t> {
 
     /// Passes on to the shares what the test at `index` needs next.
     fn update(&self, state: &mut State, index: usize) {
-        if state.tests[index].is_group {
-            state.shares.tests[index].is_settled = self.is_group_settled(state, index);
-            return;
+        match state.tests[index].role {
+            Role::Group => return state.shares.tests[index].is_settled = self.is_group_settled(state, index),
+            Role::Batch => return,
+            Role::Test => {}
         }
         let test = &state.tests[index];
         let has_enough = test.runs >= tuning::RUNS_BEFORE_OPINION.min(self.options.most_runs) || !test.has_choices;
@@ -340,8 +351,9 @@ impl Strategy for Suite<'_> {
         let test = &mut state.tests[turn.test];
         let step = test.next_step();
         let mut job = self.job(test, step, turn.limit, number + 1);
-        if step == Step::Together {
-            self.fill(&mut state, turn.test, &mut job);
+        if matches!(step, Step::Together | Step::Batch) {
+            let fill = if step == Step::Batch { Suite::fill_batch } else { Suite::fill };
+            fill(self, &mut state, turn.test, &mut job);
             if job.others.is_empty() {
                 state.shares.end(turn, Ending::Other, Duration::ZERO, Duration::ZERO);
                 state.shares.tests[turn.test].is_settled = true;

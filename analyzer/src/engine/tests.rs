@@ -240,6 +240,25 @@ fn a_pause_has_a_margin_and_counts_only_within_the_limit() {
 }
 
 #[test]
+fn a_failure_in_a_batch_counts_only_if_it_repeats_alone() {
+    let rare = FakeTest::new("B", |now| (now.seed == Some(1_000_007)).then_some(10));
+    let disturbed = FakeTest::new("C", |now| (now.seed == Some(1_000_003) && !now.is_alone).then_some(20));
+    let mut target = Fake::new(&[FakeTest::new("A", passes), rare, disturbed]);
+    target.meeting = Meeting::InOrder;
+    let directory = tempfile::tempdir().unwrap();
+    let options = Options { most_runs: u64::MAX, time: Duration::from_secs(30), ..options(directory.path()) };
+    let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
+    suite.search(&|_| {}).unwrap();
+    let tests = &suite.conclude().tests[..3];
+    assert_eq!(
+        tests.iter().map(Searched::result).collect::<Vec<_>>(),
+        [TestResult::Passed, TestResult::Flaky, TestResult::Passed]
+    );
+    assert!(tests[1].failures[0].others.is_empty(), "its replay needs no other test");
+    assert_eq!(tests.iter().map(|test| test.batched).collect::<Vec<_>>(), [6, 5, 1]);
+}
+
+#[test]
 fn a_failure_among_other_tests_is_reduced_to_the_pair() {
     let victim = FakeTest::new("D", |now| now.earlier.contains(&"B").then_some(10));
     let mut target =

@@ -125,6 +125,12 @@ impl Search {
         [plan, super::choices::all(seed)].concat()
     }
 
+    /// The pauses of a run outside those turns.
+    #[cfg(feature = "cli")]
+    pub(crate) fn pauses(&mut self, seed: u64, pause_ns: u64) -> Vec<Injection> {
+        if pause_ns > 0 && !self.is_lab { self.pauses.plan(&mut Random(!seed), pause_ns) } else { Vec::new() }
+    }
+
     /// The plan of a run that is directed at a known failure.
     pub fn plan_around(&mut self, aim: &Aim, recipe: u64, seed: u64) -> Vec<Injection> {
         let mut random = Random(recipe);

@@ -60,6 +60,14 @@ pub(crate) mod suite {
     pub(crate) const TESTS_AT_ONCE: usize = 8;
     pub(crate) const TOGETHER_SHARE: f64 = 0.03;
 
+    /// A test joins the batches of its binary if it takes at most this many times as long as the shortest, which is
+    /// about the start of a process.
+    pub(crate) const SHORT_FACTOR: u32 = 3;
+    /// The weight of the batches, for each such test. Its runs alone go on, because only they teach the search.
+    pub(crate) const BATCH_WEIGHT: f64 = 0.5;
+    /// A batch is lost if a test ends its process early. They end once this many more are lost than not.
+    pub(crate) const SPARE_BATCHES: u64 = 8;
+
     /// The shrinking of one failure may take this share of the time.
     pub(crate) const SHRINK_SHARE: f64 = 0.125;
     /// A failure that is found near the end may be shrunk and replayed for this share of the time beyond it.

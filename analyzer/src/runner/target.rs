@@ -40,6 +40,11 @@ pub(crate) trait Target: Sync {
         Meeting::Never
     }
 
+    /// Whether a test runs in the same way alone as after others, unless they share state.
+    fn has_seed_per_test(&self) -> bool {
+        false
+    }
+
     /// Changes how the later runs of a whole command execute the tests with this name.
     fn adapt(&self, test: &str, adaptation: Adaptation);
 

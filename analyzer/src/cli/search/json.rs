@@ -31,7 +31,8 @@ fn test(test: &Test) -> Value {
         test.warnings.iter().map(|it| json!({ "detector": it.detector, "src": it.src(), "title": it.title }));
     json!({
         "name": test.id.to_string(), "package": test.id.package, "result": test.result.name(),
-        "runs": test.runs, "failed": test.failed, "set_aside": test.set_aside, "has_choices": test.has_choices,
+        "runs": test.runs, "batched": test.batched,
+        "failed": test.failed, "set_aside": test.set_aside, "has_choices": test.has_choices,
         "real_time": test.real_time, "shortfall": test.shortfall,
         "cause": test.failures.iter().find_map(|found| found.run.verdict.deciding.as_ref()),
         "failures": Vec::from_iter(test.failures.iter().map(counted)),

@@ -47,6 +47,8 @@ pub(super) struct Test {
     pub(super) id: TestId,
     pub(super) result: TestResult,
     pub(super) runs: u64,
+    /// Those of them that shared a process with other tests.
+    pub(super) batched: u64,
     pub(super) spent: Duration,
     pub(super) failed: u64,
     pub(super) set_aside: u64,
@@ -144,7 +146,8 @@ impl Summary {
             summary.tests.push(Test {
                 id: test.id.clone(),
                 result: test.result(),
-                runs: test.runs,
+                runs: test.all_runs(),
+                batched: test.batched,
                 spent: share.spent,
                 failed: test.failed,
                 set_aside: test.set_aside,
@@ -189,7 +192,7 @@ fn shortfall(test: &Searched, share: &Share, is_interrupted: bool) -> Option<Str
     let time = |time: Duration| duration::format(ns(time) / 1_000_000 * 1_000_000);
     match (share.usual().filter(|_| test.runs > 0), share.too_short) {
         _ if test.obstacle.is_some() => test.obstacle.clone(),
-        _ if test.runs >= FEW_RUNS || !test.has_choices || test.result() == TestResult::Skipped => None,
+        _ if test.all_runs() >= FEW_RUNS || !test.has_choices || test.result() == TestResult::Skipped => None,
         (Some(usual), _) => Some(format!("a run takes {}", time(usual))),
         (None, _) if is_interrupted => Some("the search was interrupted".into()),
         (None, Some(limit)) => Some(format!("a run takes longer than {}", time(limit))),

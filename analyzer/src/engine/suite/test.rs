@@ -12,6 +12,7 @@ use crate::engine::blame::inquiry::{Blame, Inquiry, Opinion};
 use crate::engine::campaign::Done;
 use crate::engine::provoker::Provoker;
 use crate::explore::novelty::Novelty;
+use crate::explore::plan::Injection;
 use crate::explore::shares::Ending;
 use crate::explore::tuning::suite as tuning;
 use crate::report::FindingNote;
@@ -31,12 +32,26 @@ pub(crate) enum Step {
     Again(usize),
     /// Runs several tests in one process.
     Together,
+    /// The same with injections, to screen short tests.
+    Batch,
+    /// Repeats alone what has failed in a batch.
+    Suspected,
     /// Lists the subtests of a test that has not got through them.
     List,
     /// A second opinion on a test that has only failed.
     Opinion(Opinion),
     /// Repeats a test that cannot be simulated.
     Repeat,
+}
+
+/// What an entry of a search stands for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    Test,
+    /// The tests of a binary, as the user's command runs them.
+    Group,
+    /// The short tests of a binary.
+    Batch,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,6 +83,12 @@ pub(crate) struct Searched {
     pub(crate) runs: u64,
     pub(crate) failed: u64,
     passed: u64,
+    /// The further runs that it has passed in batches.
+    pub(crate) batched: u64,
+    /// The seed and the plan with which it has just failed in a batch.
+    pub(super) suspected: Option<(u64, Vec<Injection>)>,
+    /// Whether such a failure has not happened alone.
+    pub(super) needs_own_process: bool,
     /// The runs that took far longer than its others, or that could not be simulated unlike those.
     pub(crate) set_aside: u64,
     /// The first run of each failure that counts, and of each that our delays may have caused.
@@ -91,8 +112,7 @@ pub(crate) struct Searched {
     pub(crate) has_choices: bool,
     /// Whether other entries stand for it, such as its subtests.
     pub(super) is_replaced: bool,
-    /// Whether it stands for the tests of a binary in one process.
-    pub(super) is_group: bool,
+    pub(super) role: Role,
     /// How many of its failures came before its first passing run.
     early_failures: usize,
     is_skipped: bool,
@@ -113,6 +133,9 @@ impl Searched {
             runs: 0,
             failed: 0,
             passed: 0,
+            batched: 0,
+            suspected: None,
+            needs_own_process: false,
             set_aside: 0,
             failures: Vec::new(),
             excused: Vec::new(),
@@ -126,7 +149,7 @@ impl Searched {
             is_too_long_for_change: false,
             has_choices: true,
             is_replaced: false,
-            is_group: false,
+            role: Role::Test,
             early_failures: 0,
             is_skipped: false,
             has_listed: false,
@@ -136,6 +159,16 @@ impl Searched {
             provoker,
             novelty: Novelty::default(),
         }
+    }
+
+    /// An entry for several tests in one process.
+    pub(super) fn of_binary(id: TestId, role: Role, provoker: Arc<Provoker>) -> Searched {
+        Searched { role, is_replaced: true, ..Searched::new(id, VecDeque::new(), provoker) }
+    }
+
+    /// How often it has run, alone or in a batch.
+    pub(crate) fn all_runs(&self) -> u64 {
+        if self.role == Role::Test { self.runs + self.batched } else { 0 }
     }
 
     pub(super) fn with(self, relation: Relation) -> Searched {
@@ -186,9 +219,9 @@ impl Searched {
     }
 
     pub(super) fn next_step(&mut self) -> Step {
-        if self.is_group {
+        if self.role != Role::Test {
             self.position += 1;
-            return Step::Together;
+            return if self.role == Role::Group { Step::Together } else { Step::Batch };
         }
         self.steps.pop_front().unwrap_or(if self.real_time.is_some() { Step::Repeat } else { Step::Search })
     }
@@ -196,6 +229,7 @@ impl Searched {
     /// Learns what a run that has finished shows, apart from its result.
     pub(super) fn observe(&mut self, step: Step, done: &Done) -> Ending {
         let outcome = &done.outcome;
+        self.needs_own_process |= step == Step::Suspected && done.verdict.replay.is_none();
         if step == Step::First {
             self.has_choices = choices(outcome).is_none_or(|choices| !choices.is_empty());
             // The names of subtests can differ from run to run.

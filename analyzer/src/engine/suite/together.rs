@@ -1,14 +1,12 @@
 //! Runs the tests of one binary in one process, as the user's command does. Tests that share state meet only there.
 
 use std::hash::BuildHasher;
-use std::sync::Arc;
 use std::time::Duration;
 
 use rustc_hash::FxBuildHasher;
 
-use super::test::{Searched, TestResult};
+use super::test::{Role, Searched, TestResult};
 use super::{State, Suite};
-use crate::engine::Provoker;
 use crate::engine::campaign::{Done, Job, Plan};
 use crate::explore::tuning::suite as tuning;
 use crate::explore::{choices, order};
@@ -16,7 +14,7 @@ use crate::runner::target::{Meeting, TestId};
 
 impl Suite<'_> {
     /// The tests of a binary that pass in simulation, each with its index and the time that it takes.
-    fn members<'s>(&self, state: &'s State, binary: Option<usize>) -> Vec<(usize, &'s Searched, Duration)> {
+    pub(super) fn members<'s>(&self, state: &'s State, binary: Option<usize>) -> Vec<(usize, &'s Searched, Duration)> {
         let is_member = |test: &Searched| {
             let is_simulated = test.real_time.is_none() && test.obstacle.is_none();
             let is_own = test.id.binary == binary && test.id.name.is_some() && !test.is_subtest();
@@ -26,7 +24,7 @@ impl Suite<'_> {
         members.filter_map(|(index, (test, share))| Some((index, test, share.usual()?))).collect()
     }
 
-    /// Adds an entry for the binary of the test at `index`, once two of its tests have passed.
+    /// Adds the entries for the binary of the test at `index`, once two of its tests have passed.
     pub(super) fn add_group(&self, state: &mut State, index: usize) {
         let id = TestId { name: None, ..state.tests[index].id.clone() };
         if self.target.meeting() == Meeting::Never || id.binary.is_none() || state.tests.iter().any(|it| it.id == id) {
@@ -34,8 +32,9 @@ impl Suite<'_> {
         }
         if let [(.., one), (.., other), ..] = self.members(state, id.binary)[..] {
             let count = state.tests.iter().filter(|test| test.id.binary == id.binary).count();
-            state.tests.push(Searched::group(id, self.provoker()));
+            state.tests.push(Searched::of_binary(id.clone(), Role::Group, self.provoker()));
             state.shares.add((count as f64).sqrt(), Some(one + other));
+            self.add_batch(state, id);
         }
     }
 
@@ -92,13 +91,5 @@ impl Suite<'_> {
         };
         state.tests[victim].is_replaced = false;
         state.tests[victim].count(done)
-    }
-}
-
-impl Searched {
-    fn group(id: TestId, provoker: Arc<Provoker>) -> Searched {
-        let mut group = Searched::new(id, Default::default(), provoker);
-        (group.is_group, group.is_replaced) = (true, true);
-        group
     }
 }

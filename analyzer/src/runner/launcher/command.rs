@@ -140,6 +140,10 @@ impl Target for CommandTarget {
         }
     }
 
+    fn has_seed_per_test(&self) -> bool {
+        self.session.is_go()
+    }
+
     fn adapt(&self, test: &str, adaptation: Adaptation) {
         let Adaptation::RealTime(cause) = adaptation else { return self.keeps_together.store(true, Relaxed) };
         for directory in self.session.checker.packages.iter().flat_map(|packages| packages.directories_of(test)) {
