@@ -388,6 +388,13 @@ impl Comparison {
             Err(Error::Refused(cause)) => observer.note(&format!("cannot try a failure in the other version: {cause}")),
             result => result?,
         }
+        if !series.has_shown(aim) && series.begun() < tuning::MEASURED_RUNS.min(self.most_runs as u64) {
+            let (test, runs) = (aim.test().unwrap_or("the tests"), series.begun());
+            let advice = self.advice();
+            observer.note(&format!(
+                "the other version may have this failure too, but {test} had only {runs} runs there; {advice}"
+            ));
+        }
         Ok(series.has_shown(aim))
     }
 }
