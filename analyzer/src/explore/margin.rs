@@ -36,7 +36,8 @@ impl NearMiss {
         let wake_ups = Vec::from_iter(clocks.wake_ups.iter().map(|id| trace.event(*id)));
 
         let sleeps = wake_ups.iter().filter_map(|it| Some((it.src()?, since_start(it.ts()))));
-        let waits = BTreeSet::from_iter(sleeps.chain(clocks.decisions.expiries()));
+        // A timer inside a library may have no line.
+        let waits = BTreeSet::from_iter(sleeps.chain(clocks.decisions.expiries()).filter(|it| !it.0.is_empty()));
         let overtaking = self.overtaking(&waits, &spans).map(|line| {
             let is_timeout = clocks.decisions.expiries().any(|(other, _)| other == line);
             (if is_timeout { Doubt::Timeout } else { Doubt::Slept })(line.into())
@@ -44,7 +45,7 @@ impl NearMiss {
         let changed = || {
             let (end, none) = (failure.map_or(u64::MAX, |it| since_start(it.ts())), Decisions::default());
             let passing = self.baseline.0.get(&test).unwrap_or(&none);
-            let (line, is_comparison) = clocks.decisions.changed(passing, &spans, end)?;
+            let (line, is_comparison) = clocks.decisions.changed(passing, &spans, end).filter(|it| !it.0.is_empty())?;
             Some(if is_comparison { Doubt::Deadline } else { Doubt::Timeout }(line.into()))
         };
         // Nothing records that a sleep ended too early for the work after the pause, or a comparison of times in Rust.
