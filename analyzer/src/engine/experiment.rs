@@ -112,6 +112,8 @@ impl Attempts<'_> {
         for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
             recurs = recurs || self.probe(best, &reseeded(&setup, seeds + number), &plan)? == Probe::FailsAlike;
         }
+        // In real time, a rare failure beside other tests does not show that it needs them.
+        let recurs = recurs && (self.run.seed.is_some() || self.always(best, &setup, &plan, Probe::FailsAlike)?);
         self.shrink(best)?;
         self.reduce_base(best)?;
         let has_twin = recurs && self.keep_twin(&alone(best))?.is_some();

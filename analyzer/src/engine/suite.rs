@@ -100,7 +100,6 @@ impl<'t> Suite<'t> {
         (0..state.tests.len()).for_each(|index| self.acquit(&mut state, index));
         state.tests.iter_mut().for_each(Searched::excuse_slowdown);
         test::leave_failures_to_subtests(&mut state.tests);
-        self.note_tests_left_alone(&mut state);
         state
     }
 
@@ -317,7 +316,10 @@ impl<'t> Suite<'t> {
     /// Passes on to the shares what the test at `index` needs next.
     fn update(&self, state: &mut State, index: usize) {
         match state.tests[index].role {
-            Role::Group => return state.shares.tests[index].is_settled = self.is_group_settled(state, index),
+            Role::Group => {
+                state.shares.tests[index].is_exclusive |= self.has_real_time_runs(state, index);
+                return state.shares.tests[index].is_settled = self.is_group_settled(state, index);
+            }
             Role::Batch => return,
             Role::Test => {}
         }
@@ -385,7 +387,7 @@ impl Strategy for Suite<'_> {
         };
         state.shares.end(turn, ending, took, used);
         self.update(&mut state, turn.test);
-        if step == Step::First {
+        if step == Step::First || step == Step::Repeat && state.tests[turn.test].runs == 1 {
             self.add_group(&mut state, turn.test);
         }
         drop(state);

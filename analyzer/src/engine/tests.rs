@@ -125,16 +125,15 @@ fn a_test_that_cannot_be_simulated_is_repeated_in_real_time() {
 }
 
 #[test]
-fn a_test_in_real_time_meets_no_other_which_is_a_gap() {
-    let gaps = |refusal| {
-        let mut target = Fake::new(&[FakeTest { refusal, ..FakeTest::new("A", passes) }, FakeTest::new("B", passes)]);
-        let directory = tempfile::tempdir().unwrap();
-        target.meeting = Meeting::InOrder;
-        let suite = Suite::new(&target, target.tests().unwrap(), &[], options(directory.path()));
-        suite.search(&|_| {}).unwrap();
-        suite.conclude().gaps.iter().filter(|gap| gap.contains("each ran alone")).count()
-    };
-    assert_eq!((gaps(Some("it starts a process")), gaps(None)), (1, 0));
+fn a_test_that_cannot_be_simulated_meets_the_others_in_real_time() {
+    let outside = FakeTest { refusal: Some("it starts a process"), ..FakeTest::new("A", passes) };
+    let victim = FakeTest { choices: "", ..FakeTest::new("B", |now| now.earlier.contains(&"A").then_some(10)) };
+    let mut target = Fake::new(&[outside, victim]);
+    target.meeting = Meeting::InOrder;
+    search_in(target, |tests, _| {
+        assert_eq!((tests[0].result(), tests[1].result()), (TestResult::Passed, TestResult::Flaky));
+        assert_eq!((deciding(tests[1]).kind, tests[1].failures[0].run.seed), (CauseKind::OtherTest, None));
+    });
 }
 
 #[test]

@@ -55,7 +55,8 @@ impl Replay {
         // Tests that ran in one process can have affected each other. A schedule implies one process.
         let is_together = run.test.is_none() && !outcome.is_split && !options.iter().any(|word| word == "--schedule");
         if run.shares_process() {
-            own.push("--together".into());
+            // In real time, the command itself runs them in one process.
+            own.extend(run.seed.map(|_| "--together".into()));
         } else if is_together && target.sharing() == Sharing::WithoutJobs {
             own.extend(["-j".into(), "1".into()]);
         }

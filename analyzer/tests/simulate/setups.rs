@@ -47,3 +47,14 @@ fn nextest_leaves_no_junit_file_of_tests_that_it_has_not_run() {
         "peerscope test -o \"$OUT\" --simulate -- cargo nextest run --profile ci; echo files: $(find . -name '*.xml')";
     assert_eq!(in_package("junit", &files, line).expect(0, &["1 failed", "--report junit"]).line("files:"), "");
 }
+
+#[test]
+fn a_test_that_starts_a_process_meets_the_others_in_real_time() {
+    let tests = r#"use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+        static IS_SET: AtomicBool = AtomicBool::new(false);
+        #[test] fn first() { IS_SET.store(std::process::Command::new("true").status().is_ok(), SeqCst); }
+        #[test] fn second() { assert!(!IS_SET.load(SeqCst)); }"#;
+    let search = "peerscope search -o \"$OUT\" --seed 1 -j 1 -n 5 --for 60min -- cargo test --lib -- --test-threads=1";
+    let cause = "flaky, other test: fails in one process with first";
+    in_package("meeting", &[("src/lib.rs", tests)], search).expect(1, &[cause, "replay: peerscope test -- cargo test"]);
+}

@@ -34,6 +34,7 @@ impl Suite<'_> {
     /// The indexes of the tests that take little longer than the start of their process.
     fn short_tests(&self, state: &State, binary: Option<usize>) -> Vec<usize> {
         let mut members = self.members(state, binary);
+        members.retain(|(_, test, _)| test.real_time.is_none());
         let shortest = members.iter().map(|(.., time)| *time).min().unwrap_or_default();
         members.retain(|(index, test, time)| {
             let can_share = !test.needs_own_process && !state.shares.tests[*index].is_exclusive;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
+use std::time::Duration;
 use std::{fs, mem};
 
 use peerscope_format::value::Value;
@@ -96,6 +97,8 @@ pub(crate) struct Searched {
     pub(crate) excused: Vec<Done>,
     /// Its failures in simulation, if it passes in real time.
     pub(crate) differences: Vec<Done>,
+    /// The virtual time of its first run.
+    pub(super) simulated_time: Duration,
     /// The warnings of its first run.
     pub(crate) warnings: Vec<FindingNote>,
     /// Why it is repeated in real time, if it is.
@@ -140,6 +143,7 @@ impl Searched {
             failures: Vec::new(),
             excused: Vec::new(),
             differences: Vec::new(),
+            simulated_time: Duration::ZERO,
             warnings: Vec::new(),
             real_time: None,
             inquiry: Inquiry::default(),
@@ -231,6 +235,7 @@ impl Searched {
         let outcome = &done.outcome;
         self.needs_own_process |= step == Step::Suspected && done.verdict.replay.is_none();
         if step == Step::First {
+            self.simulated_time = Duration::from_nanos(outcome.simulated_ns);
             self.has_choices = choices(outcome).is_none_or(|choices| !choices.is_empty());
             // The names of subtests can differ from run to run.
             self.is_replaced = outcome.matches_nothing()

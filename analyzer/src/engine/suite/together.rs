@@ -13,12 +13,11 @@ use crate::explore::{choices, order};
 use crate::runner::target::{Meeting, TestId};
 
 impl Suite<'_> {
-    /// The tests of a binary that pass in simulation, each with its index and the time that it takes.
+    /// The tests of a binary that pass, each with its index and the time that it takes.
     pub(super) fn members<'s>(&self, state: &'s State, binary: Option<usize>) -> Vec<(usize, &'s Searched, Duration)> {
         let is_member = |test: &Searched| {
-            let is_simulated = test.real_time.is_none() && test.obstacle.is_none();
             let is_own = test.id.binary == binary && test.id.name.is_some() && !test.is_subtest();
-            is_own && is_simulated && test.result() == TestResult::Passed
+            is_own && test.obstacle.is_none() && test.result() == TestResult::Passed
         };
         let members = state.tests.iter().zip(&state.shares.tests).enumerate().filter(|(_, (test, _))| is_member(test));
         members.filter_map(|(index, (test, share))| Some((index, test, share.usual()?))).collect()
@@ -34,6 +33,7 @@ impl Suite<'_> {
             let count = state.tests.iter().filter(|test| test.id.binary == id.binary).count();
             state.tests.push(Searched::of_binary(id.clone(), Role::Group, self.provoker()));
             state.shares.add((count as f64).sqrt(), Some(one + other));
+            self.update(state, state.tests.len() - 1);
             self.add_batch(state, id);
         }
     }
@@ -43,6 +43,11 @@ impl Suite<'_> {
         let (group, meeting) = (&state.tests[index], self.target.meeting());
         let (position, seed) = (group.position, self.options.seed.wrapping_add(group.position));
         let mut members = self.members(state, group.id.binary);
+        // A test that cannot be simulated meets the others in real time, in half of the runs.
+        let simulated = members.iter().filter(|(_, test, _)| test.real_time.is_none()).count();
+        let is_real = simulated < members.len() && (simulated < 2 || position % 4 > 1);
+        members.retain(|(_, test, _)| is_real || test.real_time.is_none());
+        members.iter_mut().filter(|_| is_real).for_each(|(_, test, time)| *time += test.simulated_time);
         members.sort_by_key(|(index, ..)| FxBuildHasher.hash_one((FxBuildHasher.hash_one(seed), index)));
         let mut left = self.options.time.mul_f64(tuning::TOGETHER_SHARE);
         members.retain(|(.., time)| left.checked_sub(*time).map(|rest| left = rest).is_some());
@@ -51,16 +56,18 @@ impl Suite<'_> {
         let mut names = members.iter().filter_map(|(_, test, _)| test.id.name.clone());
         (job.test, job.others) = (names.next(), names.collect());
         let is_shuffled = meeting == Meeting::Shuffled || meeting == Meeting::InOrder && position % 2 == 0;
-        job.run.seed = Some(seed);
+        job.run.seed = (!is_real).then_some(seed);
         job.run.shuffle = (is_shuffled && self.target.session().is_go()).then_some(seed >> 1);
         let preemptions = if meeting == Meeting::AtOnce && position % 2 == 0 { order::sample() } else { Vec::new() };
-        job.plan = Some(Plan {
-            provoker: group.provoker.clone(),
-            seed,
-            injections: [preemptions, choices::all(seed)].concat(),
-        });
+        let injections = if is_real { Vec::new() } else { [preemptions, choices::all(seed)].concat() };
+        job.plan = Some(Plan { provoker: group.provoker.clone(), seed, injections });
         let time = members.iter().map(|(.., time)| *time).sum::<Duration>();
         job.run.allowance.iter_mut().for_each(|allowance| allowance.each = allowance.each.max(3 * time));
+    }
+
+    /// Whether some runs of the group at `index` are in real time.
+    pub(super) fn has_real_time_runs(&self, state: &State, index: usize) -> bool {
+        self.members(state, state.tests[index].id.binary).iter().any(|(_, test, _)| test.real_time.is_some())
     }
 
     /// Whether the group at `index` needs no more runs.
@@ -68,15 +75,6 @@ impl Suite<'_> {
         let most = if self.target.meeting() == Meeting::AtOnce { tuning::RUNS_AT_ONCE } else { tuning::RUNS_IN_ORDER };
         let group = &state.tests[index];
         group.position >= most.min(self.options.most_runs) || self.members(state, group.id.binary).len() < 2
-    }
-
-    /// Adds a gap if the user's command runs a test with others, and we cannot because it is not simulated.
-    pub(super) fn note_tests_left_alone(&self, state: &mut State) {
-        let own = || state.tests.iter().filter(|test| test.id.name.is_some() && !test.is_subtest());
-        let has_others = |test: &Searched| own().filter(|other| other.id.binary == test.id.binary).count() > 1;
-        if self.target.meeting() != Meeting::Never && own().any(|test| test.real_time.is_some() && has_others(test)) {
-            state.gaps.insert("whether the tests that run in real time share state with others; each ran alone".into());
-        }
     }
 
     /// Passes a new failure of a group's run on to the test that failed. Returns the run unless its files are to be kept.

@@ -44,11 +44,14 @@ fn of_several(tests: &[&str], log: &Log, end: End, output: &Output, symbols: &Sy
     let mut crash = describe(log, end, fatal, own_panic, symbols).filter(|_| !is_orderly);
     let has_crashed = crash.is_some();
     let verdict = |(index, (name, leader)): (usize, (&&str, Option<u32>))| {
-        let has_ended = log.records.iter().rev().any(|it| it.kind == Kind::End && Some(it.thread) == leader);
+        // In real time, only the harness's output says which tests have ended.
+        let is_reported = log.records.is_empty() && output.results.has_failed(name).is_some();
+        let has_ended =
+            is_reported || log.records.iter().rev().any(|it| it.kind == Kind::End && Some(it.thread) == leader);
         let panic = output.last_panics.get(*name);
-        match crash.take_if(|_| index == last) {
+        match crash.take_if(|_| if log.records.is_empty() { !is_reported } else { index == last }) {
             Some(failure) => Verdict::Failed(failure),
-            None if leader.is_none() || has_crashed && !has_ended => Verdict::Aborted,
+            None if leader.is_none() && !is_reported || has_crashed && !has_ended => Verdict::Aborted,
             None if !has_ended && !is_orderly => Verdict::Unknown,
             None if output.results.has_failed(name).unwrap_or(panic.is_some()) => {
                 Verdict::Failed(reason(output.results.error(name), panic).unwrap_or(("the test failed".into(), None)))

@@ -1,4 +1,4 @@
-//! Decides which tests of a simulated Cargo command share a process.
+//! Decides which tests of a Cargo command share a process.
 
 use super::RustTarget;
 use crate::runner::cargo::process::MAX_TESTS;
@@ -7,7 +7,8 @@ use crate::runner::target::{Meeting, Run, Target};
 impl RustTarget {
     /// Divides `units` into the processes of `run`, each with its units in the order in which the harness starts them.
     pub(super) fn groups(&self, units: &[usize], run: &Run<'_>) -> Vec<Vec<usize>> {
-        let may_share = run.seed.is_some() && run.shares_process() && self.meeting() != Meeting::Never;
+        let is_wanted = run.seed.is_some() && run.is_together || !run.others.is_empty();
+        let may_share = is_wanted && self.meeting() != Meeting::Never;
         // The harness starts no thread for an ignored test.
         let can_meet = |index: usize| self.suite.units[index].has_harness && !self.suite.units[index].is_ignored;
         let binary = |index: usize| self.suite.units[index].binary;
