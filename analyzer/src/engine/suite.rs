@@ -100,6 +100,8 @@ impl<'t> Suite<'t> {
         (0..state.tests.len()).for_each(|index| self.acquit(&mut state, index));
         state.tests.iter_mut().for_each(Searched::excuse_slowdown);
         test::leave_failures_to_subtests(&mut state.tests);
+        let State { tests, gaps, .. } = &mut *state;
+        gaps.extend(tests.iter().filter_map(batch::gap));
         state
     }
 

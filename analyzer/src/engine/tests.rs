@@ -248,7 +248,9 @@ fn a_failure_in_a_batch_counts_only_if_it_repeats_alone() {
     let options = Options { most_runs: u64::MAX, time: Duration::from_secs(30), ..options(directory.path()) };
     let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
     suite.search(&|_| {}).unwrap();
-    let tests = &suite.conclude().tests[..3];
+    let state = suite.conclude();
+    assert_eq!(state.gaps.iter().filter(|gap| gap.starts_with("whether C depends on other tests")).count(), 1);
+    let tests = &state.tests[..3];
     assert_eq!(
         tests.iter().map(Searched::result).collect::<Vec<_>>(),
         [TestResult::Passed, TestResult::Flaky, TestResult::Passed]

@@ -63,6 +63,8 @@ pub(crate) mod suite {
     /// A test joins the batches of its binary if it takes at most this many times as long as the shortest, which is
     /// about the start of a process.
     pub(crate) const SHORT_FACTOR: u32 = 3;
+    /// If the shortest takes longer than this, that is its own work.
+    pub(crate) const LONGEST_START: Duration = Duration::from_millis(50);
     /// The weight of the batches, for each such test. Its runs alone go on, because only they teach the search.
     pub(crate) const BATCH_WEIGHT: f64 = 0.5;
     /// A batch is lost if a test ends its process early. They end once this many more are lost than not.

@@ -5,6 +5,7 @@
 
 use std::hash::BuildHasher;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rustc_hash::FxBuildHasher;
 
@@ -27,7 +28,7 @@ impl Suite<'_> {
         if is_wanted && self.target.has_seed_per_test() {
             let provoker = Arc::new(self.new_provoker().screening());
             state.tests.push(Searched::of_binary(id, Role::Batch, provoker));
-            state.shares.add(1.0, Some(Default::default()));
+            state.shares.add(1.0, Some(Duration::ZERO));
         }
     }
 
@@ -35,7 +36,7 @@ impl Suite<'_> {
     fn short_tests(&self, state: &State, binary: Option<usize>) -> Vec<usize> {
         let mut members = self.members(state, binary);
         members.retain(|(_, test, _)| test.real_time.is_none());
-        let shortest = members.iter().map(|(.., time)| *time).min().unwrap_or_default();
+        let shortest = members.iter().map(|(.., time)| *time).fold(tuning::LONGEST_START, Duration::min);
         members.retain(|(index, test, time)| {
             let can_share = !test.needs_own_process && !state.shares.tests[*index].is_exclusive;
             can_share && test.has_choices && test.steps.is_empty() && *time <= shortest * tuning::SHORT_FACTOR
@@ -79,12 +80,8 @@ impl Suite<'_> {
         let mut passed = 0;
         for own in 0..state.tests.len() {
             let test = &mut state.tests[own];
-            let top = test
-                .id
-                .name
-                .as_deref()
-                .filter(|_| test.id.binary == done.run.binary)
-                .and_then(|it| it.split('/').next());
+            let name = test.id.name.as_deref().filter(|_| test.id.binary == done.run.binary);
+            let top = name.and_then(|name| name.split('/').next());
             let Some(result) = done.outcome.tests.iter().find(|it| Some(&*it.name) == top) else { continue };
             if result.verdict == Verdict::Passed && !failed.contains(&&result.name) {
                 test.batched += 1;
@@ -99,4 +96,10 @@ impl Suite<'_> {
         }
         state.tests[index].runs += u64::from(2 * passed > done.others.len());
     }
+}
+
+/// The gap for a test that has failed only in a batch. The cause may be shared state, or our pauses in other tests.
+pub(super) fn gap(test: &Searched) -> Option<String> {
+    let why = "it failed in a batch with them, and passed alone with the same plan";
+    (test.needs_own_process && test.failed == 0).then(|| format!("whether {} depends on other tests; {why}", test.id))
 }
