@@ -94,6 +94,19 @@ pub(crate) unsafe fn array<'a, T>(address: usize, count: usize) -> &'a mut [T] {
     }
 }
 
+/// Opens a file with the number `descriptor`, which must not be the lowest free one.
+///
+/// # Safety
+/// `path` must be the address of a string that ends with a zero.
+pub(crate) unsafe fn open_as(descriptor: i32, path: usize, mode: usize) -> Option<()> {
+    // SAFETY: the caller's promise.
+    let opened = usize::try_from(unsafe { call(OPEN, [path, mode]) }).ok()?;
+    // SAFETY: no pointers.
+    let result = unsafe { call(DUP2, [opened, descriptor as usize]) };
+    close(opened as i32);
+    (result >= 0).then_some(())
+}
+
 pub(crate) fn close(descriptor: i32) {
     // SAFETY: no pointers.
     unsafe { call(CLOSE, [descriptor as usize]) };

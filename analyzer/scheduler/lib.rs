@@ -47,6 +47,7 @@ mod sockets;
 mod stack;
 mod start;
 mod tasks;
+mod template;
 mod threads;
 mod traps;
 mod vdso;

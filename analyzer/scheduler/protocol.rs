@@ -10,7 +10,12 @@
 /// Is set if the process is to be simulated. It has the command's process ID, and then its descriptors for the log, the
 /// questions and the answers. The numbers are padded with spaces, so that the size of the environment never changes.
 pub(crate) const VARIABLE: &str = "PEERSCOPE_SCHEDULER";
-/// The scheduler's copies of those descriptors. They are high, so that the program's own have their usual numbers.
+/// Is set instead to make the process a template, which forks for each run. It writes its process ID to its standard
+/// output, and then that of a copy for each request on its standard input. A request has a length in bytes, that many
+/// bytes of strings, and an answer with the addresses that are new to the template. The strings end with zeros, and are
+/// the path of the output file, the arguments and the environment.
+pub(crate) const TEMPLATE_VARIABLE: &str = "PEERSCOPE_TEMPLATE";
+/// The scheduler's copies of the descriptors in [`VARIABLE`]. They are high, so that the program's own have their usual numbers.
 pub(crate) const LOG_DESCRIPTOR: i32 = 200;
 pub(crate) const QUESTION_DESCRIPTOR: i32 = 201;
 pub(crate) const ANSWER_DESCRIPTOR: i32 = 202;

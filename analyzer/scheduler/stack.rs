@@ -39,7 +39,24 @@ pub(crate) struct Places {
 
 impl Places {
     pub(crate) fn new(base: usize, code: Range<usize>) -> Places {
-        Places { base, code, known: BTreeMap::from_iter(ask(0)), recent: vec![Default::default(); RECENT] }
+        Places { base, code, known: BTreeMap::new(), recent: vec![Default::default(); RECENT] }
+    }
+
+    /// Asks the `peerscope` command about the address at `offset`, or for 0 about all that it knows.
+    pub(crate) fn ask(&mut self, offset: u32) {
+        // SAFETY: the buffer is valid for its length.
+        unsafe { kernel::call(kernel::WRITE, [QUESTION_DESCRIPTOR as usize, input(&u64::from(offset)), 8]) };
+        self.receive(ANSWER_DESCRIPTOR);
+    }
+
+    /// Reads an answer from `descriptor`.
+    pub(crate) fn receive(&mut self, descriptor: i32) {
+        let count = read_words(descriptor, 1)[0] as usize;
+        for words in read_words(descriptor, 4 * count).chunks_exact(4) {
+            let (offset, place) = (words[0] as u32, Place::decode([words[1], words[2]]));
+            self.known.insert(offset, (place, words[3]));
+            self.recent[slot(offset)] = (offset, place);
+        }
     }
 
     /// Where the calling thread is. `stack` is the memory of its stack; on any other, the site is unknown.
@@ -109,7 +126,7 @@ impl Places {
 
     #[inline]
     fn get(&mut self, offset: u32) -> Place {
-        let slot = (offset ^ offset >> 13) as usize % RECENT;
+        let slot = slot(offset);
         if self.recent[slot].0 != offset {
             self.recent[slot] = (offset, self.look_up(offset));
         }
@@ -119,18 +136,15 @@ impl Places {
     #[cold]
     fn look_up(&mut self, offset: u32) -> Place {
         if !self.known.contains_key(&offset) {
-            self.known.extend(ask(offset));
+            self.ask(offset);
         }
         self.known.get(&offset).map(|(place, _)| *place).unwrap_or_default()
     }
 }
 
-fn ask(offset: u32) -> Vec<(u32, (Place, u64))> {
-    // SAFETY: the buffer is valid for its length.
-    unsafe { kernel::call(kernel::WRITE, [QUESTION_DESCRIPTOR as usize, input(&u64::from(offset)), 8]) };
-    let count = receive(1)[0] as usize;
-    let entry = |words: &[u64]| (words[0] as u32, (Place::decode([words[1], words[2]]), words[3]));
-    receive(4 * count).chunks_exact(4).map(entry).collect()
+/// The position of an offset in [`Places::recent`].
+fn slot(offset: u32) -> usize {
+    (offset ^ offset >> 13) as usize % RECENT
 }
 
 /// The calling thread's frames from the innermost, each with its return address.
@@ -148,9 +162,9 @@ fn frames(stack: &Range<usize>) -> impl Iterator<Item = (usize, usize)> {
     core::iter::from_fn(step)
 }
 
-fn receive(words: usize) -> Vec<u64> {
+fn read_words(descriptor: i32, words: usize) -> Vec<u64> {
     let mut bytes = vec![0; 8 * words];
-    if kernel::read_fully(ANSWER_DESCRIPTOR, &mut bytes) < bytes.len() {
+    if kernel::read_fully(descriptor, &mut bytes) < bytes.len() {
         kernel::give_up("its connection to the peerscope command was closed");
     }
     bytes.chunks_exact(8).map(|word| u64::from_ne_bytes(word.try_into().unwrap_or_default())).collect()

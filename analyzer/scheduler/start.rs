@@ -9,7 +9,7 @@ use crate::files::Files;
 use crate::kernel::{self, array, input, output};
 use crate::log::Log;
 use crate::plan::Plan;
-use crate::protocol::{ANSWER_DESCRIPTOR, Header, LOG_DESCRIPTOR, QUESTION_DESCRIPTOR, VARIABLE};
+use crate::protocol::{ANSWER_DESCRIPTOR, Header, LOG_DESCRIPTOR, QUESTION_DESCRIPTOR, TEMPLATE_VARIABLE, VARIABLE};
 use crate::simulation::Simulation;
 use crate::stack::Places;
 
@@ -23,42 +23,74 @@ static START: unsafe extern "C" fn(c_int, usize, *const *const c_char) = start;
 
 /// # Safety
 /// The arguments must be those of `main`.
-unsafe extern "C" fn start(_: c_int, arguments: usize, environment: *const *const c_char) {
-    const PROGRAM_HEADERS: usize = 3;
-    const PROGRAM_HEADER_COUNT: usize = 5;
-    const VDSO: usize = 33;
-    // SAFETY: the environment is an array of strings that ends with a null pointer.
-    let variable = |name: &str| unsafe {
-        let entries = (0..).map(|index| *environment.add(index)).take_while(|entry| !entry.is_null());
-        let mut entries = entries.map(|entry| CStr::from_ptr(entry).to_bytes_with_nul());
-        entries
-            .find_map(|entry| CStr::from_bytes_with_nul(entry.strip_prefix(name.as_bytes())?.strip_prefix(b"=")?).ok())
-    };
-    let Some(descriptors) = variable(VARIABLE) else { return };
-    crate::memory::reserve();
-    attach(descriptors).unwrap_or_else(|| kernel::give_up("it cannot reach the peerscope command through /proc"));
+unsafe extern "C" fn start(count: c_int, arguments: usize, mut environment: *const *const c_char) {
+    // SAFETY: the caller's promise.
+    let [is_template, is_run] = [TEMPLATE_VARIABLE, VARIABLE].map(|name| unsafe { find(environment, name) }.is_some());
+    if !is_template && !is_run {
+        return;
+    }
+    // SAFETY: `main` has not begun.
+    let mut places = unsafe { prepare() };
+    if is_template {
+        // SAFETY: the caller's promise. The command asks for no copy if there are several threads.
+        environment = unsafe { crate::template::serve(count as usize, arguments, &mut places) };
+    }
+    // SAFETY: as above.
+    let variable = |name: &str| unsafe { find(environment, name) };
+    variable(VARIABLE)
+        .and_then(attach)
+        .unwrap_or_else(|| kernel::give_up("it cannot reach the peerscope command through /proc"));
+    if !is_template {
+        places.ask(0);
+    }
     let log = Log::open();
     let plan = variable("PEERSCOPE_PLAN").filter(|path| !path.is_empty()).map_or_else(Plan::default, |path| {
         read_plan(path).unwrap_or_else(|| kernel::give_up("it cannot read PEERSCOPE_PLAN"))
     });
     use_one_processor(log.get(Header::Processor) as usize);
-    // SAFETY: any key is allowed, and the kernel has mapped the executable's program headers.
-    let (headers, vdso) =
-        unsafe { (array(getauxval(PROGRAM_HEADERS), getauxval(PROGRAM_HEADER_COUNT)), getauxval(VDSO)) };
-    // SAFETY: `main` has not begun.
-    unsafe { crate::vdso::redirect(vdso) };
-    let (base, code) = executable(headers);
-    crate::calls::id_address();
     let files = Files::new(variable("TMPDIR"));
     let date = variable("PEERSCOPE_DATE").and_then(|text| text.to_str().ok()?.parse().ok());
     let date = crate::clock::ns([date.unwrap_or_else(|| kernel::give_up("it cannot read PEERSCOPE_DATE")), 0]);
     let handle = crate::exports::own_handle();
-    let mut baton = Baton::start(Simulation::new(log, Places::new(base, code), plan, files, date));
+    let mut baton = Baton::start(Simulation::new(log, places, plan, files, date));
     baton.me().handle = handle;
     baton.tasks.is_off = variable("PEERSCOPE_TASKS") == Some(c"off");
     // SAFETY: no arguments.
     baton.begin_thread(unsafe { kernel::call(kernel::GETTID, []) } as u64, main_stack(arguments));
+}
+
+/// The value of an environment variable.
+///
+/// # Safety
+/// `environment` must be an array of strings that ends with a null pointer, and must never be freed.
+unsafe fn find(environment: *const *const c_char, name: &str) -> Option<&'static CStr> {
+    // SAFETY: the caller's promise.
+    unsafe {
+        let entries = (0..).map(|index| *environment.add(index)).take_while(|entry| !entry.is_null());
+        let mut entries = entries.map(|entry| CStr::from_ptr(entry).to_bytes_with_nul());
+        entries
+            .find_map(|entry| CStr::from_bytes_with_nul(entry.strip_prefix(name.as_bytes())?.strip_prefix(b"=")?).ok())
+    }
+}
+
+/// Does what is the same for all runs of this program.
+///
+/// # Safety
+/// `main` must not have begun.
+unsafe fn prepare() -> Places {
+    const PROGRAM_HEADERS: usize = 3;
+    const PROGRAM_HEADER_COUNT: usize = 5;
+    const VDSO: usize = 33;
+    crate::memory::reserve();
+    // SAFETY: any key is allowed, and the kernel has mapped the executable's program headers.
+    let (headers, vdso) =
+        unsafe { (array(getauxval(PROGRAM_HEADERS), getauxval(PROGRAM_HEADER_COUNT)), getauxval(VDSO)) };
+    // SAFETY: the caller's promise.
+    unsafe { crate::vdso::redirect(vdso) };
+    crate::calls::id_address();
     crate::traps::install();
+    let (base, code) = executable(headers);
+    Places::new(base, code)
 }
 
 /// Opens the descriptors in [`VARIABLE`], unblocks all signals, and makes this process end with the command.
@@ -77,9 +109,7 @@ fn attach(descriptors: &CStr) -> Option<()> {
         kernel::call(kernel::SIGPROCMASK, [SET_MASK, input(&0_u64), 0, 8]);
         for (own, mode) in [(LOG_DESCRIPTOR, both), (QUESTION_DESCRIPTOR, write), (ANSWER_DESCRIPTOR, read)] {
             let path = alloc::format!("/proc/{process}/fd/{}\0", numbers.next()?);
-            let opened = usize::try_from(kernel::call(kernel::OPEN, [input(&*path), mode])).ok()?;
-            usize::try_from(kernel::call(kernel::DUP2, [opened, own as usize])).ok()?;
-            kernel::close(opened as i32);
+            kernel::open_as(own, input(&*path), mode)?;
         }
     }
     Some(())

@@ -1,6 +1,10 @@
 //! The registry of all bug detectors. It lists them with their families, and looks up detectors and thresholds by the
 //! names that users give.
 
+use std::sync::LazyLock;
+
+use rustc_hash::FxHashMap;
+
 pub use super::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use super::detectors;
 
@@ -125,8 +129,12 @@ pub const FAMILIES: &[(&str, &str)] = &[
 impl Detector {
     /// The name of its row in [`FAMILIES`]; empty for a detector that is not registered.
     pub fn family(&self) -> &'static str {
-        let index = DETECTORS.binary_search_by_key(&self.name, |detector| detector.name).ok();
-        index.and_then(|index| PATHS[index][1..].rsplit_once('/')).map_or("", |(family, _)| family)
+        // The check of each run asks this several times for every detector.
+        static BY_NAME: LazyLock<FxHashMap<&str, &str>> = LazyLock::new(|| {
+            let families = PATHS.iter().map(|path| path[1..].rsplit_once('/').map_or("", |(family, _)| family));
+            DETECTORS.iter().map(|detector| detector.name).zip(families).collect()
+        });
+        BY_NAME.get(self.name).copied().unwrap_or("")
     }
 
     /// Whether `name` selects it: its own name, its family (`raft/election`) or that family's parent (`raft`).

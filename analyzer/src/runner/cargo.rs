@@ -15,6 +15,7 @@ mod protocol;
 mod source;
 pub(crate) mod suite;
 mod symbols;
+pub(crate) mod template;
 mod toolchain;
 mod unused;
 mod workspace;

@@ -1,11 +1,11 @@
 //! Supervises a recorded command: detects hangs while it runs, and records in its traces when and why it was ended.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
+use std::{fmt, iter};
 
 use peerscope_format::header::{StopReason, Stopped};
 use peerscope_format::wire::{Image, ReadError};
@@ -196,11 +196,9 @@ pub(super) fn wait<R>(job: &Job, mut poll: impl FnMut() -> Option<R>) -> Option<
         job.wait();
         drop(running);
     };
-    let watch = || loop {
-        let reason = poll();
-        if reason.is_some() || exited.recv_timeout(PAUSE) != Err(RecvTimeoutError::Timeout) {
-            return reason;
-        }
+    let watch = || {
+        let pauses = iter::repeat_with(|| exited.recv_timeout(PAUSE));
+        pauses.take_while(|it| *it == Err(RecvTimeoutError::Timeout)).find_map(|_| poll())
     };
     crate::parallel::beside(wait, watch).1
 }

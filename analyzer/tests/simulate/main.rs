@@ -106,6 +106,14 @@ fn the_seed_alone_decides_a_run() {
 }
 
 #[test]
+fn a_fork_of_a_template_runs_as_a_new_process_does() {
+    // The binary has run before, so `choices` is forked, from a template that was started for another test.
+    let soak = "peerscope soak -o \"$OUT\" --simulate --seed 1 -n 3 -j 1 --keep -- cargo test --test time";
+    let done = shell(&format!("{soak} >/dev/null 2>&1 && cat \"$OUT\"/3/output.txt"), &[]).expect(0, &[]);
+    assert_eq!(done.line("choices: "), choices("--test time choices", 3, &[]));
+}
+
+#[test]
 fn a_race_is_found_described_and_replayed() {
     let (check, update) = (marked("src/lib.rs", "the check"), marked("src/lib.rs", "the update"));
     let search = "peerscope test -o \"$OUT\" --simulate --seed 1 --provoke -- cargo test --lib";

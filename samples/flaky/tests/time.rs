@@ -53,7 +53,8 @@ fn choices() {
     order.dedup();
     // SAFETY: it only reads a register.
     let ticks = unsafe { std::arch::x86_64::_rdtsc() };
-    println!("choices: {order:?} {:?} {:?} {ticks}", HashSet::<u8>::from_iter(0..20), SystemTime::now());
+    let (hashed, addresses) = (HashSet::<u8>::from_iter(0..20), (&raw const ticks, order.as_ptr()));
+    println!("choices: {order:?} {hashed:?} {:?} {ticks} {addresses:?}", SystemTime::now());
 }
 
 /// Only an injected delay can make this test fail, which must not count as a failure.

@@ -192,9 +192,9 @@ impl<'s> Process<'s> {
         let look_up = |address: u64| {
             let (before, since) = (lock(&self.waited).0, Instant::now());
             *lock(&self.waited) = (before, Some(since));
-            let words = symbols.answer(address as u32);
+            let answer = symbols.answer(address as u32);
             *lock(&self.waited) = (before + since.elapsed(), None);
-            bytes(&words)
+            answer
         };
         let answer = || {
             while let Ok([address]) = read_words(&mut questions)

@@ -6,6 +6,7 @@
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
+use std::sync::Arc;
 use std::{env, fs, io};
 
 use super::symbols::Symbols;
@@ -25,7 +26,7 @@ const TEST_THREADS: &str = "4";
 
 pub(crate) struct Binary {
     pub(super) path: PathBuf,
-    pub(super) symbols: Symbols,
+    pub(super) symbols: Arc<Symbols>,
     directory: PathBuf,
 }
 
@@ -129,7 +130,8 @@ impl Suite {
         let Call { directory, words, variables } = call;
         let (path, arguments) = (directory.join(&words[0]), &words[1..]);
         if self.binaries.last().is_none_or(|last| last.path != path) {
-            self.binaries.push(Binary { symbols: Symbols::new(&path, &self.root, target), path, directory });
+            let symbols = Arc::new(Symbols::new(&path, &self.root, target));
+            self.binaries.push(Binary { path, symbols, directory });
         }
         let binary = self.binaries.len() - 1;
         let test_threads = test_threads([arguments, command], &variables).filter(|_| command::is_test(command));
@@ -181,11 +183,17 @@ impl Suite {
 
     /// The call of `unit`, as an argument of `prefix` if there is one. `number` replaces `{run}` in its arguments.
     pub(crate) fn command(&self, unit: &Unit, prefix: &[&str], number: Option<usize>) -> Command {
+        let mut command = self.program(unit, prefix);
+        command.args(unit.arguments.iter().map(|word| crate::runner::numbered(word, number)));
+        command
+    }
+
+    /// The same without its arguments.
+    pub(super) fn program(&self, unit: &Unit, prefix: &[&str]) -> Command {
         let binary = &self.binaries[unit.binary];
         let mut words = prefix.iter().map(OsString::from).chain([binary.path.clone().into()]);
         let mut command = Command::new(words.next().unwrap_or_default());
-        command.args(words).args(unit.arguments.iter().map(|word| crate::runner::numbered(word, number)));
-        command.current_dir(&binary.directory).envs(unit.variables.iter().cloned());
+        command.args(words).current_dir(&binary.directory).envs(unit.variables.iter().cloned());
         command
     }
 

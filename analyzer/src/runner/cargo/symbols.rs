@@ -1,10 +1,11 @@
 //! Reads a binary's debug information: which return addresses are in the user's code, and what that code calls.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::slice;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use addr2line::Loader;
+use rustc_hash::FxHashMap;
 
 use super::functions;
 use super::protocol::{self, Origin, Place};
@@ -37,8 +38,22 @@ impl Frame {
 struct Cache {
     /// Is opened on demand, because a suite can have hundreds of binaries.
     loader: Option<Loader>,
-    /// The scheduler loads all of them in each run, which is faster in order.
-    frames: BTreeMap<u32, Frame>,
+    frames: FxHashMap<u32, Frame>,
+    /// Their addresses, in the order in which they were read.
+    addresses: Vec<u32>,
+    has_been_asked: bool,
+}
+
+impl Cache {
+    /// The answer for these known addresses.
+    fn encode(&self, addresses: &[u32]) -> Vec<u8> {
+        let words = addresses.iter().flat_map(|address| {
+            let frame = &self.frames[address];
+            let [line, rest] = frame.place.encode();
+            [u64::from(*address), line, rest, frame.library_hash]
+        });
+        [addresses.len() as u64].into_iter().chain(words).flat_map(u64::to_ne_bytes).collect()
+    }
 }
 
 pub(crate) struct Symbols {
@@ -74,8 +89,9 @@ impl Symbols {
     }
 
     /// The answer to one of the scheduler's questions.
-    pub(super) fn answer(&self, address: u32) -> Vec<u64> {
+    pub(super) fn answer(&self, address: u32) -> Vec<u8> {
         let cache = &mut *self.cache();
+        cache.has_been_asked = true;
         if address != 0 && !cache.frames.contains_key(&address) {
             cache.loader = cache.loader.take().or_else(|| Loader::new(&self.binary).ok());
             let frame = cache
@@ -83,14 +99,20 @@ impl Symbols {
                 .as_ref()
                 .map(|loader| self.read(loader, address).with_test(self.find_test_line(loader, address)));
             cache.frames.insert(address, frame.unwrap_or_default());
+            cache.addresses.push(address);
         }
-        let all = (address == 0).then_some(&cache.frames).into_iter().flatten();
-        let entries = Vec::from_iter(all.chain(cache.frames.get_key_value(&address)));
-        let words = entries.iter().flat_map(|(address, frame)| {
-            let [line, rest] = frame.place.encode();
-            [u64::from(**address), line, rest, frame.library_hash]
-        });
-        [entries.len() as u64].into_iter().chain(words).collect()
+        cache.encode(if address == 0 { &cache.addresses } else { slice::from_ref(&address) })
+    }
+
+    /// Whether a process of the binary has started the scheduler.
+    pub(super) fn has_been_asked(&self) -> bool {
+        self.cache().has_been_asked
+    }
+
+    /// An answer with all known addresses but the first `count`, and the number of all.
+    pub(super) fn known_after(&self, count: usize) -> (Vec<u8>, usize) {
+        let cache = self.cache();
+        (cache.encode(&cache.addresses[count..]), cache.addresses.len())
     }
 
     fn read(&self, loader: &Loader, address: u32) -> Frame {

@@ -144,6 +144,12 @@ impl Job {
         Ok(Job(Pid::from_child(&command.process_group(0).spawn()?)))
     }
 
+    /// Makes a background job of a child that another process has started for us.
+    pub(crate) fn adopt(id: ProcessId) -> io::Result<Job> {
+        let id = Pid::from_raw(id).ok_or(io::ErrorKind::InvalidInput)?;
+        Ok(process::setpgid(Some(id), Some(id)).map(|()| Job(id))?)
+    }
+
     /// Starts `command` as our only child, in our process group. Call [`Job::reap`] after each `SIGCHLD`.
     pub(crate) fn foreground(mut command: Command, signals: &Signals) -> io::Result<Job> {
         // Orphans become our children. If the kernel does not support this, they go to init.

@@ -105,6 +105,11 @@ impl Job {
         Job::spawn(command, Threading::CREATE_NEW_PROCESS_GROUP)
     }
 
+    /// No process starts a child for us on this system.
+    pub(crate) fn adopt(_: ProcessId) -> io::Result<Job> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
     /// Starts `command`, which receives Ctrl-C as we do. Call [`Job::reap`] after `SIGCHLD`.
     pub(crate) fn foreground(command: Command, _: &Signals) -> io::Result<Job> {
         let job = Job::spawn(command, 0)?;

@@ -11,6 +11,7 @@ use peerscope_format::header::StopReason;
 use super::RustTarget;
 use crate::runner::captured::OUTPUT;
 use crate::runner::cargo::process::{self, Ending, Process};
+use crate::runner::cargo::template;
 use crate::runner::os::{self, Job};
 use crate::runner::place::Place;
 use crate::runner::scratch::Scratch;
@@ -58,12 +59,16 @@ impl Execution<'_> {
             // A backtrace takes longer than most tests, and shrinking repeats a failure hundreds of times.
             command.env("RUST_BACKTRACE", "0");
         }
-        let output = private::create(&place.path().join(OUTPUT))?;
+        let output_path = place.path().join(OUTPUT);
+        let output = private::create(&output_path)?;
         command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
         let (scratch, stall) = (Scratch::apply(&mut command), session.options.stall);
         let mut process = Process::prepare_group(&mut command, (&rust.suite, &group), place.path(), run.seed, stall)?;
         let job = match run.seed {
-            Some(_) => os::with_fixed_addresses(|| Job::unprepared(command))?,
+            Some(_) => match template::start(&rust.suite, &rust.suite.units[index], &command, &output_path) {
+                Some(job) => job,
+                None => os::with_fixed_addresses(|| Job::unprepared(command))?,
+            },
             None => Job::background(command, &session.signals)?,
         };
         let mut supervisor = Supervisor::new(run.seed.is_none().then_some(stall), session.options.observer);
