@@ -25,8 +25,9 @@ pub(super) struct Cut<'r, 't> {
 
 /// The holds of one lock whose acquisitions are kept.
 struct Taken {
-    /// The holds whose release does not have to be kept.
-    open: Vec<Hold>,
+    /// The holds whose release does not have to be kept. There can be very many shared ones, which do not affect each other.
+    shared: Vec<Hold>,
+    others: Vec<Hold>,
     /// The latest kept acquisition from `since` on that is not shared. `last` is the latest of any mode.
     last_alone: Option<EventId>,
     last: Option<EventId>,
@@ -119,23 +120,23 @@ impl<'r, 't> Cut<'r, 't> {
         let Some(hold) = self.facts.holds().began_at(acquire) else { return false };
         let (holds, base) = (self.facts.holds(), self.base());
         let taken = self.locks.entry(hold.lock).or_insert_with(|| {
-            let open = base.map(|base| holds.holders_at(hold.lock, base).collect());
-            Taken { open: open.unwrap_or_default(), last_alone: None, last: None }
-        });
-        let mut ended = Vec::new();
-        taken.open.retain(|other| {
-            let stays = other.acquire > acquire || other.mode.goes_with(hold.mode);
-            if !stays {
-                ended.push(*other);
-            }
-            stays
+            let open = base.into_iter().flat_map(|base| holds.holders_at(hold.lock, base));
+            let (shared, others) = open.partition(|other| other.mode == Mode::Shared);
+            Taken { shared, others, last_alone: None, last: None }
         });
         let alone = hold.mode != Mode::Shared;
+        let must_end = |other: &mut Hold| other.acquire <= acquire && !other.mode.goes_with(hold.mode);
+        let mut ended = Vec::from_iter(taken.others.extract_if(.., must_end));
+        if alone {
+            ended.extend(taken.shared.extract_if(.., must_end));
+        }
         let excluded = if alone { taken.last } else { taken.last_alone };
         if excluded.is_some_and(|later| later > acquire) {
             ended.push(hold);
+        } else if alone {
+            taken.others.push(hold);
         } else {
-            taken.open.push(hold);
+            taken.shared.push(hold);
         }
         taken.last = taken.last.max(Some(acquire));
         if alone {

@@ -18,6 +18,7 @@ use crate::detect::gaps::{self, missing_parts};
 use crate::facts::Facts;
 use crate::facts::trace::panics::{Panic, goes_on, survivors};
 use crate::model::{ChannelId, Event, EventId, SourceId, TaskId, Trace};
+use crate::order::Past;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -51,6 +52,8 @@ receiver.recv()`, `if sender.send(reply).is_err() { return }`.",
 
 const FIX: &str =
     "close a channel only after all senders have finished, and treat a closed channel as the end of the work";
+
+const MANY_SENDERS: usize = 1024;
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let closes = Closes::of(facts.trace());
@@ -150,10 +153,25 @@ fn refusal(trace: &Trace, closes: &Closes, panic: &Panic<'_>) -> Option<Refusal>
         Body::ChanSent(body) if body.outcome == Some("closed") => true,
         // In Go, a send on a closed channel panics without returning.
         Body::ChanSend(_) if close.is_some() => true,
-        Body::ChanReceived(body) if body.outcome == Some("closed") => false,
+        Body::ChanReceived(body) if body.outcome == Some("closed") && is_about_result(event, panic) => false,
         _ => return None,
     };
     Some(Refusal { event: event.id(), channel, close, sends })
+}
+
+/// Whether a panic can be about the result of `receive`. Waiting for a close is a usual signal, and any code may follow.
+fn is_about_result(receive: Event<'_>, panic: &Panic<'_>) -> bool {
+    const MAX_LINES: u32 = 5;
+    let places = [receive, receive.trace().event(panic.key_event())].map(|event| {
+        let (file, line) = event.src()?.rsplit_once(':')?;
+        Some((file, line.parse::<u32>().ok()?))
+    });
+    let is_near = match places {
+        [Some((file, line)), Some((other, later))] => file == other && line.abs_diff(later) <= MAX_LINES,
+        _ => true,
+    };
+    // Go's runtime says this of a send or a close, and never of a receive.
+    is_near && !panic.message.contains("closed channel")
 }
 
 fn refused(
@@ -212,26 +230,26 @@ fn races(facts: &Facts<'_>, closes: &Closes) -> Vec<Finding> {
     }
     let mut last: Vec<_> = last.into_iter().collect();
     last.sort();
-    let mut found: Vec<Finding> = Vec::new();
-    let mut reported: Option<ChannelId> = None;
-    for ((channel, task), send) in last {
-        let Some(&close) = closes.explicit_closes.get(&channel).filter(|_| reported != Some(channel)) else { continue };
-        // The trace orders a receive after the sender's previous event. Without such an event, the order is unknown.
-        let Some(known) = trace.previous_in_line(send) else { continue };
-        let is_ordered = [known, send].iter().any(|event| facts.order().before(*event, close));
-        let (first, second) = (send.min(close), send.max(close));
-        let may_get_error = tolerant.contains(&trace.event(send).source());
-        if trace.event(close).task() != Some(task)
-            && !is_ordered
-            && !facts.order().before(close, send)
-            && !may_get_error
-            && !facts.losses().may_hide(trace.event(first), second)
-        {
-            reported = Some(channel);
-            found.push(race(facts, channel, send, close));
-        }
-    }
-    found
+    let first_race = |senders: &[((ChannelId, TaskId), EventId)]| {
+        let close = *closes.explicit_closes.get(&senders[0].0.0)?;
+        // Among so many tasks, a single query can take as long as this pass over the trace.
+        let past = (senders.len() >= MANY_SENDERS).then(|| Past::new(trace, close));
+        let precedes_close = |event: &EventId| match &past {
+            Some(past) => past.contains(trace, *event),
+            None => facts.order().before(*event, close),
+        };
+        let is_race = |task: TaskId, send: EventId| {
+            // The trace orders a receive after the sender's previous event. Without such an event, the order is unknown.
+            trace.previous_in_line(send).is_some_and(|known| ![known, send].iter().any(precedes_close))
+                && trace.event(close).task() != Some(task)
+                && !facts.order().before(close, send)
+                && !tolerant.contains(&trace.event(send).source())
+                && !facts.losses().may_hide(trace.event(send.min(close)), send.max(close))
+        };
+        let ((channel, _), send) = senders.iter().find(|((_, task), send)| is_race(*task, *send))?;
+        Some(race(facts, *channel, *send, close))
+    };
+    last.chunk_by(|((one, _), _), ((other, _), _)| one == other).filter_map(first_race).collect()
 }
 
 fn race(facts: &Facts<'_>, channel: ChannelId, send: EventId, close: EventId) -> Finding {
@@ -287,6 +305,23 @@ mod tests {
     #[test]
     fn a_closed_channel_may_be_the_end_of_the_work() {
         refused(r#"{"ts":5,"task":1,"kind":"task.end","how":"ok"}"#, "clean channel-misuse");
+    }
+
+    #[test]
+    fn a_panic_is_not_blamed_on_a_close_that_only_released_its_task() {
+        for (src, message) in [("a.go:4", "close of closed channel"), ("a.go:40", "nil map"), ("b.go:3", "nil map")] {
+            check_ended_in_task(&format!(
+                r#"
+                {{"ts":1,"task":2,"kind":"chan.close","chan":"start","src":"a.go:9"}}
+                {{"ts":2,"task":1,"kind":"chan.received","chan":"start","outcome":"closed","src":"a.go:3"}}
+                {{"ts":3,"task":1,"kind":"log","topic":"panic","msg":"{message}","src":"{src}"}}
+                {{"ts":4,"task":1,"kind":"task.end","how":"panic: {message}"}}
+
+                error task-panicked: task 1 panicked: {message}
+                  {src} task 1 panics: {message}
+                "#
+            ));
+        }
     }
 
     #[test]
