@@ -94,10 +94,10 @@ impl<'t> Suite<'t> {
         lock(&self.state)
     }
 
-    /// The same, with a verdict for the tests that would have had more runs first.
+    /// The same, with a verdict for the tests that needed more runs.
     pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
         let mut state = self.state();
-        (0..state.tests.len()).for_each(|index| self.acquit(&mut state, index));
+        state.tests.iter_mut().for_each(Searched::leave_undecided);
         state.tests.iter_mut().for_each(Searched::excuse_slowdown);
         test::leave_failures_to_subtests(&mut state.tests);
         let State { tests, gaps, .. } = &mut *state;

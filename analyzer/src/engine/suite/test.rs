@@ -383,6 +383,18 @@ impl Searched {
         }
     }
 
+    /// Takes back the failures of a test that has passed only without the simulator, but has had too few seeds to show that
+    /// all of them fail.
+    pub(super) fn leave_undecided(&mut self) {
+        if self.suspect.take().is_some() && self.result() == TestResult::Fails {
+            self.differences = mem::take(&mut self.failures);
+            (self.runs, self.failed) = (0, 0);
+            let why =
+                "it has failed in simulation and passed in real time, in too few runs to tell whether it is flaky";
+            self.obstacle = Some(format!("{why}; allow more time with --for"));
+        }
+    }
+
     /// Takes back the failures of a test that has passed in real time.
     pub(super) fn differs_in_simulation(&mut self, provoker: Arc<Provoker>) {
         self.differences = mem::take(&mut self.failures);
