@@ -55,6 +55,7 @@ func (s *Site) interrupt(at point, where place) {
 	}
 	v.note(s, "fault", "what", string(rule.effect), "detail", detail, "point", string(at), "for", rule.duration, "rule", rule.index,
 		"nth", nth, "place", optional(string(where)), "own", optional(v.task != nil && v.task.isTestOrMain()))
+	excuse(rule.duration)
 	if rule.effect == stalls {
 		stall(rule.duration)
 	} else {

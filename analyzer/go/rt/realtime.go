@@ -14,6 +14,7 @@ func slowedBy() int64                { return 0 }
 func wouldBeOvertaken(uint64) bool   { return false }
 func preempt(uint64)                 {}
 func stall(uint64)                   {}
+func excuse(uint64)                  {}
 func simulatedTest() uint8           { return 0 }
 func setPhase(uint64, uint64)        {}
 func Refuse(string)                  {}

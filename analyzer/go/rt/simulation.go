@@ -18,6 +18,7 @@ func slowedBy() int64                       { return runtime.PeerscopeSlowedBy()
 func wouldBeOvertaken(rank uint64) bool     { return runtime.PeerscopeWouldBeOvertaken(int64(rank)) }
 func preempt(rank uint64)                   { runtime.PeerscopePreempt(int64(rank)) }
 func stall(duration uint64)                 { runtime.PeerscopeStall(int64(duration)) }
+func excuse(duration uint64)                { runtime.PeerscopeExcuse(int64(duration)) }
 func simulatedTest() uint8                  { return runtime.PeerscopeTest() }
 func setPhase(beforeSecond, draw uint64)    { runtime.PeerscopeSetPhase(int64(beforeSecond), draw) }
 

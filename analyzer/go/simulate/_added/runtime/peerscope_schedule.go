@@ -46,7 +46,7 @@ var sim struct {
 	isBusy  bool     // A goroutine has the turn.
 	byTimer bool     // No goroutine has run since the clock moved to a timer.
 	turns   uint64   // Shows the monitor that the simulation advances.
-	excused int64    // The slowdown that does not count against -timeout.
+	excused int64    // The slowdown and the pauses, which do not count against -timeout.
 	tests   [256]simTest
 }
 
@@ -88,6 +88,9 @@ func PeerscopeSlowedBy() int64 { return sim.tests[getg().sim.test].slowed }
 
 // PeerscopeExcused returns the time by which the deadline of -timeout has moved so far.
 func PeerscopeExcused() int64 { return sim.excused }
+
+// PeerscopeExcuse moves that deadline, for a pause that the search injects.
+func PeerscopeExcuse(duration int64) { sim.excused += duration }
 
 // PeerscopeOnTimeout is set by the recorder. It is called when that deadline has passed.
 var PeerscopeOnTimeout func()

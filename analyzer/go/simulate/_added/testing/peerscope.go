@@ -19,7 +19,7 @@ func init() {
 var simPostponed int64
 
 // simPostponesAlarm is called when -timeout expires. It starts the timer again for the time that the simulator has
-// added to the steps of busy tests.
+// added: to the steps of busy tests, and as pauses.
 //
 //go:norace
 func simPostponesAlarm(m *M) bool {
