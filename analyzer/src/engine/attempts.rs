@@ -73,7 +73,9 @@ impl Attempts<'_> {
 
     pub(super) fn execute_in(&self, folder: &Path, setup: &Setup, plan: &[Injection]) -> Result<Trial, Error> {
         let place = Place::new(Some(folder), Path::new("")).map_err(Error::Other)?;
-        let execute = |run: &Run<'_>| rerun::until_fair(self.target, (&place, run), || self.target.run(&place, run));
+        let execute = |run: &Run<'_>| {
+            rerun::until_fair_to(self.judge, self.target, (&place, run), || self.target.run(&place, run))
+        };
         let outcome = self.with_plan(setup, plan, execute)?;
         let mut trial = Trial::new(setup.clone(), place, outcome, plan.to_vec());
         self.assess(&mut trial);

@@ -11,11 +11,12 @@ pub(crate) mod rerun;
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use super::causes;
+use super::causes::{self, Cause};
 use super::schedules;
 use super::trial::{Failed, Trial};
 use crate::explore::aim::{Aim, Seen};
 use crate::explore::fairness::{self, Baseline, Doubt};
+use crate::explore::margin;
 use crate::explore::plan::Fired;
 use crate::report::{FindingNote, Report};
 use crate::runner::session::Session;
@@ -29,6 +30,8 @@ pub(super) struct Judge {
     pub(super) pause_ns: Option<u64>,
     /// The failures that a change is meant to fix.
     pub(super) expected: Vec<Aim>,
+    /// Whether it takes a run with any other failure for one that has passed.
+    pub(super) ignores_others: bool,
     /// Whether any run has passed. Until then, a failure has no choice that decides it.
     has_passed: AtomicBool,
 }
@@ -42,9 +45,22 @@ impl Judge {
         self.has_passed.store(true, Relaxed);
     }
 
+    /// Whether `cause` is that of a failure that the change is meant to fix. The same hang can suit another detector now.
+    fn expects(&self, cause: &Cause) -> bool {
+        let (detector, src) = cause.finding();
+        let is_at = |aim: &Aim| !cause.is_assertion() && src.is_some_and(|src| aim.is_new_or_failing(src));
+        self.expected.iter().any(|aim| aim.is_same(detector, src) || is_at(aim))
+    }
+
+    /// Whether a test with this failure is known to pass in other simulated runs, of this version or of the old one.
+    fn knows_as_flaky(&self, cause: &Cause) -> bool {
+        self.has_passed() && (self.expected.is_empty() || self.expects(cause))
+    }
+
     /// Sets whether `trial` has failed, and whether that counts. `twin` is what clocks decided without its injections.
     pub(super) fn assess(&self, trial: &mut Trial, target: &dyn Target, twin: &Baseline) {
-        trial.failed = self.failure(trial, target.session(), twin).map(|failed| {
+        let failed = self.failure(trial, target.session(), twin);
+        trial.failed = failed.filter(|it| !self.ignores_others || self.expects(&it.cause)).map(|failed| {
             let is_unusual = trial.setup.shuffle.is_some() && target.meeting() != Meeting::Shuffled;
             let doubt = failed.limit.clone().filter(|limit| !self.must_survive(trial, &failed, limit));
             let has_reordered_test = trial.traces().any(|(trace, _)| fairness::has_reordered_test(trace));
@@ -69,6 +85,7 @@ impl Judge {
             let mut seen = Seen::default();
             trial.traces().for_each(|(trace, _)| seen.add(trace));
             aim.dismisses(limit, longest, &seen)
+                || trial.traces().any(|(trace, _)| aim.dismisses_after(limit, &margin::outlasted(trace), &seen))
         })
     }
 

@@ -1,17 +1,20 @@
 //! Compares how two versions of the same tests fail, which is the procedure of `confirm`.
 //!
 //! 1. Make the old version fail, and measure how often directed runs repeat each of its failures.
-//! 2. Direct the same runs at the new version, and then search all its tests.
+//! 2. Direct the same runs at the new version, hold up its tasks for a long time, and then search all its tests.
 //! 3. If the new version has another failure, see whether the old one has that too.
 //!
 //! Each step gets a share of the time that is left, so what an easy step does not use goes to the later ones.
 
+mod holds;
 mod known;
+mod plain_memory;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, mem, slice};
 
+use self::holds::Holds;
 use super::campaign::Done;
 use super::provoker::Provoker;
 use super::saved::Saved;
@@ -27,6 +30,7 @@ use crate::explore::search::Means;
 use crate::explore::steering::Strategy;
 use crate::explore::tuning::confirm as tuning;
 use crate::explore::tuning::experiment::longest_pause_ns;
+use crate::parallel::lock;
 use crate::report::verdicts::Verdict;
 use crate::runner::place::Place;
 use crate::runner::session::Session;
@@ -94,10 +98,13 @@ impl Comparison {
         Comparison { time: self.time.mul_f64(share), directory: self.directory.join(name), ..self.clone() }
     }
 
-    fn series<'t>(&self, target: &'t dyn Target, name: &str, aims: &[Aim]) -> Series<'t> {
+    fn provoker(&self, target: &dyn Target, aims: &[Aim]) -> Provoker {
         let provoker = Provoker::new(target.session(), Means::Both, Strategy::Steered, self.faults.clone());
         let provoker = provoker.shrinking_for(self.time.mul_f64(tuning::SHRINK_SHARE)).explaining(self.pause);
-        let provoker = provoker.expecting(aims);
+        provoker.expecting(aims)
+    }
+
+    fn series<'t>(&self, target: &'t dyn Target, name: &str, provoker: Provoker) -> Series<'t> {
         let first = Run { seed: Some(self.seed), ..Run::default() };
         Series::new(target, provoker, self.directory.join(name), first).with(self.workers, self.most_runs)
     }
@@ -187,7 +194,7 @@ impl Comparison {
 
     /// Finds and measures the failures of the old version, which `change` turns into the new one.
     pub(crate) fn examine_old(&self, old: &dyn Target, saved: &[Saved], change: &Change) -> Result<Evidence, Error> {
-        let (series, session, begin) = (self.series(old, "old", &[]), old.session(), old.now());
+        let (series, session, begin) = (self.series(old, "old", self.provoker(old, &[])), old.session(), old.now());
         let (mut evidence, end, observer) = (Evidence::default(), begin + self.time, session.options.observer);
         series.provoker.judge.assume_passing();
         self.retry(&series, saved, change, &mut evidence)?;
@@ -255,13 +262,28 @@ impl Comparison {
     fn hold(&self, target: &dyn Target, aim: &Aim) -> Result<Option<(String, bool)>, Error> {
         let Some((at, plan)) = aim.holding() else { return Ok(None) };
         let provoker = Provoker::new(target.session(), Means::Both, Strategy::Steered, Vec::new());
-        let first = Run { seed: Some(self.seed), ..Run::default() };
-        let series = Series::new(target, provoker.shrinking_for(Duration::ZERO), self.directory.join("held"), first);
+        let each = self.time.mul_f64(tuning::RECHECK_SHARE);
+        let series = self.series(target, "held", provoker.shrinking_for(Duration::ZERO));
+        let series = series.allowing(Allowance { each, until: Duration::MAX });
         let Done { outcome, verdict, .. } = series.run(Try::With(aim, &plan))?;
         let _ = fs::remove_dir_all(self.directory.join("held"));
         let has_waited = outcome.tests.iter().any(|test| test.duration_ns >= Some(plan[0].rule.duration_ns));
         let is_shown = verdict.provocation.injected > 0 && !has_waited && outcome.end != End::Interrupted;
         Ok(is_shown.then_some((at, outcome.end == End::Status(0))))
+    }
+
+    /// Adds the failure of `aim` to `series` if a long pause brings it back. A run of its test has `taken` so long.
+    fn try_holds(&self, series: &Series<'_>, aim: &Aim, taken: Duration, until: Duration) -> Result<(), Error> {
+        let provoker = self.provoker(series.target, slice::from_ref(aim)).ignoring_others();
+        provoker.judge.assume_passing();
+        let each = (taken * tuning::HOLD_GROWTH).max(self.time.mul_f64(tuning::ONE_HOLD_SHARE));
+        let held = self.series(series.target, "holds", provoker).allowing(Allowance { each, until: Duration::MAX });
+        // These runs get no second opinion, so they must not overlap if earlier ones have disturbed each other.
+        let workers = if lock(&series.target.session().examined).adaptations > 0 { 1 } else { self.workers };
+        Holds::new(&held, aim, &series.provoker.search(), self.most_runs).run(workers, until)?;
+        held.others().excused.iter().for_each(|(_, folder)| _ = fs::remove_dir_all(folder));
+        mem::take(&mut *held.failures()).into_iter().for_each(|done| series.add(done));
+        Ok(())
     }
 
     /// How to get more evidence.
@@ -286,7 +308,7 @@ impl Comparison {
         let sources = schedules::sources(session.source_root());
         let with_waits = |aim| evidence.waits.iter().fold(aim, |aim: Aim, waits| aim.after_waits(waits, &sources));
         let aims = Vec::from_iter(known.iter().map(|known| with_waits(self.aim(known, session, change))));
-        let series = self.series(new, "new", &aims);
+        let series = self.series(new, "new", self.provoker(new, &aims));
         series.provoker.judge.assume_passing();
         let mut missing = aims.iter().filter_map(Aim::test).find(|test| new.presence(test) != Presence::Selected);
         for aim in aims.iter().filter(|_| missing.is_none()).collect::<Vec<_>>() {
@@ -299,7 +321,9 @@ impl Comparison {
             // Once the new version has failed, the only question left is which of the old failures are gone.
             let old = Vec::from_iter(known.iter().map(|known| known.old.clone()));
             let has_failed = || !series.failures().is_empty();
-            let (usual_end, until) = (share(new, end, tuning::TRY_SHARE), share(new, end, tuning::TRY_LONGER_SHARE));
+            let needs_holds = known.first().is_some_and(Known::is_race) && !change.has_same_program();
+            let usual = if needs_holds { tuning::TRY_BEFORE_HOLDS_SHARE } else { tuning::TRY_SHARE };
+            let (usual_end, until) = (share(new, end, usual), share(new, end, tuning::TRY_LONGER_SHARE));
             let is_enough = |index: usize, tally: &Tally| match has_failed() {
                 false if new.now() > usual_end => old[index].any.is_gone_in(tally.any),
                 false => tally.any.runs >= old[index].any.runs_to_confirm(),
@@ -308,9 +332,15 @@ impl Comparison {
                         || tally.any.runs >= 2 * old[index].any.runs.max(tuning::MEASURED_RUNS)
                 }
             };
+            let begin = new.now();
             let tallies =
                 observer.phase("trying the new version", || series.direct(until, (&aims, &old), &is_enough))?;
             known.iter_mut().zip(tallies).for_each(|(known, tally)| known.new = tally);
+            let taken = ((new.now() - begin) * self.workers as u32).div_f64(series.begun().max(1) as f64);
+            if let Some(aim) = aims.first().filter(|_| needs_holds && !has_failed()) {
+                let until = share(new, end, tuning::HOLD_SHARE);
+                observer.phase("holding up its tasks", || self.try_holds(&series, aim, taken, until))?;
+            }
         }
         if series.failures().is_empty() && !session.is_interrupted() {
             series.add(run_suite(&series, &mut evidence.notes)?);
@@ -327,6 +357,8 @@ impl Comparison {
         if let Some((known, aim)) = evidence.known.first().zip(aims.first()) {
             let not_reached = aim.not_reached(series.provoker.search().seen()).map(str::to_owned);
             evidence.doubt = evidence.doubt.take().or_else(|| known.doubt(change, not_reached));
+            let bypassed = || aim.bypassed(series.provoker.search().seen()).map(str::to_owned);
+            evidence.doubt = evidence.doubt.take().or_else(|| known.doubt_of_bypass(&bypassed()?));
             if known.needs_late_task && evidence.doubt.is_none() && series.failures().is_empty() {
                 evidence.doubt = self.hold(new, aim)?.filter(|(_, is_ignored)| *is_ignored).map(|(at, _)| {
                     format!("the test now passes even if the task at {at} never continues; the old one needed its work")
@@ -361,7 +393,7 @@ impl Comparison {
             return Ok(false);
         }
         let name = format!("again-{}", cache::key(failure.to_text()));
-        let series = self.series(other, &name, &[]);
+        let series = self.series(other, &name, self.provoker(other, &[]));
         // The question is only whether the simulation fails in the same way, so these runs get no second opinion.
         let series = series.allowing(Allowance { each: self.time, until: Duration::MAX });
         let observer = other.session().options.observer;

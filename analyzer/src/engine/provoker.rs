@@ -117,6 +117,12 @@ impl Provoker {
         self
     }
 
+    /// Ignores all failures but those that it expects.
+    pub(super) fn ignoring_others(mut self) -> Provoker {
+        self.judge.ignores_others = true;
+        self
+    }
+
     pub(crate) fn search(&self) -> MutexGuard<'_, Search> {
         lock(&self.search)
     }
@@ -194,7 +200,13 @@ impl Provoker {
         note.shrunk = self.claim(&kind, &trial);
         // Every attempt would wait for the limit again.
         let is_repeatable = note.shrunk && !matches!(trial.outcome.end, End::TookTooLong(_));
+        let was_excused = lock(&self.examined).contains_key(&(kind.0.clone(), false));
         let deciding = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
+        // Only the experiments have shown that it does not count, so the next run like it needs them too.
+        if kind.1 && !trial.counts() {
+            lock(&self.examined).remove(&kind);
+            note.shrunk = !was_excused;
+        }
         let replay = save(&attempts, &mut trial, &mut note, is_repeatable)?;
         // If the same choices can also pass, the experiments have shown nothing.
         let deciding = deciding.filter(|_| !replay.has_passed);

@@ -39,6 +39,8 @@ pub(crate) enum Try<'a> {
     Around(&'a Aim, Option<u64>),
     /// The seed and the test of a known failure, with another plan.
     With(&'a Aim, &'a [Injection]),
+    /// The same with the next seed.
+    Anew(&'a Aim, &'a [Injection]),
 }
 
 /// The results of the directed runs for one known failure.
@@ -149,12 +151,20 @@ impl<'t> Series<'t> {
         self.failures().iter().any(|done| done.verdict.is(aim))
     }
 
-    fn job(&self, next: Try<'_>) -> Job {
+    fn seed_of(&self, index: u64) -> u64 {
+        self.first.seed.unwrap_or(0).wrapping_add(index)
+    }
+
+    pub(super) fn next_seed(&self) -> u64 {
+        self.seed_of(self.begun())
+    }
+
+    pub(super) fn job(&self, next: Try<'_>) -> Job {
         let index = self.begun.fetch_add(1, Relaxed);
-        let own = self.first.seed.unwrap_or(0).wrapping_add(index);
+        let own = self.seed_of(index);
         let aim = match next {
             Try::Search | Try::InRealTime => None,
-            Try::Exact(aim) | Try::Around(aim, _) | Try::With(aim, _) => Some(aim),
+            Try::Exact(aim) | Try::Around(aim, _) | Try::With(aim, _) | Try::Anew(aim, _) => Some(aim),
         };
         let is_simulated = !matches!(next, Try::InRealTime) && aim.is_none_or(|aim| aim.is_simulated);
         let (seed, test, injections) = match next {
@@ -163,6 +173,7 @@ impl<'t> Series<'t> {
             Try::Search => (own, None, self.provoker.search().plan(self.searched.fetch_add(1, Relaxed), own)),
             Try::Exact(aim) => (aim.seed, aim.test(), aim.exact()),
             Try::With(aim, plan) => (aim.seed, aim.test(), plan.to_vec()),
+            Try::Anew(aim, plan) => (own, aim.test(), plan.to_vec()),
             Try::Around(aim, recipe) => {
                 let mut plan = self.provoker.search().plan_around(aim, recipe.unwrap_or(own), own);
                 // These also show which lines the test reaches.

@@ -63,9 +63,12 @@ pub struct Aim {
     nearby: BTreeMap<String, u64>,
     /// The lines of the program that the change has added or edited.
     added: Vec<String>,
-    /// By line of the program, the longest wait that the old version had there.
-    old_waits: BTreeMap<String, u64>,
+    /// By line, the longest wait that the old version had there. It is `None` in the old version itself.
+    old_waits: Option<BTreeMap<String, u64>>,
+    /// The lines of the tests that have such a wait.
+    old_waits_of_tests: BTreeSet<String>,
     has_same_program: bool,
+    has_same_tests: bool,
     /// The longest pause that a test must survive, if there is one.
     pause_ns: Option<u64>,
 }
@@ -108,8 +111,10 @@ impl Aim {
             touched,
             nearby,
             added,
-            old_waits: BTreeMap::new(),
+            old_waits: None,
+            old_waits_of_tests: BTreeSet::new(),
             has_same_program: change.has_same_program(),
+            has_same_tests: !change.edits_tests(),
             pause_ns: None,
         }
     }
@@ -126,8 +131,9 @@ impl Aim {
     #[cfg(feature = "cli")]
     pub(crate) fn after_waits(self, waits: &Schedule, sources: Sources<'_>) -> Aim {
         let moved = Aim::new(waits, sources, &Change::default()).exact().into_iter();
-        let waits = moved.filter_map(|it| Some((it.rule.at?, it.rule.duration_ns)));
-        Aim { old_waits: waits.filter(|(at, _)| !source::is_test_code(at, sources)).collect(), ..self }
+        let waits = BTreeMap::from_iter(moved.filter_map(|it| Some((it.rule.at?, it.rule.duration_ns))));
+        let old_waits_of_tests = waits.keys().filter(|at| source::is_test_code(at, sources)).cloned().collect();
+        Aim { old_waits: Some(waits), old_waits_of_tests, ..self }
     }
 
     /// Gives the pauses of directed runs this length, instead of the margin that the old version had.
@@ -157,6 +163,12 @@ impl Aim {
         self.failure.as_ref().is_some_and(|failure| failure.detector.as_deref() == detector && is_there(&failure.at))
     }
 
+    /// Whether the change has added this line to the program, or the failure would be reported there.
+    #[cfg(feature = "cli")]
+    pub(crate) fn is_new_or_failing(&self, line: &str) -> bool {
+        self.added.iter().chain(&self.failing_lines).any(|it| it == line)
+    }
+
     /// Whether the schedule names lines, and the code of all of them is gone.
     pub fn is_gone(&self) -> bool {
         let mut named = self.entries.iter().filter(|entry| entry.injection.rule.at.is_some()).peekable();
@@ -174,14 +186,21 @@ impl Aim {
         missed.filter(|_| self.has_same_program || !is_any_reached).map(|(name, _)| &**name)
     }
 
+    /// A line that took part in the failure and is still in a changed function, if no run has reached any such line.
+    #[cfg(feature = "cli")]
+    pub(crate) fn bypassed(&self, seen: &Seen) -> Option<&str> {
+        let kept = self.entries.iter().filter(|entry| entry.has_same_text).flat_map(|entry| &entry.lines);
+        let is_in_program = |line: &&String| self.functions.values().any(|lines| lines.contains(line));
+        let kept = Vec::from_iter(kept.filter(is_in_program));
+        let is_unreached = seen.among(kept.iter().copied()).is_empty();
+        kept.into_iter().find(|line| is_unreached && self.touched.contains(*line)).map(String::as_str)
+    }
+
     /// Whether a run's `doubt` can be dismissed, because its delays did no more than outlast a wait that the change has
     /// added to the program. `delay_ns` is the longest of them, and `seen` is of that run alone.
     pub fn dismisses(&self, doubt: &Doubt, delay_ns: u64, seen: &Seen) -> bool {
         let waits = self.added_waits(seen);
-        // A timer can expire at another line of its function than the one that has set it.
-        let only_receives = |line: &String| self.touched.contains(line) && seen.waits().all(|(at, _)| at != line);
-        let is_added =
-            |line: &String| self.added.contains(line) || waits.iter().any(|(at, _)| *at == line || only_receives(line));
+        let is_added = |line: &String| self.is_added_wait(line, seen);
         match doubt {
             // A wait that is longer than before is the fix for a test that needed a pause.
             _ if self.entries.iter().any(|it| it.injection.is_pause()) => false,
@@ -197,6 +216,21 @@ impl Aim {
         }
     }
 
+    /// The same, if the delays have outlasted the waits at these lines, and the test has failed only after them.
+    #[cfg(feature = "cli")]
+    pub(crate) fn dismisses_after(&self, doubt: &Doubt, outlasted: &[String], seen: &Seen) -> bool {
+        matches!(doubt, Doubt::Slept(_) | Doubt::TestDelayed | Doubt::Paused)
+            && !self.entries.iter().any(|it| it.injection.is_pause())
+            && outlasted.iter().any(|line| self.is_added_wait(line, seen))
+    }
+
+    /// Whether a wait that ends at `line` is one that the change has added.
+    fn is_added_wait(&self, line: &String, seen: &Seen) -> bool {
+        // A timer can expire at another line of its function than the one that has set it.
+        let only_receives = self.touched.contains(line) && seen.waits().all(|(at, _)| at != line);
+        self.added.contains(line) || self.added_waits(seen).iter().any(|(at, _)| *at == line || only_receives)
+    }
+
     /// Whether the change has made the program compare times. No event shows the limit of that.
     fn adds_clock(&self, seen: &Seen) -> bool {
         self.added.iter().any(|line| seen.clocks.contains(line))
@@ -204,9 +238,14 @@ impl Aim {
 
     /// The lines at which the change has made the program wait, or wait much longer, each with the length in ns.
     fn added_waits<'s>(&self, seen: &'s Seen) -> Vec<(&'s String, &'s u64)> {
-        // A random timeout can differ by less than this between two searches.
-        let is_longer = |line: &String, ns: u64| self.old_waits.get(line).is_some_and(|old| ns / 2 > *old);
-        seen.waits().filter(|(line, ns)| self.added.contains(line) || is_longer(line, **ns)).collect()
+        let is_new = |line: &String, ns: u64| match self.old_waits.as_ref().map(|all| all.get(line)) {
+            // A random timeout can differ by less than this between two searches.
+            Some(Some(old)) => ns / 2 > *old && !self.old_waits_of_tests.contains(line),
+            // The change need not edit that line. It can call a function that waits.
+            Some(None) => self.has_same_tests,
+            None => false,
+        };
+        seen.waits().filter(|(line, ns)| self.added.contains(line) || is_new(line, **ns)).collect()
     }
 
     /// The schedule itself, as far as its lines can be found. With its seed, it repeats the failure in unchanged code.
@@ -378,16 +417,22 @@ mod tests {
 
     #[cfg(feature = "cli")]
     #[test]
-    fn some_pauses_outlast_an_added_deadline_or_comparison_of_times() {
-        let aim = aim_at(&OLD.replace("\tcheck()", "\twait()\n\tcheck()")).pausing(9);
-        let longest = |fields: &str| {
-            let seen = seen(&[&format!(r#""kind":"log","task":1,"src":"a.go:2",{fields}"#)]);
-            let plans = (0..200).flat_map(|recipe| aim.plan(&mut Random(recipe), 7, &seen));
-            plans.map(|it| it.rule.duration_ns).max().unwrap()
-        };
-        assert_eq!(longest(r#""topic":"other""#), 9);
-        assert_eq!(longest(r#""topic":"clock","deadline":1,"after":50"#), 50_000);
-        assert!(longest(r#""topic":"clock","compared":true"#) > 60_000_000_000);
+    fn one_length_of_a_hold_just_outlasts_an_added_deadline() {
+        let aim = aim_at(&OLD.replace("\tcheck()", "\twait()\n\tcheck()"));
+        let seen = seen(&[r#""kind":"log","task":1,"src":"a.go:2","topic":"clock","deadline":1,"after":50"#]);
+        let usual = aim.lengths_of_holds(&Seen::default());
+        assert_eq!(Vec::from_iter(aim.lengths_of_holds(&seen).difference(&usual)), [&100]);
+    }
+
+    #[cfg(feature = "cli")]
+    #[test]
+    fn a_line_of_the_failure_is_bypassed_if_its_changed_function_no_longer_runs_it() {
+        let aim = aim_at(&OLD.replace("\tcheck()", "\tif rare() { return }"));
+        let at = |line| seen(&[&format!(r#""kind":"log","task":1,"src":"a.go:{line}""#)]);
+        assert_eq!([aim.bypassed(&at(2)), aim.bypassed(&at(3))], [Some("a.go:3"), None]);
+        // A fix may stop calling a function, or remove the line.
+        assert_eq!(aim_at(&OLD.replace("Other() {", "Other() { check()")).bypassed(&at(7)), None);
+        assert_eq!(aim_at(&OLD.replacen("mu.Lock()", "other()", 1)).bypassed(&at(2)), None);
     }
 
     #[cfg(feature = "cli")]

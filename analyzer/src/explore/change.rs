@@ -74,6 +74,13 @@ impl Change {
         self.added_lines().find(|(_, text)| has_one(text)).map(|(at, _)| at)
     }
 
+    /// A file in which the change turns off Go's race detector for one more function.
+    #[cfg(feature = "cli")]
+    pub(crate) fn hides_races(&self) -> Option<&str> {
+        let count = |text: &String| text.lines().filter(|line| line.starts_with("//go:norace")).count();
+        self.files.iter().find(|(_, [before, after])| count(after) > count(before)).map(|(name, _)| &**name)
+    }
+
     /// The lines that the function around "file:line" loses and gains, each after a `-` or a `+`, if it is a test's.
     #[cfg(feature = "cli")]
     pub(crate) fn edits_around(&self, at: &str) -> Vec<String> {
@@ -198,6 +205,13 @@ mod tests {
         let edited = replacements.iter().fold(text.to_owned(), |text, (from, to)| text.replace(from, to));
         change.add(name.into(), text.into(), edited);
         change
+    }
+
+    #[cfg(feature = "cli")]
+    #[test]
+    fn only_a_new_directive_hides_races() {
+        let change = edit("a.go", PROGRAM, &[("func Sell", "//go:norace\nfunc Sell")]);
+        assert_eq!([change.hides_races(), change.reversed().hides_races()], [Some("a.go"), None]);
     }
 
     #[test]

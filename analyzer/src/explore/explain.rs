@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::vocabulary::Kind;
 
 use super::choices::Choice;
@@ -57,7 +58,11 @@ impl<'t> Deciding<'t> {
                 described((CauseKind::Network, format!("fails if {}", first.exact), remedy))
             }
             _ if self.needs_clock => described(value(Choice::Clock, event)),
-            _ => described(self.pause(first)),
+            _ => {
+                let mut cause = described(self.pause(first));
+                cause.is_race_in_program = self.is_crash_of_program();
+                cause
+            }
         };
         if self.fired.len() > MAX_DECIDING {
             let lines = BTreeSet::from_iter(self.fired.iter().filter_map(|it| it.exact.rule.at.as_deref()));
@@ -101,6 +106,17 @@ impl<'t> Deciding<'t> {
             _ => (String::new(), "Do not rely on how fast a task runs: wait for the event, or inject a fake clock."),
         };
         (CauseKind::Pause, format!("fails if {what}{arrival}{limit}"), remedy)
+    }
+
+    /// Whether the program has panicked, and no sleep or timeout of the test has had a part in that.
+    fn is_crash_of_program(&self) -> bool {
+        let is_in_program = |line: &str| !is_test_code(line, self.sources);
+        let failure = self.trace.events_of(&[Kind::Log]).find(fairness::is_failure);
+        failure.is_some_and(|it| it.topic() == Some(PANIC_TOPIC) && it.src().is_some_and(is_in_program))
+            && match self.limit {
+                Some(Doubt::Slept(line) | Doubt::Timeout(line) | Doubt::Deadline(line)) => is_in_program(line),
+                limit => limit != Some(&Doubt::TestDelayed),
+            }
     }
 
     fn owner(&self, line: &str) -> &'static str {
@@ -327,6 +343,18 @@ mod tests {
         assert_eq!(
             cause(&events, None).text,
             "the test runs `Load` at a.go:21 (from a_test.go:10) before the goroutine started at a.go:12 runs `Add` at a.go:14"
+        );
+    }
+
+    #[test]
+    fn a_pause_that_crashes_the_program_is_its_race_unless_the_test_has_relied_on_time() {
+        let pause = r#""kind":"fault","task":2,"what":"pause","point":"lock","for":9,"rule":0,"nth":1,"src":"a.go:13""#;
+        let is_race = |src: &str, limit: &str| {
+            let panic = format!(r#""kind":"log","task":3,"topic":"panic","msg":"closed","src":"{src}""#);
+            cause(&[pause, &panic], Some(&Doubt::Slept(limit.into()))).is_race_in_program
+        };
+        assert!(
+            is_race("a.go:20", "a.go:5") && !is_race("a.go:20", "a_test.go:5") && !is_race("a_test.go:9", "a.go:5")
         );
     }
 

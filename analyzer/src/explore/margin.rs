@@ -3,7 +3,7 @@
 //! A run without any pause differs from the failure in many ways, and most of them decide nothing. The last run that
 //! passed while the margin was measured differs in few.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use peerscope_format::vocabulary::Kind;
@@ -68,6 +68,23 @@ impl NearMiss {
     }
 }
 
+/// The lines that have given up waiting during a pause, if the test has failed only after that pause.
+///
+/// Such a test has waited for the paused task, so its own sleeps were not too short.
+pub(crate) fn outlasted(trace: &Trace) -> Vec<String> {
+    // Go's `t.Fail` logs nothing.
+    let is_failure = |event: &Event<'_>| fairness::is_failure(event) || event.field("verdict") == Some("fail");
+    let Some(failure) = trace.events_of(&[Kind::Log, Kind::TestEnd]).find(is_failure) else { return Vec::new() };
+    let Some(clocks) = clocks::read(trace).remove(&test_name(failure)) else { return Vec::new() };
+    let sleeps = clocks.wake_ups.iter().map(|id| trace.event(*id)).filter_map(|it| Some((it.src()?, it.ts())));
+    let expiries = clocks.decisions.expiries().map(|(line, ts)| (line, clocks.start + ts));
+    // A later entry of a line replaces the earlier ones. A loop that never gives up has its last one after the pause.
+    let last = BTreeMap::from_iter(BTreeSet::from_iter(sleeps.chain(expiries)));
+    let pauses = delay_events(trace).map(|it| it.ts()..fairness::end_of(it)).filter(|it| it.end <= failure.ts());
+    let pauses = Vec::from_iter(pauses);
+    last.into_iter().filter(|(_, ts)| pauses.iter().any(|it| it.contains(ts))).map(|(line, _)| line.into()).collect()
+}
+
 /// Whether the wait that ends with `wake_up` is another task's, and is in progress during `delay`.
 fn lasts_through(wake_up: Event<'_>, delay: Event<'_>) -> bool {
     let begin = wake_up.trace().previous_in_line(wake_up.id()).map(|id| wake_up.trace().event(id).ts());
@@ -86,6 +103,15 @@ mod tests {
     fn limit(last: &str, shorter_ns: u64) -> Option<Doubt> {
         let suspected = Doubt::Timeout("a.go:99".into());
         NearMiss { shorter_ns, ..NearMiss::default() }.limit(&trace_of(&[PAUSE, EARLY, last]), Some(&suspected))
+    }
+
+    #[test]
+    fn a_wait_is_outlasted_if_it_ends_for_good_during_a_pause_that_the_test_waits_for() {
+        const FAILURE: &str = r#""kind":"log","task":1,"topic":"panic","src":"a_test.go:9""#;
+        const OTHER: &str = r#""kind":"log","task":1"#;
+        assert_eq!(outlasted(&trace_of(&[PAUSE, EARLY, OTHER, FAILURE])), ["a.go:5"]);
+        assert!(outlasted(&trace_of(&[PAUSE, EARLY, OTHER, EARLY, FAILURE])).is_empty(), "it polls on");
+        assert!(outlasted(&trace_of(&[PAUSE, EARLY, FAILURE])).is_empty(), "the test has not waited");
     }
 
     #[test]

@@ -34,6 +34,12 @@ pub(super) fn sample_with_test() -> Vec<Injection> {
     plan
 }
 
+/// Makes the tasks take turns at this many arrivals at `line`, by a rank that grows with each.
+pub(super) fn turns(line: &str, arrivals: u64) -> Vec<Injection> {
+    let rule = |nth| Rule { at: Some(line.into()), nth: Some(nth), ..Rule::default() };
+    (1..=arrivals).flat_map(|nth| at_every_point(&rule(nth), Effect::Preempt { rank: Some(nth) })).collect()
+}
+
 /// Copies of `rule` for a line whose kind of operation is unknown. A preemption applies to async tasks too.
 pub(crate) fn at_every_point(rule: &Rule, effect: Effect) -> Vec<Injection> {
     let at = |point, effect| Injection { rule: Rule { point, ..rule.clone() }, effect };

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use peerscope_format::vocabulary::Kind;
 
+use super::order;
 use super::plan::{Effect, Injection, Rule};
 use super::steering::Random;
 use crate::model::Trace;
@@ -14,6 +15,9 @@ use crate::model::Trace;
 /// With more untried lines than this, a run pauses at several of them.
 const MANY_LINES: usize = 12;
 const MOST_AT_ONCE: usize = 4;
+/// Each turn is a rule of its own.
+const FEWEST_TURNS: u64 = 64;
+const MOST_TURNS: u64 = 512;
 
 #[derive(Debug, Default)]
 struct Line {
@@ -52,17 +56,50 @@ impl Pauses {
         let mut plan = Vec::new();
         for _ in 0..if untried > MANY_LINES { MOST_AT_ONCE } else { 1 } {
             let Some(index) = random.weighted(&weights) else { break };
-            let Some(((at, is_async), line)) = self.0.iter_mut().nth(index) else { break };
+            let Some((place, line)) = self.0.iter_mut().nth(index) else { break };
             // Only the first arrival is certain to exist in every run.
-            let nth = if line.tries == 0 { 1 } else { 1 + random.below((2 * line.arrivals).max(2) - 1) };
-            let effect = if line.tries > 0 && random.below(4) == 0 { Effect::Stall } else { Effect::Pause };
-            let effect = if *is_async { Effect::PauseTask } else { effect };
-            let rule = Rule { at: Some(at.clone()), nth: Some(nth), duration_ns, ..Injection::census().rule };
-            plan.push(Injection { rule, effect });
+            let nth = if line.tries == 0 { 1 } else { line.any_arrival(random) };
+            plan.push(at(place, nth, line.tries > 0 && random.below(4) == 0, duration_ns));
             (weights[index], line.tries) = (0.0, line.tries + 1);
         }
         plan
     }
+
+    /// How many of the lines `is_wanted` selects.
+    pub(super) fn count(&self, is_wanted: impl Fn(&str) -> bool) -> usize {
+        self.0.keys().filter(|(at, _)| is_wanted(at)).count()
+    }
+
+    fn pick(&self, random: &mut Random, is_wanted: impl Fn(&str) -> bool) -> Option<(&(String, bool), &Line)> {
+        random.pick(&Vec::from_iter(self.0.iter().filter(|((at, _), _)| is_wanted(at)))).copied()
+    }
+
+    /// A pause or a stall at one of those lines.
+    pub(super) fn hold(&self, random: &mut Random, is_wanted: impl Fn(&str) -> bool, ns: u64) -> Option<Injection> {
+        let (place, line) = self.pick(random, is_wanted)?;
+        let nth = if random.below(2) == 0 { 1 } else { line.any_arrival(random) };
+        Some(at(place, nth, random.below(3) == 0, ns))
+    }
+
+    /// Keeps the tasks in step at one of those lines.
+    pub(super) fn turns(&self, random: &mut Random, is_wanted: impl Fn(&str) -> bool) -> Vec<Injection> {
+        // Tasks that are in step retry more often than the census has seen.
+        let arrivals = |line: &Line| (8 * line.arrivals).clamp(FEWEST_TURNS, MOST_TURNS);
+        self.pick(random, is_wanted).map_or(Vec::new(), |((at, _), line)| order::turns(at, arrivals(line)))
+    }
+}
+
+impl Line {
+    fn any_arrival(&self, random: &mut Random) -> u64 {
+        1 + random.below((2 * self.arrivals).max(2) - 1)
+    }
+}
+
+/// A pause or a stall of the `nth` arrival. An async task can only be paused.
+fn at((line, is_async): &(String, bool), nth: u64, is_stall: bool, duration_ns: u64) -> Injection {
+    let effect = if is_stall { Effect::Stall } else { Effect::Pause };
+    let rule = Rule { at: Some(line.clone()), nth: Some(nth), duration_ns, ..Injection::census().rule };
+    Injection { rule, effect: if *is_async { Effect::PauseTask } else { effect } }
 }
 
 #[cfg(test)]

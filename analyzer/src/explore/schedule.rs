@@ -21,7 +21,9 @@ const VERSION: u64 = 5;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
 /// An hour. A longer delay is a typing error, since tests time out sooner.
-const MAX_DELAY_NS: u64 = 3_600_000_000_000;
+pub(super) const MAX_DELAY_NS: u64 = 3_600_000_000_000;
+/// 100 days. A pause is in virtual time, and the text of a longer one would not be parsed exactly.
+pub(super) const MAX_PAUSE_NS: u64 = 2400 * MAX_DELAY_NS;
 const TABLES: [&str; 5] = ["preemption", "delay", "fault", "pause", "choice"];
 /// The recorders draw ranks up to this, which makes ties rare.
 const MAX_RANK: u64 = 1_000_000;

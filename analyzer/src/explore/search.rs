@@ -143,6 +143,32 @@ impl Search {
         }
     }
 
+    /// The number of lines at which [`Search::plan_holding`] can hold up a task.
+    #[cfg(feature = "cli")]
+    pub(crate) fn lines_to_hold(&self) -> usize {
+        self.pauses.count(|_| true)
+    }
+
+    /// The plan of a run that holds up one task for `ns`, usually near a known failure. For 0, it only forces an order.
+    #[cfg(feature = "cli")]
+    pub(crate) fn plan_holding(&self, aim: &Aim, seed: u64, ns: u64) -> Vec<Injection> {
+        let mut random = Random(!seed);
+        let is_anywhere = random.below(4) == 0 || self.pauses.count(|line| aim.is_near(line)) == 0;
+        let is_near = |line: &str| is_anywhere || aim.is_near(line);
+        let hold = self.pauses.hold(&mut random, is_near, ns).filter(|_| ns > 0);
+        let order = match (hold.as_ref().map(|it| it.effect), random.below(4)) {
+            (None, _) | (_, 0) => self.pauses.turns(&mut random, is_near),
+            // A stall wakes all tasks that wait for a time, and the race is then one of order again.
+            (Some(super::plan::Effect::Stall), _) | (_, 1) => order::sample(),
+            _ => Vec::new(),
+        };
+        // What is left of a race may need all that the old one did, and the hold too.
+        let is_directed = random.below(4) < if aim.needs_time() { 3 } else { 1 };
+        let usual_ns = self.steering.duration(&mut random);
+        let directed = if is_directed { aim.plan(&mut random, usual_ns, &self.seen) } else { Vec::new() };
+        hold.into_iter().chain(order).chain(directed).chain(super::choices::all(seed)).collect()
+    }
+
     /// What the runs so far have executed.
     pub fn seen(&self) -> &Seen {
         &self.seen

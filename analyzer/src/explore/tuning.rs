@@ -137,8 +137,12 @@ pub(crate) mod confirm {
     pub(crate) const MEASURE_OTHER_SHARE: f64 = 0.1;
     /// To direct runs at the new version. The search of its whole suite gets the rest.
     pub(crate) const TRY_SHARE: f64 = 0.7;
+    /// The same, if holds follow them.
+    pub(crate) const TRY_BEFORE_HOLDS_SHARE: f64 = 0.45;
     /// The same, if the evidence is still too weak by then.
     pub(crate) const TRY_LONGER_SHARE: f64 = 0.93;
+    /// To hold up the tasks of the new version.
+    pub(crate) const HOLD_SHARE: f64 = 0.75;
     /// Of the whole time: to shrink one failure, and to look in the old version for a failure of the new one.
     pub(crate) const SHRINK_SHARE: f64 = 0.125;
     pub(crate) const RECHECK_SHARE: f64 = 1.0 / 6.0;
@@ -157,6 +161,14 @@ pub(crate) mod confirm {
     pub(crate) const MOST_TO_FIND: u64 = 5000;
     pub(crate) const MOST_TO_MEASURE: u64 = 1000;
     pub(crate) const SUITE_RUNS: u64 = 400;
+    /// There are this many holds for each line of the test, to try its lengths with several arrivals and orders.
+    pub(crate) const HOLDS_PER_LINE: usize = 50;
+    pub(crate) const MOST_HOLDS: usize = 1000;
+    /// A run with a hold is set aside after this many times the usual time, or after this share of the whole time.
+    pub(crate) const HOLD_GROWTH: u32 = 4;
+    pub(crate) const ONE_HOLD_SHARE: f64 = 0.01;
+    /// The race detector needs only one run in which both accesses happen, in any order.
+    pub(crate) const RUNS_FOR_DATA_RACE: usize = 100;
     /// If directed runs do not show a failure in the other version, its test gets a search of this many runs.
     pub(crate) const RECHECK_RUNS: u64 = 300;
     /// This many other failures of the new version are looked for in the old one.

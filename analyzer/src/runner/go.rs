@@ -71,6 +71,13 @@ pub(crate) fn is_test(command: &[OsString]) -> bool {
     program_name(command) == "go" && flags::start_of_test_flags(&command[1..]).is_some()
 }
 
+/// `command` with the race detector, if it is `go test` without a word on that.
+pub(crate) fn with_race_detector(command: &[OsString]) -> Option<Vec<OsString>> {
+    let start = 1 + flags::start_of_test_flags(command.get(1..)?).filter(|_| is_test(command))?;
+    let is_open = flags::parse(&command[1..]).iter().all(|(name, _)| *name != "race");
+    is_open.then(|| [&command[..start], &["-race".into()], &command[start..]].concat())
+}
+
 fn program_name(command: &[OsString]) -> &str {
     let name = command.first().and_then(|program| Path::new(program).file_name()?.to_str()).unwrap_or_default();
     name.strip_suffix(env::consts::EXE_SUFFIX).unwrap_or(name)

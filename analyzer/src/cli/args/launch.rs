@@ -34,7 +34,7 @@ impl From<When> for detailed::When {
     }
 }
 
-#[derive(clap::Args)]
+#[derive(Clone, clap::Args)]
 #[group(skip)]
 pub(crate) struct Go {
     /// Instrument the Go code that CMD builds; `auto` covers `go test`, `go run`, and `make` in a Go project

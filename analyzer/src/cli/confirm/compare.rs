@@ -15,10 +15,12 @@ use crate::engine::saved::{self, Saved};
 use crate::explore::schedule::Date;
 use crate::explore::tuning::confirm as tuning;
 use crate::runner::captured::Tail;
+use crate::runner::go;
 use crate::runner::launcher::Launcher;
 use crate::runner::session::Options;
 
 /// How to build and report both versions.
+#[derive(Clone)]
 pub(super) struct Setup {
     pub(super) command: Vec<OsString>,
     pub(super) go: args::launch::Go,
@@ -125,6 +127,15 @@ pub(super) fn compare(
         && comparison.has_failure(mixed.launcher.target(), &race.saved, &change)?
     {
         answer.evidence.doubt = Some("the old test still shows this failure in the new program".into());
+    }
+    let is_open = is_open && answer.evidence.doubt.is_none() && !change.has_same_program();
+    let known = &answer.evidence.known[0];
+    if let Some(command) = go::with_race_detector(&setup.command).filter(|_| is_open && known.is_race()) {
+        let setup = Setup { command, ..setup.clone() };
+        match setup.try_build(versions, "new", slice::from_ref(&versions.new), false)? {
+            Ok((new, _)) => answer.evidence.doubt = comparison.data_race(new.launcher.target(), known, &change)?,
+            Err(_) => answer.evidence.notes.push("not checked: data races, because `-race` does not build here".into()),
+        }
     }
     if !unknown.is_empty() && !answer.is_interrupted {
         let old = setup.build(versions, "old", slice::from_ref(form), false)?.0;

@@ -6,6 +6,7 @@
 use std::fs;
 use std::time::Duration;
 
+use super::Judge;
 use super::inquiry::{Blame, Inquiry, Opinion};
 use crate::engine::causes;
 use crate::explore::tuning::inquiry as tuning;
@@ -19,6 +20,16 @@ use crate::runner::target::{Adaptation, Allowance, Run, Sharing, Target};
 
 /// Returns the outcome of `execute`, which must do `run` in `place`, once none of its failures is known to be ours.
 pub(crate) fn until_fair(
+    target: &dyn Target,
+    (place, run): (&Place, &Run<'_>),
+    execute: impl Fn() -> Result<Outcome, Error>,
+) -> Result<Outcome, Error> {
+    until_fair_to(&Judge::default(), target, (place, run), execute)
+}
+
+/// The same. The simulation is not blamed for the failure of a test that `judge` knows to be flaky.
+pub(in crate::engine) fn until_fair_to(
+    judge: &Judge,
     target: &dyn Target,
     (place, run): (&Place, &Run<'_>),
     execute: impl Fn() -> Result<Outcome, Error>,
@@ -39,7 +50,7 @@ pub(crate) fn until_fair(
         let (mut failure, mut confirmed) = (Failure { target, place, run, outcome: &outcome, group: None }, 0);
         for test in outcome.failed_tests(session.checks()) {
             if confirmed < tuning::MAX_CONFIRMED && examined.tests.insert(test.name.clone()) {
-                *(if failure.examine(test)? { &mut examined.adaptations } else { &mut confirmed }) += 1;
+                *(if failure.examine(test, judge)? { &mut examined.adaptations } else { &mut confirmed }) += 1;
             }
         }
         if examined.adaptations == adapted || session.is_interrupted() {
@@ -60,11 +71,12 @@ struct Failure<'a> {
 
 impl Failure<'_> {
     /// Returns whether the target now runs `test` in another way.
-    fn examine(&mut self, test: &Test) -> Result<bool, Error> {
+    fn examine(&mut self, test: &Test, judge: &Judge) -> Result<bool, Error> {
         let session = self.target.session();
         let failure = causes::of(End::Status(1), Some(Ok(self.outcome.report_of(test))), session.checks());
         let Some((cause, title)) = failure else { return Ok(false) };
-        let Some(blame) = self.inquire(test, cause.is_assertion())? else { return Ok(false) };
+        let is_flaky = self.run.test.is_some() && judge.knows_as_flaky(&cause);
+        let Some(blame) = self.inquire(test, cause.is_assertion() && !is_flaky)? else { return Ok(false) };
         let at = cause.finding().1.map(|src| format!("{src}: ")).unwrap_or_default();
         let (name, failure) = (&test.name, format!("{at}{}", clip(title.lines().next().unwrap_or_default(), 200)));
         let note = |text: String| session.options.observer.note(&text);
@@ -92,7 +104,7 @@ impl Failure<'_> {
 
     /// What a detector proves from the events is a bug even if a real machine seldom shows it. Only an assertion needs
     /// an opinion from real time.
-    fn inquire(&mut self, test: &Test, is_assertion: bool) -> Result<Option<Blame>, Error> {
+    fn inquire(&mut self, test: &Test, is_unproved: bool) -> Result<Option<Blame>, Error> {
         let (target, begin) = (self.target, self.target.now());
         let (is_go, duration) = (target.session().is_go(), Duration::from_nanos(test.duration_ns.unwrap_or(0)));
         let can_select = target.command(&Run { test: Some(&test.name), ..*self.run }).is_some();
@@ -104,7 +116,7 @@ impl Failure<'_> {
             test.may_be_disturbed.then_some(Opinion::Alone),
             (test.ran_alone && target.sharing() != Sharing::Never).then_some(Opinion::InGroup),
         ];
-        let is_comparable = is_assertion && can_select && is_quick && self.run.others.is_empty();
+        let is_comparable = is_unproved && can_select && is_quick && self.run.others.is_empty();
         let mut inquiry = Inquiry::new(same.into_iter().flatten().chain(real.filter(|_| is_comparable)));
         while let Some(opinion) = inquiry.next() {
             if matches!(opinion, Opinion::OtherSeed(2..)) && target.now() - begin > tuning::SEEDS_TIME {

@@ -75,6 +75,16 @@ impl Known {
         self.deciding.is_none() && !self.is_proved_in_program && self.provocation.needed == 0 && is_flaky
     }
 
+    /// Whether it was simulated, and may come from the order of tasks, unlike a test that is merely short of time.
+    pub(crate) fn is_race(&self) -> bool {
+        let may_be_order = self.deciding.is_none() || self.is_order();
+        self.saved.is_simulated && (may_be_order || self.needs_other_program().is_some())
+    }
+
+    fn is_order(&self) -> bool {
+        self.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::Order)
+    }
+
     /// Whether every run of the old version has had it, and no choice decides it.
     pub(crate) fn is_unconditional(&self) -> bool {
         self.deciding.is_none() && self.provocation.needed == 0 && self.old.any.failed == self.old.any.runs
@@ -109,6 +119,12 @@ impl Known {
         doubts.into_iter().flatten().next()
     }
 
+    /// The same, if the program still has the line `at` of this failure, but no run has reached it.
+    pub(super) fn doubt_of_bypass(&self, at: &str) -> Option<String> {
+        self.is_order()
+            .then(|| format!("the program still has the operation at {at} that raced, but no run reaches it now"))
+    }
+
     /// What the change costs, even if it is a fix.
     pub(super) fn costs(&self, change: &Change) -> Vec<String> {
         let edited = self.saved.failure().and_then(|it| it.at.as_deref()).and_then(|at| {
@@ -134,6 +150,8 @@ impl Known {
             recovery.map(|at| format!("panics are now recovered at {at}, so what caused them may still happen"));
         let unknown = (change.has_same_program() && self.is_outside_points())
             .then(|| "the cause of the old failure is unknown, so the program may still have it".into());
-        unknown.into_iter().chain(edited).chain(warnings).chain(ordering).chain(recovery).collect()
+        let order = (change.has_same_program() && self.is_order())
+            .then(|| "the program still allows the order that failed; fix it too, if it promises the other one".into());
+        unknown.into_iter().chain(order).chain(edited).chain(warnings).chain(ordering).chain(recovery).collect()
     }
 }

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{Date, Failure, MAX_DELAY_NS, MAX_RANK, POSITIVE, RANDOM, Schedule, TABLES, VERSION};
+use super::{Date, Failure, MAX_DELAY_NS, MAX_PAUSE_NS, MAX_RANK, POSITIVE, RANDOM, Schedule, TABLES, VERSION};
 use crate::explore::choices::Choice;
 use crate::explore::network::Fault;
 use crate::explore::plan::{Effect, Injection, Point, Rule};
@@ -122,9 +122,10 @@ fn parse_line(keys: &mut Keys<'_>) -> Result<(Option<String>, Option<Anchor>), P
 
 /// The point, the effect and the duration of an entry of this table, or the name of the key that is missing.
 fn parse_effect(keys: &mut Keys<'_>, table: &str) -> Result<Result<(Point, Effect, u64), &'static str>, Problem> {
+    let (most, words) = if table == "pause" { (MAX_PAUSE_NS, "2400h") } else { (MAX_DELAY_NS, "an hour") };
     let duration = |keys: &mut Keys<'_>| {
-        let ns = keys.take("duration", "a duration of up to an hour, such as \"700ms\"", |value| {
-            duration::parse(value.as_str()?).filter(|ns| (1..=MAX_DELAY_NS).contains(ns))
+        let ns = keys.take("duration", &format!("a duration of up to {words}, such as \"700ms\""), |value| {
+            duration::parse(value.as_str()?).filter(|ns| (1..=most).contains(ns))
         });
         ns.map(|ns| ns.ok_or("duration"))
     };

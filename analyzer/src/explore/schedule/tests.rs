@@ -124,6 +124,17 @@ fn version_4_opens_whole() {
 }
 
 #[test]
+fn a_pause_can_be_longer_than_a_delay() {
+    let with = |table: &str, duration: &str| {
+        Schedule::parse(&format!("version = 4\nseed = 1\nsimulated = true\n[[{table}\nduration = \"{duration}\"\n"))
+    };
+    let longest = with("pause]]", "2400h").unwrap();
+    assert_eq!(Schedule::parse(&longest.to_text()), Ok(longest));
+    assert!(with("pause]]", "2401h").is_err());
+    assert!(with("delay]]\npoint = \"lock\"", "1h").is_ok() && with("delay]]\npoint = \"lock\"", "2h").is_err());
+}
+
+#[test]
 fn version_5_has_a_date_and_older_ones_keep_theirs() {
     let schedule = Schedule::parse(VERSION_5).unwrap();
     assert_eq!((schedule.date.seconds(), &*schedule.to_text()), (1_835_395_200, VERSION_5));

@@ -1,0 +1,46 @@
+//! Looks for a race on plain memory that a change has put in the place of the known one.
+//!
+//! A simulation switches tasks only where they synchronize, so it never splits two plain accesses. Go's race detector
+//! shows whether a real machine can.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::{Comparison, Known};
+use crate::engine::series::Try;
+use crate::explore::change::Change;
+use crate::explore::tuning::confirm as tuning;
+use crate::runner::Error;
+use crate::runner::target::{Allowance, Target};
+
+impl Comparison {
+    /// Why `change` is in doubt, if there is a data race at a line that it has added, or at which `known` was reported.
+    /// `new` must be built with the race detector.
+    pub(crate) fn data_race(&self, new: &dyn Target, known: &Known, change: &Change) -> Result<Option<String>, Error> {
+        if let Some(file) = change.hides_races() {
+            return Ok(Some(format!("the change hides a function in {file} from the race detector")));
+        }
+        let (aim, time) = (self.aim(known, new.session(), change), self.time.mul_f64(tuning::RECHECK_SHARE));
+        let series = self.series(new, "races", self.provoker(new, &[]).ignoring_others());
+        let (series, end) = (series.allowing(Allowance { each: time, until: Duration::MAX }), new.now() + time);
+        for _ in 0..tuning::RUNS_FOR_DATA_RACE.min(self.most_runs) {
+            if new.now() >= end || new.session().is_interrupted() {
+                break;
+            }
+            let done = match series.run(Try::Around(&aim, None)) {
+                Err(Error::Refused(_)) => break,
+                done => done?,
+            };
+            let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
+            let found = findings.filter(|it| it.detector == "data-race").find_map(|race| {
+                let lines = BTreeSet::from_iter(race.witnesses.iter().filter_map(|it| it.src.as_deref()));
+                lines.iter().any(|line| aim.is_new_or_failing(line)).then(|| Vec::from_iter(lines).join(" and "))
+            });
+            series.add(done);
+            if let Some(lines) = found {
+                return Ok(Some(format!("the new version has a data race at {lines}; `go test -race` shows it")));
+            }
+        }
+        Ok(None)
+    }
+}
