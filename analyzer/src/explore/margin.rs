@@ -82,7 +82,11 @@ pub(crate) fn outlasted(trace: &Trace) -> Vec<String> {
     let last = BTreeMap::from_iter(BTreeSet::from_iter(sleeps.chain(expiries)));
     let pauses = delay_events(trace).map(|it| it.ts()..fairness::end_of(it)).filter(|it| it.end <= failure.ts());
     let pauses = Vec::from_iter(pauses);
-    last.into_iter().filter(|(_, ts)| pauses.iter().any(|it| it.contains(ts))).map(|(line, _)| line.into()).collect()
+    // Rust records no comparison of times, so a reading of the clock after a pause may be one that gives up.
+    let is_late = |it: &Event<'_>| it.id() < failure.id() && pauses.iter().any(|pause| pause.end <= it.ts());
+    let readings = trace.events_saying(&[Kind::Log], "read").filter(|it| it.topic() == Some("clock")).filter(is_late);
+    let ended = last.into_iter().filter(|(_, ts)| pauses.iter().any(|it| it.contains(ts))).map(|(line, _)| line);
+    ended.chain(readings.filter_map(Event::src)).map(str::to_owned).collect()
 }
 
 /// Whether the wait that ends with `wake_up` is another task's, and is in progress during `delay`.
@@ -111,6 +115,8 @@ mod tests {
         const OTHER: &str = r#""kind":"log","task":1"#;
         assert_eq!(outlasted(&trace_of(&[PAUSE, EARLY, OTHER, FAILURE])), ["a.go:5"]);
         assert!(outlasted(&trace_of(&[PAUSE, EARLY, OTHER, EARLY, FAILURE])).is_empty(), "it polls on");
+        let reading = r#""kind":"log","task":2,"topic":"clock","read":true,"src":"a.rs:7""#;
+        assert_eq!(outlasted(&trace_of(&[PAUSE, OTHER, OTHER, reading, FAILURE])), ["a.rs:7"]);
         assert!(outlasted(&trace_of(&[PAUSE, EARLY, FAILURE])).is_empty(), "the test has not waited");
     }
 

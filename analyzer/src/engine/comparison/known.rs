@@ -1,6 +1,7 @@
 //! What a comparison has learned about one failure of the old version, and what that says about a change.
 
 use crate::engine::campaign::Done;
+use crate::engine::causes::Cause;
 use crate::engine::schedules;
 use crate::engine::series::Tally;
 use crate::engine::verdict::Provocation;
@@ -42,9 +43,13 @@ impl Known {
             (done.verdict.cause(), done.verdict.provocation.clone(), done.origin(session));
         let (old, new) = Default::default();
         let sources = schedules::sources(session.source_root());
-        let is_proved_in_program = done.verdict.failure.as_ref().is_some_and(|(cause, _)| {
-            !cause.is_assertion() && cause.finding().1.is_some_and(|at| !is_test_code(at, &sources))
-        });
+        let is_in_program = |at: &str| !is_test_code(at, &sources);
+        let is_proved = |cause: &Cause| !cause.is_assertion() && cause.finding().1.is_some_and(is_in_program);
+        let is_proved_in_program = done.verdict.failure.as_ref().is_some_and(|(cause, _)| is_proved(cause));
+        // A hang or an assertion can follow the panic of another task. Without a cause, that is the best evidence.
+        let is_crash = |it: &FindingNote| it.detector == "task-panicked" && it.src().is_some_and(is_in_program);
+        let has_crashed = done.outcome.reports.iter().flat_map(|report| &report.findings).any(is_crash);
+        let is_proved_in_program = is_proved_in_program || has_crashed && done.verdict.deciding.is_none();
         Ok(done.to_any_saved(session)?.map(|saved| Known {
             saved,
             origin,
