@@ -149,9 +149,9 @@ fn a_failure_that_comes_from_the_way_we_run_a_test_does_not_count() {
 #[test]
 fn a_slow_test_gets_more_seeds_before_the_simulation_is_blamed() {
     let test = FakeTest { cost: TIME / 20, ..FakeTest::new("A", |now| now.seed.filter(|it| *it < 5).map(|_| 10)) };
-    search(std::slice::from_ref(&test), |tests, _| assert_eq!(results(tests), ["A flaky"]));
-    search(&[FakeTest { cost: TIME / 7, ..test }], |tests, _| {
-        assert!(results(tests) == ["A unfinished"] && tests[0].differences.len() == 1)
+    search(&[test], |tests, _| assert_eq!(results(tests), ["A flaky"]));
+    search(&[FakeTest { cost: TIME / 8, ..FakeTest::new("A", |now| now.seed.map(|_| 10)) }], |tests, _| {
+        assert_eq!((results(tests), tests[0].differences.len()), (vec!["A unfinished".into()], 1))
     });
 }
 

@@ -12,6 +12,7 @@ use crate::explore::change::Change;
 use crate::explore::tuning::confirm as tuning;
 use crate::runner::Error;
 use crate::runner::target::{Allowance, Target};
+use crate::vocabulary::Kind;
 
 impl Comparison {
     /// Why `change` is in doubt, if there is a data race at a line that it has added, or at which `known` was reported.
@@ -31,10 +32,15 @@ impl Comparison {
                 Err(Error::Refused(_)) => break,
                 done => done?,
             };
+            // The detector also reports a send that races with a close. The simulation has tried both orders of those.
+            let kinds = [Kind::ChanSend, Kind::ChanSent, Kind::ChanClose];
+            let operations = done.outcome.traces.iter().flat_map(|trace| trace.events_of(&kinds));
+            let channels = BTreeSet::from_iter(operations.filter_map(|event| event.src()));
             let findings = done.outcome.reports.iter().flat_map(|report| &report.findings);
             let found = findings.filter(|it| it.detector == "data-race").find_map(|race| {
                 let lines = BTreeSet::from_iter(race.witnesses.iter().filter_map(|it| it.src.as_deref()));
-                lines.iter().any(|line| aim.is_new_or_failing(line)).then(|| Vec::from_iter(lines).join(" and "))
+                let is_relevant = lines.iter().any(|line| aim.is_new_or_failing(line)) && !lines.is_subset(&channels);
+                is_relevant.then(|| Vec::from_iter(lines).join(" and "))
             });
             series.add(done);
             if let Some(lines) = found {
