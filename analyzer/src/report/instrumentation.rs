@@ -44,6 +44,7 @@ const TIMING: &[&str] = &[
 pub const SCHEDULER_ONLY: &str = "scheduler_only";
 
 /// The key in the header that says which async tasks the Rust simulator could not reorder.
+#[cfg(feature = "cli")]
 pub(crate) const UNORDERED_TASKS: &str = "unordered_tasks";
 
 /// The detectors of locks and signals that such a trace can support. Most report hangs.
