@@ -276,7 +276,8 @@ impl Comparison {
     fn try_holds(&self, series: &Series<'_>, aim: &Aim, taken: Duration, until: Duration) -> Result<(), Error> {
         let provoker = self.provoker(series.target, slice::from_ref(aim)).ignoring_others();
         provoker.judge.assume_passing();
-        let each = (taken * tuning::HOLD_GROWTH).max(self.time.mul_f64(tuning::ONE_HOLD_SHARE));
+        let least = self.time.mul_f64(tuning::ONE_HOLD_SHARE).min(tuning::MAX_HOLD_SHARE);
+        let each = (taken * tuning::HOLD_GROWTH).max(least);
         let held = self.series(series.target, "holds", provoker).allowing(Allowance { each, until: Duration::MAX });
         // These runs get no second opinion, so they must not overlap if earlier ones have disturbed each other.
         let workers = if lock(&series.target.session().examined).adaptations > 0 { 1 } else { self.workers };

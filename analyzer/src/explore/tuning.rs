@@ -127,6 +127,8 @@ pub(crate) mod inquiry {
 
 /// The steps of `confirm`. Each share is of the time that is left when the step begins.
 pub(crate) mod confirm {
+    use super::Duration;
+
     /// To make the old version fail. Without a failure there is nothing to compare, so this is the largest.
     pub(crate) const FIND_SHARE: f64 = 0.65;
     /// The first part of that goes on after a failure, to find the one that the change is about. It has this many runs.
@@ -164,9 +166,11 @@ pub(crate) mod confirm {
     /// There are this many holds for each line of the test, to try its lengths with several arrivals and orders.
     pub(crate) const HOLDS_PER_LINE: usize = 50;
     pub(crate) const MOST_HOLDS: usize = 1000;
-    /// A run with a hold is set aside after this many times the usual time, or after this share of the whole time.
+    /// A run with a hold is set aside after this many times the usual time, or after this share of the whole time. The limit
+    /// of that share bounds the trace of a test that polls.
     pub(crate) const HOLD_GROWTH: u32 = 4;
     pub(crate) const ONE_HOLD_SHARE: f64 = 0.01;
+    pub(crate) const MAX_HOLD_SHARE: Duration = Duration::from_secs(2);
     /// The race detector needs only one run in which both accesses happen, in any order.
     pub(crate) const RUNS_FOR_DATA_RACE: usize = 100;
     /// If directed runs do not show a failure in the other version, its test gets a search of this many runs.
