@@ -40,7 +40,7 @@ pub(crate) enum Try<'a> {
     /// The seed and the test of a known failure, with another plan.
     With(&'a Aim, &'a [Injection]),
     /// The same with the next seed.
-    Anew(&'a Aim, &'a [Injection]),
+    Fresh(&'a Aim, &'a [Injection]),
 }
 
 /// The results of the directed runs for one known failure.
@@ -164,7 +164,7 @@ impl<'t> Series<'t> {
         let own = self.seed_of(index);
         let aim = match next {
             Try::Search | Try::InRealTime => None,
-            Try::Exact(aim) | Try::Around(aim, _) | Try::With(aim, _) | Try::Anew(aim, _) => Some(aim),
+            Try::Exact(aim) | Try::Around(aim, _) | Try::With(aim, _) | Try::Fresh(aim, _) => Some(aim),
         };
         let is_simulated = !matches!(next, Try::InRealTime) && aim.is_none_or(|aim| aim.is_simulated);
         let (seed, test, injections) = match next {
@@ -173,7 +173,7 @@ impl<'t> Series<'t> {
             Try::Search => (own, None, self.provoker.search().plan(self.searched.fetch_add(1, Relaxed), own)),
             Try::Exact(aim) => (aim.seed, aim.test(), aim.exact()),
             Try::With(aim, plan) => (aim.seed, aim.test(), plan.to_vec()),
-            Try::Anew(aim, plan) => (own, aim.test(), plan.to_vec()),
+            Try::Fresh(aim, plan) => (own, aim.test(), plan.to_vec()),
             Try::Around(aim, recipe) => {
                 let mut plan = self.provoker.search().plan_around(aim, recipe.unwrap_or(own), own);
                 // These also show which lines the test reaches.

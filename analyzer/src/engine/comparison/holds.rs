@@ -54,7 +54,7 @@ impl Strategy for Holds<'_> {
         let is_due = turn < self.most_runs && self.series.failures().is_empty();
         let Some((position, (ns, _))) = cheapest.filter(|_| is_due) else { return Ok(Next::End) };
         let plan = self.search.plan_holding(self.aim, self.series.next_seed(), *ns);
-        Ok(Next::Run(position, self.series.job(Try::Anew(self.aim, &plan)).into()))
+        Ok(Next::Run(position, self.series.job(Try::Fresh(self.aim, &plan)).into()))
     }
 
     fn finished(&self, position: usize, done: Result<Done, Error>) -> Result<(), Error> {
