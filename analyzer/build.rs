@@ -22,7 +22,7 @@ fn main() -> io::Result<()> {
     Ok(())
 }
 
-/// The version for `--version`, with the commit if the source is in a clone of the repository.
+/// The version for `--version`, with the commit at which the source was last compiled, if it is in a clone.
 fn version() -> String {
     let git = |arguments: &[&str]| {
         let done = Command::new("git").args(arguments).output().ok().filter(|done| done.status.success())?;
@@ -31,10 +31,11 @@ fn version() -> String {
     // A published or vendored copy may be inside some other repository.
     let is_clone = git(&["ls-files", "--full-name", "build.rs"]).is_some_and(|path| path == "analyzer/build.rs");
     let commit = git(&["rev-parse", "--short=7", "HEAD"]).filter(|_| is_clone);
-    // This log grows with every commit and checkout.
-    if let Some(log) = git(&["rev-parse", "--git-path", "logs/HEAD"]).filter(|log| is_clone && Path::new(log).is_file())
-    {
-        println!("cargo::rerun-if-changed={log}");
+    // Watching git itself would compile the library again after every commit. These changes do that anyway.
+    for input in ["Cargo.toml", "src", "import/src", "../trace-macros/format/src"] {
+        if Path::new(input).exists() {
+            println!("cargo::rerun-if-changed={input}");
+        }
     }
     env::var("CARGO_PKG_VERSION").unwrap_or_default() + &commit.map(|it| format!(" ({it})")).unwrap_or_default()
 }

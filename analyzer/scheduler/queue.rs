@@ -35,6 +35,11 @@ const SLOWDOWN: u64 = 30;
 /// In the rest its clock runs, so a spinning thread can neither starve a preempted one nor wait forever for a timer.
 const PERIOD: u64 = 1 << 14;
 
+/// The upper half of the seeds that select the calm schedule, in which a thread runs until it blocks.
+pub(crate) const CALM_SEEDS: u64 = 0xca1a;
+/// Even then, its slice ends after 10 ms.
+pub(crate) const CALM_SLICE: u64 = 10_000_000 / STEP;
+
 /// A stream of random numbers.
 #[derive(Clone, Copy)]
 pub(crate) struct Random(pub(crate) u64);

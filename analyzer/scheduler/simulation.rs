@@ -17,7 +17,7 @@ use crate::owners::Owners;
 use crate::plan::{Injection, Plan};
 use crate::protocol::{Awaited, Choice, DETAILED_RECORDS, Hang, Header, Kind, Origin, Record, Refusal, STOPPED};
 use crate::protocol::{TASK, Unordered, WakerCall, mix};
-use crate::queue::{NEVER, Next, Queue, Random, ThreadId, Timer, WAKE_UP};
+use crate::queue::{CALM_SEEDS, CALM_SLICE, NEVER, Next, Queue, Random, ThreadId, Timer, WAKE_UP};
 use crate::sockets::Sockets;
 use crate::stack::{Places, Site};
 use crate::tasks::{Polls, Tasks};
@@ -69,6 +69,10 @@ pub(crate) struct Thread {
 }
 
 impl Thread {
+    pub(crate) fn begin_slice(&mut self, is_calm: bool) {
+        self.slice = if is_calm { CALM_SLICE } else { self.random.slice() };
+    }
+
     pub(crate) fn new(seed: u64, site: Site) -> Thread {
         Thread {
             turn: Turn::new(),
@@ -123,6 +127,7 @@ pub(crate) struct Simulation {
     stamp: u64,
     fired_timers: u64,
     pub(crate) is_truncated: bool,
+    pub(crate) is_calm: bool,
 }
 
 impl Simulation {
@@ -132,6 +137,7 @@ impl Simulation {
         Simulation {
             threads: BTreeMap::from([(0, Thread::new(seed, Site::default()))]),
             running: 0,
+            is_calm: log.get(Header::Seed) >> 32 == CALM_SEEDS,
             created: 1,
             owners: Owners::new(tests, log.get(Header::HasHarness) == 1),
             queue: Queue::new(seed),
@@ -322,13 +328,14 @@ impl Simulation {
 
     /// Chooses the thread that runs next, and returns where it waits. Ends the process if it hangs.
     pub(crate) fn choose(&mut self) -> &'static Turn {
+        let is_calm = self.is_calm;
         loop {
             match self.queue.next() {
                 Next::Run(id) if id & TASK != 0 => self.release_task(id),
                 Next::Run(id) => {
                     self.running = id;
                     let thread = self.me();
-                    thread.slice = thread.random.slice();
+                    thread.begin_slice(is_calm);
                     let (turn, kernel_id) = (thread.turn, thread.kernel_id);
                     self.log.set(Header::Running, kernel_id);
                     self.log.set(Header::RunningTest, self.owners.test(id).into());

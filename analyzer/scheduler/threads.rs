@@ -62,11 +62,12 @@ impl Baton {
         } else if self.steps - self.changed_at > SPINNING_STEPS {
             self.sample_spin();
         }
+        let is_calm = self.is_calm;
         let me = self.me();
         me.steps += count;
         me.slice = me.slice.saturating_sub(count);
         if me.slice == 0 {
-            me.slice = me.random.slice();
+            me.begin_slice(is_calm);
             if self.queue.has_rival() {
                 self.requeue(false);
             }

@@ -2,17 +2,19 @@
 //!
 //! A [`campaign`] is the only loop that runs tests. It asks a strategy for each run: the search of a [`suite`], a
 //! [`series`] of runs of a whole command, or the runs of a soak. The tests are behind the trait `Target` of the runner,
-//! and the plans come from `explore`.
+//! and the plans come from `explore`. The [`judge`] decides what the runs have shown.
 
 mod attempts;
-pub(crate) mod blame;
 pub(crate) mod campaign;
 pub(crate) mod causes;
 pub(crate) mod comparison;
 mod experiment;
 #[cfg(test)]
 mod fake;
+mod history;
+pub(crate) mod judge;
 mod provoker;
+pub(crate) mod rerun;
 pub(crate) mod retry;
 pub(crate) mod saved;
 pub(crate) mod schedules;

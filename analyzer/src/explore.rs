@@ -38,11 +38,15 @@ pub(crate) mod shares;
 pub mod shrink;
 mod source;
 pub mod steering;
+mod test_code;
+mod tokens;
 #[cfg(feature = "cli")]
 pub(crate) mod tuning;
 
 #[cfg(feature = "cli")]
-pub(crate) use self::source::{is_test_code, start_of_tests};
+pub(crate) use self::source::function_at;
+#[cfg(feature = "cli")]
+pub(crate) use self::test_code::{TestCode, is_test_code};
 
 /// A trace of test `T`, from the fields of each event as JSON. Events are 10 ns apart.
 #[cfg(test)]

@@ -19,6 +19,7 @@ var tracedMethods = map[string]string{
 	"sync.RWMutex":   "Lock Unlock TryLock RLock RUnlock TryRLock",
 	"sync.Cond":      "Wait Signal Broadcast",
 	"sync.WaitGroup": "Add Done Wait Go",
+	"sync.Pool":      "Get",
 	"sync.Once":      "Do",
 	"time.Timer":     "Reset Stop",
 	"time.Ticker":    "Reset Stop",
@@ -129,6 +130,7 @@ func (in *instrumenter) declaration(d *ast.FuncDecl) {
 		in.prepend(d.Body.Lbrace+1, "defer _ps.Main();")
 	}
 	in.testFunction(d.Type, d.Body)
+	in.example(d)
 	in.markWaits(d)
 	format, args := debugParameters(in.pkg.Info.Defs[d.Name])
 	if format != "" || in.pkg.Quiet {
@@ -168,7 +170,11 @@ func debugParameters(object types.Object) (format, args string) {
 }
 
 func (in *instrumenter) takesOnly(t *ast.FuncType, parameter string) bool {
-	if t.Params.NumFields() != 1 || t.Results.NumFields() != 0 {
+	return t.Params.NumFields() == 1 && in.takesFirst(t, parameter)
+}
+
+func (in *instrumenter) takesFirst(t *ast.FuncType, parameter string) bool {
+	if t.Params.NumFields() == 0 || t.Results.NumFields() != 0 {
 		return false
 	}
 	pointer, ok := unalias(in.pkg.Info.TypeOf(t.Params.List[0].Type)).(*types.Pointer)
@@ -176,7 +182,8 @@ func (in *instrumenter) takesOnly(t *ast.FuncType, parameter string) bool {
 }
 
 func (in *instrumenter) testFunction(t *ast.FuncType, body *ast.BlockStmt) {
-	if !in.takesOnly(t, "*testing.T") {
+	isFuzzTarget := strings.HasPrefix(in.function, "Fuzz") && in.takesFirst(t, "*testing.T") && len(t.Params.List[0].Names) > 0
+	if !in.takesOnly(t, "*testing.T") && !in.takesOnly(t, "*testing.F") && !isFuzzTarget {
 		return
 	}
 	name := "_psT"

@@ -6,6 +6,7 @@ package main
 import (
 	"encoding/json"
 	"go/ast"
+	"go/doc"
 	"go/parser"
 	"go/token"
 	"path/filepath"
@@ -32,22 +33,35 @@ func (r *rewriter) writeManifest() error {
 	return writeIfChanged(filepath.Join(r.out, "manifest.json"), manifest)
 }
 
-// testNames lists the functions that `go test` takes for tests.
+// testNames lists the functions that `go test` runs, in its order: tests, fuzz tests, and examples with an output.
 func testNames(pkg *listing) []string {
-	names := []string{}
+	tests := []string{}
+	var fuzzTests, examples []string
 	for _, file := range concat(pkg.TestGoFiles, pkg.XTestGoFiles) {
-		tree, err := parser.ParseFile(token.NewFileSet(), filepath.Join(pkg.Dir, file), nil, parser.SkipObjectResolution)
+		tree, err := parser.ParseFile(token.NewFileSet(), filepath.Join(pkg.Dir, file), nil, parser.ParseComments)
 		if err != nil {
 			continue
 		}
 		for _, decl := range tree.Decls {
-			if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv == nil && fn.Name.Name != "TestMain" {
-				rest, isTest := strings.CutPrefix(fn.Name.Name, "Test")
-				if first, _ := utf8.DecodeRuneInString(rest); isTest && !unicode.IsLower(first) {
-					names = append(names, fn.Name.Name)
-				}
+			switch fn, ok := decl.(*ast.FuncDecl); {
+			case !ok || fn.Recv != nil || fn.Name.Name == "TestMain":
+			case startsWithWord(fn.Name.Name, "Test"):
+				tests = append(tests, fn.Name.Name)
+			case startsWithWord(fn.Name.Name, "Fuzz"):
+				fuzzTests = append(fuzzTests, fn.Name.Name)
+			}
+		}
+		for _, example := range doc.Examples(tree) {
+			if example.Output != "" || example.EmptyOutput {
+				examples = append(examples, "Example"+example.Name)
 			}
 		}
 	}
-	return names
+	return append(append(tests, fuzzTests...), examples...)
+}
+
+func startsWithWord(name, word string) bool {
+	rest, ok := strings.CutPrefix(name, word)
+	first, _ := utf8.DecodeRuneInString(rest)
+	return ok && !unicode.IsLower(first)
 }

@@ -48,6 +48,7 @@ func (p *project) patchGo(replace map[string]string) error {
 	}
 	if goroot != p.env.GOROOT || !p.isGoDownloaded() {
 		hookFailures(goroot, files)
+		hookExamples(goroot, files)
 		hookSubtests(goroot, files)
 		hookExit(goroot, minor, files)
 	}

@@ -56,6 +56,13 @@ func (t *objectTable[S]) find(address unsafe.Pointer) (o *object[S], isNew bool)
 	return o, true
 }
 
+// forget makes the next use of an address the first.
+func (t *objectTable[S]) forget(address unsafe.Pointer) {
+	key := addressKey(address)
+	t.del(key)
+	t.recent[spread(key)%uint64(len(t.recent))].object = nil
+}
+
 // declare is find, and records the event k at the first use.
 func (t *objectTable[S]) declare(g *G, site *Site, k *kind, address unsafe.Pointer) *object[S] {
 	o, isNew := t.find(address)

@@ -68,8 +68,7 @@ func Test(site *Site, position int, t TB) *TestTask {
 	t.Cleanup(task.cleanUp)
 
 	if isSimulated && !strings.Contains(name, "/") {
-		simulatedTestStart = nanotime()
-		beginSimulatedTest(hashString(name)+uint64(runsOfTest.get(hashString(name))), position)
+		reseedForTest(name, position)
 		nameSimulatedTest(t)
 	}
 
@@ -79,17 +78,7 @@ func Test(site *Site, position int, t TB) *TestTask {
 	g := newTask(&Site{Src: site.Src, Name: name}, task.parent)
 	task.g, task.topLevel = g, g.test == nil
 	if task.topLevel {
-		id, run := name, runsOfTest.get(hashString(name))+1
-		runsOfTest.put(hashString(name), run)
-		if run > 1 {
-			id += "#" + strconv.Itoa(run)
-		}
-		g.Scope = NewScope(id, nil, nil, 0)
-		g.test = &TestRun{name: name, site: site, scope: g.Scope, task: g}
-		testScopes[simulatedTest()] = g.Scope
-		if isSimulated && plan != nil && !strings.Contains(name, "/") {
-			plan.choosePhase(g.Scope)
-		}
+		g.enterTest(site, name)
 	}
 	if parent := task.parent; parent != nil {
 		// The parent is blocked in package testing, and cannot record this itself.
@@ -105,9 +94,33 @@ func Test(site *Site, position int, t TB) *TestTask {
 	return task
 }
 
+func reseedForTest(name string, position int) {
+	simulatedTestStart = nanotime()
+	beginSimulatedTest(hashString(name)+uint64(runsOfTest.get(hashString(name))), position)
+}
+
+// enterTest makes g the task of a new run of a top-level test. It is called with the recorder's lock.
+func (g *G) enterTest(site *Site, name string) {
+	id, run := name, runsOfTest.get(hashString(name))+1
+	runsOfTest.put(hashString(name), run)
+	if run > 1 {
+		id += "#" + strconv.Itoa(run)
+	}
+	g.Scope = NewScope(id, nil, nil, 0)
+	g.test = &TestRun{name: name, site: site, scope: g.Scope, task: g}
+	testScopes[simulatedTest()] = g.Scope
+	if isSimulated && plan != nil && !strings.Contains(name, "/") {
+		plan.choosePhase(g.Scope)
+	}
+}
+
 func onTestGoroutine() bool {
 	stack := callStack()
-	return len(stack) >= 2 && stack[len(stack)-2].Function == "testing.tRunner"
+	if len(stack) < 2 {
+		return false
+	}
+	entry := stack[len(stack)-2].Function
+	return entry == "testing.tRunner" || entry == "testing.fRunner"
 }
 
 // Return is deferred by the test function.

@@ -14,6 +14,7 @@ use super::{Exit, Failure, output};
 use crate::engine::comparison::Comparison;
 use crate::engine::saved::Saved;
 use crate::explore::schedule::Date;
+use crate::explore::tuning::confirm as tuning;
 use crate::runner::cache;
 
 const HELP: &str = "\
@@ -47,9 +48,10 @@ pub(super) struct Args {
     /// Compare the working tree, as the old version, with a copy that has this patch; `-` is standard input
     #[arg(long, value_name = "FILE", conflicts_with = "against")]
     patch: Option<PathBuf>,
-    /// Search for at most about this long, not counting the builds
-    #[arg(long = "for", value_name = "TIME", default_value = "1min", value_parser = args::duration)]
-    budget: Duration,
+    /// Search for at most about this long, not counting the builds [default: 1min, and up to 10min until
+    /// there is an answer]
+    #[arg(long = "for", value_name = "TIME", value_parser = args::duration)]
+    budget: Option<Duration>,
     /// Also end each step of the comparison after N runs
     #[arg(short = 'n', value_name = "N", value_parser = args::count)]
     runs: Option<usize>,
@@ -111,7 +113,8 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     };
     let directory = cache::run_directory(args.output.as_deref())?;
     let comparison = Comparison {
-        time: args.budget,
+        time: args.budget.unwrap_or(tuning::TIME),
+        overtime: if args.budget.is_none() { tuning::OVERTIME } else { Duration::ZERO },
         workers: args.jobs.unwrap_or_else(args::cores),
         most_runs: args.runs.unwrap_or(usize::MAX),
         seed: args::launch::seed_or_new(args.seed),

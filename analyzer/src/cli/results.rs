@@ -19,12 +19,14 @@ use super::args::launch::When;
 use crate::cli::{Exit, Failure, output};
 use crate::engine::campaign::Done;
 use crate::engine::{self, schedules};
+use crate::parallel::lock;
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::launcher::Launcher;
 use crate::runner::launcher::detailed::Detailed;
 use crate::runner::outcome::{Outcome, Test};
 use crate::runner::place::Place;
 use crate::runner::replay::Replay;
+use crate::runner::session::Session;
 use crate::runner::supervisor::End;
 use crate::runner::target::Run;
 
@@ -32,9 +34,18 @@ use crate::runner::target::Run;
 struct Line {
     name: String,
     verdict: Verdict,
+    /// Whether it has passed only in real time.
+    is_undecided: bool,
     notes: Vec<String>,
     count: usize,
     durations_ns: Vec<u64>,
+}
+
+impl Line {
+    /// Returns its label, and the word for its result.
+    fn words(&self) -> (&'static str, &'static str) {
+        if self.is_undecided { ("?", "undecided") } else { self.verdict.words() }
+    }
 }
 
 pub(crate) struct Results {
@@ -52,8 +63,9 @@ impl Results {
         mut outcome: Outcome,
         tail: Tail,
         (replays, detailed): (Vec<Replay>, Option<Detailed>),
-        options: &Options,
+        session: &Session,
     ) -> Result<Results, Failure> {
+        let options = session.checks();
         if let Some(error) = &outcome.unreadable {
             return Err(Failure::Input(error.to_string()));
         }
@@ -62,7 +74,15 @@ impl Results {
             let (verdict, notes) = result_of(test, &outcome, options);
             let place = *places.entry((test.findings.0, &test.name, verdict, notes.clone())).or_insert(lines.len());
             if place == lines.len() {
-                lines.push(Line { name: test.name.clone(), verdict, notes, count: 0, durations_ns: Vec::new() });
+                let is_undecided = verdict == Verdict::Passed && lock(&session.undecided).contains(&test.name);
+                lines.push(Line {
+                    name: test.name.clone(),
+                    verdict,
+                    is_undecided,
+                    notes,
+                    count: 0,
+                    durations_ns: Vec::new(),
+                });
             }
             lines[place].count += 1;
             lines[place].durations_ns.extend(test.duration_ns);
@@ -90,8 +110,7 @@ impl Results {
             outcome.reports.iter_mut().for_each(|report| flaky.explain(report));
         }
         let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
-        let options = launcher.session().checks();
-        Ok((Results::new(outcome, Tail::read(&folder), (replays, detailed), options)?, verdict))
+        Ok((Results::new(outcome, Tail::read(&folder), (replays, detailed), launcher.session())?, verdict))
     }
 
     /// Why the run has no verdict, if so.
@@ -102,6 +121,9 @@ impl Results {
             _ if self.has_failure => None,
             _ if self.outcome.is_untraced() => Some("no test was recorded, so nothing was checked"),
             End::Status(0) if !self.outcome.unrecorded.is_empty() => Some("the check is incomplete"),
+            End::Status(0) if self.lines.iter().any(|line| line.is_undecided) => {
+                Some("a test that fails only in simulation may have a rare bug, or depend on a real machine")
+            }
             End::Status(0) if !self.outcome.left_out.is_empty() => Some("no errors found, but not all tests ran"),
             _ => None,
         }
@@ -127,6 +149,11 @@ impl Results {
         is_checked && !self.has_failure && !self.is_irreproducible()
     }
 
+    /// Whether each test has passed by its own assertions.
+    pub(crate) fn assertions_passed(&self) -> bool {
+        self.outcome.end == End::Status(0) && self.outcome.tests.iter().all(|test| test.verdict == Verdict::Passed)
+    }
+
     pub(crate) fn need_attention(&self) -> bool {
         self.exit() != Exit::Clean
             || self.detailed.is_some()
@@ -142,7 +169,7 @@ impl Results {
         {
             kept.and_then(Tail::of_crash).as_ref().unwrap_or(&self.tail).write(out)?;
         }
-        for Line { name, verdict, notes, count, durations_ns } in &self.lines {
+        for line @ Line { name, notes, count, durations_ns, .. } in &self.lines {
             let mut range = Vec::from_iter(
                 [durations_ns.iter().min(), durations_ns.iter().max()]
                     .into_iter()
@@ -154,7 +181,7 @@ impl Results {
                 [(*count > 1).then(|| format!("{count} times")), (!range.is_empty()).then(|| range.join(" to "))];
             let notes: Vec<_> = figures.into_iter().flatten().chain(notes.iter().cloned()).collect();
             let notes = if notes.is_empty() { String::new() } else { format!(" ({})", notes.join(", ")) };
-            writeln!(out, "{:<4}  {}{notes}", verdict.words().0, Escaped(clip(name, 200)))?;
+            writeln!(out, "{:<4}  {}{notes}", line.words().0, Escaped(clip(name, 200)))?;
         }
         let stories = self.stories();
         self.write_findings(out, &stories)?;
@@ -246,10 +273,9 @@ impl Results {
     }
 
     fn summary(&self) -> String {
-        let mut counts: BTreeMap<Verdict, usize> = BTreeMap::new();
-        self.lines.iter().for_each(|line| *counts.entry(line.verdict).or_default() += line.count);
-        let mut counts: Vec<_> =
-            counts.iter().map(|(verdict, count)| format!("{count} {}", verdict.words().1)).collect();
+        let mut counts: BTreeMap<_, usize> = BTreeMap::new();
+        self.lines.iter().for_each(|line| *counts.entry((line.verdict, line.words().1)).or_default() += line.count);
+        let mut counts: Vec<_> = counts.iter().map(|((_, word), count)| format!("{count} {word}")).collect();
         let unrecorded: usize = self.outcome.unrecorded.iter().map(|it| it.tests.len()).sum();
         counts.extend((unrecorded > 0).then(|| format!("{unrecorded} not recorded")));
         let left_out: usize = self.outcome.left_out.iter().map(|it| it.tests.len()).sum();

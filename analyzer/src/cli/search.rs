@@ -1,5 +1,6 @@
 //! `peerscope search`: searches each test of a suite for failures, for a given time.
 
+mod causes;
 mod formats;
 mod json;
 mod known;
@@ -47,7 +48,7 @@ Examples:
 Exit status:
   0    no test failed, apart from known failures
   1    a test is flaky, or fails in every run
-  2    a test never finished a run; invalid arguments; or the tests cannot be built
+  2    a test never finished a run, or passes only in real time; invalid arguments; or the tests cannot be built
   130  interrupted before any test failed";
 
 /// The default of `peerscope test`, so that a replay needs no option for it.
@@ -132,6 +133,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let (seed, directory) = (launch::seed_or_new(args.seed), cache::run_directory(args.output.as_deref())?);
     let comparison = Comparison {
         time: args.time,
+        overtime: Duration::ZERO,
         workers: args.jobs.unwrap_or_else(args::cores),
         most_runs: args.runs.unwrap_or(usize::MAX),
         seed,

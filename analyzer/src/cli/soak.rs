@@ -19,6 +19,7 @@ use super::args::selection::Selection;
 use super::args::{self, Format};
 use super::{Exit, Failure, output, progress};
 use crate::engine::Provoker;
+use crate::engine::judge::Policy;
 use crate::explore::schedule::Date;
 use crate::runner::launcher::Launcher;
 use crate::runner::session::Options;
@@ -171,7 +172,7 @@ fn execute(args: Args) -> Result<Summary, Failure> {
         runs,
         budget,
         provoker: args.provoke.then(|| {
-            Provoker::new(launcher.session(), means, strategy, args.search.faults)
+            Provoker::new(launcher.session(), Policy::Lenient, means, strategy, args.search.faults)
                 .limited(runs.unwrap_or(usize::MAX))
                 .into()
         }),

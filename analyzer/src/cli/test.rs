@@ -21,7 +21,7 @@ use super::args::ReportFormat;
 use super::args::selection::Selection;
 use super::results::Results;
 use super::{Exit, Failure, args, output, progress};
-use crate::engine::blame::rerun;
+use crate::engine::rerun;
 use crate::engine::{causes, saved, schedules};
 use crate::runner::captured::Tail;
 use crate::runner::launcher::Launcher;
@@ -53,7 +53,7 @@ Examples:
 Exit status:
   0    the command passed, with no errors or denied findings
   1    the command failed or hung, or there are errors or denied findings
-  2    invalid arguments, the tests could not be built, started or simulated, or a test was not recorded
+  2    invalid arguments, the tests could not be built, started or simulated, or a test was not recorded or is undecided
   130  interrupted before any error, also during a search";
 
 /// Run Go or Rust tests with tracing enabled, and check each test
@@ -104,6 +104,9 @@ pub(super) struct Args {
     /// Save a simulated failure in peerscope-failures/, so that later runs try it first
     #[arg(long)]
     save: bool,
+    /// Count a saved failure if a pause shorter than this brings it back, or the pause with which it was saved
+    #[arg(long, value_name = "TIME", default_value = args::launch::DEFAULT_PAUSE, value_parser = args::launch::pause)]
+    pause: Duration,
     /// Select the output format
     #[arg(long, value_enum, default_value_t)]
     pub(super) format: ReportFormat,
@@ -172,7 +175,14 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let mut printed = Printed::default();
     if args.provoke || !saved.is_empty() {
         let budget = args.provoke.then_some(args.budget);
-        match provoked::search(&launcher, (args.search, args.jobs), (&directory, seed), (&saved, budget), &wanted)? {
+        match provoked::search(
+            &launcher,
+            (args.search, args.jobs),
+            (&directory, seed),
+            (&saved, args.pause),
+            budget,
+            &wanted,
+        )? {
             ControlFlow::Break(exit) => return Ok(exit),
             ControlFlow::Continue(earlier) => printed = earlier,
         }
@@ -231,7 +241,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     if let Some((path, schedule)) = schedule.as_ref().filter(|_| is_repeated) {
         provoked::write_cause(&mut printed.before, (path, schedule), &mut outcome.reports)?;
     }
-    let results = Results::new(outcome, Tail::read(&directory), (replays, detailed), launcher.session().checks())?;
+    let results = Results::new(outcome, Tail::read(&directory), (replays, detailed), launcher.session())?;
     let keep = wanted.keep || results.need_attention() || printed.has_files;
     if !keep {
         // A later run removes what is left.

@@ -6,7 +6,8 @@ use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
 
-use super::blame::{Judge, rerun};
+use super::judge::run::Judge;
+use super::rerun;
 use super::schedules;
 use super::trial::{Setup, Trial};
 use crate::explore::fairness::Baseline;
@@ -74,7 +75,9 @@ impl Attempts<'_> {
     pub(super) fn execute_in(&self, folder: &Path, setup: &Setup, plan: &[Injection]) -> Result<Trial, Error> {
         let place = Place::new(Some(folder), Path::new("")).map_err(Error::Other)?;
         let execute = |run: &Run<'_>| {
-            rerun::until_fair_to(self.judge, self.target, (&place, run), || self.target.run(&place, run))
+            rerun::until_fair_to(&|cause| self.judge.knows_as_flaky(cause), self.target, (&place, run), || {
+                self.target.run(&place, run)
+            })
         };
         let outcome = self.with_plan(setup, plan, execute)?;
         let mut trial = Trial::new(setup.clone(), place, outcome, plan.to_vec());

@@ -5,8 +5,8 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
-use super::blame::rerun;
 use super::provoker::{Executed, Provoker};
+use super::rerun;
 use super::verdict::Verdict;
 use super::{causes, saved, schedules};
 use crate::explore::plan::Injection;

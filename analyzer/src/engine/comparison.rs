@@ -16,8 +16,10 @@ use std::{fs, mem, slice};
 
 use self::holds::Holds;
 use super::campaign::Done;
+use super::judge::Policy;
+use super::judge::test::TestResult;
 use super::provoker::Provoker;
-use super::saved::Saved;
+use super::saved::{self, Saved};
 use super::series::{Others, Series, Tally, Try};
 use super::suite::{self, Suite};
 use super::{causes, retry, schedules};
@@ -44,6 +46,8 @@ pub(crate) use self::known::Known;
 #[derive(Clone)]
 pub(crate) struct Comparison {
     pub(crate) time: Duration,
+    /// How much longer it may go on while it has no answer.
+    pub(crate) overtime: Duration,
     pub(crate) workers: usize,
     /// The limit of each step.
     pub(crate) most_runs: usize,
@@ -62,6 +66,8 @@ pub(crate) struct Evidence {
     pub(crate) doubt: Option<String>,
     /// The old version's other failures, which the change is not about.
     before: Vec<Schedule>,
+    /// The failures that the user has saved, or found in a search.
+    saved: Vec<Saved>,
     /// Whether the program is the same in both versions.
     pub(crate) has_same_program: bool,
     /// Whether the old program has passed with the new tests.
@@ -95,12 +101,23 @@ fn share(target: &dyn Target, end: Duration, share: f64) -> Duration {
 impl Comparison {
     /// A comparison with this share of the time, and a directory below this one.
     pub(crate) fn part(&self, name: &str, share: f64) -> Comparison {
-        Comparison { time: self.time.mul_f64(share), directory: self.directory.join(name), ..self.clone() }
+        Comparison {
+            time: self.time.mul_f64(share),
+            overtime: Duration::ZERO,
+            directory: self.directory.join(name),
+            ..self.clone()
+        }
     }
 
     fn provoker(&self, target: &dyn Target, aims: &[Aim]) -> Provoker {
-        let provoker = Provoker::new(target.session(), Means::Both, Strategy::Steered, self.faults.clone());
-        let provoker = provoker.shrinking_for(self.time.mul_f64(tuning::SHRINK_SHARE)).explaining(self.pause);
+        let provoker = Provoker::new(
+            target.session(),
+            Policy::Survive(self.pause),
+            Means::Both,
+            Strategy::Steered,
+            self.faults.clone(),
+        );
+        let provoker = provoker.shrinking_for(self.time.mul_f64(tuning::SHRINK_SHARE));
         provoker.expecting(aims)
     }
 
@@ -136,7 +153,11 @@ impl Comparison {
         };
         let suite = Suite::new(target, tests, &[], options);
         suite.search(&|_| {})?;
-        let runs = suite.state().tests.iter().map(|test| test.runs).sum();
+        let runs = suite.state().tests.iter().map(|test| test.runs()).sum();
+        for test in suite.state().tests.iter().filter(|test| test.result() == TestResult::Undecided) {
+            let reason = test.verdict().blame.map_or("", |blame| blame.reason());
+            target.session().options.observer.note(&format!("{} is undecided: {reason}", test.id));
+        }
         Ok((suite.take_failures(), runs))
     }
 
@@ -148,6 +169,7 @@ impl Comparison {
             self.search((old, old.tests()?), ("survey", self.seed), share(old, end, tuning::SURVEY_SHARE), survey)?;
         if failures.is_empty() && self.most_runs as u64 > tuning::SURVEY_RUNS {
             let (seed, until) = (self.seed.wrapping_add(tuning::SURVEY_RUNS), share(old, end, tuning::FIND_SHARE));
+            let until = until + self.overtime.mul_f64(tuning::FIND_OVERTIME);
             let (found, more) =
                 self.search((old, old.tests()?), ("search", seed), until, (tuning::MOST_TO_FIND, true))?;
             (failures, runs) = (found, runs + more);
@@ -194,10 +216,14 @@ impl Comparison {
 
     /// Finds and measures the failures of the old version, which `change` turns into the new one.
     pub(crate) fn examine_old(&self, old: &dyn Target, saved: &[Saved], change: &Change) -> Result<Evidence, Error> {
-        let (series, session, begin) = (self.series(old, "old", self.provoker(old, &[])), old.session(), old.now());
+        let session = old.session();
+        let begin = old.now();
+        let provoker = self.provoker(old, &[]).knowing(saved::aims(saved, session)).assuming_flaky();
+        let series = self.series(old, "old", provoker);
         let (mut evidence, end, observer) = (Evidence::default(), begin + self.time, session.options.observer);
-        series.provoker.judge.assume_passing();
+        evidence.saved = saved.to_vec();
         self.retry(&series, saved, change, &mut evidence)?;
+        let asked = series.failures().len();
         let mut runs = 0;
         if series.failures().is_empty() {
             let found;
@@ -224,11 +250,22 @@ impl Comparison {
             else {
                 break;
             };
-            let is_enough = |_, Tally { any, .. }: &Tally| {
-                any.runs >= tuning::MEASURED_RUNS && any.failed >= tuning::MEASURED_FAILURES
-                    || any.runs >= tuning::MOST_TO_MEASURE
+            known.is_asked = asked == 0 || index < asked;
+            let usual_end =
+                share(old, end, if index == 0 { tuning::MEASURE_SHARE } else { tuning::MEASURE_OTHER_SHARE });
+            let is_frequent = |tally: &Tally| tally.same.failed >= tuning::ENOUGH_FAILURES;
+            let is_enough = |_, tally: &Tally| {
+                let is_measured =
+                    tally.any.runs >= tuning::MEASURED_RUNS && tally.any.failed >= tuning::MEASURED_FAILURES;
+                is_frequent(tally) && (is_measured || old.now() > usual_end)
+                    || tally.any.runs >= tuning::MOST_TO_MEASURE
             };
-            let until = share(old, end, if index == 0 { tuning::MEASURE_SHARE } else { tuning::MEASURE_OTHER_SHARE });
+            let mut until = usual_end;
+            if known.is_asked && !evidence.known.iter().any(|known| is_frequent(&known.old)) {
+                // Half is left for the next failure, in case this one is too rare.
+                let part = if index + 1 < remembered { 0.5 } else { 1.0 };
+                until = until.max(share(old, begin + self.overtime.mul_f64(tuning::MEASURE_OVERTIME), part));
+            }
             let aims = [self.aim(&known, session, &change.reversed())];
             known.old = observer
                 .phase("measuring the old version", || series.direct(until, (&aims, &[]), &is_enough))?
@@ -247,8 +284,10 @@ impl Comparison {
         }
         if evidence.known.is_empty() {
             let advice = self.advice();
-            evidence.doubt =
-                Some(format!("the old version did not fail in {runs} runs; select the test that fails, or {advice}"));
+            evidence.doubt = Some(match runs {
+                0 => format!("the search of the old version finished no run; {advice}"),
+                _ => format!("the old version did not fail in {runs} runs; select the test that fails, or {advice}"),
+            });
             evidence.others = mem::take(&mut *series.others());
         }
         let as_delay = |(at, ns): (&String, &u64)| Rule { at: Some(at.clone()), duration_ns: *ns, ..Rule::default() };
@@ -261,7 +300,7 @@ impl Comparison {
     /// There is no result if the test does not get there, or if it waits for the task.
     fn hold(&self, target: &dyn Target, aim: &Aim) -> Result<Option<(String, bool)>, Error> {
         let Some((at, plan)) = aim.holding() else { return Ok(None) };
-        let provoker = Provoker::new(target.session(), Means::Both, Strategy::Steered, Vec::new());
+        let provoker = Provoker::new(target.session(), Policy::Lenient, Means::Both, Strategy::Steered, Vec::new());
         let each = self.time.mul_f64(tuning::RECHECK_SHARE);
         let series = self.series(target, "held", provoker.shrinking_for(Duration::ZERO));
         let series = series.allowing(Allowance { each, until: Duration::MAX });
@@ -274,8 +313,7 @@ impl Comparison {
 
     /// Adds the failure of `aim` to `series` if a long pause brings it back. A run of its test has `taken` so long.
     fn try_holds(&self, series: &Series<'_>, aim: &Aim, taken: Duration, until: Duration) -> Result<(), Error> {
-        let provoker = self.provoker(series.target, slice::from_ref(aim)).ignoring_others();
-        provoker.judge.assume_passing();
+        let provoker = self.provoker(series.target, slice::from_ref(aim)).ignoring_others().assuming_flaky();
         let least = self.time.mul_f64(tuning::ONE_HOLD_SHARE).min(tuning::MAX_HOLD_SHARE);
         let each = (taken * tuning::HOLD_GROWTH).max(least);
         let held = self.series(series.target, "holds", provoker).allowing(Allowance { each, until: Duration::MAX });
@@ -304,13 +342,17 @@ impl Comparison {
         change: &Change,
         evidence: &mut Evidence,
     ) -> Result<Vec<(Done, bool)>, Error> {
-        let (session, end) = (new.session(), new.now() + self.time.saturating_sub(evidence.spent));
+        let session = new.session();
+        // Overtime makes up for what the old version has taken from the usual share of the new one.
+        let least = (self.time / 3).min(self.overtime);
+        let mut end = new.now() + self.time.saturating_sub(evidence.spent).max(least);
+        let last = new.now() + (self.time + self.overtime).saturating_sub(evidence.spent);
         let (known, observer) = (&mut evidence.known, session.options.observer);
         let sources = schedules::sources(session.source_root());
         let with_waits = |aim| evidence.waits.iter().fold(aim, |aim: Aim, waits| aim.after_waits(waits, &sources));
         let aims = Vec::from_iter(known.iter().map(|known| with_waits(self.aim(known, session, change))));
-        let series = self.series(new, "new", self.provoker(new, &aims));
-        series.provoker.judge.assume_passing();
+        let provoker = self.provoker(new, &aims).knowing(saved::aims(&evidence.saved, session)).assuming_flaky();
+        let series = self.series(new, "new", provoker);
         let mut missing = aims.iter().filter_map(Aim::test).find(|test| new.presence(test) != Presence::Selected);
         for aim in aims.iter().filter(|_| missing.is_none()).collect::<Vec<_>>() {
             let done = series.run(Try::Exact(aim))?;
@@ -324,19 +366,23 @@ impl Comparison {
             let has_failed = || !series.failures().is_empty();
             let needs_holds = known.first().is_some_and(Known::is_race) && !change.has_same_program();
             let usual = if needs_holds { tuning::TRY_BEFORE_HOLDS_SHARE } else { tuning::TRY_SHARE };
-            let (usual_end, until) = (share(new, end, usual), share(new, end, tuning::TRY_LONGER_SHARE));
-            let is_enough = |index: usize, tally: &Tally| match has_failed() {
-                false if new.now() > usual_end => old[index].any.is_gone_in(tally.any),
-                false => tally.any.runs >= old[index].any.runs_to_confirm(),
-                true => {
-                    series.has_shown(&aims[index])
-                        || tally.any.runs >= 2 * old[index].any.runs.max(tuning::MEASURED_RUNS)
-                }
+            let (usual_end, until) = (share(new, end, usual), share(new, last, tuning::TRY_LONGER_SHARE));
+            // After the usual time, only the failure that is the quickest to decide gets more runs.
+            let asked = (0..known.len()).rev().filter(|index| known[*index].is_asked && old[*index].same.failed > 0);
+            let main = asked.max_by_key(|index| old[*index].same.failed.min(tuning::ENOUGH_FAILURES));
+            let is_enough = |index: usize, tally: &Tally| {
+                let has_answer =
+                    Some(index) != main || old[index].gone_in(tally).is_some() || series.has_shown(&aims[0]);
+                let has_many = has_failed() && tally.any.runs >= 2 * old[index].any.runs.max(tuning::MEASURED_RUNS);
+                series.has_shown(&aims[index])
+                    || tally.any.runs >= old[index].same.runs_to_confirm()
+                    || has_answer && (has_many || new.now() > usual_end)
             };
             let begin = new.now();
             let tallies =
                 observer.phase("trying the new version", || series.direct(until, (&aims, &old), &is_enough))?;
             known.iter_mut().zip(tallies).for_each(|(known, tally)| known.new = tally);
+            end = end.max(new.now() + least / 2);
             let taken = ((new.now() - begin) * self.workers as u32).div_f64(series.begun().max(1) as f64);
             if let Some(aim) = aims.first().filter(|_| needs_holds && !has_failed()) {
                 let until = share(new, end, tuning::HOLD_SHARE);

@@ -35,8 +35,10 @@ fn reseeded(setup: &Setup, number: u64) -> Setup {
 impl Attempts<'_> {
     /// Reduces `best` to its deciding choice. Returns that, if a twin without it has passed.
     pub(super) fn explain(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
-        if best.fired.is_empty() && !(self.judge.has_passed() && self.move_to_passing_setup(best)?) {
+        if best.fired.is_empty() && !self.judge.has_passed() {
             return Ok(None);
+        } else if best.fired.is_empty() && !self.move_to_passing_setup(best)? {
+            return self.explain_by_passing_order(best);
         }
         let mut near_miss = None;
         if best.delays() > 0 && best.fired.len() <= MAX_DECIDING {
@@ -62,7 +64,7 @@ impl Attempts<'_> {
         let setup = best.setup.clone();
         // One that does not count has had its control, which is its twin.
         if best.counts() {
-            let Some(twin) = self.keep_twin(&setup)? else { return Ok(None) };
+            let Some(twin) = self.keep_twin(&setup, &[])? else { return Ok(None) };
             self.baseline = twin.baseline();
             self.assess(best);
         }
@@ -116,7 +118,7 @@ impl Attempts<'_> {
         let recurs = recurs && (self.run.seed.is_some() || self.always(best, &setup, &plan, Probe::FailsAlike)?);
         self.shrink(best)?;
         self.reduce_base(best)?;
-        let has_twin = recurs && self.keep_twin(&alone(best))?.is_some();
+        let has_twin = recurs && self.keep_twin(&alone(best), &[])?.is_some();
         Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once)))
     }
 
@@ -174,16 +176,64 @@ impl Attempts<'_> {
         Ok(false)
     }
 
-    /// Looks for a seed that passes by itself, and fails with preemptions.
+    /// Looks for a seed that passes by itself, and fails with preemptions. A calm one stands in for each that fails.
     fn blame_order(&self, best: &mut Trial, setup: &Setup, tries: u64) -> Result<bool, Error> {
-        for setup in (1..=tries).map(|number| reseeded(setup, number)) {
-            if self.probe(best, &setup, &[])? == Probe::Passes
-                && self.adopt(best, &setup, &order::sample())? == Some(true)
-            {
-                return Ok(true);
+        let mut has_passed = false;
+        for number in 1..=tries {
+            let usual = reseeded(setup, number);
+            let calm = Setup { seed: order::calm_seed(usual.seed), ..usual.clone() };
+            for setup in [usual, calm] {
+                if self.probe(best, &setup, &[])? == Probe::Passes {
+                    has_passed = true;
+                    if self.adopt(best, &setup, &order::sample())? == Some(true) {
+                        return Ok(true);
+                    }
+                    break;
+                }
+            }
+            if !has_passed && number > tuning::OTHER_SEEDS {
+                break;
             }
         }
         Ok(false)
+    }
+
+    /// Explains a test that fails unless it is preempted. The twin is then the run with the preemptions.
+    fn explain_by_passing_order(&self, best: &mut Trial) -> Result<Option<Cause>, Error> {
+        if !self.always(best, &best.setup.clone(), &[], Probe::FailsAlike)? {
+            return Ok(None);
+        }
+        let Some((setup, plan)) = self.find_passing_order(best)? else { return Ok(None) };
+        let passes = |plan: &[Injection]| {
+            if self.is_spent(best) { Ok(None) } else { Ok(Some(self.probe(best, &setup, plan)? == Probe::Passes)) }
+        };
+        let plan = minimize(plan, passes)?;
+        if plan.len() > MAX_DECIDING
+            || !self.always(best, &setup, &plan, Probe::Passes)?
+            || !self.replace(best, (&setup, &[]), fails_alike)?
+        {
+            return Ok(None);
+        }
+        let Some(twin) = self.keep_twin(&setup, &plan)? else { return Ok(None) };
+        let [trace] = &twin.outcome.traces[..] else { return Ok(None) };
+        let sources = schedules::sources(self.target.session().source_root());
+        Ok(Deciding { trace, fired: &twin.fired, limit: None, needs_clock: false, sources: &sources }.cause_of_pass())
+    }
+
+    /// Returns a setup that passes with preemptions, and those preemptions.
+    fn find_passing_order(&self, best: &mut Trial) -> Result<Option<(Setup, Vec<Injection>)>, Error> {
+        let mut found = None;
+        for number in 1..=tuning::TRIES {
+            if found.is_some() || self.is_spent(best) {
+                break;
+            }
+            let setup = reseeded(&best.setup, number);
+            self.replace(best, (&setup, &order::sample()), |trial, _| {
+                found = trial.has_passed().then(|| (setup.clone(), trial.by_arrival()));
+                false
+            })?;
+        }
+        Ok(found)
     }
 
     /// Shortens the delays and pauses as far as the failure allows. If it needs no time at all, preemptions replace them.
@@ -205,7 +255,7 @@ impl Attempts<'_> {
                 .for_each(|it| it.rule.duration_ns = scale(it.rule.duration_ns).max(1));
             plan
         };
-        let (limit, mut passes, mut fails) = (self.judge.pause_ns.unwrap_or(0), 0, whole);
+        let (limit, mut passes, mut fails) = (self.judge.policy.pause_ns(), 0, whole);
         let mut passing = None;
         while !self.is_spent(best) {
             let precision = if best.counts() { tuning::PRECISION } else { tuning::PRECISION_IN_DOUBT };
@@ -270,12 +320,17 @@ impl Attempts<'_> {
         Ok(())
     }
 
-    /// Runs `setup` without injections. If it passes, its traces and its schedule stay beside those of the failure.
-    fn keep_twin(&self, setup: &Setup) -> Result<Option<Trial>, Error> {
+    /// Runs `setup` with `plan`. If it passes, its traces and its schedule stay beside those of the failure.
+    fn keep_twin(&self, setup: &Setup, plan: &[Injection]) -> Result<Option<Trial>, Error> {
         let folder = self.folder.join(PASSING);
-        match self.execute_in(&folder, setup, &[]) {
+        match self.execute_in(&folder, setup, plan) {
             Ok(twin) if twin.has_passed() => {
-                schedules::save(&folder, (setup.seed, self.run), &twin.used_base(), self.target.session())?;
+                schedules::save(
+                    &folder,
+                    (setup.seed, self.run),
+                    &[plan, &twin.used_base()].concat(),
+                    self.target.session(),
+                )?;
                 Ok(Some(twin))
             }
             Ok(_) | Err(Error::Refused(_)) => fs::remove_dir_all(&folder).map(|()| None).map_err(Error::at(&folder)),

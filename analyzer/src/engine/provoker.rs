@@ -8,8 +8,9 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use super::attempts::{Attempts, Limits};
-use super::blame::Judge;
 use super::causes::Cause;
+use super::judge::Policy;
+use super::judge::run::Judge;
 use super::schedules::{self, SCHEDULE};
 use super::trial::{Failed, Setup, Trial};
 use super::verdict::{Provocation, Verdict};
@@ -28,7 +29,7 @@ use crate::runner::Error;
 use crate::runner::outcome::Outcome;
 use crate::runner::replay::Replay;
 use crate::runner::session::Session;
-use crate::runner::supervisor::{End, ns};
+use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Target};
 
 /// A schedule with more arrivals than this has one entry for each line instead.
@@ -77,17 +78,35 @@ pub(super) struct Executed {
 
 impl Provoker {
     /// `means` applies to a simulation. In real time there are only delays.
-    pub(crate) fn new(session: &Session, means: Means, strategy: Strategy, faults: Vec<Fault>) -> Provoker {
+    pub(crate) fn new(
+        session: &Session,
+        policy: Policy,
+        means: Means,
+        strategy: Strategy,
+        faults: Vec<Fault>,
+    ) -> Provoker {
         let means = if session.options.simulate { means } else { Means::Delays };
         let search = Mutex::new(Search::new(means, strategy).with_faults(faults));
         let limits = Limits { each: SHRINK_TIME, until: Duration::MAX };
-        let (examined, judge) = Default::default();
-        Provoker { search, examined, judge, limits, needs_schedule: false, is_screening: false }
+        Provoker {
+            search,
+            examined: Mutex::default(),
+            judge: Judge::new(policy),
+            limits,
+            needs_schedule: false,
+            is_screening: false,
+        }
     }
 
-    /// Also finds the deciding choice of each failure, and counts those that need a pause of less than this length.
-    pub(crate) fn explaining(mut self, pause: Duration) -> Provoker {
-        self.judge.pause_ns = Some(tuning::longest_pause_ns(ns(pause)));
+    /// Counts these saved failures, even if its own policy would not.
+    pub(crate) fn knowing(mut self, saved: Vec<Aim>) -> Provoker {
+        self.judge.saved = saved;
+        self
+    }
+
+    /// For tests whose failures have had their second opinions.
+    pub(crate) fn assuming_flaky(self) -> Provoker {
+        self.judge.assume_passing();
         self
     }
 
@@ -135,16 +154,10 @@ impl Provoker {
         self
     }
 
-    /// The length of the pauses at this position in a search. Once a test has a margin, most runs look for a shorter one.
-    pub(super) fn next_pause_ns(&self, position: u64) -> u64 {
-        let shorter = lock(&self.examined).values().filter_map(|it| it.shorter_ns).min();
-        let usual = self.judge.pause_ns.unwrap_or(0);
-        match shorter {
-            Some(ns) if !position.is_multiple_of(3) => ns,
-            // The plan at this position has nothing but pauses.
-            None if position % tuning::LONG_PAUSE_PERIOD == 18 => usual.saturating_mul(tuning::LONG_PAUSE_FACTOR),
-            _ => usual,
-        }
+    /// Returns the plan of the run at this position in the search of one test.
+    pub(super) fn plan(&self, position: u64, seed: u64) -> Vec<Injection> {
+        let shorter_ns = lock(&self.examined).values().filter_map(|it| it.shorter_ns).min();
+        self.search().plan_in_turns(position, seed, self.judge.policy.pause_ns(), shorter_ns)
     }
 
     /// Whether the failure of `trial` is to be shrunk now.
@@ -211,6 +224,7 @@ impl Provoker {
         // If the same choices can also pass, the experiments have shown nothing.
         let deciding = deciding.filter(|_| !replay.has_passed);
         deciding.iter().filter(|_| trial.counts()).try_for_each(|it| it.write(folder)).map_err(Error::at(folder))?;
+        let paused_ns = trial.paused_ns();
         let failure = match trial.failed {
             Some(Failed { cause, title, doubt: Some(doubt), .. }) => {
                 (note.excused, note.doubt, note.excused_cause) = (Some(title), Some(doubt.to_string()), Some(cause));
@@ -218,7 +232,7 @@ impl Provoker {
             }
             failed => failed.map(|failed| (failed.cause, failed.title)),
         };
-        let verdict = Verdict { failure, replay: Some(replay), provocation: note, deciding };
+        let verdict = Verdict { failure, replay: Some(replay), provocation: note, deciding, paused_ns };
         Ok(Executed { outcome: trial.outcome, verdict, took, setup: trial.setup })
     }
 
@@ -244,7 +258,7 @@ impl Provoker {
         if self.needs_schedule && is_unlocated && self.judge.has_passed() {
             attempts.move_to_passing_setup(trial)?;
         }
-        if self.judge.pause_ns.is_some() && attempts.run.seed.is_some() {
+        if self.judge.policy.measures_margins() && attempts.run.seed.is_some() {
             deciding = attempts.explain(trial)?;
             // A detector knows the fix for what it has proved, and a wider margin is not that.
             deciding.iter_mut().filter(|_| !kind.0.is_assertion()).for_each(|it| it.remedy.clear());
@@ -281,7 +295,7 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
         }
     }
     // The search of a suite can have many failures that do not count, and needs the time.
-    if !(verify && run.seed.is_some()) || !trial.counts() && attempts.judge.pause_ns.is_some() {
+    if !(verify && run.seed.is_some()) || !trial.counts() && attempts.judge.policy.measures_margins() {
         return Ok(Replay::new(target, &attempts.run_of(&setup), &trial.outcome, &options));
     }
     attempts

@@ -22,6 +22,7 @@ pub(crate) fn saved(series: &Series<'_>, saved: &Saved) -> Result<Option<String>
     let (Saved { name, schedule, origin }, session) = (saved, series.target.session());
     let sources = schedules::sources(session.source_root());
     let aim = Aim::new(schedule, &sources, &Change::default()).found_by(origin.as_ref(), &sources);
+    let aim = aim.pausing(series.provoker.judge.policy.pause_ns());
     let result = match aim.test().map(|test| (test, series.target.presence(test))) {
         Some((test, Presence::Absent)) => format!("no longer applies: there is no test {test}"),
         Some((_, Presence::LeftOut)) => return Ok(None),
@@ -32,6 +33,7 @@ pub(crate) fn saved(series: &Series<'_>, saved: &Saved) -> Result<Option<String>
             Some(tally) if tally.any.failed > 0 => "led to this failure".into(),
             Some(tally) if !session.is_interrupted() => match aim.not_reached(series.provoker.search().seen()) {
                 Some(function) => format!("no longer applies: the test does not run `{function}`"),
+                None if series.has_excused(&aim) => "now needs a longer delay than a test must survive".into(),
                 None => format!("did not happen in {} runs", tally.any.runs),
             },
             _ => return Ok(None),
@@ -51,9 +53,11 @@ fn run(series: &Series<'_>, aim: &Aim) -> Result<Option<Tally>, Error> {
         (exact.verdict.has_failed(), exact.outcome.traces.iter().map(|it| it.len()).sum::<usize>());
     series.add(exact);
     let is_enough = |_, tally: &Tally| {
-        has_failed || tally.any.failed > 0 || 1 + tally.any.runs >= MAX_RUNS || events + tally.events >= MAX_EVENTS
+        has_failed || tally.any.failed > 0 || tally.any.runs >= MAX_RUNS || events + tally.events >= MAX_EVENTS
     };
     let mut tally = series.direct(Duration::MAX, (slice::from_ref(aim), &[]), &is_enough)?.swap_remove(0);
-    tally.any.add(has_failed);
+    if has_failed {
+        tally.any.add(true);
+    }
     Ok(Some(tally))
 }

@@ -10,6 +10,8 @@ use std::path::{Component, Path, PathBuf};
 
 use super::causes::Cause;
 use super::schedules;
+use crate::explore::aim::Aim;
+use crate::explore::change::Change;
 use crate::explore::schedule::{self, Schedule};
 use crate::runner::cache;
 use crate::runner::outcome::Outcome;
@@ -39,6 +41,12 @@ impl Saved {
         let (name, schedule) = (format!("saved failure {}", path.display()), schedules::load(path)?);
         Ok(Saved { name, schedule, origin: origin.flatten() })
     }
+}
+
+/// Locates each of the `saved` failures in the current source.
+pub(crate) fn aims(saved: &[Saved], session: &Session) -> Vec<Aim> {
+    let sources = schedules::sources(session.source_root());
+    saved.iter().map(|it| Aim::new(&it.schedule, &sources, &Change::default())).collect()
 }
 
 /// Adds to the `schedule` of a run how it failed.

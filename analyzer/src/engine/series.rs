@@ -62,6 +62,16 @@ pub(crate) struct Tally {
     pub(crate) warnings: BTreeMap<(&'static str, Option<String>), FindingNote>,
 }
 
+impl Tally {
+    /// Returns the counts of these runs and of the `new` ones, if they are evidence that the failure is gone.
+    ///
+    /// One bug can show in several ways. If no new run has failed at all, each of those ways is evidence.
+    pub(crate) fn gone_in(&self, new: &Tally) -> Option<(Count, Count)> {
+        let counts = [(self.same, new.same), (self.any, new.any)];
+        counts.into_iter().find(|(old, new)| self.same.failed > 0 && old.is_gone_in(*new))
+    }
+}
+
 /// What the runs that were discarded have shown.
 #[derive(Default)]
 pub(crate) struct Others {
@@ -151,6 +161,13 @@ impl<'t> Series<'t> {
         self.failures().iter().any(|done| done.verdict.is(aim))
     }
 
+    /// The same for the runs whose failure does not count.
+    pub(super) fn has_excused(&self, aim: &Aim) -> bool {
+        let others = self.others();
+        let causes = others.excused.iter().filter_map(|(verdict, _)| verdict.provocation.excused_cause.as_ref());
+        causes.map(causes::Cause::finding).any(|(detector, src)| aim.is_same(detector, src))
+    }
+
     fn seed_of(&self, index: u64) -> u64 {
         self.first.seed.unwrap_or(0).wrapping_add(index)
     }
@@ -177,8 +194,8 @@ impl<'t> Series<'t> {
             Try::Around(aim, recipe) => {
                 let mut plan = self.provoker.search().plan_around(aim, recipe.unwrap_or(own), own);
                 // These also show which lines the test reaches.
-                let base = || [choices::all(own), vec![Injection::census()]].concat();
-                plan.extend(self.provoker.judge.pause_ns.map(|_| base()).unwrap_or_default());
+                plan.extend(choices::all(own));
+                plan.push(Injection::census());
                 (own, aim.test(), plan)
             }
         };

@@ -14,14 +14,15 @@ use std::{fs, mem};
 use peerscope_format::value::Value;
 
 use self::focus::{Focus, Relation};
-use self::test::{Role, Searched, Step, TestResult};
-use super::blame::inquiry::{Blame, Opinion};
+use self::test::{Role, Searched, Step};
 use super::campaign::{Campaign, Done, Event, Job, Next, Plan, Strategy};
+use super::history::{Opinion, Purpose, Shown};
+use super::judge::Policy;
+use super::judge::inquiry::Situation;
+use super::judge::test::Blame;
 use super::provoker::Provoker;
-use super::saved::Saved;
-use super::schedules;
+use super::saved::{self, Saved};
 use crate::explore::aim::Aim;
-use crate::explore::change::Change;
 use crate::explore::choices;
 use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
@@ -74,8 +75,7 @@ pub(crate) struct State {
 impl<'t> Suite<'t> {
     /// The time begins now.
     pub(crate) fn new(target: &'t dyn Target, tests: Vec<TestId>, saved: &[Saved], options: Options) -> Suite<'t> {
-        let sources = schedules::sources(target.session().source_root());
-        let saved = saved.iter().map(|it| Aim::new(&it.schedule, &sources, &Change::default())).collect();
+        let saved = saved::aims(saved, target.session());
         let state =
             State { tests: Vec::new(), shares: Shares::new(options.time, options.workers), gaps: BTreeSet::new() };
         let suite = Suite { target, saved, begin: target.now(), state: Mutex::new(state), options };
@@ -97,17 +97,20 @@ impl<'t> Suite<'t> {
     /// The same, with a verdict for the tests that needed more runs.
     pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
         let mut state = self.state();
-        state.tests.iter_mut().for_each(Searched::leave_undecided);
-        state.tests.iter_mut().for_each(Searched::excuse_slowdown);
         test::leave_failures_to_subtests(&mut state.tests);
         let State { tests, gaps, .. } = &mut *state;
         gaps.extend(tests.iter().filter_map(batch::gap));
         state
     }
 
-    /// Takes the first run of each failure out of the results.
+    /// Takes the first run of each failure that counts out of the results.
     pub(crate) fn take_failures(&self) -> Vec<Done> {
-        self.conclude().tests.iter_mut().flat_map(|test| mem::take(&mut test.failures)).collect()
+        self.conclude()
+            .tests
+            .iter_mut()
+            .filter(|test| test.result().is_failure())
+            .flat_map(|test| mem::take(&mut test.failures))
+            .collect()
     }
 
     pub(crate) fn elapsed(&self) -> Duration {
@@ -124,19 +127,32 @@ impl<'t> Suite<'t> {
     }
 
     fn new_provoker(&self) -> Provoker {
-        let provoker =
-            Provoker::new(self.target.session(), Means::Both, steering::Strategy::Steered, self.options.faults.clone());
+        let provoker = Provoker::new(
+            self.target.session(),
+            Policy::Survive(self.options.pause),
+            Means::Both,
+            steering::Strategy::Steered,
+            self.options.faults.clone(),
+        );
         // The other half of the overtime is for the replay.
         let until = self.after(1.0 + tuning::OVERTIME_SHARE / 2.0);
         let provoker = provoker.shrinking_for(self.options.time.mul_f64(tuning::SHRINK_SHARE)).shrinking_until(until);
-        provoker.explaining(self.options.pause)
+        provoker.knowing(self.saved.clone())
     }
 
     fn add(&self, state: &mut State, id: TestId, weight: f64, guess: Option<Duration>) {
         let saved = self.saved.iter().enumerate().filter(|(_, aim)| aim.test() == id.name.as_deref());
         let steps = [Step::First].into_iter().chain(saved.map(|(index, _)| Step::Saved(index))).collect();
         let relation = self.options.focus.as_ref().map_or(Relation::RunsFunction, |focus| focus.of_name(&id));
-        state.tests.push(Searched::new(id, steps, self.provoker()).with(relation));
+        let mut test = Searched::new(id, steps, self.provoker()).with(relation);
+        // The search itself tries other seeds, and keeps apart the tests that use files.
+        test.situation = Situation {
+            is_isolated: test.id.name.is_some() && self.target.sharing() != Sharing::Never,
+            has_plain_build: self.target.session().is_go(),
+            can_run_in_real_time: true,
+            ..Situation::default()
+        };
+        state.tests.push(test);
         state.shares.add(weight * relation.weight(), guess);
     }
 
@@ -146,8 +162,7 @@ impl<'t> Suite<'t> {
             Step::Search => {
                 test.position += 1;
                 let seed = first.wrapping_add(test.position);
-                let pause_ns = test.provoker.next_pause_ns(test.position);
-                (seed, test.provoker.search().plan_in_turns(test.position, seed, pause_ns))
+                (seed, test.provoker.plan(test.position, seed))
             }
             Step::Saved(index) => (self.saved[index].seed, self.saved[index].exact()),
             Step::Again(index) if index < test.failures.len() => {
@@ -182,13 +197,20 @@ impl<'t> Suite<'t> {
             },
             ..Run::default()
         };
-        let run = opinion.map_or(run, |opinion| opinion.run(&run));
+        let run = opinion.map_or(run, |opinion| opinion.run(&run, &test.history));
         let id = if opinion == Some(Opinion::InGroup) { test.id.parent() } else { Some(test.id.clone()) };
         let name = id.and_then(|id| id.name);
-        let plan = Plan { provoker: test.provoker.clone(), seed, injections };
+        let plan = match step {
+            // It must differ from the first run in nothing but the other tests.
+            Step::Opinion(Opinion::InGroup) => {
+                Some(Plan { provoker: self.new_provoker().screening().into(), seed, injections: choices::all(first) })
+            }
+            Step::Opinion(_) | Step::List => None,
+            _ => Some(Plan { provoker: test.provoker.clone(), seed, injections }),
+        };
         let folder = self.options.directory.join(number.to_string());
         let others = failure.map_or(Vec::new(), |it| it.others.clone());
-        Job { folder, run, test: name, others, plan: Some(plan).filter(|_| !is_opinion && step != Step::List) }
+        Job { folder, run, test: name, others, plan }
     }
 
     /// Learns from a run that has finished. Returns it unless its files are to be kept.
@@ -238,7 +260,7 @@ impl<'t> Suite<'t> {
                 }
                 let (ending, parts) = (test.observe(step, &done), test.parts(step, &done.outcome));
                 done.outcome.traces.clear();
-                let discarded = test.count(done);
+                let discarded = test.count(step, done);
                 self.split(state, index, parts);
                 (ending, discarded)
             }
@@ -248,24 +270,10 @@ impl<'t> Suite<'t> {
     /// Learns from a second opinion on the test at `index`.
     fn hear(&self, state: &mut State, index: usize, opinion: Opinion, done: &Done) {
         let test = &mut state.tests[index];
-        let has_passed = opinion.has_passed(&done.outcome, test.id.name.as_deref(), self.target.session().checks());
-        match test.inquiry.answer(opinion, has_passed) {
-            Some(Blame::Isolation | Blame::Neighbors) => self.rejoin(state, index),
-            Some(blame) => test.suspect = Some(blame),
-            None => test.plan_next_opinion(),
-        }
-    }
-
-    /// Takes back the failures of a test that has passed only without the simulator.
-    fn acquit(&self, state: &mut State, index: usize) {
-        let test = &mut state.tests[index];
-        match test.suspect.take().filter(|_| test.result() == TestResult::Fails) {
-            Some(Blame::Recorder) => test.differs_when_recorded(),
-            Some(_) => {
-                test.differs_in_simulation(self.provoker());
-                state.shares.restart(index);
-            }
-            None => {}
+        let shown = opinion.shown(&done.outcome, test.id.name.as_deref(), self.target.session().checks());
+        test.history.add(Purpose::Opinion(opinion), shown);
+        if test.verdict().blame == Some(Blame::Isolation) {
+            self.rejoin(state, index);
         }
     }
 
@@ -274,7 +282,8 @@ impl<'t> Suite<'t> {
         match step {
             Step::List | Step::Together | Step::Batch => return Ending::Other,
             Step::First => test.steps.push_front(Step::First),
-            _ => test.set_aside += u64::from(!is_over && test.runs > 0),
+            _ if !is_over && test.runs() > 0 => test.history.add(Purpose::Sample, Shown::Nothing),
+            _ => {}
         }
         if test.relation == Relation::Unknown {
             test.is_too_long_for_change = true;
@@ -298,7 +307,7 @@ impl<'t> Suite<'t> {
             return;
         }
         // Subtests can affect each other, so a test that can be simulated as a whole is searched as a whole too.
-        whole.is_replaced = !is_test || whole.runs == 0 || whole.real_time.is_some();
+        whole.is_replaced = !is_test || whole.runs() == 0 || whole.real_time.is_some();
         let count = names.len() as u32;
         let guess = (!whole.is_replaced).then(|| usual.unwrap_or_default() / count);
         let weight = if is_test { f64::from(count).sqrt().recip() } else { 1.0 };
@@ -308,7 +317,6 @@ impl<'t> Suite<'t> {
     /// Gives up on the test at `index` by itself, because it needs what runs before it.
     fn rejoin(&self, state: &mut State, index: usize) {
         let group = state.tests[index].id.parent().filter(|group| group.name.is_some());
-        state.tests[index].needs_its_group();
         if let Some(parent) = state.tests.iter().position(|test| Some(&test.id) == group.as_ref()) {
             (state.tests[index].is_replaced, state.tests[parent].is_replaced) = (true, false);
             state.shares.tests[parent].is_settled = false;
@@ -326,20 +334,18 @@ impl<'t> Suite<'t> {
             Role::Test => {}
         }
         let test = &state.tests[index];
-        let has_enough = test.runs >= tuning::RUNS_BEFORE_OPINION.min(self.options.most_runs) || !test.has_choices;
-        if has_enough {
-            self.acquit(state, index);
-        }
+        let has_enough = test.runs() >= tuning::RUNS_BEFORE_OPINION.min(self.options.most_runs) || !test.has_choices;
         let (test, share) = (&mut state.tests[index], &mut state.shares.tests[index]);
-        if has_enough || share.spent > self.options.time.mul_f64(tuning::SHARE_BEFORE_OPINION) {
-            test.ask_for_opinions(self.target.sharing() != Sharing::Never, self.target.session().is_go());
+        let is_due = has_enough || share.spent > self.options.time.mul_f64(tuning::SHARE_BEFORE_OPINION);
+        if is_due && test.steps.is_empty() {
+            test.steps.extend(test.next_opinion().map(Step::Opinion));
         }
         test.repeat_early_failures();
-        share.is_urgent = test.runs > 0 && !test.steps.is_empty() || test.awaits_opinions();
+        share.is_urgent = test.runs() > 0 && !test.steps.is_empty() || test.next_opinion().is_some();
         share.is_exclusive |=
             test.real_time.is_some() || matches!(test.steps.front(), Some(Step::Opinion(it)) if it.is_in_real_time());
         share.is_settled = test.is_settled(self.options.most_runs);
-        share.has_failed = test.failed > 0;
+        share.has_failed = !test.failures.is_empty();
     }
 }
 
@@ -389,7 +395,7 @@ impl Strategy for Suite<'_> {
         };
         state.shares.end(turn, ending, took, used);
         self.update(&mut state, turn.test);
-        if step == Step::First || step == Step::Repeat && state.tests[turn.test].runs == 1 {
+        if step == Step::First || step == Step::Repeat && state.tests[turn.test].runs() == 1 {
             self.add_group(&mut state, turn.test);
         }
         drop(state);

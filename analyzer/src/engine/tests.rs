@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::blame::rerun;
 use super::comparison::{Comparison, Evidence};
 use super::fake::{Circumstances, Fake, FakeTest};
+use super::judge::test::{Blame, TestResult};
+use super::rerun;
 use super::saved::Saved;
-use super::suite::test::{Searched, TestResult};
+use super::suite::test::Searched;
 use super::suite::{Options, Suite};
 use crate::explore::change::Change;
 use crate::report::twin::{Cause, CauseKind};
@@ -49,7 +50,7 @@ fn search_in(target: Fake, check: impl FnOnce(&[&Searched], &Fake)) {
     suite.search(&|_| {}).unwrap();
     assert!(target.now() <= TIME + TIME / 10, "{:?}", target.now());
     let state = suite.conclude();
-    let kept = state.tests.iter().map(|it| it.failures.len() + it.excused.len() + it.differences.len()).sum::<usize>();
+    let kept = state.tests.iter().map(|it| it.failures.len() + it.excused.len()).sum::<usize>();
     assert_eq!(directory.path().read_dir().unwrap().count(), kept, "only the runs of failures are kept");
     check(&Vec::from_iter(state.tests.iter().filter(|test| test.is_listed(&state.tests))), &target);
 }
@@ -89,14 +90,14 @@ fn an_endless_test_is_unfinished_and_leaves_time_for_the_others() {
     let endless = FakeTest { cost: Duration::from_secs(3600), ..FakeTest::new("A", passes) };
     search(&[endless, FakeTest::new("B", passes)], |tests, _| {
         assert_eq!(results(tests), ["A unfinished", "B passed"]);
-        assert!(tests[1].runs >= 50, "{}", tests[1].runs);
+        assert!(tests[1].runs() >= 50, "{}", tests[1].runs());
     });
 }
 
 #[test]
 fn a_test_without_choices_runs_once() {
     search(&[FakeTest { choices: "", ..FakeTest::new("A", passes) }], |tests, target| {
-        assert_eq!((tests[0].runs, target.now()), (1, Duration::from_millis(50)));
+        assert_eq!((tests[0].runs(), target.now()), (1, Duration::from_millis(50)));
     });
 }
 
@@ -120,7 +121,7 @@ fn subtests_are_searched_by_themselves() {
 fn a_test_that_cannot_be_simulated_is_repeated_in_real_time() {
     search(&[FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", passes) }], |tests, _| {
         assert_eq!((tests[0].result(), tests[0].real_time.as_deref()), (TestResult::Passed, Some("it forks")));
-        assert!(tests[0].runs > 100);
+        assert!(tests[0].runs() > 100);
     });
 }
 
@@ -140,9 +141,9 @@ fn a_test_that_cannot_be_simulated_meets_the_others_in_real_time() {
 fn a_failure_that_comes_from_the_way_we_run_a_test_does_not_count() {
     let tests = [FakeTest::new("A", |now| now.is_alone.then_some(10)), FakeTest::new("B", |now| now.seed.map(|_| 20))];
     search(&tests, |tests, _| {
-        assert_eq!(results(tests), ["A passed", "B passed"]);
-        assert!(tests[0].obstacle.as_ref().unwrap().contains("fails by itself"));
-        assert!(tests[1].real_time.is_some() && tests[1].differences.len() == 1);
+        assert_eq!(results(tests), ["A passed", "B undecided"]);
+        assert_eq!(tests[0].verdict().blame, Some(Blame::Isolation));
+        assert_eq!((tests[1].verdict().blame, tests[1].failures.len()), (Some(Blame::Simulator), 1));
     });
 }
 
@@ -151,7 +152,7 @@ fn a_slow_test_gets_more_seeds_before_the_simulation_is_blamed() {
     let test = FakeTest { cost: TIME / 20, ..FakeTest::new("A", |now| now.seed.filter(|it| *it < 5).map(|_| 10)) };
     search(&[test], |tests, _| assert_eq!(results(tests), ["A flaky"]));
     search(&[FakeTest { cost: TIME / 8, ..FakeTest::new("A", |now| now.seed.map(|_| 10)) }], |tests, _| {
-        assert_eq!((results(tests), tests[0].differences.len()), (vec!["A unfinished".into()], 1))
+        assert_eq!((results(tests), tests[0].failures.len()), (vec!["A undecided".into()], 1))
     });
 }
 
@@ -159,7 +160,7 @@ fn a_slow_test_gets_more_seeds_before_the_simulation_is_blamed() {
 fn a_failure_under_our_slowdown_counts_only_if_real_time_confirms_it() {
     let busy = FakeTest { cost: TIME.mul_f64(0.6), is_slowed: true, ..FakeTest::new("A", |_| Some(10)) };
     search(std::slice::from_ref(&busy), |tests, _| {
-        assert!(results(tests) == ["A unfinished"] && tests[0].excused.len() == 1)
+        assert!(results(tests) == ["A undecided"] && tests[0].failures.len() == 1)
     });
     search(&[FakeTest { cost: TIME / 1000, ..busy }], |tests, _| assert_eq!(results(tests), ["A fails"]));
 }
@@ -176,7 +177,7 @@ fn a_command_runs_again_without_the_tests_that_fail_only_in_simulation() {
         (Place::new(Some(directory.path()), "".as_ref()).unwrap(), Run { seed: Some(1), ..Run::default() });
     let outcome = rerun::until_fair(&target, (&place, &run), || target.run(&place, &run)).unwrap();
     assert_eq!(Vec::from_iter(outcome.failed_tests(target.session().checks()).map(|it| &it.name)), ["Flaky", "Broken"]);
-    assert!(target.refused.lock().unwrap()["A"].starts_with("the simulation differs"));
+    assert!(target.refused.lock().unwrap()["A"].contains("passes in real time"));
 }
 
 /// The deciding choice of a test's first failure, which must come with a twin.
@@ -209,6 +210,38 @@ fn a_seed_that_fails_by_itself_is_explained_by_a_preemption_of_another() {
     search(&[test], |tests, _| {
         assert_eq!((deciding(tests[0]).kind, deciding(tests[0]).src.as_deref()), (CauseKind::Order, Some("a.go:7")));
     });
+}
+
+#[test]
+fn a_calm_run_is_the_twin_of_a_test_that_fails_with_every_seed() {
+    let test = FakeTest::new("A", |now| {
+        let seed = now.seed?;
+        (seed != crate::explore::order::calm_seed(seed) || now.preempted.contains(&7)).then_some(10)
+    });
+    search(&[test], |tests, _| {
+        assert_eq!(deciding(tests[0]).src.as_deref(), Some("a.go:7"));
+        assert_eq!(tests[0].verdict().failed, tests[0].verdict().runs);
+    });
+}
+
+#[test]
+fn a_test_that_usually_fails_is_explained_by_the_order_that_passes() {
+    search(&[FakeTest::new("A", |now| (!now.preempted.contains(&7)).then_some(10))], |tests, _| {
+        assert!(deciding(tests[0]).text.starts_with("usually fails, but passes if"));
+        assert_eq!(deciding(tests[0]).src.as_deref(), Some("a.go:7"));
+    });
+}
+
+#[test]
+fn a_comparison_goes_on_until_it_can_answer() {
+    let slow = |failure| Fake::new(&[FakeTest { cost: TIME / 20, ..FakeTest::new("A", failure) }]);
+    for (overtime, is_gone) in [(Duration::ZERO, false), (9 * TIME, true)] {
+        let directory = tempfile::tempdir().unwrap();
+        let comparison = Comparison { time: TIME, overtime, ..comparison(directory.path()) };
+        let mut evidence = comparison.examine_old(&slow(race), &[], &Change::default()).unwrap();
+        comparison.examine_new(&slow(passes), &Change::default(), &mut evidence).unwrap();
+        assert_eq!(evidence.known.iter().any(|known| known.is_gone()), is_gone);
+    }
 }
 
 #[test]
@@ -259,7 +292,7 @@ fn a_failure_in_a_batch_counts_only_if_it_repeats_alone() {
         [TestResult::Passed, TestResult::Flaky, TestResult::Passed]
     );
     assert!(tests[1].failures[0].others.is_empty(), "its replay needs no other test");
-    assert_eq!(tests.iter().map(|test| test.batched).collect::<Vec<_>>(), [6, 5, 1]);
+    assert_eq!(tests.iter().map(|test| test.batched()).collect::<Vec<_>>(), [6, 5, 1]);
 }
 
 #[test]
@@ -286,6 +319,7 @@ type Compared = (Evidence, Option<(String, bool)>);
 fn comparison(directory: &std::path::Path) -> Comparison {
     Comparison {
         time: 100 * TIME,
+        overtime: Duration::ZERO,
         workers: 1,
         most_runs: 100,
         seed: 1,

@@ -78,11 +78,18 @@ pub(crate) struct Verdict {
     pub(crate) provocation: Provocation,
     /// The choice that decides that failure, if an experiment has found it.
     pub(crate) deciding: Option<twin::Cause>,
+    /// The length of all delays in the schedule of that failure.
+    pub(crate) paused_ns: u64,
 }
 
 impl Verdict {
     pub(crate) fn has_failed(&self) -> bool {
         self.failure.is_some()
+    }
+
+    /// Whether a detector has proved a bug from the events.
+    pub(crate) fn is_proved(&self) -> bool {
+        self.failure.as_ref().is_some_and(|(cause, _)| !cause.is_assertion())
     }
 
     /// The root cause in words. It is empty if the run did not fail.

@@ -21,6 +21,7 @@ use super::plan::{Effect, Injection, Rule};
 use super::schedule::{Failure, Schedule};
 use super::source::{self, Anchor, Sources};
 use super::steering::Random;
+use super::test_code::is_test_code;
 
 pub use self::seen::Seen;
 
@@ -82,7 +83,7 @@ impl Aim {
             let lines = at.map(|at| nearest(at, anchor, sources)).unwrap_or_default();
             let now = lines.first().and_then(|line| Some((line, Anchor::of(line, sources)?)));
             let in_function = now.as_ref().filter(|(_, now)| !now.function.is_empty());
-            if let Some((line, now)) = in_function.filter(|(line, _)| !source::is_test_code(line, sources)) {
+            if let Some((line, now)) = in_function.filter(|(line, _)| !is_test_code(line, sources)) {
                 functions.entry(now.function.clone()).or_insert_with(|| function_of(line, now, sources));
             }
             let has_same_text = anchor.zip(now).is_none_or(|(anchor, (_, now))| anchor.text == now.text);
@@ -90,11 +91,11 @@ impl Aim {
         };
         let entries = schedule.entries.iter().map(&mut locate).collect();
         let failing = schedule.failure.as_ref().and_then(|it| Some((it.at.as_deref()?, it.anchor.as_ref())));
-        let added = change.added_lines().map(|(at, _)| at).filter(|at| !source::is_test_code(at, sources)).collect();
+        let added = change.added_to_program();
         let touched = change.touched_lines();
         let failing_lines = failing.map(|(at, anchor)| nearest(at, anchor, sources)).unwrap_or_default();
         // Some injections of a schedule only shift the timing, so the bug may be closer to the line that failed.
-        let in_program = failing_lines.first().filter(|line| !source::is_test_code(line, sources));
+        let in_program = failing_lines.first().filter(|line| !is_test_code(line, sources));
         let failing_function = in_program.and_then(|at| Some(function_of(at, &Anchor::of(at, sources)?, sources)));
         let nearby = keyed(functions.values().chain(&failing_function).flatten().chain(&touched), sources);
         Aim {
@@ -132,7 +133,7 @@ impl Aim {
     pub(crate) fn after_waits(self, waits: &Schedule, sources: Sources<'_>) -> Aim {
         let moved = Aim::new(waits, sources, &Change::default()).exact().into_iter();
         let waits = BTreeMap::from_iter(moved.filter_map(|it| Some((it.rule.at?, it.rule.duration_ns))));
-        let old_waits_of_tests = waits.keys().filter(|at| source::is_test_code(at, sources)).cloned().collect();
+        let old_waits_of_tests = waits.keys().filter(|at| is_test_code(at, sources)).cloned().collect();
         Aim { old_waits: Some(waits), old_waits_of_tests, ..self }
     }
 
@@ -140,6 +141,14 @@ impl Aim {
     #[cfg(feature = "cli")]
     pub(crate) fn pausing(self, pause_ns: u64) -> Aim {
         Aim { pause_ns: Some(pause_ns), ..self }
+    }
+
+    /// Returns for how long a run with this seed may pause, and still be the failure that was saved. A delay, unlike a
+    /// pause, has counted only because no clock decided that very run.
+    #[cfg(feature = "cli")]
+    pub(crate) fn saved_pause_ns(&self, seed: u64) -> u64 {
+        let counted = self.entries.iter().filter(|entry| seed == self.seed || entry.injection.is_pause());
+        counted.map(|entry| entry.injection.rule.duration_ns).fold(0, u64::saturating_add)
     }
 
     /// Whether the change edits a function that failed, or one that the schedule names.
@@ -298,7 +307,7 @@ impl Aim {
             } else if uses_delays && matches!(effect, Effect::PreemptTask { with_test: false, .. }) {
                 (rule.duration_ns, effect) = (delay_ns, Effect::PauseTask);
             } else if injection.is_pause() {
-                (rule.duration_ns, rule.limit) = (self.pause_ns.unwrap_or(rule.duration_ns), Some(1));
+                (rule.duration_ns, rule.limit) = (self.pause_ns.unwrap_or(0).max(rule.duration_ns), Some(1));
             }
             let is_one_point = *has_same_text || !has_point;
             plan.extend(if is_one_point { vec![Injection { rule, effect }] } else { at_every_point(&rule, effect) });

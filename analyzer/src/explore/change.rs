@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::source::{self, Line};
+use super::test_code::{TestCode, is_test_code};
 
 /// Calls that make a task wait for time, in lower case. They order no task after another.
 const SLEEPS: [&str; 2] = ["sleep(", "<-time.after("];
@@ -61,6 +62,13 @@ impl Change {
         })
     }
 
+    /// Those of them that are not test code.
+    pub(super) fn added_to_program(&self) -> Vec<String> {
+        let tests = BTreeMap::from_iter(self.files.iter().map(|(name, [_, after])| (&**name, tests_in(name, after))));
+        let is_program = |at: &String| source::split(at).is_some_and(|(name, line)| !tests[name].contains(line));
+        self.added_lines().map(|(at, _)| at).filter(is_program).collect()
+    }
+
     /// Whether "file:line" is new or edited.
     #[cfg(feature = "cli")]
     pub(crate) fn adds_line(&self, at: &str) -> bool {
@@ -89,7 +97,7 @@ impl Change {
         else {
             return Vec::new();
         };
-        if !source::is_test_code(at, &|_| Some(before.clone())) {
+        if !is_test_code(at, &|_| Some(before.clone())) {
             return Vec::new();
         }
         let function = source::lines(before).nth(number - 1).map(|line| line.function).unwrap_or_default();
@@ -102,12 +110,12 @@ impl Change {
 
     /// Whether only tests, their data, comments or documentation differ.
     pub(crate) fn has_same_program(&self) -> bool {
-        !self.has_other_program_files && !self.differs(|start, line| start.is_none_or(|start| line.number <= start))
+        !self.has_other_program_files && !self.differs(|is_test, _| !is_test)
     }
 
     /// Whether the code of tests differs.
     pub(crate) fn edits_tests(&self) -> bool {
-        self.differs(|start, line| start.is_some_and(|start| line.number > start))
+        self.differs(|is_test, _| is_test)
     }
 
     /// Whether code differs, but only in its sleeps and yields. `confirm` does not ask this: it measures margins.
@@ -120,15 +128,17 @@ impl Change {
 
     /// Whether code differs, but only that of tests.
     pub fn is_only_tests(&self) -> bool {
-        self.edits_tests() && !self.differs(|start, line| start.is_none_or(|start| line.number <= start))
+        self.edits_tests() && !self.differs(|is_test, _| !is_test)
     }
 
-    /// Whether the lines that `is_compared` selects differ. It gets the start of the file's tests, and a line.
-    fn differs(&self, is_compared: impl Fn(Option<usize>, &Line<'_>) -> bool) -> bool {
+    /// Whether the lines that `is_compared` selects differ. It gets whether a line is test code, and the line.
+    fn differs(&self, is_compared: impl Fn(bool, &Line<'_>) -> bool) -> bool {
         self.files.iter().any(|(name, texts)| {
             let [before, after] = texts.each_ref().map(|text| {
-                let start = start_of_test_module(name, text);
-                Vec::from_iter(code(text).filter(|line| is_compared(start, line)).map(|line| line.text))
+                let tests = tests_in(name, text);
+                Vec::from_iter(
+                    code(text).filter(|line| is_compared(tests.contains(line.number), line)).map(|line| line.text),
+                )
             });
             before != after
         })
@@ -140,7 +150,7 @@ impl Change {
         let Some([before, after]) = self.files.get(name) else { return false };
         let (old, new) = (Vec::from_iter(code(before)), bodies(after));
         let position = old.iter().position(|line| line.number == number);
-        let Some(position) = position.filter(|_| source::is_test_code(at, &|_| Some(before.clone()))) else {
+        let Some(position) = position.filter(|_| is_test_code(at, &|_| Some(before.clone()))) else {
             return false;
         };
         // In Go, the condition is on the line above. In Rust, the macro's arguments can continue on the lines below.
@@ -154,17 +164,28 @@ impl Change {
 
 /// Returns the program of the file `before` together with the tests of the file `after`.
 pub fn with_new_tests(name: &str, before: &str, after: &str) -> String {
-    let Some(start) = start_of_test_module(name, after) else { return before.to_owned() };
-    let program = before.split_inclusive('\n').take(start_of_test_module(name, before).unwrap_or(usize::MAX));
-    program.filter(|_| start > 0).chain(after.split_inclusive('\n').skip(start)).collect()
+    let new = tests_in(name, after);
+    if new.is_whole_file() {
+        return after.to_owned();
+    }
+    // A declaration that is nested in the program cannot move.
+    let movable = |text: &str, mut tests: TestCode| {
+        let lines = Vec::from_iter(text.lines());
+        tests.0.retain(|it| lines.get(it.start() - 1).is_some_and(|line| !line.starts_with(char::is_whitespace)));
+        tests
+    };
+    let old = movable(before, tests_in(name, before));
+    let new = movable(after, new);
+    if new.0.is_empty() {
+        return before.to_owned();
+    }
+    let program = before.split_inclusive('\n').zip(1..).filter(|(_, number)| !old.contains(*number));
+    let tests = after.split_inclusive('\n').zip(1..).filter(|(_, number)| new.contains(*number));
+    program.chain(tests).map(|(line, _)| line).collect()
 }
 
-/// As [`source::start_of_tests`], but the imports and helpers of a Rust test module count as tests too.
-fn start_of_test_module(name: &str, text: &str) -> Option<usize> {
-    let start = source::start_of_tests(name, &|_| Some(text.to_owned()))?;
-    let above = Vec::from_iter(text.lines().take(start));
-    let is_module = |pair: &[&str]| pair[0].starts_with("#[cfg(") && pair[0].contains("test") && pair[1].ends_with('{');
-    Some(above.windows(2).rposition(is_module).unwrap_or(start))
+fn tests_in(name: &str, text: &str) -> TestCode {
+    TestCode::of(name, &|_| Some(text.to_owned()))
 }
 
 /// The lines that are neither blank nor comments.

@@ -7,6 +7,7 @@
 /// usual 5%, because users try many wrong changes before the right one.
 const SIGNIFICANCE: f64 = 0.01;
 /// Fewer runs cannot tell a fix from a change that makes the failure ten times rarer, even if the old version always fails.
+/// Half as many must do for a slow test, if the difference is ten times less likely to be chance.
 const MIN_RUNS: u64 = 30;
 
 /// How many of how many runs failed.
@@ -27,7 +28,8 @@ impl Count {
 
     /// Whether `new`, in which no run failed, is evidence that the failures of `self` are gone.
     pub fn is_gone_in(self, new: Count) -> bool {
-        new.failed == 0 && new.runs >= MIN_RUNS && self.chance_of_none_in(new.runs) <= SIGNIFICANCE
+        let significance = if new.runs >= MIN_RUNS { SIGNIFICANCE } else { SIGNIFICANCE / 10.0 };
+        new.failed == 0 && new.runs >= MIN_RUNS / 2 && self.chance_of_none_in(new.runs) <= significance
     }
 
     /// The probability that all failures fall on the runs of `self`, and none on `others` further runs, if all runs are
@@ -62,6 +64,7 @@ mod tests {
         assert!(!Count { failed: 60, runs: 60 }.is_gone_in(passed(10)));
         assert!(!Count { failed: 2, runs: 60 }.is_gone_in(passed(300)));
         assert!(Count { failed: 2, runs: 60 }.is_gone_in(passed(600)));
+        assert!(Count { failed: 4, runs: 4 }.is_gone_in(passed(24)));
         assert!(!passed(60).is_gone_in(passed(1_000_000)));
     }
 

@@ -11,7 +11,8 @@ use super::choices::Choice;
 use super::fairness::{self, Doubt};
 use super::order;
 use super::plan::{Effect, Fired};
-use super::source::{Sources, is_test_code};
+use super::source::Sources;
+use super::test_code::is_test_code;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, Trace};
 use crate::report::twin::{Cause, CauseKind};
@@ -61,6 +62,9 @@ impl<'t> Deciding<'t> {
             _ => {
                 let mut cause = described(self.pause(first));
                 cause.is_race_in_program = self.is_crash_of_program();
+                if let Some(Doubt::Slept(line) | Doubt::Timeout(line) | Doubt::Deadline(line)) = self.limit {
+                    cause.limit = Some(line.clone());
+                }
                 cause
             }
         };
@@ -78,6 +82,15 @@ impl<'t> Deciding<'t> {
         } else if any_is("one_thread") {
             cause.text += "; this order needs a multi-threaded runtime";
         }
+        Some(cause)
+    }
+
+    /// The same, if the trace is of a run that passes because of its preemptions.
+    pub(crate) fn cause_of_pass(&self) -> Option<Cause> {
+        let mut cause = self.cause()?;
+        cause.text = format!("usually fails, but passes if {}", cause.text);
+        cause.remedy =
+            "Nothing enforces the order that passes. Make the later operation wait for the earlier one.".into();
         Some(cause)
     }
 

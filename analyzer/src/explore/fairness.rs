@@ -13,7 +13,8 @@ use peerscope_format::vocabulary::Kind;
 
 use super::clocks::{self, Clocks, Decisions};
 use super::plan::{delay_events, test_name};
-use super::source::{Sources, start_of_tests};
+use super::source::Sources;
+use super::test_code::TestCode;
 use crate::course;
 use crate::detect::finding::TEST_FAILED;
 use crate::detect::registry;
@@ -258,11 +259,10 @@ fn sleep_before(failure: Event<'_>, delays: &[Event<'_>], clocks: &Clocks, sourc
     };
     let own = trace.line_events(failure.line()?).before(failure.id());
     let waited = own.iter().rev().find(|id| is_wait_for_program(&trace.event(*id)));
-    let mut starts = BTreeMap::new();
+    let mut files = BTreeMap::new();
     let mut is_test_code = |src: &str| {
         let (file, line) = src.rsplit_once(':').unwrap_or((src, ""));
-        let start = *starts.entry(file.to_owned()).or_insert_with(|| start_of_tests(file, sources));
-        start.is_some_and(|start| line.parse().unwrap_or(0) >= start)
+        files.entry(file.to_owned()).or_insert_with(|| TestCode::of(file, sources)).contains(line.parse().unwrap_or(1))
     };
     // No sleep of a test excuses a crash of the program.
     if !is_assertion(failure) && !failure.src().is_some_and(&mut is_test_code) {

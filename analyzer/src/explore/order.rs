@@ -17,6 +17,12 @@ const OTHER_EVENTS: usize = 50_000;
 /// A preemption after which all other tasks go first, even preempted ones.
 pub(crate) const LAST: Effect = Effect::Preempt { rank: Some(1_000_000) };
 
+/// Returns a seed with which both simulators let each task run until it blocks. Its upper half marks it.
+#[cfg(feature = "cli")]
+pub(crate) fn calm_seed(seed: u64) -> u64 {
+    0xca1a << 32 | seed & u64::from(u32::MAX)
+}
+
 /// The plan of a run. Its seed decides the ranks.
 pub(crate) fn sample() -> Vec<Injection> {
     at_every_point(&Rule::default(), Effect::Preempt { rank: None })

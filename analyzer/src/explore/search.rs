@@ -103,19 +103,36 @@ impl Search {
     }
 
     /// The plan of the run at this position in the search of a suite. The stages take turns from the start, so that a few
-    /// runs reach all of them. One stage has pauses of `pause_ns`.
+    /// runs reach all of them.
+    ///
+    /// Pauses last `pause_ns`. Once a test has a margin, most last `shorter_ns`, to look for a smaller one.
     #[cfg(feature = "cli")]
-    pub(crate) fn plan_in_turns(&mut self, position: u64, seed: u64, pause_ns: u64) -> Vec<Injection> {
+    pub(crate) fn plan_in_turns(
+        &mut self,
+        position: u64,
+        seed: u64,
+        pause_ns: u64,
+        shorter_ns: Option<u64>,
+    ) -> Vec<Injection> {
+        use super::tuning::experiment::{LONG_PAUSE_FACTOR, LONG_PAUSE_ROUNDS};
+        const STAGES: u64 = 8;
+        let stage = position % STAGES;
+        let round = position / STAGES;
         let mut random = Random(!seed);
         let has_pauses = pause_ns > 0 && !self.is_lab;
-        let pauses = match position % 8 {
-            2 | 5 | 7 if has_pauses => self.pauses.plan(&mut random, pause_ns),
+        let length_ns = match shorter_ns {
+            Some(ns) if !position.is_multiple_of(3) => ns,
+            None if stage == 2 && round % LONG_PAUSE_ROUNDS == 2 => pause_ns.saturating_mul(LONG_PAUSE_FACTOR),
+            _ => pause_ns,
+        };
+        let pauses = match stage {
+            2 | 5 | 7 if has_pauses => self.pauses.plan(&mut random, length_ns),
             _ => Vec::new(),
         };
-        let plan = match position % 8 {
+        let plan = match stage {
             _ if position == 0 => Vec::new(),
             1 if has_pauses => [order::sample(), vec![Injection::census()]].concat(),
-            6 if position % 16 == 14 => order::sample_with_test(),
+            6 if round % 2 == 1 => order::sample_with_test(),
             1 | 3 | 6 => order::sample(),
             7 if !pauses.is_empty() => [order::sample(), pauses].concat(),
             _ if !pauses.is_empty() => pauses,

@@ -76,6 +76,12 @@ pub(super) fn numbers(source: &str, is_wanted: impl Fn(&Line<'_>) -> bool) -> Ve
     lines(source).filter(is_wanted).map(|line| line.number).collect()
 }
 
+/// Returns the file of "file:line" with the function around that line, as "file:function".
+#[cfg(feature = "cli")]
+pub(crate) fn function_at(at: &str, sources: Sources<'_>) -> Option<String> {
+    Some(format!("{}:{}", split(at)?.0, Anchor::of(at, sources)?.function))
+}
+
 /// Splits "file:line".
 pub(super) fn split(at: &str) -> Option<(&str, usize)> {
     let (file, line) = at.rsplit_once(':')?;
@@ -94,22 +100,6 @@ fn declared_function(line: &str) -> Option<String> {
         Some((receiver, rest)) => format!("{}.{}", name(name(receiver).rsplit([' ', '*']).next()?), name(rest)),
         None => name(rest),
     })
-}
-
-/// How many lines of a file come before its tests, if it has any. It is 0 if the whole file is test code.
-pub(crate) fn start_of_tests(file: &str, sources: Sources<'_>) -> Option<usize> {
-    if file.ends_with(".rs") && !file.split('/').any(|part| matches!(part, "tests" | "tests.rs" | "test.rs")) {
-        let is_marker =
-            |line: &str| line.trim_start().starts_with("#[") && (line.contains("test]") || line.contains("test("));
-        return sources(file)?.lines().position(is_marker);
-    }
-    let imports_testing = || file.ends_with(".go") && sources(file).is_some_and(|text| text.contains("\"testing\""));
-    (file.ends_with(".rs") || file.ends_with("_test.go") || imports_testing()).then_some(0)
-}
-
-/// Whether "file:line" belongs to a test, and not to the program that is tested.
-pub(crate) fn is_test_code(at: &str, sources: Sources<'_>) -> bool {
-    split(at).is_some_and(|(file, line)| start_of_tests(file, sources).is_some_and(|start| line > start))
 }
 
 #[cfg(test)]

@@ -99,20 +99,22 @@ pub(crate) mod experiment {
     pub(crate) fn longest_pause_ns(limit_ns: u64) -> u64 {
         limit_ns - limit_ns / PRECISION
     }
-    /// One run in this many has a pause that is this many times longer, to find the margins that are only listed.
-    pub(crate) const LONG_PAUSE_PERIOD: u64 = 32;
+    /// One run in this many rounds has a pause that is this many times longer, to find margins that are only listed.
+    pub(crate) const LONG_PAUSE_ROUNDS: u64 = 4;
     pub(crate) const LONG_PAUSE_FACTOR: u64 = 20;
     /// Tests that run at once get this many seeds to meet in the same way again.
     pub(crate) const SEEDS_AT_ONCE: u64 = 8;
 }
 
-/// The second opinions on a failed test of a whole command.
+/// The second opinions on a failed test.
 pub(crate) mod inquiry {
     use super::Duration;
 
     /// A test fails only in simulation if it fails with this many other seeds, or with those that fit in this time.
     pub(crate) const SEEDS: u64 = 8;
     pub(crate) const SEEDS_TIME: Duration = Duration::from_secs(10);
+    /// Calm runs still differ in which task wakes first.
+    pub(crate) const CALM_RUNS: u64 = 2;
     /// A test that sleeps for longer would keep the user waiting in real time.
     pub(crate) const MAX_SLEEPS: Duration = Duration::from_secs(10);
     /// No opinion on a single test takes longer. It then shows nothing.
@@ -128,6 +130,15 @@ pub(crate) mod inquiry {
 /// The steps of `confirm`. Each share is of the time that is left when the step begins.
 pub(crate) mod confirm {
     use super::Duration;
+
+    /// Without `--for`: the usual time, and how much longer it may take to get an answer.
+    pub(crate) const TIME: Duration = Duration::from_secs(60);
+    pub(crate) const OVERTIME: Duration = Duration::from_secs(9 * 60);
+    /// The shares of that overtime after which the search for a failure ends, and its measurement.
+    pub(crate) const FIND_OVERTIME: f64 = 0.3;
+    pub(crate) const MEASURE_OVERTIME: f64 = 0.55;
+    /// With this many failures of the old version, about as many runs of the new one give an answer.
+    pub(crate) const ENOUGH_FAILURES: u64 = 7;
 
     /// To make the old version fail. Without a failure there is nothing to compare, so this is the largest.
     pub(crate) const FIND_SHARE: f64 = 0.65;

@@ -47,6 +47,8 @@ pub(crate) struct Session {
     pub(crate) options: Options,
     pub(crate) checker: Checker,
     pub(crate) examined: Mutex<Examined>,
+    /// The tests that have left the simulation because they pass only in real time.
+    pub(crate) undecided: Mutex<BTreeSet<String>>,
     pub(super) signals: Signals,
     /// Whether a signal has arrived. The lock lets only one thread fetch signals.
     is_interrupted: Mutex<bool>,
@@ -77,6 +79,7 @@ impl Session {
             options,
             checker,
             examined: Mutex::default(),
+            undecided: Mutex::default(),
             signals,
             is_interrupted: Mutex::new(false),
             clock,

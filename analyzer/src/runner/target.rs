@@ -76,9 +76,10 @@ pub(crate) struct TestId {
 }
 
 impl TestId {
-    /// The group that runs this test among others.
+    /// The group that runs this test among others. Only the first level of subtests runs apart, so any later `/` is
+    /// part of a name.
     pub(crate) fn parent(&self) -> Option<TestId> {
-        let name = self.name.as_ref()?.rsplit_once('/').map(|(parent, _)| parent.to_owned());
+        let name = self.name.as_ref()?.split_once('/').map(|(parent, _)| parent.to_owned());
         Some(TestId { name, ..self.clone() })
     }
 }

@@ -124,10 +124,12 @@ fn fault(name: String) -> Result<Fault, &'static str> {
 #[derive(clap::Args)]
 pub(crate) struct Pause {
     /// Call a test flaky if a pause shorter than this breaks it, as on a busy machine; 0 tries no such pauses
-    #[arg(long, value_name = "TIME", default_value = "100ms", value_parser = pause)]
+    #[arg(long, value_name = "TIME", default_value = DEFAULT_PAUSE, value_parser = pause)]
     pub(crate) pause: std::time::Duration,
 }
 
-fn pause(text: &str) -> Result<std::time::Duration, &'static str> {
+pub(crate) const DEFAULT_PAUSE: &str = "100ms";
+
+pub(crate) fn pause(text: &str) -> Result<std::time::Duration, &'static str> {
     if text == "0" { Ok(std::time::Duration::ZERO) } else { super::duration(text) }
 }

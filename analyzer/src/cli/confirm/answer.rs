@@ -15,6 +15,7 @@ use crate::cli::{Exit, Failure};
 use crate::engine::Provocation;
 use crate::engine::campaign::Done;
 use crate::engine::comparison::{Evidence, Known};
+use crate::engine::judge::fix::{self, Age, FixVerdict as Verdict};
 use crate::runner::launcher::Launcher;
 use crate::runner::supervisor::ns;
 
@@ -39,8 +40,16 @@ impl NewFailure {
         Ok(NewFailure { cause, results, provocation, deciding, folder, is_known, is_in_old: None })
     }
 
+    fn age(&self) -> Age {
+        match self.is_in_old {
+            _ if self.is_known => Age::Known,
+            Some(true) => Age::Old,
+            _ => Age::New,
+        }
+    }
+
     fn is_as_before(&self) -> bool {
-        self.is_known || self.is_in_old == Some(true)
+        self.age() != Age::New
     }
 }
 
@@ -57,15 +66,6 @@ pub(super) struct Answer {
     pub(super) is_interrupted: bool,
 }
 
-enum Verdict<'a> {
-    Fixed(&'a Known),
-    /// This failure is gone, and all others were there before.
-    PartlyFixed(&'a Known),
-    StillFails,
-    FailsDifferently,
-    NotShown(&'a str),
-}
-
 impl Answer {
     /// The failure of the new version that is reported in full.
     fn failure(&self) -> Option<&NewFailure> {
@@ -74,18 +74,7 @@ impl Answer {
     }
 
     fn verdict(&self) -> Verdict<'_> {
-        let Evidence { known, doubt, .. } = &self.evidence;
-        let confirmed = known.iter().find(|known| known.old.any.is_gone_in(known.new.any));
-        let gone = known.first().filter(|known| known.is_gone() && doubt.is_none());
-        match (self.failure(), doubt, confirmed, gone) {
-            (Some(failure), .., Some(gone)) if failure.is_as_before() => Verdict::PartlyFixed(gone),
-            (Some(failure), ..) if failure.is_known => Verdict::StillFails,
-            (Some(_), ..) => Verdict::FailsDifferently,
-            _ if self.is_interrupted => Verdict::NotShown("the search was interrupted"),
-            (None, Some(doubt), ..) => Verdict::NotShown(doubt),
-            (None, None, Some(known), _) => Verdict::Fixed(known),
-            (None, None, None, _) => Verdict::NotShown(&self.too_rare),
-        }
+        fix::verdict(&self.evidence, self.failure().map(NewFailure::age), self.is_interrupted)
     }
 
     pub(super) fn exit(&self) -> Exit {
@@ -109,7 +98,7 @@ impl Answer {
             },
             Verdict::StillFails => ("still fails".into(), cause),
             Verdict::FailsDifferently => ("fails differently".into(), cause),
-            Verdict::NotShown(why) => ("not shown".into(), why),
+            Verdict::NotShown(why) => ("not shown".into(), why.unwrap_or(&self.too_rare)),
         }
     }
 
@@ -134,13 +123,16 @@ impl Answer {
         let counts = |old: Count, new: Count| {
             format!("old: {} of {} directed runs fail; new: {} of {}", old.failed, old.runs, new.failed, new.runs)
         };
-        if let Verdict::Fixed(Known { old, new, .. }) = self.verdict() {
-            let bound = 100.0 * evidence::highest_rate(new.any.runs);
-            writeln!(out, "  {}", counts(old.any, new.any))?;
+        if let Verdict::Fixed(known) | Verdict::PartlyFixed(known) = self.verdict() {
+            let (old, new) = known.counts();
+            let bound = 100.0 * evidence::highest_rate(new.runs);
+            writeln!(out, "  {}", counts(old, new))?;
             writeln!(
                 out,
                 "  With 95% confidence, fewer than {bound:.2}% of such runs fail now. This is evidence, not proof."
             )?;
+        }
+        if matches!(self.verdict(), Verdict::Fixed(_)) && self.evidence.suite_runs > 0 {
             writeln!(
                 out,
                 "  A search of all selected tests found no failure in {} further runs.",
@@ -170,14 +162,13 @@ impl Answer {
             writeln!(out, "\nin the old version: {}", Escaped(&known.cause))?;
             writeln!(out, "  {}", Escaped(clip(title(known), 600)))?;
             write_choice(out, known.deciding.as_ref(), &known.provocation)?;
-            let (old, new) = (known.old.same, known.new.same);
+            let (old, new) = known.counts();
             match self.verdict() {
                 _ if known.has_recurred => writeln!(out, "  the new version has this failure too")?,
                 Verdict::NotShown(_) => writeln!(out, "  {}", counts(old, new))?,
-                _ if known.is_gone() && self.evidence.doubt.is_none() => {
-                    writeln!(out, "  this failure is gone ({})", counts(old, new))?
-                }
-                _ => writeln!(out, "  too few runs to tell whether this one is gone ({})", counts(old, new))?,
+                _ if self.evidence.doubt.is_some() => writeln!(out, "  {}", counts(old, new))?,
+                _ if known.is_gone() => writeln!(out, "  this failure is gone ({})", counts(old, new))?,
+                _ => writeln!(out, "  this one has not recurred, which may be chance ({})", counts(old, new))?,
             }
         }
         Ok(())
@@ -234,8 +225,9 @@ impl Answer {
             })
         });
         let evidence = match self.verdict() {
-            Verdict::Fixed(Known { old, new, .. }) => {
-                Some(json!({ "old": old.any, "new": new.any, "bound": evidence::highest_rate(new.any.runs) }))
+            Verdict::Fixed(known) => {
+                let (old, new) = known.counts();
+                Some(json!({ "old": old, "new": new, "bound": evidence::highest_rate(new.runs) }))
             }
             _ => None,
         };

@@ -51,8 +51,7 @@ impl Results {
             let mut text = Vec::new();
             report.write_json(&mut text).ok().and_then(|()| serde_json::from_slice::<Value>(&text).ok())
         };
-        let tests =
-            self.lines.iter().map(|it| json!({ "name": it.name, "result": it.verdict.words().1, "notes": it.notes }));
+        let tests = self.lines.iter().map(|it| json!({ "name": it.name, "result": it.words().1, "notes": it.notes }));
         let path = |path: &Path| path.to_string_lossy().into_owned();
         json!({
             "status": self.exit().status(), "summary": self.summary(), "tests": Vec::from_iter(tests),

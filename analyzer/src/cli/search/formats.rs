@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use clap::ValueEnum;
 
 use super::summary::{Found, Standing, Summary, Test};
-use super::{json, text};
+use super::{causes, json, text};
 use crate::cli::Failure;
-use crate::engine::suite::test::TestResult;
+use crate::engine::judge::test::TestResult;
 use crate::report::ci::suite::{self, Case, Outcome, Suite};
 use crate::report::escape::{Escaped, clip};
 use crate::report::markdown;
@@ -85,7 +85,10 @@ fn for_ci(summary: &Summary) -> Suite<'_> {
         outcome: match test.result {
             TestResult::Flaky | TestResult::Passed => Outcome::Passed,
             TestResult::Fails => Outcome::AlwaysFails,
-            TestResult::Unfinished => Outcome::Unfinished(test.shortfall.clone().unwrap_or_default()),
+            TestResult::Undecided if test.is_known() => Outcome::AlwaysFails,
+            TestResult::Undecided | TestResult::Unfinished => {
+                Outcome::Unfinished(test.shortfall.clone().unwrap_or_default())
+            }
             TestResult::Skipped => Outcome::Skipped,
         },
         failures: test.failures.iter().map(|found| failure(test, found)).collect(),
@@ -103,7 +106,7 @@ fn failure(test: &Test, found: &Found) -> suite::Failure {
         (verdict.deciding.as_ref(), verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1));
     let lines = [
         Some(headline.clone()),
-        Some(format!("{} ({} of {} runs failed): {}", test.id, test.failed, test.runs, verdict.cause())),
+        Some(format!("{} ({}): {}", test.id, text::counts(test, found), verdict.cause())),
         Some(text::title(&found.run)),
         deciding.map(|it| &it.remedy).filter(|it| !it.is_empty()).map(|remedy| format!("fix: {remedy}")),
         found.standing.label().map(|label| format!("not counted: {label}")),
@@ -115,14 +118,14 @@ fn failure(test: &Test, found: &Found) -> suite::Failure {
         details: Vec::from_iter(lines.iter().flatten().map(|it| Escaped(clip(it, 600)).to_string())).join("\n"),
         places: deciding.and_then(|it| it.src.clone()).into_iter().chain(src.map(Into::into)).collect(),
         fingerprint: cache::key((&test.id.package, found.saved.failure().map(|it| it.identity()))),
-        counts: found.standing == Standing::New,
+        counts: found.standing == Standing::New && test.result.is_failure(),
     }
 }
 
 fn write_markdown(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out, "# Peerscope: {}\n", text::total(summary))?;
-    let failures = summary.tests.iter().flat_map(|test| test.new_failures().map(move |found| (test, found)));
-    for (test, found) in failures.take(MAX_DETAILS) {
+    for bug in causes::of(summary).iter().take(MAX_DETAILS) {
+        let (test, found) = bug.first();
         writeln!(out, "## {}\n", markdown::code(&test.id.to_string()))?;
         markdown::block(out, "text", |out| writeln!(out, "{}", failure(test, found).details))?;
         if found.saved.is_simulated {

@@ -5,9 +5,10 @@ use std::io::{self, Write};
 use peerscope_analyzer::report::{self, twin::PASSING};
 use serde_json::{Value, json};
 
+use super::causes::{self, Bug};
 use super::summary::{Found, Kept, Standing, Summary, Test};
+use crate::engine::judge::test::TestResult;
 use crate::engine::schedules::SCHEDULE;
-use crate::engine::suite::test::TestResult;
 
 pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     let mut text = Vec::new();
@@ -19,6 +20,7 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
         "version": 1, "status": summary.exit().status(), "seed": summary.seed,
         "elapsed_ms": summary.elapsed.as_millis() as u64, "interrupted": summary.is_interrupted,
         "tests": Vec::from_iter(tests), "skipped": Vec::from_iter(skipped), "not_checked": summary.gaps,
+        "causes": Vec::from_iter(causes::of(summary).iter().map(cause)),
         "gone": Vec::from_iter(summary.gone.iter().map(|(file, _)| file)), "not_searched": summary.out_of_focus.iter().sum::<usize>(),
         "source_root": summary.source_root.as_ref().map(|root| root.to_string_lossy()),
         "text": String::from_utf8_lossy(&text),
@@ -26,7 +28,16 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     report::write_json(out, &all)
 }
 
+fn cause(bug: &Bug<'_>) -> Value {
+    let (test, found) = bug.first();
+    json!({
+        "headline": super::text::headline(test, &found.run), "folder": found.run.folder.to_string_lossy(),
+        "tests": Vec::from_iter(bug.tests().iter().map(|it| json!({ "name": it.id.to_string(), "package": it.id.package }))),
+    })
+}
+
 fn test(test: &Test) -> Value {
+    let (counting, undecided): (Vec<_>, Vec<_>) = test.failures.iter().partition(|_| test.result.is_failure());
     let warnings =
         test.warnings.iter().map(|it| json!({ "detector": it.detector, "src": it.src(), "title": it.title }));
     json!({
@@ -35,8 +46,8 @@ fn test(test: &Test) -> Value {
         "failed": test.failed, "set_aside": test.set_aside, "has_choices": test.has_choices,
         "real_time": test.real_time, "shortfall": test.shortfall,
         "cause": test.failures.iter().find_map(|found| found.run.verdict.deciding.as_ref()),
-        "failures": Vec::from_iter(test.failures.iter().map(counted)),
-        "not_counted": Vec::from_iter(test.excused.iter().chain(&test.differences).map(failure)),
+        "failures": Vec::from_iter(counting.into_iter().map(counted)),
+        "not_counted": Vec::from_iter(test.excused.iter().map(failure).chain(undecided.into_iter().map(counted))),
         "warnings": Vec::from_iter(warnings),
     })
 }
@@ -44,6 +55,7 @@ fn test(test: &Test) -> Value {
 fn counted(found: &Found) -> Value {
     let mut all = failure(&found.run);
     all["saved"] = found.saved.to_text().into();
+    all["assertions_passed"] = found.results.assertions_passed().into();
     all["known"] = match found.standing {
         Standing::New => Value::Null,
         Standing::Old(_) => "old".into(),

@@ -13,10 +13,11 @@ use crate::cli::results::Results;
 use crate::cli::{Exit, Failure};
 use crate::engine::Verdict;
 use crate::engine::campaign::Done;
+use crate::engine::judge::test::TestResult;
 use crate::engine::saved::ORIGIN;
 use crate::engine::suite::Suite;
 use crate::engine::suite::focus::Relation;
-use crate::engine::suite::test::{Searched, TestResult};
+use crate::engine::suite::test::Searched;
 use crate::explore::shares::Share;
 use crate::runner::launcher::Launcher;
 use crate::runner::shell;
@@ -54,13 +55,13 @@ pub(super) struct Test {
     pub(super) set_aside: u64,
     pub(super) has_choices: bool,
     pub(super) real_time: Option<String>,
-    pub(super) fails_in_real_time: bool,
+    /// Whether its failures are known not to come from the simulator.
+    pub(super) is_confirmed: bool,
     /// Why it got few runs or none, if it did.
     pub(super) shortfall: Option<String>,
     pub(super) failures: Vec<Found>,
-    /// The failures that our delays may have caused, and those that only the simulation has.
+    /// The failures that our delays may have caused.
     pub(super) excused: Vec<Kept>,
-    pub(super) differences: Vec<Kept>,
     pub(super) warnings: Vec<FindingNote>,
 }
 
@@ -101,12 +102,12 @@ impl Standing {
 
 impl Test {
     pub(super) fn new_failures(&self) -> impl Iterator<Item = &Found> {
-        self.failures.iter().filter(|found| found.standing == Standing::New)
+        self.failures.iter().filter(|found| found.standing == Standing::New && self.result.is_failure())
     }
 
-    /// Whether it has failed, but only in ways that do not count.
+    /// Whether it has failed, but only in ways that are accepted or old.
     pub(super) fn is_known(&self) -> bool {
-        !self.failures.is_empty() && self.new_failures().next().is_none()
+        !self.failures.is_empty() && self.failures.iter().all(|found| found.standing != Standing::New)
     }
 }
 
@@ -129,9 +130,16 @@ impl Summary {
                 summary.out_of_focus[usize::from(test.relation == Relation::Unknown)] += 1;
                 continue;
             }
+            let verdict = test.verdict();
+            if verdict.result == TestResult::Passed {
+                // It fails only without the other tests of its package.
+                test.failures.drain(..).for_each(|done| _ = fs::remove_dir_all(done.folder));
+            }
             let mut failures = Vec::new();
             for mut done in mem::take(&mut test.failures) {
-                summary.saved.extend(done.to_saved(session)?.map(|saved| [saved, done.origin(session)]));
+                if verdict.result.is_failure() {
+                    summary.saved.extend(done.to_saved(session)?.map(|saved| [saved, done.origin(session)]));
+                }
                 // Without this file, `confirm --schedule` only has weaker runs.
                 let _ = fs::write(done.folder.join(ORIGIN), done.origin(session).to_text());
                 // The time of the search does not limit a detailed replay.
@@ -145,19 +153,18 @@ impl Summary {
             let kept = |done: Done| Kept { verdict: done.verdict, folder: done.folder };
             summary.tests.push(Test {
                 id: test.id.clone(),
-                result: test.result(),
-                runs: test.all_runs(),
-                batched: test.batched,
+                result: verdict.result,
+                runs: verdict.runs,
+                batched: test.batched(),
                 spent: share.spent,
-                failed: test.failed,
-                set_aside: test.set_aside,
+                failed: verdict.failed,
+                set_aside: test.set_aside(),
                 has_choices: test.has_choices,
                 real_time: test.real_time.clone(),
-                fails_in_real_time: test.inquiry.fails_in_real_time,
+                is_confirmed: verdict.is_confirmed,
                 shortfall: shortfall(test, share, summary.is_interrupted),
                 failures,
                 excused: test.excused.drain(..).map(kept).collect(),
-                differences: test.differences.drain(..).map(kept).collect(),
                 warnings: mem::take(&mut test.warnings),
             });
         }
@@ -182,7 +189,7 @@ impl Summary {
         match self.tests.iter().filter(|test| !test.is_known()).map(|test| test.result).min() {
             Some(TestResult::Fails | TestResult::Flaky) => Exit::Found,
             _ if self.is_interrupted => Exit::INTERRUPTED,
-            Some(TestResult::Unfinished) => Exit::Unusable,
+            Some(TestResult::Undecided | TestResult::Unfinished) => Exit::Unusable,
             _ => Exit::Clean,
         }
     }
@@ -190,9 +197,10 @@ impl Summary {
 
 fn shortfall(test: &Searched, share: &Share, is_interrupted: bool) -> Option<String> {
     let time = |time: Duration| duration::format(ns(time) / 1_000_000 * 1_000_000);
-    match (share.usual().filter(|_| test.runs > 0), share.too_short) {
+    match (share.usual().filter(|_| test.runs() > 0), share.too_short) {
         _ if test.obstacle.is_some() => test.obstacle.clone(),
-        _ if test.all_runs() >= FEW_RUNS || !test.has_choices || test.result() == TestResult::Skipped => None,
+        _ if let Some(blame) = test.verdict().blame => Some(blame.reason().into()),
+        _ if test.verdict().runs >= FEW_RUNS || !test.has_choices || test.result() == TestResult::Skipped => None,
         (Some(usual), _) => Some(format!("a run takes {}", time(usual))),
         (None, _) if is_interrupted => Some("the search was interrupted".into()),
         (None, Some(limit)) => Some(format!("a run takes longer than {}", time(limit))),

@@ -1,15 +1,16 @@
 //! The text report of a search: the failures, the tests that passed, and then what was not searched well.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::Path;
 
 use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::twin::CauseKind;
 
-use super::summary::{Found, Kept, Summary, Test};
+use super::causes::{self, Bug};
+use super::summary::{Found, Kept, Standing, Summary, Test};
 use crate::engine::Verdict;
-use crate::engine::suite::test::TestResult;
+use crate::engine::judge::test::TestResult;
 use crate::explore::fairness::Doubt;
 
 /// Further failures get their first lines and their replay, which prints the rest.
@@ -23,6 +24,7 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     let common = Path::new(first).ancestors().filter_map(Path::to_str).find(is_common).unwrap_or_default();
     let report = Report { summary, common };
     report.write_failures(out)?;
+    report.write_undecided(out)?;
     report.write_known(out)?;
     report.write_passed(out)?;
     report.write_thin(out)?;
@@ -44,59 +46,68 @@ impl Report<'_> {
         Escaped(format!("{}{package}", clip(&test.id.to_string(), 200))).to_string()
     }
 
-    /// The tests that fail in the same way follow the first of them.
     fn write_failures(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (mut groups, mut places) = (Vec::<Vec<(&Test, &Found)>>::new(), BTreeMap::new());
-        for test in [TestResult::Flaky, TestResult::Fails].into_iter().flat_map(|result| self.summary.with(result)) {
-            for found in test.new_failures() {
-                // Without a line, two tests need not fail for the same reason.
-                let line = found.run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
-                let deciding = found.run.verdict.deciding.as_ref().map(|it| (it.kind.label(), &it.src));
-                let key = (found.run.verdict.cause(), line.is_none().then_some(&test.id), test.result, deciding);
-                let place = *places.entry(key).or_insert(groups.len());
-                groups.resize_with(groups.len().max(place + 1), Vec::new);
-                groups[place].push((test, found));
-            }
-        }
-        // Of the tests that a pause breaks, those with the least margin fail most often.
-        let margin = |(_, found): &(&Test, &Found)| found.run.verdict.deciding.as_ref().and_then(|it| it.margin_ms);
-        groups.sort_by(|one, other| margin(&one[0]).unwrap_or(0.0).total_cmp(&margin(&other[0]).unwrap_or(0.0)));
-        for (number, group) in groups.iter().enumerate() {
-            let (test, Found { run, results, .. }) = group[0];
-            let Verdict { deciding, provocation, replay, .. } = &run.verdict;
-            let is_assertion = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.is_assertion());
-            let first_line = headline(test, run);
-            writeln!(out, "{}", Escaped(&first_line))?;
-            for (test, Found { run, .. }) in group.iter().take(MAX_LINES) {
-                let ways =
-                    if test.failures.len() > 1 { format!(", in {} ways", test.failures.len()) } else { "".into() };
-                let counts = format!("{} of {} failed{ways}", test.failed, plural(test.runs, "run"));
-                writeln!(out, "  {} ({counts}): {}", self.name(test), Escaped(run.verdict.cause()))?;
-                // The same line can decide with another margin, or at another arrival.
-                let own = Some(headline(test, run)).filter(|own| *own != first_line);
-                own.iter().try_for_each(|own| writeln!(out, "    {}", Escaped(own)))?;
-            }
-            if group.len() > MAX_LINES {
-                writeln!(out, "  and {} more tests (see --format json)", group.len() - MAX_LINES)?;
-            }
-            if deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 {
-                provocation.write(out, "  ")?;
-            }
-            // A failed assertion with a known cause needs no story.
-            let has_story = number < MAX_STORIES && !(is_assertion && deciding.is_some());
-            if !has_story && !title(run).is_empty() {
-                writeln!(out, "  {}", title(run))?;
-            }
-            let remedy = deciding.as_ref().map(|it| &it.remedy).filter(|remedy| !remedy.is_empty());
-            remedy.iter().try_for_each(|remedy| writeln!(out, "  fix: {remedy}"))?;
-            if has_story {
-                results.write_story(out, &run.folder)?;
-            }
-            replay.iter().try_for_each(|replay| replay.write(out, "  "))?;
-            if !has_story {
-                writeln!(out, "  next: peerscope view {}", quoted(&run.folder))?;
+        let bugs = causes::of(self.summary);
+        if bugs.len() > 1 {
+            for (bug, number) in bugs.iter().zip(1..) {
+                let (test, found) = bug.first();
+                let more = match bug.tests().len() - 1 {
+                    0 => String::new(),
+                    more => format!(" and {more} more"),
+                };
+                writeln!(out, "{number}. {} [{}{more}]", Escaped(headline(test, &found.run)), self.name(test))?;
             }
             writeln!(out)?;
+        }
+        bugs.iter().enumerate().try_for_each(|(index, bug)| self.write_bug(out, bug, index < MAX_STORIES))
+    }
+
+    fn write_bug(&self, out: &mut dyn Write, bug: &Bug<'_>, has_room: bool) -> io::Result<()> {
+        let (test, Found { run, results, .. }) = bug.first();
+        let Verdict { deciding, provocation, replay, .. } = &run.verdict;
+        let is_proved = run.verdict.is_proved();
+        writeln!(out, "{}", Escaped(headline(test, run)))?;
+        if is_proved && let Some(cause) = deciding {
+            writeln!(out, "  {}: {}", cause.kind.label(), Escaped(clip(&cause.text, 600)))?;
+        }
+        for (test, found) in bug.0.iter().take(MAX_LINES) {
+            writeln!(out, "  {} ({}): {}", self.name(test), counts(test, found), Escaped(found.run.verdict.cause()))?;
+        }
+        if bug.0.len() > MAX_LINES {
+            writeln!(out, "  and {} more (see --format json)", bug.0.len() - MAX_LINES)?;
+        }
+        if deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 {
+            provocation.write(out, "  ")?;
+        }
+        // A failed assertion with a known cause needs no story.
+        let has_story = has_room && (is_proved || deciding.is_none());
+        if !has_story && !title(run).is_empty() {
+            writeln!(out, "  {}", title(run))?;
+        }
+        let remedy = deciding.as_ref().map(|it| &it.remedy).filter(|remedy| !remedy.is_empty());
+        remedy.iter().try_for_each(|remedy| writeln!(out, "  fix: {remedy}"))?;
+        if has_story {
+            results.write_story(out, &run.folder)?;
+        }
+        replay.iter().try_for_each(|replay| replay.write(out, "  "))?;
+        if !has_story {
+            writeln!(out, "  next: peerscope view {}", quoted(&run.folder))?;
+        }
+        writeln!(out)
+    }
+
+    fn write_undecided(&self, out: &mut dyn Write) -> io::Result<()> {
+        for test in self.summary.with(TestResult::Undecided) {
+            let Some(Found { run, .. }) = test.failures.iter().find(|it| it.standing == Standing::New) else {
+                continue;
+            };
+            writeln!(out, "fails only under Peerscope: {}: {}", self.name(test), title(run))?;
+            writeln!(out, "  {}", headline(test, run))?;
+            writeln!(
+                out,
+                "  This may be a rare bug. If the test depends on a real machine instead, add --accept once."
+            )?;
+            run.verdict.replay.iter().try_for_each(|replay| replay.write(out, "  "))?;
         }
         Ok(())
     }
@@ -156,11 +167,6 @@ impl Report<'_> {
             format!("{}: {}{}", self.name(test), title(run), replay.unwrap_or_default())
         };
         let tests = || self.summary.tests.iter();
-        list(
-            out,
-            "fails only under Peerscope",
-            tests().filter_map(|test| Some(with_replay(test, test.differences.first()?))),
-        )?;
         let is_shuffled = |run: &Kept| run.verdict.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::OtherTest);
         let labels = ["fails only when shuffled", "fails only with reordered tasks", "fails only with delays"];
         let label_of = |run: &Kept| match &run.verdict.provocation.doubt {
@@ -214,7 +220,7 @@ pub(super) fn total(summary: &Summary) -> String {
     let counted = |result| summary.with(result).filter(|test| !test.is_known()).count();
     let known = summary.tests.iter().filter(|test| test.is_known()).count();
     let counts = [(counted(Flaky), "flaky"), (counted(Fails), "failing"), (known, "with known failures")];
-    let counts = counts.into_iter().chain([Unfinished, Passed, Skipped].map(|it| (counted(it), it.name())));
+    let counts = counts.into_iter().chain([Undecided, Unfinished, Passed, Skipped].map(|it| (counted(it), it.name())));
     let counts = Vec::from_iter(counts.filter(|(count, _)| *count > 0).map(|(count, name)| format!("{count} {name}")));
     let counts = if counts.is_empty() { "no tests".into() } else { counts.join(", ") };
     let runs = plural(summary.tests.iter().map(|test| test.runs).sum(), "run");
@@ -225,18 +231,42 @@ pub(super) fn total(summary: &Summary) -> String {
 /// The first line of a failure of `test`. It is not escaped.
 pub(super) fn headline(test: &Test, run: &Kept) -> String {
     let label = if test.real_time.is_some() { " in real time" } else { "" };
-    let is_assertion = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.is_assertion());
-    let is_unconfirmed = is_assertion && !test.fails_in_real_time && test.real_time.is_none();
+    let simulated = if test.is_confirmed { "" } else { " simulated" };
+    let frequency = match test.result {
+        TestResult::Undecided => return format!("undecided: {}", test.shortfall.as_deref().unwrap_or_default()),
+        TestResult::Fails if test.runs == 1 => format!("failed in its only{simulated} run{label}"),
+        TestResult::Fails if test.failed == test.runs => format!("fails in every{simulated} run{label}"),
+        TestResult::Fails => "has never passed by itself".into(),
+        _ => format!("flaky{label}"),
+    };
     match &run.verdict.deciding {
+        _ if run.verdict.is_proved() => format!("{frequency}: {}", run.verdict.cause()),
         Some(deciding) => clip(&deciding.headline(), 600).into(),
-        None if test.result == TestResult::Fails && is_unconfirmed => {
-            "fails in every simulated run; none in real time has finished, so this may be our doing".into()
-        }
-        None if test.result == TestResult::Fails && is_assertion => format!("fails in every run{label}"),
-        None if test.result == TestResult::Fails => format!("fails in every run{label}: {}", run.verdict.cause()),
-        None if !is_assertion => format!("flaky{label}: {}", run.verdict.cause()),
-        None => format!("flaky{label}, cause unknown"),
+        None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
+        None => frequency,
     }
+}
+
+/// Says how many of the independent runs of `test` have failed.
+pub(super) fn counts(test: &Test, found: &Found) -> String {
+    let runs = plural(test.runs, "run");
+    let has_others = found.saved.failure().is_some_and(|failure| !failure.others.is_empty());
+    let mut text = match (test.failed, test.runs) {
+        (0, _) if has_others => format!("failed among other tests, but not in its own {runs}"),
+        (0, _) => format!("failed in a replay, but not in its own {runs}"),
+        (1, 1) => "failed in its only run".into(),
+        (failed, _) => format!("{failed} of {runs} failed"),
+    };
+    if (2..=test.failed).contains(&(test.failures.len() as u64)) {
+        text += &format!(", in {} ways", test.failures.len());
+    }
+    if test.result == TestResult::Flaky && test.failed == test.runs {
+        text += "; it passed in an experiment";
+    }
+    if found.results.assertions_passed() {
+        text += "; its assertions passed, but a detector found a bug";
+    }
+    text
 }
 
 /// The first line of a failure's message.

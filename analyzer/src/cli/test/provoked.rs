@@ -20,6 +20,7 @@ use super::printed::{Printed, Wanted};
 use crate::cli::results::Results;
 use crate::cli::{Exit, Failure, args, progress};
 use crate::engine::campaign::Done;
+use crate::engine::judge::Policy;
 use crate::engine::series::{Others, Series, Try};
 use crate::engine::{Provoker, retry, saved, schedules};
 use crate::runner::Error;
@@ -44,20 +45,23 @@ pub(super) fn search(
     launcher: &Launcher,
     (args, jobs): (args::launch::Faults, Option<usize>),
     (directory, seed): (&Path, Option<u64>),
-    (failures, budget): (&[saved::Saved], Option<Option<Duration>>),
+    (failures, pause): (&[saved::Saved], Duration),
+    budget: Option<Option<Duration>>,
     wanted: &Wanted,
 ) -> Result<ControlFlow<Exit, Printed>, Failure> {
     let (target, session) = (launcher.target(), launcher.session());
     // A run that has a process for each test uses the cores by itself, unless the user wants whole runs in parallel.
     let splits = target.sharing() == Sharing::Never && jobs.is_none();
     let first = Run { seed, echo: wanted.verbose, jobs: splits.then(args::cores), ..Run::default() };
-    let provoker = Provoker::new(session, Means::Both, Strategy::Steered, args.faults).locating();
-    let (mut series, mut notes) = (Series::new(target, provoker, directory.into(), first), Vec::new());
+    let provoker = |policy| Provoker::new(session, policy, Means::Both, Strategy::Steered, args.faults.clone());
+    let for_saved = provoker(Policy::Survive(pause)).knowing(saved::aims(failures, session)).assuming_flaky();
+    let (mut series, mut notes) = (Series::new(target, for_saved, directory.into(), first), Vec::new());
     for saved in failures {
         if series.failures().is_empty() && !session.is_interrupted() {
             notes.extend(progress::timed("trying a saved failure", || retry::saved(&series, saved))?);
         }
     }
+    series.provoker = provoker(Policy::Lenient).locating().into();
     series = series.with(jobs.unwrap_or(1), usize::MAX);
     let earlier = series.failures().pop();
     let all = || earlier.map(Ok).or_else(|| budget.map(|time| until_failure(&series, time))).transpose();

@@ -6,6 +6,7 @@ use crate::engine::schedules;
 use crate::engine::series::Tally;
 use crate::engine::verdict::Provocation;
 use crate::explore::change::Change;
+use crate::explore::evidence::Count;
 use crate::explore::is_test_code;
 use crate::explore::schedule::Schedule;
 use crate::report::FindingNote;
@@ -34,6 +35,8 @@ pub(crate) struct Known {
     pub(crate) new: Tally,
     /// Whether any run of the new version had it.
     pub(crate) has_recurred: bool,
+    /// Whether the user has asked about it. Without a failure of the user's, that holds for all.
+    pub(crate) is_asked: bool,
 }
 
 impl Known {
@@ -61,6 +64,7 @@ impl Known {
             old,
             new,
             has_recurred: false,
+            is_asked: true,
         }))
     }
 
@@ -97,7 +101,12 @@ impl Known {
 
     /// Whether the runs are evidence that this failure is gone, whatever other failures remain.
     pub(crate) fn is_gone(&self) -> bool {
-        !self.has_recurred && self.old.same.is_gone_in(self.new.same)
+        !self.has_recurred && self.old.gone_in(&self.new).is_some()
+    }
+
+    /// Returns the directed runs of the old and the new version that a report quotes.
+    pub(crate) fn counts(&self) -> (Count, Count) {
+        self.old.gone_in(&self.new).unwrap_or((self.old.same, self.new.same))
     }
 
     pub(super) fn has_edited_assertion(&self, change: &Change) -> bool {

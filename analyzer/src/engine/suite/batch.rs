@@ -12,6 +12,7 @@ use rustc_hash::FxBuildHasher;
 use super::test::{Role, Searched, Step};
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job, Plan};
+use crate::engine::history::{Purpose, Shown};
 use crate::explore::plan::{Effect, Injection};
 use crate::explore::tuning::suite as tuning;
 use crate::explore::{choices, order};
@@ -49,8 +50,8 @@ impl Suite<'_> {
         let batch = &state.tests[index];
         let (position, provoker) = (batch.position, batch.provoker.clone());
         let seed = self.options.seed.wrapping_add(SEED_OFFSET + position);
-        // Its `runs` are the batches in which most tests have passed.
-        let is_wasteful = position > 2 * batch.runs + tuning::SPARE_BATCHES;
+        // Its history has the batches in which most tests have passed.
+        let is_wasteful = position > 2 * batch.batched() + tuning::SPARE_BATCHES;
         let mut members = if is_wasteful { Vec::new() } else { self.short_tests(state, batch.id.binary) };
         state.shares.tests[index].weight = tuning::BATCH_WEIGHT * members.len().max(1) as f64;
         members.sort_by_key(|index| FxBuildHasher.hash_one((FxBuildHasher.hash_one(seed), index)));
@@ -59,7 +60,7 @@ impl Suite<'_> {
         // In turn: preemptions, pauses, and both.
         let mut injections = if position % 3 == 1 { Vec::new() } else { order::sample() };
         for test in members.iter().map(|index| &state.tests[*index]).filter(|_| position % 3 > 0) {
-            let pause_ns = test.provoker.judge.pause_ns.unwrap_or(0);
+            let pause_ns = test.provoker.judge.policy.pause_ns();
             injections.extend(test.provoker.search().pauses(seed, pause_ns).into_iter().map(|mut it| {
                 it.rule.test.clone_from(&test.id.name);
                 // A stall would hold up the parallel tests too.
@@ -84,7 +85,7 @@ impl Suite<'_> {
             let top = name.and_then(|name| name.split('/').next());
             let Some(result) = done.outcome.tests.iter().find(|it| Some(&*it.name) == top) else { continue };
             if result.verdict == Verdict::Passed && !failed.contains(&&result.name) {
-                test.batched += 1;
+                test.history.add(Purpose::Batch, Shown::Pass);
                 passed += usize::from(!test.is_subtest());
             } else if result.verdict != Verdict::Skipped && !test.is_subtest() && test.suspected.is_none() {
                 let is_own = |it: &&Injection| it.rule.test.is_none() || it.rule.test == test.id.name;
@@ -94,12 +95,15 @@ impl Suite<'_> {
                 self.update(state, own);
             }
         }
-        state.tests[index].runs += u64::from(2 * passed > done.others.len());
+        if 2 * passed > done.others.len() {
+            state.tests[index].history.add(Purpose::Batch, Shown::Pass);
+        }
     }
 }
 
 /// The gap for a test that has failed only in a batch. The cause may be shared state, or our pauses in other tests.
 pub(super) fn gap(test: &Searched) -> Option<String> {
     let why = "it failed in a batch with them, and passed alone with the same plan";
-    (test.needs_own_process && test.failed == 0).then(|| format!("whether {} depends on other tests; {why}", test.id))
+    (test.needs_own_process && test.failures.is_empty())
+        .then(|| format!("whether {} depends on other tests; {why}", test.id))
 }

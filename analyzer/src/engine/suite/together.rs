@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use rustc_hash::FxBuildHasher;
 
-use super::test::{Role, Searched, TestResult};
+use super::test::{Role, Searched, Step};
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job, Plan};
+use crate::engine::judge::test::TestResult;
 use crate::explore::tuning::suite as tuning;
 use crate::explore::{choices, order};
 use crate::runner::target::{Meeting, TestId};
@@ -17,7 +18,7 @@ impl Suite<'_> {
     pub(super) fn members<'s>(&self, state: &'s State, binary: Option<usize>) -> Vec<(usize, &'s Searched, Duration)> {
         let is_member = |test: &Searched| {
             let is_own = test.id.binary == binary && test.id.name.is_some() && !test.is_subtest();
-            is_own && test.obstacle.is_none() && test.result() == TestResult::Passed
+            is_own && test.obstacle.is_none() && test.failures.is_empty() && test.result() == TestResult::Passed
         };
         let members = state.tests.iter().zip(&state.shares.tests).enumerate().filter(|(_, (test, _))| is_member(test));
         members.filter_map(|(index, (test, share))| Some((index, test, share.usual()?))).collect()
@@ -88,6 +89,6 @@ impl Suite<'_> {
             return Some(done);
         };
         state.tests[victim].is_replaced = false;
-        state.tests[victim].count(done)
+        state.tests[victim].count(Step::Together, done)
     }
 }

@@ -61,18 +61,18 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
         }
     }
     if failures.is_empty() {
-        failures.extend(timed_out(trace));
+        failures.extend(failed_without_verdict(trace));
     }
     if failures.is_empty() {
-        failures.extend(failed_before_hang(trace));
+        failures.extend(timed_out(trace));
     }
     failures.sort_by_key(|failure| failure.event);
     failures
 }
 
-/// The first failed assertion of a test that went on, and then hung before its verdict.
-fn failed_before_hang(trace: &Trace) -> Option<Failure<'_>> {
-    trace.sources().iter().find(|source| source.header.stopped().is_some_and(|it| it.why == StopReason::Hang))?;
+/// The first failed assertion of a test that went on, and was then stopped before its verdict.
+fn failed_without_verdict(trace: &Trace) -> Option<Failure<'_>> {
+    trace.sources().iter().find(|source| source.header.stopped().is_some())?;
     let assertion = trace.events_of(&[Kind::Log]).find(|log| is_failed_assertion(*log))?;
     let name = assertion.test().map(|test| trace.tests().name(test));
     Some(Failure { name: name.unwrap_or_default(), message: message(assertion), event: assertion.id() })

@@ -71,6 +71,9 @@ pub struct Cause {
     /// Whether two operations of the program race, so that no change to the test can be a fix.
     #[serde(skip)]
     pub(crate) is_race_in_program: bool,
+    /// The line of the sleep or timeout that the pause outlasts.
+    #[serde(skip)]
+    pub(crate) limit: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -90,7 +93,7 @@ impl Cause {
         text: impl Into<String>,
         remedy: impl Into<String>,
     ) -> Cause {
-        Cause { kind, src, margin_ms, text: text.into(), remedy: remedy.into(), is_race_in_program: false }
+        Cause { kind, src, margin_ms, text: text.into(), remedy: remedy.into(), is_race_in_program: false, limit: None }
     }
 
     /// The first line of a report: `flaky, map order: TEXT`. It is not escaped.

@@ -57,7 +57,9 @@ pub(super) fn without_option(command: &[OsString], name: &str) -> (Vec<OsString>
 /// The command for one of its tests. With `--exact`, the filters that it already has select no other.
 pub(crate) fn to_test(command: &[OsString], test: &str) -> Vec<OsString> {
     let has = |wanted: &str| command.iter().any(|word| word == wanted);
-    let added = ["--", "--exact", test].into_iter().filter(|word| !has(word));
+    // Elsewhere in the command, the name can be that of a target or a package.
+    let is_selected = command.ends_with(&["--exact".into(), test.into()]);
+    let added = ["--", "--exact"].into_iter().filter(|word| !has(word)).chain((!is_selected).then_some(test));
     command.iter().cloned().chain(added.map(OsString::from)).collect()
 }
 
@@ -106,5 +108,6 @@ mod tests {
         let narrowed = to_test(&words("cargo test --lib bank"), "bank::pays");
         assert_eq!(narrowed, words("cargo test --lib bank -- --exact bank::pays"));
         assert_eq!(to_test(&narrowed, "bank::pays"), narrowed);
+        assert_eq!(to_test(&words("cargo test --test bank"), "bank"), words("cargo test --test bank -- --exact bank"));
     }
 }

@@ -4,12 +4,11 @@ use std::collections::HashMap;
 use std::fs;
 use std::path::Path;
 
-use crate::explore::start_of_tests;
+use crate::explore::TestCode;
 
 struct File {
     lines: Vec<String>,
-    /// How many lines come before its tests, if it has any.
-    start_of_tests: Option<usize>,
+    tests: TestCode,
 }
 
 /// The files that have been read, by their paths in the workspace.
@@ -23,13 +22,13 @@ impl Source {
         let file = self.0.entry(name.into()).or_insert_with(|| {
             let text = fs::read_to_string(root.join(name)).ok();
             let lines = text.iter().flat_map(|text| text.lines()).map(String::from).collect();
-            File { lines, start_of_tests: start_of_tests(name, &|_| text.clone()) }
+            File { lines, tests: TestCode::of(name, &|_| text.clone()) }
         });
         Some((file, line.parse().ok()?))
     }
 
     pub(super) fn is_test(&mut self, root: &Path, src: &str) -> bool {
-        self.find(root, src).is_some_and(|(file, line)| file.start_of_tests.is_some_and(|start| line > start))
+        self.find(root, src).is_some_and(|(file, line)| file.tests.contains(line))
     }
 
     /// Whether a call at this place polls a future until it is ready.

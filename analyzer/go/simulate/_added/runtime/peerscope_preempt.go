@@ -39,6 +39,9 @@ func PeerscopeWouldBeOvertaken(rank int64) bool {
 	releasem(mp)
 	if !isSettled {
 		gp.sim.due, gp.sim.isSettling = faketime, true
+		if simIsCalm() {
+			gp.sim.due = 1 // It continues before those that are overdue.
+		}
 		simYield()
 	}
 	mp = acquirem()

@@ -67,6 +67,7 @@ const (
 func simDelay(gp *g) int64 {
 	r, scale := simDraw(&gp.sim.steps), int64(2*simStep)
 	switch {
+	case simIsCalm():
 	case r%8192 == 0:
 		scale *= 5000
 	case r%256 == 0:
@@ -111,6 +112,9 @@ func PeerscopeStep() {
 		return
 	}
 	gp.sim.due = faketime + simDelay(gp)
+	if simIsCalm() && simStepCalmly(gp) {
+		return
+	}
 	mp := acquirem()
 	pp, first := mp.p.ptr(), sim.due.ptr()
 	timer := simNextTimer(pp)
@@ -213,6 +217,9 @@ func simPick(pp *p) (gp *g, again bool) {
 	if gp.sim.killed != nil && *gp.sim.killed {
 		casGToWaiting(gp, _Grunnable, waitReasonSelectNoCases)
 		return nil, true
+	}
+	if !gp.sim.isSettling {
+		simSliceUsed = 0
 	}
 	gp.sim.needsTurn = false
 	simAdvance(gp)

@@ -1,47 +1,64 @@
-//! Decides whether a failure is the program's, or our own doing. No other module makes that decision.
+//! Decides whether one run has failed, and whether our injections may be to blame.
 //!
-//! We can cause a failure in two ways, and each has an experiment:
-//!
-//! - We inject delays. The [`Judge`] counts a failure if its delays are within the pause that a test must survive, or
-//!   if no limit of time decided it. `explore::fairness` finds such a limit, by comparing the run with its twin.
-//! - We run a test in another way than the user's command does. An [`inquiry`] undoes one difference at a time.
-
-pub(crate) mod inquiry;
-pub(crate) mod rerun;
+//! A failure counts if the test must survive its delays, or if no limit of time decided it. `explore::fairness` finds such
+//! a limit, by comparing the run with its twin.
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use super::causes::{self, Cause};
-use super::schedules;
-use super::trial::{Failed, Trial};
+use super::Policy;
+use crate::engine::causes::{self, Cause};
+use crate::engine::history::Shown;
+use crate::engine::schedules;
+use crate::engine::trial::{Failed, Trial};
 use crate::explore::aim::{Aim, Seen};
 use crate::explore::fairness::{self, Baseline, Doubt};
 use crate::explore::margin;
 use crate::explore::plan::Fired;
 use crate::report::{FindingNote, Report};
+use crate::runner::outcome::Outcome;
 use crate::runner::session::Session;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Meeting, Target};
 
 /// Judges the runs of one search.
-#[derive(Default)]
-pub(super) struct Judge {
-    /// The longest pause that a test must survive. With it, failures are reduced to their deciding choice.
-    pub(super) pause_ns: Option<u64>,
+pub(in crate::engine) struct Judge {
+    pub(in crate::engine) policy: Policy,
+    /// The failures that counted when they were saved, perhaps under another policy.
+    pub(in crate::engine) saved: Vec<Aim>,
     /// The failures that a change is meant to fix.
-    pub(super) expected: Vec<Aim>,
+    pub(in crate::engine) expected: Vec<Aim>,
     /// Whether it takes a run with any other failure for one that has passed.
-    pub(super) ignores_others: bool,
+    pub(in crate::engine) ignores_others: bool,
     /// Whether any run has passed. Until then, a failure has no choice that decides it.
     has_passed: AtomicBool,
 }
 
+/// Returns what a run with this `cause` of failure adds to the history of its test.
+pub(in crate::engine) fn shown_by(cause: &Cause, outcome: &Outcome) -> Shown {
+    match cause.is_assertion() {
+        false => Shown::Proof,
+        // The labs' testers allow for a slow machine.
+        true if outcome.was_slowed && !outcome.is_lab() => Shown::SlowedFailure,
+        true => Shown::Failure,
+    }
+}
+
 impl Judge {
-    pub(super) fn has_passed(&self) -> bool {
+    pub(in crate::engine) fn new(policy: Policy) -> Judge {
+        Judge {
+            policy,
+            saved: Vec::new(),
+            expected: Vec::new(),
+            ignores_others: false,
+            has_passed: AtomicBool::new(false),
+        }
+    }
+
+    pub(in crate::engine) fn has_passed(&self) -> bool {
         self.has_passed.load(Relaxed)
     }
 
-    pub(super) fn assume_passing(&self) {
+    pub(in crate::engine) fn assume_passing(&self) {
         self.has_passed.store(true, Relaxed);
     }
 
@@ -53,12 +70,12 @@ impl Judge {
     }
 
     /// Whether a test with this failure is known to pass in other simulated runs, of this version or of the old one.
-    fn knows_as_flaky(&self, cause: &Cause) -> bool {
+    pub(in crate::engine) fn knows_as_flaky(&self, cause: &Cause) -> bool {
         self.has_passed() && (self.expected.is_empty() || self.expects(cause))
     }
 
     /// Sets whether `trial` has failed, and whether that counts. `twin` is what clocks decided without its injections.
-    pub(super) fn assess(&self, trial: &mut Trial, target: &dyn Target, twin: &Baseline) {
+    pub(in crate::engine) fn assess(&self, trial: &mut Trial, target: &dyn Target, twin: &Baseline) {
         let failed = self.failure(trial, target.session(), twin);
         trial.failed = failed.filter(|it| !self.ignores_others || self.expects(&it.cause)).map(|failed| {
             let is_unusual = trial.setup.shuffle.is_some() && target.meeting() != Meeting::Shuffled;
@@ -74,13 +91,15 @@ impl Judge {
     fn must_survive(&self, trial: &Trial, failed: &Failed, limit: &Doubt) -> bool {
         // A lost datagram has no duration, but is not like a short pause.
         let is_timed = |it: &Fired| !it.exact.takes_time() || it.exact.rule.duration_ns > 0;
-        let is_short = self.pause_ns.is_some_and(|ns| trial.paused_ns() <= ns && ns > 0);
+        let (detector, src) = failed.cause.finding();
+        let saved = self.saved.iter().filter(|aim| aim.is_same(detector, src));
+        let pause_ns = saved.map(|aim| aim.saved_pause_ns(trial.setup.seed)).fold(self.policy.pause_ns(), u64::max);
+        let is_short = pause_ns > 0 && trial.paused_ns() <= pause_ns;
         if is_short && trial.fired.iter().all(is_timed) && limit.is_about_speed() {
             return true;
         }
         // A change that only adds a wait has narrowed its failure, however long the wait is.
         let longest = trial.fired.iter().map(|it| it.exact.rule.duration_ns).max().unwrap_or(0);
-        let (detector, src) = failed.cause.finding();
         self.expected.iter().filter(|aim| aim.is_same(detector, src)).any(|aim| {
             let mut seen = Seen::default();
             trial.traces().for_each(|(trace, _)| seen.add(trace));
@@ -94,7 +113,7 @@ impl Judge {
         let (options, end) = (session.checks(), trial.outcome.end);
         let sources = schedules::sources(session.source_root());
         let (mut all, mut certain, mut limits) = (Report::default(), Report::default(), Vec::new());
-        let doubt_of = if self.pause_ns.is_some() { fairness::doubt_with_margins } else { fairness::doubt };
+        let doubt_of = if self.policy.measures_margins() { fairness::doubt_with_margins } else { fairness::doubt };
         for (trace, report) in trial.traces() {
             all.append(report.clone());
             let doubt = |finding: &FindingNote| {
@@ -115,7 +134,10 @@ impl Judge {
         if matches!(end, End::TookTooLong(_)) && !trial.fired.is_empty() {
             limits.push((Doubt::TimeLimit, end.to_string()));
         }
-        if matches!(end, End::Status(1..)) && trial.traces().any(|(trace, _)| fairness::has_delay_after_tests(trace)) {
+        // Code that is not recorded has ended the process. It may be a watchdog, or a check for leaked tasks.
+        let may_be_watchdog = self.policy.measures_margins() && trial.delays() > 0;
+        let has_leak = || trial.traces().any(|(trace, _)| fairness::has_delay_after_tests(trace));
+        if matches!(end, End::Status(1..)) && (may_be_watchdog || has_leak()) {
             limits.push((Doubt::Paused, end.to_string()));
         }
         let (limit, own_title) = limits.into_iter().next().filter(|_| !certain.fails(options)).unzip();

@@ -6,9 +6,11 @@
 use std::fs;
 use std::time::Duration;
 
-use super::Judge;
-use super::inquiry::{Blame, Inquiry, Opinion};
-use crate::engine::causes;
+use super::causes::{self, Cause};
+use super::history::{History, Opinion, Purpose, Shown};
+use super::judge::inquiry::{self, Situation};
+use super::judge::run::shown_by;
+use super::judge::test::{Blame, verdict};
 use crate::explore::tuning::inquiry as tuning;
 use crate::parallel::lock;
 use crate::report::escape::clip;
@@ -24,12 +26,12 @@ pub(crate) fn until_fair(
     (place, run): (&Place, &Run<'_>),
     execute: impl Fn() -> Result<Outcome, Error>,
 ) -> Result<Outcome, Error> {
-    until_fair_to(&Judge::default(), target, (place, run), execute)
+    until_fair_to(&|_| false, target, (place, run), execute)
 }
 
-/// The same. The simulation is not blamed for the failure of a test that `judge` knows to be flaky.
-pub(in crate::engine) fn until_fair_to(
-    judge: &Judge,
+/// The same. The simulation is not blamed for the failure of a test that `is_flaky` in that way.
+pub(super) fn until_fair_to(
+    is_flaky: &dyn Fn(&Cause) -> bool,
     target: &dyn Target,
     (place, run): (&Place, &Run<'_>),
     execute: impl Fn() -> Result<Outcome, Error>,
@@ -41,8 +43,7 @@ pub(in crate::engine) fn until_fair_to(
     loop {
         let adapted = lock(&session.examined).adaptations;
         let outcome = execute()?;
-        // The simulation of the labs is proved by their testers, and a run in real time takes minutes.
-        if !outcome.has_failed(session.checks()) || outcome.is_lab() || outcome.end == End::Interrupted {
+        if !outcome.has_failed(session.checks()) || outcome.end == End::Interrupted {
             return Ok(outcome);
         }
         // A parallel run with the same failure waits for the result.
@@ -50,7 +51,7 @@ pub(in crate::engine) fn until_fair_to(
         let (mut failure, mut confirmed) = (Failure { target, place, run, outcome: &outcome, group: None }, 0);
         for test in outcome.failed_tests(session.checks()) {
             if confirmed < tuning::MAX_CONFIRMED && examined.tests.insert(test.name.clone()) {
-                *(if failure.examine(test, judge)? { &mut examined.adaptations } else { &mut confirmed }) += 1;
+                *(if failure.examine(test, is_flaky)? { &mut examined.adaptations } else { &mut confirmed }) += 1;
             }
         }
         if examined.adaptations == adapted || session.is_interrupted() {
@@ -71,12 +72,12 @@ struct Failure<'a> {
 
 impl Failure<'_> {
     /// Returns whether the target now runs `test` in another way.
-    fn examine(&mut self, test: &Test, judge: &Judge) -> Result<bool, Error> {
+    fn examine(&mut self, test: &Test, is_flaky: &dyn Fn(&Cause) -> bool) -> Result<bool, Error> {
         let session = self.target.session();
         let failure = causes::of(End::Status(1), Some(Ok(self.outcome.report_of(test))), session.checks());
         let Some((cause, title)) = failure else { return Ok(false) };
-        let is_flaky = self.run.test.is_some() && judge.knows_as_flaky(&cause);
-        let Some(blame) = self.inquire(test, cause.is_assertion() && !is_flaky)? else { return Ok(false) };
+        let is_flaky = self.run.test.is_some() && is_flaky(&cause);
+        let Some(blame) = self.inquire(test, &cause, is_flaky)? else { return Ok(false) };
         let at = cause.finding().1.map(|src| format!("{src}: ")).unwrap_or_default();
         let (name, failure) = (&test.name, format!("{at}{}", clip(title.lines().next().unwrap_or_default(), 200)));
         let note = |text: String| session.options.observer.note(&text);
@@ -90,11 +91,12 @@ impl Failure<'_> {
                 note(format!("{name} fails only in a process of its own, so each package gets one, as with -j 1"));
                 Adaptation::Together
             }
-            Blame::Simulator => Adaptation::RealTime(format!(
-                "the simulation differs: it passes in real time, but fails with each seed tried ({failure})"
-            )),
-            Blame::Recorder => {
-                note(format!("{name} passes without Peerscope, so recording it may have caused its failure"));
+            Blame::Simulator => {
+                lock(&session.undecided).insert(name.clone());
+                Adaptation::RealTime(format!("{} ({failure})", blame.reason()))
+            }
+            Blame::Recorder | Blame::Slowdown => {
+                note(format!("the failure of {name} may be our doing: {}", blame.reason()));
                 return Ok(false);
             }
         };
@@ -102,45 +104,54 @@ impl Failure<'_> {
         Ok(true)
     }
 
-    /// What a detector proves from the events is a bug even if a real machine seldom shows it. Only an assertion needs
-    /// an opinion from real time.
-    fn inquire(&mut self, test: &Test, is_unproved: bool) -> Result<Option<Blame>, Error> {
-        let (target, begin) = (self.target, self.target.now());
-        let (is_go, duration) = (target.session().is_go(), Duration::from_nanos(test.duration_ns.unwrap_or(0)));
+    /// Asks for opinions while one of them could put the blame on us.
+    fn inquire(&mut self, test: &Test, cause: &Cause, is_flaky: bool) -> Result<Option<Blame>, Error> {
+        let target = self.target;
+        let begin = target.now();
+        let duration = Duration::from_nanos(test.duration_ns.unwrap_or(0));
         let can_select = target.command(&Run { test: Some(&test.name), ..*self.run }).is_some();
         let is_quick = duration <= tuning::MAX_SLEEPS || self.outcome.was_slowed;
-        // Most failures are settled by one seed or by the plain command.
-        let real = [Opinion::OtherSeed(1)].into_iter().chain(is_go.then_some(Opinion::Plain));
-        let real = real.chain((2..=tuning::SEEDS).map(Opinion::OtherSeed)).chain([Opinion::InRealTime]);
-        let same = [
-            test.may_be_disturbed.then_some(Opinion::Alone),
-            (test.ran_alone && target.sharing() != Sharing::Never).then_some(Opinion::InGroup),
-        ];
-        let is_comparable = is_unproved && can_select && is_quick && self.run.others.is_empty();
-        let mut inquiry = Inquiry::new(same.into_iter().flatten().chain(real.filter(|_| is_comparable)));
-        while let Some(opinion) = inquiry.next() {
-            if matches!(opinion, Opinion::OtherSeed(2..)) && target.now() - begin > tuning::SEEDS_TIME {
-                continue;
-            }
-            let has_passed = self.ask(opinion, test, tuning::real_time_limit(duration))?;
-            if let Some(blame) = inquiry.answer(opinion, has_passed) {
-                return Ok(Some(blame));
+        let mut situation = Situation {
+            may_be_disturbed: test.may_be_disturbed,
+            is_isolated: test.ran_alone && target.sharing() != Sharing::Never,
+            has_plain_build: target.session().is_go(),
+            can_run_in_real_time: !is_flaky && can_select && is_quick && self.run.others.is_empty(),
+            is_lab: self.outcome.is_lab(),
+            seeds: tuning::SEEDS,
+        };
+        let mut history = History::default();
+        history.add(Purpose::Sample, shown_by(cause, self.outcome));
+        loop {
+            let opinion = match inquiry::pending(&history, situation)[..] {
+                [] | [Opinion::Calm] => return Ok(verdict(&history).blame),
+                [first, ..] => first,
+            };
+            let shown = self.ask(opinion, &history, test, tuning::real_time_limit(duration))?;
+            history.add(Purpose::Opinion(opinion), shown.unwrap_or(Shown::Nothing));
+            if target.now() - begin > tuning::SEEDS_TIME {
+                situation.seeds = 1;
             }
         }
-        Ok(None)
     }
 
-    fn ask(&mut self, opinion: Opinion, test: &Test, limit: Duration) -> Result<Option<bool>, Error> {
+    fn ask(
+        &mut self,
+        opinion: Opinion,
+        history: &History,
+        test: &Test,
+        limit: Duration,
+    ) -> Result<Option<Shown>, Error> {
         let (name, checks) = (Some(&*test.name), self.target.session().checks());
-        let quiet = Run { echo: false, jobs: None, has_started: None, is_alone: true, ..opinion.run(self.run) };
+        let quiet =
+            Run { echo: false, jobs: None, has_started: None, is_alone: true, ..opinion.run(self.run, history) };
         if opinion == Opinion::InGroup {
             self.group = self.group.take().map_or_else(|| self.execute(&quiet), |group| Ok(Some(group)))?;
-            return Ok(self.group.as_ref().and_then(|group| opinion.has_passed(group, name, checks)));
+            return Ok(self.group.as_ref().map(|group| opinion.shown(group, name, checks)));
         }
         let each = if opinion.is_in_real_time() { limit } else { tuning::LONGEST_RUN };
         let allowance = Some(Allowance { each, until: Duration::MAX });
         let outcome = self.execute(&Run { test: name, allowance, is_together: false, ..quiet })?;
-        Ok(outcome.and_then(|outcome| opinion.has_passed(&outcome, name, checks)))
+        Ok(outcome.map(|outcome| opinion.shown(&outcome, name, checks)))
     }
 
     /// Returns `None` if the run cannot be simulated. It leaves no files.

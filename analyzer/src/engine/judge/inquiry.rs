@@ -1,0 +1,79 @@
+//! The second opinions that a test needs if it has only failed.
+
+use super::test::{TestResult, verdict};
+use crate::engine::history::{History, Opinion, Purpose, Shown};
+use crate::explore::order::calm_seed;
+use crate::explore::tuning::inquiry as tuning;
+use crate::report::Options;
+use crate::runner::outcome::Outcome;
+use crate::runner::supervisor::End;
+use crate::runner::target::Run;
+
+/// Which opinions are possible, and worth their time.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Situation {
+    /// It used files while other processes of ours were running.
+    pub(crate) may_be_disturbed: bool,
+    /// It ran without tests that the user's command runs before it.
+    pub(crate) is_isolated: bool,
+    /// The user's command builds it without our recorder.
+    pub(crate) has_plain_build: bool,
+    pub(crate) can_run_in_real_time: bool,
+    /// The tests of a lab are independent, and take minutes in real time.
+    pub(crate) is_lab: bool,
+    /// How many other seeds must fail too.
+    pub(crate) seeds: u64,
+}
+
+/// Returns the opinions that can still change the verdict, in the order in which to ask for them.
+pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
+    let verdict = verdict(history);
+    if !matches!(verdict.result, TestResult::Fails | TestResult::Undecided) {
+        return Vec::new();
+    }
+    let is_too_slow = situation.is_lab || history.has(Purpose::Opinion(Opinion::Plain), Shown::Nothing);
+    let needs_real_time = situation.can_run_in_real_time && !verdict.is_confirmed && !is_too_slow;
+    let wanted = [
+        (Opinion::Alone, u64::from(situation.may_be_disturbed)),
+        (Opinion::InGroup, u64::from(situation.is_isolated && !situation.is_lab)),
+        (Opinion::Calm, tuning::CALM_RUNS),
+        (Opinion::Plain, u64::from(needs_real_time && situation.has_plain_build)),
+        (Opinion::OtherSeed, if needs_real_time { situation.seeds } else { 0 }),
+        (Opinion::InRealTime, u64::from(needs_real_time)),
+    ];
+    wanted.into_iter().filter(|(opinion, runs)| opinion.asked(history) < *runs).map(|(opinion, _)| opinion).collect()
+}
+
+impl Opinion {
+    pub(crate) fn is_in_real_time(self) -> bool {
+        matches!(self, Opinion::Plain | Opinion::InRealTime)
+    }
+
+    fn asked(self, history: &History) -> u64 {
+        history.count(|purpose, _| purpose == Purpose::Opinion(self))
+    }
+
+    /// Returns the run that gives this opinion on the `failed` one. The caller selects the tests.
+    pub(crate) fn run<'r>(self, failed: &Run<'r>, history: &History) -> Run<'r> {
+        let other = failed.seed.map(|seed| seed.wrapping_add(1 + self.asked(history)));
+        let seed = match self {
+            Opinion::Alone | Opinion::InGroup => return *failed,
+            Opinion::Calm => other.map(calm_seed),
+            Opinion::OtherSeed => other,
+            Opinion::Plain | Opinion::InRealTime => None,
+        };
+        Run { seed, variables: &[], is_plain: self == Opinion::Plain, ..*failed }
+    }
+
+    /// Returns what the `outcome` of that run shows about `test`.
+    pub(crate) fn shown(self, outcome: &Outcome, test: Option<&str>, options: &Options) -> Shown {
+        let top = test.and_then(|name| name.split('/').next());
+        let has_failed = match outcome.end {
+            End::Interrupted | End::TookTooLong(_) => return Shown::Nothing,
+            _ if self != Opinion::InGroup => outcome.has_failed(options),
+            _ if outcome.tests.iter().all(|it| Some(&*it.name) != top) => return Shown::Nothing,
+            _ => outcome.failed_tests(options).any(|it| Some(&*it.name) == top),
+        };
+        if has_failed { Shown::Failure } else { Shown::Pass }
+    }
+}

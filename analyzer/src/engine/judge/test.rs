@@ -1,0 +1,112 @@
+//! Turns the history of a test into its verdict.
+
+use crate::engine::history::{History, Opinion, Purpose, Shown};
+
+/// From the worst to the best.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum TestResult {
+    /// It failed in every run.
+    Fails,
+    Flaky,
+    /// It failed in every simulated run, which may be our doing.
+    Undecided,
+    /// No run has finished, or none could be checked.
+    Unfinished,
+    Passed,
+    Skipped,
+}
+
+impl TestResult {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            TestResult::Fails => "fails",
+            TestResult::Flaky => "flaky",
+            TestResult::Undecided => "undecided",
+            TestResult::Unfinished => "unfinished",
+            TestResult::Passed => "passed",
+            TestResult::Skipped => "skipped",
+        }
+    }
+
+    /// Whether the test's failures count.
+    pub(crate) fn is_failure(self) -> bool {
+        self <= TestResult::Flaky
+    }
+}
+
+/// What part of Peerscope may have caused the failures of a test.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Blame {
+    Neighbors,
+    Isolation,
+    Simulator,
+    Recorder,
+    Slowdown,
+}
+
+impl Blame {
+    pub(crate) fn reason(self) -> &'static str {
+        match self {
+            Blame::Neighbors => "it fails beside the processes of other tests, and passes alone",
+            Blame::Isolation => "it fails by itself, and passes among the other tests of its package",
+            Blame::Simulator => "it fails in every simulated run, and passes in real time",
+            Blame::Recorder => "it fails whenever Peerscope records it, and passes otherwise",
+            Blame::Slowdown => {
+                "it fails when the simulation slows it down for being busy; no run in real time has finished"
+            }
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TestVerdict {
+    pub(crate) result: TestResult,
+    pub(crate) blame: Option<Blame>,
+    /// The independent runs that finished, and those of them that failed.
+    pub(crate) runs: u64,
+    pub(crate) failed: u64,
+    /// Whether more than simulated assertions speak against it: a detector, a saved failure, or a run in real time.
+    pub(crate) is_confirmed: bool,
+}
+
+pub(in crate::engine) fn verdict(history: &History) -> TestVerdict {
+    let passed = |purpose| history.has(purpose, Shown::Pass);
+    let passed_in = |opinion| passed(Purpose::Opinion(opinion));
+    let failed_in = |opinion| history.has_failed(Purpose::Opinion(opinion));
+    let has_shown =
+        |wanted| history.count(|purpose, shown| !matches!(purpose, Purpose::Opinion(_)) && shown == wanted) > 0;
+
+    let has_failed = [Shown::Failure, Shown::SlowedFailure, Shown::Proof].into_iter().any(has_shown);
+    let is_confirmed = has_shown(Shown::Proof)
+        || history.has_failed(Purpose::Saved)
+        || history.has_failed(Purpose::RealTime)
+        || failed_in(Opinion::Plain)
+        || failed_in(Opinion::InRealTime) && !passed_in(Opinion::Plain);
+    let passes_simulated = [Purpose::Sample, Purpose::Saved, Purpose::Experiment].into_iter().any(passed)
+        || [Opinion::Calm, Opinion::OtherSeed].into_iter().any(passed_in);
+    let passes_recorded = passed(Purpose::RealTime) || passed_in(Opinion::InRealTime);
+    let is_cleared_by = |opinion| passed_in(opinion) && !failed_in(opinion);
+
+    let (result, blame) = match has_failed {
+        false if passes_simulated || passes_recorded => (TestResult::Passed, None),
+        false if has_shown(Shown::Skip) => (TestResult::Skipped, None),
+        false => (TestResult::Unfinished, None),
+        true if passes_simulated || passes_recorded && is_confirmed => (TestResult::Flaky, None),
+        true if is_cleared_by(Opinion::Alone) => (TestResult::Passed, Some(Blame::Neighbors)),
+        true if is_cleared_by(Opinion::InGroup) => (TestResult::Passed, Some(Blame::Isolation)),
+        true if is_confirmed => (TestResult::Fails, None),
+        true if failed_in(Opinion::InRealTime) => (TestResult::Undecided, Some(Blame::Recorder)),
+        true if passes_recorded || passed_in(Opinion::Plain) => (TestResult::Undecided, Some(Blame::Simulator)),
+        true if !has_shown(Shown::Failure) => (TestResult::Undecided, Some(Blame::Slowdown)),
+        true => (TestResult::Fails, None),
+    };
+    // If our way of running the test broke it, only the runs in the user's way say anything.
+    let is_independent = |purpose| match blame {
+        Some(Blame::Neighbors) => purpose == Purpose::Opinion(Opinion::Alone),
+        Some(Blame::Isolation) => purpose == Purpose::Opinion(Opinion::InGroup),
+        _ => matches!(purpose, Purpose::Sample | Purpose::Batch | Purpose::RealTime),
+    };
+    let runs = history.count(|purpose, shown| is_independent(purpose) && shown != Shown::Nothing);
+    let failed = history.count(|purpose, shown| is_independent(purpose) && shown.is_failure());
+    TestVerdict { result, blame, runs, failed, is_confirmed }
+}

@@ -1,0 +1,8 @@
+package a
+
+func first() int {
+	for key := range map[int]bool{1: true, 2: true} {
+		return key
+	}
+	return 0
+}

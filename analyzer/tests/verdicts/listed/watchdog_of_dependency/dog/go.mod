@@ -1,0 +1,3 @@
+module dog
+
+go 1.22

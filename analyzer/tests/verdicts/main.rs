@@ -1,0 +1,67 @@
+//! Runs each program in the folders beside this file through `search`, `test` and `confirm`, which must agree.
+//!
+//! `expected.txt` has patterns for the report of `search`, and each patch begins with those for the answer of `confirm`.
+//! The ignored tests need Go. `.ci/run` runs them.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
+
+mod project;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use self::project::{LIMITS, Project, folder, is_rust};
+
+#[test]
+fn rust_programs() {
+    check_all(true);
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn go_programs() {
+    check_all(false);
+}
+
+fn entries(directory: &Path) -> Vec<PathBuf> {
+    let mut all = Vec::from_iter(directory.read_dir().unwrap().map(|entry| entry.unwrap().path()));
+    all.sort();
+    all
+}
+
+fn check_all(in_rust: bool) {
+    let mut results = Vec::new();
+    for (name, status) in [("fails", 1), ("undecided", 2), ("listed", 0), ("passes", 0)] {
+        for program in entries(&folder(name)).into_iter().filter(|it| is_rust(it) == in_rust) {
+            results.push(std::panic::catch_unwind(|| check(&Project::new(program), status)).is_ok());
+        }
+    }
+    assert!(!results.is_empty() && !results.contains(&false));
+}
+
+fn check(project: &Project, status: i32) {
+    let expected = fs::read_to_string(project.source.join("expected.txt")).unwrap();
+    project.expect(&format!("peerscope search {LIMITS} --save -- $TESTS"), status, &expected);
+    if status == 1 {
+        project.expect("peerscope test --simulate --values never -- $TESTS", 1, "^saved failure .* happened again");
+        return check_patches(project);
+    }
+    project.expect("test ! -e peerscope-failures && peerscope test --simulate --seed 1 -- $TESTS", status, "");
+    project.write("notes.txt", "A change that fixes nothing.");
+    project.expect(&format!("peerscope confirm {LIMITS} -- $TESTS"), 2, "^not shown");
+    if status == 2 {
+        project.expect(&format!("peerscope search {LIMITS} --accept -- $TESTS"), 0, "");
+        project.expect(&format!("peerscope search {LIMITS} -- $TESTS"), 0, "^1 with known failures;");
+    }
+}
+
+fn check_patches(project: &Project) {
+    for patch in entries(&project.source).iter().filter(|it| it.extension().is_some_and(|it| it == "patch")) {
+        let text = fs::read_to_string(patch).unwrap();
+        let (answer, _) = text.split_once("\n\n").unwrap();
+        let status = ["^fixed", "^still fails", "^not shown"].iter().position(|it| answer.starts_with(it)).unwrap();
+        let name = patch.file_name().unwrap().display();
+        project.expect(&format!("peerscope confirm {LIMITS} --values never --patch {name} -- $TESTS"), status as i32, answer);
+    }
+    project.expect(&format!("git apply fix.patch && peerscope search {LIMITS} -- $TESTS"), 0, "");
+}

@@ -1,0 +1,6 @@
+//! A test that waits for its thread.
+
+#[test]
+fn joins() {
+    assert_eq!(std::thread::spawn(|| 1).join().unwrap(), 1);
+}
