@@ -14,7 +14,7 @@ use crate::explore::margin::NearMiss;
 use crate::explore::plan::{Effect, Injection, Rule};
 use crate::explore::tuning::experiment as tuning;
 use crate::explore::{order, schedule};
-use crate::report::twin::{Cause, PASSING};
+use crate::report::twin::{Cause, CauseKind, PASSING};
 use crate::runner::Error;
 use crate::runner::target::Meeting;
 
@@ -78,7 +78,29 @@ impl Attempts<'_> {
         let ([trace], Some(failed)) = (&best.outcome.traces[..], &best.failed) else { return Ok(None) };
         let needs_clock = matches!(&setup.base[..], [only] if is_clock(only)) && best.counts() && !self.is_spent(best);
         let limit = near_miss.map_or(failed.limit.clone(), |it| it.limit(trace, failed.limit.as_ref()));
-        Ok(Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, sources: &sources }.cause())
+        let mut cause =
+            Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, sources: &sources }.cause();
+        if let Some(cause) = cause.as_mut().filter(|it| it.is_race_in_program && it.kind == CauseKind::Order) {
+            let starts = explain::starts_in_test(trace, &sources);
+            cause.is_race_in_program = !self.fails_without_overlap(best, starts)?;
+        }
+        Ok(cause)
+    }
+
+    /// Whether the failure also happens before the task that the test starts at one of these lines has begun. The test
+    /// has then made two calls in the wrong order, and nothing in the program has raced.
+    fn fails_without_overlap(&self, best: &mut Trial, starts: Vec<String>) -> Result<bool, Error> {
+        let setup = Setup { seed: order::calm_seed(best.setup.seed), ..best.setup.clone() };
+        let mut has_failed = false;
+        for at in starts.into_iter().take(MAX_DECIDING) {
+            self.replace(best, (&setup, &order::start_last(at)), |trial, best| {
+                if let ([held], [trace]) = (&trial.fired[..], &trial.outcome.traces[..]) {
+                    has_failed |= fails_alike(trial, best) && explain::fails_during(trace, held);
+                }
+                false
+            })?;
+        }
+        Ok(has_failed)
     }
 
     /// Reduces the tests that share a process with the one that failed. Returns a cause if it needs any of them.

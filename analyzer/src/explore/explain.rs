@@ -212,6 +212,20 @@ impl<'t> Deciding<'t> {
     }
 }
 
+/// Returns the lines at which test code starts exactly one task.
+pub(crate) fn starts_in_test(trace: &Trace, sources: Sources<'_>) -> Vec<String> {
+    let mut lines = Vec::from_iter(trace.events_of(&[Kind::TaskSpawn]).filter_map(Event::src));
+    lines.sort();
+    let single = lines.chunk_by(PartialEq::eq).filter(|same| same.len() == 1).map(|same| same[0]);
+    single.filter(|at| is_test_code(at, sources)).map(str::to_owned).collect()
+}
+
+/// Whether the first assertion fails, or the first task panics, while `preemption` holds its task.
+pub(crate) fn fails_during(trace: &Trace, preemption: &Fired) -> bool {
+    let Some(failure) = trace.events_of(&[Kind::Log]).find(fairness::is_failure) else { return false };
+    preemption.event < failure.id() && trace.next_in_line(preemption.event).is_none_or(|next| next > failure.id())
+}
+
 /// The cause of a failure that needs these other tests in its process.
 pub(crate) fn other_tests(others: &[String], are_at_once: bool) -> Cause {
     let names = others.iter().take(3).map(String::as_str).collect::<Vec<_>>().join(" and ");

@@ -40,6 +40,14 @@ pub(super) fn sample_with_test() -> Vec<Injection> {
     plan
 }
 
+/// Lets all other tasks go before the first one that is started at this line.
+#[cfg(feature = "cli")]
+pub(crate) fn start_last(at: String) -> Vec<Injection> {
+    let mut plan = at_every_point(&Rule { at: Some(at), nth: Some(1), ..Rule::default() }, LAST);
+    plan.retain(|it| it.rule.point == Point::Start || it.effect != LAST);
+    plan
+}
+
 /// Makes the tasks take turns at this many arrivals at `line`, by a rank that grows with each.
 pub(super) fn turns(line: &str, arrivals: u64) -> Vec<Injection> {
     let rule = |nth| Rule { at: Some(line.into()), nth: Some(nth), ..Rule::default() };

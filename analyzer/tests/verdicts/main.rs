@@ -61,7 +61,11 @@ fn check_patches(project: &Project) {
         let (answer, _) = text.split_once("\n\n").unwrap();
         let status = ["^fixed", "^still fails", "^not shown"].iter().position(|it| answer.starts_with(it)).unwrap();
         let name = patch.file_name().unwrap().display();
-        project.expect(&format!("peerscope confirm {LIMITS} --values never --patch {name} -- $TESTS"), status as i32, answer);
+        project.expect(
+            &format!("peerscope confirm {LIMITS} --values never --patch {name} -- $TESTS"),
+            status as i32,
+            answer,
+        );
     }
     project.expect(&format!("git apply fix.patch && peerscope search {LIMITS} -- $TESTS"), 0, "");
 }

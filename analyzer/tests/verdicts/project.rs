@@ -27,7 +27,10 @@ impl Project {
     pub(crate) fn new(source: PathBuf) -> Project {
         let project = Project { source, copy: tempfile::tempdir().unwrap() };
         if is_rust(&project.source) {
-            project.write("Cargo.toml", "[package]\nname = 'a'\nedition = '2021'\n[lib]\npath = 'lib.rs'\ndoctest = false\n");
+            project.write(
+                "Cargo.toml",
+                "[package]\nname = 'a'\nedition = '2021'\n[lib]\npath = 'lib.rs'\ndoctest = false\n",
+            );
         } else {
             project.write("go.mod", "module a\n\ngo 1.22\n");
         }

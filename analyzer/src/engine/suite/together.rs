@@ -81,11 +81,15 @@ impl Suite<'_> {
     /// Passes a new failure of a group's run on to the test that failed. Returns the run unless its files are to be kept.
     pub(super) fn count_together(&self, state: &mut State, done: Done) -> Option<Done> {
         let is_victim = |test: &Searched| test.id.binary == done.run.binary && test.id.name == done.test;
-        // If it also fails alone, or no test is to blame, the searches of the single tests are the better evidence.
-        let is_new = done.verdict.provocation.shrunk && (done.verdict.deciding.is_some() || !done.others.is_empty());
         let has_victim =
             done.outcome.failed_tests(self.target.session().checks()).any(|it| Some(&it.name) == done.test.as_ref());
-        let Some(victim) = state.tests.iter().position(is_victim).filter(|_| is_new && has_victim) else {
+        if !done.verdict.provocation.shrunk {
+            return Some(done);
+        }
+        let Some(victim) = state.tests.iter().position(is_victim).filter(|_| has_victim) else {
+            let gap =
+                format!("why several tests failed in one process, with no test to blame: {}", done.verdict.cause());
+            state.gaps.extend(done.verdict.has_failed().then_some(gap));
             return Some(done);
         };
         state.tests[victim].is_replaced = false;
