@@ -8,10 +8,12 @@ mod attempts;
 pub(crate) mod campaign;
 pub(crate) mod causes;
 pub(crate) mod comparison;
+mod effort;
 mod experiment;
 #[cfg(test)]
 mod fake;
 mod history;
+mod job;
 pub(crate) mod judge;
 mod provoker;
 pub(crate) mod rerun;

@@ -29,7 +29,7 @@ pub mod network;
 pub(crate) mod novelty;
 pub mod order;
 #[cfg(feature = "cli")]
-mod pauses;
+pub(crate) mod pauses;
 pub mod plan;
 pub mod schedule;
 pub mod search;

@@ -110,6 +110,7 @@ func (p *project) listPackages() ([]*listing, error) {
 type loader struct {
 	*project
 	fset         *token.FileSet
+	all          []*listing // Includes those that are not selected.
 	packages     []*listing
 	dependencies []*listing
 	local        map[string]*listing // By import path and by directory.
@@ -118,15 +119,16 @@ type loader struct {
 }
 
 func newLoader(p *project) (*loader, error) {
-	packages, err := p.listPackages()
+	all, err := p.listPackages()
 	if err != nil {
 		return nil, err
 	}
+	packages := p.selectPackages(all)
 	rt, err := build.ImportDir(p.runtimeDir(), 0)
 	if err != nil {
 		return nil, err
 	}
-	l := &loader{project: p, fset: token.NewFileSet(), packages: packages, local: map[string]*listing{}, cgoTypes: map[*listing]*ast.File{}}
+	l := &loader{project: p, fset: token.NewFileSet(), all: all, packages: packages, local: map[string]*listing{}, cgoTypes: map[*listing]*ast.File{}}
 	l.local[runtimePath] = &listing{ImportPath: runtimePath, Dir: rt.Dir, GoFiles: rt.GoFiles}
 	imports := append(rt.Imports, "testing")
 	for _, pkg := range packages {

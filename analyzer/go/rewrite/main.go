@@ -1,5 +1,6 @@
 // Command rewrite instruments the enclosing Go module through a build overlay, without changing
 // its files. It prints the environment variables that make the go command use the overlay.
+// Its arguments are the packages to test, if those are known.
 package main
 
 import (
@@ -18,6 +19,7 @@ import (
 // options are the user's choices.
 type options struct {
 	overrides map[string]string
+	patterns  []string // The packages to test; all if empty.
 	simulated bool
 	detailed  bool // Record statements and values.
 }
@@ -39,11 +41,11 @@ func main() {
 		return nil
 	})
 	flag.Parse()
-	if *out == "" || *runtimeSource == "" || flag.NArg() > 0 {
+	if *out == "" || *runtimeSource == "" {
 		flag.Usage()
 		os.Exit(2)
 	}
-	env, mapping, err := prepare(".", *base, *out, *runtimeSource, options{overrides: overrides, simulated: *simulated || *detailed, detailed: *detailed})
+	env, mapping, err := prepare(".", *base, *out, *runtimeSource, options{overrides: overrides, patterns: flag.Args(), simulated: *simulated || *detailed, detailed: *detailed})
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)

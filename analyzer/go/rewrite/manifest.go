@@ -26,7 +26,7 @@ type manifestPackage struct {
 
 func (r *rewriter) writeManifest() error {
 	packages := []manifestPackage{}
-	for _, pkg := range r.packages {
+	for _, pkg := range r.all {
 		packages = append(packages, manifestPackage{pkg.ImportPath, pkg.Dir, testNames(pkg), r.untraced[pkg], hasIndependentTests(pkg)})
 	}
 	manifest, _ := json.Marshal(map[string]interface{}{"packages": packages})

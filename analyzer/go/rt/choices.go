@@ -36,3 +36,17 @@ func recordChoices() {
 		rec.meta("choices", choices)
 	}
 }
+
+// forgetChoices is called with the recorder's lock when a top-level test begins.
+func forgetChoices() {
+	if plan != nil && len(testTasks) == 0 {
+		runtime.PeerscopeForgetChoices()
+	}
+}
+
+// recordIfSequential is called with the recorder's lock when a top-level test has ended.
+func recordIfSequential(name string) {
+	if plan != nil && rec.open && !runtime.PeerscopeHasChosen() {
+		rec.meta("sequential."+name, true)
+	}
+}

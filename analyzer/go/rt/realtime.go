@@ -26,3 +26,6 @@ func recordChoices()            {}
 
 func socketWakers() int           { return 0 }
 func (*G) receivedFrom(reference) {}
+
+func forgetChoices()            {}
+func recordIfSequential(string) {}

@@ -101,6 +101,7 @@ func reseedForTest(name string, position int) {
 
 // enterTest makes g the task of a new run of a top-level test. It is called with the recorder's lock.
 func (g *G) enterTest(site *Site, name string) {
+	forgetChoices()
 	id, run := name, runsOfTest.get(hashString(name))+1
 	runsOfTest.put(hashString(name), run)
 	if run > 1 {
@@ -168,6 +169,9 @@ func (g *G) endTest(verdict string) {
 		g.emit(run.site, "log", run.slowdownFields()...)
 	}
 	recordChoices()
+	if verdict == "pass" {
+		recordIfSequential(run.name)
+	}
 	g.emit(run.site, "test.end", "name", run.name, "verdict", verdict, "why", why)
 	g.Scope = scope
 }

@@ -15,7 +15,7 @@ use crate::engine::comparison::Comparison;
 use crate::engine::saved::Saved;
 use crate::explore::schedule::Date;
 use crate::explore::tuning::confirm as tuning;
-use crate::runner::cache;
+use crate::runner::{cache, wrapper};
 
 const HELP: &str = "\
 Both versions are simulated. The search first makes the old version fail, and measures how often that recurs. It then \
@@ -123,7 +123,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         directory: std::path::absolute(&directory).map_err(Failure::at(&directory))?,
     };
     let setup = compare::Setup {
-        command: args.command,
+        command: args::launch::without_reports(&args.command),
         go: args.go,
         settings,
         repeated,
@@ -134,7 +134,10 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         values: args.values,
         save: args.save,
     };
-    let answer = compare::compare(&setup, &comparison, &versions, given)?;
+    let answer = match wrapper::is_wrapper(&setup.command) {
+        true => compare::inside_wrapper(&setup, &comparison, versions, given)?,
+        false => compare::compare(&setup, &comparison, &versions, given)?,
+    };
     output::print(answer.exit(), |out| match args.format {
         ReportFormat::Text => answer.write_text(out),
         ReportFormat::Json => answer.write_json(out),

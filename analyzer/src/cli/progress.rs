@@ -36,6 +36,11 @@ impl Observer for Stderr {
         timed(name, work);
     }
 
+    fn follow(&self, status: &(dyn Fn() -> String + Sync), work: &mut dyn FnMut()) {
+        let begin = Instant::now();
+        shown(|| format!("{}, {} s", status(), begin.elapsed().as_secs()), work);
+    }
+
     fn possible_hang(&self) {
         if io::stderr().is_terminal() {
             // It overwrites the status line. A closed stderr does not stop the tests.

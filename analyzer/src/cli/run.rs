@@ -147,6 +147,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let ended = watch(family, &signals, &place, &args);
     let recorded = place.traces().len();
     if overlay.is_some() {
+        crate::runner::go::stamps::restore(&place);
         for races in go::races::convert(&place, root.as_deref())? {
             // Without us, Go would have printed the reports.
             let _ = File::open(races.with_extension("txt")).and_then(|mut log| io::copy(&mut log, &mut io::stderr()));

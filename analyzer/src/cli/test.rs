@@ -30,6 +30,7 @@ use crate::runner::place::Place;
 use crate::runner::replay::Replay;
 use crate::runner::session::Options;
 use crate::runner::target::{Run, Sharing, Target};
+use crate::runner::wrapper::Wrapper;
 use crate::runner::{Error, cache, go};
 
 const HELP: &str = "\
@@ -115,6 +116,12 @@ pub(super) struct Args {
     /// Repeat the preemptions and delays in this file from --provoke; its seed, date and mode are the defaults
     #[arg(long, value_name = "FILE")]
     schedule: Option<PathBuf>,
+    /// Run CMD in place of the test command inside this shell command, such as `make test`, with what that sets up
+    #[arg(long, value_name = "LINE")]
+    inside: Option<OsString>,
+    /// Take the place of its N-th test command [default: 1]
+    #[arg(long, value_name = "N", value_parser = args::count, requires = "inside")]
+    call: Option<usize>,
     /// Replay a simulated Go failure with all its values recorded; `auto` skips lock deadlocks and data races, and `always`
     /// includes a test that passes
     #[arg(long, value_name = "WHEN", value_enum, default_value_t)]
@@ -125,8 +132,20 @@ pub(super) struct Args {
     selection: Selection,
 }
 
-pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
-    let repeated = args.selection.words();
+pub(super) fn run(args: Args) -> Result<Exit, Failure> {
+    let Some(line) = args.inside.clone() else { return run_command(args, Vec::new()) };
+    let mut wrapper = Wrapper::start(&["sh".into(), "-c".into(), line.clone()], progress::STDERR)?;
+    let number = args.call.unwrap_or(1);
+    let Some(call) = std::iter::from_fn(|| wrapper.next_call()).nth(number - 1) else {
+        wrapper.check()?;
+        return Err(Failure::Usage(format!("invalid --call `{number}`: expected at most {}", wrapper.calls)));
+    };
+    call.enter(|| run_command(args, vec!["--inside".into(), line, "--call".into(), number.to_string().into()]))?
+}
+
+/// `inside` has the options with which a replay gets to the same call of a wrapper.
+fn run_command(mut args: Args, inside: Vec<OsString>) -> Result<Exit, Failure> {
+    let repeated = [args.selection.words(), inside].concat();
     let mut settings = args.selection.settings()?;
     if args.print_mapping {
         let lines = go::Project::of(&args.command).mapping(&settings, progress::STDERR)?;

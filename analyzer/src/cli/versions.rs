@@ -50,6 +50,18 @@ impl Versions {
         Ok(versions)
     }
 
+    /// Makes the current directory the one in which each version is built.
+    pub(super) fn follow_working_directory(&mut self) -> Result<(), Failure> {
+        self.here = working_directory()?;
+        if !self.here.starts_with(&self.root) {
+            return Err(Failure::Input(format!(
+                "the tests run outside this project; start Peerscope in {}",
+                self.here.display()
+            )));
+        }
+        Ok(())
+    }
+
     fn new(here: PathBuf, root: PathBuf, names: [String; 2]) -> Versions {
         Versions { here, root, old: Files::new(), new: Files::new(), untracked: Vec::new(), names }
     }

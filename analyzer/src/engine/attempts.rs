@@ -26,18 +26,10 @@ const SHRINK_TIME_IN_DOUBT: Duration = Duration::from_secs(2);
 /// How often a plan is repeated in real time, within the same time again.
 const REPETITIONS: usize = 5;
 
-/// When the shrinking of a failure ends.
-#[derive(Clone, Copy)]
-pub(super) struct Limits {
-    /// For one failure.
-    pub(super) each: Duration,
-    /// By the clock of the target.
-    pub(super) until: Duration,
-}
-
 pub(super) struct Attempts<'a> {
     pub(super) judge: &'a Judge,
-    pub(super) limits: Limits,
+    /// The time for the work on one failure.
+    pub(super) limit: Duration,
     pub(super) target: &'a dyn Target,
     pub(super) folder: &'a Path,
     pub(super) run: &'a Run<'a>,
@@ -93,12 +85,14 @@ impl Attempts<'_> {
 
     /// Whether work that may take this `time` from `begin` must end.
     fn is_late(&self, begin: Duration, time: Duration) -> bool {
-        self.target.now() > self.limits.until.min(begin + time)
+        // The twin and the replay need some time too.
+        let last = self.run.allowance.map_or(Duration::MAX, |it| it.until.saturating_sub(self.limit / 3));
+        self.target.now() > last.min(begin + time)
     }
 
     /// Whether the failure of `best` has had all the time and runs that it deserves.
     pub(super) fn is_spent(&self, best: &Trial) -> bool {
-        let most = self.limits.each;
+        let most = self.limit;
         let time = if best.counts() { most } else { SHRINK_TIME_IN_DOUBT.min(most / 8) };
         let runs = self.runs.get();
         runs > SHRINK_RUNS || runs > 2 && self.is_late(self.begin, time) || self.target.session().is_interrupted()
@@ -201,7 +195,7 @@ impl Attempts<'_> {
     pub(super) fn repeat(&self, best: &mut Trial, plan: &[Injection]) -> Result<Option<(usize, usize)>, Error> {
         let (begin, failed, mut all) = (self.target.now(), Cell::new(0), 0);
         while all < REPETITIONS
-            && (all < 2 || !self.is_late(begin, self.limits.each))
+            && (all < 2 || !self.is_late(begin, self.limit))
             && !self.target.session().is_interrupted()
         {
             self.replace(best, (&best.setup.clone(), plan), |trial, best| {

@@ -148,11 +148,11 @@ impl Comparison {
             seed,
             pause: self.pause,
             faults: self.faults.clone(),
-            focus: None,
             directory: self.directory.join(name),
+            ..suite::Options::default()
         };
         let suite = Suite::new(target, tests, &[], options);
-        suite.search(&|_| {})?;
+        suite.search(&|| {})?;
         let runs = suite.state().tests.iter().map(|test| test.runs()).sum();
         for test in suite.state().tests.iter().filter(|test| test.result() == TestResult::Undecided) {
             let reason = test.verdict().blame.map_or("", |blame| blame.reason());

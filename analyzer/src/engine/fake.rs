@@ -149,6 +149,24 @@ impl Fake {
     }
 }
 
+impl Fake {
+    /// Moves the clock by the `cost` of a run. Returns false if the run is stopped first.
+    fn spend(&self, cost: Duration, run: &Run<'_>) -> bool {
+        let mut used = Duration::ZERO;
+        loop {
+            let limit = run
+                .allowance
+                .map_or(Duration::MAX, |it| it.each.min(used.saturating_add(it.until.saturating_sub(self.now()))));
+            let end = cost.min(limit).min(run.slice.map_or(Duration::MAX, |slice| slice.end()));
+            *lock(&self.now) += end - used;
+            used = end;
+            if used == cost || used == limit || !run.slice.unwrap().wait() {
+                return used == cost;
+            }
+        }
+    }
+}
+
 impl Target for Fake {
     fn session(&self) -> &Session {
         &self.session
@@ -181,9 +199,10 @@ impl Target for Fake {
             return Err(Error::Refused(cause.into()));
         }
         let cost = selected.iter().map(|test| test.cost).sum::<Duration>();
-        let limit = run.allowance.map_or(Duration::MAX, |it| it.each.min(it.until.saturating_sub(self.now())));
-        *lock(&self.now) += cost.min(limit);
-        if cost > limit {
+        if !subtests.is_empty() && run.subtests == Subtests::RunAndList {
+            fs::write(place.path().join(crate::runner::go::subtests::FILE), "").unwrap();
+        }
+        if !self.spend(cost, run) {
             return Ok(Outcome { subtests, ..Outcome::new(End::Interrupted) });
         }
         let path = run.variables.iter().find(|(name, _)| *name == plan::VARIABLE);

@@ -4,11 +4,12 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use super::attempts::{Attempts, Limits};
+use super::attempts::Attempts;
 use super::causes::Cause;
+use super::effort::Effort;
 use super::judge::Policy;
 use super::judge::run::Judge;
 use super::schedules::{self, SCHEDULE};
@@ -36,8 +37,6 @@ use crate::runner::target::{Run, Target};
 const MAX_ARRIVALS: usize = 200;
 /// How many entries of a schedule a report shows.
 const SHOWN: usize = 5;
-/// After this long, a user is better served by a schedule that is not the smallest.
-const SHRINK_TIME: Duration = Duration::from_secs(30);
 
 const NOTHING_TO_DELAY: &str = "--provoke has nothing to delay, because the command recorded no trace; in Rust, use the \
     locks, channels and tasks of the peerscope crate; add `--go always` if the command builds Go code";
@@ -48,7 +47,9 @@ pub(crate) struct Provoker {
     /// Only the first failure of each cause is shrunk; once among those that count, and once among the others.
     examined: Mutex<BTreeMap<(Cause, bool), Examined>>,
     pub(super) judge: Judge,
-    limits: Limits,
+    effort: Arc<Effort>,
+    /// The accepted failures, which need no explanation.
+    accepted: Vec<Aim>,
     /// Whether a failure that a seed has by itself is replaced by one that needs preemptions, which say where it lies.
     needs_schedule: bool,
     /// Whether the caller only wants the outcome of the first execution.
@@ -87,12 +88,13 @@ impl Provoker {
     ) -> Provoker {
         let means = if session.options.simulate { means } else { Means::Delays };
         let search = Mutex::new(Search::new(means, strategy).with_faults(faults));
-        let limits = Limits { each: SHRINK_TIME, until: Duration::MAX };
+        let effort = Effort::new(Duration::MAX, Duration::MAX).into();
         Provoker {
             search,
             examined: Mutex::default(),
             judge: Judge::new(policy),
-            limits,
+            effort,
+            accepted: Vec::new(),
             needs_schedule: false,
             is_screening: false,
         }
@@ -122,12 +124,12 @@ impl Provoker {
 
     /// Shortens the shrinking of each failure to this time.
     pub(crate) fn shrinking_for(self, time: Duration) -> Provoker {
-        Provoker { limits: Limits { each: time.min(SHRINK_TIME), ..self.limits }, ..self }
+        Provoker { effort: Effort::new(time, Duration::MAX).into(), ..self }
     }
 
-    /// Ends any shrinking at this time.
-    pub(crate) fn shrinking_until(self, until: Duration) -> Provoker {
-        Provoker { limits: Limits { until, ..self.limits }, ..self }
+    /// Shares the time for explanations with other tests, and spends none on the `accepted` failures.
+    pub(super) fn sharing(self, effort: Arc<Effort>, accepted: Vec<Aim>) -> Provoker {
+        Provoker { effort, accepted, ..self }
     }
 
     /// For a version of the code that is meant to fix these failures.
@@ -182,14 +184,16 @@ impl Provoker {
         seed: u64,
         plan: Vec<Injection>,
     ) -> Result<Executed, Error> {
+        let unsliced = Run { slice: None, ..*run };
         let (baseline, begin, runs) = (Baseline::default(), target.now(), Cell::default());
         let mut attempts =
-            Attempts { judge: &self.judge, limits: self.limits, target, folder, run, baseline, begin, runs };
+            Attempts { judge: &self.judge, limit: self.effort.limit(), target, folder, run, baseline, begin, runs };
         let is_base = |it: &Injection| it.is_choice() && it.rule.at.is_none() || it.is_census();
         let (base, plan): (Vec<_>, Vec<_>) = plan.into_iter().partition(is_base);
         let (test, others) = (run.test.map(str::to_owned), run.others.to_vec());
         let mut trial = attempts.execute(&Setup { seed, base, test, others, shuffle: run.shuffle }, &plan)?;
         let took = target.now() - begin;
+        attempts.run = &unsliced;
         if self.is_screening {
             return Ok(Executed { outcome: trial.outcome, verdict: Verdict::default(), took, setup: trial.setup });
         }
@@ -211,10 +215,18 @@ impl Provoker {
         };
         let kind = (cause, trial.counts());
         note.shrunk = self.claim(&kind, &trial);
-        // Every attempt would wait for the limit again.
-        let is_repeatable = note.shrunk && !matches!(trial.outcome.end, End::TookTooLong(_));
+        let (detector, src) = kind.0.finding();
+        let is_known =
+            self.effort.is_explained(&kind.0, run.test) || self.accepted.iter().any(|aim| aim.is_same(detector, src));
+        // After a time limit, every attempt would wait for it again.
+        let is_repeatable = note.shrunk
+            && !(is_known && trial.counts() && run.others.is_empty())
+            && !matches!(trial.outcome.end, End::TookTooLong(_));
         let was_excused = lock(&self.examined).contains_key(&(kind.0.clone(), false));
         let deciding = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
+        if is_repeatable {
+            self.effort.add(target.now() - attempts.begin, trial.counts().then_some(&kind.0), run.test);
+        }
         // Only the experiments have shown that it does not count, so the next run like it needs them too.
         if kind.1 && !trial.counts() {
             lock(&self.examined).remove(&kind);

@@ -216,7 +216,7 @@ impl<'t> Series<'t> {
 
     /// Executes one run. Its directory stays until the run is given to [`Series::add`].
     pub(crate) fn run(&self, next: Try<'_>) -> Result<Done, Error> {
-        let done = self.job(next).execute(self.target)?;
+        let done = self.job(next).execute(self.target, None)?;
         // A schedule says less about its failure than the plan that found it.
         Ok(if let Try::Exact(aim) = next { Done { origin: aim.origin.clone(), ..done } } else { done })
     }
@@ -246,7 +246,7 @@ impl<'t> Series<'t> {
 
     /// Searches all tests until one fails, or until the general search has had `most` runs.
     pub(crate) fn search(&self, until: Duration, most: u64) -> Result<(), Error> {
-        Campaign::new(self.target).workers(self.workers).until(until).run(&Searching { series: self, most }, &|_| {})
+        Campaign::new(self.target).workers(self.workers).until(until).run(&Searching { series: self, most }, &|| {})
     }
 
     /// Directs runs at `aims` in turn, until `is_enough` holds for each one's index and tally.
@@ -267,7 +267,7 @@ impl<'t> Series<'t> {
             Directing { series: self, aims, tallies: Mutex::new((0..aims.len()).map(start).collect()), is_enough };
         // Runs in real time could meet on a port or a file.
         let workers = if aims.iter().all(|aim| aim.is_simulated) { self.workers } else { 1 };
-        Campaign::new(self.target).workers(workers).until(until).run(&directing, &|_| {})?;
+        Campaign::new(self.target).workers(workers).until(until).run(&directing, &|| {})?;
         Ok(mem::take(&mut lock(&directing.tallies)))
     }
 }

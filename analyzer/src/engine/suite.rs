@@ -2,10 +2,12 @@
 
 mod batch;
 pub(crate) mod focus;
+pub(crate) mod memory;
+mod survey;
 pub(crate) mod test;
 mod together;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -14,8 +16,11 @@ use std::{fs, mem};
 use peerscope_format::value::Value;
 
 use self::focus::{Focus, Relation};
+use self::memory::{Memory, Remembered};
+use self::survey::Surveys;
 use self::test::{Role, Searched, Step};
-use super::campaign::{Campaign, Done, Event, Job, Next, Plan, Strategy};
+use super::campaign::{Campaign, Done, Job, Next, Plan, Strategy};
+use super::effort::Effort;
 use super::history::{Opinion, Purpose, Shown};
 use super::judge::Policy;
 use super::judge::inquiry::Situation;
@@ -27,17 +32,24 @@ use crate::explore::choices;
 use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
 use crate::explore::search::Means;
-use crate::explore::shares::{Ending, Shares, Turn};
+use crate::explore::shares::{Ending, Grant, Shares, Turn};
 use crate::explore::steering;
 use crate::explore::tuning::suite as tuning;
 use crate::parallel::lock;
 use crate::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS};
 use crate::runner::Error;
+use crate::runner::go::subtests;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Allowance, Run, Sharing, Subtests, Target, TestId};
 
+#[derive(Default)]
 pub(crate) struct Options {
     pub(crate) time: Duration,
+    /// How long the first runs may take before that time begins.
+    pub(crate) first_runs: Duration,
+    pub(crate) memory: Memory,
+    /// The saved failures that need no explanation.
+    pub(crate) accepted: Vec<Aim>,
     pub(crate) workers: usize,
     /// The limit for each test.
     pub(crate) most_runs: u64,
@@ -61,6 +73,9 @@ pub(crate) struct Suite<'t> {
     saved: Vec<Aim>,
     /// By the target's clock.
     begin: Duration,
+    /// When the current phase ends.
+    end: Mutex<Duration>,
+    effort: Arc<Effort>,
     state: Mutex<State>,
 }
 
@@ -70,23 +85,82 @@ pub(crate) struct State {
     pub(crate) shares: Shares,
     /// What the runs could not check.
     pub(crate) gaps: BTreeSet<String>,
+    /// The number of runs so far, which names their directories.
+    begun: usize,
+    /// By binary.
+    surveys: BTreeMap<Option<usize>, Surveys>,
 }
 
 impl<'t> Suite<'t> {
     /// The time begins now.
-    pub(crate) fn new(target: &'t dyn Target, tests: Vec<TestId>, saved: &[Saved], options: Options) -> Suite<'t> {
+    pub(crate) fn new(target: &'t dyn Target, mut tests: Vec<TestId>, saved: &[Saved], options: Options) -> Suite<'t> {
         let saved = saved::aims(saved, target.session());
-        let state =
-            State { tests: Vec::new(), shares: Shares::new(options.time, options.workers), gaps: BTreeSet::new() };
-        let suite = Suite { target, saved, begin: target.now(), state: Mutex::new(state), options };
+        let state = State {
+            tests: Vec::new(),
+            shares: Shares::new(options.time, options.workers),
+            gaps: BTreeSet::new(),
+            surveys: BTreeMap::new(),
+            begun: 0,
+        };
+        let total = options.time.mul_f64(tuning::EXPLAINING_SHARE).saturating_mul(options.workers as u32);
+        let effort = Effort::new(options.time.mul_f64(tuning::SHRINK_SHARE), total).into();
+        tests.sort_by_cached_key(|id| {
+            options.memory.of(id).map(|it| (it.failures.is_empty(), it.runs, it.cost)).unwrap_or((
+                true,
+                0,
+                Duration::ZERO,
+            ))
+        });
+        let suite = Suite {
+            target,
+            saved,
+            effort,
+            end: Mutex::default(),
+            begin: target.now(),
+            state: Mutex::new(state),
+            options,
+        };
         tests.into_iter().for_each(|id| suite.add(&mut suite.state(), id, 1.0, None));
         suite
     }
 
     /// Searches until the time is over, or no test needs another run.
-    pub(crate) fn search(&self, observe: &(dyn Fn(Event<'_>) + Sync)) -> Result<(), Error> {
-        let campaign = Campaign::new(self.target).workers(self.options.workers);
-        campaign.until(self.after(1.0)).stopped_at(self.after(1.0 + tuning::OVERTIME_SHARE)).run(self, observe)
+    pub(crate) fn search(&self, on_overdue: &dyn Fn()) -> Result<(), Error> {
+        for (only_first, time) in [(true, self.options.first_runs), (false, self.options.time)] {
+            self.state().shares.only_first = only_first;
+            *lock(&self.end) = self.target.now() + time;
+            let workers = self.options.workers;
+            let campaign = Campaign::new(self.target).workers(workers).suspending(workers + tuning::SUSPENDED);
+            campaign
+                .until(self.end())
+                .stopped_at(if only_first { Duration::MAX } else { self.stop() })
+                .run(self, on_overdue)?;
+        }
+        Ok(())
+    }
+
+    /// Adds this search to the memory. Call it once, before the failures are taken.
+    pub(crate) fn remember(&self) {
+        let state = self.state();
+        let tests = state.tests.iter().zip(&state.shares.tests).filter(|(test, _)| test.role == Role::Test);
+        let searched = tests.map(|(test, share)| {
+            let counted = if test.result().is_failure() { &test.failures[..] } else { &[] };
+            let saved = counted.iter().filter_map(|done| done.to_saved(self.target.session()).ok()?);
+            let remembered = Remembered {
+                runs: test.verdict().runs,
+                cost: share.usual().or(share.too_short).unwrap_or_default(),
+                position: test.position,
+                tried: test.provoker.search().tried(),
+                failures: saved.map(|schedule| schedule.to_text()).collect(),
+            };
+            (&test.id, remembered)
+        });
+        self.options.memory.add(&Vec::from_iter(searched));
+    }
+
+    /// Returns the time until the search ends, or `None` before that time has begun.
+    pub(crate) fn left(&self) -> Option<Duration> {
+        (!self.state().shares.only_first).then(|| self.end().saturating_sub(self.target.now()))
     }
 
     /// The results so far. No run can begin or end while they are locked.
@@ -117,34 +191,37 @@ impl<'t> Suite<'t> {
         self.target.now() - self.begin
     }
 
-    /// When this share of the time is over.
-    fn after(&self, share: f64) -> Duration {
-        self.begin + self.options.time.mul_f64(share)
+    /// Returns when no more runs begin.
+    fn end(&self) -> Duration {
+        *lock(&self.end)
     }
 
-    fn provoker(&self) -> Arc<Provoker> {
-        Arc::new(self.new_provoker())
+    /// Returns when all runs are stopped.
+    fn stop(&self) -> Duration {
+        self.end() + self.options.time.mul_f64(tuning::OVERTIME_SHARE)
+    }
+
+    fn provoker(&self, test: &TestId) -> Arc<Provoker> {
+        let own = |all: &[Aim]| Vec::from_iter(all.iter().filter(|aim| aim.test() == test.name.as_deref()).cloned());
+        self.new_provoker().knowing(own(&self.saved)).sharing(self.effort.clone(), own(&self.options.accepted)).into()
     }
 
     fn new_provoker(&self) -> Provoker {
-        let provoker = Provoker::new(
+        let policy = Policy::Survive(self.options.pause);
+        Provoker::new(
             self.target.session(),
-            Policy::Survive(self.options.pause),
+            policy,
             Means::Both,
             steering::Strategy::Steered,
             self.options.faults.clone(),
-        );
-        // The other half of the overtime is for the replay.
-        let until = self.after(1.0 + tuning::OVERTIME_SHARE / 2.0);
-        let provoker = provoker.shrinking_for(self.options.time.mul_f64(tuning::SHRINK_SHARE)).shrinking_until(until);
-        provoker.knowing(self.saved.clone())
+        )
     }
 
     fn add(&self, state: &mut State, id: TestId, weight: f64, guess: Option<Duration>) {
         let saved = self.saved.iter().enumerate().filter(|(_, aim)| aim.test() == id.name.as_deref());
         let steps = [Step::First].into_iter().chain(saved.map(|(index, _)| Step::Saved(index))).collect();
         let relation = self.options.focus.as_ref().map_or(Relation::RunsFunction, |focus| focus.of_name(&id));
-        let mut test = Searched::new(id, steps, self.provoker()).with(relation);
+        let mut test = Searched::new(id.clone(), steps, self.provoker(&id)).with(relation);
         // The search itself tries other seeds, and keeps apart the tests that use files.
         test.situation = Situation {
             is_isolated: test.id.name.is_some() && self.target.sharing() != Sharing::Never,
@@ -152,8 +229,13 @@ impl<'t> Suite<'t> {
             can_run_in_real_time: true,
             ..Situation::default()
         };
-        state.tests.push(test);
         state.shares.add(weight * relation.weight(), guess);
+        if let Some(earlier) = self.options.memory.of(&id) {
+            test.position = earlier.position;
+            test.provoker.search().resume(&earlier.tried);
+            state.shares.tests[state.tests.len()].earlier_runs = earlier.runs;
+        }
+        state.tests.push(test);
     }
 
     fn job(&self, test: &mut Searched, step: Step, limit: Duration, number: usize) -> Job {
@@ -189,7 +271,7 @@ impl<'t> Suite<'t> {
             },
             binary: test.id.binary,
             shuffle: failure.and_then(|it| it.shuffle),
-            allowance: Some(Allowance { each, until: self.after(1.0 + tuning::OVERTIME_SHARE) }),
+            allowance: Some(Allowance { each, until: self.stop() }),
             subtests: match step {
                 Step::First => Subtests::RunAndList,
                 Step::List => Subtests::List,
@@ -218,6 +300,8 @@ impl<'t> Suite<'t> {
         let index = turn.test;
         let was_exclusive = state.shares.tests[index].is_exclusive;
         state.shares.tests[index].is_exclusive |= done.outcome.has_written;
+        let is_sibling = |other: &&Searched| other.id.binary == done.run.binary && other.role == Role::Test;
+        let has_group = step == Step::First && state.tests.iter().filter(is_sibling).nth(1).is_some();
         let test = &mut state.tests[index];
         match step {
             Step::Opinion(opinion) => {
@@ -233,13 +317,17 @@ impl<'t> Suite<'t> {
                 self.count_batch(state, index, &done);
                 (Ending::New, Some(done))
             }
+            Step::Survey => {
+                self.count_survey(state, &done);
+                (Ending::Other, Some(done))
+            }
             Step::List => {
                 self.split(state, index, done.outcome.subtests.clone());
                 (Ending::Other, Some(done))
             }
             // Other runs may have used the same files, because nothing was known of this test.
             Step::First if done.verdict.has_failed() && done.outcome.has_written && !was_exclusive => {
-                test.provoker = self.provoker();
+                test.provoker = self.provoker(&test.id);
                 test.steps.push_front(Step::First);
                 (Ending::Other, Some(done))
             }
@@ -259,6 +347,14 @@ impl<'t> Suite<'t> {
                     state.shares.tests[index].weight *= test.relation.weight() / Relation::Unknown.weight();
                 }
                 let (ending, parts) = (test.observe(step, &done), test.parts(step, &done.outcome));
+                // The runs of its group vary what `init` chooses.
+                if has_group && test::is_sequential(&done.outcome, &test.id.to_string()) {
+                    test.has_choices = false;
+                }
+                if step == Step::First && !test.situation.is_lab {
+                    let start = &mut state.surveys.entry(done.run.binary).or_default().start;
+                    *start = Some(start.map_or(done.took, |other| other.min(done.took)));
+                }
                 done.outcome.traces.clear();
                 let discarded = test.count(step, done);
                 self.split(state, index, parts);
@@ -278,17 +374,17 @@ impl<'t> Suite<'t> {
     }
 
     fn set_aside(&self, test: &mut Searched, step: Step, done: &Done) -> Ending {
-        let is_over = self.target.now() >= self.after(1.0) || self.target.session().is_interrupted();
+        let is_over = self.target.now() >= self.end() || self.target.session().is_interrupted();
         match step {
-            Step::List | Step::Together | Step::Batch => return Ending::Other,
+            Step::List | Step::Together | Step::Batch | Step::Survey => return Ending::Other,
             Step::First => test.steps.push_front(Step::First),
             _ if !is_over && test.runs() > 0 => test.history.add(Purpose::Sample, Shown::Nothing),
             _ => {}
         }
         if test.relation == Relation::Unknown {
             test.is_too_long_for_change = true;
-        } else if !done.outcome.subtests.is_empty() {
-            test.list_subtests();
+        } else if !done.outcome.subtests.is_empty() && !is_over && test.list_subtests() {
+            return Ending::Other;
         }
         Ending::SetAside
     }
@@ -352,15 +448,24 @@ impl<'t> Suite<'t> {
 impl Strategy for Suite<'_> {
     type Key = (Turn, Step, Duration, PathBuf);
 
-    fn next(&self, number: usize) -> Result<Next<Self::Key>, Error> {
+    fn next(&self, _: usize) -> Result<Next<Self::Key>, Error> {
         let (mut state, now) = (self.state(), self.target.now());
         if self.options.until_failure && state.tests.iter().any(Searched::has_certain_failure) {
             return Ok(Next::End);
         }
-        let Some(turn) = state.shares.next(self.after(1.0).saturating_sub(now)) else { return Ok(Next::Wait) };
+        let turn = match state.shares.next(self.end().saturating_sub(now)) {
+            Some(Grant::Start(turn)) => turn,
+            Some(Grant::Resume(number, end)) => return Ok(Next::Resume(number, end)),
+            None => return Ok(Next::Wait),
+        };
+        state.begun += 1;
+        let number = state.begun;
+        if let Some(job) = self.survey(&mut state, turn.test, number) {
+            return Ok(Next::Run((turn, Step::Survey, now, job.folder.clone()), job.into()));
+        }
         let test = &mut state.tests[turn.test];
         let step = test.next_step();
-        let mut job = self.job(test, step, turn.limit, number + 1);
+        let mut job = self.job(test, step, turn.limit, number);
         if matches!(step, Step::Together | Step::Batch) {
             let fill = if step == Step::Batch { Suite::fill_batch } else { Suite::fill };
             fill(self, &mut state, turn.test, &mut job);
@@ -374,8 +479,29 @@ impl Strategy for Suite<'_> {
         Ok(Next::Run((turn, step, now, job.folder.clone()), job.into()))
     }
 
+    fn slice(&self, (turn, step, ..): &Self::Key) -> Option<Duration> {
+        if *step == Step::Survey { None } else { turn.slice }
+    }
+
+    fn suspend(&self, (turn, _, _, folder): &Self::Key, number: usize, used: Duration) -> bool {
+        let mut state = self.state();
+        let test = &state.tests[turn.test];
+        let can_split =
+            test.id.name.is_some() && !test.has_listed && !test.is_subtest() && folder.join(subtests::FILE).exists();
+        if can_split && used > self.options.time.mul_f64(tuning::SHARE_BEFORE_SUBTESTS) && !state.shares.only_first {
+            return false;
+        }
+        state.shares.suspend(turn.test, number, used);
+        true
+    }
+
     fn finished(&self, (turn, step, begin, folder): Self::Key, done: Result<Done, Error>) -> Result<(), Error> {
-        let (mut state, used) = (self.state(), self.target.now() - begin);
+        let mut state = self.state();
+        let used = (self.target.now() - begin).saturating_sub(done.as_ref().map_or(Duration::ZERO, |it| it.suspended));
+        if step == Step::Survey {
+            let binary = state.tests[turn.test].id.binary;
+            state.surveys.entry(binary).or_default().is_running = false;
+        }
         let took = done.as_ref().map_or(used, |done| done.took);
         let (ending, is_kept) = match done {
             Ok(Done { outcome, .. }) if outcome.build_failure.is_some() => {
@@ -395,7 +521,7 @@ impl Strategy for Suite<'_> {
         };
         state.shares.end(turn, ending, took, used);
         self.update(&mut state, turn.test);
-        if step == Step::First || step == Step::Repeat && state.tests[turn.test].runs() == 1 {
+        if matches!(step, Step::First | Step::Survey) || step == Step::Repeat && state.tests[turn.test].runs() == 1 {
             self.add_group(&mut state, turn.test);
         }
         drop(state);

@@ -39,15 +39,15 @@ fn options(directory: &std::path::Path) -> Options {
         seed: 1,
         pause: Duration::from_millis(100),
         faults: Vec::new(),
-        focus: None,
         directory: directory.into(),
+        ..Options::default()
     }
 }
 
 fn search_in(target: Fake, check: impl FnOnce(&[&Searched], &Fake)) {
     let directory = tempfile::tempdir().unwrap();
     let suite = Suite::new(&target, target.tests().unwrap(), &[], options(directory.path()));
-    suite.search(&|_| {}).unwrap();
+    suite.search(&|| {}).unwrap();
     assert!(target.now() <= TIME + TIME / 10, "{:?}", target.now());
     let state = suite.conclude();
     let kept = state.tests.iter().map(|it| it.failures.len() + it.excused.len()).sum::<usize>();
@@ -92,6 +92,22 @@ fn an_endless_test_is_unfinished_and_leaves_time_for_the_others() {
         assert_eq!(results(tests), ["A unfinished", "B passed"]);
         assert!(tests[1].runs() >= 50, "{}", tests[1].runs());
     });
+}
+
+#[test]
+fn first_runs_can_come_before_the_time() {
+    let long = |name| FakeTest { cost: 2 * TIME, ..FakeTest::new(name, passes) };
+    let target = Fake::new(&[long("A"), long("B"), FakeTest::new("C", race)]);
+    let directory = tempfile::tempdir().unwrap();
+    let suite = Suite::new(
+        &target,
+        target.tests().unwrap(),
+        &[],
+        Options { first_runs: 15 * TIME, ..options(directory.path()) },
+    );
+    suite.search(&|| {}).unwrap();
+    assert_eq!(results(&Vec::from_iter(&suite.conclude().tests)), ["A passed", "B passed", "C flaky"]);
+    assert!(target.now() < 5 * TIME, "no run has started again");
 }
 
 #[test]
@@ -283,7 +299,7 @@ fn a_failure_in_a_batch_counts_only_if_it_repeats_alone() {
     let directory = tempfile::tempdir().unwrap();
     let options = Options { most_runs: u64::MAX, time: Duration::from_secs(30), ..options(directory.path()) };
     let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
-    suite.search(&|_| {}).unwrap();
+    suite.search(&|| {}).unwrap();
     let state = suite.conclude();
     assert_eq!(state.gaps.iter().filter(|gap| gap.starts_with("whether C depends on other tests")).count(), 1);
     let tests = &state.tests[..3];

@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 
 use peerscope_format::vocabulary::Kind;
 
+use serde::{Deserialize, Serialize};
+
 use super::order;
 use super::plan::{Effect, Injection, Rule};
 use super::steering::Random;
@@ -19,7 +21,7 @@ const MOST_AT_ONCE: usize = 4;
 const FEWEST_TURNS: u64 = 64;
 const MOST_TURNS: u64 = 512;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Line {
     /// The census reports only powers of two, so there can be nearly twice as many.
     arrivals: u64,
@@ -38,7 +40,19 @@ impl Injection {
     }
 }
 
+/// The same, as a later search gets it.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Tried(Vec<((String, bool), Line)>);
+
 impl Pauses {
+    pub(super) fn tried(&self) -> Tried {
+        Tried(self.0.clone().into_iter().collect())
+    }
+
+    pub(super) fn resume(&mut self, tried: &Tried) {
+        self.0.extend(tried.0.iter().cloned());
+    }
+
     pub(super) fn learn(&mut self, trace: &Trace) {
         for event in trace.events_saying(&[Kind::Log], "nth").filter(|event| event.topic() == Some("arrival")) {
             let Some((src, nth)) = event.src().zip(event.field::<u64>("nth")) else { continue };

@@ -12,7 +12,7 @@ use crate::model::Trace;
 use crate::report::Report;
 
 #[cfg(feature = "cli")]
-use super::pauses::Pauses;
+use super::pauses::{Pauses, Tried};
 
 /// The first stage covers about this many events, so a small test gets many runs, and a long one leaves time for delays.
 const FIRST_STAGE_EVENTS: u64 = 100_000;
@@ -140,6 +140,17 @@ impl Search {
             _ => [order::sample(), self.second_stage(&mut random, seed)].concat(),
         };
         [plan, super::choices::all(seed)].concat()
+    }
+
+    /// Returns where it has tried pauses, for [`Search::resume`].
+    #[cfg(feature = "cli")]
+    pub(crate) fn tried(&self) -> Tried {
+        self.pauses.tried()
+    }
+
+    #[cfg(feature = "cli")]
+    pub(crate) fn resume(&mut self, tried: &Tried) {
+        self.pauses.resume(tried);
     }
 
     /// The pauses of a run outside those turns.

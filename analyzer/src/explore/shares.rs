@@ -1,8 +1,7 @@
 //! Divides the time of a search among the tests of a suite.
 //!
-//! Each test first gets one short attempt. After that the tests share the workers' time by their weights, as in fair
-//! queueing, so a long test gets fewer runs than a short one. A test that has never finished gets longer and longer
-//! attempts from a separate part of the time.
+//! First runs come first, and long ones take turns in growing slices. After that the tests share the workers' time by
+//! their weights, as in fair queueing, so a long test gets fewer runs than a short one.
 
 use std::time::Duration;
 
@@ -28,8 +27,12 @@ pub(crate) struct Share {
     /// The number and the time of its runs that finished.
     finished: u32,
     finished_in: Duration,
-    /// The longest attempt that did not finish.
+    /// The time that a run has had without finishing.
     pub(crate) too_short: Option<Duration>,
+    /// The number of its suspended run.
+    suspended: Option<usize>,
+    /// Its runs in earlier searches of the same build.
+    pub(crate) earlier_runs: u64,
     /// The number of runs since one showed something new.
     stale: u32,
 }
@@ -38,6 +41,18 @@ impl Share {
     /// The mean time of its runs that finished.
     pub(crate) fn usual(&self) -> Option<Duration> {
         self.finished_in.checked_div(self.finished)
+    }
+
+    /// Takes this for the time of a run, unless one has begun. It then gets no first run ahead of the others.
+    pub(crate) fn guess(&mut self, time: Duration) {
+        if self.finished == 0 && self.running == 0 {
+            self.finished = 1;
+            self.finished_in = time;
+        }
+    }
+
+    fn has_few_runs(&self) -> bool {
+        !self.has_failed && u64::from(self.finished) + self.earlier_runs < tuning::FEW_RUNS
     }
 
     fn current_weight(&self) -> f64 {
@@ -58,7 +73,14 @@ pub(crate) struct Turn {
     pub(crate) test: usize,
     /// After this long, the run is to be set aside.
     pub(crate) limit: Duration,
-    is_retry: bool,
+    /// After this long, it is to be suspended.
+    pub(crate) slice: Option<Duration>,
+}
+
+pub(crate) enum Grant {
+    Start(Turn),
+    /// The suspended run with this number continues, until it has had this much time in all.
+    Resume(usize, Duration),
 }
 
 /// How a run ended.
@@ -72,22 +94,22 @@ pub(crate) enum Ending {
     Other,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Shares {
     pub(crate) tests: Vec<Share>,
     workers: usize,
-    /// The time of all workers together, and the part of it that retries have used or been promised.
-    capacity: Duration,
-    retried: Duration,
-    retrying: usize,
-    /// The time of the runs of tests that had finished before.
-    repeated: Duration,
+    time: Duration,
+    /// Whether only first runs may begin.
+    pub(crate) only_first: bool,
+    /// The time of first runs, of further runs of tests that had few, and of all others.
+    spent_on_first: Duration,
+    spent_on_few: Duration,
+    spent_on_many: Duration,
 }
 
 impl Shares {
     pub(crate) fn new(time: Duration, workers: usize) -> Shares {
-        let capacity = time.saturating_mul(workers.try_into().unwrap_or(u32::MAX));
-        Shares { tests: Vec::new(), workers, capacity, retried: Duration::ZERO, retrying: 0, repeated: Duration::ZERO }
+        Shares { time, workers, ..Shares::default() }
     }
 
     /// Adds a test. It starts level with the others, so that it does not get all the time until it has caught up.
@@ -102,67 +124,98 @@ impl Shares {
 
     /// Forgets how long a test takes, because it will run in another way.
     pub(crate) fn restart(&mut self, test: usize) {
-        let Share { weight, spent, served, running, .. } = self.tests[test];
-        self.tests[test] = Share { weight, spent, served, running, ..Share::default() };
+        let Share { weight, spent, served, running, earlier_runs, .. } = self.tests[test];
+        self.tests[test] = Share { weight, spent, served, running, earlier_runs, ..Share::default() };
     }
 
-    /// The next run, if any can start now and is likely to end within the time that is `left`.
-    pub(crate) fn next(&mut self, left: Duration) -> Option<Turn> {
-        let is_blocked = self.tests.iter().any(|it| it.is_exclusive && it.running > 0);
-        let can_start = |it: &Share| {
-            let is_first = it.finished == 0 || it.is_urgent;
-            !(it.is_settled || it.is_exclusive && is_blocked || is_first && it.running > 0)
-        };
-        let open = || self.tests.iter().enumerate().filter(|(_, it)| can_start(it));
-        let usual = |(test, share): (usize, &Share)| {
-            let (usual, most) = (share.usual()?, self.capacity.mul_f64(tuning::OUTLIER_SHARE / self.workers as f64));
-            let limit =
-                (usual * tuning::OUTLIER_FACTOR).min(most).max(usual * tuning::RETRY_GROWTH).max(tuning::MIN_OUTLIER);
-            Some(Turn { test, limit, is_retry: false })
-        };
-        let fitting = || open().filter(|(_, it)| it.usual().is_some_and(|usual| usual < left));
-        let urgent = || fitting().find(|(_, it)| it.is_urgent).and_then(usual);
-        let first = || {
-            let (test, _) = open().find(|(_, it)| it.finished == 0 && it.too_short.is_none())?;
-            Some(Turn { test, limit: self.first_limit(), is_retry: false })
-        };
-        let fair = || fitting().min_by(|(_, a), (_, b)| a.priority().total_cmp(&b.priority())).and_then(usual);
-        let retry = |pool: Duration| {
-            let long = open().filter(|(_, it)| it.finished == 0).filter_map(|(test, it)| Some((it.too_short?, test)));
-            let long = Vec::from_iter(long.filter(|(too_short, _)| *too_short < left));
-            let (too_short, test) = *long.iter().min()?;
-            let limit = (pool / long.len() as u32).max(too_short.saturating_mul(tuning::RETRY_GROWTH));
-            Some(Turn { test, limit, is_retry: true })
-        };
-        let pool = self.capacity.mul_f64(tuning::RETRIES_SHARE).checked_sub(self.retried);
-        let has_room = self.retrying == 0 || self.retrying + 1 < self.workers;
-        let pooled = || retry(pool.filter(|_| has_room)?).filter(|turn| Some(turn.limit) <= pool);
-        let spare = || retry(left.saturating_mul(self.workers as u32));
-        let early = || (self.repeated < self.capacity.mul_f64(tuning::SHARE_BEFORE_RETRIES)).then(fair).flatten();
-        let turn = first().or_else(urgent).or_else(early).or_else(pooled).or_else(fair).or_else(spare)?;
-        let turn = Turn { limit: turn.limit.min(left), ..turn };
+    /// Returns what runs next, if anything can now. `left` is the time until the end of the search.
+    pub(crate) fn next(&mut self, left: Duration) -> Option<Grant> {
+        let is_owed = (self.spent_on_few + self.spent_on_many) * tuning::CATCH_UP < self.spent_on_first;
+        let turn = self
+            .first_run()
+            .or_else(|| self.repetition(left, |it| it.is_urgent))
+            .or_else(|| if is_owed { self.fair(left) } else { None })
+            .or_else(|| self.exclusive_first_run(left, |it| it.too_short.is_none()));
+        if turn.is_none()
+            && let Some(grant) = self.resume()
+        {
+            return Some(grant);
+        }
+        let deserves_retry = |it: &Share| !self.only_first && it.too_short.is_some_and(|time| time < left / 2);
+        let turn = turn.or_else(|| self.exclusive_first_run(left, deserves_retry)).or_else(|| self.fair(left))?;
         self.tests[turn.test].running += 1;
-        if turn.is_retry {
-            (self.retried, self.retrying) = (self.retried.saturating_add(turn.limit), self.retrying + 1);
-        }
-        Some(turn)
+        Some(Grant::Start(turn))
     }
 
-    fn first_limit(&self) -> Duration {
-        match self.tests.len() {
-            count if count <= self.workers => Duration::MAX,
-            count => self.capacity.mul_f64(tuning::FIRST_RUNS_SHARE / count as f64).max(tuning::MIN_FIRST_RUN),
-        }
+    /// Returns the tests that can begin a run now.
+    fn open(&self) -> impl Iterator<Item = (usize, &Share)> {
+        let is_blocked = self.tests.iter().any(|it| it.is_exclusive && it.running > 0 && it.suspended.is_none());
+        self.tests.iter().enumerate().filter(move |(_, it)| {
+            let runs_alone = it.finished == 0 || it.is_urgent;
+            !(it.is_settled || it.is_exclusive && is_blocked || runs_alone && it.running > 0)
+        })
+    }
+
+    fn first_run(&self) -> Option<Turn> {
+        let begun = self.tests.iter().filter(|it| it.finished == 0 && it.running > 0).count();
+        let (test, _) = self.open().find(|(_, it)| it.finished == 0 && it.too_short.is_none() && !it.is_exclusive)?;
+        let limit = if self.only_first { tuning::LONGEST_FIRST_RUN } else { Duration::MAX };
+        (begun < self.workers + tuning::SUSPENDED).then_some(Turn { test, limit, slice: Some(tuning::FIRST_SLICE) })
+    }
+
+    /// Such a run cannot be suspended, so it must leave some time to the others.
+    fn exclusive_first_run(&self, left: Duration, is_wanted: impl Fn(&Share) -> bool) -> Option<Turn> {
+        let (test, _) = self.open().find(|(_, it)| it.finished == 0 && it.is_exclusive && is_wanted(it))?;
+        let has_rival = self.open().any(|(other, it)| other != test && (it.is_exclusive || self.workers == 1));
+        let limit = match self.only_first {
+            true => tuning::LONGEST_FIRST_RUN,
+            false if has_rival => left / 3 * 2,
+            false => left,
+        };
+        Some(Turn { test, limit, slice: None })
+    }
+
+    fn resume(&mut self) -> Option<Grant> {
+        let share = self.tests.iter_mut().filter(|it| it.suspended.is_some()).min_by_key(|it| it.too_short)?;
+        let used = share.too_short?;
+        let longest = self.time.mul_f64(tuning::SLICE_SHARE).max(tuning::FIRST_SLICE * tuning::SLICE_GROWTH);
+        Some(Grant::Resume(share.suspended.take()?, used + (used * tuning::SLICE_GROWTH).min(longest)))
+    }
+
+    fn fair(&self, left: Duration) -> Option<Turn> {
+        let must_catch_up = self.spent_on_few <= self.spent_on_many * tuning::CATCH_UP;
+        let few = if must_catch_up { self.repetition(left, Share::has_few_runs) } else { None };
+        few.or_else(|| self.repetition(left, |_| true))
+    }
+
+    /// Returns a run of the wanted test that has been served least, among those that are likely to end in time.
+    fn repetition(&self, left: Duration, is_wanted: impl Fn(&Share) -> bool) -> Option<Turn> {
+        let fitting = self
+            .open()
+            .filter(|(_, it)| !self.only_first && is_wanted(it) && it.usual().is_some_and(|usual| usual < left));
+        let (test, share) = fitting.min_by(|(_, a), (_, b)| a.priority().total_cmp(&b.priority()))?;
+        let usual = share.usual()?;
+        let generous = (usual * tuning::OUTLIER_FACTOR).min(self.time.mul_f64(tuning::OUTLIER_SHARE));
+        let limit = generous.max(usual * tuning::LOW_OUTLIER_FACTOR).max(tuning::MIN_OUTLIER);
+        Some(Turn { test, limit, slice: None })
+    }
+
+    /// Notes that the first run of `test`, which has this `number`, is suspended after it has `used` so much time.
+    pub(crate) fn suspend(&mut self, test: usize, number: usize, used: Duration) {
+        let share = &mut self.tests[test];
+        self.spent_on_first += used.saturating_sub(share.too_short.replace(used).unwrap_or_default());
+        share.suspended = Some(number);
     }
 
     /// Ends a turn. Its run `took` so long, and with the shrinking of a failure it `used` so much of a worker's time.
     pub(crate) fn end(&mut self, turn: Turn, ending: Ending, took: Duration, used: Duration) {
-        if turn.is_retry {
-            self.retried = self.retried.saturating_sub(turn.limit) + used;
-            self.retrying -= 1;
-        }
         let share = &mut self.tests[turn.test];
-        self.repeated += if share.finished > 0 { used } else { Duration::ZERO };
+        match share.finished {
+            0 => self.spent_on_first += used.saturating_sub(share.too_short.take().unwrap_or_default()),
+            _ if share.has_few_runs() => self.spent_on_few += used,
+            _ => self.spent_on_many += used,
+        }
+        share.suspended = None;
         share.running -= 1;
         share.spent += used;
         share.served += used.as_secs_f64() / share.current_weight();
@@ -171,7 +224,7 @@ impl Shares {
                 (share.finished, share.finished_in) = (share.finished.saturating_add(1), share.finished_in + took);
                 share.stale = if ending == Ending::New { 0 } else { share.stale.saturating_add(1) };
             }
-            Ending::SetAside => share.too_short = share.too_short.max(Some(turn.limit)),
+            Ending::SetAside => share.too_short = Some(took),
             Ending::Other => {}
         }
     }
@@ -187,11 +240,22 @@ mod tests {
     fn finished(tests: &[(Duration, Ending)]) -> Vec<u32> {
         let (mut left, mut shares) = (60_000 * MS, Shares::new(60_000 * MS, 1));
         tests.iter().for_each(|_| shares.add(1.0, None));
-        while let Some(turn) = shares.next(left) {
+        let mut open = vec![None; tests.len()];
+        while !left.is_zero()
+            && let Some(grant) = shares.next(left)
+        {
+            let ((turn, used), end) = match grant {
+                Grant::Start(turn) => ((turn, Duration::ZERO), turn.slice.unwrap_or(turn.limit)),
+                Grant::Resume(test, end) => (open[test].unwrap(), end),
+            };
             let (time, ending) = tests[turn.test];
-            let (took, ending) = if time <= turn.limit { (time, ending) } else { (turn.limit, Ending::SetAside) };
-            shares.end(turn, ending, took, took);
-            left -= took;
+            left = left.saturating_sub(time.min(end) - used);
+            if time <= end {
+                shares.end(turn, ending, time, time);
+            } else {
+                open[turn.test] = Some((turn, end));
+                shares.suspend(turn.test, turn.test, end);
+            }
         }
         shares.tests.iter().map(|test| test.finished).collect()
     }
@@ -228,7 +292,12 @@ mod tests {
         let mut shares = Shares::new(60_000 * MS, 4);
         (0..3).for_each(|_| shares.add(1.0, None));
         shares.tests[..2].iter_mut().for_each(|test| test.is_exclusive = true);
-        let started = Vec::from_iter(std::iter::from_fn(|| shares.next(1000 * MS)).map(|turn| turn.test));
-        assert_eq!(started, [0, 2]);
+        while shares.next(1000 * MS).is_some() {}
+        assert_eq!(Vec::from_iter(shares.tests.iter().map(|test| test.running)), [1, 0, 1]);
+    }
+
+    #[test]
+    fn no_first_run_is_thrown_away() {
+        assert!(!finished(&[(1300 * MS, Ending::New); 30]).contains(&0));
     }
 }

@@ -6,21 +6,26 @@ use std::time::Duration;
 pub(crate) mod suite {
     use super::Duration;
 
-    /// The first runs of all tests together get at most this share of the workers' time, so that long tests cannot keep
-    /// short ones from starting.
-    pub(crate) const FIRST_RUNS_SHARE: f64 = 0.25;
-    /// A first run gets at least this long, because starting a process on a busy machine can take most of it.
-    pub(crate) const MIN_FIRST_RUN: Duration = Duration::from_millis(250);
-    /// Further attempts at tests that have never finished get this share, unless nothing else is left to do. It is the
-    /// larger part, because a test without a run has no verdict at all.
-    pub(crate) const RETRIES_SHARE: f64 = 0.6;
-    /// Those attempts wait until the tests that have finished have had this share. A long test that fails can use up all
-    /// the time after it.
-    pub(crate) const SHARE_BEFORE_RETRIES: f64 = 0.15;
-    /// Each attempt gets at least this many times as long as the last, which bounds the time lost in earlier ones.
-    pub(crate) const RETRY_GROWTH: u32 = 3;
+    /// Without `--for`: the time of the search, and before that the limits of each test's first run and of all of them.
+    pub(crate) const TIME: Duration = Duration::from_secs(60);
+    pub(crate) const LONGEST_FIRST_RUN: Duration = Duration::from_secs(3 * 60);
+    pub(crate) const ALL_FIRST_RUNS: Duration = Duration::from_secs(15 * 60);
+    /// A first run is suspended after this long, so that it cannot keep short tests from starting. Its next slices grow
+    /// by this factor, up to this share of the time.
+    pub(crate) const FIRST_SLICE: Duration = Duration::from_millis(250);
+    pub(crate) const SLICE_GROWTH: u32 = 4;
+    pub(crate) const SLICE_SHARE: f64 = 0.1;
+    /// Besides one for each worker, this many first runs can be open. A suspended run keeps its memory.
+    pub(crate) const SUSPENDED: usize = 4;
+    /// After this share of the time, a first run gives way to the runs of its subtests, if it has any.
+    pub(crate) const SHARE_BEFORE_SUBTESTS: f64 = 0.05;
+    /// Fewer runs than these hardly reach each stage of a search twice.
+    pub(crate) const FEW_RUNS: u64 = 10;
+    /// The tests without a run get this many times the time of the others. Among those, so do the tests with few runs.
+    pub(crate) const CATCH_UP: u32 = 2;
     /// A later run is set aside after this many times its test's mean time, or after the minimum. If that would be more
-    /// than the share of the search's time, it gets only the growth of a retry.
+    /// than the share of the search's time, the lower factor applies.
+    pub(crate) const LOW_OUTLIER_FACTOR: u32 = 3;
     pub(crate) const OUTLIER_FACTOR: u32 = 10;
     pub(crate) const OUTLIER_SHARE: f64 = 0.125;
     pub(crate) const MIN_OUTLIER: Duration = Duration::from_secs(1);
@@ -70,6 +75,15 @@ pub(crate) mod suite {
     /// A batch is lost if a test ends its process early. They end once this many more are lost than not.
     pub(crate) const SPARE_BATCHES: u64 = 8;
 
+    /// The first runs of a binary share processes if this many are left, and their starts would take this share of the time.
+    pub(crate) const SURVEY_TESTS: usize = 8;
+    pub(crate) const SURVEY_SHARE: f64 = 0.05;
+    /// Such a process may take this long for each test. After this many that did not get through, there are no more.
+    pub(crate) const SURVEY_TIME_PER_TEST: Duration = Duration::from_millis(5);
+    pub(crate) const LOST_SURVEYS: u32 = 2;
+
+    /// The shrinking of all failures may take this share of the workers' time.
+    pub(crate) const EXPLAINING_SHARE: f64 = 0.3;
     /// The shrinking of one failure may take this share of the time.
     pub(crate) const SHRINK_SHARE: f64 = 0.125;
     /// A failure that is found near the end may be shrunk and replayed for this share of the time beyond it.

@@ -6,7 +6,8 @@ pub(super) mod narrow;
 pub(super) mod packages;
 pub(super) mod prebuilt;
 pub(crate) mod races;
-pub(super) mod subtests;
+pub(crate) mod stamps;
+pub(crate) mod subtests;
 mod toolchain;
 
 use std::collections::BTreeMap;
@@ -73,12 +74,17 @@ pub(crate) fn is_test(command: &[OsString]) -> bool {
 
 /// `command` with the race detector, if it is `go test` without a word on that.
 pub(crate) fn with_race_detector(command: &[OsString]) -> Option<Vec<OsString>> {
-    let start = 1 + flags::start_of_test_flags(command.get(1..)?).filter(|_| is_test(command))?;
-    let is_open = flags::parse(&command[1..]).iter().all(|(name, _)| *name != "race");
-    is_open.then(|| [&command[..start], &["-race".into()], &command[start..]].concat())
+    let is_open = flags::parse(command.get(1..)?).iter().all(|(name, _)| *name != "race");
+    if is_open { with_flag(command, "-race") } else { None }
 }
 
-fn program_name(command: &[OsString]) -> &str {
+/// Returns `command` with a flag before its own, if it is `go test`.
+pub(super) fn with_flag(command: &[OsString], flag: &str) -> Option<Vec<OsString>> {
+    let start = 1 + flags::start_of_test_flags(command.get(1..)?).filter(|_| is_test(command))?;
+    Some([&command[..start], &[flag.into()], &command[start..]].concat())
+}
+
+pub(super) fn program_name(command: &[OsString]) -> &str {
     let name = command.first().and_then(|program| Path::new(program).file_name()?.to_str()).unwrap_or_default();
     name.strip_suffix(env::consts::EXE_SUFFIX).unwrap_or(name)
 }
@@ -89,6 +95,8 @@ pub(crate) struct Project {
     go: PathBuf,
     /// The flags of the command that the rewriter needs to see the same files.
     flags: Vec<String>,
+    /// The packages to instrument, with their imports; all if it is empty.
+    patterns: Vec<String>,
 }
 
 impl Project {
@@ -112,7 +120,14 @@ impl Project {
         let explicit = command.first().filter(|program| name == "go" && *program != "go");
         let go = explicit.and_then(|go| std::path::absolute(go).ok()).unwrap_or_else(|| "go".into());
         let flags = if name == "go" { flags::selecting_sources(&command[1..]) } else { Vec::new() };
-        Project { directory: fs::canonicalize(&directory).unwrap_or(directory), go, flags }
+        Project { directory: fs::canonicalize(&directory).unwrap_or(directory), go, flags, patterns: Vec::new() }
+    }
+
+    /// Leaves out the packages that the tests of `command` do not import.
+    pub(super) fn select(&mut self, command: &[OsString]) {
+        if is_test(command) {
+            self.patterns = flags::patterns(&command[1..]).unwrap_or_default();
+        }
     }
 
     /// The directory that recorded paths are relative to: the working directory, unless `-C` leaves it.
@@ -188,7 +203,7 @@ impl Project {
             observer.phase("building the rewriter", || Toolchain::prepare(&self.go, &self.directory, observer))?;
         let base = self.source_root();
         let print_mapping = mode == Some(PRINT_MAPPING);
-        let variant = (&self.flags, settings.go_mapping(), mode.filter(|_| !print_mapping));
+        let variant = (&self.flags, &self.patterns, settings.go_mapping(), mode.filter(|_| !print_mapping));
         let key = cache::key((&toolchain.rewriter, &self.directory, &base, variant));
         let out = cache::directory(&format!("overlays/{key}"))?;
         let _lock = cache::lock(&out)?;
@@ -200,6 +215,7 @@ impl Project {
         for (key, expression) in settings.go_mapping() {
             command.arg("-map").arg(format!("{key}={expression}"));
         }
+        command.args(&self.patterns);
         if !self.flags.is_empty() {
             // Unlike the environment, `go env` includes what was set with `go env -w`.
             let own =
@@ -303,7 +319,7 @@ impl Overlay {
     /// Makes `command` build the instrumented code, and write its race reports to `place`.
     pub(crate) fn apply(&self, command: &mut Command, place: &Place) {
         let options = self.variables.get("GORACE").cloned().or_else(|| env::var("GORACE").ok()).unwrap_or_default();
-        command.envs(&self.variables);
+        command.envs(&self.variables).env(stamps::VARIABLE, stamps::list(place));
         command.env("GORACE", format!("{options} log_path=\"{}\"", races::log_prefix(place).display()));
     }
 }

@@ -87,6 +87,14 @@ impl Launcher {
         }
     }
 
+    /// The same for a search. Returns the packages that it must leave out, each with a message of the compiler.
+    pub(crate) fn prepare_search(&mut self) -> Vec<(String, String)> {
+        let Launcher::Command(target) = self else { return Vec::new() };
+        target.is_search = true;
+        target.build_binaries();
+        target.build.prebuilt.as_ref().map(|it| it.broken()).unwrap_or_default()
+    }
+
     /// Builds what a run with [`Run::jobs`] needs. Without that, it is one start of the command.
     pub(crate) fn prepare_parts(&mut self) {
         if matches!(self, Launcher::Command(target) if target.may_split()) {

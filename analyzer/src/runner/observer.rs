@@ -9,6 +9,11 @@ pub(crate) trait Observer: Sync {
     /// Must call `work`, which can take long. `name` says what it does, such as "compiling".
     fn enclose(&self, name: &str, work: &mut dyn FnMut());
 
+    /// The same, for work whose `status` changes.
+    fn follow(&self, status: &(dyn Fn() -> String + Sync), work: &mut dyn FnMut()) {
+        self.enclose(&status(), work);
+    }
+
     /// Is called when a task of a single run may be hung, but the tests can still continue.
     fn possible_hang(&self);
 

@@ -31,7 +31,11 @@ impl Program {
         observer: &'static dyn Observer,
     ) -> Result<Program, Error> {
         match project {
-            Some(project) => {
+            Some(mut project) => {
+                // In real time, a test can build and start another package of the project.
+                if simulate {
+                    project.select(command);
+                }
                 project.instrument(settings, simulate, observer).map(|overlay| Program::Go(project, overlay))
             }
             None if !simulate => Ok(Program::Plain),

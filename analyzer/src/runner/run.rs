@@ -40,7 +40,17 @@ pub(crate) struct Run<'a> {
     /// How much of the time limit other parts of the suite have used.
     pub(crate) spent: Duration,
     pub(crate) allowance: Option<Allowance>,
+    pub(crate) slice: Option<&'a dyn Slice>,
     pub(crate) subtests: Subtests,
+}
+
+/// Lets a long simulated run take turns with others. Its clock is virtual, so it does not notice.
+pub(crate) trait Slice: Sync {
+    /// Returns the CPU time after which the run is to be suspended.
+    fn end(&self) -> Duration;
+
+    /// Blocks while the run is suspended. Returns whether it is to continue.
+    fn wait(&self) -> bool;
 }
 
 impl Run<'_> {
@@ -61,7 +71,7 @@ impl Run<'_> {
 /// therefore starts one process for the run, and returns `Error::Refused` if that cannot be simulated.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Allowance {
-    /// For each process.
+    /// For each process. It is CPU time in a simulation.
     pub(crate) each: Duration,
     /// By the clock of the target.
     pub(crate) until: Duration,

@@ -1,15 +1,26 @@
 //! Temporary directories for one run, so that what a killed command could not clean up can be removed.
 
 use std::hash::{BuildHasher, RandomState};
+#[cfg(unix)]
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 use std::{env, fs, io, thread};
 
 use super::private;
+use super::run::Run;
 
 #[derive(Default)]
-pub(super) struct Scratch(Vec<PathBuf>);
+pub(super) struct Scratch {
+    directories: Vec<PathBuf>,
+    /// If their files go with the run: the locks that show other processes that they are in use.
+    locks: Option<Vec<fs::File>>,
+}
+
+/// These permissions, with the sticky bit, mark a directory that may be removed once it is not locked.
+#[cfg(unix)]
+const DISPOSABLE: u32 = 0o1700;
 
 impl Scratch {
     /// Redirects the temporary files of `command`. A directory that is not writable is left for the command to report.
@@ -21,12 +32,31 @@ impl Scratch {
             command.env(variable, &directory);
             Some(directory)
         });
-        Scratch(directories.collect())
+        Scratch { directories: directories.collect(), locks: None }
+    }
+
+    /// The same. A search keeps no such files, because it has thousands of runs.
+    pub(super) fn of_run(command: &mut Command, run: &Run<'_>) -> Scratch {
+        let scratch = Scratch::apply(command);
+        if run.allowance.is_some() || run.is_provoked() { scratch.disposable() } else { scratch }
+    }
+
+    /// Has the files removed on drop, or by [`remove_abandoned`] if this process is killed.
+    pub(super) fn disposable(mut self) -> Scratch {
+        let mark = |directory: &PathBuf| {
+            let file = fs::File::open(directory).ok()?;
+            file.try_lock().ok()?;
+            #[cfg(unix)]
+            file.set_permissions(fs::Permissions::from_mode(DISPOSABLE)).ok()?;
+            Some(file)
+        };
+        self.locks = Some(self.directories.iter().filter_map(mark).collect());
+        self
     }
 
     /// Removes everything that the command left.
-    pub(super) fn clear(&self) {
-        for directory in &self.0 {
+    pub(super) fn clear(&mut self) {
+        for directory in &std::mem::take(&mut self.directories) {
             // A killed process can still complete a system call that creates a file.
             for _ in 0..10 {
                 if fs::remove_dir_all(directory).is_ok() || !directory.exists() {
@@ -41,8 +71,31 @@ impl Scratch {
 impl Drop for Scratch {
     /// Keeps the files of a command that ended by itself, because its output may refer to them.
     fn drop(&mut self) {
-        for directory in &self.0 {
+        if self.locks.is_some() {
+            return self.clear();
+        }
+        for directory in &self.directories {
             let _ = fs::remove_dir(directory);
+        }
+    }
+}
+
+/// Removes the directories that a search left when it was killed.
+pub(crate) fn remove_abandoned() {
+    #[cfg(unix)]
+    for entry in fs::read_dir(env::temp_dir()).into_iter().flatten().flatten() {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let is_marked = |it: fs::Metadata| {
+            it.is_dir() && it.mode() & 0o7777 == DISPOSABLE && it.uid() == rustix::process::geteuid().as_raw()
+        };
+        if name.strip_prefix('p').is_some_and(|digits| u64::from_str_radix(digits, 16).is_ok())
+            && entry.metadata().is_ok_and(is_marked)
+            && let Ok(directory) = fs::File::open(entry.path())
+            && directory.try_lock().is_ok()
+            // Its owner may have removed it since, and a new run may have its name.
+            && directory.metadata().is_ok_and(|it| it.nlink() > 0 && is_marked(it))
+        {
+            let _ = fs::remove_dir_all(entry.path());
         }
     }
 }

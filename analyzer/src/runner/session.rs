@@ -98,11 +98,6 @@ impl Session {
         *is_interrupted
     }
 
-    /// Whether to stop a process of `run` that has run for this long.
-    pub(super) fn must_stop(&self, run: &Run<'_>, elapsed: Duration) -> bool {
-        self.is_interrupted() || run.allowance.is_some_and(|it| elapsed >= it.each || self.now() >= it.until)
-    }
-
     pub(super) fn now(&self) -> Duration {
         let clock = lock(&self.clock);
         clock.earlier + clock.started.map_or(Duration::ZERO, |it| it.elapsed())

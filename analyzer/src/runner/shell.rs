@@ -7,6 +7,11 @@ use crate::report::escape::Escaped;
 /// A command line of `peerscope`, quoted for a shell.
 pub(crate) fn command(subcommand: &str, options: &[OsString], command: &[OsString]) -> String {
     let words = [&["peerscope".into(), subcommand.into()], options, &["--".into()], command].concat();
+    line(&words)
+}
+
+/// Any command line, quoted for a shell.
+pub(crate) fn line(words: &[OsString]) -> String {
     Vec::from_iter(words.iter().map(|word| shell_word(&word.to_string_lossy()))).join(" ")
 }
 

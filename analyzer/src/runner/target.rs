@@ -9,7 +9,7 @@ use super::outcome::Outcome;
 use super::place::Place;
 use super::session::Session;
 
-pub(crate) use super::run::{Allowance, Run, Subtests};
+pub(crate) use super::run::{Allowance, Run, Slice, Subtests};
 
 /// Tests that are built, and can be run any number of times. Runs may overlap.
 pub(crate) trait Target: Sync {
@@ -43,6 +43,11 @@ pub(crate) trait Target: Sync {
     /// Whether a test runs in the same way alone as after others, unless they share state.
     fn has_seed_per_test(&self) -> bool {
         false
+    }
+
+    /// Returns a key that changes with the test binary that has this number.
+    fn build_key(&self, _binary: usize) -> Option<String> {
+        None
     }
 
     /// Changes how the later runs of a whole command execute the tests with this name.
@@ -86,7 +91,7 @@ impl TestId {
 
 impl fmt::Display for TestId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name.as_deref().unwrap_or("(all tests)"))
+        f.write_str(self.name.as_deref().unwrap_or("(the program)"))
     }
 }
 

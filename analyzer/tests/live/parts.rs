@@ -37,7 +37,7 @@ fn run(stage: &Stage, arguments: &str) -> Command {
 
 fn with_suite(stage: &Stage, arguments: &str) -> Command {
     let mut command = with_go(stage, arguments, "./lab.test \"$@\"");
-    let build = r#"cp lab.test "$3"; eval "${4#-exec=} /gone/lab.test $FLAGS"; printf 'ok  \tlab\t0s\n'"#;
+    let build = r#"eval "${2#-exec=} ./lab.test $FLAGS"; printf 'ok  \tlab\t0s\n'"#;
     let (dir, tests) = (stage.path("").canonicalize().unwrap(), ["TestA", "TestB", "TestC"]);
     let manifest = json!({"packages": [{"path": "lab", "dir": dir, "tests": tests, "independent": true}]});
     command.env("BUILD", build).env("MANIFEST", manifest.to_string());

@@ -129,7 +129,7 @@ fn a_soak_of_one_package_runs_its_binary_without_go() {
         echo "binary $*" >>"$CALLS"; "$CLI" convert a.jsonl "${PEERSCOPE_TRACE%/*}/lab.1.pscope"; exit 2"#;
     fs::write(stage.path("lab.test"), binary).unwrap();
     fs::set_permissions(stage.path("lab.test"), fs::Permissions::from_mode(0o700)).unwrap();
-    let build = r#"cp lab.test "$3"; eval "${4#-exec=} /gone/lab.test -test.run=A -test.v"; printf 'ok  \tlab\t0s\n'"#;
+    let build = r#"eval "${2#-exec=} ./lab.test -test.run=A -test.v"; printf 'ok  \tlab\t0s\n'"#;
     let mut soak = with_go(&stage, "soak --simulate -n 1 go test -v -run A", "");
     expect(soak.env("BUILD", build), 1, &["run 1 (exit status 1)", "verified"]);
     assert_eq!(calls(&stage, "binary")[..2], ["binary -test.run=A -test.v", "binary -test.run ^TestA$ -test.v"]);

@@ -15,9 +15,10 @@ use crate::engine::saved::{self, Saved};
 use crate::explore::schedule::Date;
 use crate::explore::tuning::confirm as tuning;
 use crate::runner::captured::Tail;
-use crate::runner::go;
 use crate::runner::launcher::Launcher;
 use crate::runner::session::Options;
+use crate::runner::wrapper::Wrapper;
+use crate::runner::{go, shell};
 
 /// How to build and report both versions.
 #[derive(Clone)]
@@ -50,6 +51,42 @@ impl Drop for Version<'_> {
     fn drop(&mut self) {
         self.launcher.release();
     }
+}
+
+/// Compares under each test command of a wrapper such as `make`, until the old version fails under one.
+pub(super) fn inside_wrapper(
+    setup: &Setup,
+    comparison: &Comparison,
+    mut versions: Versions,
+    given: Option<Saved>,
+) -> Result<Answer, Failure> {
+    let mut wrapper = Wrapper::start(&setup.command, progress::STDERR)?;
+    let mut answer = Answer::default();
+    while let Some(call) = wrapper.next_call() {
+        let line = shell::line(&call.command);
+        if !answer.evidence.known.is_empty() {
+            answer.evidence.notes.push(format!("not checked: `{line}`, and any later test command"));
+            return Ok(answer);
+        }
+        let repeated = [setup.repeated.clone(), wrapper.replay_options(&call)].concat();
+        let setup = Setup { command: args::launch::without_reports(&call.command), repeated, ..setup.clone() };
+        let comparison = Comparison {
+            directory: comparison.directory.join(format!("call-{}", wrapper.calls)),
+            ..comparison.clone()
+        };
+        answer = call.enter(|| {
+            versions.follow_working_directory()?;
+            compare(&setup, &comparison, &versions, given.clone())
+        })??;
+        if wrapper.calls > 1 {
+            answer.evidence.notes.push(format!("the new version has run only `{line}`"));
+        }
+        if answer.is_interrupted {
+            return Ok(answer);
+        }
+    }
+    wrapper.check()?;
+    Ok(answer)
 }
 
 pub(super) fn compare(

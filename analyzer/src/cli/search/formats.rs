@@ -93,8 +93,15 @@ fn for_ci(summary: &Summary) -> Suite<'_> {
         },
         failures: test.failures.iter().map(|found| failure(test, found)).collect(),
     };
+    let error = |(why, number): (&String, u32)| Case {
+        package: "peerscope".into(),
+        name: format!("error {number}"),
+        time: Default::default(),
+        outcome: Outcome::Unfinished(why.clone()),
+        failures: Vec::new(),
+    };
     Suite {
-        cases: summary.tests.iter().map(case).collect(),
+        cases: summary.tests.iter().map(case).chain(summary.errors.iter().zip(1..).map(error)).collect(),
         gaps: &summary.gaps,
         source_root: summary.source_root.as_deref(),
     }
@@ -130,11 +137,7 @@ fn write_markdown(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
         markdown::block(out, "text", |out| writeln!(out, "{}", failure(test, found).details))?;
         if found.saved.is_simulated {
             writeln!(out, "<details><summary>Replay</summary>\n")?;
-            writeln!(
-                out,
-                "Save this as `failure.toml`, and run {}.\n",
-                markdown::code(&summary.replay_of("failure.toml"))
-            )?;
+            writeln!(out, "Save this as `failure.toml`, and run {}.\n", markdown::code(&found.replay_of_file))?;
             markdown::block(out, "toml", |out| write!(out, "{}", found.saved.to_text()))?;
             writeln!(out, "</details>\n")?;
         }

@@ -20,6 +20,7 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
         "version": 1, "status": summary.exit().status(), "seed": summary.seed,
         "elapsed_ms": summary.elapsed.as_millis() as u64, "interrupted": summary.is_interrupted,
         "tests": Vec::from_iter(tests), "skipped": Vec::from_iter(skipped), "not_checked": summary.gaps,
+        "errors": summary.errors,
         "causes": Vec::from_iter(causes::of(summary).iter().map(cause)),
         "gone": Vec::from_iter(summary.gone.iter().map(|(file, _)| file)), "not_searched": summary.out_of_focus.iter().sum::<usize>(),
         "source_root": summary.source_root.as_ref().map(|root| root.to_string_lossy()),
@@ -42,7 +43,7 @@ fn test(test: &Test) -> Value {
         test.warnings.iter().map(|it| json!({ "detector": it.detector, "src": it.src(), "title": it.title }));
     json!({
         "name": test.id.to_string(), "package": test.id.package, "result": test.result.name(),
-        "runs": test.runs, "batched": test.batched,
+        "runs": test.runs, "batched": test.batched, "earlier_runs": test.earlier_runs,
         "failed": test.failed, "set_aside": test.set_aside, "has_choices": test.has_choices,
         "real_time": test.real_time, "shortfall": test.shortfall,
         "cause": test.failures.iter().find_map(|found| found.run.verdict.deciding.as_ref()),

@@ -1,6 +1,5 @@
 //! The results of a search, in the form that its reports need.
 
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, mem};
@@ -19,13 +18,11 @@ use crate::engine::suite::Suite;
 use crate::engine::suite::focus::Relation;
 use crate::engine::suite::test::Searched;
 use crate::explore::shares::Share;
+use crate::explore::tuning::suite::{CATCH_UP, FEW_RUNS};
 use crate::runner::launcher::Launcher;
 use crate::runner::shell;
 use crate::runner::supervisor::ns;
 use crate::runner::target::TestId;
-
-/// Fewer runs than these hardly reach each stage of a search twice.
-const FEW_RUNS: u64 = 10;
 
 #[derive(Default)]
 pub(super) struct Summary {
@@ -33,11 +30,14 @@ pub(super) struct Summary {
     /// Each simulated failure, with the plan that found it.
     pub(super) saved: Vec<[Schedule; 2]>,
     pub(super) gaps: Vec<String>,
+    /// Why some tests could not be searched, such as a package that does not compile.
+    pub(super) errors: Vec<String>,
+    /// How long the next search must be to give each test [`FEW_RUNS`] runs in all.
+    pub(super) time_for_more: Duration,
     /// The files of the accepted failures that the search has not seen, each with how it tried.
     pub(super) gone: Vec<(String, String)>,
     /// In the search of a change: how many tests it does not concern, and of how many that is not known.
     pub(super) out_of_focus: [usize; 2],
-    pub(super) command: Vec<OsString>,
     pub(super) seed: u64,
     pub(super) elapsed: Duration,
     pub(super) is_interrupted: bool,
@@ -50,6 +50,8 @@ pub(super) struct Test {
     pub(super) runs: u64,
     /// Those of them that shared a process with other tests.
     pub(super) batched: u64,
+    /// Its runs in earlier searches of the same build.
+    pub(super) earlier_runs: u64,
     pub(super) spent: Duration,
     pub(super) failed: u64,
     pub(super) set_aside: u64,
@@ -76,6 +78,8 @@ pub(super) struct Found {
     pub(super) run: Kept,
     pub(super) results: Results,
     pub(super) saved: Schedule,
+    /// The command that replays it from `failure.toml`.
+    pub(super) replay_of_file: String,
     pub(super) standing: Standing,
 }
 
@@ -116,7 +120,6 @@ impl Summary {
     pub(super) fn new(suite: &Suite<'_>, launcher: &Launcher, seed: u64, values: When) -> Result<Summary, Failure> {
         let (state, session) = (&mut *suite.conclude(), launcher.session());
         let mut summary = Summary {
-            command: session.command.clone(),
             gaps: state.gaps.iter().cloned().chain(launcher.unsearched()).collect(),
             seed,
             elapsed: suite.elapsed(),
@@ -148,14 +151,24 @@ impl Summary {
                     continue;
                 };
                 let (results, verdict) = Results::of_search(done, launcher, values)?;
-                failures.push(Found { run: Kept { verdict, folder }, results, saved, standing: Standing::New });
+                let options = [&["--schedule".into(), "failure.toml".into()], &session.options.repeated[..]].concat();
+                let replay_of_file = shell::command("test", &options, &session.command);
+                failures.push(Found {
+                    replay_of_file,
+                    run: Kept { verdict, folder },
+                    results,
+                    saved,
+                    standing: Standing::New,
+                });
             }
+            summary.time_for_more += time_for_more(test, share);
             let kept = |done: Done| Kept { verdict: done.verdict, folder: done.folder };
             summary.tests.push(Test {
                 id: test.id.clone(),
                 result: verdict.result,
                 runs: verdict.runs,
                 batched: test.batched(),
+                earlier_runs: share.earlier_runs,
                 spent: share.spent,
                 failed: verdict.failed,
                 set_aside: test.set_aside(),
@@ -180,9 +193,33 @@ impl Summary {
         self.source_root.as_deref().unwrap_or(Path::new("."))
     }
 
-    /// The command that replays the saved failure in `file`.
-    pub(super) fn replay_of(&self, file: &str) -> String {
-        shell::command("test", &["--schedule".into(), file.into()], &self.command)
+    /// Returns the summary of a search that could not take place.
+    pub(super) fn of_error(failure: &Failure) -> Summary {
+        let error = match failure {
+            Failure::Usage(message) | Failure::Input(message) => message.clone(),
+            Failure::Build(messages) => format!("the build failed: {}", messages.0),
+            Failure::Pipe => "the output was closed".into(),
+        };
+        Summary { errors: vec![error], ..Summary::default() }
+    }
+
+    /// Adds the results of the next test command.
+    pub(super) fn followed_by(mut self, mut next: Summary) -> Summary {
+        self.source_root = self.source_root.or(next.source_root.clone());
+        if self.source_root == next.source_root {
+            self.saved.extend(next.saved);
+        }
+        next.gaps.retain(|gap| !self.gaps.contains(gap));
+        self.tests.extend(next.tests);
+        self.gaps.extend(next.gaps);
+        self.errors.extend(next.errors);
+        self.gone.extend(next.gone);
+        self.out_of_focus = [0, 1].map(|index| self.out_of_focus[index] + next.out_of_focus[index]);
+        self.time_for_more += next.time_for_more;
+        self.elapsed += next.elapsed;
+        self.seed = self.seed.max(next.seed);
+        self.is_interrupted |= next.is_interrupted;
+        self
     }
 
     pub(super) fn exit(&self) -> Exit {
@@ -190,17 +227,31 @@ impl Summary {
             Some(TestResult::Fails | TestResult::Flaky) => Exit::Found,
             _ if self.is_interrupted => Exit::INTERRUPTED,
             Some(TestResult::Undecided | TestResult::Unfinished) => Exit::Unusable,
+            _ if !self.errors.is_empty() => Exit::Unusable,
             _ => Exit::Clean,
         }
     }
 }
 
+/// Returns the time of one worker that `test` needs in the next search, to have more than a few runs.
+fn time_for_more(test: &Searched, share: &Share) -> Duration {
+    let is_open = test.has_choices && test.failures.is_empty() && test.result() != TestResult::Skipped;
+    let missing = if is_open { FEW_RUNS.saturating_sub(test.verdict().runs + share.earlier_runs) } else { 0 };
+    let own = share.usual().or(share.too_short).unwrap_or_default() * missing.max(1) as u32;
+    own + own / CATCH_UP
+}
+
 fn shortfall(test: &Searched, share: &Share, is_interrupted: bool) -> Option<String> {
     let time = |time: Duration| duration::format(ns(time) / 1_000_000 * 1_000_000);
-    match (share.usual().filter(|_| test.runs() > 0), share.too_short) {
+    match (share.usual().filter(|_| test.verdict().runs > 0), share.too_short) {
         _ if test.obstacle.is_some() => test.obstacle.clone(),
         _ if let Some(blame) = test.verdict().blame => Some(blame.reason().into()),
-        _ if test.verdict().runs >= FEW_RUNS || !test.has_choices || test.result() == TestResult::Skipped => None,
+        _ if test.verdict().runs + share.earlier_runs >= FEW_RUNS
+            || !test.has_choices
+            || test.result() == TestResult::Skipped =>
+        {
+            None
+        }
         (Some(usual), _) => Some(format!("a run takes {}", time(usual))),
         (None, _) if is_interrupted => Some("the search was interrupted".into()),
         (None, Some(limit)) => Some(format!("a run takes longer than {}", time(limit))),

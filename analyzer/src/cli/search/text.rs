@@ -12,6 +12,7 @@ use super::summary::{Found, Kept, Standing, Summary, Test};
 use crate::engine::Verdict;
 use crate::engine::judge::test::TestResult;
 use crate::explore::fairness::Doubt;
+use crate::explore::tuning::suite::FEW_RUNS;
 
 /// Further failures get their first lines and their replay, which prints the rest.
 const MAX_STORIES: usize = 5;
@@ -30,7 +31,35 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     report.write_thin(out)?;
     report.write_doubts(out)?;
     summary.gaps.iter().try_for_each(|gap| writeln!(out, "not checked: {}", Escaped(clip(gap, 600))))?;
+    summary
+        .errors
+        .iter()
+        .flat_map(|error| error.lines())
+        .try_for_each(|line| writeln!(out, "error: {}", Escaped(clip(line, 600))))?;
+    write_progress(summary, out)?;
     writeln!(out, "{}", total(summary))
+}
+
+/// Says how far this search and the earlier ones have come.
+fn write_progress(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let earlier: u64 = summary.tests.iter().map(|test| test.earlier_runs).sum();
+    if earlier > 0 {
+        writeln!(out, "so far: earlier searches of this build had {}", plural(earlier, "more run"))?;
+    }
+    let is_behind =
+        |test: &&Test| test.shortfall.is_some() && test.failures.is_empty() && test.runs + test.earlier_runs < FEW_RUNS;
+    let behind = summary.tests.iter().filter(is_behind).count();
+    if behind > 0 {
+        let seconds = summary.time_for_more.as_secs() + 1;
+        let time = if seconds < 100 { format!("{seconds}s") } else { format!("{}min", seconds.div_ceil(60)) };
+        let bound = if summary.with(TestResult::Unfinished).next().is_some() { "more than" } else { "about" };
+        let all = plural(summary.tests.len() as u64, "test");
+        writeln!(
+            out,
+            "so far: fewer than {FEW_RUNS} runs for {behind} of {all}; the next search needs {bound} --for {time} to get there"
+        )?;
+    }
+    Ok(())
 }
 
 struct Report<'s> {
@@ -146,7 +175,7 @@ impl Report<'_> {
         if few.len() > MAX_LINES {
             list(out, "few runs", few.iter().take(MAX_STORIES).filter_map(line))?;
             let more = few.len() - MAX_STORIES;
-            writeln!(out, "few runs: {more} more; a suite of this size needs a longer --for, or fewer tests")?;
+            writeln!(out, "few runs: {more} more")?;
         } else {
             list(out, "few runs", few.iter().filter_map(line))?;
         }
@@ -221,6 +250,7 @@ pub(super) fn total(summary: &Summary) -> String {
     let known = summary.tests.iter().filter(|test| test.is_known()).count();
     let counts = [(counted(Flaky), "flaky"), (counted(Fails), "failing"), (known, "with known failures")];
     let counts = counts.into_iter().chain([Undecided, Unfinished, Passed, Skipped].map(|it| (counted(it), it.name())));
+    let counts = counts.chain([(summary.errors.len(), "not searched after an error")]);
     let counts = Vec::from_iter(counts.filter(|(count, _)| *count > 0).map(|(count, name)| format!("{count} {name}")));
     let counts = if counts.is_empty() { "no tests".into() } else { counts.join(", ") };
     let runs = plural(summary.tests.iter().map(|test| test.runs).sum(), "run");

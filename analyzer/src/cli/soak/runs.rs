@@ -98,7 +98,7 @@ pub(super) fn all(plan: &Plan) -> Result<Summary, Failure> {
         format!("{}{of} runs{}, {}", summary.records.len(), time.unwrap_or_default(), summary.verdict())
     };
     let campaign = Campaign::new(plan.launcher.target()).workers(plan.at_once.min(plan.runs.unwrap_or(usize::MAX)));
-    let result = progress::shown(say, || campaign.run(&soak, &|_| {}));
+    let result = progress::shown(say, || campaign.run(&soak, &|| {}));
     input::say(&Vec::from_iter(&*lock(&soak.gaps)));
     let elapsed_ms = soak.elapsed_ms();
     let is_interrupted = plan.launcher.session().is_interrupted();

@@ -40,7 +40,7 @@ impl<'a> Holds<'a> {
 
     /// Ends at the first run with the failure, which is then in the series.
     pub(super) fn run(&self, workers: usize, until: Duration) -> Result<(), Error> {
-        Campaign::new(self.series.target).workers(workers).until(until).run(self, &|_| {})
+        Campaign::new(self.series.target).workers(workers).until(until).run(self, &|| {})
     }
 }
 

@@ -88,7 +88,7 @@ pub(in crate::engine) fn verdict(history: &History) -> TestVerdict {
     let is_cleared_by = |opinion| passed_in(opinion) && !failed_in(opinion);
 
     let (result, blame) = match has_failed {
-        false if passes_simulated || passes_recorded => (TestResult::Passed, None),
+        false if passes_simulated || passes_recorded || passed(Purpose::Batch) => (TestResult::Passed, None),
         false if has_shown(Shown::Skip) => (TestResult::Skipped, None),
         false => (TestResult::Unfinished, None),
         true if passes_simulated || passes_recorded && is_confirmed => (TestResult::Flaky, None),

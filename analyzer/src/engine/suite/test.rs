@@ -38,6 +38,8 @@ pub(crate) enum Step {
     Together,
     /// The same with injections, to screen short tests.
     Batch,
+    /// Gives several tests their first run in one process.
+    Survey,
     /// Repeats alone what has failed in a batch.
     Suspected,
     /// Lists the subtests of a test that has not got through them.
@@ -52,7 +54,7 @@ impl Step {
     fn purpose(self) -> Purpose {
         match self {
             Step::First | Step::Search | Step::Suspected => Purpose::Sample,
-            Step::Batch => Purpose::Batch,
+            Step::Batch | Step::Survey => Purpose::Batch,
             Step::Repeat => Purpose::RealTime,
             Step::Saved(_) => Purpose::Saved,
             Step::Again(_) | Step::Together | Step::List => Purpose::Experiment,
@@ -101,7 +103,8 @@ pub(crate) struct Searched {
     pub(super) role: Role,
     /// How many of its failures came before its first passing run.
     early_failures: usize,
-    has_listed: bool,
+    pub(super) has_listed: bool,
+    pub(super) is_surveyed: bool,
     /// The runs that come before the usual ones.
     pub(super) steps: VecDeque<Step>,
     /// The number of usual runs that have begun.
@@ -131,6 +134,7 @@ impl Searched {
             role: Role::Test,
             early_failures: 0,
             has_listed: false,
+            is_surveyed: false,
             steps,
             position: 0,
             provoker,
@@ -154,7 +158,7 @@ impl Searched {
     }
 
     pub(crate) fn batched(&self) -> u64 {
-        self.history.count(|purpose, _| purpose == Purpose::Batch)
+        self.history.count(|purpose, shown| purpose == Purpose::Batch && shown == Shown::Pass)
     }
 
     /// Returns how many runs took far longer than its others, or could not be simulated unlike those.
@@ -246,6 +250,7 @@ impl Searched {
             _ if step != Step::First || self.has_listed || self.is_subtest() => Vec::new(),
             _ if self.relation == Relation::Unrelated => Vec::new(),
             None => outcome.tests.iter().map(|test| &test.name).chain(left_out).cloned().collect(),
+            Some(name) if is_sequential(outcome, name) => Vec::new(),
             Some(_) if choices(outcome).is_some_and(|choices| !choices.contains("order")) => Vec::new(),
             Some(_) => outcome.subtests.clone(),
         }
@@ -297,10 +302,13 @@ impl Searched {
         self.id.name.as_ref().is_some_and(|name| name.contains('/'))
     }
 
-    pub(super) fn list_subtests(&mut self) {
-        if self.id.name.is_some() && !self.is_subtest() && !mem::replace(&mut self.has_listed, true) {
+    /// Plans to list its subtests. Returns false if it cannot have any, or has had its list.
+    pub(super) fn list_subtests(&mut self) -> bool {
+        let is_due = self.id.name.is_some() && !self.is_subtest() && !mem::replace(&mut self.has_listed, true);
+        if is_due {
             self.steps.push_front(Step::List);
         }
+        is_due
     }
 
     /// Notes that a run could not be simulated. Returns whether the test now runs in real time because of that.
@@ -351,6 +359,12 @@ pub(super) fn leave_failures_to_subtests(tests: &mut [Searched]) {
         repeated.for_each(|done| _ = fs::remove_dir_all(done.folder));
         test.is_replaced |= test.failures.is_empty();
     }
+}
+
+/// Whether the test with this name has made no choice of its own, unlike the code that ran before it.
+pub(super) fn is_sequential(outcome: &Outcome, name: &str) -> bool {
+    let key = format!("sequential.{name}");
+    outcome.traces.iter().flat_map(|trace| trace.sources()).any(|source| source.header.meta(&key).is_some())
 }
 
 /// The kinds of choice that the seed has made in a run, if the simulator has recorded them.

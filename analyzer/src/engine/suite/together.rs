@@ -32,7 +32,7 @@ impl Suite<'_> {
         }
         if let [(.., one), (.., other), ..] = self.members(state, id.binary)[..] {
             let count = state.tests.iter().filter(|test| test.id.binary == id.binary).count();
-            state.tests.push(Searched::of_binary(id.clone(), Role::Group, self.provoker()));
+            state.tests.push(Searched::of_binary(id.clone(), Role::Group, self.provoker(&id)));
             state.shares.add((count as f64).sqrt(), Some(one + other));
             self.update(state, state.tests.len() - 1);
             self.add_batch(state, id);

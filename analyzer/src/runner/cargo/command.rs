@@ -36,7 +36,7 @@ pub(super) fn toolchain(command: &[OsString]) -> Option<&str> {
 }
 
 /// Whether the command passes `flag` to Cargo, and not to the program.
-pub(super) fn has_flag(command: &[OsString], flag: &str) -> bool {
+pub(in crate::runner) fn has_flag(command: &[OsString], flag: &str) -> bool {
     command.iter().take_while(|word| *word != "--").any(|word| word == flag)
 }
 

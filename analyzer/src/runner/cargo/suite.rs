@@ -30,6 +30,13 @@ pub(crate) struct Binary {
     directory: PathBuf,
 }
 
+impl Binary {
+    /// Returns a key that changes whenever Cargo builds it again.
+    pub(crate) fn key(&self) -> Option<String> {
+        Some(cache::key((&self.path, self.path.metadata().ok()?.modified().ok()?)))
+    }
+}
+
 /// One process, unless a run asks for tests to share one.
 #[derive(Clone)]
 pub(crate) struct Unit {

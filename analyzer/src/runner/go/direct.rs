@@ -11,13 +11,18 @@ use super::packages::Packages;
 use super::{flags, narrow};
 use crate::runner::captured::{self, Tail};
 use crate::runner::os::Job;
+use crate::runner::scratch::Scratch;
 use crate::runner::session::Session;
 use crate::runner::supervisor::wait;
 use crate::runner::target::Run;
 use crate::runner::{cache, private};
 
-/// A value of `-exec` that saves how Go calls each test binary, in the directory that [`CALLS`] names.
-pub(super) const SAVE_CALL: &str = r#"-exec=sh -c 'printf "%s\0" "$PWD" "$PATH" "$@" >"$PEERSCOPE_CALLS/$$.call"' sh"#;
+/// A value of `-exec` that saves each test binary, and how Go calls it, in a directory below the one that [`CALLS`] names.
+/// Packages can have the same name, so `go test -o` cannot do that.
+pub(super) const SAVE_CALL: &str = concat!(
+    r#"-exec=sh -c 'd=$(mktemp -d "$PEERSCOPE_CALLS/XXXXXX") && { ln "$1" "$d" 2>/dev/null || cp "$1" "$d"; } && "#,
+    r#"printf "%s\0" "$PWD" "$PATH" "$@" >"$d/call"' sh"#
+);
 pub(super) const CALLS: &str = "PEERSCOPE_CALLS";
 
 pub(crate) struct Direct {
@@ -42,8 +47,8 @@ impl Direct {
     /// Reads the calls and the output of the build in `folder`, in the order in which Go prints the packages.
     pub(super) fn read(folder: &Path, packages: &Packages) -> Option<Vec<Direct>> {
         let files = fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path());
-        let calls = files.filter(|file| file.extension().is_some_and(|it| it == "call"));
-        let mut calls = calls.map(|call| Direct::of_call(folder, &call)).collect::<Option<Vec<_>>>()?;
+        let calls = files.filter(|file| file.is_dir());
+        let mut calls = calls.map(|call| Direct::of_call(&call)).collect::<Option<Vec<_>>>()?;
         let name = |line: captured::Line| Some(line.text.strip_prefix("ok  \t")?.split('\t').next()?.to_owned());
         let mut all = Vec::new();
         for package in captured::lines(folder).filter_map(name) {
@@ -56,12 +61,19 @@ impl Direct {
         calls.is_empty().then_some(all)
     }
 
-    fn of_call(folder: &Path, call: &Path) -> Option<Direct> {
-        let call = fs::read_to_string(call).ok()?;
+    fn of_call(folder: &Path) -> Option<Direct> {
+        let call = fs::read_to_string(folder.join("call")).ok()?;
         let mut words = call.split_terminator('\0').map(str::to_owned);
         let (directory, path) = (words.next()?, words.next()?);
         let binary = Some(folder.join(Path::new(&words.next()?).file_name()?)).filter(|binary| binary.is_file())?;
         Some(Direct { binary, arguments: words.collect(), directory, path, package: String::new() })
+    }
+
+    /// Returns a key that changes with the binary or its arguments. The start of the file has Go's hash of the rest.
+    pub(crate) fn key(&self) -> Option<String> {
+        let mut start = Vec::new();
+        File::open(&self.binary).ok()?.take(1 << 16).read_to_end(&mut start).ok()?;
+        Some(cache::key((start, &self.arguments, &self.directory)))
     }
 
     /// Whether [`Direct::command`] can select one test.
@@ -106,6 +118,7 @@ impl Direct {
         let output = private::create(&folder.path().join(captured::OUTPUT)).ok()?;
         command.arg("-test.list=.").env("PATH", &self.path).env_remove("PEERSCOPE_TRACE");
         command.stdin(Stdio::null()).stdout(output).stderr(Stdio::null());
+        let _scratch = Scratch::apply(&mut command).disposable();
         let (job, begin) = (Job::background(command, &session.signals).ok()?, Instant::now());
         wait(&job, || (session.is_interrupted() || begin.elapsed() > PATIENCE).then(|| job.kill()));
         let is_name = |line: &String| {

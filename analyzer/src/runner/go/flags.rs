@@ -4,7 +4,9 @@ use std::ffi::{OsStr, OsString};
 
 /// The flags whose value may be the next word.
 const WITH_VALUE: &str = "C asmflags bench buildmode compiler covermode coverpkg coverprofile exec gccgoflags gcflags installsuffix \
-    ldflags list mod modfile o outputdir overlay p pgo pkgdir run skip tags test.run test.skip toolexec";
+    ldflags list mod modfile o outputdir overlay p pgo pkgdir run skip tags test.run test.skip toolexec \
+    count cpu parallel shuffle timeout vet";
+const WITHOUT_VALUE: &str = "a asan cover failfast fullpath json msan race short trimpath v work x";
 
 /// Whether `word` is a flag whose value is the next word.
 pub(super) fn takes_value(word: &OsStr) -> bool {
@@ -19,7 +21,7 @@ pub(crate) fn without_reports(command: &[OsString]) -> (Vec<OsString>, Vec<Strin
     while let Some(word) = words.next() {
         let text = word.to_string_lossy().into_owned();
         match text.strip_prefix("--").or(text.strip_prefix('-')).map(|flag| flag.split('=').next().unwrap_or(flag)) {
-            Some("json" | "cover" | "covermode" | "coverpkg" | "coverprofile") => {
+            Some("failfast" | "json" | "cover" | "covermode" | "coverpkg" | "coverprofile") => {
                 if takes_value(&word) {
                     words.next();
                 }
@@ -33,7 +35,7 @@ pub(crate) fn without_reports(command: &[OsString]) -> (Vec<OsString>, Vec<Strin
 }
 
 /// The names and values of the flags in `arguments`, up to those that belong to the user's program.
-pub(super) fn parse(arguments: &[OsString]) -> Vec<(&str, &str)> {
+pub(in crate::runner) fn parse(arguments: &[OsString]) -> Vec<(&str, &str)> {
     let mut words = arguments.iter().map(|word| word.to_str().unwrap_or_default());
     let (mut flags, mut subcommand) = (Vec::new(), None);
     while let Some(word) = words.next() {
@@ -48,6 +50,25 @@ pub(super) fn parse(arguments: &[OsString]) -> Vec<(&str, &str)> {
         }
     }
     flags
+}
+
+/// Returns the packages that the arguments of `go test` name, or `None` if an unknown flag makes that unclear.
+pub(super) fn patterns(arguments: &[OsString]) -> Option<Vec<String>> {
+    let mut words = arguments[start_of_test_flags(arguments)?..].iter();
+    let mut patterns = Vec::new();
+    while let Some(word) = words.next() {
+        let text = word.to_str()?;
+        if !text.starts_with('-') {
+            patterns.push(text.to_owned());
+        } else if !patterns.is_empty() {
+            break;
+        } else if takes_value(word) {
+            words.next();
+        } else if !text.contains('=') && WITHOUT_VALUE.split(' ').all(|name| name != text.trim_start_matches('-')) {
+            return None;
+        }
+    }
+    Some(if patterns.is_empty() { vec![".".into()] } else { patterns })
 }
 
 /// The flags that select source files, in the syntax of `GOFLAGS`.
@@ -66,4 +87,21 @@ pub(super) fn start_of_test_flags(arguments: &[OsString]) -> Option<usize> {
     let subcommand = skip_directory(0);
     let start = skip_directory(subcommand + 1);
     (arguments.get(subcommand)? == "test" && start <= arguments.len()).then_some(start)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn patterns_are_the_first_words_that_are_no_flags() {
+        for (line, expected) in [
+            ("test -race -count 2 ./a b/... -x y", Some("./a b/...")),
+            ("-C d test -run A", Some(".")),
+            ("test -data ./a", None),
+        ] {
+            let words = Vec::from_iter(line.split(' ').map(OsString::from));
+            assert_eq!(patterns(&words).map(|it| it.join(" ")).as_deref(), expected);
+        }
+    }
 }

@@ -6,11 +6,13 @@ use std::path::PathBuf;
 use crate::runner::place::Place;
 use crate::runner::target::Subtests;
 
+/// Appears in the directory of a run when it reaches its first subtest.
+pub(crate) const FILE: &str = "subtests.txt";
 const FILE_VARIABLE: &str = "PEERSCOPE_SUBTESTS";
 const SKIP_VARIABLE: &str = "PEERSCOPE_SKIP_SUBTESTS";
 
 fn file(place: &Place) -> PathBuf {
-    let file = place.path().join("subtests.txt");
+    let file = place.path().join(FILE);
     std::path::absolute(&file).unwrap_or(file)
 }
 

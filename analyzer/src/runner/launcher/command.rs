@@ -16,6 +16,7 @@ use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::go::direct::Direct;
 use crate::runner::go::prebuilt::Prebuilt;
 use crate::runner::go::{self, Overlay, Project, narrow, subtests};
+use crate::runner::meter::Meter;
 use crate::runner::os::{self, Job};
 use crate::runner::outcome::Outcome;
 use crate::runner::place::Place;
@@ -27,6 +28,9 @@ use crate::runner::simulation::refusal::{self, Refusal};
 use crate::runner::supervisor::{End, Supervisor, wait};
 use crate::runner::target::{Adaptation, Meeting, Presence, Run, Sharing, Target, TestId};
 use crate::runner::{Error, cache, cargo, private, simulation};
+
+const NEEDS_GO: &str = "cannot run these tests one by one; remove flags such as -bench, -fuzz, -exec, -o and -cpuprofile, \
+    also from GOFLAGS, or repeat the whole command with `peerscope soak --simulate --provoke`";
 
 /// One way to build the command.
 #[derive(Default)]
@@ -43,7 +47,8 @@ pub(super) struct Build {
 impl Build {
     /// The binary that `run` starts instead of the command.
     fn direct(&self, run: &Run<'_>) -> Option<&Direct> {
-        self.binaries.get(run.binary.or((self.binaries.len() == 1).then_some(0))?)
+        // A build in real time has only the package of its run.
+        if let [only] = &self.binaries[..] { Some(only) } else { self.binaries.get(run.binary?) }
     }
 }
 
@@ -59,6 +64,8 @@ pub(crate) struct CommandTarget {
     pub(super) project: Option<Project>,
     pub(super) build: Build,
     has_tried_to_link: bool,
+    /// Whether the builds are for a search, which needs no `go vet`, and can leave out a package that does not compile.
+    pub(super) is_search: bool,
     /// The tests that any run so far has found impossible to simulate.
     pub(super) left_out: Mutex<LeftOut>,
     /// Whether a test has turned out to need the other tests of its package.
@@ -74,8 +81,14 @@ impl Target for CommandTarget {
 
     fn tests(&self) -> Result<Vec<TestId>, Error> {
         let Some(packages) = self.session.checker.packages.as_ref().filter(|_| !self.build.binaries.is_empty()) else {
-            // Only a run shows which tests the command has.
-            return Ok(vec![TestId::default()]);
+            let is_direct = self.build.overlay.as_ref().is_some_and(|it| it.allows_direct(&self.session.command));
+            return match &self.build.prebuilt {
+                // The program of `go run` is like one test.
+                _ if !go::is_test(&self.session.command) => Ok(vec![TestId::default()]),
+                Some(_) if is_direct => Ok(Vec::new()),
+                _ if self.session.is_interrupted() => Ok(Vec::new()),
+                _ => Err(Error::Other(NEEDS_GO.into())),
+            };
         };
         let mut all = Vec::new();
         for (index, binary) in self.build.binaries.iter().enumerate() {
@@ -83,7 +96,7 @@ impl Target for CommandTarget {
             let (can_select, mut seen) = (packages.has_filter() && binary.can_narrow(), BTreeSet::new());
             match can_select
                 .then(|| self.session.options.observer.phase("listing the tests", || binary.list(&self.session)))
-                .flatten()
+                .and_then(|names| names.or_else(|| packages.selected(packages.find(&binary.package)?)))
             {
                 Some(names) => all.extend(
                     names
@@ -140,6 +153,10 @@ impl Target for CommandTarget {
         }
     }
 
+    fn build_key(&self, binary: usize) -> Option<String> {
+        self.build.binaries.get(binary)?.key()
+    }
+
     fn has_seed_per_test(&self) -> bool {
         self.session.is_go()
     }
@@ -161,8 +178,16 @@ impl CommandTarget {
     pub(super) fn new(session: Session, go: Option<(Project, Overlay)>) -> CommandTarget {
         let ((project, overlay), (left_out, real_time, keeps_together)) = (go.unzip(), Default::default());
         let build = Build { is_simulated: session.options.simulate, overlay, ..Build::default() };
-        let mut target =
-            CommandTarget { session, project, build, has_tried_to_link: false, left_out, real_time, keeps_together };
+        let mut target = CommandTarget {
+            session,
+            project,
+            build,
+            has_tried_to_link: false,
+            is_search: false,
+            left_out,
+            real_time,
+            keeps_together,
+        };
         if target.session.options.time_limit.is_some() {
             target.build_binaries();
         }
@@ -182,16 +207,18 @@ impl CommandTarget {
     /// Returns `None` if the command is not a plain `go test` or its build fails; it then reports its own errors.
     pub(super) fn prebuild(&self, build: &Build, run: &Run<'_>) -> Option<Prebuilt> {
         let overlay = build.overlay.as_ref()?;
-        let is_direct = build.is_simulated && overlay.allows_direct(&self.session.command);
-        let (prebuilt, mut command) = Prebuilt::plan(overlay, &self.words(run), is_direct)?;
-        let scratch = Scratch::apply(&mut command);
-        command.stdin(Stdio::null()).stderr(Stdio::null());
+        let is_direct = (build.is_simulated || run.binary.is_some()) && overlay.allows_direct(&self.session.command);
+        let words = if self.is_search { go::with_flag(&self.words(run), "-vet=off")? } else { self.words(run) };
+        let (prebuilt, mut command) = Prebuilt::plan(overlay, &words, is_direct)?;
+        let _scratch = Scratch::apply(&mut command).disposable();
+        command.stdin(Stdio::null());
         let job = Job::background(command, &self.session.signals).ok()?;
         let interrupt = || self.session.is_interrupted().then(|| job.kill());
-        self.session.options.observer.phase("compiling", || wait(&job, interrupt));
-        let status = job.finish();
-        scratch.clear();
-        (status.ok()? == 0).then_some(prebuilt)
+        let status = || format!("compiling, packages done: {}", prebuilt.progress());
+        self.session.options.observer.follow(&status, &mut || _ = wait(&job, interrupt));
+        let has_binaries = || self.session.checker.packages.as_ref().is_some_and(|it| !prebuilt.direct(it).is_empty());
+        let is_usable = job.finish().ok()? == 0 || self.is_search && has_binaries() && !prebuilt.broken().is_empty();
+        is_usable.then_some(prebuilt)
     }
 
     pub(super) fn build_failure(&self) -> Result<Option<Tail>, Error> {
@@ -271,10 +298,10 @@ impl CommandTarget {
         command.stdout(output.try_clone().map_err(unusable)?).stderr(output.try_clone().map_err(unusable)?);
         // Other programs may share files through the temporary directory, from one run to the next.
         let is_isolated = self.session.checker.is_test || build.overlay.is_some();
-        let scratch = if is_isolated { Scratch::apply(&mut command) } else { Scratch::default() };
+        let mut scratch = if is_isolated { Scratch::of_run(&mut command, run) } else { Scratch::default() };
         let job = match build.direct(run) {
-            Some(_) => Direct::start(command),
-            None => Job::background(command, &self.session.signals),
+            Some(_) if build.is_simulated => Direct::start(command),
+            _ => Job::background(command, &self.session.signals),
         };
         let job = job.map_err(|error| {
             let _ = fs::remove_file(&path);
@@ -293,6 +320,7 @@ impl CommandTarget {
             has_killed |= watcher.as_mut().is_some_and(|watcher| watcher.enforce(place, &job));
         });
         let status = job.finish().map_err(unusable)?;
+        go::stamps::restore(place);
         if !selection.0.is_empty() {
             let _ = fs::remove_file(selected);
         }
@@ -325,9 +353,10 @@ impl CommandTarget {
         let stall = (!build.is_simulated).then_some(self.session.options.stall);
         let mut supervisor = Supervisor::new(stall, self.session.options.observer)
             .announcing(self.session.options.first.is_none() && run.allowance.is_none());
+        let mut meter = Meter::new(&self.session, run);
         wait(job, || {
             each_time();
-            if self.session.must_stop(run, build_time.map_or(Duration::ZERO, |it| begin.elapsed() - it)) {
+            if meter.must_stop(job, build_time.map_or(Duration::ZERO, |it| begin.elapsed() - it)) {
                 supervisor.kill(place, job, StopReason::Signal);
                 return Some(End::Interrupted);
             }
@@ -335,7 +364,7 @@ impl CommandTarget {
                 build_time = Some(begin.elapsed());
                 run.has_started.inspect(|flag| flag.store(true, Relaxed));
             }
-            let left = time_limit.saturating_sub(run.spent);
+            let left = time_limit.saturating_sub(run.spent).saturating_add(meter.suspended);
             match supervisor.enforce(place, job, build_time.map_or(Duration::MAX, |it| it.saturating_add(left))) {
                 Some(End::TookTooLong(_)) => Some(End::TookTooLong(time_limit)),
                 end => end,

@@ -88,7 +88,10 @@ impl CommandTarget {
         let build = self.session.untimed(|| {
             let overlay = self.project.as_ref().map(|it| it.instrument(settings, false, observer)).transpose()?;
             let build = Build { overlay, ..Build::default() };
-            Ok(Build { prebuilt: self.prebuild(&build, run), ..build })
+            let prebuilt = self.prebuild(&build, &Run { binary: run.binary, number: run.number, ..Run::default() });
+            let binaries =
+                prebuilt.as_ref().zip(self.session.checker.packages.as_ref()).map(|(it, all)| it.direct(all));
+            Ok(Build { prebuilt, binaries: binaries.unwrap_or_default(), ..build })
         })?;
         Ok(builds.entry(run.binary).or_insert(Arc::new(build)).clone())
     }

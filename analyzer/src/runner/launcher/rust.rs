@@ -135,6 +135,10 @@ impl Target for RustTarget {
         Sharing::Never
     }
 
+    fn build_key(&self, binary: usize) -> Option<String> {
+        self.suite.binaries.get(binary)?.key()
+    }
+
     fn meeting(&self) -> Meeting {
         match self.suite.units.iter().find(|unit| unit.has_harness) {
             Some(_) if cargo::command::is_nextest(&self.session.command) => Meeting::Never,

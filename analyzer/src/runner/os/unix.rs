@@ -6,7 +6,7 @@
 use std::fs::{self, File, TryLockError};
 use std::io;
 use std::os::unix::process::CommandExt;
-use std::process::Command;
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 pub(crate) use libc::{SIGCHLD, SIGHUP, SIGINT, SIGKILL, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, pid_t as ProcessId};
@@ -130,24 +130,43 @@ pub(crate) fn descriptor(file: &impl std::os::fd::AsRawFd) -> u32 {
 }
 
 /// A command and the processes that it starts. Statuses are as a shell reports them: 128 + N for signal N.
-pub(crate) struct Job(Pid);
+pub(crate) struct Job(Pid, Option<Guard>);
+
+/// A shell in the process group of a job. It kills that group when its input closes, as it does if we are killed.
+struct Guard(Child);
+
+impl Guard {
+    fn start(group: ProcessId) -> io::Result<Guard> {
+        let mut shell = Command::new("/bin/sh");
+        shell.args(["-c", "trap '' HUP INT TERM; read line; kill -s KILL 0"]).process_group(group);
+        shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(Guard)
+    }
+}
+
+impl Drop for Guard {
+    fn drop(&mut self) {
+        let _ = self.0.wait();
+    }
+}
 
 impl Job {
     /// Starts `command` in its own process group, out of reach of the terminal's signals. End it with [`Job::finish`].
     pub(crate) fn background(mut command: Command, signals: &Signals) -> io::Result<Job> {
         prepare(&mut command, signals);
-        Job::unprepared(command)
+        let mut job = Job::unprepared(command)?;
+        job.1 = Guard::start(job.id()).ok();
+        Ok(job)
     }
 
     /// As [`Job::background`], for a program that does the work of [`prepare`] itself. That saves a `fork`.
     pub(crate) fn unprepared(mut command: Command) -> io::Result<Job> {
-        Ok(Job(Pid::from_child(&command.process_group(0).spawn()?)))
+        Ok(Job(Pid::from_child(&command.process_group(0).spawn()?), None))
     }
 
     /// Makes a background job of a child that another process has started for us.
     pub(crate) fn adopt(id: ProcessId) -> io::Result<Job> {
         let id = Pid::from_raw(id).ok_or(io::ErrorKind::InvalidInput)?;
-        Ok(process::setpgid(Some(id), Some(id)).map(|()| Job(id))?)
+        Ok(process::setpgid(Some(id), Some(id)).map(|()| Job(id, None))?)
     }
 
     /// Starts `command` as our only child, in our process group. Call [`Job::reap`] after each `SIGCHLD`.
@@ -156,7 +175,7 @@ impl Job {
         #[cfg(target_os = "linux")]
         let _ = process::set_child_subreaper(Some(process::getpid()));
         prepare(&mut command, signals);
-        Ok(Job(Pid::from_child(&command.spawn()?)))
+        Ok(Job(Pid::from_child(&command.spawn()?), None))
     }
 
     /// The command's process ID.
@@ -174,6 +193,14 @@ impl Job {
     /// Kills all processes of a background job. Must not be called after [`Job::finish`].
     pub(crate) fn kill(&self) {
         let _ = process::kill_process_group(self.0, Signal::KILL);
+    }
+
+    /// Stops all processes of a background job during `work`.
+    pub(crate) fn suspend_during<R>(&self, work: impl FnOnce() -> R) -> R {
+        let _ = process::kill_process_group(self.0, Signal::STOP);
+        let result = work();
+        let _ = process::kill_process_group(self.0, Signal::CONT);
+        result
     }
 
     /// Kills what is left of a background job, and returns the command's status.

@@ -95,6 +95,11 @@ pub(crate) struct Job {
 }
 
 impl Job {
+    /// Only simulated runs are suspended, and there are none on Windows.
+    pub(crate) fn suspend_during<R>(&self, work: impl FnOnce() -> R) -> R {
+        work()
+    }
+
     /// Starts `command` out of reach of Ctrl-C. End it with [`Job::finish`].
     pub(crate) fn background(command: Command, _: &Signals) -> io::Result<Job> {
         Job::unprepared(command)

@@ -6,6 +6,7 @@
 package os
 
 import (
+	"internal/race"
 	"runtime"
 	"syscall"
 	"time"
@@ -16,6 +17,28 @@ func simChooseClock() {
 	runtime.PeerscopeUseClock(runtime.PeerscopeReadsWall)
 }
 
+var (
+	simStampedList, _ = syscall.Getenv("PEERSCOPE_STAMPED")
+	simLastStamped    string
+)
+
+// simListStamped adds a path to the list of those that the peerscope command gives a real time again after the run.
+//
+//go:norace
+func simListStamped(path string) {
+	if simStampedList == "" || path == "" || path == simLastStamped {
+		return
+	}
+	simLastStamped = path
+	// These calls must not order goroutines for the race detector.
+	race.Disable()
+	if fd, err := syscall.Open(simStampedList, syscall.O_WRONLY|syscall.O_CREAT|syscall.O_APPEND|syscall.O_CLOEXEC, 0o600); err == nil {
+		syscall.Write(fd, []byte(simAbsolute(path)+"\x00"))
+		syscall.Close(fd)
+	}
+	race.Enable()
+}
+
 // simStampIf stamps a regular file that has just been written.
 func (f *File) simStampIf(isWritten bool) {
 	if !isWritten || f.stdoutOrErr {
@@ -24,6 +47,7 @@ func (f *File) simStampIf(isWritten bool) {
 	f.pfd.RawControl(func(fd uintptr) {
 		var stat syscall.Stat_t
 		if syscall.Fstat(int(fd), &stat) == nil && stat.Mode&syscall.S_IFMT == syscall.S_IFREG {
+			simListStamped(f.name)
 			simSetTimes(fd, time.Now().UnixNano())
 		}
 	})
@@ -40,6 +64,7 @@ func simWatch(paths ...string) func() {
 		for i, path := range paths {
 			after, err := statNolog(path)
 			if err == nil && after.Mode().Type()&^ModeDir == 0 && (before[i] == nil || !after.ModTime().Equal(before[i].ModTime())) {
+				simListStamped(path)
 				syscall.UtimesNano(path, []syscall.Timespec{now, now})
 			}
 		}

@@ -22,8 +22,20 @@ const (
 
 var simChoiceNames = [...]string{"order", "map-order", "select", "random", "clock"}
 
-// simUnseen has the kinds that have not occurred yet. It is empty in a run without a plan.
+// simUnseen has the kinds that have not occurred since the latest test began. It is empty in a run without a plan.
 var simUnseen PeerscopeChoice
+
+// simSeenBefore has those that occurred earlier.
+var simSeenBefore PeerscopeChoice
+
+// PeerscopeForgetChoices is called in a run with a plan, when a test begins while no other is running.
+func PeerscopeForgetChoices() {
+	simSeenBefore |= simAllChoices &^ simUnseen
+	simUnseen = simAllChoices
+}
+
+// PeerscopeHasChosen reports whether the program has made any choice since then.
+func PeerscopeHasChosen() bool { return simUnseen != simAllChoices }
 
 var simWrites struct {
 	isWatched, hasOccurred bool
@@ -57,7 +69,7 @@ func PeerscopeNoteParallel() { simUnseen &^= PeerscopeOrder }
 // PeerscopeChoices returns the names of the kinds that have occurred, separated by spaces.
 func PeerscopeChoices() (names string) {
 	for bit, name := range simChoiceNames {
-		if simUnseen>>bit&1 == 0 {
+		if (simUnseen&^simSeenBefore)>>bit&1 == 0 {
 			if names != "" {
 				names += " "
 			}

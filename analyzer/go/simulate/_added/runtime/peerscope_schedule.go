@@ -174,6 +174,9 @@ func simFindRunnable() (gp *g, inheritTime, tryWakeP bool) {
 			simQueuePreempted(gp)
 			continue
 		}
+		if gp.sim.test != simEpoch.test && gp.goid != 1 && simSeenBefore&PeerscopeOrder != 0 {
+			simUnseen &^= PeerscopeOrder // The test shares its time with an older goroutine.
+		}
 		test := &sim.tests[gp.sim.test]
 		if test.runnable == 0 && test.last < faketime && simPreempted.ranked == 0 {
 			test.streak = 0

@@ -12,6 +12,7 @@ use super::RustTarget;
 use crate::runner::captured::OUTPUT;
 use crate::runner::cargo::process::{self, Ending, Process};
 use crate::runner::cargo::template;
+use crate::runner::meter::Meter;
 use crate::runner::os::{self, Job};
 use crate::runner::place::Place;
 use crate::runner::scratch::Scratch;
@@ -62,7 +63,7 @@ impl Execution<'_> {
         let output_path = place.path().join(OUTPUT);
         let output = private::create(&output_path)?;
         command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
-        let (scratch, stall) = (Scratch::apply(&mut command), session.options.stall);
+        let (mut scratch, stall) = (Scratch::of_run(&mut command, run), session.options.stall);
         let mut process = Process::prepare_group(&mut command, (&rust.suite, &group), place.path(), run.seed, stall)?;
         let job = match run.seed {
             Some(_) => match template::start(&rust.suite, &rust.suite.units[index], &command, &output_path) {
@@ -74,8 +75,9 @@ impl Execution<'_> {
         let mut supervisor = Supervisor::new(run.seed.is_none().then_some(stall), session.options.observer);
         let (stopped, status) = process.serve(|process| {
             let mut watchdog = process.watchdog(job.id());
+            let mut meter = Meter::new(session, run);
             let stopped = wait(&job, || {
-                if session.must_stop(run, process.elapsed()) {
+                if meter.must_stop(&job, process.elapsed()) {
                     supervisor.kill(place, &job, StopReason::Signal);
                     return Some(Ok(End::Interrupted));
                 }

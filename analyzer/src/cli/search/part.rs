@@ -1,0 +1,200 @@
+//! Builds and searches one `go test` or `cargo test` command.
+
+use std::ffi::OsString;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::summary::Summary;
+use super::{Args, known};
+use crate::cli::versions::Versions;
+use crate::cli::{self, Exit, Failure, args, progress};
+use crate::engine::comparison::Comparison;
+use crate::engine::saved;
+use crate::engine::suite::focus::Focus;
+use crate::engine::suite::memory::Memory;
+use crate::engine::suite::{self, Suite};
+use crate::explore::schedule::Date;
+use crate::explore::tuning::suite as tuning;
+use crate::runner::go;
+use crate::runner::launcher::Launcher;
+use crate::runner::session::Options;
+use crate::runner::target::TestId;
+
+/// The default of `peerscope test`, so that a replay needs no option for it.
+const STALL: Duration = Duration::from_secs(2);
+
+/// Prints the results, and returns the exit status.
+pub(super) type Report<'a> = &'a (dyn Fn(Summary) -> Result<Exit, Failure> + Sync);
+
+pub(super) struct Part<'a> {
+    pub(super) args: &'a Args,
+    pub(super) command: Vec<OsString>,
+    /// The options with which a replay gets to this command, if it is inside another.
+    pub(super) inside: Vec<OsString>,
+    pub(super) time: Duration,
+    pub(super) seed: u64,
+    pub(super) date: Date,
+    pub(super) directory: PathBuf,
+}
+
+impl Part<'_> {
+    /// Returns `None` if the command has no tests. If a check outlasts the time, it exits through `report`.
+    pub(super) fn search(&self, report: Option<Report<'_>>) -> Result<Option<Summary>, Failure> {
+        let against = |revision: &String| Versions::against(revision, "--changed-since", "leave out --changed-since");
+        let versions = self.args.changed_since.as_ref().map(against).transpose()?;
+        if versions.as_ref().is_some_and(|versions| versions.new.is_empty()) {
+            let gaps = vec!["any test, because no file has changed".into()];
+            return Ok(Some(Summary { seed: self.seed, gaps, ..Summary::default() }));
+        }
+        let mut launcher = self.build()?;
+        let summary = self.search_built(&mut launcher, versions.as_ref(), report);
+        launcher.release();
+        let Some(mut summary) = summary? else { return Ok(None) };
+        if let Some(versions) = &versions {
+            let comparison = self.comparison()?;
+            known::match_old(&mut summary, (versions, &comparison), || self.build())?;
+            let _ = fs::remove_dir_all(&comparison.directory);
+        }
+        self.save(summary).map(Some)
+    }
+
+    fn search_built(
+        &self,
+        launcher: &mut Launcher,
+        versions: Option<&Versions>,
+        report: Option<Report<'_>>,
+    ) -> Result<Option<Summary>, Failure> {
+        let broken = launcher.prepare_search();
+        let args = self.args;
+        let target = launcher.target();
+        let session = launcher.session();
+        let mut tests = target.tests()?;
+        if tests.is_empty() && broken.is_empty() && !session.is_interrupted() {
+            return Ok(None);
+        }
+        let root = session.source_root().unwrap_or(Path::new("."));
+        let focus = versions.map(|versions| Focus::new(&versions.change(&versions.old, root)));
+        focus.iter().for_each(|focus| tests.sort_by_key(|test| focus.of_name(test)));
+        let rules = (args.pause.pause, &args.faults.faults, &session.options.repeated);
+        let memory = if args.seed.is_none() { Memory::load(target, &tests, rules) } else { Memory::default() };
+        let accepted = saved::accepted(session)?;
+        let mut saved = [saved::find(session)?, accepted.clone(), memory.failures()].concat();
+        saved.retain(|it| it.schedule.is_simulated);
+        let options = suite::Options {
+            time: self.time,
+            first_runs: if args.time.is_none() { tuning::ALL_FIRST_RUNS } else { Duration::ZERO },
+            memory,
+            accepted: saved::aims(&accepted, session),
+            workers: self.workers(),
+            most_runs: args.runs.map_or(u64::MAX, |runs| runs as u64),
+            until_failure: args.until_failure,
+            seed: self.seed,
+            pause: args.pause.pause,
+            faults: args.faults.faults.clone(),
+            focus,
+            directory: self.directory.clone(),
+        };
+        let suite = Suite::new(target, part_of(tests, args.shard), &saved, options);
+        let summarize = || {
+            suite.remember();
+            let mut summary = Summary::new(&suite, launcher, self.seed, args.values)?;
+            summary.time_for_more /= self.workers() as u32;
+            summary
+                .errors
+                .extend(broken.iter().map(|(package, message)| format!("{package} does not compile: {message}")));
+            known::match_accepted(&mut summary, &accepted, target);
+            Ok(summary)
+        };
+        let on_overdue = || {
+            // Waiting for the check would take an unknown time. A comparison with the old version has to.
+            if let Some(report) = report
+                && (versions.is_none() || session.is_interrupted())
+            {
+                progress::hide();
+                let exit = summarize().and_then(|summary| self.save(summary)).and_then(report);
+                std::process::exit(exit.inspect_err(cli::complain).unwrap_or(Exit::Unusable).status().into())
+            }
+        };
+        progress::shown(|| self.status(&suite), || suite.search(&on_overdue))?;
+        summarize().map(Some)
+    }
+
+    fn status(&self, suite: &Suite<'_>) -> String {
+        let phase = match suite.left() {
+            Some(left) => {
+                format!("searching, {} of {} s", self.time.saturating_sub(left).as_secs(), self.time.as_secs())
+            }
+            None => format!("running each test once, {} s", suite.elapsed().as_secs()),
+        };
+        let state = suite.state();
+        let runs: u64 = state.tests.iter().map(|test| test.verdict().runs).sum();
+        let failed = state.tests.iter().filter(|test| test.result().is_failure()).count();
+        format!("{phase}; runs: {runs}; tests that failed: {failed}")
+    }
+
+    /// Carries out `--save` and `--accept`.
+    fn save(&self, mut summary: Summary) -> Result<Summary, Failure> {
+        let failures = summary.tests.iter().flat_map(|test| test.new_failures());
+        for found in failures.filter(|found| self.args.save && found.saved.is_simulated) {
+            saved::save(summary.root(), &found.saved, progress::STDERR)?;
+        }
+        if self.args.accept {
+            known::accept(&mut summary)?;
+        }
+        Ok(summary)
+    }
+
+    fn workers(&self) -> usize {
+        self.args.jobs.unwrap_or_else(args::cores)
+    }
+
+    fn comparison(&self) -> Result<Comparison, Failure> {
+        Ok(Comparison {
+            time: self.time,
+            overtime: Duration::ZERO,
+            workers: self.workers(),
+            most_runs: self.args.runs.unwrap_or(usize::MAX),
+            seed: self.seed,
+            pause: self.args.pause.pause,
+            faults: self.args.faults.faults.clone(),
+            directory: std::path::absolute(self.directory.join("old")).map_err(Failure::at(&self.directory))?,
+        })
+    }
+
+    /// Builds the tests in the working directory.
+    fn build(&self) -> Result<Launcher, Failure> {
+        let Args { go, selection, .. } = self.args;
+        let command = args::launch::without_reports(&self.command);
+        let mut settings = selection.clone().settings()?;
+        settings.options.predict |= go.project(&command).is_none();
+        let options = Options {
+            stall: STALL,
+            time_limit: None,
+            first: None,
+            simulate: true,
+            date: self.date,
+            repeated: [selection.words(), self.inside.clone()].concat(),
+            runs_doc_tests: false,
+            observer: progress::STDERR,
+        };
+        let mut launcher = Launcher::new(command, go.instrument(), settings, options)?;
+        launcher.prepare_search();
+        // `go run` shows only in its first run whether it builds.
+        let is_known =
+            (go::is_test(&self.command) || !launcher.session().is_go()) && !launcher.session().is_interrupted();
+        match is_known.then(|| launcher.build_failure()).transpose()?.flatten() {
+            Some(messages) => {
+                launcher.release();
+                Err(Failure::Build(messages))
+            }
+            None => Ok(launcher),
+        }
+    }
+}
+
+/// Neighbors in a suite tend to take equally long, so the shards take turns.
+fn part_of(tests: Vec<TestId>, shard: Option<(usize, usize)>) -> Vec<TestId> {
+    let (index, count) = shard.unwrap_or((1, 1));
+    tests.into_iter().skip(index - 1).step_by(count).collect()
+}

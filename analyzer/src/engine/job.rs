@@ -1,0 +1,117 @@
+//! One run of a campaign: what to execute, and what has come of it.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::provoker::{Executed, Provoker};
+use super::verdict::Verdict;
+use super::{causes, rerun, saved, schedules};
+use crate::explore::plan::Injection;
+use crate::explore::schedule::Schedule;
+use crate::runner::Error;
+use crate::runner::outcome::Outcome;
+use crate::runner::place::Place;
+use crate::runner::session::Session;
+use crate::runner::target::{Run, Slice, Target};
+
+/// One run to execute.
+pub(crate) struct Job {
+    /// A directory for it alone.
+    pub(crate) folder: PathBuf,
+    /// Its options, except for the names of the tests.
+    pub(crate) run: Run<'static>,
+    pub(crate) test: Option<String>,
+    pub(crate) others: Vec<String>,
+    /// `None` runs the tests as they are, and leaves a failure as it is.
+    pub(crate) plan: Option<Plan>,
+}
+
+pub(crate) struct Plan {
+    /// Learns from the run, and shrinks its failure.
+    pub(crate) provoker: Arc<Provoker>,
+    /// Decides the random choices of the injections, also in real time.
+    pub(crate) seed: u64,
+    pub(crate) injections: Vec<Injection>,
+}
+
+/// A finished run.
+pub(crate) struct Done {
+    pub(crate) outcome: Outcome,
+    pub(crate) verdict: Verdict,
+    pub(crate) folder: PathBuf,
+    pub(crate) run: Run<'static>,
+    pub(crate) test: Option<String>,
+    pub(crate) others: Vec<String>,
+    /// Its plan before shrinking.
+    pub(crate) origin: Vec<Injection>,
+    /// How long it took, without the shrinking of a failure.
+    pub(crate) took: Duration,
+    /// How long it was suspended, in addition.
+    pub(crate) suspended: Duration,
+}
+
+impl Job {
+    pub(crate) fn execute(self, target: &dyn Target, slice: Option<&dyn Slice>) -> Result<Done, Error> {
+        let (Job { folder, mut run, mut test, mut others, plan }, begin) = (self, target.now());
+        let own = Run { test: test.as_deref(), others: &others, slice, ..run };
+        let origin = plan.iter().flat_map(|plan| &plan.injections).filter(|it| !it.is_census()).cloned().collect();
+        let (outcome, verdict, took) = match plan {
+            Some(Plan { provoker, seed, injections }) => {
+                let Executed { outcome, verdict, took, setup } =
+                    provoker.execute(target, &folder, &own, seed, injections)?;
+                (run.seed, run.shuffle) = (run.seed.and(Some(setup.seed)), setup.shuffle);
+                if !others.is_empty() {
+                    (test, others) = (setup.test, setup.others);
+                }
+                (outcome, verdict, took)
+            }
+            None => {
+                let place = Place::new(Some(&folder), Path::new("")).map_err(Error::Other)?;
+                let outcome = rerun::until_fair(target, (&place, &own), || target.run(&place, &own))?;
+                let failure = causes::of_outcome(&outcome, target.session().checks());
+                (outcome, Verdict { failure, ..Verdict::default() }, target.now() - begin)
+            }
+        };
+        Ok(Done { outcome, verdict, folder, run, test, others, origin, took, suspended: Duration::ZERO })
+    }
+}
+
+impl Done {
+    /// The options with which it ran.
+    pub(crate) fn run(&self) -> Run<'_> {
+        Run { test: self.test.as_deref(), others: &self.others, ..self.run }
+    }
+
+    /// The schedule that the search has written for this run, if it needed one.
+    pub(crate) fn schedule(&self) -> Result<Option<(PathBuf, Schedule)>, Error> {
+        let path = self.folder.join(schedules::SCHEDULE);
+        path.is_file().then(|| schedules::load(&path).map(|schedule| (path, schedule))).transpose()
+    }
+
+    /// This run as a saved failure, if it is simulated and has failed.
+    pub(crate) fn to_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
+        let Some((failure, seed)) = self.verdict.failure.clone().zip(self.run.seed) else { return Ok(None) };
+        let schedule = self.schedule()?.map_or_else(|| Schedule::of(seed, true, &[], &|_| None), |(_, it)| it);
+        let saved = saved::describe(schedule, failure, session, (&self.run(), &self.outcome));
+        Ok(Some(saved.with_cause(self.verdict.deciding.as_ref().map(|it| it.headline()))))
+    }
+
+    /// The same, also for a run in real time. Its schedule then only identifies the failure.
+    pub(crate) fn to_any_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
+        let Some(failure) = self.verdict.failure.clone().filter(|_| self.run.seed.is_none()) else {
+            return self.to_saved(session);
+        };
+        Ok(Some(saved::describe(
+            Schedule::of(0, false, &[], &|_| None),
+            failure,
+            session,
+            (&self.run(), &self.outcome),
+        )))
+    }
+
+    /// The plan that found this run's failure.
+    pub(crate) fn origin(&self, session: &Session) -> Schedule {
+        Schedule::of(0, true, &self.origin, &schedules::sources(session.source_root()))
+    }
+}
