@@ -31,6 +31,7 @@ pub mod order;
 #[cfg(feature = "cli")]
 pub(crate) mod pauses;
 pub mod plan;
+pub mod scenario;
 pub mod schedule;
 pub mod search;
 #[cfg(feature = "cli")]

@@ -28,6 +28,7 @@ type Package struct {
 	rpcValues       bool // Record the contents of net/rpc and HTTP calls.
 	testPositions   map[string]int
 	mapping         []string
+	hasScenarios    bool
 }
 
 // packageHook edits each package before the general instrumentation, dependencies first.

@@ -56,6 +56,7 @@ func instrumentLab(p *Package) {
 		}
 		if isRaft {
 			instrumentRaft(p, constructor)
+			offerScenarios(p, constructor)
 		} else if !p.Quiet {
 			instrumentService(p)
 		}

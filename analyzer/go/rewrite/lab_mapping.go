@@ -412,9 +412,19 @@ func (m *stateMapping) inferLog(fields []*binding) {
 			m.reject("append_call", "its entries need an `entry_term` and an `entry_index`")
 		}
 	}
-	m.bind("snapshot_index", fields, isCounter, `rf\.last(includ|snap)\w*(index|idx)$`, `(includ|snap|compact).*(index|idx)$`,
+	m.bind("snapshot_index", outsideApplyMessages(fields), isCounter, `rf\.last(includ|snap)\w*(index|idx)$`, `(includ|snap|compact).*(index|idx)$`,
 		`(base|offset)(index|idx)?$`, `(first|start|head)(log)?(index|idx)$|index0$|logstart$|lastincluded?$|\.x$`)
 	m.bind("commit", fields, isCounter, `\.commit+(ed)?(index|idx|id)?$`, `commit\w*(index|idx)$|lastcommit`)
+}
+
+// outsideApplyMessages drops the fields of a message that waits for delivery. They say nothing about the log.
+func outsideApplyMessages(fields []*binding) (kept []*binding) {
+	for _, b := range fields {
+		if n := len(b.path); n < 2 || bareName(b.path[n-2].Type()) != "ApplyMsg" {
+			kept = append(kept, b)
+		}
+	}
+	return kept
 }
 
 // onlyNumber returns the one integer of an entry that is not its index, which can only be its term.

@@ -54,11 +54,13 @@ func unrecognizedRaft(p *Package, declared types.Object, why, remedy string) {
 
 // print adds a key to the output of -print-mapping.
 func (m *stateMapping) print(key string) {
-	value := "none"
+	value, comment := "none", ""
 	if b := m.keys[key]; b != nil {
 		value = b.expr
+	} else if log, index := m.keys["log"], m.keys["entry_index"]; key == "snapshot_index" && log != nil && index != nil {
+		comment = " # taken from " + log.expr + "[0]" + strings.TrimPrefix(index.expr, "entry")
 	}
-	m.p.Mapping(fmt.Sprintf("%s = %q", key, value))
+	m.p.Mapping(fmt.Sprintf("%s = %q%s", key, value, comment))
 }
 
 func instrumentRaft(p *Package, constructor *labFunc) {

@@ -10,6 +10,7 @@ import (
 	"go/parser"
 	"go/token"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -22,12 +23,14 @@ type manifestPackage struct {
 	Untraced string   `json:"untraced"`
 	// Each test can run in a process of its own.
 	Independent bool `json:"independent"`
+	// It has a Raft that our scenarios can drive.
+	Scenarios bool `json:"scenarios"`
 }
 
 func (r *rewriter) writeManifest() error {
 	packages := []manifestPackage{}
 	for _, pkg := range r.all {
-		packages = append(packages, manifestPackage{pkg.ImportPath, pkg.Dir, testNames(pkg), r.untraced[pkg], hasIndependentTests(pkg)})
+		packages = append(packages, manifestPackage{pkg.ImportPath, pkg.Dir, testNames(pkg), r.untraced[pkg], hasIndependentTests(pkg), slices.Contains(r.withScenarios, pkg)})
 	}
 	manifest, _ := json.Marshal(map[string]interface{}{"packages": packages})
 	return writeIfChanged(filepath.Join(r.out, "manifest.json"), manifest)

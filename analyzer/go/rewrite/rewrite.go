@@ -23,6 +23,7 @@ type rewriter struct {
 	traced              map[string]bool
 	untraced            map[*listing]string // The cause.
 	mapping             []string
+	withScenarios       []*listing
 	daemons             []daemonProgram
 	statements          statementTable
 }
@@ -110,6 +111,9 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 	} {
 		if err = r.attempt(p, u, rewritten, edit); err == nil {
 			r.mapping = append(r.mapping, p.mapping...)
+			if p.hasScenarios {
+				r.withScenarios = append(r.withScenarios, u.pkg)
+			}
 			return true
 		}
 	}
@@ -166,7 +170,7 @@ func (r *rewriter) attempt(p *Package, u unit, rewritten *view, edit func()) (er
 			err = fmt.Errorf("internal error: %v", value)
 		}
 	}()
-	p.mapping = nil
+	p.mapping, p.hasScenarios = nil, false
 	for _, f := range p.Files {
 		f.edits, f.appended = nil, nil
 	}

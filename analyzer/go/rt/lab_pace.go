@@ -36,10 +36,26 @@ func (net *labNet) latency() time.Duration {
 	return net.requests.wait(time.Duration(now()), cost, 400*time.Millisecond, limit)
 }
 
+// leg is a moment in an RPC at which a scenario can interfere.
+type leg int
+
+const (
+	requestTravels leg = iota
+	handlerBegins
+	handlerEnds
+	replyTravels
+)
+
+// onLeg is set during a scenario. It is called without locks, in a goroutine that acts for the sender or the handler.
+var onLeg func(leg)
+
 // travel lets a request that has been encoded spend its time in the network.
 func (call *RPC) travel() {
 	if isSimulated {
 		time.Sleep(call.latency + 1)
+	}
+	if onLeg != nil {
+		onLeg(requestTravels)
 	}
 	call.site.pause(inRequest, operation{})
 }

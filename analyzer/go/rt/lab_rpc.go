@@ -236,6 +236,9 @@ func NetForward(_ string, payload []byte) {
 
 // Return records the fate of a call.
 func (call *RPC) Return(ok *bool) {
+	if onLeg != nil && *ok {
+		onLeg(replyTravels)
+	}
 	g, net := lockNet()
 	defer labMu.Unlock()
 	if labPeerOf(g) == nil {
@@ -285,6 +288,9 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 		return in
 	}
 	site := handlerSites.get(hashString(in[0].Type().String()) + hashString(method))
+	if onLeg != nil {
+		defer onLeg(handlerBegins)
+	}
 	defer site.pause(atHandler, operation{})
 	g, net := lockNet()
 	defer labMu.Unlock()
@@ -315,6 +321,9 @@ func ReplyRPC() {
 		g.Emit(site, "rpc.reply", call.fields("to", call.reply)...)
 		labMu.Unlock()
 		t.handling = nil
+		if onLeg != nil {
+			onLeg(handlerEnds)
+		}
 		call.visit.Leave()
 	} else if t.control != nil {
 		t.control.reply("msg.send")

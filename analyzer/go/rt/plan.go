@@ -23,6 +23,7 @@ const (
 	pauses     effect = "pause" // Any goroutine. Pauses and stalls count their arrivals together.
 	stalls     effect = "stall"
 	chooses    effect = "choose"
+	drives     effect = "step" // A step of a scenario.
 )
 
 // planRule selects arrivals at a point. An empty or zero field selects all.
@@ -37,6 +38,8 @@ type planRule struct {
 	rank                    uint64 // Of a preemption; drawn for each arrival if 0.
 	kind                    choiceKind
 	salt                    uint64 // Of a choice.
+	action                  string // Of a step, which then waits for the duration.
+	who, amount             uint64
 }
 
 // sourceRange is a function in which nothing is delayed.
@@ -54,6 +57,7 @@ type runPlan struct {
 	rules    []*planRule // Delays, preemptions and network faults.
 	pauses   []*planRule // Pauses and stalls.
 	choices  []*planRule
+	steps    []*planRule
 	exempt   []sourceRange
 	sites    table[*plannedSite]
 	arrivals table[uint64] // By line, point, test and incarnation, so a count does not depend on the rules.
@@ -88,8 +92,8 @@ func parsePlan(text string) (*runPlan, error) {
 	p := &runPlan{seed: seed}
 	for i, line := range lines[1:] {
 		r := &planRule{index: i}
-		texts := map[string]*string{"at": &r.at, "point": (*string)(&r.point), "effect": (*string)(&r.effect), "kind": (*string)(&r.kind), "test": &r.test, "cluster": &r.cluster, "peer": &r.peer}
-		numbers := map[string]*uint64{"inc": &r.life, "nth": &r.nth, "ppm": &r.perMillion, "limit": &r.limit, "for": &r.duration, "rank": &r.rank, "salt": &r.salt}
+		texts := map[string]*string{"at": &r.at, "action": &r.action, "point": (*string)(&r.point), "effect": (*string)(&r.effect), "kind": (*string)(&r.kind), "test": &r.test, "cluster": &r.cluster, "peer": &r.peer}
+		numbers := map[string]*uint64{"inc": &r.life, "nth": &r.nth, "ppm": &r.perMillion, "limit": &r.limit, "for": &r.duration, "rank": &r.rank, "salt": &r.salt, "who": &r.who, "amount": &r.amount}
 		for _, field := range strings.Split(line, "\t") {
 			key, value, _ := strings.Cut(field, "=")
 			if n, err := strconv.ParseUint(value, 10, 63); numbers[key] != nil && err == nil {
@@ -105,6 +109,8 @@ func parsePlan(text string) (*runPlan, error) {
 		switch r.effect {
 		case pauses, stalls:
 			p.pauses = push(p.pauses, r)
+		case drives:
+			p.steps = push(p.steps, r)
 		case chooses:
 			p.choices = push(p.choices, r)
 		default:

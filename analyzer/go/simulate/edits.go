@@ -24,6 +24,7 @@ var clockEdits = []edit{
 var testingEdits = []edit{
 	replace("testing/testing.go", "m.timer = time.AfterFunc(*timeout, func() {", "$0 if simPostponesAlarm(m) { return };"),
 	replace("testing/testing.go", "return deadline, !deadline.IsZero()", "deadline = simPostpone(deadline); $0"),
+	atStart("testing/testing.go", "MainStart", "tests = simWithScenario(tests)"),
 	atStart("testing/testing.go", "tRunner", "simBeginRun(t)"),
 }
 

@@ -61,6 +61,9 @@ pub(super) struct Args {
     /// Also end the search of each test after N runs
     #[arg(short = 'n', value_name = "N", value_parser = args::count)]
     runs: Option<usize>,
+    /// Also run Peerscope's own scenarios on a lab's Raft; `auto` does so unless CMD selects particular tests
+    #[arg(long, value_name = "WHEN", value_enum, default_value_t)]
+    scenarios: Scenarios,
     /// End the whole search once a test has failed
     #[arg(long)]
     until_failure: bool,
@@ -103,6 +106,14 @@ pub(super) struct Args {
     go: launch::Go,
     #[command(flatten)]
     selection: Selection,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
+enum Scenarios {
+    #[default]
+    Auto,
+    Only,
+    Never,
 }
 
 impl Args {
@@ -153,5 +164,12 @@ fn search(args: &Args, directory: &Path, report: part::Report<'_>) -> Result<Sum
     };
     let summary =
         if wrapper::is_wrapper(&args.command) { wrapped::search(&whole) } else { whole.search(Some(report)) }?;
-    summary.ok_or_else(|| Failure::Input(format!("{NO_MATCH}; check the test names in the command")))
+    summary.ok_or_else(|| {
+        Failure::Input(match args.scenarios {
+            Scenarios::Only => {
+                "no scenario applies: the command must test the Raft package of a 6.824 / 6.5840 lab in Go".into()
+            }
+            _ => format!("{NO_MATCH}; check the test names in the command"),
+        })
+    })
 }

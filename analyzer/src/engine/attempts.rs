@@ -25,6 +25,8 @@ const SHRINK_RUNS: usize = 400;
 const SHRINK_TIME_IN_DOUBT: Duration = Duration::from_secs(2);
 /// How often a plan is repeated in real time, within the same time again.
 const REPETITIONS: usize = 5;
+/// With how many seeds a scenario is shrunk.
+const SCENARIO_ROUNDS: u64 = 3;
 
 pub(super) struct Attempts<'a> {
     pub(super) judge: &'a Judge,
@@ -141,7 +143,7 @@ impl Attempts<'_> {
         let only = failed.first().filter(|_| failed.len() == 1 && tests.len() > 1);
         setup.test = setup.test.or(only.map(|test| test.name.clone()));
         let mut baseline = Baseline::default();
-        let is_replaced = self.replace(best, (&setup, &[]), |control, _| {
+        let is_replaced = self.replace(best, (&setup, &best.steps()), |control, _| {
             baseline = control.baseline();
             control.counts()
         })?;
@@ -179,6 +181,32 @@ impl Attempts<'_> {
             self.adopt(best, &setup, &delays)?;
         }
         self.minimize(best)
+    }
+
+    /// Reduces the steps of a scenario, and then its other injections.
+    pub(super) fn shrink_scenario(&self, best: &mut Trial) -> Result<(), Error> {
+        let mut setup = best.setup.clone();
+        if best.fired.len() > best.steps().len() {
+            self.adopt(best, &setup, &best.steps())?;
+        }
+        // Removing the last steps leaves the run as it was up to there.
+        let (steps, others): (Vec<_>, Vec<_>) = best.by_line().into_iter().partition(Injection::is_step);
+        let mut lengths = 0..steps.len();
+        while !lengths.is_empty() {
+            let middle = lengths.start.midpoint(lengths.end);
+            match self.adopt(best, &setup, &[&steps[..middle], &others].concat())? {
+                Some(true) => lengths.end = middle,
+                _ => lengths.start = middle + 1,
+            }
+        }
+        // Removing any other step shifts all later timeouts, so a shorter list may fail only with another seed.
+        for round in 1..=SCENARIO_ROUNDS {
+            self.adopt(best, &setup, &best.steps())?;
+            let others = Vec::from_iter(best.by_line().into_iter().filter(|it| !it.is_step()));
+            minimize(best.steps(), |steps| self.adopt(best, &setup, &[steps, &others].concat()))?;
+            setup.seed = setup.seed.wrapping_add(round * 1_000_003);
+        }
+        if best.fired.len() > best.steps().len() { self.minimize(best) } else { Ok(()) }
     }
 
     /// Removes the injections of whole lines, and then single ones. Only in a simulation does an arrival keep its number.

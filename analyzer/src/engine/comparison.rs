@@ -391,6 +391,7 @@ impl Comparison {
         }
         if series.failures().is_empty() && !session.is_interrupted() {
             series.add(run_suite(&series, &mut evidence.notes)?);
+            let end = end.max(new.now() + least);
             let search = || self.search((new, new.tests()?), ("suite", self.seed), end, (tuning::SUITE_RUNS, false));
             let (failures, runs) = observer.phase("searching the new version", search)?;
             failures.into_iter().for_each(|done| series.add(done));

@@ -216,8 +216,8 @@ impl Provoker {
         let kind = (cause, trial.counts());
         note.shrunk = self.claim(&kind, &trial);
         let (detector, src) = kind.0.finding();
-        let is_known =
-            self.effort.is_explained(&kind.0, run.test) || self.accepted.iter().any(|aim| aim.is_same(detector, src));
+        let is_known = self.effort.is_explained(&kind.0, run.test) && !trial.is_scenario()
+            || self.accepted.iter().any(|aim| aim.is_same(detector, src));
         // After a time limit, every attempt would wait for it again.
         let is_repeatable = note.shrunk
             && !(is_known && trial.counts() && run.others.is_empty())
@@ -256,6 +256,9 @@ impl Provoker {
         kind: &(Cause, bool),
     ) -> Result<Option<twin::Cause>, Error> {
         (attempts.begin, attempts.runs) = (attempts.target.now(), Cell::default());
+        if trial.is_scenario() {
+            return attempts.shrink_scenario(trial).map(|()| None);
+        }
         let mut deciding = None;
         if trial.setup.others.is_empty() {
             attempts.narrow(trial)?;
@@ -294,9 +297,11 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
     let Attempts { target, folder, run, .. } = *attempts;
     let is_exact = run.seed.is_some() && trial.fired.len() <= MAX_ARRIVALS;
     let mut plan = if is_exact { trial.by_arrival() } else { trial.by_line() };
-    note.needed = plan.len();
+    let injected = || plan.iter().filter(|it| !it.is_step());
+    note.story = trial.story();
+    note.needed = injected().count();
     note.delays =
-        if is_exact { trial.describe(SHOWN) } else { plan.iter().take(SHOWN).map(Injection::to_string).collect() };
+        if is_exact { trial.describe(SHOWN) } else { injected().take(SHOWN).map(Injection::to_string).collect() };
     plan.sort_by_key(schedule::position);
     let (setup, mut options) = (Setup { base: trial.used_base(), ..trial.setup.clone() }, Vec::new());
     if !plan.is_empty() || !setup.base.is_empty() {

@@ -3,6 +3,7 @@
 mod batch;
 pub(crate) mod focus;
 pub(crate) mod memory;
+mod scenarios;
 mod survey;
 pub(crate) mod test;
 mod together;
@@ -31,6 +32,7 @@ use crate::explore::aim::Aim;
 use crate::explore::choices;
 use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
+use crate::explore::scenario::generate;
 use crate::explore::search::Means;
 use crate::explore::shares::{Ending, Grant, Shares, Turn};
 use crate::explore::steering;
@@ -111,6 +113,7 @@ impl<'t> Suite<'t> {
                 Duration::ZERO,
             ))
         });
+        tests.sort_by_key(|id| (id.is_scenario(), !id.name.as_deref().is_some_and(scenarios::is_key)));
         let suite = Suite {
             target,
             saved,
@@ -121,6 +124,7 @@ impl<'t> Suite<'t> {
             options,
         };
         tests.into_iter().for_each(|id| suite.add(&mut suite.state(), id, 1.0, None));
+        suite.update_scenarios(&mut suite.state());
         suite
     }
 
@@ -174,6 +178,8 @@ impl<'t> Suite<'t> {
         test::leave_failures_to_subtests(&mut state.tests);
         let State { tests, gaps, .. } = &mut *state;
         gaps.extend(tests.iter().filter_map(batch::gap));
+        let ours = tests.iter().filter(|test| test.id.is_scenario());
+        gaps.extend(ours.filter_map(|test| scenarios::gap(scenarios::finished_part(tests, test.id.binary))));
         state
     }
 
@@ -419,6 +425,22 @@ impl<'t> Suite<'t> {
         }
     }
 
+    /// Gives the scenarios of each Raft as much time as all its tests, once it can elect a leader.
+    fn update_scenarios(&self, state: &mut State) {
+        for index in 0..state.tests.len() {
+            let id = &state.tests[index].id;
+            if id.is_scenario() {
+                let share = &mut state.shares.tests[index];
+                share.weight = state.tests.iter().filter(|test| test.id.binary == id.binary).count() as f64;
+                share.is_always_new = true;
+                share.guess(Duration::from_millis(500));
+                let is_early = scenarios::finished_part(&state.tests, id.binary).is_none();
+                state.tests[index].is_replaced = is_early && state.tests[index].runs() == 0;
+                self.update(state, index);
+            }
+        }
+    }
+
     /// Passes on to the shares what the test at `index` needs next.
     fn update(&self, state: &mut State, index: usize) {
         match state.tests[index].role {
@@ -466,6 +488,16 @@ impl Strategy for Suite<'_> {
         let test = &mut state.tests[turn.test];
         let step = test.next_step();
         let mut job = self.job(test, step, turn.limit, number);
+        if let Some(plan) =
+            job.plan.as_mut().filter(|_| test.id.is_scenario() && matches!(step, Step::First | Step::Search))
+        {
+            // A failure without preemptions and delays is much easier to follow, so most runs have none.
+            if !test.position.is_multiple_of(3) {
+                plan.injections.retain(Injection::is_choice);
+            }
+            let part = scenarios::finished_part(&state.tests, job.run.binary).unwrap_or(generate::Part::Elections);
+            plan.injections.extend(generate::steps(plan.seed, part));
+        }
         if matches!(step, Step::Together | Step::Batch) {
             let fill = if step == Step::Batch { Suite::fill_batch } else { Suite::fill };
             fill(self, &mut state, turn.test, &mut job);
@@ -521,6 +553,7 @@ impl Strategy for Suite<'_> {
         };
         state.shares.end(turn, ending, took, used);
         self.update(&mut state, turn.test);
+        self.update_scenarios(&mut state);
         if matches!(step, Step::First | Step::Survey) || step == Step::Repeat && state.tests[turn.test].runs() == 1 {
             self.add_group(&mut state, turn.test);
         }

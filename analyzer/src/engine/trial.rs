@@ -6,6 +6,7 @@ use super::causes::Cause;
 use crate::explore::fairness::{Baseline, Doubt};
 use crate::explore::order;
 use crate::explore::plan::{self, Effect, Fired, Injection};
+use crate::explore::scenario::{self, Story};
 use crate::model::Trace;
 use crate::report::Report;
 use crate::runner::outcome::Outcome;
@@ -86,6 +87,24 @@ impl Trial {
         self.fired.iter().filter(|it| it.exact.takes_time()).count()
     }
 
+    /// Returns the steps of its scenario that had an effect.
+    pub(super) fn steps(&self) -> Vec<Injection> {
+        self.by_arrival().into_iter().filter(Injection::is_step).collect()
+    }
+
+    pub(super) fn is_scenario(&self) -> bool {
+        self.setup.test.as_deref() == Some(scenario::TEST)
+    }
+
+    /// Returns what has led to its failure, if it is a scenario.
+    pub(super) fn story(&self) -> Option<Story> {
+        let (trace, report) = self.traces().next().filter(|_| self.is_scenario())?;
+        let cause = self.cause()?.finding();
+        let finding = report.findings.iter().find(|it| (Some(it.detector), it.src()) == cause);
+        let end = finding.and_then(|it| it.witnesses.iter().map(|witness| witness.ts).max());
+        Some(Story::of(trace, end.unwrap_or(u64::MAX)))
+    }
+
     pub(super) fn cause(&self) -> Option<&Cause> {
         self.failed.as_ref().map(|failed| &failed.cause)
     }
@@ -106,7 +125,7 @@ impl Trial {
     /// The first `count` of the injections that fired, in words. Preemptions come first.
     pub(super) fn describe(&self, count: usize) -> Vec<String> {
         let fired = self.traces().flat_map(|(trace, _)| plan::fired(trace).into_iter().map(move |it| (trace, it)));
-        let fired = fired.filter(|(_, it)| it.rule < self.plan.len());
+        let fired = fired.filter(|(_, it)| it.rule < self.plan.len() && !it.exact.is_step());
         let (preemptions, delays): (Vec<_>, Vec<_>) = fired.partition(|(_, it)| it.exact.is_preemption());
         preemptions.iter().chain(&delays).take(count).map(|(trace, it)| order::describe(trace, it)).collect()
     }

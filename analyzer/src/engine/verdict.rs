@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::causes::Cause;
 use crate::explore::aim::Aim;
+use crate::explore::scenario::Story;
 use crate::report::escape::{Escaped, clip};
 use crate::report::twin;
 use crate::runner::replay::Replay;
@@ -27,6 +28,8 @@ pub(crate) struct Provocation {
     /// Of either kind of failure: the number of entries in its schedule, and the first of them in words.
     pub(crate) needed: usize,
     pub(crate) delays: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) story: Option<Story>,
     pub(crate) shrunk: bool,
     /// In real time: in how many of how many runs the schedule caused the failure again.
     pub(crate) reproduced: Option<(usize, usize)>,
@@ -35,7 +38,16 @@ pub(crate) struct Provocation {
 impl Provocation {
     /// Writes the preemptions and delays that a failure needs.
     pub(crate) fn write(&self, out: &mut dyn Write, indent: &str) -> io::Result<()> {
-        if self.needed == 0 {
+        if let Some(Story { steps, beyond_course }) = &self.story {
+            writeln!(out, "{indent}in this scenario of Peerscope's, which is no test of the course:")?;
+            steps
+                .iter()
+                .zip(1..)
+                .try_for_each(|(step, number)| writeln!(out, "{indent}{number:3}. {}", Escaped(step)))?;
+            if !beyond_course.is_empty() {
+                writeln!(out, "{indent}The course's tester never produces {}.", Escaped(beyond_course.join(", or ")))?;
+            }
+        } else if self.needed == 0 {
             writeln!(out, "{indent}fails with no delay at all")?;
         }
         for (index, delay) in self.delays.iter().enumerate() {

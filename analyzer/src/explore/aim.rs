@@ -266,6 +266,14 @@ impl Aim {
         self.entries.iter().filter_map(moved).collect()
     }
 
+    /// Adds the steps of its scenario to `plan`, unless that has some. Without them, the cluster would do nothing.
+    pub(super) fn with_steps(&self, mut plan: Vec<Injection>) -> Vec<Injection> {
+        if !plan.iter().any(Injection::is_step) {
+            plan.extend(self.entries.iter().map(|entry| entry.injection.clone()).filter(Injection::is_step));
+        }
+        plan
+    }
+
     /// The plan of a directed run. `usual_ns` is a length of delay that suits the program's timers.
     pub(super) fn plan(&self, random: &mut Random, usual_ns: u64, seen: &Seen) -> Vec<Injection> {
         // These odds only have to give each kind of plan some runs. The caller repeats the recipes that fail.
@@ -290,7 +298,7 @@ impl Aim {
             let key = (&rule.at, rule.point, discriminant(effect), rule.duration_ns);
             // A new seed makes its own choices, with their natural odds.
             let is_choice = matches!(effect, Effect::Choose { .. });
-            if is_choice || known.contains(&key) || rule.at.is_some() && lines.is_empty() {
+            if is_choice || injection.is_step() || known.contains(&key) || rule.at.is_some() && lines.is_empty() {
                 continue;
             }
             known.push(key);

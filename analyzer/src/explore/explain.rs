@@ -118,6 +118,9 @@ impl<'t> Deciding<'t> {
             ),
             _ => (String::new(), "Do not rely on how fast a task runs: wait for the event, or inject a fake clock."),
         };
+        // A lab must be correct at any speed, and its tests are not the student's to change.
+        let in_lab = "The state can change while a task waits there. Check it again after acquiring the lock.";
+        let remedy = if crate::course::is_lab(self.trace) { in_lab } else { remedy };
         (CauseKind::Pause, format!("fails if {what}{arrival}{limit}"), remedy)
     }
 

@@ -40,12 +40,13 @@ pub(super) fn sample_with_test() -> Vec<Injection> {
     plan
 }
 
-/// Lets all other tasks go before the first one that is started at this line.
+/// Lets all other tasks go before the first one that is started at this line. A preemption would end as soon as they
+/// wait for another thread.
 #[cfg(feature = "cli")]
 pub(crate) fn start_last(at: String) -> Vec<Injection> {
-    let mut plan = at_every_point(&Rule { at: Some(at), nth: Some(1), ..Rule::default() }, LAST);
-    plan.retain(|it| it.rule.point == Point::Start || it.effect != LAST);
-    plan
+    let rule = Rule { at: Some(at), nth: Some(1), duration_ns: 1_000_000, ..Rule::default() };
+    let at_start = Rule { point: Point::Start, ..rule.clone() };
+    vec![Injection { rule: at_start, effect: Effect::Delay }, Injection { rule, effect: Effect::PauseTask }]
 }
 
 /// Makes the tasks take turns at this many arrivals at `line`, by a rank that grows with each.

@@ -6,6 +6,7 @@ use peerscope_format::vocabulary::Kind;
 
 use super::choices::{self, Choice};
 use super::network::Fault;
+use super::scenario::{self, Step};
 use crate::model::{Event, EventId, Trace};
 use crate::text::duration;
 
@@ -143,6 +144,8 @@ pub enum Effect {
     },
     /// As [`Effect::Pause`], for a spawned task of tokio.
     PauseTask,
+    /// The next step of a scenario. The rule is ignored.
+    Step(Step),
 }
 
 /// A rule with its effect.
@@ -169,9 +172,13 @@ impl Injection {
         matches!(self.effect, Effect::Choose { .. })
     }
 
+    pub(crate) fn is_step(&self) -> bool {
+        matches!(self.effect, Effect::Step(_))
+    }
+
     /// Whether it can make a timer expire.
     pub(crate) fn takes_time(&self) -> bool {
-        !self.is_preemption() && !self.is_choice() && !self.is_census()
+        !self.is_preemption() && !self.is_choice() && !self.is_census() && !self.is_step()
     }
 
     /// Whether it only records the arrivals at which a pause is possible.
@@ -196,6 +203,7 @@ impl fmt::Display for Injection {
         let (subject, conditions) = (self.rule.subject(), self.rule.conditions(self.effect));
         let (at, duration) = (self.rule.at.as_deref().unwrap_or("any line"), duration::format(self.rule.duration_ns));
         match self.effect {
+            Effect::Step(step) => write!(f, "the step `{}` of a scenario", step.action.name()),
             Effect::Pause => write!(f, "the task at {at} pauses for {duration}{conditions}"),
             Effect::PauseTask => write!(f, "the async task at {at} pauses for {duration}{conditions}"),
             Effect::PreemptTask { .. } => write!(f, "other tasks overtake the async task at {at}{conditions}"),
@@ -221,9 +229,13 @@ pub fn encode(seed: u64, rules: &[Rule]) -> String {
 pub fn encode_all(seed: u64, injections: &[Injection]) -> String {
     let mut text = format!("peerscope-plan 1 {seed}\n");
     for Injection { rule, effect } in injections {
-        text += &format!("point={}\tfor={}", rule.point.name(), rule.duration_ns);
+        let duration_ns = if let Effect::Step(step) = effect { step.wait_ms * 1_000_000 } else { rule.duration_ns };
+        text += &format!("point={}\tfor={duration_ns}", rule.point.name());
         match effect {
             Effect::Delay => {}
+            Effect::Step(Step { action, who, amount, .. }) => {
+                text += &format!("\teffect=step\taction={}\twho={who}\tamount={amount}", action.name());
+            }
             Effect::DelayTest => text += "\teffect=delay-test",
             Effect::Preempt { rank } => text += &format!("\teffect=preempt\trank={}", rank.unwrap_or(0)),
             Effect::Network(fault) => text += &format!("\teffect={}", fault.name()),
@@ -312,7 +324,7 @@ pub fn fired(trace: &Trace) -> Vec<Fired> {
         Some(Fired { rule: position, exact: Injection { rule, effect }, event: event.id() })
     };
     let events = trace.events_saying(&[Kind::Fault], "rule").chain(trace.events_saying(&[Kind::Log], "salt"));
-    let mut all = Vec::from_iter(events.filter_map(fired));
+    let mut all = Vec::from_iter(events.filter_map(fired).chain(scenario::fired(trace)));
     all.sort_by_key(|it| it.event);
     all
 }

@@ -8,6 +8,7 @@ mod parse;
 use std::ops::RangeInclusive;
 
 use super::plan::{Effect, Injection, Rule};
+use super::scenario::Step;
 use super::source::split;
 use crate::report::escape::clip;
 
@@ -16,15 +17,15 @@ pub use super::source::{Anchor, Sources};
 
 /// Version 2 added preemptions, network faults, and delays of a test's own goroutine. Version 3 added `[failure]`.
 /// Version 4 added pauses, choices, the other tests of a failure, and schedules that are only a seed. Version 5
-/// added the date, async tasks, and the cause of a failure.
-const VERSION: u64 = 5;
+/// added the date, async tasks, and the cause of a failure. Version 6 added the steps of a scenario.
+const VERSION: u64 = 6;
 /// The title of a failure can quote any amount of a test's output, and a saved failure should stay small.
 const MAX_TITLE: usize = 300;
 /// An hour. A longer delay is a typing error, since tests time out sooner.
 pub(super) const MAX_DELAY_NS: u64 = 3_600_000_000_000;
 /// 100 days. A pause is in virtual time, and the text of a longer one would not be parsed exactly.
 pub(super) const MAX_PAUSE_NS: u64 = 2400 * MAX_DELAY_NS;
-const TABLES: [&str; 5] = ["preemption", "delay", "fault", "pause", "choice"];
+const TABLES: [&str; 6] = ["preemption", "delay", "fault", "pause", "choice", "step"];
 /// The recorders draw ranks up to this, which makes ties rare.
 const MAX_RANK: u64 = 1_000_000;
 const SCHEDULE_COMMENT: &str = "A schedule for `peerscope test --schedule`.";
@@ -222,6 +223,13 @@ impl Schedule {
             write_keys(&mut out, keys.into_iter().chain(anchor_keys(anchor.as_ref())).chain(last));
         }
         for (injection @ Injection { rule, effect }, anchor) in entries {
+            if let Effect::Step(Step { action, who, amount, wait_ms }) = effect {
+                let action = action.name();
+                out += &format!(
+                    "\n[[step]]\nwho = {who}\namount = {amount}\nwait_ms = {wait_ms}\naction = \"{action}\"\n"
+                );
+                continue;
+            }
             let ns = rule.duration_ns;
             let duration = if ns % 1_000_000 == 0 { format!("{}ms", ns / 1_000_000) } else { format!("{ns}ns") };
             let last = match effect {
@@ -280,6 +288,7 @@ pub(crate) fn position(injection: &Injection) -> usize {
         Effect::Network(_) => 2,
         Effect::Pause | Effect::Stall | Effect::PauseTask => 3,
         Effect::Choose { .. } => 4,
+        Effect::Step(_) => 5,
     }
 }
 
@@ -293,6 +302,7 @@ fn first_version(effect: Effect) -> u64 {
         Effect::DelayTest | Effect::Preempt { .. } | Effect::Network(_) => 2,
         Effect::Pause | Effect::Stall | Effect::Choose { .. } => 4,
         Effect::PreemptTask { .. } | Effect::PauseTask => 5,
+        Effect::Step(_) => 6,
     }
 }
 

@@ -164,11 +164,11 @@ impl Search {
         let mut random = Random(recipe);
         let usual_ns = self.steering.duration(&mut Random(!recipe));
         // A change can move the bug far from the known lines, so a quarter of the runs use the general search.
-        match random.below(8) {
+        aim.with_steps(match random.below(8) {
             0 => order::sample(),
             1 => self.second_stage(&mut random, seed),
             _ => aim.plan(&mut random, usual_ns, &self.seen),
-        }
+        })
     }
 
     /// The number of lines at which [`Search::plan_holding`] can hold up a task.
@@ -194,7 +194,7 @@ impl Search {
         let is_directed = random.below(4) < if aim.needs_time() { 3 } else { 1 };
         let usual_ns = self.steering.duration(&mut random);
         let directed = if is_directed { aim.plan(&mut random, usual_ns, &self.seen) } else { Vec::new() };
-        hold.into_iter().chain(order).chain(directed).chain(super::choices::all(seed)).collect()
+        aim.with_steps(hold.into_iter().chain(order).chain(directed).chain(super::choices::all(seed)).collect())
     }
 
     /// What the runs so far have executed.

@@ -19,6 +19,8 @@ pub(crate) struct Share {
     /// Whether it must not run beside itself or another such test.
     pub(crate) is_exclusive: bool,
     pub(crate) has_failed: bool,
+    /// Whether each run is like a new test, so that no number of runs or failures lowers its share.
+    pub(crate) is_always_new: bool,
     /// The time of all its runs.
     pub(crate) spent: Duration,
     /// The same in seconds, with each run divided by its weight at the time. The test with the least runs next.
@@ -52,10 +54,13 @@ impl Share {
     }
 
     fn has_few_runs(&self) -> bool {
-        !self.has_failed && u64::from(self.finished) + self.earlier_runs < tuning::FEW_RUNS
+        self.is_always_new || !self.has_failed && u64::from(self.finished) + self.earlier_runs < tuning::FEW_RUNS
     }
 
     fn current_weight(&self) -> f64 {
+        if self.is_always_new {
+            return self.weight;
+        }
         let weight = if self.has_failed { self.weight * tuning::FAILED_WEIGHT } else { self.weight };
         weight * (1.0 / (1.0 + f64::from(self.stale) / tuning::STALE_RUNS)).max(tuning::MIN_STALE_WEIGHT)
     }

@@ -18,6 +18,11 @@ pub(crate) trait Target: Sync {
     /// The smallest parts of the command that are known to run by themselves. A run can show smaller ones.
     fn tests(&self) -> Result<Vec<TestId>, Error>;
 
+    /// Returns an entry for each package with a Raft that our scenarios can drive.
+    fn scenarios(&self) -> Vec<TestId> {
+        Vec::new()
+    }
+
     /// Whether the command runs a test with this name.
     fn presence(&self, name: &str) -> Presence;
 
@@ -81,6 +86,11 @@ pub(crate) struct TestId {
 }
 
 impl TestId {
+    /// Whether it stands for our scenarios, and is no test of the user's.
+    pub(crate) fn is_scenario(&self) -> bool {
+        self.name.as_deref() == Some(crate::explore::scenario::TEST)
+    }
+
     /// The group that runs this test among others. Only the first level of subtests runs apart, so any later `/` is
     /// part of a name.
     pub(crate) fn parent(&self) -> Option<TestId> {

@@ -65,7 +65,7 @@ func StartKVServer(servers []*labrpc.ClientEnd, me int, persister *tester.Persis
 	gob.Register(Op{})
 	kv := &KVServer{data: map[string]string{}, lastSeq: map[int]int{}, waiters: map[int]chan result{}}
 	applyCh := make(chan raft.ApplyMsg)
-	kv.rf = raft.Make(servers, me, persister, applyCh)
+	kv.rf = raft.MakeScripted(servers, me, persister, applyCh)
 	go kv.applier(applyCh)
 	return kv
 }

@@ -1,7 +1,7 @@
 // Package raft is a small Raft with the interface of the 6.824 labs, and with
 // bugs that LAB_BUG enables. It contains no tracing code.
 //
-// There is no election timer: the tester decides which peer times out and when,
+// In the tests, the tester decides which peer times out and when,
 // so that the outcome of an election does not depend on the machine's load.
 package raft
 
@@ -63,6 +63,7 @@ type Raft struct {
 	lastApplied       int
 	nextIndex         []int
 	matchIndex        []int
+	hasHeard          bool // from a leader, since the timer last looked
 }
 
 // Make starts a peer from the state in persister. It closes applyCh after Kill.
@@ -74,6 +75,7 @@ func Make(peers []*labrpc.ClientEnd, me int, persister *tester.Persister, applyC
 	}
 	rf.applicable = sync.NewCond(&rf.mu)
 	rf.readPersist(persister.ReadRaftState())
+	rf.startTimer()
 	go rf.ticker()
 	go rf.applier(applyCh)
 	return rf

@@ -26,7 +26,7 @@ func (rf *Raft) AppendEntries(args *AppendEntriesArgs, reply *AppendEntriesReply
 	if args.Term < rf.currentTerm {
 		return
 	}
-	rf.role = Follower
+	rf.role, rf.hasHeard = Follower, true
 	if bug == "early-commit" && args.LeaderCommit <= rf.lastIndex() {
 		rf.commit(args.LeaderCommit)
 	}

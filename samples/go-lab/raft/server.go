@@ -18,7 +18,7 @@ type rfsrv struct {
 // NewRfsrv starts a peer, and returns its Raft and its service.
 func NewRfsrv(ends []*labrpc.ClientEnd, me int, persister *tester.Persister) []interface{} {
 	applyCh := make(chan ApplyMsg)
-	rs := &rfsrv{raft: Make(ends, me, persister, applyCh), disk: persister}
+	rs := &rfsrv{raft: MakeScripted(ends, me, persister, applyCh), disk: persister}
 	go rs.serve(applyCh)
 	return []interface{}{rs.raft, rs}
 }

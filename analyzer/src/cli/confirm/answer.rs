@@ -165,6 +165,9 @@ impl Answer {
             let (old, new) = known.counts();
             match self.verdict() {
                 _ if known.has_recurred => writeln!(out, "  the new version has this failure too")?,
+                _ if old.runs == 0 => {
+                    writeln!(out, "  this one has not recurred, but there was no time to measure it")?
+                }
                 Verdict::NotShown(_) => writeln!(out, "  {}", counts(old, new))?,
                 _ if self.evidence.doubt.is_some() => writeln!(out, "  {}", counts(old, new))?,
                 _ if known.is_gone() => writeln!(out, "  this failure is gone ({})", counts(old, new))?,

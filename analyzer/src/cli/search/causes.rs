@@ -57,7 +57,13 @@ fn rank(verdict: &Verdict) -> impl Ord + use<> {
         Some(cause) => (cause.margin_ms.unwrap_or(0.0) * 1e6) as u64,
         None => verdict.paused_ns,
     };
-    (!verdict.is_proved(), pause_ns, verdict.deciding.is_none(), verdict.provocation.needed)
+    (
+        !verdict.is_proved(),
+        pause_ns,
+        verdict.provocation.story.is_none(),
+        verdict.deciding.is_none(),
+        verdict.provocation.needed,
+    )
 }
 
 fn key<'s>(test: &'s TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'s> {

@@ -43,7 +43,7 @@ fn test(test: &Test) -> Value {
         test.warnings.iter().map(|it| json!({ "detector": it.detector, "src": it.src(), "title": it.title }));
     json!({
         "name": test.id.to_string(), "package": test.id.package, "result": test.result.name(),
-        "runs": test.runs, "batched": test.batched, "earlier_runs": test.earlier_runs,
+        "runs": test.runs, "batched": test.batched, "scenario": test.id.is_scenario(), "earlier_runs": test.earlier_runs,
         "failed": test.failed, "set_aside": test.set_aside, "has_choices": test.has_choices,
         "real_time": test.real_time, "shortfall": test.shortfall,
         "cause": test.failures.iter().find_map(|found| found.run.verdict.deciding.as_ref()),
@@ -74,6 +74,6 @@ fn failure(Kept { verdict, folder }: &Kept) -> Value {
     json!({
         "detector": detector, "src": src, "title": title.or(verdict.provocation.excused.as_ref()),
         "delays": verdict.provocation.delays, "replay": verdict.replay, "folder": folder.to_string_lossy(),
-        "schedule": schedule, "passing_schedule": twin, "cause": verdict.deciding,
+        "schedule": schedule, "passing_schedule": twin, "story": verdict.provocation.story, "cause": verdict.deciding,
     })
 }

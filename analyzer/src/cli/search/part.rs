@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::summary::Summary;
-use super::{Args, known};
+use super::{Args, Scenarios, known};
 use crate::cli::versions::Versions;
 use crate::cli::{self, Exit, Failure, args, progress};
 use crate::engine::comparison::Comparison;
@@ -69,7 +69,13 @@ impl Part<'_> {
         let args = self.args;
         let target = launcher.target();
         let session = launcher.session();
-        let mut tests = target.tests()?;
+        let selects_all = session.checker.packages.as_ref().is_some_and(|it| it.selects_all());
+        let mut tests = match args.scenarios {
+            Scenarios::Only => target.scenarios(),
+            // A shard does not see which of the course's tests pass.
+            Scenarios::Auto if selects_all && args.shard.is_none() => [target.tests()?, target.scenarios()].concat(),
+            _ => target.tests()?,
+        };
         if tests.is_empty() && broken.is_empty() && !session.is_interrupted() {
             return Ok(None);
         }

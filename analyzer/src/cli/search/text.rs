@@ -105,7 +105,7 @@ impl Report<'_> {
         if bug.0.len() > MAX_LINES {
             writeln!(out, "  and {} more (see --format json)", bug.0.len() - MAX_LINES)?;
         }
-        if deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 {
+        if deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 || provocation.story.is_some() {
             provocation.write(out, "  ")?;
         }
         // A failed assertion with a known cause needs no story.
@@ -142,6 +142,9 @@ impl Report<'_> {
     }
 
     fn write_passed(&self, out: &mut dyn Write) -> io::Result<()> {
+        for test in self.summary.tests.iter().filter(|test| test.id.is_scenario()) {
+            writeln!(out, "scenarios: {} of Peerscope's own ran, and {} failed", test.runs, test.failed)?;
+        }
         let (searched, fixed): (Vec<_>, Vec<_>) =
             self.summary.with(TestResult::Passed).partition(|test| test.has_choices);
         let mut runs = Vec::from_iter(searched.iter().map(|test| test.runs));
@@ -264,6 +267,7 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
     let simulated = if test.is_confirmed { "" } else { " simulated" };
     let frequency = match test.result {
         TestResult::Undecided => return format!("undecided: {}", test.shortfall.as_deref().unwrap_or_default()),
+        _ if test.id.is_scenario() => "fails in a scenario".into(),
         TestResult::Fails if test.runs == 1 => format!("failed in its only{simulated} run{label}"),
         TestResult::Fails if test.failed == test.runs => format!("fails in every{simulated} run{label}"),
         TestResult::Fails => "has never passed by itself".into(),
@@ -272,6 +276,7 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
     match &run.verdict.deciding {
         _ if run.verdict.is_proved() => format!("{frequency}: {}", run.verdict.cause()),
         Some(deciding) => clip(&deciding.headline(), 600).into(),
+        None if test.id.is_scenario() => format!("{frequency}: {}", title(run)),
         None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
         None => frequency,
     }

@@ -164,7 +164,8 @@ impl<'r> Applied<'r> {
     }
 
     pub(super) fn write_fired(&self, out: &mut dyn Write) -> io::Result<()> {
-        let fired: Vec<_> = self.fired.iter().filter_map(|index| self.rules.get(*index)).collect();
+        let fired: Vec<_> =
+            self.fired.iter().filter_map(|index| self.rules.get(*index)).filter(|it| !it.is_step()).collect();
         fired.iter().take(5).try_for_each(|rule| writeln!(out, "injected: {}", Escaped(rule)))?;
         if fired.len() > 5 {
             writeln!(out, "injected: {} more", fired.len() - 5)?;

@@ -105,6 +105,8 @@ pub(crate) struct Searched {
     early_failures: usize,
     pub(super) has_listed: bool,
     pub(super) is_surveyed: bool,
+    /// Whether a run has passed by its own assertions, whatever the detectors found.
+    pub(super) has_passed_assertions: bool,
     /// The runs that come before the usual ones.
     pub(super) steps: VecDeque<Step>,
     /// The number of usual runs that have begun.
@@ -135,6 +137,7 @@ impl Searched {
             early_failures: 0,
             has_listed: false,
             is_surveyed: false,
+            has_passed_assertions: false,
             steps,
             position: 0,
             provoker,
@@ -202,7 +205,9 @@ impl Searched {
 
     /// Whether it has a failure that no second opinion will take back, and that further runs are unlikely to explain.
     pub(super) fn has_certain_failure(&self) -> bool {
-        let is_explained = self.real_time.is_some() || self.failures.iter().any(|it| it.verdict.deciding.is_some());
+        let is_explained = self.real_time.is_some()
+            || self.id.is_scenario()
+            || self.failures.iter().any(|it| it.verdict.deciding.is_some());
         self.steps.is_empty()
             && match self.result() {
                 TestResult::Flaky => is_explained || self.runs() >= tuning::RUNS_TO_EXPLAIN,
@@ -223,6 +228,7 @@ impl Searched {
     /// Learns what a run that has finished shows, apart from its result.
     pub(super) fn observe(&mut self, step: Step, done: &Done) -> Ending {
         let outcome = &done.outcome;
+        self.has_passed_assertions |= !outcome.end.is_failure();
         self.needs_own_process |= step == Step::Suspected && done.verdict.replay.is_none();
         if step == Step::First {
             self.situation.is_lab = outcome.is_lab();
@@ -291,7 +297,7 @@ impl Searched {
 
     /// Plans to repeat the failures from before its first passing run, which had nothing to be compared with.
     pub(super) fn repeat_early_failures(&mut self) {
-        if self.result() == TestResult::Flaky && self.real_time.is_none() {
+        if self.result() == TestResult::Flaky && self.real_time.is_none() && !self.id.is_scenario() {
             self.provoker.judge.assume_passing();
             let early = 0..mem::take(&mut self.early_failures).min(self.failures.len());
             self.steps.extend(early.filter(|index| self.failures[*index].verdict.deciding.is_none()).map(Step::Again));
@@ -315,6 +321,10 @@ impl Searched {
     pub(super) fn refused(&mut self, step: Step, cause: String, may_have_subtests: bool) -> bool {
         if step != Step::First {
             self.history.add(step.purpose(), Shown::Nothing);
+            return false;
+        }
+        if self.id.is_scenario() {
+            self.obstacle = Some(format!("scenarios need a simulation, but {cause}"));
             return false;
         }
         (self.real_time, self.steps) = (Some(cause), VecDeque::new());

@@ -9,6 +9,7 @@ use super::{Date, Failure, MAX_DELAY_NS, MAX_PAUSE_NS, MAX_RANK, POSITIVE, RANDO
 use crate::explore::choices::Choice;
 use crate::explore::network::Fault;
 use crate::explore::plan::{Effect, Injection, Point, Rule};
+use crate::explore::scenario::{Action, Step};
 use crate::explore::source::{Anchor, split};
 use crate::report::escape::clip;
 use crate::text::duration;
@@ -81,7 +82,7 @@ pub(super) fn parse(text: &str) -> Result<Schedule, Problem> {
             if key != "delay" && is_simulated == Some(false) {
                 return Err((table.offset, format!("a {key} needs `simulated = true`")));
             }
-            entries.push(parse_entry(table, key)?);
+            entries.push(if key == "step" { (parse_step(table)?, None) } else { parse_entry(table, key)? });
         }
     }
     keys.finish()?;
@@ -94,6 +95,16 @@ pub(super) fn parse(text: &str) -> Result<Schedule, Problem> {
         entries: keys.require("[[delay]]", Some(entries).filter(|all| !all.is_empty() || may_be_empty))?,
         failure,
     })
+}
+
+fn parse_step(mut keys: Keys<'_>) -> Result<Injection, Problem> {
+    let actions = Action::ALL.map(|(_, name)| name).join(", ");
+    let action = keys.take("action", &format!("one of {actions}"), |value| Action::from_name(value.as_str()?))?;
+    let who = keys.number("who", 0..=4)?.unwrap_or(0);
+    let amount = keys.number("amount", 0..=1000)?.unwrap_or(0);
+    let wait_ms = keys.number("wait_ms", 0..=60_000)?.unwrap_or(0);
+    keys.finish()?;
+    Ok(Injection::everywhere(Effect::Step(Step { action: keys.require("action", action)?, who, amount, wait_ms })))
 }
 
 fn parse_failure(mut keys: Keys<'_>) -> Result<Failure, Problem> {

@@ -20,6 +20,9 @@ pub(crate) struct Package {
     /// Whether its source allows each test to run in a process of its own.
     #[serde(default)]
     independent: bool,
+    /// Whether it has a Raft that our scenarios can drive.
+    #[serde(default)]
+    pub(crate) scenarios: bool,
 }
 
 pub(crate) struct Packages {
@@ -69,6 +72,11 @@ impl Packages {
     /// Whether the command shows which tests it selects.
     pub(crate) fn has_filter(&self) -> bool {
         self.filter.is_some()
+    }
+
+    /// Whether the command is known to select no particular tests.
+    pub(crate) fn selects_all(&self) -> bool {
+        self.filter.as_ref().is_some_and(|filter| filter.run.is_empty())
     }
 
     pub(crate) fn directories(&self) -> impl Iterator<Item = &Path> {

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use peerscope_format::header::StopReason;
 
+use crate::explore::scenario;
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::go::direct::Direct;
 use crate::runner::go::prebuilt::Prebuilt;
@@ -111,7 +112,22 @@ impl Target for CommandTarget {
         Ok(all)
     }
 
+    fn scenarios(&self) -> Vec<TestId> {
+        let find = |binary: &Direct| self.session.checker.packages.as_ref()?.find(&binary.package);
+        let rafts = self.build.binaries.iter().enumerate().filter(|(_, it)| find(it).is_some_and(|it| it.scenarios));
+        rafts
+            .map(|(index, it)| TestId {
+                binary: Some(index),
+                package: it.package.clone(),
+                name: Some(scenario::TEST.into()),
+            })
+            .collect()
+    }
+
     fn presence(&self, name: &str) -> Presence {
+        if name == scenario::TEST {
+            return if self.scenarios().is_empty() { Presence::LeftOut } else { Presence::Selected };
+        }
         let top = name.split('/').next().unwrap_or(name);
         match self.session.checker.packages.as_ref().filter(|packages| packages.may_select(top)) {
             Some(packages) if packages.has_test(top) => Presence::Selected,

@@ -61,3 +61,6 @@ func PeerscopeFramesAt(pc uintptr, visit func(function, file string, line int, i
 		visit(u.srcFunc(frame).name(), file, line, simIsStandard(file))
 	}
 }
+
+// PeerscopeScenario is set by the recorder if the program has a lab's Raft. Its argument is a *testing.T.
+var PeerscopeScenario func(t any)

@@ -56,3 +56,12 @@ func simParallel(level int) {
 	}
 	simHasParallelTest = true
 }
+
+// simWithScenario adds the test that executes a scenario, but only if the command names it.
+func simWithScenario(tests []InternalTest) []InternalTest {
+	const name = "TestPeerscopeScenario"
+	if runtime.PeerscopeScenario == nil || !strings.Contains(strings.Join(os.Args, " "), name) {
+		return tests
+	}
+	return append(tests, InternalTest{name, func(t *T) { runtime.PeerscopeScenario(t) }})
+}

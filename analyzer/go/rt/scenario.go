@@ -1,0 +1,305 @@
+//go:build simulation
+
+// Executes the steps of a scenario, which the peerscope command has put into the plan. Each step that has an effect
+// becomes a phase of the test. docs/topics/scenarios.md lists them.
+
+package rt
+
+import (
+	"fmt"
+	"time"
+)
+
+const (
+	pollTime        = 50 * time.Millisecond
+	electionTime    = 5 * time.Second  // The course allows as much.
+	recoveryTime    = 30 * time.Second // Three times what it allows for one agreement.
+	longestLateness = 2 * time.Second
+)
+
+type scenario struct {
+	cluster
+	latest, term int // The latest leader that it has seen, and its term.
+	latePercent  [replyTravels + 1]uint64
+	draws        uint64
+}
+
+func (lab *labInterface) runScenario(test interface{}) {
+	t := test.(TB)
+	defer Test(driverSite(""), 0, t).Return()
+	s := &scenario{cluster: cluster{labInterface: lab, network: invoke(lab.makeNetwork), members: make([]*member, 3)}}
+	s.t, onLeg = t, s.interfere
+	var steps []*planRule
+	if plan != nil {
+		steps, s.draws = plan.steps, plan.seed
+	}
+	if len(steps) > 0 && steps[0].action == "five-peers" {
+		s.members = make([]*member, 5)
+		recordStep(steps[0], "the cluster has five peers")
+	}
+	for id := range s.members {
+		s.start(id)
+	}
+	s.await(electionTime, s.hasLeader)
+	for _, step := range steps {
+		if s.hasFailed {
+			break
+		}
+		if s.hasLeader(); s.execute(step) {
+			driverSite("").Sleep(time.Duration(step.duration))
+		}
+	}
+	if !s.hasFailed {
+		s.recover()
+	}
+	for _, m := range s.members {
+		m.isDown = true
+	}
+	s.net().Cleanup()
+	for _, m := range s.members {
+		m.kill()
+	}
+}
+
+func recordStep(step *planRule, format string, args ...interface{}) {
+	Current().Emit(nil, "test.phase", "name", fmt.Sprintf(format, args...), "action", step.action, "who", step.who,
+		"amount", step.amount, "for", step.duration, "rule", step.index)
+}
+
+func (s *scenario) await(limit time.Duration, isDone func() bool) bool {
+	for waited := time.Duration(0); !s.hasFailed && !isDone(); waited += pollTime {
+		if waited >= limit {
+			return false
+		}
+		driverSite("").Sleep(pollTime)
+	}
+	return true
+}
+
+// hasLeader also records a new one.
+func (s *scenario) hasLeader() bool {
+	leader, term := s.leader()
+	if leader != nil && term > s.term {
+		s.latest, s.term = leader.id, term
+		TesterPhase(fmt.Sprintf("peer %d leads term %d", leader.id, term))
+	}
+	return leader != nil
+}
+
+// execute reports whether the step had an effect. Peers are counted from the latest leader, so that a step keeps its
+// meaning if other steps are removed.
+func (s *scenario) execute(step *planRule) bool {
+	size := uint64(len(s.members))
+	m := s.members[(uint64(s.latest)+step.who)%size]
+	_, canCompact := m.raft.(compactor)
+	switch action := step.action; {
+	case action == "commands":
+		return s.submitAll(step)
+	case action == "isolate":
+		recordStep(step, "peer %d is cut off", m.id)
+		s.partition(m.id)
+	case action == "split" && size == 5:
+		other := (m.id + 1 + int(step.amount%4)) % 5
+		recordStep(step, "peers %d and %d are cut off together", m.id, other)
+		s.partition(m.id, other)
+	case action == "one-way":
+		recordStep(step, "no request reaches peer %d, but its own get through", m.id)
+		s.partition(m.id)
+		s.isCut[m.id] = [5]bool{}
+		s.rewire()
+	case action == "heal" && s.isCut != [5][5]bool{}:
+		recordStep(step, "the partition heals")
+		s.heal()
+	case action == "lose" && s.setReliable(false):
+		recordStep(step, "from now on, some requests and replies are lost")
+	case action == "late-requests":
+		recordStep(step, "from now on, %d%% of requests are up to 2 s late", step.amount)
+		s.setLate(requestTravels, step.amount)
+	case action == "late-replies":
+		recordStep(step, "from now on, %d%% of replies are up to 2 s late", step.amount)
+		s.setLate(replyTravels, step.amount)
+	case action == "snapshots" && canCompact:
+		recordStep(step, "from now on, each service takes a snapshot at one index in %d", step.amount)
+		s.snapshotPeriod = int(step.amount)
+	case action == "restart":
+		return s.restartOne(step, m)
+	case m.isDown:
+		return false
+	case action == "crash":
+		recordStep(step, "peer %d crashes", m.id)
+		s.crash(m)
+		m.kill()
+	case action == "crash-on-persist":
+		recordStep(step, "peer %d will crash between its next persist and the reply", m.id)
+		m.crashesOnPersist = true
+	case action == "snapshot" && canCompact:
+		recordStep(step, "the service of peer %d will take a snapshot at its next entry", m.id)
+		m.wantsSnapshot = true
+	case action == "slow-service":
+		recordStep(step, "the service of peer %d now takes %d ms for each entry", m.id, step.amount)
+		m.slowness = time.Duration(step.amount) * time.Millisecond
+	default:
+		return false
+	}
+	return true
+}
+
+// submitAll gives commands to each peer that believes that it leads.
+func (s *scenario) submitAll(step *planRule) bool {
+	var leaders []*member
+	names := ""
+	for _, m := range s.members {
+		if m.isDown {
+			continue
+		}
+		if _, isLeader := m.raft.GetState(); isLeader {
+			leaders, names = push(leaders, m), names+fmt.Sprintf(" and to peer %d", m.id)
+		}
+	}
+	if len(leaders) == 0 {
+		recordStep(step, "no peer leads")
+	} else if names = names[len(" and "):]; step.amount == 1 {
+		recordStep(step, "a command goes %s", names)
+	} else {
+		recordStep(step, "%d commands go %s", step.amount, names)
+	}
+	for _, m := range leaders {
+		for i := uint64(0); i < step.amount; i++ {
+			s.submit(m)
+		}
+	}
+	return true
+}
+
+func (s *scenario) submit(m *member) (index int, isLeader bool) {
+	s.submitted++
+	index, _, isLeader = m.raft.Start(s.submitted)
+	return index, isLeader
+}
+
+// restartOne restarts a peer that is down, or else m.
+func (s *scenario) restartOne(step *planRule, m *member) bool {
+	for _, other := range s.members {
+		if other.isDown && !m.isDown {
+			m = other
+		}
+	}
+	if m.isDown {
+		recordStep(step, "peer %d restarts", m.id)
+	} else {
+		recordStep(step, "peer %d crashes and restarts", m.id)
+		s.crash(m)
+	}
+	s.start(m.id)
+	TesterLink(0, m.id, s.isCut == [5][5]bool{})
+	return true
+}
+
+// partition separates some peers from the others, in place of any earlier partition.
+func (s *scenario) partition(minority ...int) {
+	var isInside [5]bool
+	var majority []int
+	for _, id := range minority {
+		isInside[id] = true
+	}
+	for from := range s.members {
+		for to := range s.members {
+			s.isCut[from][to] = isInside[from] != isInside[to]
+		}
+		if !isInside[from] {
+			majority = append(majority, from)
+		}
+	}
+	TesterPartition(0, majority, minority)
+	s.rewire()
+}
+
+func (s *scenario) heal() {
+	s.isCut = [5][5]bool{}
+	s.rewire()
+	TesterHeal(0)
+}
+
+// setReliable reports whether the lab's network has that setting.
+func (s *scenario) setReliable(yes bool) bool {
+	network, ok := s.net().(interface{ Reliable(bool) })
+	if ok {
+		network.Reliable(yes)
+	}
+	return ok
+}
+
+func (s *scenario) setLate(when leg, percent uint64) {
+	s.latePercent[when] = percent
+	NetLongReordering(true)
+}
+
+func (s *scenario) interfere(when leg) {
+	peer := labPeerOf(Current())
+	if peer == nil || peer.stopped {
+		return
+	}
+	switch m := s.members[peer.server.id]; {
+	case s.latePercent[when] > 0:
+		// Short delays reorder messages within a term, and long ones across terms.
+		if s.draws = mix(s.draws, 1); s.draws%100 < s.latePercent[when] {
+			time.Sleep(time.Duration(s.draws>>16) % (longestLateness >> (s.draws >> 8 % 4)))
+		}
+	case m == nil || !m.crashesOnPersist || m.isDown:
+	case when == handlerBegins:
+		m.stateBefore = m.read("ReadRaftState")
+	case when == handlerEnds && m.stateBefore != m.read("ReadRaftState"):
+		s.crash(m)
+	}
+}
+
+// recover ends all faults, after which the cluster must agree again.
+func (s *scenario) recover() {
+	TesterPhase("all faults end")
+	hadLateness := s.latePercent != [len(s.latePercent)]uint64{}
+	s.latePercent = [len(s.latePercent)]uint64{}
+	s.setReliable(true)
+	for _, m := range s.members {
+		if m.crashesOnPersist, m.slowness = false, 0; m.isDown {
+			s.start(m.id)
+		}
+	}
+	if s.heal(); hadLateness {
+		driverSite("").Sleep(longestLateness)
+		NetLongReordering(false)
+	}
+	const patience = 2 * time.Second
+	for waited := time.Duration(0); waited < recoveryTime; waited += patience {
+		if !s.await(recoveryTime, s.hasLeader) {
+			s.fail("leader", "expected one leader, got none, %v after the last fault", recoveryTime)
+		}
+		if s.hasFailed || s.submitted == 0 {
+			return
+		}
+		index, isLeader := s.submit(s.members[s.latest])
+		if s.await(patience, (&goal{s, index, isLeader}).isReached) {
+			return
+		}
+	}
+	last := s.slowest()
+	s.fail("agreement", "failed to reach agreement %v after the last fault: peer %d has applied %d of %d entries", recoveryTime, last.id, last.applied, len(s.log))
+}
+
+// goal is an index that all peers must apply. It is no closure, which the race detector would see.
+type goal struct {
+	*scenario
+	index      int
+	isAccepted bool
+}
+
+func (g *goal) isReached() bool { return g.isAccepted && g.slowest().applied >= g.index }
+
+func (s *scenario) slowest() *member {
+	slowest := s.members[0]
+	for _, m := range s.members {
+		if m.applied < slowest.applied {
+			slowest = m
+		}
+	}
+	return slowest
+}

@@ -1,0 +1,121 @@
+//! Scenarios for a Raft cluster: lists of faults and commands, which a driver in the program executes.
+//!
+//! A step is an injection like any other, so it is shrunk, saved and replayed in the same way.
+
+#[cfg(feature = "cli")]
+pub(crate) mod generate;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::plan::{Effect, Fired, Injection};
+use crate::model::{Event, Trace};
+
+/// The name under which a scenario runs, as if it were a test of the Raft's package.
+#[cfg(feature = "cli")]
+pub(crate) const TEST: &str = "TestPeerscopeScenario";
+
+/// What a step does. `docs/topics/scenarios.md` describes each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Action {
+    FivePeers,
+    Commands,
+    Isolate,
+    Split,
+    OneWay,
+    Heal,
+    Lose,
+    LateRequests,
+    LateReplies,
+    Crash,
+    CrashOnPersist,
+    Restart,
+    Snapshot,
+    Snapshots,
+    SlowService,
+}
+
+impl Action {
+    pub(super) const ALL: [(Action, &str); 15] = [
+        (Action::FivePeers, "five-peers"),
+        (Action::Commands, "commands"),
+        (Action::Isolate, "isolate"),
+        (Action::Split, "split"),
+        (Action::OneWay, "one-way"),
+        (Action::Heal, "heal"),
+        (Action::Lose, "lose"),
+        (Action::LateRequests, "late-requests"),
+        (Action::LateReplies, "late-replies"),
+        (Action::Crash, "crash"),
+        (Action::CrashOnPersist, "crash-on-persist"),
+        (Action::Restart, "restart"),
+        (Action::Snapshot, "snapshot"),
+        (Action::Snapshots, "snapshots"),
+        (Action::SlowService, "slow-service"),
+    ];
+
+    pub(super) fn name(self) -> &'static str {
+        Action::ALL[self as usize].1
+    }
+
+    pub(super) fn from_name(name: &str) -> Option<Action> {
+        Action::ALL.iter().find(|it| it.1 == name).map(|it| it.0)
+    }
+}
+
+/// One step of a scenario.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Step {
+    pub(super) action: Action,
+    /// The peer, counted from the latest leader.
+    pub(super) who: u64,
+    /// A number of commands or entries, a percentage, or a time in ms.
+    pub(super) amount: u64,
+    /// The time until the next step.
+    pub(super) wait_ms: u64,
+}
+
+/// Returns the steps that had an effect in `trace`.
+pub(super) fn fired(trace: &Trace) -> impl Iterator<Item = Fired> {
+    let fired = |event: Event<'_>| {
+        let action = Action::from_name(event.field("action")?)?;
+        let step = Step {
+            action,
+            who: event.field("who")?,
+            amount: event.field("amount")?,
+            wait_ms: event.field::<u64>("for")? / 1_000_000,
+        };
+        let rule = event.field::<u64>("rule")?.try_into().ok()?;
+        Some(Fired { rule, exact: Injection::everywhere(Effect::Step(step)), event: event.id() })
+    };
+    trace.events_of(&[Kind::TestPhase]).filter_map(fired)
+}
+
+/// What has happened in a scenario, in words.
+#[cfg(feature = "cli")]
+#[derive(Clone, Default, serde::Serialize, serde::Deserialize)]
+pub(crate) struct Story {
+    pub(crate) steps: Vec<String>,
+    /// The faults among them that the course's tester never produces.
+    pub(crate) beyond_course: Vec<String>,
+}
+
+#[cfg(feature = "cli")]
+impl Story {
+    /// Returns the phases of `trace` up to the time of its failure.
+    pub(crate) fn of(trace: &Trace, until_ns: u64) -> Story {
+        let mut story = Story::default();
+        for phase in trace.events_of(&[Kind::TestPhase]).take_while(|phase| phase.ts() <= until_ns) {
+            story.steps.extend(phase.field::<&str>("name").map(str::to_owned));
+            let fault = match phase.field("action").and_then(Action::from_name) {
+                Some(Action::LateRequests) => "requests that are more than 27 ms late",
+                Some(Action::OneWay) => "a one-way partition",
+                Some(Action::SlowService) => "a slow service",
+                _ => continue,
+            };
+            if !story.beyond_course.iter().any(|other| other == fault) {
+                story.beyond_course.push(fault.into());
+            }
+        }
+        story
+    }
+}
