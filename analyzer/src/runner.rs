@@ -2,6 +2,7 @@
 //!
 //! It parses no command line and prints nothing. What a user should see meanwhile goes to an [`Observer`].
 
+mod build_graph;
 pub(crate) mod cache;
 pub(crate) mod captured;
 pub(crate) mod cargo;

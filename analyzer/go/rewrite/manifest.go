@@ -25,12 +25,28 @@ type manifestPackage struct {
 	Independent bool `json:"independent"`
 	// It has a Raft that our scenarios can drive.
 	Scenarios bool `json:"scenarios"`
+	// The directories of the imported packages that belong to the project.
+	Imports     []string `json:"imports"`
+	TestImports []string `json:"test_imports"`
 }
 
 func (r *rewriter) writeManifest() error {
+	directoryOf := map[string]string{}
+	for _, pkg := range r.all {
+		directoryOf[pkg.ImportPath] = pkg.Dir
+	}
+	directories := func(imports ...[]string) (all []string) {
+		for _, path := range concat(imports...) {
+			if dir, ok := directoryOf[path]; ok {
+				all = append(all, dir)
+			}
+		}
+		return all
+	}
 	packages := []manifestPackage{}
 	for _, pkg := range r.all {
-		packages = append(packages, manifestPackage{pkg.ImportPath, pkg.Dir, testNames(pkg), r.untraced[pkg], hasIndependentTests(pkg), slices.Contains(r.withScenarios, pkg)})
+		packages = append(packages, manifestPackage{pkg.ImportPath, pkg.Dir, testNames(pkg), r.untraced[pkg], hasIndependentTests(pkg),
+			slices.Contains(r.withScenarios, pkg), directories(pkg.Imports), directories(pkg.TestImports, pkg.XTestImports)})
 	}
 	manifest, _ := json.Marshal(map[string]interface{}{"packages": packages})
 	return writeIfChanged(filepath.Join(r.out, "manifest.json"), manifest)

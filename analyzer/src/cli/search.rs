@@ -1,9 +1,10 @@
 //! `peerscope search`: searches each test of a suite for failures, for a given time.
 
+mod accepted;
+mod baseline;
 mod causes;
 mod formats;
 mod json;
-mod known;
 mod part;
 mod summary;
 mod text;
@@ -70,10 +71,13 @@ pub(super) struct Args {
     /// Execute N runs in parallel [default: the number of CPUs]
     #[arg(short, value_name = "N", value_parser = args::count)]
     jobs: Option<usize>,
-    /// Search the tests that have changed since this git revision, or that run changed code; failures that it has too do
+    /// Search the tests that are built from files which have changed since this git revision; failures that it has too do
     /// not count
     #[arg(long, value_name = "REV")]
     changed_since: Option<String>,
+    /// Search all tests, and count only the failures that this git revision does not have
+    #[arg(long, value_name = "REV", conflicts_with = "changed_since")]
+    baseline: Option<String>,
     /// Search only the I-th of N parts of the suite, such as 2/4
     #[arg(long, value_name = "I/N", value_parser = shard)]
     shard: Option<(usize, usize)>,

@@ -141,6 +141,11 @@ impl Versions {
         forms
     }
 
+    /// Returns the canonical paths of the files that differ.
+    pub(super) fn changed_files(&self) -> Vec<PathBuf> {
+        self.new.keys().map(|path| self.root.join(path)).collect()
+    }
+
     /// The new program with the old tests, if both have changed.
     pub(super) fn new_with_old_tests(&self) -> Option<Files> {
         let mut mixed = self.new.clone();

@@ -128,7 +128,10 @@ impl Comparison {
 
     fn aim(&self, known: &Known, session: &Session, change: &Change) -> Aim {
         let sources = schedules::sources(session.source_root());
-        let aim = Aim::new(&known.saved, &sources, change).found_by(Some(&known.origin), &sources);
+        let [mut saved, mut origin] = [&known.saved, &known.origin].map(Schedule::clone);
+        saved.follow_renames(&sources, |_| change.names());
+        origin.follow_renames(&sources, |_| change.names());
+        let aim = Aim::new(&saved, &sources, change).found_by(Some(&origin), &sources);
         aim.pausing(longest_pause_ns(ns(self.pause)))
     }
 
@@ -435,8 +438,9 @@ impl Comparison {
 
     /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads.
     pub(crate) fn has_failure(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<bool, Error> {
-        let aim = &Aim::new(failure, &schedules::sources(other.session().source_root()), change)
-            .pausing(longest_pause_ns(ns(self.pause)));
+        let (mut failure, sources) = (failure.clone(), schedules::sources(other.session().source_root()));
+        failure.follow_renames(&sources, |_| change.names());
+        let aim = &Aim::new(&failure, &sources, change).pausing(longest_pause_ns(ns(self.pause)));
         if aim.test().is_some_and(|test| other.presence(test) != Presence::Selected) {
             return Ok(false);
         }

@@ -81,7 +81,10 @@ pub(crate) fn accept(source_root: &Path, saved: &Schedule) -> Result<String, Err
 fn write(directory: &Path, saved: &Schedule) -> Result<PathBuf, Error> {
     let test = saved.failure().and_then(|it| it.test.as_deref()).unwrap_or("run");
     let name = String::from_iter(test.chars().take(80).map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }));
-    let key = cache::key(saved.failure().map(schedule::Failure::identity));
+    let key = match saved.failure() {
+        Some(failure) if !failure.rows.is_empty() => cache::key((failure.identity(), &failure.rows)),
+        failure => cache::key(failure.map(schedule::Failure::identity)),
+    };
     let path = directory.join(format!("{name}-{}.toml", &key[..8]));
     fs::create_dir_all(directory).and_then(|()| fs::write(&path, saved.to_text())).map_err(Error::at(&path))?;
     Ok(path)
@@ -115,7 +118,7 @@ fn find_in(directory: &str, session: &Session) -> Result<Vec<Saved>, Error> {
         for file in files {
             let mut schedule = schedules::load(&file)?;
             schedule.rename_files(|name| relative(root, &holder.join(name)));
-            schedule.follow_renames(&schedules::sources(Some(root)), |gone| neighbors(root, gone));
+            schedule.follow_renames(&schedules::sources(Some(root)), |gone| files_like(root, gone));
             let name = file.strip_prefix(root).unwrap_or(&file).display().to_string();
             all.push(Saved { name, schedule, origin: None });
         }
@@ -123,14 +126,21 @@ fn find_in(directory: &str, session: &Session) -> Result<Vec<Saved>, Error> {
     Ok(all)
 }
 
-/// The files that a source file which is gone may have become: those of its kind in its directory and one level below.
-fn neighbors(root: &Path, gone: &str) -> Vec<String> {
-    let gone = root.join(gone);
-    let list =
-        |directory: &Path| Vec::from_iter(fs::read_dir(directory).into_iter().flatten().flatten().map(|it| it.path()));
-    let near = gone.parent().map(list).unwrap_or_default();
-    let all = near.iter().flat_map(|path| list(path)).chain(near.iter().cloned());
-    all.filter(|file| file.extension() == gone.extension()).map(|file| relative(root, &file)).collect()
+/// Returns the project's source files in the language of `file`.
+fn files_like(root: &Path, file: &str) -> Vec<String> {
+    let (mut found, mut pending) = (Vec::new(), vec![root.to_owned()]);
+    while let Some(directory) = pending.pop() {
+        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+            let path = entry.path();
+            if entry.file_type().is_ok_and(|it| it.is_dir()) {
+                let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+                pending.extend((!is_hidden && !path.join("CACHEDIR.TAG").exists()).then_some(path));
+            } else if path.extension() == Path::new(file).extension() {
+                found.push(relative(root, &path));
+            }
+        }
+    }
+    found
 }
 
 /// The directory in the cache for the latest failures of a project.

@@ -62,7 +62,7 @@ pub(crate) struct Options {
     /// The longest pause that a test must survive.
     pub(crate) pause: Duration,
     pub(crate) faults: Vec<Fault>,
-    /// Limits the search to the tests that a change concerns.
+    /// Prefers the tests that are close to a change.
     pub(crate) focus: Option<Focus>,
     /// Each run has a numbered directory in this one. Only those of failures are kept.
     pub(crate) directory: PathBuf,
@@ -347,9 +347,7 @@ impl<'t> Suite<'t> {
                     }
                 }
                 if let Some(focus) = self.options.focus.as_ref().filter(|_| test.relation == Relation::Unknown) {
-                    // A run in real time has no census.
-                    let traces = &done.outcome.traces;
-                    test.relation = if done.run.seed.is_some() { focus.of_run(traces) } else { Relation::RunsFile };
+                    test.relation = focus.of_run(&done.outcome.traces);
                     state.shares.tests[index].weight *= test.relation.weight() / Relation::Unknown.weight();
                 }
                 let (ending, parts) = (test.observe(step, &done), test.parts(step, &done.outcome));
@@ -387,9 +385,7 @@ impl<'t> Suite<'t> {
             _ if !is_over && test.runs() > 0 => test.history.add(Purpose::Sample, Shown::Nothing),
             _ => {}
         }
-        if test.relation == Relation::Unknown {
-            test.is_too_long_for_change = true;
-        } else if !done.outcome.subtests.is_empty() && !is_over && test.list_subtests() {
+        if !done.outcome.subtests.is_empty() && !is_over && test.list_subtests() {
             return Ending::Other;
         }
         Ending::SetAside

@@ -75,6 +75,29 @@ impl Change {
         self.added_lines().any(|(line, _)| line == at)
     }
 
+    /// Returns the new or edited line that is closest to one of these.
+    #[cfg(feature = "cli")]
+    pub(crate) fn closest_line(&self, lines: &[&str]) -> Option<String> {
+        let directory = |file| std::path::Path::new(file).parent();
+        let added = Vec::from_iter(self.added_lines().map(|(at, _)| at));
+        let distance = |at| {
+            let (file, number) = source::split(at)?;
+            let others = lines.iter().filter_map(|it| source::split(it)).enumerate();
+            others
+                .map(|(rank, (other, line))| {
+                    (directory(file) != directory(other), file != other, number.abs_diff(line), rank)
+                })
+                .min()
+        };
+        added.iter().min_by_key(|at| distance(at.as_str())).cloned()
+    }
+
+    /// Returns the names of the files.
+    #[cfg(feature = "cli")]
+    pub(crate) fn names(&self) -> Vec<String> {
+        self.files.keys().cloned().collect()
+    }
+
     /// The first new line that has one of these words.
     #[cfg(feature = "cli")]
     pub(crate) fn adds_word(&self, words: &[&str]) -> Option<String> {

@@ -50,6 +50,9 @@ pub struct Failure {
     pub(crate) shuffle: Option<u64>,
     /// The first line of the search's report, which names the deciding choice.
     pub(crate) cause: Option<String>,
+    /// Of an accepted failure: the subtests that failed, and a name for its deciding choice that has no line number.
+    pub(crate) rows: Vec<String>,
+    pub(crate) decided_by: Option<String>,
 }
 
 impl Failure {
@@ -64,7 +67,18 @@ impl Failure {
         let at = at.filter(|at| split(at).is_some());
         let anchor = at.as_deref().and_then(|at| Anchor::of(at, sources));
         let title = clip(&title, MAX_TITLE).into_owned();
-        Failure { test, detector, at, anchor, title, others: Vec::new(), shuffle: None, cause: None }
+        Failure {
+            test,
+            detector,
+            at,
+            anchor,
+            title,
+            others: Vec::new(),
+            shuffle: None,
+            cause: None,
+            rows: Vec::new(),
+            decided_by: None,
+        }
     }
 
     /// What stays the same when the failure happens again, even if its line has moved.
@@ -134,14 +148,16 @@ impl Schedule {
         }
     }
 
-    /// Replaces each source file that is gone by the one of `candidates` that has its lines, if there is exactly one.
+    /// Moves each line whose function has left its file to the one of `candidates` that has it, if there is exactly one.
     #[cfg(feature = "cli")]
     pub(crate) fn follow_renames(&mut self, sources: Sources<'_>, candidates: impl Fn(&str) -> Vec<String>) {
         let entries = self.entries.iter_mut().map(|(it, anchor)| (&mut it.rule.at, &*anchor));
         for (at, anchor) in entries.chain(self.failure.iter_mut().map(|it| (&mut it.at, &it.anchor))) {
             let Some(((file, line), anchor)) = at.as_deref().and_then(split).zip(anchor.as_ref()) else { continue };
             let has_line = |other: &String| sources(other).is_some_and(|text| anchor.exact(&text).is_some());
-            let others = if sources(file).is_none() { candidates(file) } else { Vec::new() };
+            let is_gone =
+                sources(file).is_none_or(|text| super::source::lines(&text).all(|it| it.function != anchor.function));
+            let others = if is_gone { candidates(file) } else { Vec::new() };
             if let [only] = &Vec::from_iter(others.into_iter().filter(has_line))[..] {
                 *at = Some(format!("{only}:{line}"));
             }
@@ -209,17 +225,21 @@ impl Schedule {
         };
         let date = (*date != Date::UNNAMED).then(|| quote(&date.to_string()));
         let least = if date.is_some() || failure.as_ref().is_some_and(|it| it.cause.is_some()) { 5 } else { least };
+        let has_scope = failure.as_ref().is_some_and(|it| !it.rows.is_empty() || it.decided_by.is_some());
+        let least = if has_scope { 6 } else { least };
         let version = entries.iter().map(|(it, _)| first_version(it.effect)).fold(least, u64::max);
         let mut out = format!("# {comment}\nversion = {version}\nseed = {seed}\nsimulated = {is_simulated}\n");
         write_keys(&mut out, [("date", date)]);
-        if let Some(Failure { test, detector, at, anchor, title, others, shuffle, cause }) = failure {
+        if let Some(Failure { test, detector, at, anchor, title, others, shuffle, cause, rows, decided_by }) = failure {
             out += "\n[failure]\n";
             let keys =
                 [("test", text(test.as_ref())), ("detector", text(detector.as_ref())), ("at", text(at.as_ref()))];
-            let names = Vec::from_iter(others.iter().map(|name| quote(name))).join(", ");
-            let others = (!others.is_empty()).then(|| format!("[{names}]"));
-            let last = [("others", others), ("shuffle", number(*shuffle)), ("title", text(Some(title)))];
-            let last = last.into_iter().chain([("cause", text(cause.as_ref()))]);
+            let last = [("others", texts(others)), ("shuffle", number(*shuffle)), ("title", text(Some(title)))];
+            let last = last.into_iter().chain([
+                ("cause", text(cause.as_ref())),
+                ("rows", texts(rows)),
+                ("decided_by", text(decided_by.as_ref())),
+            ]);
             write_keys(&mut out, keys.into_iter().chain(anchor_keys(anchor.as_ref())).chain(last));
         }
         for (injection @ Injection { rule, effect }, anchor) in entries {
@@ -342,6 +362,10 @@ fn anchor_keys(anchor: Option<&Anchor>) -> [Key; 4] {
 
 fn text(value: Option<&String>) -> Option<String> {
     value.map(|value| quote(value))
+}
+
+fn texts(values: &[String]) -> Option<String> {
+    (!values.is_empty()).then(|| format!("[{}]", Vec::from_iter(values.iter().map(|it| quote(it))).join(", ")))
 }
 
 fn number(value: Option<u64>) -> Option<String> {

@@ -76,10 +76,10 @@ pub(super) fn numbers(source: &str, is_wanted: impl Fn(&Line<'_>) -> bool) -> Ve
     lines(source).filter(is_wanted).map(|line| line.number).collect()
 }
 
-/// Returns the file of "file:line" with the function around that line, as "file:function".
+/// Returns the function around "file:line", and the text of that line.
 #[cfg(feature = "cli")]
-pub(crate) fn function_at(at: &str, sources: Sources<'_>) -> Option<String> {
-    Some(format!("{}:{}", split(at)?.0, Anchor::of(at, sources)?.function))
+pub(crate) fn code_at(at: &str, sources: Sources<'_>) -> Option<(String, String)> {
+    Anchor::of(at, sources).map(|anchor| (anchor.function, anchor.text))
 }
 
 /// Splits "file:line".

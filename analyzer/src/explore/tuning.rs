@@ -40,7 +40,7 @@ pub(crate) mod suite {
     /// In the search of a change: most flaky tests are flaky on the day that they are written, and a test that only runs
     /// another part of a changed file is seldom affected.
     pub(crate) const EDITED_WEIGHT: f64 = 16.0;
-    pub(crate) const CHANGED_FILE_WEIGHT: f64 = 0.1;
+    pub(crate) const DISTANT_WEIGHT: f64 = 0.1;
 
     /// A test that has only failed gets a second opinion after this many runs. If it fails nine times in ten, it passes
     /// one of them more often than not.

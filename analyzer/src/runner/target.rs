@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::fmt;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use super::Error;
@@ -48,6 +49,11 @@ pub(crate) trait Target: Sync {
     /// Whether a test runs in the same way alone as after others, unless they share state.
     fn has_seed_per_test(&self) -> bool {
         false
+    }
+
+    /// Whether the test binary with this number may be built from one of these files, or read it as test data.
+    fn may_use(&self, _binary: usize, _files: &[PathBuf]) -> bool {
+        true
     }
 
     /// Returns a key that changes with the test binary that has this number.

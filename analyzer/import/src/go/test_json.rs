@@ -13,12 +13,12 @@ use crate::format::{Format, Parser};
 use crate::output::Output;
 use crate::print::PrintLog;
 use crate::reader::{MAX_LINE, strip_escapes};
-use crate::time;
+use crate::{prefix, time};
 
 pub(crate) const TEST_JSON: Format = Format {
     name: "go-test-json",
     description: "go test -json",
-    recognizes: |head| head.lines().any(|line| line.contains("\"Action\"") && record(line).is_some()),
+    recognizes: |head| head.lines().any(|line| line.contains("\"Action\"") && record(prefix::strip(line)).is_some()),
     parser: || {
         Box::new(TestJson { packages: BTreeMap::new(), runs: HashMap::new(), log: PrintLog::embedded(), exit: None })
     },
@@ -66,11 +66,12 @@ struct Test {
 
 impl Parser for TestJson {
     fn line(&mut self, line: &str, out: &mut Output) {
-        let Some(record) = record(line) else {
-            if line.starts_with('{') {
+        let bare = prefix::strip(line);
+        let Some(record) = record(bare) else {
+            if bare.starts_with('{') {
                 return out.skip("not a complete `go test -json` record");
-            } else if line.starts_with("FAIL") && line.ends_with(" failed]") {
-                out.event(json!({"kind": "test.end", "verdict": "fail", "why": line}));
+            } else if bare.starts_with("FAIL") && bare.ends_with(" failed]") {
+                out.event(json!({"kind": "test.end", "verdict": "fail", "why": bare}));
             }
             self.log.test = None;
             return self.log.line(line, out);

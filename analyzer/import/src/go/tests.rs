@@ -176,3 +176,13 @@ fn a_mock_that_panics_gives_a_message_and_no_peers() {
     );
     assert!(events.iter().all(|event| event["peer"].is_null()));
 }
+
+#[test]
+fn a_ci_prefix_does_not_hide_a_record() {
+    let line = r#"2026-03-04T05:06:07.1234567Z {"Action":"fail","Package":"m","Test":"TestA"}"#;
+    assert!((TEST_JSON.recognizes)(line));
+    assert_eq!(
+        select(&import(&TEST_JSON, line).0, "kind", "test.end", ["name", "verdict"]),
+        json!([["TestA", "fail"]])
+    );
+}

@@ -1,6 +1,6 @@
 //! Finds the boundaries and verdicts of tests in the output of `go test`.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use serde_json::{Value, json};
 
@@ -23,17 +23,24 @@ enum Marker<'a> {
     BannerPassed,
     /// The name and the verdict.
     End(&'a str, &'static str),
+    /// A failed test in the summary of gotestsum. Its output follows.
+    Summary(&'a str),
     SuiteEnd(bool),
 }
 
 fn marker(line: &str) -> Option<Marker<'_>> {
     let (first, rest) = word(line);
     let (second, rest) = word(rest);
-    let (third, _) = word(rest);
+    let (third, rest) = word(rest);
     Some(match (first, second, third) {
         _ if second.len().max(third.len()) > MAX_NAME => return None,
         ("===", "RUN", name) => Marker::Run(name),
         ("===", "CONT" | "NAME", name) => Marker::Resume(name),
+        ("===", "FAIL:", package) => match word(rest).0 {
+            name if name.len() > MAX_NAME => return None,
+            name if name.is_empty() || name.starts_with('(') => Marker::Summary(package),
+            name => Marker::Summary(name),
+        },
         ("---", "PASS:", name) => Marker::End(name, "pass"),
         ("---", "SKIP:", name) => Marker::End(name, "skip"),
         ("---", "FAIL:", name) => Marker::End(name, "fail"),
@@ -108,6 +115,9 @@ pub(super) struct Harness {
     parents: Vec<Value>,
     /// Whether a failure has been reported, which the summary line must not repeat.
     failed: bool,
+    /// The names of the tests that have failed, and of their parents.
+    failed_names: HashSet<String>,
+    is_in_summary: bool,
 }
 
 impl Harness {
@@ -122,6 +132,12 @@ impl Harness {
             self.note_reason(line, is_assertion, test);
         }
         let marker = marker(line);
+        match marker {
+            Some(Marker::Run(_)) => self.is_in_summary = false,
+            Some(Marker::Summary(_)) => self.is_in_summary = true,
+            Some(Marker::End(name, "fail")) if self.is_in_summary && self.failed_names.contains(name) => return true,
+            _ => {}
+        }
         // A panic's message can start with a line break.
         if let Some((_, Some(reason))) = &mut self.pending
             && reason.text == "panic:"
@@ -147,6 +163,7 @@ impl Harness {
             Some(Marker::SuiteEnd(passed)) => out.exit = Some((self.failed || !passed).into()),
             // A Go test binary that is run directly prints no summary for its package.
             None if line == "PASS" || line == "FAIL" && self.failed => out.exit = Some(self.failed.into()),
+            Some(Marker::Summary(_)) => out.exit = Some(1),
             Some(_) => out.exit = None,
             None => {}
         }
@@ -178,7 +195,11 @@ impl Harness {
                 self.reasons.insert(scope.clone(), Reason { text, is_final: true });
                 self.end(scope, None, "fail", out);
             }
-            Some(Marker::SuiteEnd(true)) => {}
+            Some(Marker::Summary(name)) if !self.failed_names.contains(name) => {
+                self.reasons.clear();
+                self.end(None, Some(name), "fail", out);
+            }
+            Some(Marker::SuiteEnd(true) | Marker::Summary(_)) => {}
             _ => return false,
         }
         true
@@ -225,6 +246,8 @@ impl Harness {
         if verdict != "fail" {
             out.event(event);
         } else {
+            let names = std::iter::successors(name, |name| Some(name.rsplit_once('/')?.0));
+            self.failed_names.extend(names.map(str::to_owned));
             (self.pending, self.failed) = (Some((event, reason)), true);
         }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::summary::{Found, Summary, Test};
 use crate::engine::{Verdict, schedules};
 use crate::explore::schedule::Sources;
-use crate::explore::{function_at, is_test_code};
+use crate::explore::{code_at, is_test_code};
 use crate::report::twin::CauseKind;
 use crate::runner::target::TestId;
 
@@ -28,8 +28,8 @@ impl<'s> Bug<'s> {
 enum Key<'s> {
     /// A finding with its line.
     Finding(String),
-    /// A kind of deciding choice, and its place.
-    Choice(&'static str, String),
+    /// The file and the name of a deciding choice.
+    Choice(String, String),
     /// Without a line, two tests need not fail for the same reason.
     Test(&'s TestId, String),
 }
@@ -67,16 +67,25 @@ fn rank(verdict: &Verdict) -> impl Ord + use<> {
 }
 
 fn key<'s>(test: &'s TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'s> {
-    let (detector, line) = verdict.failure.as_ref().map(|(cause, _)| cause.finding()).unwrap_or_default();
-    let is_crash = detector == Some("task-panicked") && line.is_some_and(|at| !is_test_code(at, sources));
-    if !verdict.is_proved()
-        && !is_crash
-        && let Some(cause) = &verdict.deciding
-        && let Some(at) = cause.limit.as_ref().or(cause.src.as_ref())
-    {
-        // A preemption anywhere in the window of a race has the same effect.
-        let function = if cause.kind == CauseKind::Order { function_at(at, sources) } else { None };
-        return Key::Choice(cause.kind.label(), function.unwrap_or_else(|| at.clone()));
+    let has_line = verdict.failure.as_ref().is_some_and(|(cause, _)| cause.finding().1.is_some());
+    match choice(verdict, sources) {
+        Some((file, name)) => Key::Choice(file, name),
+        None if has_line => Key::Finding(verdict.cause()),
+        None => Key::Test(test, verdict.cause()),
     }
-    if line.is_some() { Key::Finding(verdict.cause()) } else { Key::Test(test, verdict.cause()) }
+}
+
+/// Returns the file of the choice that decides a failed assertion, and a name for it that survives edits elsewhere.
+pub(super) fn choice(verdict: &Verdict, sources: Sources<'_>) -> Option<(String, String)> {
+    let (detector, line) = verdict.failure.as_ref()?.0.finding();
+    let is_crash = detector == Some("task-panicked") && line.is_some_and(|at| !is_test_code(at, sources));
+    let cause = verdict.deciding.as_ref().filter(|_| !verdict.is_proved() && !is_crash)?;
+    let (at, kind) = (cause.limit.as_ref().or(cause.src.as_ref())?, cause.kind.label());
+    let name = match code_at(at, sources) {
+        // A preemption anywhere in the window of a race has the same effect.
+        Some((function, _)) if cause.kind == CauseKind::Order => format!("{kind} in {function}"),
+        Some((function, text)) => format!("{kind} in {function}: {text}"),
+        None => format!("{kind} at {at}"),
+    };
+    Some((at.rsplit_once(':')?.0.into(), name))
 }

@@ -109,8 +109,7 @@ fn for_ci(summary: &Summary) -> Suite<'_> {
 
 fn failure(test: &Test, found: &Found) -> suite::Failure {
     let (verdict, headline) = (&found.run.verdict, text::headline(test, &found.run));
-    let (deciding, src) =
-        (verdict.deciding.as_ref(), verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1));
+    let deciding = verdict.deciding.as_ref();
     let lines = [
         Some(headline.clone()),
         Some(format!("{} ({}): {}", test.id, text::counts(test, found), verdict.cause())),
@@ -123,7 +122,7 @@ fn failure(test: &Test, found: &Found) -> suite::Failure {
         rule: format!("{}{kind}", test.result.name()),
         headline,
         details: Vec::from_iter(lines.iter().flatten().map(|it| Escaped(clip(it, 600)).to_string())).join("\n"),
-        places: deciding.and_then(|it| it.src.clone()).into_iter().chain(src.map(Into::into)).collect(),
+        places: found.changed_line.iter().cloned().chain(found.lines().map(Into::into)).collect(),
         fingerprint: cache::key((&test.id.package, found.saved.failure().map(|it| it.identity()))),
         counts: found.standing == Standing::New && test.result.is_failure(),
     }

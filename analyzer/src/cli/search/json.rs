@@ -22,7 +22,7 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
         "tests": Vec::from_iter(tests), "skipped": Vec::from_iter(skipped), "not_checked": summary.gaps,
         "errors": summary.errors,
         "causes": Vec::from_iter(causes::of(summary).iter().map(cause)),
-        "gone": Vec::from_iter(summary.gone.iter().map(|(file, _)| file)), "not_searched": summary.out_of_focus.iter().sum::<usize>(),
+        "gone": Vec::from_iter(summary.gone.iter().map(|(file, _)| file)), "not_searched": summary.unconcerned,
         "source_root": summary.source_root.as_ref().map(|root| root.to_string_lossy()),
         "text": String::from_utf8_lossy(&text),
     });

@@ -1,12 +1,13 @@
 //! Builds and searches one `go test` or `cargo test` command.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::summary::Summary;
-use super::{Args, Scenarios, known};
+use super::{Args, Scenarios, accepted, baseline};
 use crate::cli::versions::Versions;
 use crate::cli::{self, Exit, Failure, args, progress};
 use crate::engine::comparison::Comparison;
@@ -19,7 +20,7 @@ use crate::explore::tuning::suite as tuning;
 use crate::runner::go;
 use crate::runner::launcher::Launcher;
 use crate::runner::session::Options;
-use crate::runner::target::TestId;
+use crate::runner::target::{Target, TestId};
 
 /// The default of `peerscope test`, so that a replay needs no option for it.
 const STALL: Duration = Duration::from_secs(2);
@@ -41,9 +42,12 @@ pub(super) struct Part<'a> {
 impl Part<'_> {
     /// Returns `None` if the command has no tests. If a check outlasts the time, it exits through `report`.
     pub(super) fn search(&self, report: Option<Report<'_>>) -> Result<Option<Summary>, Failure> {
-        let against = |revision: &String| Versions::against(revision, "--changed-since", "leave out --changed-since");
-        let versions = self.args.changed_since.as_ref().map(against).transpose()?;
-        if versions.as_ref().is_some_and(|versions| versions.new.is_empty()) {
+        let options = [("--changed-since", &self.args.changed_since), ("--baseline", &self.args.baseline)];
+        let given = options.into_iter().find_map(|(option, revision)| Some((option, revision.as_ref()?)));
+        let versions =
+            given.map(|(option, revision)| Versions::against(revision, option, &format!("leave out {option}")));
+        let versions = versions.transpose()?;
+        if self.args.changed_since.is_some() && versions.as_ref().is_some_and(|versions| versions.new.is_empty()) {
             let gaps = vec!["any test, because no file has changed".into()];
             return Ok(Some(Summary { seed: self.seed, gaps, ..Summary::default() }));
         }
@@ -53,7 +57,7 @@ impl Part<'_> {
         let Some(mut summary) = summary? else { return Ok(None) };
         if let Some(versions) = &versions {
             let comparison = self.comparison()?;
-            known::match_old(&mut summary, (versions, &comparison), || self.build())?;
+            baseline::mark(&mut summary, (versions, &comparison), || self.build())?;
             let _ = fs::remove_dir_all(&comparison.directory);
         }
         self.save(summary).map(Some)
@@ -80,7 +84,9 @@ impl Part<'_> {
             return Ok(None);
         }
         let root = session.source_root().unwrap_or(Path::new("."));
-        let focus = versions.map(|versions| Focus::new(&versions.change(&versions.old, root)));
+        let gate = versions.filter(|_| args.changed_since.is_some());
+        let unconcerned = gate.map_or(0, |versions| remove_unconcerned(&mut tests, target, &versions.changed_files()));
+        let focus = gate.map(|versions| Focus::new(&versions.change(&versions.old, root)));
         focus.iter().for_each(|focus| tests.sort_by_key(|test| focus.of_name(test)));
         let rules = (args.pause.pause, &args.faults.faults, &session.options.repeated);
         let memory = if args.seed.is_none() { Memory::load(target, &tests, rules) } else { Memory::default() };
@@ -105,11 +111,12 @@ impl Part<'_> {
         let summarize = || {
             suite.remember();
             let mut summary = Summary::new(&suite, launcher, self.seed, args.values)?;
+            summary.unconcerned = unconcerned;
             summary.time_for_more /= self.workers() as u32;
             summary
                 .errors
                 .extend(broken.iter().map(|(package, message)| format!("{package} does not compile: {message}")));
-            known::match_accepted(&mut summary, &accepted, target);
+            accepted::mark(&mut summary, &accepted, target);
             Ok(summary)
         };
         let on_overdue = || {
@@ -146,7 +153,7 @@ impl Part<'_> {
             saved::save(summary.root(), &found.saved, progress::STDERR)?;
         }
         if self.args.accept {
-            known::accept(&mut summary)?;
+            accepted::accept_all(&mut summary)?;
         }
         Ok(summary)
     }
@@ -197,6 +204,13 @@ impl Part<'_> {
             None => Ok(launcher),
         }
     }
+}
+
+/// Removes the tests that depend on none of the `changed` files, and returns their number.
+fn remove_unconcerned(tests: &mut Vec<TestId>, target: &dyn Target, changed: &[PathBuf]) -> usize {
+    let mut binaries = BTreeSet::from_iter(tests.iter().filter_map(|test| test.binary));
+    binaries.retain(|binary| !target.may_use(*binary, changed));
+    tests.extract_if(.., |test| test.binary.is_some_and(|it| binaries.contains(&it))).count()
 }
 
 /// Neighbors in a suite tend to take equally long, so the shards take turns.

@@ -15,7 +15,6 @@ use crate::engine::campaign::Done;
 use crate::engine::judge::test::TestResult;
 use crate::engine::saved::ORIGIN;
 use crate::engine::suite::Suite;
-use crate::engine::suite::focus::Relation;
 use crate::engine::suite::test::Searched;
 use crate::explore::shares::Share;
 use crate::explore::tuning::suite::{CATCH_UP, FEW_RUNS};
@@ -36,8 +35,8 @@ pub(super) struct Summary {
     pub(super) time_for_more: Duration,
     /// The files of the accepted failures that the search has not seen, each with how it tried.
     pub(super) gone: Vec<(String, String)>,
-    /// In the search of a change: how many tests it does not concern, and of how many that is not known.
-    pub(super) out_of_focus: [usize; 2],
+    /// In the search of a change: how many tests it does not concern.
+    pub(super) unconcerned: usize,
     pub(super) seed: u64,
     pub(super) elapsed: Duration,
     pub(super) is_interrupted: bool,
@@ -81,6 +80,8 @@ pub(super) struct Found {
     /// The command that replays it from `failure.toml`.
     pub(super) replay_of_file: String,
     pub(super) standing: Standing,
+    /// In the search of a change: the changed line that is closest to it.
+    pub(super) changed_line: Option<String>,
 }
 
 /// Whether a failure fails the search.
@@ -91,6 +92,15 @@ pub(super) enum Standing {
     Old(String),
     /// This file accepts it.
     Accepted(String),
+}
+
+impl Found {
+    /// Returns the lines of its deciding choice, of its finding, and of the limit that it exceeded.
+    pub(super) fn lines(&self) -> impl Iterator<Item = &str> {
+        let Verdict { deciding, failure, .. } = &self.run.verdict;
+        let (choice, limit) = deciding.as_ref().map(|it| (it.src.as_deref(), it.limit.as_deref())).unwrap_or_default();
+        [choice, failure.as_ref().and_then(|(cause, _)| cause.finding().1), limit].into_iter().flatten()
+    }
 }
 
 impl Standing {
@@ -129,10 +139,6 @@ impl Summary {
         };
         let listed = Vec::from_iter(state.tests.iter().map(|test| test.is_listed(&state.tests)));
         for ((test, share), _) in state.tests.iter_mut().zip(&state.shares.tests).zip(listed).filter(|it| it.1) {
-            if test.is_out_of_focus() {
-                summary.out_of_focus[usize::from(test.relation == Relation::Unknown)] += 1;
-                continue;
-            }
             let verdict = test.verdict();
             if verdict.result == TestResult::Passed {
                 // It fails only without the other tests of its package.
@@ -159,6 +165,7 @@ impl Summary {
                     results,
                     saved,
                     standing: Standing::New,
+                    changed_line: None,
                 });
             }
             summary.time_for_more += time_for_more(test, share);
@@ -214,7 +221,7 @@ impl Summary {
         self.gaps.extend(next.gaps);
         self.errors.extend(next.errors);
         self.gone.extend(next.gone);
-        self.out_of_focus = [0, 1].map(|index| self.out_of_focus[index] + next.out_of_focus[index]);
+        self.unconcerned += next.unconcerned;
         self.time_for_more += next.time_for_more;
         self.elapsed += next.elapsed;
         self.seed = self.seed.max(next.seed);

@@ -240,9 +240,12 @@ impl Report<'_> {
             "gone",
             self.summary.gone.iter().map(|(file, why)| format!("{}: {}; {advice}", Escaped(file), Escaped(why))),
         )?;
-        let reasons = ["that the change does not concern", "whose first run takes too long to see whether it does"];
-        let counts = self.summary.out_of_focus.into_iter().zip(reasons).filter(|(count, _)| *count > 0);
-        list(out, "not searched", counts.map(|(count, why)| format!("{} {why}", plural(count as u64, "test"))))
+        let unconcerned = Some(self.summary.unconcerned as u64).filter(|count| *count > 0).into_iter();
+        list(
+            out,
+            "not searched",
+            unconcerned.map(|count| format!("{} that the change does not concern", plural(count, "test"))),
+        )
     }
 }
 

@@ -1,4 +1,4 @@
-//! Decides which tests a change concerns, for a search that is limited to those.
+//! Gives more time to the tests that are closer to a change.
 
 use std::collections::BTreeSet;
 
@@ -14,11 +14,10 @@ pub(crate) enum Relation {
     Edited,
     /// It runs a function that has changed, or there is no change to compare with.
     RunsFunction,
-    /// It runs a file that has changed. A trace has no line of a constant, or of a function that only computes.
-    RunsFile,
+    /// It is only built from changed code. A trace has no line of a constant, or of a function that only computes.
+    Distant,
     /// Its first run has not finished.
     Unknown,
-    Unrelated,
 }
 
 impl Relation {
@@ -26,7 +25,7 @@ impl Relation {
         match self {
             Relation::Edited => tuning::EDITED_WEIGHT,
             Relation::RunsFunction => 1.0,
-            _ => tuning::CHANGED_FILE_WEIGHT,
+            _ => tuning::DISTANT_WEIGHT,
         }
     }
 }
@@ -36,16 +35,11 @@ pub(crate) struct Focus {
     /// The names of the functions, and their lines as "file:line".
     functions: BTreeSet<String>,
     lines: BTreeSet<String>,
-    files: BTreeSet<String>,
-    /// Whether something has changed that no trace shows, such as the version of a dependency.
-    has_other_files: bool,
 }
 
 impl Focus {
     pub(crate) fn new(change: &Change) -> Focus {
-        let lines = change.touched_lines();
-        let files = lines.iter().filter_map(|line| Some(line.rsplit_once(':')?.0.to_owned())).collect();
-        Focus { functions: change.touched_functions(), lines, files, has_other_files: change.has_other_program_files }
+        Focus { functions: change.touched_functions(), lines: change.touched_lines() }
     }
 
     /// What is known before a test has run.
@@ -58,13 +52,8 @@ impl Focus {
 
     /// What the first run of a test shows.
     pub(super) fn of_run(&self, traces: &[Trace]) -> Relation {
-        let reached = BTreeSet::from_iter(traces.iter().flat_map(Trace::events).filter_map(|event| event.src()));
-        let is_changed = |line: &&str| line.rsplit_once(':').is_some_and(|(file, _)| self.files.contains(file));
-        match reached.iter().any(|line| self.lines.contains(*line)) {
-            true => Relation::RunsFunction,
-            false if self.has_other_files || reached.iter().any(is_changed) => Relation::RunsFile,
-            false => Relation::Unrelated,
-        }
+        let mut reached = traces.iter().flat_map(Trace::events).filter_map(|event| event.src());
+        if reached.any(|line| self.lines.contains(line)) { Relation::RunsFunction } else { Relation::Distant }
     }
 }
 
@@ -81,7 +70,7 @@ mod tests {
         let of_name = |name: &str| focus.of_name(&TestId { name: Some(name.into()), ..TestId::default() });
         assert_eq!(["TestA/x", "TestB"].map(of_name), [Relation::Edited, Relation::Unknown]);
         let of_run = |src| focus.of_run(&[trace_of(&[&format!(r#""kind":"log","task":1,"src":"{src}""#)])]);
-        let expected = [Relation::RunsFunction, Relation::RunsFile, Relation::Unrelated];
+        let expected = [Relation::RunsFunction, Relation::Distant, Relation::Distant];
         assert_eq!(["a_test.go:2", "a_test.go:5", "b.go:2"].map(of_run), expected);
     }
 }

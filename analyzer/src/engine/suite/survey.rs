@@ -33,9 +33,7 @@ impl Suite<'_> {
             let is_new = test.runs() == 0 && !test.is_surveyed && test.real_time.is_none();
             test.id.binary == binary && test.role == Role::Test && !test.is_subtest() && is_new
         };
-        let is_wanted = self.options.most_runs == u64::MAX
-            && self.options.focus.is_none()
-            && self.target.meeting() != Meeting::Never;
+        let is_wanted = self.options.most_runs == u64::MAX && self.target.meeting() != Meeting::Never;
         if !is_wanted || surveys.is_running || surveys.lost >= tuning::LOST_SURVEYS || !is_due(&state.tests[index]) {
             return None;
         }

@@ -94,8 +94,6 @@ pub(crate) struct Searched {
     /// Why it cannot be searched, if so.
     pub(crate) obstacle: Option<String>,
     pub(crate) relation: Relation,
-    /// Whether the search of a change has given up on finding out that relation.
-    pub(super) is_too_long_for_change: bool,
     /// Whether another seed can change anything.
     pub(crate) has_choices: bool,
     /// Whether other entries stand for it, such as its subtests.
@@ -130,7 +128,7 @@ impl Searched {
             real_time: None,
             obstacle: None,
             relation: Relation::RunsFunction,
-            is_too_long_for_change: false,
+
             has_choices: true,
             is_replaced: false,
             role: Role::Test,
@@ -173,11 +171,6 @@ impl Searched {
         Searched { relation, ..self }
     }
 
-    /// Whether the search of a change has no reason to look at it.
-    pub(crate) fn is_out_of_focus(&self) -> bool {
-        self.relation >= Relation::Unknown && self.failures.is_empty()
-    }
-
     pub(crate) fn result(&self) -> TestResult {
         self.verdict().result
     }
@@ -198,7 +191,6 @@ impl Searched {
         self.is_replaced
             || self.result() == TestResult::Skipped
             || self.verdict().blame == Some(Blame::Isolation)
-            || self.is_out_of_focus() && (self.runs() > 0 || self.is_too_long_for_change)
             || self.obstacle.is_some()
             || self.steps.is_empty() && (!self.has_choices || always_fails || self.runs() >= most_runs)
     }
@@ -254,7 +246,7 @@ impl Searched {
         let left_out = outcome.left_out.iter().flat_map(|tests| &tests.tests);
         match &self.id.name {
             _ if step != Step::First || self.has_listed || self.is_subtest() => Vec::new(),
-            _ if self.relation == Relation::Unrelated => Vec::new(),
+
             None => outcome.tests.iter().map(|test| &test.name).chain(left_out).cloned().collect(),
             Some(name) if is_sequential(outcome, name) => Vec::new(),
             Some(_) if choices(outcome).is_some_and(|choices| !choices.contains("order")) => Vec::new(),

@@ -110,13 +110,29 @@ fn parse_step(mut keys: Keys<'_>) -> Result<Injection, Problem> {
 fn parse_failure(mut keys: Keys<'_>) -> Result<Failure, Problem> {
     let (at, anchor) = parse_line(&mut keys)?;
     let (test, detector, title) = (keys.text("test")?, keys.text("detector")?, keys.text("title")?);
-    let others = keys.take("others", "an array of test names", |value| {
+    let (others, rows) = (parse_tests(&mut keys, "others")?, parse_tests(&mut keys, "rows")?);
+    let shuffle = keys.number("shuffle", 0..=*POSITIVE.end())?;
+    let (cause, decided_by) = (keys.text("cause")?, keys.text("decided_by")?);
+    keys.finish()?;
+    Ok(Failure {
+        test,
+        detector,
+        at,
+        anchor,
+        title: keys.require("title", title)?,
+        others,
+        shuffle,
+        cause,
+        rows,
+        decided_by,
+    })
+}
+
+fn parse_tests(keys: &mut Keys<'_>, key: &'static str) -> Result<Vec<String>, Problem> {
+    let names = keys.take(key, "an array of test names", |value| {
         value.as_array()?.iter().map(|name| name.get_ref().as_str().map(str::to_owned)).collect()
     })?;
-    let (others, shuffle) = (others.unwrap_or_default(), keys.number("shuffle", 0..=*POSITIVE.end())?);
-    let cause = keys.text("cause")?;
-    keys.finish()?;
-    Ok(Failure { test, detector, at, anchor, title: keys.require("title", title)?, others, shuffle, cause })
+    Ok(names.unwrap_or_default())
 }
 
 /// The keys that name a source line.

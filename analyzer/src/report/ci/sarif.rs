@@ -49,7 +49,12 @@ pub(super) fn write_run(out: &mut dyn Write, lists: [Vec<Value>; 3], properties:
 
 fn rule(name: &str) -> Value {
     let Some(detector) = registry::find(name) else {
-        return json!({"id": name, "shortDescription": message(&format!("custom invariant {name}"))});
+        return json!({
+            "id": name,
+            "shortDescription": message(&format!("custom invariant {name}")),
+            "fullDescription": message("The run has broken an invariant that this project defines."),
+            "help": message("See the invariant's definition, and the events that the result lists."),
+        });
     };
     let explain = &detector.explain;
     json!({

@@ -88,6 +88,20 @@ impl Case {
     }
 }
 
+/// Describes a value of [`Failure::rule`] for SARIF.
+fn rule(id: &str) -> serde_json::Value {
+    let description = match id.split_once('/') {
+        Some((_, kind)) => format!("The test fails in some runs. The kind of choice that decides it: {kind}."),
+        None => "The test has failed in a search, which found no single choice that decides it.".into(),
+    };
+    let help = "Repeat the failure with the file in the Markdown report: `peerscope test --schedule FILE -- CMD`. \
+        After a fix, run `peerscope confirm` with the same arguments.";
+    json!({
+        "id": id, "shortDescription": sarif::message(id), "fullDescription": sarif::message(&description),
+        "help": sarif::message(help),
+    })
+}
+
 impl Suite<'_> {
     pub(crate) fn write_junit(&self, out: &mut dyn Write) -> io::Result<()> {
         let count = |cases: &[&Case], element| {
@@ -128,7 +142,7 @@ impl Suite<'_> {
 
     pub(crate) fn write_sarif(&self, out: &mut dyn Write) -> io::Result<()> {
         let rules = BTreeSet::from_iter(self.located().map(|(failure, _)| &failure.rule));
-        let rules = rules.into_iter().map(|id| json!({"id": id, "shortDescription": sarif::message(id)}));
+        let rules = rules.into_iter().map(|id| rule(id));
         let results = self.located().map(|(failure, place)| {
             // GitHub requires a location for every result.
             let location = sarif::location(place.unwrap_or((".".into(), 1)));

@@ -14,6 +14,7 @@ use super::toolchain::{self, TARGET, Toolchain};
 use super::workspace::Workspace;
 use super::{command, nextest, unused};
 use crate::report::verdicts::Verdict;
+use crate::runner::build_graph::BuildGraph;
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::transcript::Transcript;
 use crate::runner::{Error, Observer, cache, private};
@@ -74,6 +75,7 @@ pub(crate) struct Suite {
     pub(crate) doc_tests: DocTests,
     /// The compiler's messages, if the build failed.
     pub(crate) build_failure: Option<String>,
+    graph: BuildGraph,
 }
 
 impl Suite {
@@ -96,6 +98,7 @@ impl Suite {
             Ok(workspace) => workspace,
             Err(messages) => return Ok(Suite { build_failure: Some(messages), ..Suite::default() }),
         };
+        let graph = workspace.build_graph();
         let mut unused = unused::packages(&workspace, &command);
         let target = own_directory.last().map_or(workspace.target_directory, PathBuf::from);
         // Cargo would take the builds of two versions of one package in one directory for each other.
@@ -120,7 +123,7 @@ impl Suite {
                 .note("nextest has no results for its JUnit file; `peerscope search --report junit=FILE` writes one");
         }
         let doc_tests = DocTests::read(calls.path());
-        let mut suite = Suite { root: workspace.root, doc_tests, ..Suite::default() };
+        let mut suite = Suite { root: workspace.root, doc_tests, graph, ..Suite::default() };
         if !status.success() && suite.doc_tests.failed.is_empty() {
             return Ok(Suite { build_failure: Some(Tail::read(calls.path()).0), ..suite });
         }
@@ -219,6 +222,24 @@ impl Suite {
     /// The name of the Cargo target that `unit` belongs to.
     pub(crate) fn package(&self, unit: &Unit) -> String {
         crate_name(&self.binaries[unit.binary].path)
+    }
+
+    /// The same, after the directory of its package if another binary has that name too.
+    pub(crate) fn unique_package(&self, unit: &Unit) -> String {
+        let (name, directory) = (self.package(unit), &self.binaries[unit.binary].directory);
+        let has_name = |other: &&Binary| crate_name(&other.path) == name;
+        let is_shared = self.binaries.iter().filter(has_name).any(|other| other.directory != *directory);
+        let prefix = directory.strip_prefix(&self.root).ok().filter(|_| is_shared).unwrap_or(Path::new(""));
+        // A library and a program of one package can have the same name.
+        match self.binaries[..unit.binary].iter().filter(has_name).filter(|it| it.directory == *directory).count() {
+            0 => prefix.join(&name).display().to_string(),
+            earlier => format!("{} ({})", prefix.join(&name).display(), earlier + 1),
+        }
+    }
+
+    /// Whether the binary at this index may depend on one of these files.
+    pub(crate) fn may_use(&self, binary: usize, files: &[PathBuf]) -> bool {
+        self.graph.may_use(&self.binaries[binary].directory, files)
     }
 
     /// What reports call `unit`.

@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 use serde::Deserialize;
 
 use super::command;
+use crate::runner::build_graph::{BuildGraph, Dependencies};
 
 /// A part of `cargo metadata`.
 #[derive(Deserialize)]
@@ -22,6 +23,8 @@ pub(super) struct Workspace {
 #[derive(Deserialize)]
 pub(super) struct Package {
     pub(super) name: String,
+    #[serde(default)]
+    manifest_path: PathBuf,
     pub(super) dependencies: Vec<Dependency>,
     pub(super) targets: Vec<Target>,
 }
@@ -30,6 +33,7 @@ pub(super) struct Package {
 pub(super) struct Dependency {
     pub(super) name: String,
     pub(super) rename: Option<String>,
+    path: Option<PathBuf>,
     /// "dev" or "build"; `None` for an ordinary one.
     pub(super) kind: Option<String>,
 }
@@ -51,6 +55,24 @@ impl Target {
 }
 
 impl Workspace {
+    pub(super) fn build_graph(&self) -> BuildGraph {
+        let directory = |package: &Package| package.manifest_path.with_file_name("");
+        let node = |package: &Package| {
+            // `[patch]` can put a member in the place of a dependency that has no path.
+            let member = |name: &str| self.packages.iter().find(|it| it.name == name).map(directory);
+            let [of_program, of_tests] = [false, true].map(|for_tests| {
+                let wanted = package.dependencies.iter().filter(|it| (it.kind.as_deref() == Some("dev")) == for_tests);
+                wanted.filter_map(|it| it.path.clone().or_else(|| member(&it.name))).collect()
+            });
+            (directory(package), Dependencies { of_program, of_tests })
+        };
+        let mut graph = BuildGraph(self.packages.iter().map(node).collect());
+        for outside in self.packages.iter().flat_map(|it| &it.dependencies).filter_map(|it| it.path.clone()) {
+            graph.0.entry(outside).or_default();
+        }
+        graph
+    }
+
     /// The workspace of `command`, or Cargo's messages.
     pub(super) fn of(command: &[OsString]) -> io::Result<Result<Workspace, String>> {
         let mut cargo = Command::new(&command[0]);

@@ -3,11 +3,13 @@
 use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use regex::Regex;
 use serde::Deserialize;
 
 use super::flags;
+use crate::runner::build_graph::{BuildGraph, Dependencies};
 
 #[derive(Deserialize)]
 pub(crate) struct Package {
@@ -23,12 +25,16 @@ pub(crate) struct Package {
     /// Whether it has a Raft that our scenarios can drive.
     #[serde(default)]
     pub(crate) scenarios: bool,
+    /// The directories of the project's packages that it imports, and that its tests import.
+    imports: Option<Vec<PathBuf>>,
+    test_imports: Option<Vec<PathBuf>>,
 }
 
 pub(crate) struct Packages {
     all: Vec<Package>,
     /// `None` if the command does not show which tests it runs.
     filter: Option<Filter>,
+    graph: OnceLock<BuildGraph>,
 }
 
 impl Packages {
@@ -40,7 +46,7 @@ impl Packages {
         }
         let bytes = fs::read(overlay.join("manifest.json")).unwrap_or_default();
         let all = serde_json::from_slice::<Manifest>(&bytes).map(|manifest| manifest.packages).unwrap_or_default();
-        Packages { all, filter: arguments.and_then(Filter::parse) }
+        Packages { all, graph: OnceLock::new(), filter: arguments.and_then(Filter::parse) }
     }
 
     /// Finds a package by the name that `go test` prints, which is `_` and its directory outside of a module.
@@ -48,6 +54,18 @@ impl Packages {
         self.all
             .iter()
             .find(|package| package.path == name || name.strip_prefix('_').map(Path::new) == Some(&package.dir))
+    }
+
+    /// Whether the tests of the package with this name may depend on one of these files, whose paths are canonical.
+    pub(crate) fn may_use(&self, name: &str, files: &[PathBuf]) -> bool {
+        let canonical = |path: &PathBuf| path.canonicalize().unwrap_or_else(|_| path.clone());
+        let node = |package: &Package| {
+            let [of_program, of_tests] =
+                [&package.imports, &package.test_imports].map(|it| it.iter().flatten().map(canonical).collect());
+            (canonical(&package.dir), Dependencies { of_program, of_tests })
+        };
+        let graph = self.graph.get_or_init(|| BuildGraph(self.all.iter().map(node).collect()));
+        self.find(name).is_none_or(|package| graph.may_use(&canonical(&package.dir), files))
     }
 
     /// The import path of the package in `directory`.

@@ -29,3 +29,18 @@ pub(crate) fn take(place: &Place, wanted: Subtests) -> Vec<String> {
     let _ = fs::remove_file(file(place));
     text.lines().map(str::to_owned).collect()
 }
+
+/// Returns the innermost subtests that the output in `folder` shows as failed.
+pub(crate) fn failed(folder: &std::path::Path) -> Vec<String> {
+    let name = |line: &str| Some(line.trim_start().strip_prefix("--- FAIL: ")?.split(' ').next()?.to_owned());
+    let mut names = Vec::from_iter(crate::runner::captured::lines(folder).filter_map(|line| name(&line.text)));
+    // Go prints a test before its subtests.
+    names.reverse();
+    names.dedup_by(|outer, inner| contains(outer, inner));
+    names.into_iter().rev().filter(|name| name.contains('/')).collect()
+}
+
+/// Whether `inner` is the test `outer`, or one of its subtests.
+pub(crate) fn contains(outer: &str, inner: &str) -> bool {
+    inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}

@@ -169,6 +169,11 @@ impl Target for CommandTarget {
         }
     }
 
+    fn may_use(&self, binary: usize, files: &[std::path::PathBuf]) -> bool {
+        let packages = self.session.checker.packages.as_ref();
+        packages.is_none_or(|packages| packages.may_use(&self.build.binaries[binary].package, files))
+    }
+
     fn build_key(&self, binary: usize) -> Option<String> {
         self.build.binaries.get(binary)?.key()
     }

@@ -80,7 +80,7 @@ impl Target for RustTarget {
     fn tests(&self) -> Result<Vec<TestId>, Error> {
         let id = |unit: &Unit| TestId {
             binary: Some(unit.binary),
-            package: self.suite.package(unit),
+            package: self.suite.unique_package(unit),
             name: unit.test.clone(),
         };
         Ok(self.suite.units.iter().filter(|unit| !unit.is_ignored).map(id).collect())
@@ -133,6 +133,10 @@ impl Target for RustTarget {
 
     fn sharing(&self) -> Sharing {
         Sharing::Never
+    }
+
+    fn may_use(&self, binary: usize, files: &[std::path::PathBuf]) -> bool {
+        self.suite.may_use(binary, files)
     }
 
     fn build_key(&self, binary: usize) -> Option<String> {
