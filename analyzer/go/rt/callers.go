@@ -159,3 +159,15 @@ func innermostTestLine() string {
 	}
 	return ""
 }
+
+// nearestLineOutside returns the innermost line of the user's on the stack that is not src, or "".
+func nearestLineOutside(src string) string {
+	for frame, depth := framePointer(), 0; frame != nil && depth < maxCallDepth; frame, depth = frame.caller, depth+1 {
+		for _, f := range framesAt(frame.returnTo) {
+			if f.origin >= fromProgram && f.src != src {
+				return f.src
+			}
+		}
+	}
+	return ""
+}

@@ -19,7 +19,8 @@ func operationOn(object unsafe.Pointer, call string) operation {
 
 // preemption is a task that is held back, and has not been overtaken yet.
 type preemption struct {
-	site *Site
+	site   *Site
+	caller string
 	operation
 }
 
@@ -28,8 +29,9 @@ var openPreemptions []*preemption
 
 // preemptAndWatch is preempt, but has the first other use of the operation's object recorded.
 func (s *Site) preemptAndWatch(rank uint64, op operation) {
-	p := &preemption{s, op}
-	if op.object != 0 {
+	p := &preemption{s, nearestLineOutside(s.Src), op}
+	// An unlock has already happened, so nothing can overtake it.
+	if op.object != 0 && op.call != "Unlock" && op.call != "RUnlock" {
 		openPreemptions = push(openPreemptions, p)
 	}
 	preempt(rank)
@@ -45,8 +47,13 @@ func (s *Site) perform(op operation) {
 			continue
 		}
 		openPreemptions = removeAt(openPreemptions, i)
-		currentVisitor().note(s, "log", "level", "trace", "topic", "overtake", "call", op.call, "caller", s.testCaller(),
-			"preempted", p.site.Src, "preempted_call", p.call)
+		caller, otherCaller := s.testCaller(), ""
+		if s.Src == p.site.Src {
+			// The line of a shared helper says nothing about either side.
+			caller, otherCaller = optional(nearestLineOutside(s.Src)), p.caller
+		}
+		currentVisitor().note(s, "log", "level", "trace", "topic", "overtake", "call", op.call, "caller", caller,
+			"preempted", p.site.Src, "preempted_call", p.call, "preempted_caller", optional(otherCaller))
 	}
 }
 

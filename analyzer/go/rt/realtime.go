@@ -19,10 +19,11 @@ func simulatedTest() uint8           { return 0 }
 func setPhase(uint64, uint64)        {}
 func Refuse(string)                  {}
 
-func joinDaemon(*daemon)        {}
-func innermostTestLine() string { return "" }
-func nameRecorder()             {}
-func recordChoices()            {}
+func joinDaemon(*daemon)               {}
+func innermostTestLine() string        { return "" }
+func nearestLineOutside(string) string { return "" }
+func nameRecorder()                    {}
+func recordChoices()                   {}
 
 func socketWakers() int           { return 0 }
 func (*G) receivedFrom(reference) {}

@@ -79,7 +79,7 @@ func (s *scenario) await(limit time.Duration, isDone func() bool) bool {
 // hasLeader also records a new one.
 func (s *scenario) hasLeader() bool {
 	leader, term := s.leader()
-	if leader != nil && term > s.term {
+	if leader != nil && (term > s.term || term == s.term && leader.id != s.latest) {
 		s.latest, s.term = leader.id, term
 		TesterPhase(fmt.Sprintf("peer %d leads term %d", leader.id, term))
 	}
@@ -276,7 +276,10 @@ func (s *scenario) recover() {
 		if s.hasFailed || s.submitted == 0 {
 			return
 		}
-		index, isLeader := s.submit(s.members[s.latest])
+		index, isLeader := 0, false
+		if leader, _ := s.leader(); leader != nil {
+			index, isLeader = s.submit(leader)
+		}
 		if s.await(patience, (&goal{s, index, isLeader}).isReached) {
 			return
 		}

@@ -51,11 +51,6 @@ const EDITS: &[Edit] = &[
         &["unsafe fn wake_by_val(ptr: *const ()) {", "unsafe fn wake_by_ref(ptr: *const ()) {"],
         "$0 crate::peerscope::wake(ptr);",
     ),
-    edit(
-        &["runtime/park.rs"],
-        &["unsafe fn wake(raw: *const ()) {", "unsafe fn wake_by_ref(raw: *const ()) {"],
-        "$0 crate::peerscope::wake(raw);",
-    ),
     edit(&["runtime/scheduler/defer.rs"], &["fn defer(&self, waker: &Waker) {"], "$0 crate::peerscope::defer(waker);"),
     // Tokio calls this at the start of each operation, and can cope with `Pending` there.
     edit(
@@ -96,8 +91,14 @@ const EDITS: &[Edit] = &[
     ),
 ];
 
-/// These apply only to older versions.
+/// These apply only to some versions.
 const OPTIONAL: &[Edit] = &[
+    // From 1.46 to 1.48, this waker is that of `util/wake.rs`.
+    edit(
+        &["runtime/park.rs"],
+        &["unsafe fn wake(raw: *const ()) {", "unsafe fn wake_by_ref(raw: *const ()) {"],
+        "$0 crate::peerscope::wake(raw);",
+    ),
     edit(
         SEMAPHORE,
         &["AcquireError>> {\n        #[cfg(all(tokio_unstable"],

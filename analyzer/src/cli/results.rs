@@ -121,9 +121,9 @@ impl Results {
             _ if self.has_failure => None,
             _ if self.outcome.is_untraced() => Some("no test was recorded, so nothing was checked"),
             End::Status(0) if !self.outcome.unrecorded.is_empty() => Some("the check is incomplete"),
-            End::Status(0) if self.lines.iter().any(|line| line.is_undecided) => {
-                Some("a test that fails only in simulation may have a rare bug, or depend on a real machine")
-            }
+            End::Status(0) if self.lines.iter().any(|line| line.is_undecided) => Some(
+                "a test that fails only in simulation may have a rare bug; if it needs a real machine, run `peerscope search --accept` once",
+            ),
             End::Status(0) if !self.outcome.left_out.is_empty() => Some("no errors found, but not all tests ran"),
             _ => None,
         }

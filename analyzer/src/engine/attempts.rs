@@ -189,21 +189,17 @@ impl Attempts<'_> {
         if best.fired.len() > best.steps().len() {
             self.adopt(best, &setup, &best.steps())?;
         }
-        // Removing the last steps leaves the run as it was up to there.
-        let (steps, others): (Vec<_>, Vec<_>) = best.by_line().into_iter().partition(Injection::is_step);
-        let mut lengths = 0..steps.len();
-        while !lengths.is_empty() {
-            let middle = lengths.start.midpoint(lengths.end);
-            match self.adopt(best, &setup, &[&steps[..middle], &others].concat())? {
-                Some(true) => lengths.end = middle,
-                _ => lengths.start = middle + 1,
-            }
-        }
-        // Removing any other step shifts all later timeouts, so a shorter list may fail only with another seed.
-        for round in 1..=SCENARIO_ROUNDS {
-            self.adopt(best, &setup, &best.steps())?;
+        let (leading, all) = (best.steps_before_failure(), best.steps());
+        let mut fails = |setup: &Setup, steps: &[Injection]| {
             let others = Vec::from_iter(best.by_line().into_iter().filter(|it| !it.is_step()));
-            minimize(best.steps(), |steps| self.adopt(best, &setup, &[steps, &others].concat()))?;
+            let is_adopted = self.adopt(best, setup, &[steps, &others].concat())? == Some(true);
+            Ok::<_, Error>(is_adopted.then(|| best.steps()))
+        };
+        // Removing the last steps leaves the run as it was up to there.
+        let mut steps = fails(&setup, &leading)?.unwrap_or(all);
+        // Removing any other step changes the later random timeouts, so a shorter list may fail only with another seed.
+        for round in 1..=SCENARIO_ROUNDS {
+            steps = crate::explore::scenario::shrink::shrink(steps, |steps| fails(&setup, steps))?;
             setup.seed = setup.seed.wrapping_add(round * 1_000_003);
         }
         if best.fired.len() > best.steps().len() { self.minimize(best) } else { Ok(()) }

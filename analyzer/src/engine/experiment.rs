@@ -94,8 +94,8 @@ impl Attempts<'_> {
         let mut has_failed = false;
         for at in starts.into_iter().take(MAX_DECIDING) {
             self.replace(best, (&setup, &order::start_last(at)), |trial, best| {
-                if let ([held], [trace]) = (&trial.fired[..], &trial.outcome.traces[..]) {
-                    has_failed |= fails_alike(trial, best) && explain::fails_during(trace, held);
+                if let ([held, ..], [trace]) = (&trial.fired[..], &trial.outcome.traces[..]) {
+                    has_failed |= trial.cause() == best.cause() && explain::fails_during(trace, held);
                 }
                 false
             })?;

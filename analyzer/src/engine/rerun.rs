@@ -11,10 +11,12 @@ use super::history::{History, Opinion, Purpose, Shown};
 use super::judge::inquiry::{self, Situation};
 use super::judge::run::shown_by;
 use super::judge::test::{Blame, verdict};
+use super::saved;
 use crate::explore::tuning::inquiry as tuning;
 use crate::parallel::lock;
 use crate::report::escape::clip;
 use crate::runner::Error;
+use crate::runner::go::subtests;
 use crate::runner::outcome::{Outcome, Test};
 use crate::runner::place::Place;
 use crate::runner::supervisor::End;
@@ -92,7 +94,14 @@ impl Failure<'_> {
                 Adaptation::Together
             }
             Blame::Simulator => {
-                lock(&session.undecided).insert(name.clone());
+                let accepted = saved::aims(&saved::accepted(session)?, session);
+                let (detector, src) = cause.finding();
+                if !accepted
+                    .iter()
+                    .any(|aim| aim.test().is_some_and(|it| subtests::contains(name, it)) && aim.is_same(detector, src))
+                {
+                    lock(&session.undecided).insert(name.clone());
+                }
                 Adaptation::RealTime(format!("{} ({failure})", blame.reason()))
             }
             Blame::Recorder | Blame::Slowdown => {
@@ -124,6 +133,10 @@ impl Failure<'_> {
         loop {
             let opinion = match inquiry::pending(&history, situation)[..] {
                 [] | [Opinion::Calm] => return Ok(verdict(&history).blame),
+                // One failure of the user's own command saves all further runs.
+                [Opinion::Calm, Opinion::Plain, ..] if history.has_failed(Purpose::Opinion(Opinion::Calm)) => {
+                    Opinion::Plain
+                }
                 [first, ..] => first,
             };
             let shown = self.ask(opinion, &history, test, tuning::real_time_limit(duration))?;
@@ -149,6 +162,7 @@ impl Failure<'_> {
             return Ok(self.group.as_ref().map(|group| opinion.shown(group, name, checks)));
         }
         let each = if opinion.is_in_real_time() { limit } else { tuning::LONGEST_RUN };
+        let each = self.target.session().options.time_limit.map_or(each, |limit| limit.min(each));
         let allowance = Some(Allowance { each, until: Duration::MAX });
         let outcome = self.execute(&Run { test: name, allowance, is_together: false, ..quiet })?;
         Ok(outcome.map(|outcome| opinion.shown(&outcome, name, checks)))

@@ -98,11 +98,24 @@ impl Trial {
 
     /// Returns what has led to its failure, if it is a scenario.
     pub(super) fn story(&self) -> Option<Story> {
-        let (trace, report) = self.traces().next().filter(|_| self.is_scenario())?;
+        self.time_of_failure().filter(|_| self.is_scenario()).map(|(trace, ns)| Story::of(trace, ns))
+    }
+
+    pub(super) fn steps_before_failure(&self) -> Vec<Injection> {
+        let end = self.time_of_failure();
+        let steps = self.fired.iter().filter(|it| it.exact.is_step());
+        steps
+            .filter(|it| end.is_none_or(|(trace, ns)| trace.event(it.event).ts() <= ns))
+            .map(|it| it.exact.clone())
+            .collect()
+    }
+
+    fn time_of_failure(&self) -> Option<(&Trace, u64)> {
+        let (trace, report) = self.traces().next()?;
         let cause = self.cause()?.finding();
-        let finding = report.findings.iter().find(|it| (Some(it.detector), it.src()) == cause);
-        let end = finding.and_then(|it| it.witnesses.iter().map(|witness| witness.ts).max());
-        Some(Story::of(trace, end.unwrap_or(u64::MAX)))
+        let findings = report.findings.iter().filter(|it| (Some(it.detector), it.src()) == cause);
+        let end = findings.filter_map(|it| it.witnesses.iter().map(|witness| witness.ts).max()).next();
+        Some((trace, end.unwrap_or(u64::MAX)))
     }
 
     pub(super) fn cause(&self) -> Option<&Cause> {

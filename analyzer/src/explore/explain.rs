@@ -106,7 +106,10 @@ impl<'t> Deciding<'t> {
         let (limit, remedy) = match self.limit {
             Some(Doubt::Slept(line)) if line != at => (
                 format!("; {} {} at {line}", self.owner(line), self.sleep(line)),
-                "Wait for the event itself, or poll for it with a generous deadline, instead of sleeping.",
+                match self.trace.events_of(&[Kind::Sleep]).any(|it| it.src() == Some(line)) {
+                    true => "Wait for the event itself, or poll for it with a generous deadline, instead of sleeping.",
+                    false => "Handle the case that this timer expires first, or make it much longer.",
+                },
             ),
             Some(Doubt::Timeout(line)) => (
                 format!("; a timeout of {} then expires at {line}", self.owner(line)),
@@ -156,9 +159,11 @@ impl<'t> Deciding<'t> {
         let early = early.filter(|it| !(reads(it.field("call")) && reads(it.field("preempted_call"))));
         let in_test = |event: Event<'_>| event.src().is_some_and(|src| is_test_code(src, self.sources));
         let swapped = |early: Event<'_>| {
-            let second = acts(late, early.field("preempted_call"));
-            let second = if task(early) == task(late) { second.replacen("the", "another", 1) } else { second };
-            format!("{} before {second}", acts(early, early.field("call")))
+            let other = if task(early) == task(late) { format!("another {}", noun(late)) } else { task(late) };
+            let first = acts(early, early.field("call"), early.field("caller"));
+            let second =
+                acts(late, early.field("preempted_call"), early.field("preempted_caller").or(late.field("caller")));
+            format!("{} {first} before {other} {second}", task(early))
         };
         let assertion = self.assertion_without(late);
         let is_held = |assertion: Event<'_>| self.trace.next_in_line(late.id()).is_none_or(|it| it > assertion.id());
@@ -286,11 +291,11 @@ fn overtaken_by_one(preemption: Event<'_>) -> Option<String> {
     is_alone.then(|| format!("{early} gets to {reached} while {late} is still at {held}{}", arrival(preemption)))
 }
 
-/// "the test runs `Load` at door.go:21 (from door_test.go:10)"
-fn acts(event: Event<'_>, call: Option<&str>) -> String {
+/// "runs `Load` at door.go:21 (from door_test.go:10)"
+fn acts(event: Event<'_>, call: Option<&str>, caller: Option<&str>) -> String {
     let what = call.map_or("runs".into(), |call| format!("runs `{call}`"));
-    let caller = event.field::<&str>("caller").map_or(String::new(), |caller| format!(" (from {caller})"));
-    format!("{} {what} at {}{caller}", task(event), event.src().unwrap_or_default())
+    let caller = caller.map_or(String::new(), |caller| format!(" (from {caller})"));
+    format!("{what} at {}{caller}", event.src().unwrap_or_default())
 }
 
 fn task(event: Event<'_>) -> String {

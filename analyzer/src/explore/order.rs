@@ -157,7 +157,10 @@ fn overtaking(preemption: Event<'_>, rule: &Rule) -> Option<String> {
     let is_recorded = own().next().is_some_and(|next| operation(next).is_some());
     // In the Rust simulator, so may any call on a channel, such as `subscribe`.
     let may_be_unrecorded = rule.point == Point::Sync || preemption.field::<&str>("call").is_some();
-    let is_own_operation = !may_be_unrecorded || own().next().is_some_and(|next| next.src() == preemption.src());
+    let previous = trace.event(EventId(preemption.id().0.saturating_sub(1)));
+    let follows_unlock = previous.kind() == Some(Kind::LockRelease) && previous.src() == preemption.src();
+    let is_own_operation =
+        !may_be_unrecorded || follows_unlock || own().next().is_some_and(|next| next.src() == preemption.src());
     own().filter(|_| is_recorded && is_own_operation).find_map(conflict)
 }
 

@@ -4,6 +4,8 @@
 
 #[cfg(feature = "cli")]
 pub(crate) mod generate;
+#[cfg(feature = "cli")]
+pub(crate) mod shrink;
 
 use peerscope_format::vocabulary::Kind;
 

@@ -37,8 +37,8 @@ pub(crate) mod suite {
     /// A test that has failed keeps this share of its weight, to find its other failures.
     pub(crate) const FAILED_WEIGHT: f64 = 0.25;
 
-    /// In the search of a change: most flaky tests are flaky on the day that they are written, and a test that only runs
-    /// another part of a changed file is seldom affected.
+    /// In the search of a change: most flaky tests are flaky on the day that they are written, and a test that runs
+    /// no changed function is seldom affected.
     pub(crate) const EDITED_WEIGHT: f64 = 16.0;
     pub(crate) const DISTANT_WEIGHT: f64 = 0.1;
 

@@ -112,7 +112,7 @@ fn a_soak_verifies_each_cause_once_and_keeps_the_command() {
     let command = "peerscope test --date 2027-03-01 --simulate --seed 1 -- go test -run '^TestB$' -n=1";
     expect(&mut soak, 1, &[&format!("replay: {command}\n")]);
     let alone = calls(&stage, "test").iter().filter(|call| call.contains("TestB")).count();
-    assert_eq!(alone, 3, "another seed, the plain command, and one replay");
+    assert_eq!(alone, 3, "a calm run, the plain command, and one replay");
     let mut elsewhere = stage.peerscope(&["soak", "--summary", "."]);
     expect(elsewhere.current_dir(stage.path("runs")), 1, &["replay: cd /", &format!(" && {command}\n")]);
     let json = expect(&mut stage.peerscope(&["soak", "--summary", "runs", "--format", "json"]), 1, &[]);
@@ -134,7 +134,10 @@ fn a_soak_of_one_package_runs_its_binary_without_go() {
     expect(soak.env("BUILD", build), 1, &["run 1 (exit status 1)", "verified"]);
     assert_eq!(calls(&stage, "binary")[..2], ["binary -test.run=A -test.v", "binary -test.run ^TestA$ -test.v"]);
     let with_go = calls(&stage, "test");
-    assert!(with_go[1..].iter().all(|call| call.contains("^TestA$")), "only second opinions need `go`: {with_go:?}");
+    assert!(
+        with_go[1..].iter().all(|call| call.contains("^TestA$") || call.contains("-exec=true")),
+        "only second opinions and their builds need `go`: {with_go:?}"
+    );
 }
 
 #[test]

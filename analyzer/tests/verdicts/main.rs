@@ -6,6 +6,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
 mod project;
+mod whole;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -52,6 +53,7 @@ fn check(project: &Project, status: i32) {
     if status == 2 {
         project.expect(&format!("peerscope search {LIMITS} --accept -- $TESTS"), 0, "");
         project.expect(&format!("peerscope search {LIMITS} -- $TESTS"), 0, "^1 with known failures;");
+        project.expect("peerscope test --simulate --seed 1 -- $TESTS", 0, "in real time");
     }
 }
 

@@ -29,7 +29,7 @@ func (rf *Raft) timer() {
 	for !rf.killed() {
 		time.Sleep(time.Duration(150+rand.Intn(150)) * time.Millisecond)
 		rf.mu.Lock()
-		isDue := !rf.hasHeard && rf.role != Leader
+		isDue := !rf.killed() && !rf.hasHeard && rf.role != Leader
 		rf.hasHeard = false
 		rf.mu.Unlock()
 		if isDue {

@@ -226,3 +226,13 @@ fn rules_share_one_budget() {
     };
     assert_eq!([accepted("a"), accepted("[ab]{9000}")].map(|count| count.unwrap() > 8), [true, false]);
 }
+
+#[test]
+fn each_failed_test_in_a_summary_of_gotestsum_is_reported_once() {
+    let log = "=== FAIL: kv TestTable/empty (0.00s)\n    a_test.go:20: no row\n    --- FAIL: TestTable/empty (0.00s)\n\n\
+        === FAIL: kv TestTable (0.00s)\n\n=== FAIL: kv TestExpiry (0.01s)\n    a_test.go:41: cached\n";
+    let mut events = import(&FORMAT, log).0;
+    events.retain(|event| event["kind"] == "test.end");
+    let expected = json!([["TestTable/empty", "a_test.go:20: no row"], ["TestExpiry", "a_test.go:41: cached"]]);
+    assert_eq!(columns(&events, &["name", "why"]), expected);
+}

@@ -279,7 +279,9 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
     match &run.verdict.deciding {
         _ if run.verdict.is_proved() => format!("{frequency}: {}", run.verdict.cause()),
         Some(deciding) => clip(&deciding.headline(), 600).into(),
-        None if test.id.is_scenario() => format!("{frequency}: {}", title(run)),
+        None if test.id.is_scenario() => {
+            format!("{frequency}: {}", title(run).trim_start_matches(&format!("test `{}` failed: ", test.id)))
+        }
         None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
         None => frequency,
     }

@@ -68,7 +68,9 @@ func simGetOption(s *simSocket, name simOptionName, result unsafe.Pointer, size 
 		return int(EOPNOTSUPP)
 	}
 	value := simOption(s, name)
-	if value == nil {
+	if value == nil && name[0] == IPPROTO_UDP {
+		return int(ENOPROTOOPT) // Programs probe for offloading, which older kernels lack.
+	} else if value == nil {
 		simRefuse("the program reads an unusual option of a socket")
 	}
 	*size = uint32(copy(simBytes(result, uintptr(*size)), unsafe.Slice((*byte)(unsafe.Pointer(&value[0])), 4*len(value))))

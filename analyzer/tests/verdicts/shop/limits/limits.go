@@ -1,0 +1,5 @@
+package limits
+
+import "time"
+
+const Grace = 2 * time.Second

@@ -1,0 +1,84 @@
+//! Whole Go projects: wrappers, several packages, the gate, and the scenarios of a lab.
+
+use std::path::Path;
+
+use crate::project::{LIMITS, Project, folder};
+
+fn shop() -> Project {
+    Project::new(folder("shop"))
+}
+
+fn search(options: &str) -> String {
+    format!("peerscope search {LIMITS} {options} -- $TESTS ./...")
+}
+
+const SHORTEN: &str = "sed -i s/Second/Millisecond/ limits/limits.go";
+
+#[test]
+#[ignore = "needs Go"]
+fn a_script_is_searched_replayed_and_confirmed_with_its_directory_and_environment() {
+    let shop = shop();
+    shop.write("check.sh", "cd mail && EXTRA_ROW=extra $TESTS -run Rows/extra");
+    shop.expect(&format!("{SHORTEN} && commit"), 0, "");
+    shop.expect(&format!("peerscope search {LIMITS} -- sh check.sh >report"), 1, "");
+    shop.expect("sed -n 's/^  replay: peerscope test/peerscope test --values never/p' report | sh", 1, "not delivered");
+    let confirm = format!("git checkout -q HEAD~ limits && peerscope confirm {LIMITS} -- sh check.sh");
+    shop.expect(&confirm, 0, "^fixed");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_broken_package_does_not_stop_the_others_even_if_they_have_one_name() {
+    let shop = shop();
+    shop.write("broken/a_test.go", "package broken\nvar x int = \"\"\n");
+    shop.write("other/mail/a_test.go", "package mail\nimport \"testing\"\nfunc TestOther(t *testing.T) {}\n");
+    let expected = "a/broken does not compile\nTestOther\nTestRows\nTestStock";
+    shop.expect(&search("--format json"), 2, expected);
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn the_gate_follows_imports_and_moves() {
+    let shop = shop();
+    shop.expect(SHORTEN, 0, "");
+    let expected = "^::error file=limits/limits.go,line=5\n^not searched: 1 test that";
+    shop.expect(&search("--changed-since HEAD --format github"), 1, expected);
+    shop.expect("commit", 0, "");
+    shop.expect(&search("--baseline HEAD"), 0, "also in HEAD");
+    shop.expect("git mv mail post", 0, "");
+    shop.expect(&search("--changed-since HEAD"), 0, "also in HEAD");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn an_accepted_failure_covers_one_cause_in_one_row() {
+    let shop = shop();
+    shop.expect(SHORTEN, 0, "");
+    shop.expect(&search("--accept"), 0, "");
+    shop.expect("git mv mail post && ls peerscope-failures/accepted | wc -l", 0, "^1$");
+    shop.expect(&search(""), 0, "accepted in");
+    shop.expect(&format!("EXTRA_ROW=extra {}", search("")), 1, "^  TestRows/extra");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn scenarios_find_the_raft_bugs_of_the_sample() {
+    let lab = Project::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/go-lab"));
+    let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min";
+    lab.expect(&format!("cd raft && {search} -n 30 -- go test"), 0, "^scenarios: 30 of");
+    for (bug, detector) in BUGS {
+        let expected = format!("^fails in a scenario\n{detector}");
+        lab.expect(&format!("cd raft && LAB_BUG={bug} {search} -n 500 -- go test"), 1, &expected);
+    }
+}
+
+/// Each bug, and what the report says about it.
+const BUGS: [(&str, &str); 7] = [
+    ("relock", "self-deadlock"),
+    ("lock-across-rpc", "lock-held-across-rpc"),
+    ("stale-votes", "stale-reply-acted-on"),
+    ("truncate", "replication.go:42"),
+    ("early-commit", "replication.go:31"),
+    ("reject-match", "replication.go:37"),
+    ("compact-by-raft-index", "task-panicked at snapshot.go"),
+];
