@@ -2,7 +2,6 @@
 //!
 //! It parses no command line and prints nothing. What a user should see meanwhile goes to an [`Observer`].
 
-mod build_graph;
 pub(crate) mod cache;
 pub(crate) mod captured;
 pub(crate) mod cargo;
@@ -10,7 +9,6 @@ mod error;
 pub(crate) mod go;
 pub(crate) mod launcher;
 pub(crate) mod live;
-mod meter;
 mod observer;
 pub(crate) mod os;
 pub(crate) mod outcome;

@@ -306,6 +306,7 @@ fn files_stay_short() {
 #[test]
 fn there_are_no_unfinished_markers_or_ignored_tests() {
     for (name, text) in sources() {
+        let text = text.replace("/XXXXXX", ""); // A template of mktemp.
         assert!(!["FIXME", "TODO", "XXX"].iter().any(|marker| text.contains(marker)), "{name} has unfinished work");
     }
     let banned = ["todo!", "unimplemented!", "dbg!(", "#[ignore"];
@@ -313,7 +314,9 @@ fn there_are_no_unfinished_markers_or_ignored_tests() {
     let reasons = ["needs a display; .ci/run gives it one", "needs `chromium` on PATH; .ci/run installs it"];
     let in_ci = |line: &String| {
         // A fixture has an ignored test for the simulator to report.
-        ["analyzer/tests/simulate/", "samples/flaky/"].iter().any(|path| line.starts_with(path))
+        ["analyzer/tests/simulate/", "analyzer/tests/verdicts/", "samples/flaky/"]
+            .iter()
+            .any(|path| line.starts_with(path))
             && line.contains("#[ignore = ")
             || reasons.iter().any(|reason| line.contains(reason))
     };

@@ -2,6 +2,7 @@
 
 mod batch;
 pub(crate) mod focus;
+mod jobs;
 pub(crate) mod memory;
 mod scenarios;
 mod survey;
@@ -20,7 +21,7 @@ use self::focus::{Focus, Relation};
 use self::memory::{Memory, Remembered};
 use self::survey::Surveys;
 use self::test::{Role, Searched, Step};
-use super::campaign::{Campaign, Done, Job, Next, Plan, Strategy};
+use super::campaign::{Campaign, Done, Next, Strategy};
 use super::effort::Effort;
 use super::history::{Opinion, Purpose, Shown};
 use super::judge::Policy;
@@ -29,7 +30,6 @@ use super::judge::test::Blame;
 use super::provoker::Provoker;
 use super::saved::{self, Saved};
 use crate::explore::aim::Aim;
-use crate::explore::choices;
 use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
 use crate::explore::scenario::generate;
@@ -42,7 +42,7 @@ use crate::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS};
 use crate::runner::Error;
 use crate::runner::go::subtests;
 use crate::runner::supervisor::End;
-use crate::runner::target::{Allowance, Run, Sharing, Subtests, Target, TestId};
+use crate::runner::target::{Run, Sharing, Target, TestId};
 
 #[derive(Default)]
 pub(crate) struct Options {
@@ -237,68 +237,13 @@ impl<'t> Suite<'t> {
         };
         state.shares.add(weight * relation.weight(), guess);
         if let Some(earlier) = self.options.memory.of(&id) {
+            let start = &mut state.surveys.entry(id.binary).or_default().earlier_start;
+            *start = start.iter().copied().chain((earlier.runs > 0).then_some(earlier.cost)).min();
             test.position = earlier.position;
             test.provoker.search().resume(&earlier.tried);
             state.shares.tests[state.tests.len()].earlier_runs = earlier.runs;
         }
         state.tests.push(test);
-    }
-
-    fn job(&self, test: &mut Searched, step: Step, limit: Duration, number: usize) -> Job {
-        let first = self.options.seed;
-        let (seed, injections) = match step {
-            Step::Search => {
-                test.position += 1;
-                let seed = first.wrapping_add(test.position);
-                (seed, test.provoker.plan(test.position, seed))
-            }
-            Step::Saved(index) => (self.saved[index].seed, self.saved[index].exact()),
-            Step::Again(index) if index < test.failures.len() => {
-                (test.failures[index].run.seed.unwrap_or(first), test.failures[index].origin.clone())
-            }
-            Step::Suspected => test.suspected.take().unwrap_or((first, Vec::new())),
-            Step::First => {
-                // A census reports the lines that the test reaches.
-                let census = (test.relation == Relation::Unknown).then(Injection::census);
-                (first, choices::all(first).into_iter().chain(census).collect())
-            }
-            _ => (first, Vec::new()),
-        };
-        let failure = if let Step::Saved(index) = step { self.saved[index].failure.as_ref() } else { None };
-        let opinion = if let Step::Opinion(opinion) = step { Some(opinion) } else { None };
-        let is_opinion = opinion.is_some();
-        let each = if is_opinion { self.options.time.mul_f64(tuning::OPINION_SHARE).max(limit) } else { limit };
-        let run = Run {
-            seed: Some(seed).filter(|_| step != Step::Repeat),
-            date: match step {
-                Step::Saved(index) => Some(self.saved[index].date),
-                Step::Again(index) => test.failures.get(index).and_then(|it| it.run.date),
-                _ => None,
-            },
-            binary: test.id.binary,
-            shuffle: failure.and_then(|it| it.shuffle),
-            allowance: Some(Allowance { each, until: self.stop() }),
-            subtests: match step {
-                Step::First => Subtests::RunAndList,
-                Step::List => Subtests::List,
-                _ => Subtests::Run,
-            },
-            ..Run::default()
-        };
-        let run = opinion.map_or(run, |opinion| opinion.run(&run, &test.history));
-        let id = if opinion == Some(Opinion::InGroup) { test.id.parent() } else { Some(test.id.clone()) };
-        let name = id.and_then(|id| id.name);
-        let plan = match step {
-            // It must differ from the first run in nothing but the other tests.
-            Step::Opinion(Opinion::InGroup) => {
-                Some(Plan { provoker: self.new_provoker().screening().into(), seed, injections: choices::all(first) })
-            }
-            Step::Opinion(_) | Step::List => None,
-            _ => Some(Plan { provoker: test.provoker.clone(), seed, injections }),
-        };
-        let folder = self.options.directory.join(number.to_string());
-        let others = failure.map_or(Vec::new(), |it| it.others.clone());
-        Job { folder, run, test: name, others, plan }
     }
 
     /// Learns from a run that has finished. Returns it unless its files are to be kept.
@@ -418,22 +363,6 @@ impl<'t> Suite<'t> {
         if let Some(parent) = state.tests.iter().position(|test| Some(&test.id) == group.as_ref()) {
             (state.tests[index].is_replaced, state.tests[parent].is_replaced) = (true, false);
             state.shares.tests[parent].is_settled = false;
-        }
-    }
-
-    /// Gives the scenarios of each Raft as much time as all its tests, once it can elect a leader.
-    fn update_scenarios(&self, state: &mut State) {
-        for index in 0..state.tests.len() {
-            let id = &state.tests[index].id;
-            if id.is_scenario() {
-                let share = &mut state.shares.tests[index];
-                share.weight = state.tests.iter().filter(|test| test.id.binary == id.binary).count() as f64;
-                share.is_always_new = true;
-                share.guess(Duration::from_millis(500));
-                let is_early = scenarios::finished_part(&state.tests, id.binary).is_none();
-                state.tests[index].is_replaced = is_early && state.tests[index].runs() == 0;
-                self.update(state, index);
-            }
         }
     }
 

@@ -191,7 +191,10 @@ impl Aim {
     pub fn not_reached(&self, seen: &Seen) -> Option<&str> {
         let has_run = |lines: &Vec<String>| !seen.among(lines).is_empty();
         let is_any_reached = self.functions.values().any(has_run) || !seen.among(&self.touched).is_empty();
-        let missed = self.functions.iter().find(|(_, lines)| !has_run(lines));
+        // A function that has only made a choice has no events once a fix has removed that choice.
+        let may_be_silent = self.has_same_tests && self.entries.iter().all(|entry| entry.injection.is_choice());
+        let is_silenced = |lines: &Vec<String>| may_be_silent && lines.iter().any(|line| self.touched.contains(line));
+        let missed = self.functions.iter().find(|(_, lines)| !has_run(lines) && !is_silenced(lines));
         missed.filter(|_| self.has_same_program || !is_any_reached).map(|(name, _)| &**name)
     }
 

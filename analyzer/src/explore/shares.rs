@@ -181,7 +181,11 @@ impl Shares {
     }
 
     fn resume(&mut self) -> Option<Grant> {
-        let share = self.tests.iter_mut().filter(|it| it.suspended.is_some()).min_by_key(|it| it.too_short)?;
+        // Equal turns would let none of several long runs finish, so one goes on until it has had a whole round.
+        let round = self.time.mul_f64(tuning::ROUND_SHARE).as_millis().max(1);
+        let rank = |used: Duration| (used.as_millis() / round, std::cmp::Reverse(used));
+        let share =
+            self.tests.iter_mut().filter(|it| it.suspended.is_some()).min_by_key(|it| it.too_short.map(rank))?;
         let used = share.too_short?;
         let longest = self.time.mul_f64(tuning::SLICE_SHARE).max(tuning::FIRST_SLICE * tuning::SLICE_GROWTH);
         Some(Grant::Resume(share.suspended.take()?, used + (used * tuning::SLICE_GROWTH).min(longest)))
@@ -301,6 +305,10 @@ mod tests {
         assert_eq!(Vec::from_iter(shares.tests.iter().map(|test| test.running)), [1, 0, 1]);
     }
 
+    #[test]
+    fn some_long_tests_finish_if_not_all_can() {
+        assert!(finished(&[(15_000 * MS, Ending::New); 9]).iter().filter(|runs| **runs > 0).count() >= 2);
+    }
     #[test]
     fn no_first_run_is_thrown_away() {
         assert!(!finished(&[(1300 * MS, Ending::New); 30]).contains(&0));

@@ -15,6 +15,8 @@ pub(crate) mod suite {
     pub(crate) const FIRST_SLICE: Duration = Duration::from_millis(250);
     pub(crate) const SLICE_GROWTH: u32 = 4;
     pub(crate) const SLICE_SHARE: f64 = 0.1;
+    /// A first run gives way to other long ones each time that it has had this share of the time.
+    pub(crate) const ROUND_SHARE: f64 = 0.3;
     /// Besides one for each worker, this many first runs can be open. A suspended run keeps its memory.
     pub(crate) const SUSPENDED: usize = 4;
     /// After this share of the time, a first run gives way to the runs of its subtests, if it has any.

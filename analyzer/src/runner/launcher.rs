@@ -2,6 +2,7 @@
 
 mod command;
 pub(crate) mod detailed;
+mod meter;
 mod parts;
 mod refused;
 mod rust;

@@ -218,7 +218,7 @@ fn tests_that_cannot_be_simulated_run_in_real_time() {
 fn a_test_that_fails_only_in_simulation_is_undecided() {
     let line = marked("tests/differences.rs", "computing_takes_time");
     simulate("", "--test differences computing")
-        .expect(2, &["1 undecided", "1 passed", "passes in real time", &line, "computes for long"]);
+        .expect(2, &["2 undecided", "passes in real time", &line, "computes for long"]);
     simulate("--provoke", "--test differences computing_takes").expect(2, &["cannot simulate", &line]);
 }
 

@@ -21,7 +21,11 @@ fn a_script_is_searched_replayed_and_confirmed_with_its_directory_and_environmen
     shop.write("check.sh", "cd mail && EXTRA_ROW=extra $TESTS -run Rows/extra");
     shop.expect(&format!("{SHORTEN} && commit"), 0, "");
     shop.expect(&format!("peerscope search {LIMITS} -- sh check.sh >report"), 1, "");
-    shop.expect("sed -n 's/^  replay: peerscope test/peerscope test --values never/p' report | sh", 1, "not delivered");
+    shop.expect(
+        "sed -n 's/^  replay: peerscope test/peerscope test --values never/p' report | sh",
+        1,
+        "was not delivered",
+    );
     let confirm = format!("git checkout -q HEAD~ limits && peerscope confirm {LIMITS} -- sh check.sh");
     shop.expect(&confirm, 0, "^fixed");
 }

@@ -1,6 +1,9 @@
 //! Fits our scenarios to how far a student has come, by the results of the course's tests.
 
+use std::time::Duration;
+
 use super::test::{Role, Searched};
+use super::{State, Suite};
 use crate::explore::scenario::generate::Part;
 
 /// Each part of the lab, the letter that ends the names of its tests, and a short test that cannot pass without it.
@@ -10,6 +13,24 @@ const PARTS: [(Part, char, &str); 4] = [
     (Part::Persistence, 'C', "TestPersist1"),
     (Part::Snapshots, 'D', "TestSnapshotInstall"),
 ];
+
+impl Suite<'_> {
+    /// Gives the scenarios of each Raft as much time as all its tests, once it can elect a leader.
+    pub(super) fn update_scenarios(&self, state: &mut State) {
+        for index in 0..state.tests.len() {
+            let id = &state.tests[index].id;
+            if id.is_scenario() {
+                let share = &mut state.shares.tests[index];
+                share.weight = state.tests.iter().filter(|test| test.id.binary == id.binary).count() as f64;
+                share.is_always_new = true;
+                share.guess(Duration::from_millis(500));
+                let is_early = finished_part(&state.tests, id.binary).is_none();
+                state.tests[index].is_replaced = is_early && state.tests[index].runs() == 0;
+                self.update(state, index);
+            }
+        }
+    }
+}
 
 /// Whether the result of the test with this name is needed before scenarios can use its part.
 pub(super) fn is_key(name: &str) -> bool {

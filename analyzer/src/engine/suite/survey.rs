@@ -19,6 +19,8 @@ use crate::runner::target::Meeting;
 pub(super) struct Surveys {
     /// The time of its shortest first run, which bounds that of starting a process.
     pub(super) start: Option<Duration>,
+    /// The same in earlier searches.
+    pub(super) earlier_start: Option<Duration>,
     pub(super) is_running: bool,
     /// How many have not got through most of their tests.
     lost: u32,
@@ -37,7 +39,7 @@ impl Suite<'_> {
         if !is_wanted || surveys.is_running || surveys.lost >= tuning::LOST_SURVEYS || !is_due(&state.tests[index]) {
             return None;
         }
-        let start = surveys.start?;
+        let start = surveys.start?.min(surveys.earlier_start.unwrap_or(Duration::MAX));
         let count = state.tests.iter().filter(|test| is_due(test)).count();
         if count < tuning::SURVEY_TESTS || start * (count as u32) < self.options.time.mul_f64(tuning::SURVEY_SHARE) {
             return None;

@@ -17,7 +17,7 @@ use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::go::direct::Direct;
 use crate::runner::go::prebuilt::Prebuilt;
 use crate::runner::go::{self, Overlay, Project, narrow, subtests};
-use crate::runner::meter::Meter;
+use crate::runner::launcher::meter::Meter;
 use crate::runner::os::{self, Job};
 use crate::runner::outcome::Outcome;
 use crate::runner::place::Place;

@@ -12,7 +12,7 @@ use super::RustTarget;
 use crate::runner::captured::OUTPUT;
 use crate::runner::cargo::process::{self, Ending, Process};
 use crate::runner::cargo::template;
-use crate::runner::meter::Meter;
+use crate::runner::launcher::meter::Meter;
 use crate::runner::os::{self, Job};
 use crate::runner::place::Place;
 use crate::runner::scratch::Scratch;

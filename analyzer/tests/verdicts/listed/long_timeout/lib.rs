@@ -4,5 +4,5 @@
 fn replies() {
     let (sender, receiver) = std::sync::mpsc::channel();
     std::thread::spawn(move || sender.send(()));
-    receiver.recv_timeout(std::time::Duration::from_millis(300)).unwrap();
+    receiver.recv_timeout(std::time::Duration::from_millis(130)).unwrap();
 }

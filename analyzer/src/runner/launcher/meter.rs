@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use super::cargo::process::cpu_time;
-use super::os::Job;
-use super::run::Run;
-use super::session::Session;
+use crate::runner::cargo::process::cpu_time;
+use crate::runner::os::Job;
+use crate::runner::run::Run;
+use crate::runner::session::Session;
 
 /// A process that is blocked must reach its limit too, so it is charged at least this fraction of the real time.
 const LEAST_CHARGE: u32 = 8;

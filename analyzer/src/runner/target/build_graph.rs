@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 
 /// The packages by their directories.
 #[derive(Clone, Default)]
-pub(crate) struct BuildGraph(pub(super) BTreeMap<PathBuf, Dependencies>);
+pub(crate) struct BuildGraph(pub(crate) BTreeMap<PathBuf, Dependencies>);
 
 #[derive(Clone, Default)]
-pub(super) struct Dependencies {
-    pub(super) of_program: Vec<PathBuf>,
-    pub(super) of_tests: Vec<PathBuf>,
+pub(crate) struct Dependencies {
+    pub(crate) of_program: Vec<PathBuf>,
+    pub(crate) of_tests: Vec<PathBuf>,
 }
 
 impl BuildGraph {
     /// Whether the tests of the package in `directory` may depend on one of these files. In doubt, they do.
-    pub(super) fn may_use(&self, directory: &Path, files: &[PathBuf]) -> bool {
+    pub(crate) fn may_use(&self, directory: &Path, files: &[PathBuf]) -> bool {
         let Some(own) = self.0.get(directory) else { return true };
         let mut used = BTreeSet::new();
         let mut pending = Vec::from_iter(own.of_tests.iter().chain(&own.of_program));

@@ -1,0 +1,72 @@
+//! Turns the next step of a test into a run, with its seed, plan and limits.
+
+use std::time::Duration;
+
+use super::Suite;
+use super::focus::Relation;
+use super::test::{Searched, Step};
+use crate::engine::campaign::{Job, Plan};
+use crate::engine::history::Opinion;
+use crate::explore::choices;
+use crate::explore::plan::Injection;
+use crate::explore::tuning::suite as tuning;
+use crate::runner::target::{Allowance, Run, Subtests};
+
+impl Suite<'_> {
+    pub(super) fn job(&self, test: &mut Searched, step: Step, limit: Duration, number: usize) -> Job {
+        let first = self.options.seed;
+        let (seed, injections) = match step {
+            Step::Search => {
+                test.position += 1;
+                let seed = first.wrapping_add(test.position);
+                (seed, test.provoker.plan(test.position, seed))
+            }
+            Step::Saved(index) => (self.saved[index].seed, self.saved[index].exact()),
+            Step::Again(index) if index < test.failures.len() => {
+                (test.failures[index].run.seed.unwrap_or(first), test.failures[index].origin.clone())
+            }
+            Step::Suspected => test.suspected.take().unwrap_or((first, Vec::new())),
+            Step::First => {
+                // A census reports the lines that the test reaches.
+                let census = (test.relation == Relation::Unknown).then(Injection::census);
+                (first, choices::all(first).into_iter().chain(census).collect())
+            }
+            _ => (first, Vec::new()),
+        };
+        let failure = if let Step::Saved(index) = step { self.saved[index].failure.as_ref() } else { None };
+        let opinion = if let Step::Opinion(opinion) = step { Some(opinion) } else { None };
+        let is_opinion = opinion.is_some();
+        let each = if is_opinion { self.options.time.mul_f64(tuning::OPINION_SHARE).max(limit) } else { limit };
+        let run = Run {
+            seed: Some(seed).filter(|_| step != Step::Repeat),
+            date: match step {
+                Step::Saved(index) => Some(self.saved[index].date),
+                Step::Again(index) => test.failures.get(index).and_then(|it| it.run.date),
+                _ => None,
+            },
+            binary: test.id.binary,
+            shuffle: failure.and_then(|it| it.shuffle),
+            allowance: Some(Allowance { each, until: self.stop() }),
+            subtests: match step {
+                Step::First => Subtests::RunAndList,
+                Step::List => Subtests::List,
+                _ => Subtests::Run,
+            },
+            ..Run::default()
+        };
+        let run = opinion.map_or(run, |opinion| opinion.run(&run, &test.history));
+        let id = if opinion == Some(Opinion::InGroup) { test.id.parent() } else { Some(test.id.clone()) };
+        let name = id.and_then(|id| id.name);
+        let plan = match step {
+            // It must differ from the first run in nothing but the other tests.
+            Step::Opinion(Opinion::InGroup) => {
+                Some(Plan { provoker: self.new_provoker().screening().into(), seed, injections: choices::all(first) })
+            }
+            Step::Opinion(_) | Step::List => None,
+            _ => Some(Plan { provoker: test.provoker.clone(), seed, injections }),
+        };
+        let folder = self.options.directory.join(number.to_string());
+        let others = failure.map_or(Vec::new(), |it| it.others.clone());
+        Job { folder, run, test: name, others, plan }
+    }
+}
