@@ -2,6 +2,7 @@
 //!
 //! It parses no command line and prints nothing. What a user should see meanwhile goes to an [`Observer`].
 
+mod build_graph;
 pub(crate) mod cache;
 pub(crate) mod captured;
 pub(crate) mod cargo;
@@ -17,7 +18,6 @@ pub(crate) mod private;
 mod processes;
 pub(crate) mod program;
 pub(crate) mod recording;
-pub(crate) mod replay;
 mod run;
 pub(crate) mod scratch;
 pub(crate) mod session;

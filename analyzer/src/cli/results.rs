@@ -25,8 +25,8 @@ use crate::runner::launcher::Launcher;
 use crate::runner::launcher::detailed::Detailed;
 use crate::runner::outcome::{Outcome, Test};
 use crate::runner::place::Place;
-use crate::runner::replay::Replay;
 use crate::runner::session::Session;
+use crate::runner::simulation::replay::Replay;
 use crate::runner::supervisor::End;
 use crate::runner::target::Run;
 

@@ -16,7 +16,7 @@ use crate::explore::shrink;
 use crate::runner::Error;
 use crate::runner::place::Place;
 use crate::runner::private;
-use crate::runner::replay::MADSIM_SEED;
+use crate::runner::simulation::replay::MADSIM_SEED;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Sharing, Target};
 

@@ -28,8 +28,8 @@ use crate::parallel::lock;
 use crate::report::twin;
 use crate::runner::Error;
 use crate::runner::outcome::Outcome;
-use crate::runner::replay::Replay;
 use crate::runner::session::Session;
+use crate::runner::simulation::replay::Replay;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Target};
 

@@ -9,7 +9,7 @@ use crate::explore::aim::Aim;
 use crate::explore::scenario::Story;
 use crate::report::escape::{Escaped, clip};
 use crate::report::twin;
-use crate::runner::replay::Replay;
+use crate::runner::simulation::replay::Replay;
 
 /// What the preemptions and delays of a run did.
 #[derive(Clone, Default, Deserialize, Serialize)]

@@ -5,6 +5,7 @@ pub(super) mod compare;
 pub(crate) mod hangs;
 pub(crate) mod left_out;
 pub(crate) mod refusal;
+pub(crate) mod replay;
 
 use crate::explore::schedule::Date;
 

@@ -1,7 +1,5 @@
 //! The interface between a search and the tests that it runs.
 
-pub(super) mod build_graph;
-
 use std::ffi::OsString;
 use std::fmt;
 use std::path::PathBuf;

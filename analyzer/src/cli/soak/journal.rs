@@ -13,8 +13,8 @@ use crate::engine::causes::Cause;
 use crate::explore::schedule::Date;
 use crate::runner::private;
 use crate::runner::recording::Unrecorded;
-use crate::runner::replay::Replay;
 use crate::runner::session::Options;
+use crate::runner::simulation::replay::Replay;
 use crate::runner::{Error, os};
 
 /// Not `.jsonl`, which would be read as a trace.

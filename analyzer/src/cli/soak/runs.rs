@@ -25,7 +25,7 @@ use crate::runner::outcome::Outcome;
 use crate::runner::place::Place;
 use crate::runner::private;
 use crate::runner::recording::NO_MATCH;
-use crate::runner::replay::Replay;
+use crate::runner::simulation::replay::Replay;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Target};
 

@@ -15,7 +15,7 @@ use crate::engine::causes::Cause;
 use crate::engine::schedules::SCHEDULE;
 use crate::runner::captured::OUTPUT;
 use crate::runner::recording::Unrecorded;
-use crate::runner::replay::Replay;
+use crate::runner::simulation::replay::Replay;
 use crate::runner::supervisor::End;
 
 pub(super) struct Summary {

@@ -14,8 +14,8 @@ use super::toolchain::{self, TARGET, Toolchain};
 use super::workspace::Workspace;
 use super::{command, nextest, unused};
 use crate::report::verdicts::Verdict;
+use crate::runner::build_graph::BuildGraph;
 use crate::runner::captured::{OUTPUT, Tail};
-use crate::runner::target::build_graph::BuildGraph;
 use crate::runner::transcript::Transcript;
 use crate::runner::{Error, Observer, cache, private};
 

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use serde::Deserialize;
 
 use super::command;
-use crate::runner::target::build_graph::{BuildGraph, Dependencies};
+use crate::runner::build_graph::{BuildGraph, Dependencies};
 
 /// A part of `cargo metadata`.
 #[derive(Deserialize)]

@@ -9,7 +9,7 @@ use regex::Regex;
 use serde::Deserialize;
 
 use super::flags;
-use crate::runner::target::build_graph::{BuildGraph, Dependencies};
+use crate::runner::build_graph::{BuildGraph, Dependencies};
 
 #[derive(Deserialize)]
 pub(crate) struct Package {

@@ -8,14 +8,14 @@ use std::{env, fs};
 
 use serde::{Deserialize, Serialize};
 
-use super::outcome::{Outcome, Test};
-use super::place::Place;
-use super::shell;
-use super::simulation::{compare, hangs};
-use super::supervisor::End;
-use super::target::{Run, Sharing, Target};
 use crate::report::escape::{Escaped, quoted};
 use crate::runner::Error;
+use crate::runner::outcome::{Outcome, Test};
+use crate::runner::place::Place;
+use crate::runner::shell;
+use crate::runner::simulation::{compare, hangs};
+use crate::runner::supervisor::End;
+use crate::runner::target::{Run, Sharing, Target};
 
 /// The default of `peerscope test --stall`.
 const DEFAULT_STALL: Duration = Duration::from_secs(2);
