@@ -230,7 +230,9 @@ pub(crate) fn starts_in_test(trace: &Trace, sources: Sources<'_>) -> Vec<String>
 
 /// Whether the first assertion fails, or the first task panics, while `preemption` holds its task.
 pub(crate) fn fails_during(trace: &Trace, preemption: &Fired) -> bool {
-    let Some(failure) = trace.events_of(&[Kind::Log]).find(fairness::is_failure) else { return false };
+    // In Rust, the panic of another task has this topic, and fails the test only when that joins the task.
+    let is_failure = |log: &Event<'_>| fairness::is_failure(log) || log.topic() == Some("thread");
+    let Some(failure) = trace.events_of(&[Kind::Log]).find(is_failure) else { return false };
     preemption.event < failure.id() && trace.next_in_line(preemption.event).is_none_or(|next| next > failure.id())
 }
 
