@@ -78,7 +78,7 @@ async fn an_assistant_finds_the_bug_and_confirms_only_the_right_fix() {
     long.cancel(None).await.unwrap();
 
     let search = json!({ "test": "TestAgreement", "seconds": 600, "seed": 1 });
-    assert!(expect(&client, "search", search, &["flaky, ", "confirmed-entry-lost", "has the number 1"]).await);
+    assert!(expect(&client, "search", search, &["flaky: confirmed-entry-lost", "has the number 1"]).await);
     assert!(
         expect(&client, "read_finding", json!({ "detector": "confirmed-entry-lost" }), &["replication.go:42"]).await
     );
