@@ -38,6 +38,8 @@ def combine(reports: Sequence[_Json]) -> _Json:
     """Return one report with the tests of all shards. Its text has the shards with failures first."""
     status = min((it["status"] for it in reports), key=_PRECEDENCE.index)
     lists = {key: [entry for it in reports for entry in it[key]] for key in ("tests", "skipped", "not_checked")}
+    lists["causes"] = [cause for it in reports for cause in it.get("causes", [])]
+    lists["errors"] = sorted({error for it in reports for error in it.get("errors", [])})
     lists["not_checked"] = sorted(set(lists["not_checked"]))
     counts = Counter(test["result"] for test in lists["tests"])
     text = "".join(f"{it['text']}\n" for it in sorted(reports, key=lambda it: _PRECEDENCE.index(it["status"])))
