@@ -56,7 +56,10 @@ impl Project {
         shell.env("PATH", format!("{}:{}", binaries.display(), std::env::var("PATH").unwrap()));
         shell.env("SOURCE", &self.source).env("NO_COLOR", "1");
         shell.env_remove("CARGO_TARGET_DIR").env_remove("CARGO_PROFILE_DEV_DEBUG");
-        shell.env("PEERSCOPE_CACHE", Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulate/the cache"));
+        // Each language shares the builds of its other tests.
+        if is_rust(&self.source) {
+            shell.env("PEERSCOPE_CACHE", Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulate/the cache"));
+        }
         shell.env("TESTS", if is_rust(&self.source) { "cargo test" } else { "go test -vet=off" });
         let done = shell.output().unwrap();
         let text = String::from_utf8_lossy(&done.stdout);
