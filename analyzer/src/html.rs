@@ -6,12 +6,12 @@
 
 mod bands;
 mod finding;
-mod lanes;
 mod log;
 mod markup;
 mod proof;
+#[cfg(feature = "cli")]
+pub(crate) mod search;
 mod state;
-mod steps;
 mod summary;
 mod timeline;
 mod twin;
@@ -20,19 +20,19 @@ mod values;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use self::bands::Bands;
 use self::markup::Markup;
 use crate::detect::finding::Severity;
 use crate::facts::Facts;
 use crate::model::Event;
-use crate::report::twin::Flaky;
+use crate::report::twin::{Cause, Flaky};
 use crate::report::values::Story;
 use crate::report::{self, Invocation, Report};
+use crate::words::story::Stories;
 
 const STYLE: &str = include_str!("html/page.css");
 /// The policy allows nothing but this style sheet. After editing it, update the hash:
 /// `openssl dgst -sha256 -binary analyzer/src/html/page.css | base64`
-const STYLE_HASH: &str = "IVcKcHzMapYEJzBZEyD+mJYBh3sYF1vRZmBbTJK9xIo=";
+const STYLE_HASH: &str = "eEDQGnYO8x+b7ne7xFWQXaD/cPh8bjX2NND9TIXoFLw=";
 
 // With the style sheet and five lists, these limits keep a page below 2 MB.
 const FINDINGS_BYTES: usize = 1_300_000;
@@ -53,20 +53,21 @@ pub struct Page {
     tests: Vec<summary::Test>,
     timelines: Figures<bool, TIMELINES_BYTES>,
     story: Story,
-    /// The first line of a flaky failure's cause, and the section with its twin.
-    flaky: Option<(String, Markup)>,
+    /// A flaky failure's cause, and the section with its twin.
+    flaky: Option<(Cause, Markup)>,
 }
 
 impl Page {
     /// Adds the figures for `report`, which must be the result of checking `facts`.
     pub fn add_run(&mut self, facts: &Facts<'_>, report: &Report, invocation: &Invocation) {
-        let run = Run { facts, report, bands: Bands::new(facts) };
+        let run = Run { facts, report, stories: Stories::new(facts) };
+        let cause = self.flaky.as_ref().map(|(cause, _)| cause);
         let groups = invocation.groups(report);
         for bug in groups.chunk_by(|_, next| next.depth > 0) {
             let worst = bug.iter().map(|group| invocation.severity(report, group)).min().unwrap_or(Severity::Info);
             for group in bug {
                 self.evidence.offer((worst, group.depth > 0), self.findings + group.shown, |out| {
-                    finding::evidence(out, &run, &report.findings[group.shown]);
+                    finding::evidence(out, &run, group.shown, cause);
                 });
             }
         }
@@ -84,7 +85,7 @@ impl Page {
 
     /// Adds the cause of a flaky failure, and the `failing` run beside its passing twin.
     pub fn add_flaky(&mut self, flaky: &Flaky, failing: &Facts<'_>) {
-        self.flaky = Some((flaky.cause.headline(), Markup::build(|out| twin::write(out, flaky, failing))));
+        self.flaky = Some((flaky.cause.clone(), Markup::build(|out| twin::write(out, flaky, failing))));
     }
 
     /// Writes the page. `report` is that of the only run, or those of all runs [appended](Report::append) in the order
@@ -94,8 +95,8 @@ impl Page {
     /// If writing to `out` fails.
     pub fn write(&self, report: &Report, out: &mut dyn Write, invocation: &Invocation) -> io::Result<()> {
         let groups = invocation.groups(report);
-        let headline = self.flaky.as_ref().map_or_else(|| report::text::headline(report, &groups), |it| it.0.clone());
-        let title = Markup::build(|out| out.leaf("title", format_args!("Peerscope: {headline}")));
+        let headline =
+            self.flaky.as_ref().map_or_else(|| report::text::headline(report, &groups), |it| it.0.headline());
         let mut findings = Markup::default();
         let written = findings.bounded(&groups, FINDINGS_BYTES, "finding", |out, group| {
             finding::write(out, report, group, invocation, self.evidence.get(group.shown));
@@ -103,32 +104,38 @@ impl Page {
         let body = Markup::build(|out| {
             summary::header(out, report, invocation, &headline, &self.tests);
             out.nest("main", |out| {
-                self.flaky.iter().for_each(|(_, section)| out.append(section));
                 finding::index(out, report, &groups[..written]);
                 out.append(&findings);
+                self.flaky.iter().for_each(|(_, section)| out.append(section));
                 values::write(out, &self.story);
                 summary::write_tests(out, self, report.traces.len() > 1);
                 summary::coverage(out, report);
             });
         });
-        let (title, body) = (title.as_str(), body.as_str());
-        writeln!(
-            out,
-            r#"<!DOCTYPE html>
+        write_document(out, &headline, &body)
+    }
+}
+
+fn write_document(out: &mut dyn Write, headline: &str, body: &Markup) -> io::Result<()> {
+    let title = Markup::build(|out| out.leaf("title", format_args!("Peerscope: {headline}")));
+    let title = title.as_str();
+    let body = body.as_str();
+    writeln!(
+        out,
+        r#"<!DOCTYPE html>
 <html lang="en"><head><meta charset="utf-8"/>
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'sha256-{STYLE_HASH}'; base-uri 'none'; form-action 'none'"/>
 <meta name="viewport" content="width=device-width, initial-scale=1"/>
 {title}<style>{STYLE}</style></head>
 <body>{body}</body></html>"#
-        )
-    }
+    )
 }
 
 /// A run whose trace is in memory.
 struct Run<'a, 't> {
     facts: &'a Facts<'t>,
     report: &'a Report,
-    bands: Bands<'a>,
+    stories: Stories<'a, 't>,
 }
 
 impl Run<'_, '_> {

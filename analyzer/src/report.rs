@@ -28,6 +28,8 @@ mod panics;
 #[doc(hidden)]
 pub mod perfetto;
 #[doc(hidden)]
+pub mod search;
+#[doc(hidden)]
 pub mod state;
 #[doc(hidden)]
 pub mod stuck;
@@ -280,6 +282,8 @@ pub struct WitnessNote {
     pub(crate) is_responsible: bool,
     /// The first file of its run, in a report of several runs.
     pub(crate) run: usize,
+    /// The steps of the finding's story since the previous witness.
+    pub(crate) lead_up: Vec<String>,
 }
 
 /// A coverage gap: something that a detector could not check.

@@ -5,6 +5,8 @@ mod event;
 pub mod names;
 mod objects;
 pub mod operations;
+pub mod plumbing;
 pub mod query;
+pub mod story;
 
 pub use self::event::{event_text, fault};

@@ -151,6 +151,7 @@ pub mod __private {
     pub use tracing;
 
     pub use crate::interop::mirror::Label;
+    pub use crate::recording::arg::role::{DebugRole, Role, TypedRole};
     pub use crate::recording::arg::{Formatted, FormattedArg, Named, Shown, TypedArg, Values, in_pieces};
     pub use crate::recording::context::peer::{Current, InScope};
     pub use crate::recording::emit::{emit, emit_line, last_reply, records, remember_reply, set_term};

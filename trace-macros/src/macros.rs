@@ -138,12 +138,14 @@ macro_rules! term {
 }
 
 /// Records a role change: `role!(peer, "leader")`, or `role!(peer, "leader", term)` to set the term too. The roles are
-/// `follower`, `candidate`, `leader`, `precandidate` and `learner`.
+/// `follower`, `candidate`, `leader`, `precandidate` and `learner`. An enum with `Debug` and such variants works too.
 #[macro_export]
 macro_rules! role {
-    ($peer:expr, $role:expr $(,)?) => {
-        $crate::__event!(($peer) Role "info" INFO "role" ($role))
-    };
+    ($peer:expr, $role:expr $(,)?) => {{
+        #[allow(unused_imports)]
+        use $crate::__private::{DebugRole as _, TypedRole as _};
+        $crate::__event!(($peer) Role "info" INFO "role" ((&$crate::__private::Role(&$role)).peerscope_role()))
+    }};
     ($peer:expr, $role:expr, $term:expr $(,)?) => {
         match &$peer {
             peer => {

@@ -5,5 +5,6 @@ pub mod load;
 pub mod memory;
 pub mod remedy;
 pub(crate) mod replay;
+pub(crate) mod search;
 pub(crate) mod source;
 mod twin;

@@ -5,3 +5,4 @@ pub mod colors;
 pub mod layout;
 pub mod paint;
 pub mod picture;
+pub(crate) mod story;

@@ -152,6 +152,9 @@ fn check(
     let mut report = progress::shown(say, || check_facts(&facts, &settings.options));
     report.add_invariants(&trace, &invariants, &settings.options).map_err(invalid)?;
     flaky.iter().for_each(|flaky| flaky.explain(&mut report));
+    if invocation.detail.verbose {
+        crate::words::story::Stories::new(&facts).annotate(&mut report);
+    }
     if let Some(page) = page {
         flaky.iter().for_each(|flaky| page.add_flaky(flaky, &facts));
         page.add_run(&facts, &report, invocation);

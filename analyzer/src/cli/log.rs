@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report::log::{self, Filtered, Options};
+use peerscope_analyzer::words::plumbing::Plumbing;
 
 use super::args::{self, Format, Names, Where};
 use super::live::follow;
@@ -52,6 +53,9 @@ pub(super) struct Args {
     topic: Vec<Names>,
     #[command(flatten)]
     filter: Where,
+    /// Also show the simulator's draws, and the locks and tasks of a lab's tester
+    #[arg(long)]
+    all: bool,
     /// Show simulated time instead of real time
     #[arg(long)]
     sim: bool,
@@ -95,7 +99,11 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
         )));
     }
     let facts = Facts::new(&trace, &problems);
-    let keep = |event| query.matches(&facts, event);
+    let is_explicit = args.all || !query.is_empty() || !options.topics.is_empty() || !options.tasks.is_empty();
+    let is_filtered = !is_explicit && options.around.is_none() && matches!(args.format, Format::Text);
+    let plumbing = is_filtered.then(|| Plumbing::of(&trace));
+    let is_hidden = |event| plumbing.is_some_and(|plumbing| plumbing.hides(trace.event(event)));
+    let keep = |event| query.matches(&facts, event) && !is_hidden(event);
     let selected = Filtered::new(&trace, &options, &keep);
     let mut out = output::stdout();
     match args.format {
@@ -106,6 +114,9 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let mut misses = log::misses(&trace, &options);
     if misses.is_empty() && !query.is_empty() && selected.is_empty() {
         misses.push("no event matches the query; `peerscope log --help` describes --where".into());
+    }
+    if plumbing.is_some() && trace.events().any(|event| is_hidden(event.id())) {
+        misses.push("events of the simulator and the tester are hidden; --all shows them".into());
     }
     input::say(&misses);
     input::mention(&trace, &problems);

@@ -19,6 +19,7 @@ use super::args::launch::When;
 use crate::cli::{Exit, Failure, output};
 use crate::engine::campaign::Done;
 use crate::engine::{self, schedules};
+use crate::facts::Facts;
 use crate::parallel::lock;
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::launcher::Launcher;
@@ -29,6 +30,7 @@ use crate::runner::session::Session;
 use crate::runner::simulation::replay::Replay;
 use crate::runner::supervisor::End;
 use crate::runner::target::Run;
+use crate::words::story::Stories;
 
 /// The repetitions of a test that have the same result.
 struct Line {
@@ -108,6 +110,11 @@ impl Results {
         launcher.add_doc_tests(&folder, &mut outcome);
         if let Ok(Some(flaky)) = Flaky::find(std::slice::from_ref(&folder)) {
             outcome.reports.iter_mut().for_each(|report| flaky.explain(report));
+        }
+        for report in &mut outcome.reports {
+            if let Some(trace) = engine::schedules::trace_of(report) {
+                Stories::new(&Facts::new(&trace, &[])).annotate(report);
+            }
         }
         let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
         Ok((Results::new(outcome, Tail::read(&folder), (replays, detailed), launcher.session())?, verdict))
@@ -199,6 +206,18 @@ impl Results {
         }
         self.write_findings(out, &self.stories())?;
         writeln!(out)
+    }
+
+    /// Returns the report with the finding of `cause`, and the position of the occurrence that it shows.
+    pub(crate) fn finding(&self, cause: &engine::causes::Cause) -> Option<(&Report, usize)> {
+        self.outcome.reports.iter().find_map(|report| {
+            let shown = report.groups().into_iter().map(|group| group.shown);
+            let is_cause = |index: &usize| {
+                let finding = &report.findings[*index];
+                (Some(finding.detector), finding.src()) == cause.finding()
+            };
+            Some((report, shown.chain(0..report.findings.len()).find(is_cause)?))
+        })
     }
 
     fn is_explained(&self) -> bool {

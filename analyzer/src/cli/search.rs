@@ -5,6 +5,7 @@ mod baseline;
 mod causes;
 mod formats;
 mod json;
+mod page;
 mod part;
 mod summary;
 mod text;
@@ -139,6 +140,13 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let directory = cache::run_directory(args.output.as_deref())?;
     let report = |summary: Summary| {
         saved::set_latest(summary.root(), &summary.saved);
+        let index = page::index(&summary);
+        if index.causes.is_empty() {
+            cache::set_latest_search(summary.root(), None);
+        } else {
+            index.write(&directory).map_err(Failure::at(&directory))?;
+            cache::set_latest_search(summary.root(), Some(&directory));
+        }
         if args.output.is_none() {
             // This fails if it has the files of a failure.
             let _ = fs::remove_dir(&directory);

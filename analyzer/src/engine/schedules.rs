@@ -64,7 +64,8 @@ pub(crate) fn install(folder: &Path, seed: u64, rules: &[Injection]) -> Result<(
     Ok((plan::VARIABLE, path.to_string_lossy().into_owned()))
 }
 
-fn trace_of(report: &Report) -> Option<Trace> {
+/// Reads the trace that `report` is about.
+pub(crate) fn trace_of(report: &Report) -> Option<Trace> {
     let files: Vec<_> = report.traces.iter().map(|trace| PathBuf::from(&trace.path)).collect();
     Some(read::read(&files).ok()?.0)
 }

@@ -1,13 +1,7 @@
-//! Computes the role, term and network state of each Raft peer over time, for the HTML report.
-//!
-//! The report's diagrams draw each period as a colored *band*. This module also defines the bands' colors, shapes and
-//! legend.
-
-use peerscope_format::vocabulary::{Body, Kind};
+//! The colors, shapes and legend with which the HTML report draws the roles and faults of peers.
 
 use super::markup::Markup;
-use crate::facts::{Facts, Link, PeerStates};
-use crate::model::{Dense, EventId, PeerId};
+use crate::words::story::bands::Band;
 
 /// The number of colors in the style sheet, which the attribute `data-c` selects.
 pub(super) const COLORS: u64 = 8;
@@ -15,13 +9,6 @@ pub(super) const COLORS: u64 = 8;
 /// The color of a term. Values from [`COLORS`] up are gray.
 pub(super) fn color(term: Option<u64>) -> u64 {
     term.and_then(|term| term.checked_sub(1)).map_or(COLORS, |term| term % COLORS)
-}
-
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Band<'a> {
-    pub(super) role: Option<&'a str>,
-    pub(super) term: Option<u64>,
-    pub(super) fault: Option<&'static str>,
 }
 
 impl Band<'_> {
@@ -52,51 +39,6 @@ impl Band<'_> {
             _ => "",
         };
         self.term.map_or(letter.into(), |term| format!("{letter}{term}"))
-    }
-}
-
-/// The changes of each peer.
-pub(super) struct Bands<'a>(Vec<Vec<(EventId, Band<'a>)>>);
-
-impl<'a> Bands<'a> {
-    pub(super) fn new(facts: &'a Facts<'_>) -> Self {
-        let trace = facts.trace();
-        let (mut states, mut bands) = (PeerStates::new(trace), Bands(vec![Vec::new(); trace.peers().len()]));
-        let kinds =
-            [Kind::PeerStart, Kind::PeerStop, Kind::Fault, Kind::Role, Kind::TermChange, Kind::Vote, Kind::Lost];
-        for event in trace.events_of(&kinds) {
-            states.update(event);
-            let peers = match event.body() {
-                Body::Fault(fault) => PeerStates::affected(event, fault),
-                Body::Lost(_) => trace.peers().ids().collect(),
-                _ => Vec::from_iter(event.peer()),
-            };
-            for peer in peers {
-                let state = states.get(peer);
-                let role = facts.roles().stated_at(peer, state.incarnation, event.id());
-                let role = role.filter(|role| role.covers(event.id())).map(|role| &*role.role);
-                let band = match state.link {
-                    _ if state.is_stopped => Band { fault: Some("stopped"), ..Band::default() },
-                    Some(Link::Disconnected) => Band { role, term: state.term, fault: Some("disconnected") },
-                    Some(Link::Partitioned) => Band { role, term: state.term, fault: Some("partitioned") },
-                    _ => Band { role, term: state.term, fault: None },
-                };
-                if bands.at(peer, event.id()) != band {
-                    bands.0[peer.index()].push((event.id(), band));
-                }
-            }
-        }
-        bands
-    }
-
-    pub(super) fn of(&self, peer: PeerId) -> &[(EventId, Band<'a>)] {
-        &self.0[peer.index()]
-    }
-
-    /// The band just after `event`.
-    pub(super) fn at(&self, peer: PeerId, event: EventId) -> Band<'a> {
-        let changes = self.of(peer);
-        changes[..changes.partition_point(|(at, _)| *at <= event)].last().map(|(_, band)| *band).unwrap_or_default()
     }
 }
 

@@ -1,15 +1,15 @@
 //! Renders the findings in the HTML report: an index of links, and one section per finding with its title, fix and
 //! evidence.
 
-use super::lanes::Lanes;
 use super::markup::Markup;
-use super::steps::{self, MAX_WITNESSES};
 use super::{LIST_BYTES, Run, log, proof, state};
 use crate::detect::finding::{Class, Severity, TEST_FAILED};
 use crate::detect::registry;
 use crate::report::text::finding::{context, location};
 use crate::report::text::{UNRELATED, has_proven_error};
+use crate::report::twin::Cause;
 use crate::report::{FindingNote, Group, Invocation, Report};
+use crate::words::story;
 
 /// How many of a finding's causes are named.
 const MAX_CAUSES: usize = 8;
@@ -39,22 +39,19 @@ pub(super) fn index(out: &mut Markup, report: &Report, groups: &[Group]) {
 }
 
 /// The parts of a finding that need the trace.
-pub(super) fn evidence(out: &mut Markup, run: &Run<'_, '_>, finding: &FindingNote) {
-    if finding.witnesses.is_empty() {
-        return;
-    }
-    let lanes = Lanes::new(run.facts.trace(), finding);
-    let steps = steps::steps(run.facts, finding, &lanes);
-    proof::write(out, run, finding, &lanes, &steps);
+pub(super) fn evidence(out: &mut Markup, run: &Run<'_, '_>, index: usize, cause: Option<&Cause>) {
+    let Some(story) = run.stories.of_finding(run.report, index, cause) else { return };
+    let finding = &run.report.findings[index];
+    proof::write(out, run, finding, &story);
     if finding.class == Class::Predicted {
         out.leaf(
             "p.caption",
             "The diagram shows the recorded schedule. The bug appears in another order of these steps.",
         );
     }
-    state::write(out, run, finding, lanes.cluster.is_some());
+    state::write(out, run, finding, story.lanes.by_peer && !run.facts.trace().peers().is_empty());
     // The log is the only lead for a failed test without a known cause.
-    log::write(out, run, &lanes, &steps, finding.detector == TEST_FAILED && finding.caused_by.is_empty());
+    log::write(out, run, &story, finding.detector == TEST_FAILED && finding.caused_by.is_empty());
 }
 
 pub(super) fn write(
@@ -101,10 +98,6 @@ pub(super) fn write(
                 out.prose(&finding.fix);
             });
         }
-        if finding.witnesses.len() > MAX_WITNESSES {
-            let (first, last) = (MAX_WITNESSES / 2 + 1, finding.witnesses.len() - MAX_WITNESSES / 2);
-            out.omitted(format_args!("steps {first} to {last}"));
-        }
         match evidence {
             Some(evidence) => {
                 out.append(evidence);
@@ -112,7 +105,7 @@ pub(super) fn write(
             }
             None => {
                 out.nest("ol", |out| {
-                    for (number, witness) in steps::witnesses(finding) {
+                    for (number, witness) in story::witnesses(finding) {
                         out.element("li", &[("value", &number)], |out| proof::describe(out, witness));
                     }
                 });

@@ -6,77 +6,88 @@ use std::collections::BTreeSet;
 use peerscope_format::vocabulary::Kind;
 
 use super::Run;
-use super::lanes::{Lane, Lanes, is_synchronization};
 use super::markup::Markup;
-use super::steps::Step;
+use super::proof;
 use crate::model::{Event, EventId};
 use crate::words::event_text;
 use crate::words::names::count;
+use crate::words::plumbing::{Plumbing, is_synchronization};
+use crate::words::story::{Lanes, Owner, Story};
 
 /// The approximate number of rows, which the witnesses share.
 const ROWS: usize = 150;
 /// How many events on each side of a witness are searched for neighbors.
 const MAX_SCAN: usize = 5000;
 
-pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>], is_open: bool) {
+pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, story: &Story, is_open: bool) {
+    let Story { lanes, steps, .. } = story;
     let trace = run.facts.trace();
-    let events = select(run, lanes, steps);
+    let witnesses =
+        Vec::from_iter(steps.iter().filter(|it| it.kind.number().is_some()).map(|it| trace.event(it.event)));
+    let Some(last) = witnesses.last() else { return };
+    let is_listed = |id| is_relevant(lanes, run.stories.plumbing, *last, trace.event(EventId(id)));
+    let mut events = select(run, &witnesses, is_listed);
+    events.extend(steps.iter().map(|step| step.event));
     out.details(format_args!("Surrounding log ({})", count(events.len(), "event")), is_open, |out| {
         out.nest("div.scroll.tall", |out| {
             out.nest("table.log", |out| {
                 out.nest("tr", |out| {
                     out.leaf("th.time", "event");
                     out.leaf("th.time", "time");
-                    lanes.write_headings(out, trace, "th");
+                    proof::headings(out, story, "th");
                 });
                 let mut previous = None;
                 for id in &events {
                     let between = previous.replace(id.0).map_or(0..0, |previous| previous + 1..id.0);
-                    let is_listed = |other| is_relevant(lanes, trace.event(EventId(other)));
+
                     if between.len() > MAX_SCAN || between.clone().any(is_listed) {
                         let text = format!("{} omitted", count(between.len(), "event"));
                         out.nest("tr.skip", |out| out.leaf_with("td", &[("colspan", &(lanes.all.len() + 2))], text));
                     }
-                    let witness = steps.iter().find(|step| step.event.id() == *id).and_then(|step| step.witness);
-                    row(out, run, lanes, trace.event(*id), witness.map(|(number, _)| number));
+                    let number = steps.iter().filter(|step| step.event == *id).find_map(|step| step.kind.number());
+                    row(out, run, lanes, trace.event(*id), number);
                 }
             });
         });
-        let hidden = match lanes.cluster {
-            Some(_) => "Task, lock, channel and variable events, and peers or clients without a column,",
-            None if lanes.all.len() == 1 => "Other tests",
-            None => "Other tasks",
+        let hidden = match has_peers(lanes) {
+            true => "Task, lock, channel and variable events, and peers or clients without a column,",
+            false if lanes.all.len() == 1 => "Other tests",
+            false => "Other tasks",
         };
         out.nest("p.caption", |out| {
-            out.prose(&format!("{hidden} are not listed; `peerscope log` prints every event."))
+            out.prose(&format!("{hidden} are not listed; `peerscope log --all` prints every event."))
         });
     });
 }
 
-fn is_relevant(lanes: &Lanes<'_>, event: Event<'_>) -> bool {
-    let in_test = || lanes.witnesses.last().is_some_and(|witness| witness.test() == event.test());
+fn has_peers(lanes: &Lanes) -> bool {
+    lanes.all.iter().any(|owner| matches!(owner, Owner::Peer(_)))
+}
+
+fn is_relevant(lanes: &Lanes, plumbing: Plumbing, witness: Event<'_>, event: Event<'_>) -> bool {
+    let in_test = || witness.test() == event.test();
     match lanes.column(event).map(|column| lanes.all[column]) {
-        _ if lanes.cluster.is_some() && is_synchronization(event) => false,
-        Some(Lane::Other) => in_test(),
+        _ if has_peers(lanes) && is_synchronization(event) || plumbing.hides(event) => false,
+        Some(Owner::Other) => in_test(),
         Some(_) => true,
         // The cause of a failure in a single task is often in another.
-        None if lanes.all.len() == 1 || lanes.owner(event) == Lane::Other => in_test(),
+        None if lanes.all.len() == 1 || lanes.owner(event) == Owner::Other => in_test(),
         None => matches!(event.kind(), Some(Kind::Fault | Kind::TestPhase | Kind::TestEnd | Kind::Lost)) && in_test(),
     }
 }
 
-/// The steps, the neighbors of each witness, and the latest injected delays.
-fn select(run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>]) -> BTreeSet<EventId> {
+/// The neighbors of each witness, and the latest injected delays.
+fn select(run: &Run<'_, '_>, witnesses: &[Event<'_>], is_listed: impl Fn(u32) -> bool) -> BTreeSet<EventId> {
     let trace = run.facts.trace();
-    let mut events: BTreeSet<_> = steps.iter().map(|step| step.event.id()).collect();
-    let after = (ROWS / 3 / lanes.witnesses.len().max(1)).max(1);
-    for Step { event, .. } in steps.iter().filter(|step| step.witness.is_some()) {
-        let keep = |id: &EventId| is_relevant(lanes, trace.event(*id));
+    let mut events = BTreeSet::new();
+    let after = (ROWS / 3 / witnesses.len().max(1)).max(1);
+    for event in witnesses {
+        let keep = |id: &EventId| is_listed(id.0);
         events.extend((0..event.id().0).rev().take(MAX_SCAN).map(EventId).filter(keep).take(2 * after));
         events.extend((event.id().0 + 1..trace.len() as u32).take(MAX_SCAN).map(EventId).filter(keep).take(after));
     }
     // An injected delay is part of the cause, however long before the witnesses it began.
-    if let Some(last) = lanes.witnesses.last() {
+    if let Some(last) = witnesses.last() {
         let delays = trace.events_with_field(&[Kind::Fault], "point").take_while(|delay| delay.id() < last.id());
         let delays: Vec<_> = delays.filter(|delay| delay.test() == last.test()).map(Event::id).collect();
         events.extend(delays.into_iter().rev().take(5));
@@ -84,10 +95,10 @@ fn select(run: &Run<'_, '_>, lanes: &Lanes<'_>, steps: &[Step<'_>]) -> BTreeSet<
     events
 }
 
-fn row(out: &mut Markup, run: &Run<'_, '_>, lanes: &Lanes<'_>, event: Event<'_>, number: Option<usize>) {
+fn row(out: &mut Markup, run: &Run<'_, '_>, lanes: &Lanes, event: Event<'_>, number: Option<usize>) {
     let content = |out: &mut Markup| {
         number.into_iter().for_each(|number| out.leaf("b.number", number));
-        if lanes.column(event).is_none() && lanes.owner(event) != Lane::Other {
+        if lanes.column(event).is_none() && lanes.owner(event) != Owner::Other {
             out.leaf("span.faint", format_args!("{}: ", lanes.owner(event).name(event.trace())));
         }
         out.text(event_text(run.facts, event.id()));

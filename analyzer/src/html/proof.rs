@@ -1,78 +1,40 @@
-//! Draws the space-time diagram of a finding in the HTML report. Each peer or task has a vertical line, time runs down,
-//! and each event that proves the finding is described beside its mark.
+//! Draws the story of a finding in the HTML report. Each lane has a vertical line, and each step is described beside its mark.
 //!
 //! Each row draws its own slice of the diagram in percentages, so the diagram stays aligned however the text wraps.
 
-use peerscope_format::vocabulary::Kind;
-
 use super::Run;
 use super::bands::{COLORS, Legend, color};
-use super::lanes::{Lane, Lanes};
 use super::markup::Markup;
-use super::steps::{Step, other_end, sources};
-use crate::facts::{Mode, WaitOn};
-use crate::model::{ClientId, Event, EventId, LockId, PeerId, TaskId};
 use crate::report::{FindingNote, WitnessNote};
-use crate::words::{event_text, names};
+use crate::words::story::bands::Band;
+use crate::words::story::{ArrowKind, Bar, BarKind, Owner, Step, StepKind, Story};
 
-/// How many of a task's locks fit beside its line.
-const MAX_HOLDS: usize = 4;
-
-struct Diagram<'a, 't> {
-    run: &'a Run<'a, 't>,
-    lanes: &'a Lanes<'a>,
-    steps: &'a [Step<'a>],
-    /// Pairs of rows.
-    arrows: Vec<(usize, usize)>,
-    /// The client operations among the steps, each with its call and return.
-    operations: Vec<(ClientId, EventId, Option<EventId>)>,
-    /// The locks drawn so far. The position selects the color.
-    locks: Vec<LockId>,
+struct Diagram<'a> {
+    story: &'a Story,
     legend: Legend,
 }
 
-pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, finding: &FindingNote, lanes: &Lanes<'_>, steps: &[Step<'_>]) {
-    let trace = run.facts.trace();
-    let (mut arrows, mut operations) = (Vec::new(), Vec::new());
-    for (to, Step { event, .. }) in steps.iter().enumerate() {
-        let sources = sources(run.facts, *event);
-        let is_source = |from: Event<'_>| sources.contains(&from.id()) && lanes.column(from) != lanes.column(*event);
-        arrows.extend((0..to).filter(|from| is_source(steps[*from].event)).map(|from| (from, to)));
-        if let Some(client) = names::client_of(*event) {
-            operations.push(match (event.kind(), other_end(trace, *event)) {
-                (Some(Kind::OpCall), end) => (client, event.id(), end),
-                (_, call) => (client, call.unwrap_or(event.id()), Some(event.id())),
-            });
-        }
-    }
-    let mut diagram = Diagram { run, lanes, steps, arrows, operations, locks: Vec::new(), legend: Legend::default() };
-    let responsible = finding.responsible().map(|witness| witness.event);
+pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, finding: &FindingNote, story: &Story) {
+    let mut diagram = Diagram { story, legend: Legend::default() };
+    let has_tasks = story.lanes.all.iter().any(|owner| matches!(owner, Owner::Task(_)));
     out.nest("div.scroll", |out| {
-        out.nest(if lanes.cluster.is_some() { "table.proof" } else { "table.proof.tasks" }, |out| {
+        out.nest(if has_tasks { "table.proof.tasks" } else { "table.proof" }, |out| {
             out.nest("tr", |out| {
                 out.leaf("th.time", "time");
-                lanes.write_headings(out, trace, "th.lane");
+                headings(out, story, "th.lane");
                 out.empty("th", &[]);
             });
-            for (row, Step { event, witness }) in steps.iter().enumerate() {
-                let selector = match witness {
-                    Some(_) if responsible == Some(event.id().0) => "tr.responsible",
-                    Some(_) => "tr",
-                    None => "tr.context",
-                };
-                out.nest(selector, |out| {
-                    out.leaf("td.time", run.time(*event));
-                    out.element("td.slice", &[("colspan", &lanes.all.len())], |out| {
-                        out.element("svg", &[("aria-hidden", &true)], |out| diagram.slice(out, row));
-                    });
-                    out.nest("td.step", |out| match witness {
-                        Some((_, witness)) => describe(out, witness),
-                        None => {
-                            let lane = lanes.all[diagram.column(row)].name(trace);
-                            let text = event_text(run.facts, event.id());
-                            out.text(if text.starts_with(&lane) { text } else { format!("{lane}: {text}") });
+            for (row, step) in story.steps.iter().enumerate() {
+                out.nest(selector(step.kind), |out| {
+                    out.nest("td.time", |out| {
+                        if step.kind != StepKind::Passing {
+                            out.text(run.time(run.facts.trace().event(step.event)));
                         }
                     });
+                    out.element("td.slice", &[("colspan", &story.headings.len())], |out| {
+                        out.element("svg", &[("aria-hidden", &true)], |out| diagram.slice(out, row));
+                    });
+                    out.nest("td.step", |out| words(out, step, finding));
                 });
             }
         });
@@ -80,9 +42,42 @@ pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, finding: &FindingNote, 
     diagram.legend.write(out, "Numbered steps are the proof. Not to scale; events between steps are not drawn.");
 }
 
+pub(super) fn headings(out: &mut Markup, story: &Story, selector: &'static str) {
+    for (name, detail) in &story.headings {
+        out.nest(selector, |out| {
+            out.text(name);
+            out.leaf("small", detail);
+        });
+    }
+}
+
+fn selector(kind: StepKind) -> &'static str {
+    match kind {
+        StepKind::Responsible(_) => "tr.responsible",
+        StepKind::Witness(_) | StepKind::Consequence => "tr",
+        StepKind::Deciding => "tr.responsible.deciding",
+        StepKind::Passing => "tr.responsible.passing",
+        StepKind::Context | StepKind::Log => "tr.context",
+    }
+}
+
+fn words(out: &mut Markup, step: &Step, finding: &FindingNote) {
+    step.gap.iter().for_each(|gap| out.leaf("b", format_args!("{gap}: ")));
+    out.prose(&step.sentence());
+    match step.kind.number() {
+        Some(number) => source(out, &finding.witnesses[number - 1]),
+        None if step.kind == StepKind::Deciding => step.src.iter().for_each(|src| out.leaf("small", src)),
+        None => {}
+    }
+}
+
 /// The text, location and source line of a witness.
 pub(super) fn describe(out: &mut Markup, witness: &WitnessNote) {
     out.prose(&witness.text);
+    source(out, witness);
+}
+
+fn source(out: &mut Markup, witness: &WitnessNote) {
     out.nest("small", |out| {
         out.text(format_args!("{} #{} ", witness.src.as_deref().unwrap_or_default(), witness.event));
         witness.excerpt.iter().for_each(|line| out.leaf("code", line));
@@ -94,67 +89,53 @@ fn percent(fraction: f64) -> String {
 }
 
 /// A vertical bar in the upper (0) or lower (1) half of a row, `x` pixels from the middle of its lane.
-fn bar(out: &mut Markup, shape: &'static str, color: u64, half: usize, x: i32, width: i32) {
+fn rectangle(out: &mut Markup, shape: &'static str, color: u64, half: usize, x: i32, width: i32) {
     let y = ["0", "50%"][half];
     out.empty(shape, &[("data-c", &color), ("x", &x), ("y", &y), ("width", &width), ("height", &"50%")]);
 }
 
-impl Diagram<'_, '_> {
-    fn column(&self, row: usize) -> usize {
-        self.lanes.column(self.steps[row].event).unwrap_or(self.lanes.all.len() - 1)
-    }
-
-    fn x(&self, column: f64) -> String {
-        percent((column + 0.5) / self.lanes.all.len() as f64)
+impl Diagram<'_> {
+    fn x(&self, lane: f64) -> String {
+        percent((lane + 0.5) / self.story.headings.len() as f64)
     }
 
     fn slice(&mut self, out: &mut Markup, row: usize) {
-        let Step { event, witness } = self.steps[row];
-        // The upper half shows the state before the step, and the lower half the state after it.
-        let moments = [event.id().0.checked_sub(1).map(EventId), Some(event.id())];
-        for (column, lane) in self.lanes.all.iter().enumerate() {
-            out.element("svg", &[("x", &self.x(column as f64))], |out| {
+        let story = self.story;
+        for lane in 0..story.headings.len() {
+            out.element("svg", &[("x", &self.x(lane as f64))], |out| {
                 out.empty("line.life", &[("y2", &"100%")]);
-                for (half, at) in moments.iter().enumerate().filter_map(|(half, at)| Some((half, (*at)?))) {
-                    match *lane {
-                        Lane::Peer(peer) => self.peer(out, peer, row, half, at),
-                        Lane::Task(task) => self.task(out, task, half, at),
-                        Lane::Client(client) => self.client(out, client, half, at),
-                        Lane::Other => {}
-                    }
+                for half in [2 * row, 2 * row + 1] {
+                    let bars = story.bars.iter().filter(|bar| bar.lane == lane && bar.halves.contains(&half));
+                    bars.for_each(|bar| self.bar(out, bar, half % 2, half == bar.halves.start));
                 }
             });
         }
-        self.messages(out, row);
-        let x = self.x(self.column(row) as f64);
-        for column in self.blockers(event).into_iter().filter(|column| Some(*column) != self.lanes.column(event)) {
-            self.legend.add("line.blocked", COLORS, "blocked by");
-            out.empty(
-                "line.blocked.head",
-                &[("x1", &x), ("x2", &self.x(column as f64)), ("y1", &"50%"), ("y2", &"50%")],
-            );
-        }
-        out.empty("circle", &[("cx", &x), ("cy", &"50%"), ("r", &if witness.is_some() { 9 } else { 4 })]);
-        if let Some((number, _)) = witness {
-            out.leaf_with("text.inverse", &[("x", &x), ("y", &"50%")], number);
-        }
+        self.arrows(out, row);
+        let x = self.x(story.steps[row].lane as f64);
+        let number = story.steps[row].kind.number();
+        out.empty("circle", &[("cx", &x), ("cy", &"50%"), ("r", &if number.is_some() { 9 } else { 4 })]);
+        number.iter().for_each(|number| out.leaf_with("text.inverse", &[("x", &x), ("y", &"50%")], number));
     }
 
-    fn peer(&mut self, out: &mut Markup, peer: PeerId, row: usize, half: usize, at: EventId) {
-        let band = self.run.bands.at(peer, at);
-        self.legend.add_band(band);
-        // A peer without a step is drawn thin, so that it does not distract from the proof.
-        let radius = if self.steps.iter().any(|step| step.event.peer() == Some(peer)) { 15 } else { 3 };
-        if let Some(shape) = band.fault_shape() {
-            bar(out, shape, COLORS, half, -radius - 8, 2 * radius + 16);
-        }
-        let Some(shape) = band.shape() else { return };
-        bar(out, shape, color(band.term), half, -radius, 2 * radius);
-        let above = match half {
-            0 => row.checked_sub(1).map(|row| self.steps[row].event.id()),
-            _ => at.0.checked_sub(1).map(EventId),
+    fn bar(&mut self, out: &mut Markup, bar: &Bar, half: usize, is_start: bool) {
+        let (shape, color, x, width) = match bar.kind {
+            BarKind::Role(role, term) => return self.role(out, Band { role, term, fault: None }, half, is_start),
+            BarKind::CutOff => ("rect.offline", COLORS, -23, 46),
+            BarKind::Stopped => ("rect.stopped", COLORS, -23, 46),
+            BarKind::Hold { lock, depth } => ("rect.hold", lock as u64, -4 + 9 * depth as i32, 8),
+            BarKind::Wait => ("rect.waiting", COLORS, -15, 10),
+            BarKind::Pause => ("rect.paused", COLORS, -26, 10),
+            BarKind::Operation => ("rect.hold", bar.halves.start as u64 / 2 % COLORS, -4, 8),
         };
-        if above.is_none_or(|above| self.run.bands.at(peer, above).label() != band.label()) {
+        self.legend.add(shape, color, &bar.label);
+        rectangle(out, shape, color, half, x, width);
+    }
+
+    fn role(&mut self, out: &mut Markup, band: Band<'_>, half: usize, is_start: bool) {
+        let Some(shape) = band.shape() else { return };
+        self.legend.add_band(band);
+        rectangle(out, shape, color(band.term), half, -15, 30);
+        if is_start {
             let ((y, top), label) = ([("0", 0), ("100%", -14)][half], band.label());
             let radius = (4 * label.len() as i32).max(15);
             out.element("svg", &[("y", &y), ("data-c", &color(band.term))], |out| {
@@ -164,77 +145,33 @@ impl Diagram<'_, '_> {
         }
     }
 
-    fn task(&mut self, out: &mut Markup, task: TaskId, half: usize, at: EventId) {
-        let facts = self.run.facts;
-        let holds: Vec<_> = facts.holds().held_by_task_at(task, at).take(MAX_HOLDS).collect();
-        for (depth, hold) in holds.iter().rev().enumerate() {
-            if !self.locks.contains(&hold.lock) {
-                self.locks.push(hold.lock);
-            }
-            let color = self.locks.iter().take_while(|lock| **lock != hold.lock).count() as u64;
-            let owner = facts.holds().owner(hold.lock).map(|peer| format!(" of {}", names::peer(facts.trace(), peer)));
-            let text = format!("holds {}{}", names::lock(facts, hold.lock), owner.unwrap_or_default());
-            self.legend.add("rect.hold", color, &text);
-            bar(out, "rect.hold", color, half, -4 + 9 * depth as i32, 8);
-        }
-        let last = facts.trace().task_events(task).before(EventId(at.0 + 1));
-        // A wait on a condition variable is followed by the release of its lock.
-        let mut waits = last.iter().rev().take(2).filter_map(|event| facts.waits().began_at(event));
-        if waits.any(|wait| wait.covers(at) && facts.waits().is_certain(&wait)) {
-            self.legend.add("rect.waiting", COLORS, "waits or sleeps");
-            bar(out, "rect.waiting", COLORS, half, -15, 10);
-        }
-    }
-
-    fn client(&mut self, out: &mut Markup, client: ClientId, half: usize, at: EventId) {
-        if self
-            .operations
-            .iter()
-            .any(|(own, call, end)| *own == client && *call <= at && end.is_none_or(|end| at < end))
-        {
-            self.legend.add("rect.hold", COLORS, "operation in progress");
-            bar(out, "rect.hold", COLORS, half, -4, 8);
-        }
-    }
-
     /// The parts of the arrows that cross this row.
-    fn messages(&mut self, out: &mut Markup, row: usize) {
+    fn arrows(&mut self, out: &mut Markup, row: usize) {
+        let story = self.story;
         // The usual row heights in the style sheet. An arrow bends slightly at a row whose text wraps.
-        let height = |row: usize| if self.steps[row].witness.is_some() { 48.0 } else { 36.0 };
+        let height = |row: usize| if selector(story.steps[row].kind) == "tr.context" { 36.0 } else { 48.0 };
         let offset = |row: usize, y: f64| (0..row).map(height).sum::<f64>() + y * height(row);
-        for &(from, to) in self.arrows.iter().filter(|(from, to)| (*from..=*to).contains(&row)) {
-            self.legend.add(
-                "line.arrow",
-                COLORS,
-                if self.lanes.cluster.is_some() { "message" } else { "happens before" },
-            );
-            let (start, end) = (self.column(from) as f64, self.column(to) as f64);
-            let point = |y: f64| {
-                let progress = (offset(row, y) - offset(from, 0.5)) / (offset(to, 0.5) - offset(from, 0.5));
-                (self.x(start + (end - start) * progress), percent(y))
+        for arrow in story.arrows.iter().filter(|arrow| (arrow.from.0..=arrow.to.0).contains(&row)) {
+            let (line, head, meaning) = match arrow.kind {
+                ArrowKind::Blocked => ("line.blocked", "line.blocked.head", "blocked by"),
+                ArrowKind::Before => ("line.arrow", "line.arrow.head", "happens before"),
+                ArrowKind::Message | ArrowKind::Reply => ("line.arrow", "line.arrow.head", "message"),
             };
-            let (x1, y1) = point(if row == from { 0.5 } else { 0.0 });
-            let (x2, y2) = point(if row == to { 0.5 } else { 1.0 });
-            let shape = if row == to { "line.arrow.head" } else { "line.arrow" };
-            out.empty(shape, &[("x1", &x1), ("y1", &y1), ("x2", &x2), ("y2", &y2)]);
+            self.legend.add(line, COLORS, meaning);
+            let top = offset(arrow.from.0, 0.5);
+            let point = |(end_row, end_lane): (usize, usize), y: f64| {
+                if end_row == row {
+                    return (self.x(end_lane as f64), percent(0.5));
+                }
+                let progress = (offset(row, y) - top) / (offset(arrow.to.0, 0.5) - top);
+                (self.x(arrow.from.1 as f64 * (1.0 - progress) + arrow.to.1 as f64 * progress), percent(y))
+            };
+            let (x1, y1) = point(arrow.from, 0.0);
+            let (x2, y2) = point(arrow.to, 1.0);
+            out.empty(
+                if row == arrow.to.0 { head } else { line },
+                &[("x1", &x1), ("y1", &y1), ("x2", &x2), ("y2", &y2)],
+            );
         }
-    }
-
-    /// The columns of the tasks that hold up the wait which begins at `event`.
-    fn blockers(&self, event: Event<'_>) -> Vec<usize> {
-        let facts = self.run.facts;
-        let tasks = match facts.waits().began_at(event.id()).map(|wait| wait.on) {
-            Some(WaitOn::Lock(lock)) => {
-                let (holds, mode) = (facts.holds(), Mode::of(event.field("mode")));
-                let holders = holds.holders_at(lock, event.id());
-                holders
-                    .filter(|hold| !holds.mode_at(hold, event.id()).goes_with(mode))
-                    .filter_map(|hold| hold.task)
-                    .collect()
-            }
-            Some(WaitOn::Join(task)) => vec![task],
-            _ => Vec::new(),
-        };
-        tasks.into_iter().filter_map(|task| self.lanes.position(Lane::Task(task))).collect()
     }
 }

@@ -8,8 +8,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::Run;
-use super::bands::{Band, COLORS, Legend, color};
-use super::lanes::Lane;
+use super::bands::{COLORS, Legend, color};
 use super::markup::Markup;
 use crate::facts::WaitOn;
 use crate::model::{EventId, PeerId, TaskId};
@@ -17,6 +16,8 @@ use crate::report::duration;
 use crate::report::escape::clip;
 use crate::report::log::by_column;
 use crate::words::names::count;
+use crate::words::story::Owner;
+use crate::words::story::bands::Band;
 
 const WIDTH: usize = 1000;
 const MARGIN: usize = 150;
@@ -60,12 +61,12 @@ pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, extent: &Extent) {
                 out.element("svg", &[("y", &(row * ROW))], |out| {
                     let mut name = lane.name(trace);
                     match *lane {
-                        Lane::Peer(peer) => {
+                        Owner::Peer(peer) => {
                             let cluster = trace.peers().scope(peer).cluster.filter(|_| trace.clusters().len() > 1);
                             name.extend(cluster.map(|cluster| format!(" of {}", trace.clusters().name(cluster))));
                             timeline.peer(out, peer);
                         }
-                        Lane::Task(task) => timeline.task(out, task),
+                        Owner::Task(task) => timeline.task(out, task),
                         _ => {}
                     }
                     out.leaf_with("text.name", &[("x", &-8), ("y", &(ROW / 2))], clip(&name, 22));
@@ -82,17 +83,17 @@ pub(super) fn write(out: &mut Markup, run: &Run<'_, '_>, extent: &Extent) {
 }
 
 /// The peers if any has a role. Otherwise the tasks: those of the first finding, then the busiest.
-fn lanes(run: &Run<'_, '_>, extent: &Extent) -> Vec<Lane> {
+fn lanes(run: &Run<'_, '_>, extent: &Extent) -> Vec<Owner> {
     let trace = run.facts.trace();
-    if extent.peers.iter().flat_map(|peer| run.bands.of(*peer)).any(|(_, band)| band.shape().is_some()) {
-        return by_column(trace, extent.peers.iter().copied()).into_iter().map(Lane::Peer).collect();
+    if extent.peers.iter().flat_map(|peer| run.stories.bands.of(*peer)).any(|(_, band)| band.shape().is_some()) {
+        return by_column(trace, extent.peers.iter().copied()).into_iter().map(Owner::Peer).collect();
     }
     let witnesses = extent.findings.iter().take(1).flat_map(|index| &run.report.findings[*index].witnesses);
     let involved: BTreeSet<_> = witnesses.filter_map(|witness| trace.event(EventId(witness.event)).task()).collect();
     let mut tasks = Vec::from_iter(extent.tasks.iter().copied());
     tasks.sort_by_key(|task| Reverse((involved.contains(task), trace.task_events(*task).len())));
     tasks[..extent.tasks.len().min(MAX_LANES)].sort();
-    tasks.into_iter().map(Lane::Task).collect()
+    tasks.into_iter().map(Owner::Task).collect()
 }
 
 /// The stretches of equal pixels, each with its start and width.
@@ -146,7 +147,7 @@ impl Timeline<'_, '_> {
     }
 
     fn peer(&mut self, out: &mut Markup, peer: PeerId) {
-        let (changes, mut pixels) = (self.run.bands.of(peer), [Band::default(); WIDTH]);
+        let (changes, mut pixels) = (self.run.stories.bands.of(peer), [Band::default(); WIDTH]);
         for (index, (begin, band)) in changes.iter().enumerate() {
             pixels[self.range(*begin, changes.get(index + 1).map(|(end, _)| *end))].fill(*band);
         }
@@ -155,7 +156,7 @@ impl Timeline<'_, '_> {
             pixels[self.x(*begin)] = *band;
         }
         for role in self.run.facts.roles().of_peer(peer).filter(|role| &*role.role == "leader") {
-            pixels[self.x(role.begin)] = self.run.bands.at(peer, role.begin);
+            pixels[self.x(role.begin)] = self.run.stories.bands.at(peer, role.begin);
         }
         stretches(&pixels).for_each(|(band, ..)| self.legend.add_band(band));
         for (shape, x, width) in stretches(&pixels.map(Band::fault_shape)) {

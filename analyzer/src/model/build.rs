@@ -172,6 +172,7 @@ impl Draft {
             let take_in = |event| match End::of(event) {
                 Some(end) => {
                     let message = tables.take_in_end(&event.head(), &end);
+                    tables.name_handler(event);
                     message.into_iter().for_each(|message| signals.take_in_end(event, message));
                 }
                 None => {

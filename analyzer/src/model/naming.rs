@@ -61,6 +61,18 @@ impl Tables {
         }
     }
 
+    /// Names a goroutine that a lab's network has started for one request after the method of that request.
+    pub(super) fn name_handler(&mut self, event: Event<'_>) {
+        if event.kind() == Some(Kind::RpcRecv)
+            && let Some(task) = event.task()
+            && let Id::Text(name) = self.tasks.label(task)
+            && (name == "RPC handler" || name.starts_with("reader.func@dmxsrv.go"))
+            && let Some(method) = event.field::<&str>("method")
+        {
+            self.tasks.set_name(task, &format!("{method} handler"));
+        }
+    }
+
     /// The primitives that tasks share within a process.
     fn take_in_primitive(&mut self, scope: &Scope, body: &Body<'_>) {
         let file = scope.source;

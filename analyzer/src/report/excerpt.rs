@@ -3,36 +3,46 @@
 use std::collections::HashMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
 /// Larger files are assumed not to be source code.
 const MAX_FILE: u64 = 4 << 20;
 /// Longer lines are clipped.
 const MAX_LINE: usize = 160;
+/// A trace and its sources that were copied together can differ by this much in age.
+const COPY_TIME: Duration = Duration::from_secs(2);
 
 /// Quotes source lines, and caches each file that it reads.
 pub(super) struct Excerpts {
     root: Option<PathBuf>,
     files: HashMap<String, Option<String>>,
+    /// When the run was recorded. A file that has changed since is not quoted.
+    recorded: Option<SystemTime>,
 }
 
 impl Excerpts {
     /// Only files under `root` are quoted, after resolving symbolic links.
     pub(super) fn new(root: Option<&Path>) -> Self {
-        Excerpts { root: root.and_then(|root| fs::canonicalize(root).ok()), files: HashMap::new() }
+        Excerpts { root: root.and_then(|root| fs::canonicalize(root).ok()), files: HashMap::new(), recorded: None }
+    }
+
+    /// Leaves out the files that were edited after this trace file was written.
+    pub(super) fn unchanged_since(self, trace: Option<&str>) -> Self {
+        Excerpts { recorded: trace.and_then(|trace| fs::metadata(trace).ok()?.modified().ok()), ..self }
     }
 
     /// The line that `src` ("file:line") names, without its indentation.
     pub(super) fn line(&mut self, src: &str) -> Option<String> {
         let root = self.root.as_deref()?;
         let (file, line) = split(src)?;
-        let text = self.files.entry(file.to_owned()).or_insert_with(|| read(root, file)).as_deref()?;
+        let text = self.files.entry(file.to_owned()).or_insert_with(|| read(root, file, self.recorded)).as_deref()?;
         let text = text.lines().nth(line.checked_sub(1)?)?.trim();
         (!text.is_empty()).then(|| super::escape::clip(text, MAX_LINE).into_owned())
     }
 
     /// The lines of `file` that are at most `distance` from `line`, with their numbers and indentation.
     pub(super) fn around(&mut self, file: &str, line: usize, distance: usize) -> Vec<(usize, String)> {
-        let text = self.root.as_deref().and_then(|root| read(root, file)).unwrap_or_default();
+        let text = self.root.as_deref().and_then(|root| read(root, file, self.recorded)).unwrap_or_default();
         let near = (1..).zip(text.lines()).filter(|(number, _)| line.abs_diff(*number) <= distance);
         near.map(|(number, text)| (number, super::escape::clip(text, MAX_LINE).into_owned())).collect()
     }
@@ -65,8 +75,10 @@ fn find(root: &Path, file: &str) -> Option<PathBuf> {
     ((path.starts_with(root) || is_sibling()) && meta.is_file() && meta.len() <= MAX_FILE).then_some(path)
 }
 
-fn read(root: &Path, file: &str) -> Option<String> {
-    fs::read_to_string(find(root, file)?).ok()
+fn read(root: &Path, file: &str, recorded: Option<SystemTime>) -> Option<String> {
+    let path = find(root, file)?;
+    let age = recorded.and_then(|recorded| path.metadata().ok()?.modified().ok()?.duration_since(recorded).ok());
+    if age > Some(COPY_TIME) { None } else { fs::read_to_string(path).ok() }
 }
 
 #[cfg(test)]
@@ -84,6 +96,18 @@ mod tests {
             assert_eq!(Excerpts::new(Some(root)).line("raft/lib.rs:1").as_deref(), Some("vote();"));
         }
         assert_eq!(Excerpts::new(Some(&member)).line("Cargo.toml:1"), None);
+    }
+
+    #[test]
+    fn a_file_that_was_edited_after_the_run_is_not_quoted() {
+        let root = tempfile::tempdir().expect("a folder");
+        let trace = root.path().join("t.jsonl");
+        fs::write(root.path().join("a.go"), "vote()").expect("a file");
+        let file = fs::File::create(&trace).expect("a file");
+        let line = || Excerpts::new(Some(root.path())).unchanged_since(trace.to_str()).line("a.go:1");
+        assert_eq!(line().as_deref(), Some("vote()"));
+        file.set_modified(SystemTime::UNIX_EPOCH).expect("a time");
+        assert_eq!(line(), None);
     }
 
     #[test]

@@ -196,6 +196,12 @@ pub fn describe(event: Event<'_>) -> String {
     {
         return template::render(msg, body.args);
     }
+    // The other fields of an injection only identify it to the search.
+    if let Body::Fault(fault) = event.body()
+        && let (Some(what), Some(detail), Some(_)) = (fault.what, fault.detail, event.field::<u64>("rule"))
+    {
+        return format!("fault what={what} detail=\"{detail}\"");
+    }
     let mut text = event.kind_name().to_owned();
     // A `term` event has no fields of its own, so show the term from its context.
     if let (Some(Kind::TermChange), Some(term)) = (event.kind(), event.term()) {

@@ -33,7 +33,8 @@ pub(super) fn write(report: &Report, out: &mut dyn Write, invocation: &Invocatio
 
 /// Writes the first root causes of `report`, each with its events and the source around it, from below `root`.
 pub fn findings(report: &Report, out: &mut dyn Write, root: Option<&Path>) -> io::Result<()> {
-    let (groups, mut excerpts) = (report.groups(), Excerpts::new(root));
+    let groups = report.groups();
+    let mut excerpts = Excerpts::new(root).unchanged_since(report.traces.first().map(|trace| &*trace.path));
     writeln!(out, "## {}\n", code(&text::headline(report, &groups)))?;
     let bugs = Vec::from_iter(groups.chunk_by(|_, next| next.depth > 0));
     for bug in bugs.iter().take(MAX_BUGS) {

@@ -6,6 +6,7 @@
 
 mod named;
 mod prepared;
+pub(crate) mod role;
 mod text_id;
 
 use peerscope_format::shape::{Encoding, Field};

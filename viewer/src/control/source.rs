@@ -1,5 +1,5 @@
-//! The commands of the source pane. They are a separate type because [`Command`](super::command::Command) was released
-//! as an exhaustive enum.
+//! The commands of the source pane and the story. They are a separate type because [`Command`](super::command::Command)
+//! was released as an exhaustive enum.
 
 use eframe::egui::{Key, KeyboardShortcut, Modifiers};
 use peerscope_analyzer::values::StepId;
@@ -9,6 +9,8 @@ use peerscope_analyzer::values::StepId;
 pub(crate) enum SourceCommand {
     /// Shows or hides the pane.
     Toggle,
+    /// Switches between the story and the timeline.
+    ToggleStory,
     /// Selects the next statement of the same goroutine.
     NextStatement,
     /// Selects the previous one.
@@ -21,6 +23,7 @@ pub(crate) enum SourceCommand {
 
 /// The title, command and keys of each entry in the Code menu and in the help.
 pub(crate) const SOURCE_COMMANDS: &[(&str, SourceCommand, &[KeyboardShortcut])] = &[
+    ("Story or timeline", SourceCommand::ToggleStory, &[key(Key::Y)]),
     ("Source pane", SourceCommand::Toggle, &[key(Key::Num8)]),
     ("Previous statement", SourceCommand::PreviousStatement, &[key(Key::F7), alt(Key::K)]),
     ("Next statement", SourceCommand::NextStatement, &[key(Key::F8), alt(Key::J)]),

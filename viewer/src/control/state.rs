@@ -16,6 +16,7 @@ mod navigation;
 mod picking;
 mod selection;
 mod stepping;
+mod story;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -171,6 +172,8 @@ pub struct State {
     pub touched: bool,
     /// Whether the source pane is shown. It is remembered separately, because fields cannot be added to [`Settings`].
     pub(crate) shows_source: bool,
+    /// Whether a finding is shown as its story, and not on the timeline.
+    prefers_story: bool,
     stepped: Option<Stepped>,
     /// Whether the range was marked more recently than anything was selected.
     is_range_last: bool,
@@ -258,6 +261,7 @@ impl State {
             resting: None,
             touched: false,
             shows_source: true,
+            prefers_story: false,
             stepped: None,
             is_range_last: false,
             folding: Folding::default(),
@@ -288,6 +292,7 @@ impl State {
             self.finding = report.findings.iter().position(|finding| finding.id == id);
         } else if !self.touched && !self.live {
             self.open_first_view(loaded);
+            self.begin_with_story(loaded);
         }
         self.update_rows(loaded);
     }
@@ -310,6 +315,7 @@ impl State {
 
     /// Changes the state. Without a run, commands that need one do nothing.
     pub fn apply(&mut self, command: &Command, loaded: Option<&Loaded>) -> Option<Effect> {
+        self.prefers_story &= !story::needs_timeline(command);
         match command {
             Command::AskForFiles => return Some(Effect::AskForFiles),
             Command::SavePicture => return Some(Effect::SavePicture),

@@ -7,10 +7,11 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::Trace;
+use peerscope_analyzer::model::{EventId, Trace};
 use peerscope_analyzer::read::Problem;
 use peerscope_analyzer::report::twin::{Comparison, Flaky};
 use peerscope_analyzer::values::Replay;
+use peerscope_analyzer::words::plumbing::Plumbing;
 
 use crate::time::axis::{Idle, Times};
 
@@ -48,6 +49,7 @@ pub(crate) struct Explained {
 pub struct Run {
     cell: Cell,
     idle: OnceLock<bool>,
+    listed: OnceLock<Option<Vec<EventId>>>,
     details: OnceLock<Details>,
     /// The cause and the twin, if the run is a flaky failure.
     pub(crate) explained: Option<Explained>,
@@ -57,7 +59,7 @@ impl Run {
     /// Wraps `trace` and the `problems` found while reading it. Facts are computed later, on demand.
     pub fn new(trace: Trace, problems: Vec<Problem>) -> Run {
         let cell = Cell::new(Read { trace, problems }, |read| Facts::new(&read.trace, &read.problems));
-        Run { cell, idle: OnceLock::new(), details: OnceLock::new(), explained: None }
+        Run { cell, idle: OnceLock::new(), listed: OnceLock::new(), details: OnceLock::new(), explained: None }
     }
 
     /// The trace.
@@ -74,6 +76,16 @@ impl Run {
     /// events.
     pub fn is_idle(&self) -> bool {
         *self.idle.get_or_init(|| Idle::is_any(Times::new(self.trace(), 0)))
+    }
+
+    /// The events without those of the simulator and the tester, or `None` if that is all. The first call scans them.
+    pub(crate) fn own_events(&self) -> Option<&[EventId]> {
+        let find = || {
+            let plumbing = Plumbing::of(self.trace());
+            let own = self.trace().events().filter(|event| !plumbing.hides(*event)).map(|event| event.id());
+            self.trace().events().any(|event| plumbing.hides(event)).then(|| own.collect())
+        };
+        self.listed.get_or_init(find).as_deref()
     }
 
     /// Adds the detailed replay, which loads after the run is first shown. Only the first call has an effect.

@@ -72,6 +72,13 @@ impl Sources {
         file
     }
 
+    /// Returns the line at `src`, unless its file was edited after the run.
+    pub(crate) fn quote(&self, src: &str) -> Option<String> {
+        let (name, number) = split(src)?;
+        let line = self.file(name).filter(|file| !file.is_changed)?.line(number);
+        Some(line.trim().to_owned()).filter(|line| !line.is_empty())
+    }
+
     fn read(&self, name: &str) -> Option<SourceFile> {
         let (path, _) = source_place(&self.root, &format!("{name}:1"))?;
         let mut bytes = Vec::new();

@@ -17,12 +17,14 @@ mod past;
 mod patterns;
 mod points;
 mod shades;
+mod story;
 mod ties;
 
 use eframe::egui::{Painter, Rect, pos2, vec2};
 
 pub use self::axis::axis;
 pub(crate) use self::canvas::Canvas;
+pub(crate) use self::story::story;
 use crate::render::colors::{Palette, Pattern};
 use crate::render::layout::RowOf;
 use crate::render::picture::{Break, Bundle, Focus, Hatch, Link, Marker, Picture, Placed, Row};

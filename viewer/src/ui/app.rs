@@ -13,6 +13,7 @@ mod fonts;
 mod keys;
 mod message;
 mod outside;
+mod panes;
 mod past;
 mod places;
 mod recent;
@@ -28,7 +29,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread;
 
-use eframe::egui::{CentralPanel, Context, Panel, ThemePreference, Ui, ViewportCommand};
+use eframe::egui::{Context, Panel, ThemePreference, Ui, ViewportCommand};
 use peerscope_analyzer::report::Report;
 
 use self::bookmarks::Keeper;
@@ -38,7 +39,6 @@ use self::following::Following;
 pub(crate) use self::fonts::install as install_fonts;
 use self::message::Message;
 use self::outside::Editing;
-use self::places::Places;
 use self::recent::Looking;
 use self::saving::Saving;
 use self::searching::Searching;
@@ -50,9 +50,10 @@ use crate::control::state::{Effect, Loaded, Settings, State, Theme};
 use crate::data::run::Run;
 use crate::data::scene::Scene;
 use crate::input::load::{Loading, Step};
+use crate::input::search::Search;
 use crate::render::colors::{self, Palette};
 use crate::time::axis::Axis;
-use crate::ui::panels::{bar, details, findings, focus, help, legend, palette, search, twin};
+use crate::ui::panels::{bar, focus, help, legend, palette, search};
 use crate::ui::{latest, timeline};
 
 /// A request to load a run, and its progress.
@@ -96,6 +97,8 @@ pub struct App {
     /// Whether a report has arrived that the state has not processed yet.
     has_new_report: bool,
     searching: Searching,
+    /// The results of the `peerscope search` that the run belongs to.
+    search: Option<Search>,
     /// The watcher of the open run, if that is still growing.
     following: Option<Following>,
     keeper: Keeper,
@@ -134,6 +137,7 @@ impl App {
             at: None,
             has_new_report: false,
             searching: Searching::default(),
+            search: None,
             following: None,
             keeper: Keeper::default(),
             looking: Looking::default(),
@@ -150,7 +154,11 @@ impl App {
     }
 
     /// Starts opening `paths` as one run, and goes to `at` once it has loaded.
-    pub fn open(&mut self, context: &Context, paths: Vec<PathBuf>, at: Option<At>) {
+    pub fn open(&mut self, context: &Context, mut paths: Vec<PathBuf>, at: Option<At>) {
+        match Search::resolve(&mut paths) {
+            Ok(search) => self.search = search,
+            Err(why) => return self.message = Some(Message::refused(&why)),
+        }
         self.following = None;
         self.state.set_live(false);
         self.load(context, Attempt { paths, at, ..Attempt::default() });
@@ -391,6 +399,10 @@ impl App {
     fn judged(&mut self, report: Report) {
         self.loading = None;
         let Some(loaded) = &mut self.loaded else { return };
+        let wanted = self.search.as_ref().and_then(|search| search.cause()?.finding.clone());
+        if self.at.is_none() && !self.attempt.again {
+            self.at = wanted.filter(|id| report.position_of(id).is_ok()).map(At::Finding);
+        }
         loaded.judge(report);
         if self.attempt.is_live {
             // Reselect the finding before the next paint, or everything that depends on it would jump.
@@ -421,7 +433,9 @@ impl App {
             Ok(commands) => commands.iter().for_each(|command| drop(self.state.apply(command, Some(loaded)))),
             Err(why) => self.message = Some(Message::refused(&why)),
         }
-        self.at = None;
+        if matches!(self.at.take(), Some(At::Finding(_))) {
+            self.state.begin_with_story(loaded);
+        }
         true
     }
 
@@ -448,34 +462,13 @@ impl App {
             }
         }
         let Some(loaded) = loaded else {
-            CentralPanel::default().show(ui, |ui| welcome::show(ui, state, progress, commands));
+            let failure = panes::start_screen(ui, state, self.search.as_ref(), progress, commands).err();
+            self.message = failure.map(|why| Message::refused(&why)).or(self.message.take());
             return;
         };
-        if let Some(explained) = &loaded.run.explained {
-            Panel::top("cause").show(ui, |ui| twin::cause(ui, explained));
-        }
-        let places = Places::of(ui);
-        let settings = &state.settings;
-        if settings.findings && settings.details && places.is_one_column() {
-            whole(places.column(), ui, |ui| {
-                let above = places.findings_above(|width| findings::height(loaded, width));
-                whole(above, ui, |ui| findings::show(ui, state, loaded, commands));
-                let rule = (1.0, Palette::of(ui.visuals()).text_weak());
-                ui.painter().hline(ui.max_rect().x_range(), ui.cursor().top(), rule);
-                ui.add_space(8.0);
-                details::show(ui, state, loaded, commands);
-            });
-        } else {
-            if settings.findings {
-                whole(places.findings(), ui, |ui| findings::show(ui, state, loaded, commands));
-            }
-            if settings.details {
-                whole(places.details(), ui, |ui| details::show(ui, state, loaded, commands));
-            }
-        }
-        below::show(places, ui, state, loaded, commands, source_commands);
-        let strip = CentralPanel::no_frame().show(ui, |ui| timeline::show(ui, state, loaded, commands)).inner;
-        if self.state.measured(strip, loaded) {
+        if let Some(strip) = panes::show(ui, state, loaded, self.search.as_ref(), commands, source_commands)
+            && self.state.measured(strip, loaded)
+        {
             ui.ctx().request_repaint();
         }
     }
@@ -491,16 +484,6 @@ impl App {
             context.request_repaint();
         }
     }
-}
-
-/// Shows a panel whose size does not depend on its content. Otherwise short text in an early frame would narrow it
-/// permanently, and long text could widen it.
-fn whole(panel: Panel, ui: &mut Ui, content: impl FnOnce(&mut Ui)) {
-    panel.show(ui, |ui| {
-        let area = ui.available_rect_before_wrap();
-        ui.expand_to_include_rect(area);
-        content(ui);
-    });
 }
 
 /// Drops a run or a scene on another thread, because ten million events take a tenth of a second to free. If no thread

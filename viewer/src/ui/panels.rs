@@ -2,6 +2,7 @@
 //! commands instead of changing them.
 
 pub mod bar;
+pub(crate) mod causes;
 pub mod cluster;
 pub mod details;
 pub mod events;
@@ -17,6 +18,7 @@ mod rows;
 pub mod search;
 pub(crate) mod source;
 pub mod statistics;
+pub(crate) mod story;
 mod table;
 pub(crate) mod twin;
 pub mod waiting;

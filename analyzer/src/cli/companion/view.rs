@@ -6,9 +6,10 @@ use std::ffi::OsString;
 use peerscope_analyzer::report::escape::quoted;
 
 use crate::cli::{Exit, Failure, input};
+use crate::runner::cache;
 
 const HELP: &str = "\
-All arguments are passed to peerscope-viewer, which must be next to this program or on the PATH. \
+Without arguments, this opens the latest search of this project. All arguments are passed to peerscope-viewer, which must be next to this program or on the PATH. \
 The exit status is the viewer's. `peerscope-viewer --help` lists all its options, including:
   --at finding:ID  Select a finding by its ID in the report
   --at event:N     Select an event by its number
@@ -17,7 +18,7 @@ The exit status is the viewer's. `peerscope-viewer --help` lists all its options
 Examples:
   peerscope view run.pscope --at finding:two-leaders-in-term/1";
 
-/// Open a run in the timeline viewer
+/// Open a run or a search in the viewer
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(in crate::cli) struct Args {
@@ -42,11 +43,19 @@ impl Args {
 const VIEWER: &str = "peerscope-viewer";
 
 pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
-    let Some(viewer) = super::find(VIEWER) else {
+    let Some(viewer) = super::find(VIEWER).and_then(|path| std::path::absolute(path).ok()) else {
         input::say(&alternatives(&args.args));
         return Ok(Exit::Unusable);
     };
-    super::replace_process(&viewer, args.verbatim())
+    let mut arguments = args.verbatim();
+    if arguments.is_empty()
+        && let Some((source_root, runs)) = cache::latest_search()
+    {
+        // The viewer quotes the sources below its working directory.
+        let _ = env::set_current_dir(source_root);
+        arguments.push(runs.into());
+    }
+    super::replace_process(&viewer, arguments)
 }
 
 /// What to do without the viewer. Someone who installed the Python package has neither it nor the source.
@@ -55,7 +64,10 @@ fn alternatives(args: &[OsString]) -> [String; 3] {
     let traces = if traces.is_empty() { "TRACE".to_owned() } else { traces.join(" ") };
     [
         format!("the viewer is not installed: it is a separate program, {VIEWER}, and not part of the Python package"),
-        format!("for a report that opens in a browser, run `peerscope check {traces} --format html >report.html`"),
+        format!(
+            "for a report that opens in a browser, run `peerscope check {traces} --format html >report.html`, \
+             or add `--report html=report.html` to a search"
+        ),
         format!(
             "to install the viewer, copy {VIEWER} from the release archive for your system to a directory on the PATH, \
              or run `cargo install --locked --path viewer` in a clone of Peerscope (Rust {} or later)",

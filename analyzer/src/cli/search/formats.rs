@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use clap::ValueEnum;
 
 use super::summary::{Found, Standing, Summary, Test};
-use super::{causes, json, text};
+use super::{causes, json, page, text};
 use crate::cli::Failure;
 use crate::engine::judge::test::TestResult;
 use crate::report::ci::suite::{self, Case, Outcome, Suite};
@@ -24,6 +24,8 @@ pub(super) enum Format {
     Text,
     Json,
     Markdown,
+    /// One page with a diagram of each cause
+    Html,
     Junit,
     Sarif,
     /// The text, and then annotations for GitHub Actions
@@ -63,6 +65,7 @@ impl Format {
             Format::Text => text::write(summary, out),
             Format::Json => json::write(summary, out),
             Format::Markdown => write_markdown(summary, out),
+            Format::Html => page::write_html(summary, out),
             Format::Junit => for_ci(summary).write_junit(out),
             Format::Sarif => for_ci(summary).write_sarif(out),
             Format::Github => {

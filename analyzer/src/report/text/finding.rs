@@ -113,6 +113,7 @@ fn witnesses(
             }
             continue;
         }
+        witness.lead_up.iter().try_for_each(|step| pen.paragraph(Ink::Faint, margin, WITNESS_WIDTH, step))?;
         pen.plain(format_args!("{:indent$}{:>2}  ", "", number + 1))?;
         pen.put(Ink::Faint, format_args!("{:>stamps$}  ", stamp(witness)))?;
         if several {

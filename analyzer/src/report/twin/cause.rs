@@ -1,5 +1,6 @@
 //! Reads and writes `cause.json`, which names the choice that decides a flaky failure.
 
+use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::Path;
@@ -72,8 +73,45 @@ pub struct Cause {
     #[serde(skip)]
     pub(crate) is_race_in_program: bool,
     /// The line of the sleep or timeout that the pause outlasts.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) limit: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) order: Option<Order>,
+}
+
+/// Two operations on one object, in the order of the failing run. In the passing run, `second` comes first.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Order {
+    pub(crate) first: Operation,
+    pub(crate) second: Operation,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Operation {
+    /// The ID of its task in the failing run, and that task in words.
+    pub(crate) task: u64,
+    pub(crate) who: String,
+    pub(crate) call: String,
+    pub(crate) src: String,
+    /// A line further up its stack, if that helps to recognize it.
+    pub(crate) caller: Option<String>,
+    /// The number of the next event in the failing run. It is `None` if that run never gets there.
+    pub(crate) before_event: Option<u32>,
+    pub(crate) is_in_passing_run: bool,
+}
+
+/// "the test runs `Load` at door.go:21 (from door_test.go:10)"
+impl fmt::Display for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} runs `{}` at {}", self.who, self.call, self.src)?;
+        self.caller.iter().try_for_each(|caller| write!(f, " (from {caller})"))
+    }
+}
+
+impl fmt::Display for Order {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} before {}", self.first, self.second)
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -93,7 +131,16 @@ impl Cause {
         text: impl Into<String>,
         remedy: impl Into<String>,
     ) -> Cause {
-        Cause { kind, src, margin_ms, text: text.into(), remedy: remedy.into(), is_race_in_program: false, limit: None }
+        Cause {
+            kind,
+            src,
+            margin_ms,
+            text: text.into(),
+            remedy: remedy.into(),
+            is_race_in_program: false,
+            limit: None,
+            order: None,
+        }
     }
 
     /// The first line of a report: `flaky, map order: TEXT`. It is not escaped.

@@ -81,7 +81,7 @@ impl State {
         self.moment.is_some() || self.event.is_some() || self.finding.is_some()
     }
 
-    fn finding_note<'l>(&self, loaded: &'l Loaded) -> Option<&'l FindingNote> {
+    pub(crate) fn finding_note<'l>(&self, loaded: &'l Loaded) -> Option<&'l FindingNote> {
         loaded.report.as_ref()?.findings.get(self.finding?)
     }
 }

@@ -1,14 +1,15 @@
 //! Defines [`Loaded`], which holds everything about the currently open trace: its events, its timeline data and, once
 //! the detectors have finished, their report.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use peerscope_analyzer::model::{EventId, Trace};
 use peerscope_analyzer::report::Report;
 use peerscope_analyzer::report::verdicts::{self, TestResult};
 use peerscope_analyzer::vocabulary::Kind;
+use peerscope_analyzer::words::story::{Stories, Story};
 
 use super::{Chains, FindingGroup, Grouping, Told, grouping, told};
 use crate::analysis::past::Past;
@@ -42,6 +43,8 @@ pub struct Loaded {
     pub(super) outline_of: Option<usize>,
     /// The source files, under the working directory.
     pub(crate) sources: Sources,
+    /// By finding, computed on first use.
+    stories: Mutex<BTreeMap<Option<usize>, Option<Arc<Story>>>>,
 }
 
 impl Loaded {
@@ -68,7 +71,31 @@ impl Loaded {
             past,
             outline_of,
             sources,
+            stories: Mutex::default(),
         }
+    }
+
+    /// Returns the story of the finding with this index, or without one that of a short run which has no findings.
+    pub(crate) fn story(&self, finding: Option<usize>) -> Option<Arc<Story>> {
+        let report = self.report.as_ref()?;
+        let cause = self.run.explained.as_ref().map(|explained| &explained.flaky.cause);
+        let compute = || {
+            self.run.facts(|facts| match finding {
+                Some(index) => Stories::new(facts).of_finding(report, index, cause),
+                None if report.findings.is_empty() => Story::of_short_run(facts),
+                None => None,
+            })
+        };
+        let mut stories = self.stories.lock().unwrap_or_else(PoisonError::into_inner);
+        stories.entry(finding).or_insert_with(|| compute().map(Arc::new)).clone()
+    }
+
+    /// Returns the name of the run's test, if its folder is just a number.
+    pub(crate) fn test_in_numbered_folder(&self) -> Option<String> {
+        let tests = self.run.trace().tests();
+        self.paths.first()?.file_name()?.to_str()?.parse::<u64>().ok()?;
+        let failed = self.failed.first().and_then(|end| self.run.trace().event(*end).test());
+        Some(crate::data::words::names::name(&tests.name(failed.or(tests.ids().next())?)))
     }
 
     /// Whether the run can be shown on `axis`.
@@ -116,6 +143,7 @@ impl Loaded {
         self.told = told(&report);
         self.chains = Chains::new(&report);
         self.groups = Default::default();
+        self.stories = Mutex::default();
         self.report = Some(report);
     }
 

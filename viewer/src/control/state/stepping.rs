@@ -57,6 +57,7 @@ impl State {
                 self.shows_source ^= true;
                 return None;
             }
+            (SourceCommand::ToggleStory, _) => return self.toggle_story(loaded?),
             (_, None) => (Err("stepping needs the trace of a detailed replay"), Step::Walk),
             (SourceCommand::NextStatement, _) => {
                 (neighbor(Replay::next, "this is the goroutine's last recorded statement"), Step::Walk)

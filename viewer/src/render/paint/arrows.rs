@@ -228,7 +228,7 @@ fn square(at: Pos2, half: f32) -> [Pos2; 4] {
     [at + vec2(-half, -half), at + vec2(half, -half), at + vec2(half, half), at + vec2(-half, half)]
 }
 
-fn head(painter: &Painter, at: Pos2, direction: Vec2, length: f32, color: Color32) {
+pub(super) fn head(painter: &Painter, at: Pos2, direction: Vec2, length: f32, color: Color32) {
     let (back, side) = (at - direction * length, direction.rot90() * (length * 0.42));
     painter.add(Shape::convex_polygon(vec![at, back + side, back - side], color, Stroke::NONE));
 }

@@ -3,8 +3,7 @@
 
 use eframe::egui::{Frame, Margin, Panel, Ui};
 
-use super::places::Places;
-use super::whole;
+use super::places::{Places, whole};
 use crate::control::command::Command;
 use crate::control::source::SourceCommand;
 use crate::control::state::{Loaded, Settings, State};
@@ -27,8 +26,43 @@ const ALL: &[Below] = &[
     Below { name: "statistics", is_on: |settings| settings.statistics, is_table: false, show: statistics::show },
 ];
 
-/// Shows the enabled panels.
-pub(super) fn show(
+/// The least and the greatest height of the source pane below a story, in points.
+const SOURCE_HEIGHTS: (f32, f32) = (110.0, 320.0);
+
+/// Shows the source and the cluster state in the space that a story of this `height` leaves. What the user has asked for
+/// is shown even if the story then has to scroll.
+pub(super) fn story(
+    ui: &mut Ui,
+    height: f32,
+    state: &State,
+    loaded: &Loaded,
+    commands: &mut Vec<Command>,
+    source_commands: &mut Vec<SourceCommand>,
+) {
+    let mut spare = ui.available_height() - height - 8.0;
+    let content = state.shows_cluster(loaded).then(|| cluster::Content::new(ui, state, loaded));
+    let content = content.filter(|it| state.cluster.is_some() || cluster::height(it.as_ref()) <= spare);
+    spare -= content.as_ref().map_or(0.0, |content| cluster::height(content.as_ref()));
+    if state.shows_source && state.source_location(loaded).is_some() {
+        let (least, most) =
+            if loaded.sources.is_any_found() { SOURCE_HEIGHTS } else { [source::HEADING + 4.0; 2].into() };
+        if spare >= least || state.event.is_some() {
+            let panel = Panel::bottom("source, story").resizable(false).exact_size(spare.clamp(least, most));
+            whole(panel, ui, |ui| source::show(ui, state, loaded, commands, source_commands));
+        }
+    }
+    content.into_iter().for_each(|content| show_cluster(ui, content, loaded, commands));
+}
+
+/// The logs need the full width, and only as much height as there are peers.
+fn show_cluster(ui: &mut Ui, content: Option<cluster::Content>, loaded: &Loaded, commands: &mut Vec<Command>) {
+    let height = cluster::height(content.as_ref()).min(ui.available_height() / 2.0).max(0.0);
+    let panel = Panel::bottom("cluster").resizable(false).exact_size(height);
+    whole(panel, ui, |ui| cluster::show(ui, content.as_ref(), loaded, commands));
+}
+
+/// Shows the enabled panels below the timeline.
+pub(super) fn timeline(
     places: Places,
     ui: &mut Ui,
     state: &State,
@@ -36,11 +70,11 @@ pub(super) fn show(
     commands: &mut Vec<Command>,
     source_commands: &mut Vec<SourceCommand>,
 ) {
-    // The size depends on the run, not on the selection, so that the lanes keep their places while the user clicks
-    // around.
-    let has_text = state.shows_source && loaded.sources.is_any_found();
+    // The size does not depend on what is selected, so that the lanes keep their places while the user clicks around.
+    let is_wanted = state.shows_source && (state.event.is_some() || state.finding.is_some());
+    let has_text = is_wanted && loaded.sources.is_any_found();
     // A small window spends a line on the "no source" notice only once the user selects an event.
-    if state.shows_source && !has_text && (places.is_tall() || state.event.is_some()) {
+    if is_wanted && !has_text && (places.is_tall() || state.event.is_some()) {
         let panel = Panel::bottom("source, heading").resizable(false).exact_size(source::HEADING + 4.0);
         whole(panel, ui, |ui| source::show(ui, state, loaded, commands, source_commands));
         if loaded.sources.is_any_found() {
@@ -52,17 +86,14 @@ pub(super) fn show(
         let panel = places.twin().frame(Frame::side_top_panel(ui.style()).inner_margin(Margin::ZERO));
         whole(panel, ui, |ui| twin::show(ui, state, loaded, commands));
     }
-    // The logs need the full width, and only as much height as there are peers.
     if state.shows_cluster(loaded) {
         let content = cluster::Content::new(ui, state, loaded);
-        let height = cluster::height(content.as_ref()).min(ui.available_height() / 2.0).max(0.0);
-        let panel = Panel::bottom("cluster").resizable(false).exact_size(height);
-        whole(panel, ui, |ui| cluster::show(ui, content.as_ref(), loaded, commands));
+        show_cluster(ui, content, loaded, commands);
     }
 }
 
 /// Shows the tables and drawings in one row, with the source pane on their right if it is given.
-fn side_by_side(
+pub(super) fn side_by_side(
     places: Places,
     ui: &mut Ui,
     state: &State,

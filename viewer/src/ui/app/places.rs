@@ -3,7 +3,7 @@
 //! The timeline has priority, so the findings and the details share one column unless the window is very wide. Panel
 //! sizes that the user chose in a large window come back when the window is large again.
 
-use eframe::egui::{Frame, Id, Panel, Ui};
+use eframe::egui::{Panel, Ui};
 
 /// In a window narrower than this many points, side panels are limited so that the timeline keeps over half the width.
 const NARROW: f32 = 1200.0;
@@ -13,8 +13,6 @@ const ONE_COLUMN: f32 = 1800.0;
 const LOW: f32 = 700.0;
 /// A window at least this tall can spare a line for a notice.
 const TALL: f32 = 800.0;
-/// The maximum share of their column that the findings take, unless they are resized.
-const FINDINGS: f32 = 0.38;
 /// The share of a narrow window that a side panel takes, and of a short window that the event table takes.
 const COLUMN: f32 = 0.3;
 const EVENTS: f32 = 0.22;
@@ -68,15 +66,6 @@ impl Places {
         self.at(Panel::left, ["column", "column, narrow"])
     }
 
-    /// The findings above the details. `needed` gives the height of their list at a width.
-    pub(super) fn findings_above(self, needed: impl Fn(f32) -> f32) -> Panel {
-        let height = needed(WIDTH).min(self.height * FINDINGS);
-        let most = (self.height * 0.8).max(LEAST_HEIGHT);
-        // A panel keeps its first size, so a list of another length needs another id.
-        let panel = Panel::top(Id::unique(("findings above", height as u32))).frame(Frame::NONE);
-        panel.resizable(true).default_size(height).size_range(LEAST_HEIGHT..=most)
-    }
-
     /// The table of events, at the bottom.
     pub(super) fn events(self) -> Panel {
         if self.height < LOW {
@@ -119,4 +108,14 @@ impl Places {
         let most = (self.width * 0.35).max(LEAST_WIDTH);
         side(names[0]).default_size(WIDTH).size_range(LEAST_WIDTH..=most)
     }
+}
+
+/// Shows a panel whose size does not depend on its content. Otherwise short text in an early frame would narrow it
+/// permanently, and long text could widen it.
+pub(super) fn whole(panel: Panel, ui: &mut Ui, content: impl FnOnce(&mut Ui)) {
+    panel.show(ui, |ui| {
+        let area = ui.available_rect_before_wrap();
+        ui.expand_to_include_rect(area);
+        content(ui);
+    });
 }

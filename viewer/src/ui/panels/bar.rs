@@ -141,6 +141,7 @@ pub(crate) fn show_all(
             let (name, all) = name(loaded);
             ui.label(RichText::new(name).strong()).on_hover_text(all);
             ui.separator();
+            super::story::switch(ui, state, loaded, source_commands);
             super::picker::show(ui, state, loaded, commands);
         }
         if let Some(progress) = progress {
@@ -240,6 +241,7 @@ fn name(loaded: &Loaded) -> (String, String) {
     let all: Vec<String> = loaded.paths.iter().map(|path| escape(&path.to_string_lossy()).into_owned()).collect();
     let first = loaded.paths.first().map(|path| path.file_name().unwrap_or(path.as_os_str()).to_string_lossy());
     let first = first.map(|first| clip(&escape(&first), MAX_NAME).into_owned()).unwrap_or_default();
+    let first = loaded.test_in_numbered_folder().unwrap_or(first);
     let short = if all.len() > 1 { format!("{first} and {} more", all.len() - 1) } else { first };
     (short, clip(&all.join("\n"), 2_000).into_owned())
 }

@@ -17,7 +17,7 @@ use peerscope_analyzer::report::escape::{clip, escape};
 use peerscope_analyzer::report::{FindingNote, GapNote, Group, Report};
 
 use super::rows::Heights;
-use super::{focus, prose};
+use super::{details, focus, prose};
 use crate::control::command::Command;
 use crate::control::state::{FindingGroup, Grouping, Line, Loaded, State, Told, lines};
 use crate::data::words::{self, names};
@@ -34,6 +34,8 @@ const GAP_ROWS: usize = 4;
 const INDENT: f32 = 14.0;
 /// Deeper chains do not move further to the right.
 const MAX_DEPTH: usize = 6;
+/// After a list of up to this many lines, the details are still in view.
+const SHORT_LIST: usize = 4;
 
 /// The lines of the list and their heights, cached between frames.
 #[derive(Default)]
@@ -48,29 +50,41 @@ struct Kept {
 
 /// Shows the findings panel.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
+    ScrollArea::vertical().id_salt("findings").auto_shrink(false).animated(false).show(ui, |ui| {
+        contents(ui, state, loaded, false, commands);
+        focus::follow(ui);
+    });
+}
+
+/// The same inside a scroll area, and optionally with the details of the selection.
+pub(crate) fn contents(
+    ui: &mut Ui,
+    state: &State,
+    loaded: &Loaded,
+    mut with_details: bool,
+    commands: &mut Vec<Command>,
+) {
     ui.horizontal(|ui| {
         ui.heading("Findings");
         if loaded.told().len() > 1 {
             ui.with_layout(Layout::right_to_left(Align::Center), |ui| chooser(ui, state, commands));
         }
     });
-    let Some(report) = &loaded.report else {
-        ui.label(loaded.unjudged());
-        if loaded.is_outline() && !loaded.is_given_up() {
-            ui.weak("Findings appear once the trace has loaded.");
-        }
-        return;
-    };
-    let area = ScrollArea::vertical().id_salt("findings").auto_shrink([false, false]).animated(false);
-    area.show(ui, |ui| {
-        if report.findings.is_empty() {
-            ui.label("No findings.");
-        }
-        list(ui, state, loaded, commands);
+    match &loaded.report {
+        Some(report) if report.findings.is_empty() => _ = ui.label("No findings."),
+        Some(_) => list(ui, state, loaded, &mut with_details, commands),
+        None => _ = ui.label(loaded.unjudged()),
+    }
+    if loaded.is_outline() && !loaded.is_given_up() {
+        ui.weak("Findings appear once the trace has loaded.");
+    }
+    if with_details {
+        details::below_findings(ui, state, loaded, commands);
+    }
+    if let Some(report) = &loaded.report {
         gaps(ui, report);
         others(ui, report);
-        focus::follow(ui);
-    });
+    }
 }
 
 /// Estimates the height that the panel needs at this `width`, in points. Only the first 12 findings are counted.
@@ -95,7 +109,8 @@ fn chooser(ui: &mut Ui, state: &State, commands: &mut Vec<Command>) {
     chooser.response.on_hover_text("Change how findings are grouped (B)");
 }
 
-fn list(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
+/// A long list has the details inside it, below the selected finding. It then clears `with_details`.
+fn list(ui: &mut Ui, state: &State, loaded: &Loaded, with_details: &mut bool, commands: &mut Vec<Command>) {
     let id = Id::unique("list of findings");
     let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Arc<Mutex<Kept>>>(id)));
     let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
@@ -112,12 +127,16 @@ fn list(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>
     let is_selected = |line: &Line| matches!(line, Line::Finding(told) if Some(told.finding) == listed);
     let is_new = std::mem::replace(selected, state.finding) != state.finding;
     let wanted = is_new.then(|| lines.iter().position(is_selected)).flatten();
+    let has_details = lines.len() > SHORT_LIST && lines.iter().any(is_selected) && std::mem::take(with_details);
     let guess = |number: usize, width: f32| guess(loaded, lines[number], width);
     heights.show(ui, lines.len(), guess, wanted, |ui, number| match lines[number] {
         Line::Heading(place) => heading(ui, state, &groups[place], commands),
         Line::Finding(told) => {
             let is_followed = matches!(lines.get(number + 1), Some(Line::Finding(next)) if next.depth > told.depth);
             row(ui, state, loaded, told, is_followed, commands);
+            if has_details && is_selected(&lines[number]) {
+                details::below_findings(ui, state, loaded, commands);
+            }
         }
     });
 }

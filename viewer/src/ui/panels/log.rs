@@ -77,8 +77,18 @@ impl Columns {
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let id = Id::unique("log in columns");
     let pointed = ui.rect_contains_pointer(ui.available_rect_before_wrap());
-    let Some(rows) = Rows::new(ui, id, state, loaded) else { return };
     let trace = loaded.run.trace();
+    let own = loaded.run.own_events();
+    let rows = match own {
+        Some(own) => {
+            let times = loaded.scene.times(trace);
+            let selected = state.source_event(loaded).filter(|event| state.view.contains(times.at(*event)));
+            let wanted = selected.unwrap_or_else(|| times.first_since(state.view.begin));
+            Some(Rows::around(ui, id, own.len(), (loaded.scene.version(), own.partition_point(|it| *it < wanted))))
+        }
+        None => Rows::new(ui, id, state, loaded),
+    };
+    let Some(rows) = rows else { return };
     let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Arc<Mutex<Columns>>>(id)));
     let mut columns = kept.lock().unwrap_or_else(PoisonError::into_inner);
     if columns.version != loaded.scene.version() {
@@ -98,7 +108,8 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     let page = Page { columns: &columns, wide: width / visible.len().max(1) as f32, visible, left, width };
     page.heading(ui, loaded, rows.area);
     loaded.run.facts(|facts| {
-        for (event, area) in rows.events() {
+        for (row, area) in rows.lines() {
+            let event = own.map_or(EventId(row as u32), |own| own[row]);
             page.row(ui, facts, Row { state, loaded, event }, (id.with(event.0), area), commands);
         }
     });
@@ -152,9 +163,12 @@ impl Page<'_> {
             // An event without a peer, such as one of the test or the network, spans all columns.
             None => line(ui, pos2(self.left, middle), &format!("-- {text}"), self.width, palette.text_strong()),
             Some((place, color)) if self.visible.contains(&place) => {
-                // A row has only one event, so its text may extend over the columns to the right.
-                let room = self.left + self.width - self.column(place);
-                line(ui, pos2(self.column(place), middle), &text, room, color)
+                // A row has only one event, so its text may extend over other columns.
+                let right = self.left + self.width;
+                let width = |text: &str| text.chars().count() as f32 * LETTER;
+                let text = if self.column(place) + width(&text) > right { &label } else { &text };
+                let left = (right - width(text)).clamp(self.left, self.column(place));
+                line(ui, pos2(left, middle), text, right - left, color)
             }
             Some((place, _)) => {
                 let (at, align) = match place < self.visible.start {

@@ -1,11 +1,11 @@
 //! Shows the selected event in the details panel: its fields, source line, related events and causal chain, and the
 //! findings that cite it.
 
-use eframe::egui::{Align, Id, Label, Layout, RichText, Ui};
+use eframe::egui::{Align, Label, Layout, RichText, Ui};
 use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::model::{EventId, Trace};
-use peerscope_analyzer::report::source_line;
 use peerscope_analyzer::vocabulary::Kind;
+use peerscope_analyzer::words::plumbing::is_search_field;
 
 use super::rows::{Link, code, field, heading, story, title, weak};
 use crate::control::command::Command;
@@ -31,14 +31,15 @@ pub(super) fn show(
     for (name, value) in words::event_head(trace, event) {
         field(ui, &name, &value);
     }
-    let own: Vec<_> = words::own_fields(facts, event).into_iter().filter(|(name, _)| name != "src").collect();
+    let mut own = words::own_fields(facts, event);
+    own.retain(|(name, _)| name != "src" && !is_search_field(trace.event(event), name));
     if !own.is_empty() {
         heading(ui, "Fields");
         for (name, value) in own {
             field(ui, &name, &value);
         }
     }
-    if source(ui, trace.event(event).src()) {
+    if source(ui, loaded, trace.event(event).src()) {
         // After stepping, the selected line is a statement's and not this event's.
         if state.source_location(loaded).as_deref() != trace.event(event).src() {
             commands.push(Command::Select(event));
@@ -91,7 +92,7 @@ fn head(ui: &mut Ui, facts: &Facts<'_>, clock: Clock, event: EventId) {
 }
 
 /// Shows the location and its line, and returns whether the user asked to open it.
-fn source(ui: &mut Ui, src: Option<&str>) -> bool {
+fn source(ui: &mut Ui, loaded: &Loaded, src: Option<&str>) -> bool {
     let Some(src) = src.map(|src| names::safe(src, 300)) else { return false };
     heading(ui, "Source");
     let mut wants_editor = false;
@@ -104,25 +105,10 @@ fn source(ui: &mut Ui, src: Option<&str>) -> bool {
             ui.add(Label::new(RichText::new(&src).size(12.0).monospace()).truncate()).on_hover_text(&src);
         });
     });
-    if let Some(line) = quoted(ui, &src) {
+    if let Some(line) = loaded.sources.quote(&src) {
         code(ui, &line);
     }
     wants_editor
-}
-
-/// The source line at `src`, if its file is under the working directory. The last result is cached, so the file is not
-/// read in every frame.
-fn quoted(ui: &Ui, src: &str) -> Option<String> {
-    type Quoted = (String, Option<String>);
-    let id = Id::unique("line of a program");
-    let last = ui.data(|data| data.get_temp::<Quoted>(id));
-    if let Some((_, line)) = last.filter(|(of, _)| of == src) {
-        return line;
-    }
-    let line = std::env::current_dir().ok().and_then(|root| source_line(&root, src));
-    let line = line.map(|line| names::safe(line.trim(), 200));
-    ui.data_mut(|data| data.insert_temp::<Quoted>(id, (src.to_owned(), line.clone())));
-    line
 }
 
 /// Shows a summary of the event's RPC, with a row for each of its events.

@@ -38,9 +38,10 @@ impl Proof<'_> {
             let chip = RichText::new(format!(" {} ", note.severity.name())).strong().color(color);
             ui.label(chip.background_color(palette.severity_background(note.severity)));
             ui.label(RichText::new(&note.id).size(12.0).weak());
-            if note.count > 1 {
-                let times = RichText::new(format!("{} times", note.count)).size(12.0).weak();
-                ui.label(times).on_hover_text("Number of occurrences. The witnesses are those of the first.");
+            let count = loaded.chains().group(place).map_or(note.count, |group| group.count);
+            if count > 1 {
+                let times = RichText::new(format!("{count} times")).size(12.0).weak();
+                ui.label(times).on_hover_text("Number of occurrences. The witnesses are those of one.");
             }
             if note.caused_by.is_empty() && !loaded.chains().effects(place).is_empty() {
                 ui.label(RichText::new("root cause").size(12.0).strong());
@@ -48,6 +49,10 @@ impl Proof<'_> {
         });
         title(ui, &names::safe(&note.title, 600));
         weak(ui, &circumstances(note, loaded.scene.clock()));
+        if !note.fix.is_empty() {
+            heading(ui, "Suggested fix");
+            text(ui, &names::safe(&note.fix, 1000));
+        }
         heading(ui, "Witnesses");
         for number in 0..note.witnesses.len().min(MAX_WITNESSES) {
             self.witness(ui, number, state, loaded, commands);
@@ -57,10 +62,6 @@ impl Proof<'_> {
         }
         links(ui, "Caused by", report, loaded.chains().causes(place), commands);
         links(ui, "Led to", report, loaded.chains().effects(place), commands);
-        if !note.fix.is_empty() {
-            heading(ui, "Suggested fix");
-            text(ui, &names::safe(&note.fix, 1000));
-        }
         // List the occurrences after the selected one first, so that the user can step through a long list.
         let all = loaded.chains().group(place).map_or(&[][..], |group| &group.occurrences);
         let (before, after) = all.split_at(all.partition_point(|other| *other < place));

@@ -1,56 +1,14 @@
-//! Selects the events that a finding's diagram shows in the HTML report.
-//!
-//! These are the witnesses, which prove the finding. For context, it adds the other ends of the messages and client
-//! operations that they belong to.
+//! Finds the other events of the message or the client's operation that an event belongs to.
 
-use std::collections::BTreeSet;
-
-use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend};
-
-use super::lanes::Lanes;
-use crate::facts::Facts;
-use crate::model::{Event, EventId, Trace};
-use crate::report::{FindingNote, WitnessNote};
+use crate::facts::{Facts, Mode, WaitOn};
+use crate::model::{Event, EventId, TaskId, Trace};
+use crate::vocabulary::{Kind, MsgRecv, MsgSend};
 use crate::words::names;
 
-/// The middle of a longer proof is omitted.
-pub(super) const MAX_WITNESSES: usize = 40;
-/// More context would bury the witnesses.
-const MAX_CONTEXT: usize = 12;
 /// How many events of a task are searched for the message that it is handling.
-const MAX_HANDLER: usize = 24;
+const MAX_HANDLER: usize = 60;
 /// How many events are searched for the other end of a message or client operation.
 const MAX_SEARCH: usize = 100_000;
-
-pub(super) struct Step<'a> {
-    pub(super) event: Event<'a>,
-    /// The witness and its number; `None` for context.
-    pub(super) witness: Option<(usize, &'a WitnessNote)>,
-}
-
-/// The witnesses that a page shows, numbered as in the text report.
-pub(super) fn witnesses(finding: &FindingNote) -> impl Iterator<Item = (usize, &WitnessNote)> {
-    let omitted = MAX_WITNESSES / 2..finding.witnesses.len().saturating_sub(MAX_WITNESSES / 2);
-    (1..).zip(&finding.witnesses).filter(move |(number, _)| !omitted.contains(&(number - 1)))
-}
-
-/// The steps in the order of the trace.
-pub(super) fn steps<'a>(facts: &'a Facts<'_>, finding: &'a FindingNote, lanes: &Lanes<'_>) -> Vec<Step<'a>> {
-    let trace = facts.trace();
-    let mut steps: Vec<_> =
-        witnesses(finding).map(|it| Step { event: trace.event(EventId(it.1.event)), witness: Some(it) }).collect();
-    let mut context = BTreeSet::new();
-    for step in steps.iter().rev() {
-        let mut related = related(facts, step.event, lanes.cluster.is_some());
-        related.retain(|id| lanes.column(trace.event(*id)).is_some() && steps.iter().all(|it| it.event.id() != *id));
-        if context.len() + related.len() <= MAX_CONTEXT {
-            context.extend(related);
-        }
-    }
-    steps.extend(context.into_iter().map(|id| Step { event: trace.event(id), witness: None }));
-    steps.sort_by_key(|step| step.event.id());
-    steps
-}
 
 /// The events of other tasks that `event` directly follows, such as the send of a receive.
 pub(super) fn sources(facts: &Facts<'_>, event: Event<'_>) -> Vec<EventId> {
@@ -77,18 +35,39 @@ fn send_in_same_task(receive: Event<'_>) -> Option<EventId> {
     sends.next().filter(|_| sends.next().is_none())
 }
 
-fn related(facts: &Facts<'_>, event: Event<'_>, by_peer: bool) -> Vec<EventId> {
-    if let Some(rpc) = names::rpc_of(event).map(|rpc| facts.rpcs().get(rpc)).filter(|rpc| !rpc.ambiguous) {
-        return [rpc.send, rpc.recvs.first().copied(), rpc.replies.first().copied(), rpc.return_]
-            .into_iter()
-            .flatten()
-            .collect();
+/// Returns the events of the message that `event` is part of or handles: first those that lead to it, then the later ones.
+pub(super) fn exchange(facts: &Facts<'_>, event: Event<'_>) -> (Vec<EventId>, Vec<EventId>) {
+    let own = if names::rpc_of(event).is_some() { event } else { handled_message(event).unwrap_or(event) };
+    match names::rpc_of(own).map(|rpc| facts.rpcs().get(rpc)).filter(|rpc| !rpc.ambiguous) {
+        Some(rpc) => {
+            let all = [rpc.send, rpc.recvs.first().copied(), rpc.replies.first().copied(), rpc.return_];
+            all.into_iter().flatten().partition(|id| *id <= event.id())
+        }
+        None if own.kind() == Some(Kind::MsgRecv) => ([sources(facts, own), vec![own.id()]].concat(), Vec::new()),
+        None => Default::default(),
     }
-    if names::client_of(event).is_some() {
-        return Vec::from_iter(other_end(facts.trace(), event));
+}
+
+/// Returns the tasks that hold up the wait which begins at `event`.
+pub(super) fn blockers(facts: &Facts<'_>, event: Event<'_>) -> Vec<TaskId> {
+    match facts.waits().began_at(event.id()).map(|wait| wait.on) {
+        Some(WaitOn::Lock(lock)) => {
+            let holds = facts.holds();
+            let mode = Mode::of(event.field("mode"));
+            let holders = holds.holders_at(lock, event.id());
+            holders.filter(|hold| !holds.mode_at(hold, event.id()).goes_with(mode)).filter_map(|it| it.task).collect()
+        }
+        Some(WaitOn::Join(task)) => vec![task],
+        _ => Vec::new(),
     }
-    let receive = handled_message(event).filter(|_| by_peer).unwrap_or(event);
-    [sources(facts, receive), vec![receive.id()]].concat()
+}
+
+/// Returns the event with which the task that `injection` holds up continues.
+pub(super) fn resumption(injection: Event<'_>) -> Option<Event<'_>> {
+    let trace = injection.trace();
+    let later = std::iter::successors(trace.next_in_line(injection.id()), |id| trace.next_in_line(*id));
+    let is_step = |it: &Event<'_>| !it.is_search_note() && !matches!(it.kind(), Some(Kind::TaskPend | Kind::TaskWake));
+    later.take(MAX_HANDLER).map(|id| trace.event(id)).find(is_step)
 }
 
 /// The receive of the message whose handler recorded `event`.

@@ -1,0 +1,75 @@
+use serde_json::json;
+
+use super::*;
+use crate::report::{self, Options, Style};
+use crate::testing::trace_from_jsonl;
+
+/// Returns the story of the first finding of `detector`, and the text report.
+fn story(events: &str, detector: &str, cause: Option<&Cause>) -> (Story, String) {
+    let trace = trace_from_jsonl(events);
+    let facts = Facts::new(&trace, &[]);
+    let mut report = report::check_facts(&facts, &Options { only: vec![detector.into()], ..Options::default() });
+    let stories = Stories::new(&facts);
+    stories.annotate(&mut report);
+    let mut text = Vec::new();
+    report.write_text(&mut text, Style::Plain).unwrap();
+    (stories.of_finding(&report, 0, cause).unwrap(), String::from_utf8(text).unwrap())
+}
+
+#[test]
+fn reordered_requests_cross_and_idle_peers_have_no_lane() {
+    let events = r#"
+        {"ts":0,"peer":2,"term":1,"kind":"role","role":"follower"}
+        {"ts":1,"peer":0,"term":1,"kind":"role","role":"leader"}
+        {"ts":2,"peer":0,"task":1,"term":1,"kind":"rpc.send","rpc":1,"to":1,"method":"AppendEntries","msg_term":1,"prev_index":0,"count":0}
+        {"ts":3,"peer":0,"task":2,"term":1,"kind":"rpc.send","rpc":2,"to":1,"method":"AppendEntries","msg_term":1,"prev_index":0,"count":1}
+        {"ts":4,"peer":1,"task":3,"term":1,"kind":"rpc.recv","rpc":2}
+        {"ts":5,"peer":1,"task":3,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+        {"ts":346000005,"peer":1,"task":4,"term":1,"kind":"rpc.recv","rpc":1}
+        {"ts":346000006,"peer":1,"task":4,"term":1,"kind":"log","msg":"cutting the log"}
+        {"ts":346000007,"peer":1,"task":4,"term":1,"kind":"log.truncate","from":1}
+    "#;
+    let (story, text) = story(events, "confirmed-entry-lost", None);
+    assert_eq!(Vec::from_iter(story.headings.iter().map(|(name, _)| name)), ["peer 0", "peer 1"]);
+    let arrows = Vec::from_iter(story.arrows.iter().map(|arrow| (arrow.from.0, arrow.to.0, &*arrow.label)));
+    assert_eq!(arrows, [(1, 1, "AppendEntries t1, entry 1"), (0, 3, "AppendEntries t1, no entries")]);
+    assert_eq!(story.steps[3].gap.as_deref(), Some("346 ms later"));
+    assert_eq!(story.steps[4].text, "peer 1 logs \"cutting the log\"");
+    assert!(text.contains("peer 0 sends AppendEntries to peer 1 (term 1, prevLogIndex 0, no entries)"), "{text}");
+}
+
+#[test]
+fn an_order_has_its_pause_both_operations_and_the_passing_order() {
+    let events = r#"
+        {"ts":1,"test":"T","task":1,"kind":"test.begin","name":"T"}
+        {"ts":2,"test":"T","task":2,"kind":"fault","what":"preempt","rank":987749,"rule":0,"src":"a.go:14"}
+        {"ts":3,"test":"T","task":1,"kind":"test.end","verdict":"fail","why":"got 0"}
+        {"ts":4,"test":"T","task":2,"kind":"task.end"}
+    "#;
+    let side = |task: u64, call: &str, before: u32| json!({"task": task, "who": "it", "call": call, "src": "a.go:1", "before_event": before, "is_in_passing_run": true});
+    let cause =
+        json!({"kind": "order", "text": "", "order": {"first": side(1, "Load", 2), "second": side(2, "Add", 3)}});
+    let (story, _) = story(events, "test-failed", Some(&serde_json::from_value(cause).unwrap()));
+    let calls =
+        story.steps.iter().filter(|it| it.actor.is_some()).map(|it| (it.kind, it.text.split('`').nth(1).unwrap()));
+    use StepKind::{Deciding, Passing};
+    assert_eq!(Vec::from_iter(calls), [(Deciding, "Load"), (Deciding, "Add"), (Passing, "Add"), (Passing, "Load")]);
+    assert_eq!(story.bars.iter().filter(|bar| bar.kind == BarKind::Pause).count(), 1);
+    assert!(story.steps.iter().any(|step| step.sentence().contains("got 0")));
+    assert!(!format!("{story:?}").contains("987749"));
+}
+
+#[test]
+fn a_history_has_a_bar_with_the_values_of_each_operation() {
+    let events = r#"
+        {"ts":1,"peer":0,"kind":"peer.start"}
+        {"ts":2,"kind":"op.call","client":1,"model":"kv","op":"put","key":"x","args":"a"}
+        {"ts":3,"kind":"op.return","client":1,"outcome":"ok"}
+        {"ts":4,"kind":"op.call","client":2,"model":"kv","op":"get","key":"x"}
+        {"ts":5,"kind":"op.return","client":2,"outcome":"ok","result":"b"}
+        {"ts":6,"kind":"process.end","how":"exit 0"}
+    "#;
+    let (story, _) = story(events, "not-linearizable", None);
+    assert!(story.headings.iter().all(|(name, _)| name.starts_with("client")));
+    assert!(story.bars.iter().any(|bar| bar.label == "get x: b"), "{story:?}");
+}

@@ -1,0 +1,198 @@
+//! Places the story of a finding on the screen: gaps on the left, then the lanes, and each step's words on the right.
+//!
+//! The words of a step have a row to themselves. The labels of arrows and bars take the first free place along their shape.
+
+use std::sync::Arc;
+
+use eframe::egui::text::{LayoutJob, TextFormat};
+use eframe::egui::{Align2, Color32, FontId, Galley, Painter, Pos2, Rangef, Rect, Vec2, pos2, vec2};
+use peerscope_analyzer::detect::finding::Severity;
+use peerscope_analyzer::words::story::{ArrowKind, Bar, BarKind, Step, StepKind, Story};
+
+use super::colors::Palette;
+use crate::data::words::{names, prose};
+
+/// Sizes of text with the least height of a row, from the most comfortable. The first that fits is used.
+const DENSITIES: [(f32, f32); 5] = [(14.0, 38.0), (13.0, 30.0), (13.0, 25.0), (12.0, 22.0), (11.0, 19.0)];
+const SMALL_TEXT: f32 = 11.0;
+const HEADING: f32 = 40.0;
+const GAPS: f32 = 84.0;
+const MARGIN: f32 = 8.0;
+/// The lanes take at most this share of the width, and each at most this much.
+const LANES_SHARE: f32 = 0.46;
+const WIDEST_LANE: f32 = 200.0;
+/// The radius of a step's mark.
+pub(crate) const MARK: f32 = 9.0;
+
+/// A piece of text in its place.
+pub(crate) struct Label {
+    pub(crate) rect: Rect,
+    pub(crate) galley: Arc<Galley>,
+    /// Whether it lies among the lanes, and needs a background.
+    pub(crate) is_on_lanes: bool,
+}
+
+/// The positions of a story's parts, from its top left corner.
+pub(crate) struct Diagram {
+    pub(crate) size: Vec2,
+    pub(crate) lanes: Vec<f32>,
+    pub(crate) rows: Vec<Rangef>,
+    pub(crate) labels: Vec<Label>,
+}
+
+impl Diagram {
+    /// Lays out `story` for the width of `room`. It is higher than that only if the smallest text does not fit.
+    pub(crate) fn new(painter: &Painter, story: &Story, room: Vec2, palette: Palette) -> Diagram {
+        let count = story.headings.len();
+        let lane_width = (room.x * LANES_SHARE / count as f32).min(WIDEST_LANE);
+        let left = if story.steps.iter().any(|step| step.gap.is_some()) { GAPS } else { MARGIN };
+        let lanes = (0..count).map(|lane| (left + (lane as f32 + 0.5) * lane_width).round()).collect();
+        let band = Rangef::new(left, left + count as f32 * lane_width);
+        let mut diagram = Diagram { size: room, lanes, rows: Vec::new(), labels: Vec::new() };
+        for density in DENSITIES {
+            diagram.set_rows(painter, story, band.max + MARGIN, density, palette);
+            if diagram.size.y <= room.y {
+                break;
+            }
+        }
+        diagram.add_headings(painter, story, lane_width - 4.0, palette);
+        diagram.label_shapes(painter, story, band, palette);
+        diagram
+    }
+
+    /// Returns the middle of a row on a lane.
+    pub(crate) fn at(&self, (row, lane): (usize, usize)) -> Pos2 {
+        pos2(self.lanes[lane], self.rows[row].center())
+    }
+
+    pub(crate) fn bar(&self, bar: &Bar) -> Rect {
+        let (offset, width) = match bar.kind {
+            BarKind::CutOff | BarKind::Stopped => (-17.0, 34.0),
+            BarKind::Role(..) | BarKind::Operation => (-7.0, 14.0),
+            BarKind::Hold { depth, .. } => (8.0 * depth as f32, 7.0),
+            BarKind::Wait => (-9.0, 8.0),
+            BarKind::Pause => (-20.0, 11.0),
+        };
+        let top_of = |half: usize| match self.rows.get(half / 2) {
+            Some(row) if half % 2 == 1 => row.center(),
+            Some(row) => row.min,
+            None => self.size.y,
+        };
+        let left = self.lanes[bar.lane] + offset;
+        Rect::from_x_y_ranges(left..=left + width, top_of(bar.halves.start)..=top_of(bar.halves.end) - 1.0)
+    }
+
+    fn put(&mut self, galley: Arc<Galley>, align: Align2, at: Pos2) {
+        self.labels.push(Label { rect: align.anchor_size(at, galley.size()), galley, is_on_lanes: false });
+    }
+
+    fn set_rows(&mut self, painter: &Painter, story: &Story, left: f32, (size, least): (f32, f32), palette: Palette) {
+        self.rows.clear();
+        self.labels.clear();
+        self.size.y = HEADING;
+        for step in &story.steps {
+            let mut job = words(step, size, palette);
+            job.wrap.max_width = (self.size.x - left - MARGIN).max(WIDEST_LANE / 2.0);
+            let galley = painter.layout_job(job);
+            let row = Rangef::new(self.size.y, self.size.y + (galley.size().y + 5.0).max(least).round());
+            self.put(galley, Align2::LEFT_CENTER, pos2(left, row.center()));
+            if let Some(gap) = &step.gap {
+                let galley = line(painter, gap, SMALL_TEXT, GAPS - MARGIN, palette.text_strong());
+                self.put(galley, Align2::LEFT_TOP, pos2(MARGIN, row.min + 2.0));
+            }
+            self.rows.push(row);
+            self.size.y = row.max;
+        }
+    }
+
+    fn add_headings(&mut self, painter: &Painter, story: &Story, width: f32, palette: Palette) {
+        for ((name, detail), x) in story.headings.iter().zip(self.lanes.clone()) {
+            let bottom = if detail.is_empty() { HEADING - 6.0 } else { HEADING - 18.0 };
+            self.put(line(painter, name, 13.0, width, palette.text_strong()), Align2::CENTER_BOTTOM, pos2(x, bottom));
+            if !detail.is_empty() {
+                let galley = line(painter, detail, SMALL_TEXT, width, palette.text_weak());
+                self.put(galley, Align2::CENTER_TOP, pos2(x, bottom + 1.0));
+            }
+        }
+    }
+
+    fn label_shapes(&mut self, painter: &Painter, story: &Story, band: Rangef, palette: Palette) {
+        let area = Rect::from_x_y_ranges(band, HEADING - 3.0..=self.size.y);
+        let marks = story.steps.iter().enumerate().map(|(row, step)| (row, step.lane));
+        let marks = marks.chain(story.arrows.iter().map(|arrow| arrow.to));
+        let mut taken = Vec::from_iter(marks.map(|it| Rect::from_center_size(self.at(it), Vec2::splat(2.0 * MARK))));
+        let mut labels = Vec::new();
+        let mut place = |text: &str, color: Color32, anchors: Vec<(Align2, Pos2)>| {
+            // A label that fits nowhere loses its last part. The words of its step have everything.
+            let shorter = text.rmatch_indices([',', ':']).map(|(end, _)| &text[..end]);
+            for text in [text].into_iter().chain(shorter).filter(|text| !text.is_empty()) {
+                let galley = line(painter, text, SMALL_TEXT, band.span(), color);
+                let mut rects = anchors.iter().map(|(align, at)| align.anchor_size(*at, galley.size()));
+                if let Some(rect) =
+                    rects.find(|it| area.contains_rect(*it) && !taken.iter().any(|at| at.intersects(*it)))
+                {
+                    taken.push(rect.expand2(vec2(4.0, 0.0)));
+                    labels.push(Label { rect, galley, is_on_lanes: true });
+                    break;
+                }
+            }
+        };
+        for arrow in &story.arrows {
+            let along = [0.5, 0.35, 0.65, 0.2, 0.8].map(|share| self.at(arrow.from).lerp(self.at(arrow.to), share));
+            let sides =
+                [(Align2::CENTER_BOTTOM, -2.0), (Align2::CENTER_TOP, 2.0), (Align2::CENTER_BOTTOM, -MARK - 1.0)];
+            let anchors = sides.iter().flat_map(|(align, y)| along.map(|at| (*align, at + vec2(0.0, *y))));
+            place(&arrow.label, arrow_color(arrow.kind, palette), anchors.collect());
+        }
+        let mut bars = Vec::from_iter(&story.bars);
+        bars.sort_by_key(|bar| (!matches!(bar.kind, BarKind::Pause | BarKind::Operation), bar.halves.len()));
+        for bar in bars {
+            let rect = self.bar(bar).union(Rect::from_center_size(self.bar(bar).center(), vec2(2.0 * MARK, 0.0)));
+            let heights = (0..=(rect.height() / 6.0) as usize).map(|step| rect.top() + 2.0 + 6.0 * step as f32);
+            let mut sides = [(Align2::LEFT_TOP, rect.right() + 3.0), (Align2::RIGHT_TOP, rect.left() - 3.0)];
+            // The outer side of a lane has no arrows.
+            if 2 * bar.lane + 1 < self.lanes.len() {
+                sides.reverse();
+            }
+            let mut anchors = Vec::from_iter(heights.clone().flat_map(|y| sides.map(|(side, x)| (side, pos2(x, y)))));
+            anchors.extend(heights.map(|y| (Align2::CENTER_TOP, pos2(self.lanes[bar.lane], y))));
+            let color =
+                if bar.kind == BarKind::Pause { palette.severity(Severity::Warning) } else { palette.text_weak() };
+            place(&bar.label, color, anchors);
+        }
+        self.labels.extend(labels);
+    }
+}
+
+pub(crate) fn arrow_color(kind: ArrowKind, palette: Palette) -> Color32 {
+    if kind == ArrowKind::Blocked { palette.severity(Severity::Error) } else { palette.text_strong() }
+}
+
+/// Lays out one line, which is cut off at `width`.
+fn line(painter: &Painter, text: &str, size: f32, width: f32, color: Color32) -> Arc<Galley> {
+    let mut job = LayoutJob::simple_singleline(text.into(), FontId::proportional(size), color);
+    job.wrap = eframe::egui::text::TextWrapping::truncate_at_width(width);
+    painter.layout_job(job)
+}
+
+fn words(step: &Step, size: f32, palette: Palette) -> LayoutJob {
+    let color = match step.kind {
+        StepKind::Context => palette.text(),
+        StepKind::Log => palette.accent(),
+        StepKind::Consequence => palette.severity(Severity::Error),
+        _ => palette.text_strong(),
+    };
+    let mut job = LayoutJob::default();
+    for (part, is_code) in prose(&step.text) {
+        let font = if is_code { FontId::monospace(size - 1.0) } else { FontId::proportional(size) };
+        job.append(part, 0.0, TextFormat::simple(font, color));
+    }
+    if !step.fields.is_empty() {
+        job.append(&format!(" ({})", step.fields), 0.0, TextFormat::simple(FontId::proportional(size), palette.text()));
+    }
+    let src = step.src.as_deref().map(names::file_name);
+    if let Some(src) = src.filter(|src| step.kind != StepKind::Context && !step.text.contains(src)) {
+        job.append(&format!("  {src}"), 0.0, TextFormat::simple(FontId::proportional(SMALL_TEXT), palette.text_weak()));
+    }
+    job
+}

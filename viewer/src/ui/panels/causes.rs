@@ -1,0 +1,28 @@
+//! Lists the causes that a search has found, worst first. A click opens the run of one.
+
+use eframe::egui::text::LayoutJob;
+use eframe::egui::{Align, Button, Layout, Ui};
+
+use super::prose;
+use crate::control::command::Command;
+use crate::data::words::names;
+use crate::input::search::Search;
+
+const MAX_HEADLINE: usize = 140;
+
+pub(crate) fn show(ui: &mut Ui, search: &Search, commands: &mut Vec<Command>) {
+    ui.heading("Causes");
+    ui.weak(names::safe(&search.index.total, MAX_HEADLINE));
+    for (position, cause) in search.index.causes.iter().enumerate() {
+        let mut job = LayoutJob::default();
+        let headline = format!("{}. {}\n", position + 1, names::safe(&cause.headline, MAX_HEADLINE));
+        prose::append(&mut job, ui, &headline, 12.5, ui.visuals().strong_text_color());
+        let tests = names::safe(&names::enumerate(&cause.tests, 1), MAX_HEADLINE);
+        prose::append(&mut job, ui, &tests, 11.0, ui.visuals().text_color());
+        let button = Button::selectable(search.open == Some(position), job).wrap();
+        if ui.with_layout(Layout::top_down_justified(Align::LEFT), |ui| ui.add(button)).inner.clicked() {
+            commands.push(Command::Open(vec![cause.folder.clone()]));
+        }
+    }
+    ui.separator();
+}
