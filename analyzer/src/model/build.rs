@@ -172,7 +172,7 @@ impl Draft {
             let take_in = |event| match End::of(event) {
                 Some(end) => {
                     let message = tables.take_in_end(&event.head(), &end);
-                    tables.name_handler(event);
+
                     message.into_iter().for_each(|message| signals.take_in_end(event, message));
                 }
                 None => {
@@ -199,6 +199,7 @@ impl Draft {
         };
         let done = parallel::both(of_locks, || parallel::both(of_tasks, others));
         let (Some((locks, mut edges)), (Some(of_tasks), Some(others))) = done else { return false };
+        task_tables.tasks.name_handlers(&self.trace);
         self.trace.tables = Tables { locks, tasks: task_tables.tasks, ..tables };
         edges.extend(of_tasks);
         edges.extend(others);

@@ -166,9 +166,9 @@ impl<'t> Event<'t> {
         Record::new(&shape.resolved, self.trace.columns.values_of(self.id), strings)
     }
 
-    /// Whether a simulator has logged this for the search: a choice, an arrival, or the overtaking of a task.
+    /// Whether a simulator has logged this for the search: a choice, an arrival, an access, or the overtaking of a task.
     pub(crate) fn is_search_note(self) -> bool {
-        self.kind() == Some(Kind::Log) && matches!(self.topic(), Some("choice" | "arrival" | "overtake"))
+        self.kind() == Some(Kind::Log) && matches!(self.topic(), Some("choice" | "arrival" | "overtake" | "access"))
     }
 
     /// Whether a Go program printed this. The notes of the Go runtime have topics of their own.

@@ -10,6 +10,7 @@ use peerscope_format::vocabulary::{
 
 use super::grants::{LockStep, granted};
 use super::{Dense, Event, LockId, PeerScope, Scope, SourceId, Table, Tables};
+use super::{TaskId, Trace};
 
 impl Tables {
     /// Adds the objects that an event with this `scope` and `body` refers to. Locks are added by
@@ -61,18 +62,6 @@ impl Tables {
         }
     }
 
-    /// Names a goroutine that a lab's network has started for one request after the method of that request.
-    pub(super) fn name_handler(&mut self, event: Event<'_>) {
-        if event.kind() == Some(Kind::RpcRecv)
-            && let Some(task) = event.task()
-            && let Id::Text(name) = self.tasks.label(task)
-            && (name == "RPC handler" || name.starts_with("reader.func@dmxsrv.go"))
-            && let Some(method) = event.field::<&str>("method")
-        {
-            self.tasks.set_name(task, &format!("{method} handler"));
-        }
-    }
-
     /// The primitives that tasks share within a process.
     fn take_in_primitive(&mut self, scope: &Scope, body: &Body<'_>) {
         let file = scope.source;
@@ -117,6 +106,24 @@ impl Tables {
         };
         end.peers.into_iter().for_each(|peer| self.peer(scope, peer));
         row
+    }
+}
+
+impl Table<TaskId, SourceId> {
+    /// Names each goroutine that a lab's network has started for one request after the method of that request.
+    pub(super) fn name_handlers(&mut self, trace: &Trace) {
+        if !trace.sources().iter().any(|source| source.is_go()) {
+            return;
+        }
+        for event in trace.events_of(&[Kind::RpcRecv]) {
+            if let Some(task) = event.head().task
+                && let Id::Text(name) = self.label(task)
+                && (name == "RPC handler" || name.starts_with("reader.func@dmxsrv.go"))
+                && let Some(method) = event.field::<&str>("method")
+            {
+                self.set_name(task, &format!("{method} handler"));
+            }
+        }
     }
 }
 

@@ -49,7 +49,8 @@ pub(super) fn report(facts: &Facts<'_>, options: &Options, progress: &Progress) 
 
 pub(super) fn findings(trace: &Trace, options: &Options, findings: Vec<Linked>) -> Vec<FindingNote> {
     let phases = if findings.is_empty() { Vec::new() } else { phases(trace) };
-    let mut excerpts = Excerpts::new(options.source_root.as_deref()).unchanged_since(trace.sources().first().map(|it| &*it.name));
+    let mut excerpts =
+        Excerpts::new(options.source_root.as_deref()).unchanged_since(trace.sources().first().map(|it| &*it.name));
     let names: Vec<String> = findings.iter().map(|linked| linked.id.clone()).collect();
     findings.into_iter().map(|linked| finding(trace, &phases, &mut excerpts, &names, linked)).collect()
 }

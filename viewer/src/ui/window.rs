@@ -141,7 +141,11 @@ impl eframe::App for Window {
     fn ui(&mut self, ui: &mut Ui, _frame: &mut Frame) {
         self.app.show(ui);
         self.dialog(ui.ctx());
-        let title = self.app.loaded.as_ref().map_or_else(|| self.title.clone(), |loaded| title(&loaded.paths));
+        let title = match &self.app.loaded {
+            Some(loaded) if let Some(test) = loaded.test_in_numbered_folder() => format!("{test} - Peerscope"),
+            Some(loaded) => title(&loaded.paths),
+            None => self.title.clone(),
+        };
         if title != self.title {
             ui.ctx().send_viewport_cmd(ViewportCommand::Title(title.clone()));
             self.title = title;

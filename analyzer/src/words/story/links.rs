@@ -91,3 +91,24 @@ pub(super) fn other_end(trace: &Trace, event: Event<'_>) -> Option<EventId> {
     };
     found.map(EventId).filter(|id| trace.event(*id).kind() != event.kind())
 }
+
+/// Returns the calls that explain what a client has read: the latest that writes this value, and the latest that succeeds.
+pub(super) fn conflicting_writes(response: Event<'_>) -> Vec<Event<'_>> {
+    const MAX_WRITES: usize = 100;
+    let trace = response.trace();
+    let value =
+        |event: Event<'_>, field| event.record().field(field).map(|it| it.to_string()).filter(|it| it != "null");
+    let Some((result, read)) = value(response, "result").and_then(|it| Some((it, other_end(trace, response)?))) else {
+        return Vec::new();
+    };
+    let key = value(trace.event(read), "key");
+    let calls = trace.events_of(&[Kind::OpCall]).take_while(|call| call.id() < response.id());
+    let own = calls.filter(|call| call.test() == response.test() && value(*call, "key") == key);
+    let writes = Vec::from_iter(own.filter(|call| value(*call, "args").is_some()));
+    let latest = || writes.iter().copied().rev().take(MAX_WRITES);
+    let has_succeeded = |call: &Event<'_>| {
+        other_end(trace, *call).is_some_and(|end| matches!(trace.event(end).field("outcome"), None | Some("ok")))
+    };
+    let source = latest().find(|call| value(*call, "args").is_some_and(|written| written == result));
+    source.into_iter().chain(latest().find(has_succeeded)).collect()
+}

@@ -238,6 +238,9 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         for operation in witnesses.iter().filter(|event| names::client_of(**event).is_some()) {
             self.offer(links::other_end(self.trace, *operation), StepKind::Context);
         }
+        for call in witnesses.first().map(|response| links::conflicting_writes(*response)).unwrap_or_default() {
+            self.offer([call.id()].into_iter().chain(links::other_end(self.trace, call)), StepKind::Context);
+        }
         let is_message = |event: &&Event<'_>| self.lanes.by_peer || names::rpc_of(**event).is_some();
         let others = witnesses.iter().filter(|event| names::client_of(**event).is_none());
         let (requests, replies): (Vec<_>, Vec<_>) =
