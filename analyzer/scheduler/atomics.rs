@@ -12,9 +12,11 @@ use crate::threads::Change;
 #[inline(always)]
 pub(crate) fn access<A, T: Ord>(atomic: &A, operation: impl FnOnce() -> (T, T)) -> T {
     let address = atomic as *const A as usize;
-    let baton = Baton::take().and_then(|mut baton| baton.point(Some(address)).then_some(baton));
+    let mut baton = Baton::take().and_then(|mut baton| baton.point(Some(address)).then_some(baton));
+    let watched = baton.as_mut().and_then(Baton::reach_watched);
     let (old, new) = operation();
     if let Some(mut baton) = baton {
+        watched.into_iter().for_each(|point| baton.record_atomic(point, address, old != new));
         baton.accessed(address, Change::between(&old, &new));
     }
     old

@@ -40,7 +40,7 @@ pub(crate) unsafe fn dispatch(number: usize, arguments: Arguments) -> isize {
     unsafe {
         match Baton::take() {
             Some(baton) if number == EXIT => baton.end_thread(id_address()),
-            Some(mut baton) => baton.simulate(number, arguments),
+            Some(mut baton) => baton.with_paths(number, arguments, |baton| baton.simulate(number, arguments)),
             None => kernel::call(number, arguments),
         }
     }
@@ -115,7 +115,8 @@ impl Baton {
                 ACCEPT => self.transfer(ACCEPT4, padded([a, b, c])),
                 SOCKET | BIND | CONNECT | LISTEN | SHUTDOWN | GETSOCKNAME | GETPEERNAME | SETSOCKOPT | GETSOCKOPT => {
                     self.point(None);
-                    let result = self.socket_call(number, arguments);
+                    let watched = if matches!(number, CONNECT | LISTEN) { self.reach_watched() } else { None };
+                    let result = self.socket_call(number, arguments, watched);
                     self.wake_pollers();
                     result
                 }

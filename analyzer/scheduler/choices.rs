@@ -57,6 +57,14 @@ impl Simulation {
         }
     }
 
+    /// Reports the rule for files at the first operation on one.
+    pub(crate) fn report_files(&mut self, origin: Origin) {
+        let arrival = self.arrival(0);
+        if let Some(chosen) = self.plan.choose(arrival, Choice::Files).filter(|chosen| chosen.injection.nth == 1) {
+            self.report_choice(origin, &chosen.injection, Draw::Files);
+        }
+    }
+
     /// Sets the phase of the wall clock at the start of a test, if a rule applies. A process has only one phase.
     pub(crate) fn choose_phase(&mut self) {
         if self.clock.has_chosen_phase {

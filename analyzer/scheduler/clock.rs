@@ -17,6 +17,9 @@ const ABSOLUTE: usize = 1;
 /// The wall clock starts within a day after the date of the run. The machine has been up for a day.
 const DAY: u64 = 86_400 * SECOND;
 
+/// A salt from this to twice this aims at midnight.
+const MIDNIGHT_SALT: u64 = 1000 * SECOND;
+
 /// Seconds and nanoseconds.
 pub(crate) type Timespec = [u64; 2];
 
@@ -57,10 +60,11 @@ impl Clock {
         if is_wall_clock(clock) { self.wall_start } else { DAY }
     }
 
-    /// Moves the wall clock ahead, so that at the virtual time `now` it is `ns` before a whole second.
-    pub(crate) fn set_phase(&mut self, now: u64, ns: u64) {
+    /// Moves the wall clock ahead, so that at the virtual time `now` it is just before a whole second, or before midnight.
+    pub(crate) fn set_phase(&mut self, now: u64, salt: u64) {
+        let period = if salt / MIDNIGHT_SALT == 1 { DAY } else { SECOND };
         self.has_chosen_phase = true;
-        self.wall_start += (SECOND - (self.wall_start + now + ns % SECOND) % SECOND) % SECOND;
+        self.wall_start += (period - (self.wall_start + now + salt % SECOND) % period) % period;
     }
 }
 

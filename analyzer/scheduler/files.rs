@@ -19,6 +19,9 @@ pub(crate) const CHANGING: &[usize] = &[
     LINKAT, SYMLINK, SYMLINKAT,
 ];
 
+/// `O_WRONLY`, `O_RDWR`, `O_CREAT` and `O_TRUNC`.
+pub(crate) const WRITING: usize = 0o1103;
+
 /// What a descriptor refers to.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FileType {
@@ -61,7 +64,7 @@ fn real_time() -> u64 {
 }
 
 /// Resolves `path` from the descriptor `directory`, without following symbolic links. The result for the root is empty.
-fn absolute(directory: usize, path: &[u8]) -> Vec<u8> {
+pub(crate) fn absolute(directory: usize, path: &[u8]) -> Vec<u8> {
     const MAX_PATH: usize = 4096;
     let mut start = Vec::new();
     if !path.starts_with(b"/") {
@@ -163,8 +166,6 @@ impl Simulation {
     /// # Safety
     /// The arguments must be valid for the call.
     pub(crate) unsafe fn change_files(&mut self, number: usize, arguments: Arguments) -> isize {
-        /// `O_WRONLY`, `O_RDWR`, `O_CREAT` and `O_TRUNC`.
-        const WRITING: usize = 0o1103;
         const HERE: usize = WORKING_DIRECTORY;
         let [a, b, c, d, ..] = arguments;
         // SAFETY: the caller's promise.

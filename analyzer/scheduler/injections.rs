@@ -95,7 +95,7 @@ impl Baton {
     }
 
     /// Lets the running thread sleep for exactly this many ns.
-    fn hold_up(&mut self, duration: u64) {
+    pub(crate) fn hold_up(&mut self, duration: u64) {
         let until = self.queue.now.saturating_add(duration);
         self.suspend(Wait { on: Awaited::Time, object: 0, since: 0, until, limit: duration });
         self.switch();

@@ -39,6 +39,7 @@ mod locks;
 mod log;
 mod memory;
 mod owners;
+mod paths;
 mod plan;
 mod protocol;
 mod queue;
@@ -52,6 +53,7 @@ mod threads;
 mod traps;
 mod vdso;
 mod wakers;
+mod watch;
 
 #[panic_handler]
 fn panic(info: &core::panic::PanicInfo<'_>) -> ! {

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use crate::protocol::{CHOICES, Choice, FAULTS, POINTS, hash, mix};
 use crate::queue::{Random, ThreadId};
 
-const MAX_RANK: u64 = 1_000_000;
+pub(crate) const MAX_RANK: u64 = 1_000_000;
 /// How many of a line's choices are reported.
 const REPORTED_CHOICES: u64 = 256;
 /// With a salt of at least this, the first arrivals at a line all get the same value.
@@ -133,6 +133,19 @@ pub(crate) struct Pause {
     pub(crate) injection: Option<Injection>,
 }
 
+/// The watch rule, and its progress.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Watch {
+    /// The operation that is held up, the last one that may go before it, and the length of a pause. Each can be 0.
+    pub(crate) hold: u64,
+    pub(crate) until: u64,
+    pub(crate) duration: u64,
+    /// The number of operations so far, and of their records.
+    pub(crate) points: u64,
+    pub(crate) records: usize,
+    pub(crate) is_holding: bool,
+}
+
 /// A choice that a rule makes.
 pub(crate) struct Chosen {
     pub(crate) injection: Injection,
@@ -158,6 +171,7 @@ pub(crate) struct Plan {
     ranks: BTreeMap<ThreadId, u64>,
     /// A program that records itself can give its tests any names, so rules for all tests apply.
     pub(crate) ignores_tests: bool,
+    pub(crate) watch: Option<Watch>,
 }
 
 fn count<K: Ord>(counts: &mut BTreeMap<K, u64>, key: K) -> u64 {
@@ -190,6 +204,10 @@ impl Plan {
                     _ => applies = false,
                 }
             }
+            if effect == Some("watch") {
+                plan.watch =
+                    Some(Watch { hold: rule.nth, until: rule.limit, duration: rule.duration, ..Watch::default() });
+            }
             rule.is_stall = effect == Some("stall");
             rule.with_test = effect == Some("preempt-any-task");
             let class = match effect {
@@ -202,7 +220,7 @@ impl Plan {
                 Some("pause-task") => Some(Class::PauseTask),
                 Some(name) => FAULTS.iter().position(|it| *it == name).map(Class::Fault),
             };
-            if choice == Some(Choice::Clock as usize) {
+            if choice == Some(Choice::Clock as usize) || choice == Some(Choice::Files as usize) {
                 (rule.line, rule.nth) = (0, 0);
             }
             if let Some(class) = class.filter(|_| applies) {

@@ -31,6 +31,8 @@ pub(crate) const TASK: u32 = 1 << 31;
 /// Locks and waits are recorded in this many records. The rest is for threads and injections.
 pub(crate) const DETAILED_RECORDS: usize = 200_000;
 pub(crate) const MAX_RECORDS: usize = 2_000_000;
+/// How many operations a watch rule records.
+pub(crate) const MAX_WATCHED: u64 = 100_000;
 /// The most tests that can share a process.
 pub(crate) const MAX_TESTS: usize = 1 << 15;
 pub(crate) const HEADER_WORDS: usize = 16;
@@ -82,10 +84,12 @@ pub(crate) enum Choice {
     MapOrder,
     Random,
     Clock,
+    /// Operations on files are points. Only a rule makes this choice.
+    Files,
 }
 
 /// The name of each [`Choice`], by bit number. Go's traces use the same names.
-pub(crate) const CHOICES: [&str; 4] = ["order", "map-order", "random", "clock"];
+pub(crate) const CHOICES: [&str; 5] = ["order", "map-order", "random", "clock", "files"];
 
 /// Declares an enum that is stored as a number.
 macro_rules! numbered {
@@ -143,6 +147,13 @@ numbered! {
     }
 }
 
+/// The flags of a [`Kind::Access`].
+pub(crate) mod access {
+    pub(crate) const READS: u64 = 1;
+    pub(crate) const FAILED: u64 = 2;
+    pub(crate) const FLAG_BITS: u32 = 2;
+}
+
 /// The bits that an injection adds to the number of its point.
 pub(crate) mod hold {
     pub(crate) const POINT: usize = 0xf;
@@ -186,6 +197,7 @@ numbered! {
         TokioSeed,
         Bytes,
         Phase,
+        Files,
     }
 }
 
@@ -259,6 +271,11 @@ numbered! {
         Stream,
         /// As [`Kind::Delay`], with the position in [`FAULTS`] for the point. Its origin is that of the server.
         Fault,
+        /// An operation under a watch rule: its object; a hash of its calls, its number and the flags of [`access`]; and
+        /// the return addresses in the user's next frame and in the test.
+        Access,
+        /// A timer that is started under a watch rule: its length.
+        Timer,
         /// A [`Hang`].
         Stop,
         /// A [`Refusal`], and the number of the system call.

@@ -120,6 +120,13 @@ impl Queue {
         self.now = self.now.saturating_add(duration).min(1 << 61).max(self.now);
     }
 
+    /// The same, unless a preemption has stopped the clock.
+    pub(crate) fn work(&mut self, duration: u64) {
+        if self.preempted.is_empty() {
+            self.skip(duration);
+        }
+    }
+
     pub(crate) fn pop_due_timer(&mut self) -> Option<Timer> {
         self.timers.first().filter(|(due, _)| *due <= self.now)?;
         self.timers.pop_first().map(|(_, timer)| timer)

@@ -283,7 +283,8 @@ impl Simulation {
     /// Whether locks and waits are still recorded.
     pub(crate) fn has_room(&mut self) -> bool {
         let is_recorded = !self.tasks.is_helper(self.running);
-        if self.log.len() >= DETAILED_RECORDS && is_recorded && !core::mem::replace(&mut self.is_truncated, true) {
+        let limit = DETAILED_RECORDS + self.plan.watch.map_or(0, |watch| watch.records);
+        if self.log.len() >= limit && is_recorded && !core::mem::replace(&mut self.is_truncated, true) {
             self.record(Kind::Truncate, [0; 3]);
         }
         !self.is_truncated

@@ -16,7 +16,7 @@ use crate::descriptors::without_blocking;
 use crate::files::{FileType, file_type};
 use crate::kernel::{self, Arguments, SOL_SOCKET, array, input, output};
 use crate::kernel::{EADDRINUSE, EAFNOSUPPORT, EAGAIN, ECONNREFUSED, ENOTCONN};
-use crate::protocol::{Kind, Refusal};
+use crate::protocol::{Kind, Refusal, access};
 use crate::simulation::Simulation;
 use crate::stack::Site;
 
@@ -95,7 +95,7 @@ impl Simulation {
     ///
     /// # Safety
     /// The arguments must be valid for the call.
-    pub(crate) unsafe fn socket_call(&mut self, number: usize, arguments: Arguments) -> isize {
+    pub(crate) unsafe fn socket_call(&mut self, number: usize, arguments: Arguments, watched: Option<u64>) -> isize {
         let [descriptor, pointer, length, ..] = arguments;
         if number == kernel::SOCKET {
             return self.create_socket(arguments);
@@ -114,13 +114,23 @@ impl Simulation {
             match number {
                 kernel::BIND | kernel::CONNECT => match self.local_address(pointer, length) {
                     Some(address) if number == kernel::BIND => self.bind(descriptor, &mut socket, address),
-                    Some(address) => self.connect(descriptor, &mut socket, address),
+                    Some(address) => {
+                        let result = self.connect(descriptor, &mut socket, address);
+                        let failure = if socket.remote.is_some() { 0 } else { access::FAILED };
+                        watched
+                            .into_iter()
+                            .for_each(|it| self.record_watched(it, address.port.into(), access::READS | failure));
+                        result
+                    }
                     None => EAFNOSUPPORT,
                 },
                 kernel::LISTEN => {
                     self.bind_if_unbound(descriptor, &mut socket, None);
                     socket.server = self.me().site;
                     self.sockets.servers.extend(socket.local.map(|local| (local.port, socket.server)));
+                    if let Some((point, local)) = watched.zip(socket.local) {
+                        self.record_watched(point, local.port.into(), 0);
+                    }
                     kernel::call(number, [descriptor, BACKLOG])
                 }
                 kernel::GETSOCKNAME | kernel::GETPEERNAME => {

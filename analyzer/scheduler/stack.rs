@@ -93,6 +93,11 @@ impl Places {
         self.offsets(stack).find(|offset| self.get(*offset).is_in_test).unwrap_or(0)
     }
 
+    /// The calling thread's second return address in the user's code, or 0.
+    pub(crate) fn second_caller(&mut self, stack: &Range<usize>) -> u32 {
+        self.offsets(stack).filter(|offset| self.get(*offset).line != 0).nth(1).unwrap_or(0)
+    }
+
     /// Whether each of the user's frames inside the frame `boundary` is at an `.await`.
     pub(crate) fn is_awaited(&mut self, stack: &Range<usize>, boundary: usize) -> bool {
         for (frame, address) in frames(stack) {

@@ -6,6 +6,7 @@
 
 mod holds;
 mod hooks;
+mod jobs;
 mod locks;
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -84,6 +85,8 @@ pub(crate) struct Polls {
     /// From the outermost.
     stack: Vec<Poll>,
     fires_timers: bool,
+    /// Its latest job in the blocking pool.
+    job: Option<jobs::Job>,
     /// Whether it is cloning the waker of a task that is held back.
     is_parking: bool,
 }
@@ -120,6 +123,8 @@ pub(crate) struct Tasks {
     /// The tests that have paused tokio's clock.
     paused_tests: BTreeSet<u16>,
     helper: Helper,
+    /// The jobs of the blocking pool that have not begun.
+    jobs: BTreeMap<u64, jobs::Job>,
 }
 
 fn root(thread: ThreadId, depth: usize) -> TaskId {

@@ -16,6 +16,7 @@ mod history;
 mod job;
 pub(crate) mod judge;
 mod provoker;
+mod reordering;
 pub(crate) mod rerun;
 pub(crate) mod retry;
 pub(crate) mod saved;

@@ -29,6 +29,8 @@ pub mod network;
 pub(crate) mod novelty;
 pub mod order;
 #[cfg(feature = "cli")]
+pub(crate) mod pair;
+#[cfg(feature = "cli")]
 pub(crate) mod pauses;
 pub mod plan;
 pub mod scenario;

@@ -25,7 +25,7 @@ pub(crate) mod shell;
 pub(crate) mod simulation;
 pub(crate) mod supervisor;
 pub(crate) mod target;
-mod transcript;
+pub(crate) mod transcript;
 pub(crate) mod wrapper;
 
 pub(crate) use self::error::Error;

@@ -171,3 +171,18 @@ func nearestLineOutside(src string) string {
 	}
 	return ""
 }
+
+// programLines returns the innermost lines of the user's on the stack, each followed by a tab.
+func programLines() (lines string) {
+	const maxLines = 8
+	count := 0
+	for frame, depth := framePointer(), 0; frame != nil && depth < maxCallDepth; frame, depth = frame.caller, depth+1 {
+		for _, f := range framesAt(frame.returnTo) {
+			if f.origin >= fromProgram && count < maxLines {
+				lines += privateCopy(f.src) + "\t"
+				count++
+			}
+		}
+	}
+	return lines
+}

@@ -291,7 +291,7 @@ func Select(site *Site, cases int) *Selection {
 
 func SendCase[T any](s *Selection, site *Site, ch chan<- T) chan<- T {
 	site.provoke(beforeChannel)
-	site.perform(operationOn(dataWord(ch), "send"))
+	site.perform(operation{call: "send", object: addressKey(dataWord(ch)), isInSelect: true})
 	s.cases, s.ready = push(s.cases, sendOp(site, ch)), s.ready || len(ch) < cap(ch)
 	return ch
 }
@@ -306,7 +306,7 @@ func CaseValue[T any](s *Selection, value T) T {
 
 func RecvCase[T any](s *Selection, site *Site, ch <-chan T) <-chan T {
 	site.provoke(beforeChannel)
-	site.perform(operationOn(dataWord(ch), "receive"))
+	site.perform(operation{call: "receive", object: addressKey(dataWord(ch)), isInSelect: true})
 	s.cases, s.ready = push(s.cases, receiveOp(site, ch)), s.ready || len(ch) > 0
 	return ch
 }

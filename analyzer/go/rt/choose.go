@@ -10,13 +10,27 @@ const (
 	selectOrder choiceKind = "select"
 	randomValue choiceKind = "random"
 	clockPhase  choiceKind = "clock"
+	fileOrder   choiceKind = "files"
 )
+
+// A salt of the clock from midnightSalt to twice that begins the process just before midnight.
+const midnightSalt = 1_000_000_000_000
 
 // maxRecordedChoices limits the events of each kind, line and test.
 const maxRecordedChoices = 256
 
 // With a salt of at least stubbornSalt, the first arrivals at a line all get the same value.
 const stubbornSalt, stubbornArrivals = 1 << 62, 64
+
+// firstChoice returns the first rule of this kind, or nil.
+func (p *runPlan) firstChoice(kind choiceKind) *planRule {
+	for _, r := range p.choices {
+		if r.kind == kind {
+			return r
+		}
+	}
+	return nil
+}
 
 // choice is an arrival that a rule has matched. The zero value is none.
 type choice struct {

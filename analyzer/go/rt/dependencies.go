@@ -28,7 +28,7 @@ func (s *Site) arriveInDependency(at point, object uint64) {
 	if !mayYield() || rec.isLocked() {
 		return
 	}
-	held, op := &heldInDependency, operation{s.Name, object, true}
+	held, op := &heldInDependency, operation{call: s.Name, object: object, isInDependency: true}
 	if held.tasks == 0 {
 		held.arrivals = 0
 	} else if held.arrivals++; held.arrivals > patientArrivals {
@@ -37,5 +37,9 @@ func (s *Site) arriveInDependency(at point, object uint64) {
 	held.tasks++
 	s.offerTurn(at, op)
 	held.tasks--
-	s.perform(op)
+	if s.Name == "Unlock" || s.Name == "RUnlock" {
+		s.overtake(op)
+	} else {
+		s.perform(op)
+	}
 }

@@ -12,11 +12,53 @@ import (
 )
 
 func init() {
-	if plan != nil && len(plan.pauses)+len(plan.choices) > 0 {
+	if plan == nil {
+		return
+	}
+	if len(plan.pauses)+len(plan.choices) > 0 {
 		runtime.PeerscopeHooks.Clock = onClock
 	}
-	if plan != nil && len(plan.choices) > 0 {
+	if len(plan.choices) > 0 {
 		runtime.PeerscopeHooks.Choose, runtime.PeerscopeHooks.Gave = onChoice, onResult
+	}
+	if plan.firstChoice(fileOrder) != nil {
+		runtime.PeerscopeHooks.File = onFile
+	}
+	if plan.watch != nil {
+		runtime.PeerscopeHooks.Timer = onTimer
+	}
+	// This precedes the program's initialization, which may read the clock too.
+	if r := plan.firstChoice(clockPhase); r != nil && r.salt/midnightSalt == 1 {
+		runtime.PeerscopeBeginBeforeMidnight(int64(r.salt % 1e9))
+	}
+}
+
+var hasUsedFile bool
+
+// onFile makes an operation on these paths a point, and lets it take time.
+func onFile(isWrite bool, paths []string) {
+	const nanos = 20_000
+	site, function := programCaller()
+	if site == nil || knownTask() == nil {
+		return
+	}
+	if !hasUsedFile {
+		hasUsedFile = true
+		choice{rule: plan.firstChoice(fileOrder), by: currentVisitor(), site: site, nth: 1, call: function}.record("")
+	}
+	op := operation{call: function, object: hashString(paths[0]), isRead: !isWrite}
+	runtime.PeerscopeWork(nanos)
+	site.approach(beforeSync, op)
+	point := site.reachWatched(op)
+	for _, path := range paths {
+		op.object = hashString(path)
+		site.recordWatched(point, op)
+	}
+}
+
+func onTimer(length int64) {
+	if site, _ := programCaller(); site != nil && length > 0 {
+		visitor{nil, currentVisitor().scope}.note(site, "log", "level", "trace", "topic", "access", "length", uint64(length))
 	}
 }
 

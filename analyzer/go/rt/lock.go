@@ -108,7 +108,10 @@ func (l TracedLock) operation(exclusive, shared string) operation {
 }
 
 func (l TracedLock) Lock() {
-	l.site.pause(beforeLock, l.operation("Lock", "RLock"))
+	op := l.operation("Lock", "RLock")
+	l.site.approach(beforeLock, op)
+	point := l.site.reachWatched(op)
+	l.site.overtake(op)
 	g := Current()
 	if !l.try() {
 		rec.Lock()
@@ -116,6 +119,7 @@ func (l TracedLock) Lock() {
 		rec.Unlock()
 		l.plain().Lock()
 	}
+	l.site.recordWatched(point, op)
 	l.acquired(g, l.mode.acquire)
 }
 

@@ -11,6 +11,9 @@ type operation struct {
 	object uint64 // An address, or 0 if there is no single object. A pointer would hide leaks from the collector.
 
 	isInDependency bool
+	isInSelect     bool
+	isRead         bool
+	isRepeated     bool // It was reached before its arguments were evaluated, and happens only now.
 }
 
 func operationOn(object unsafe.Pointer, call string) operation {
@@ -40,6 +43,12 @@ func (s *Site) preemptAndWatch(rank uint64, op operation) {
 
 // perform is called when nothing can come between the task and its operation any more.
 func (s *Site) perform(op operation) {
+	s.watch(op)
+	s.overtake(op)
+}
+
+// overtake records the operation if a preempted task was about to use its object.
+func (s *Site) overtake(op operation) {
 	for i := 0; i < len(openPreemptions) && s != nil; {
 		p := openPreemptions[i]
 		if p.object != op.object {

@@ -24,6 +24,7 @@ const (
 	stalls     effect = "stall"
 	chooses    effect = "choose"
 	drives     effect = "step" // A step of a scenario.
+	watches    effect = "watch"
 )
 
 // planRule selects arrivals at a point. An empty or zero field selects all.
@@ -58,6 +59,7 @@ type runPlan struct {
 	pauses   []*planRule // Pauses and stalls.
 	choices  []*planRule
 	steps    []*planRule
+	watch    *planRule
 	exempt   []sourceRange
 	sites    table[*plannedSite]
 	arrivals table[uint64] // By line, point, test and incarnation, so a count does not depend on the rules.
@@ -109,6 +111,8 @@ func parsePlan(text string) (*runPlan, error) {
 		switch r.effect {
 		case pauses, stalls:
 			p.pauses = push(p.pauses, r)
+		case watches:
+			p.watch = r
 		case drives:
 			p.steps = push(p.steps, r)
 		case chooses:

@@ -21,17 +21,22 @@ const (
 // pause is called without the recorder's lock. The site may be nil.
 func (s *Site) pause(at point, op operation) {
 	if at == afterUnlock {
+		s.overtake(op)
+	}
+	s.approach(at, op)
+	if at != afterUnlock {
 		s.perform(op)
 	}
+}
+
+// approach takes a step, and applies the plan.
+func (s *Site) approach(at point, op operation) {
 	if isSimulated {
 		Current().loop = loopState{}
 		step()
 	}
 	s.provoke(at)
 	s.offerTurn(at, op)
-	if at != afterUnlock {
-		s.perform(op)
-	}
 }
 
 // Shared wraps an operand of an operation that synchronizes and is not recorded, such as an atomic one. It takes no
@@ -48,7 +53,9 @@ func Shared[T any](site *Site, operand T) T {
 // The site is named after the outer operation, which is assumed to have the same object.
 func SharedResult[T any](site *Site, result T) T {
 	g := Current()
-	site.share(g, operation{call: site.Name, object: g.lastShared})
+	op := operation{call: site.Name, object: g.lastShared, isRepeated: true}
+	site.share(g, op)
+	site.watch(op)
 	return result
 }
 

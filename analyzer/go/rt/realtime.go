@@ -22,6 +22,7 @@ func Refuse(string)                  {}
 func joinDaemon(*daemon)               {}
 func innermostTestLine() string        { return "" }
 func nearestLineOutside(string) string { return "" }
+func programLines() string             { return "" }
 func nameRecorder()                    {}
 func recordChoices()                   {}
 

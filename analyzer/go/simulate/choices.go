@@ -6,7 +6,7 @@ package simulate
 const maps = "internal/runtime/maps/"
 
 var choiceEdits = []edit{
-	atStart("testing/testing.go", "(t *T) Parallel", "simParallel(t.level)"),
+	atStart("testing/testing.go", "(t *T) Parallel", "simParallel(t.level); defer simResumeParallel(t.level)"),
 
 	// Go 1.24 and 1.25 have both implementations of maps.
 	replace("runtime/map.go", "r := uintptr(rand())", "$0; var simOffset uint64; var simMatched bool; "+
@@ -24,7 +24,7 @@ var choiceEdits = []edit{
 	atStart("time/time.go", "Now", "simReadWall()"),
 	atStart("time/time.go", "Since", "simReadInterval()"),
 	atStart("time/time.go", "Until", "simReadInterval()"),
-	atStart("time/sleep.go", "when", "simReadInterval()"), // Every timer and ticker calls it.
+	atStart("time/sleep.go", "when", "simStartTimer(d)"), // Every timer and ticker calls it.
 	atStart("runtime/time.go", "timeSleep", "PeerscopeChoose(PeerscopeClock); defer simWoke()"),
 	atStart("os/types_unix.go", "(fs *fileStat) ModTime", "simChooseClock()"),
 }

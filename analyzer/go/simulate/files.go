@@ -1,4 +1,4 @@
-// Edits that make package os take the modification times of files from the virtual clock.
+// Edits that make package os take the modification times of files from the virtual clock, and report operations on them.
 
 package simulate
 
@@ -26,6 +26,15 @@ var fileEdits = []edit{
 	watchingInRoot("Link", "simParent(newname)").from(25),
 	watchingInRoot("Symlink", "simParent(newname)").from(25),
 	watchingInRoot("RemoveAll", "simParent(name)").from(25),
+
+	atStart("os/file.go", "OpenFile", "simUse(flag&simWriteFlags != 0, name)"),
+	atStart("os/file.go", "Mkdir", "simUse(true, name)"),
+	atStart("os/file.go", "Rename", "simUse(true, oldpath, newpath)"),
+	atStart("os/file_unix.go", "Remove", "simUse(true, name)"),
+	atStart("os/path.go", "RemoveAll", "simUse(true, path)"),
+	atStart("os/stat.go", "Stat", "simUse(false, name)"),
+	atStart("os/dir.go", "ReadDir", "simUse(false, name)"),
+	atStart("os/file_posix.go", "(f *File) write", "f.simUse(true)"),
 }
 
 const stampIfWritten = "defer func() { f.simStampIf(n > 0) }()"

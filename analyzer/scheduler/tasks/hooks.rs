@@ -107,3 +107,18 @@ extern "C" fn peerscope_task_acquire(semaphore: usize, is_acquired: bool) {
 extern "C" fn peerscope_task_release(semaphore: usize) {
     with(|baton| baton.release_async(semaphore));
 }
+
+#[no_mangle]
+extern "C" fn peerscope_task_spawn_job(id: u64) {
+    with(|baton| baton.spawn_job(id));
+}
+
+#[no_mangle]
+extern "C" fn peerscope_task_begin_job(id: u64) {
+    with(|baton| baton.begin_job(id));
+}
+
+#[no_mangle]
+extern "C" fn peerscope_task_start_timer(length: u64) {
+    with(|baton| baton.record_timer(length));
+}

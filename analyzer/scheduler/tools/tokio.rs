@@ -93,6 +93,11 @@ const EDITS: &[Edit] = &[
 
 /// These apply only to some versions.
 const OPTIONAL: &[Edit] = &[
+    edit(
+        &["time/sleep.rs", "time/timeout.rs"],
+        &["Instant::now().checked_add(duration)"],
+        "Instant::now().checked_add({ crate::peerscope::start_timer(duration); duration })",
+    ),
     // From 1.46 to 1.48, this waker is that of `util/wake.rs`.
     edit(
         &["runtime/park.rs"],

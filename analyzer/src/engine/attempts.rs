@@ -11,7 +11,8 @@ use super::rerun;
 use super::schedules;
 use super::trial::{Setup, Trial};
 use crate::explore::fairness::Baseline;
-use crate::explore::plan::Injection;
+use crate::explore::pair::Watch;
+use crate::explore::plan::{self, Injection};
 use crate::explore::shrink;
 use crate::runner::Error;
 use crate::runner::place::Place;
@@ -55,7 +56,9 @@ impl Attempts<'_> {
         plan: &[Injection],
         work: impl FnOnce(&Run<'_>) -> Result<R, Error>,
     ) -> Result<R, Error> {
-        let plan = schedules::install(self.folder, setup.seed, &[plan, &setup.base].concat())?;
+        let mut text = plan::encode_all(setup.seed, &[plan, &setup.base].concat());
+        text.extend(setup.watch.map(Watch::encode));
+        let plan = schedules::install_text(self.folder, &text)?;
         let mut variables = [self.run.variables, &[plan]].concat();
         // Under madsim nothing is delayed, and the seed chooses the interleaving. Its default changes only once a second.
         variables.extend(std::env::var_os(MADSIM_SEED).is_none().then(|| (MADSIM_SEED, setup.seed.to_string())));

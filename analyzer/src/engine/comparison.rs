@@ -6,15 +6,18 @@
 //!
 //! Each step gets a share of the time that is left, so what an easy step does not use goes to the later ones.
 
+mod focus;
 mod holds;
 mod known;
 mod plain_memory;
+mod whole;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 use std::{fs, mem, slice};
 
 use self::holds::Holds;
+use self::whole::{run_suite, run_whole};
 use super::campaign::Done;
 use super::judge::Policy;
 use super::judge::test::TestResult;
@@ -22,7 +25,7 @@ use super::provoker::Provoker;
 use super::saved::{self, Saved};
 use super::series::{Others, Series, Tally, Try};
 use super::suite::{self, Suite};
-use super::{causes, retry, schedules};
+use super::{retry, schedules};
 use crate::explore::aim::Aim;
 use crate::explore::change::Change;
 use crate::explore::network::Fault;
@@ -34,7 +37,6 @@ use crate::explore::tuning::confirm as tuning;
 use crate::explore::tuning::experiment::longest_pause_ns;
 use crate::parallel::lock;
 use crate::report::verdicts::Verdict;
-use crate::runner::place::Place;
 use crate::runner::session::Session;
 use crate::runner::supervisor::{End, ns};
 use crate::runner::target::{Allowance, Presence, Run, Target, TestId};
@@ -68,6 +70,8 @@ pub(crate) struct Evidence {
     before: Vec<Schedule>,
     /// The failures that the user has saved, or found in a search.
     saved: Vec<Saved>,
+    /// Further ones, which the new version is known to have.
+    remaining: Vec<Saved>,
     /// Whether the program is the same in both versions.
     pub(crate) has_same_program: bool,
     /// Whether the old program has passed with the new tests.
@@ -85,6 +89,12 @@ pub(crate) struct Evidence {
 }
 
 impl Evidence {
+    /// Adds failures that both versions have.
+    pub(crate) fn add_remaining(&mut self, remaining: Vec<Saved>) {
+        self.before.extend(remaining.iter().map(|saved| saved.schedule.clone()));
+        self.remaining = remaining;
+    }
+
     /// Whether the change to the tests is what has removed the first failure, if that is gone.
     pub(crate) fn is_about_tests(&self) -> bool {
         let is_assumption = self.known.first().is_some_and(|known| known.needs_other_program().is_none());
@@ -392,6 +402,9 @@ impl Comparison {
                 observer.phase("holding up its tasks", || self.try_holds(&series, aim, taken, until))?;
             }
         }
+        for aim in saved::aims(&evidence.remaining, session).iter().filter(|aim| !series.has_shown(aim)) {
+            series.add(series.run(Try::Exact(aim))?);
+        }
         if series.failures().is_empty() && !session.is_interrupted() {
             series.add(run_suite(&series, &mut evidence.notes)?);
             let end = end.max(new.now() + least);
@@ -481,27 +494,4 @@ impl Comparison {
         }
         Ok(series.has_shown(aim))
     }
-}
-
-/// Runs the command once without injections. That is in real time if none of its tests can be simulated.
-fn run_whole(series: &Series<'_>) -> Result<Done, Error> {
-    match series.run(Try::Search) {
-        Err(Error::Refused(_)) => series.run(Try::InRealTime),
-        other => other,
-    }
-}
-
-/// Runs all tests once without injections, including those that cannot be simulated.
-fn run_suite(series: &Series<'_>, notes: &mut Vec<String>) -> Result<Done, Error> {
-    let mut done = run_whole(series)?;
-    if !done.verdict.has_failed() && done.run.seed.is_some() {
-        let place = Place::new(Some(&done.folder), Path::new("")).map_err(Error::Other)?;
-        series.target.complete(&place, &Run::default(), &mut done.outcome)?;
-        let Done { outcome, verdict, .. } = &mut done;
-        verdict.failure = causes::of_outcome(outcome, series.target.session().checks());
-        verdict.provocation.shrunk = true;
-        notes.extend(outcome.real_time.iter().map(|tests| format!("run once, in real time: {tests}")));
-        notes.extend(outcome.unrecorded.iter().chain(&outcome.left_out).map(|tests| format!("not checked: {tests}")));
-    }
-    Ok(done)
 }

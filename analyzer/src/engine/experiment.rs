@@ -9,7 +9,7 @@ use super::attempts::{Attempts, fails_alike, minimize};
 use super::schedules;
 use super::trial::{Setup, Trial};
 use crate::explore::choices::{self, Choice};
-use crate::explore::explain::{self, Deciding, MAX_DECIDING};
+use crate::explore::explain::{self, Deciding, Effects, MAX_DECIDING};
 use crate::explore::margin::NearMiss;
 use crate::explore::plan::{Effect, Injection, Rule};
 use crate::explore::tuning::experiment as tuning;
@@ -73,13 +73,19 @@ impl Attempts<'_> {
             self.baseline = near_miss.baseline.clone();
             self.assess(best);
         }
+        let holds_tasks = is_few && best.counts() && !best.fired.iter().any(|it| it.exact.is_choice());
+        let effects = if holds_tasks { self.find_effects(best, &[])? } else { Effects::default() };
+        if holds_tasks && !effects.is_confirmed && !self.order_matters(best)? {
+            return Ok(None);
+        }
         let sources = schedules::sources(self.target.session().source_root());
         let is_clock = |it: &Injection| matches!(it.effect, Effect::Choose { kind: Choice::Clock, .. });
         let ([trace], Some(failed)) = (&best.outcome.traces[..], &best.failed) else { return Ok(None) };
         let needs_clock = matches!(&setup.base[..], [only] if is_clock(only)) && best.counts() && !self.is_spent(best);
         let limit = near_miss.map_or(failed.limit.clone(), |it| it.limit(trace, failed.limit.as_ref()));
         let mut cause =
-            Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, sources: &sources }.cause();
+            Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, effects, sources: &sources }
+                .cause();
         if let Some(cause) = cause.as_mut().filter(|it| it.is_race_in_program && it.kind == CauseKind::Order) {
             let starts = explain::starts_in_test(trace, &sources);
             cause.is_race_in_program = !self.fails_without_overlap(best, starts)?;
@@ -111,7 +117,7 @@ impl Attempts<'_> {
         let (victim, plan) = (victim.name.clone(), best.plan.clone());
         let others = Vec::from_iter(test.into_iter().chain(others).filter(|name| *name != victim));
         (best.setup.test, best.setup.others) = (Some(victim), others.clone());
-        let is_at_once = self.target.meeting() == Meeting::AtOnce;
+        let is_at_once = self.target.meeting() == Meeting::AtOnce || best.outcome.has_parallel_tests();
         let seeds = if is_at_once { tuning::SEEDS_AT_ONCE } else { 1 };
         let fails_in = |best: &mut Trial, setup: Setup| {
             for number in 0..seeds {
@@ -237,9 +243,11 @@ impl Attempts<'_> {
             return Ok(None);
         }
         let Some(twin) = self.keep_twin(&setup, &plan)? else { return Ok(None) };
+        let effects = self.find_effects(best, &plan)?;
         let [trace] = &twin.outcome.traces[..] else { return Ok(None) };
         let sources = schedules::sources(self.target.session().source_root());
-        Ok(Deciding { trace, fired: &twin.fired, limit: None, needs_clock: false, sources: &sources }.cause_of_pass())
+        Ok(Deciding { trace, fired: &twin.fired, limit: None, needs_clock: false, effects, sources: &sources }
+            .cause_of_pass())
     }
 
     /// Returns a setup that passes with preemptions, and those preemptions.
@@ -312,6 +320,27 @@ impl Attempts<'_> {
         plan.iter_mut().for_each(|it| it.rule.duration_ns *= tuning::LONG_PAUSE_FACTOR);
         for number in 1..=tuning::OTHER_SEEDS {
             if self.probe(best, &reseeded(&setup, number), &plan)? != Probe::Passes {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether the preemptions also break the test under another seed. Otherwise they may only have shifted later events.
+    fn order_matters(&self, best: &mut Trial) -> Result<bool, Error> {
+        if best.delays() > 0 || best.cause().is_some_and(|cause| !cause.is_assertion()) {
+            return Ok(true);
+        }
+        let setup = best.setup.clone();
+        let plan = best.by_arrival();
+        for number in 1..=tuning::TRIES {
+            let other = reseeded(&setup, number);
+            let decides = match self.probe(best, &other, &plan)? {
+                Probe::Passes => false,
+                Probe::FailsAlike => true,
+                Probe::Unknown => number <= tuning::OTHER_SEEDS && self.is_spent(best),
+            };
+            if decides {
                 return Ok(true);
             }
         }

@@ -11,6 +11,8 @@ pub(crate) enum Purpose {
     Batch,
     /// An independent run in real time.
     RealTime,
+    /// The same for a test that is also simulated. It is counted apart.
+    Plain,
     /// The replay of a saved failure.
     Saved,
     /// Any other replay or experiment.

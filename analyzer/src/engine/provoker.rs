@@ -191,7 +191,8 @@ impl Provoker {
         let is_base = |it: &Injection| it.is_choice() && it.rule.at.is_none() || it.is_census();
         let (base, plan): (Vec<_>, Vec<_>) = plan.into_iter().partition(is_base);
         let (test, others) = (run.test.map(str::to_owned), run.others.to_vec());
-        let mut trial = attempts.execute(&Setup { seed, base, test, others, shuffle: run.shuffle }, &plan)?;
+        let mut trial =
+            attempts.execute(&Setup { seed, base, test, others, shuffle: run.shuffle, watch: None }, &plan)?;
         let took = target.now() - begin;
         attempts.run = &unsliced;
         if self.is_screening {

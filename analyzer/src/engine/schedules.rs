@@ -59,8 +59,12 @@ pub(super) fn save(
 
 /// Writes a plan to the directory of a run, and returns the environment variable that names it.
 pub(crate) fn install(folder: &Path, seed: u64, rules: &[Injection]) -> Result<(&'static str, String), Error> {
+    install_text(folder, &plan::encode_all(seed, rules))
+}
+
+pub(super) fn install_text(folder: &Path, text: &str) -> Result<(&'static str, String), Error> {
     let path = std::path::absolute(folder.join(PLAN)).map_err(Error::at(folder))?;
-    write(&path, &plan::encode_all(seed, rules))?;
+    write(&path, text)?;
     Ok((plan::VARIABLE, path.to_string_lossy().into_owned()))
 }
 

@@ -4,6 +4,7 @@ mod batch;
 pub(crate) mod focus;
 mod jobs;
 pub(crate) mod memory;
+mod plain;
 mod scenarios;
 mod survey;
 pub(crate) mod test;
@@ -55,6 +56,8 @@ pub(crate) struct Options {
     pub(crate) workers: usize,
     /// The limit for each test.
     pub(crate) most_runs: u64,
+    /// Whether quick tests also run in real time. The result is then not repeatable.
+    pub(crate) has_plain_runs: bool,
     /// Whether the first failure ends the search.
     pub(crate) until_failure: bool,
     /// The seed of each test's first run. Its later runs count on from there.
@@ -260,7 +263,9 @@ impl<'t> Suite<'t> {
                 (Ending::Other, Some(done))
             }
             _ if done.outcome.end == End::Interrupted => (self.set_aside(test, step, &done), Some(done)),
+            Step::Plain => (Ending::New, self.count_plain(state, done)),
             Step::Together => {
+                test.has_parallel_tests |= done.outcome.has_parallel_tests();
                 done.outcome.traces.clear();
                 (Ending::Familiar, self.count_together(state, done))
             }
@@ -325,7 +330,7 @@ impl<'t> Suite<'t> {
     fn set_aside(&self, test: &mut Searched, step: Step, done: &Done) -> Ending {
         let is_over = self.target.now() >= self.end() || self.target.session().is_interrupted();
         match step {
-            Step::List | Step::Together | Step::Batch | Step::Survey => return Ending::Other,
+            Step::List | Step::Together | Step::Batch | Step::Survey | Step::Plain => return Ending::Other,
             Step::First => test.steps.push_front(Step::First),
             _ if !is_over && test.runs() > 0 => test.history.add(Purpose::Sample, Shown::Nothing),
             _ => {}
@@ -373,7 +378,7 @@ impl<'t> Suite<'t> {
                 state.shares.tests[index].is_exclusive |= self.has_real_time_runs(state, index);
                 return state.shares.tests[index].is_settled = self.is_group_settled(state, index);
             }
-            Role::Batch => return,
+            Role::Batch | Role::Plain => return,
             Role::Test => {}
         }
         let test = &state.tests[index];
@@ -423,10 +428,13 @@ impl Strategy for Suite<'_> {
             let part = scenarios::finished_part(&state.tests, job.run.binary).unwrap_or(generate::Part::Elections);
             plan.injections.extend(generate::steps(plan.seed, part));
         }
-        if matches!(step, Step::Together | Step::Batch) {
-            let fill = if step == Step::Batch { Suite::fill_batch } else { Suite::fill };
-            fill(self, &mut state, turn.test, &mut job);
-            if job.others.is_empty() {
+        if matches!(step, Step::Together | Step::Batch | Step::Plain) {
+            match step {
+                Step::Batch => self.fill_batch(&mut state, turn.test, &mut job),
+                Step::Plain => self.fill_plain(&mut state, turn.test, &mut job),
+                _ => self.fill(&mut state, turn.test, &mut job),
+            }
+            if job.test.is_none() || job.others.is_empty() && step != Step::Plain {
                 state.shares.end(turn, Ending::Other, Duration::ZERO, Duration::ZERO);
                 state.shares.tests[turn.test].is_settled = true;
                 drop(state);
@@ -468,6 +476,11 @@ impl Strategy for Suite<'_> {
                 let (ending, discarded) = self.learn(&mut state, (turn, step), done);
                 (ending, discarded.is_none())
             }
+            Err(Error::Refused(cause)) if step == Step::Plain => {
+                state.gaps.insert(cause);
+                state.shares.tests[turn.test].is_settled = true;
+                (Ending::Other, false)
+            }
             Err(Error::Refused(cause)) => {
                 if state.tests[turn.test].refused(step, cause, self.target.sharing() != Sharing::Never) {
                     state.shares.restart(turn.test);
@@ -481,6 +494,7 @@ impl Strategy for Suite<'_> {
         self.update_scenarios(&mut state);
         if matches!(step, Step::First | Step::Survey) || step == Step::Repeat && state.tests[turn.test].runs() == 1 {
             self.add_group(&mut state, turn.test);
+            self.add_plain(&mut state, turn.test);
         }
         drop(state);
         if !is_kept {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::causes::Cause;
 use crate::explore::fairness::{Baseline, Doubt};
 use crate::explore::order;
+use crate::explore::pair::Watch;
 use crate::explore::plan::{self, Effect, Fired, Injection};
 use crate::explore::scenario::{self, Story};
 use crate::model::Trace;
@@ -35,6 +36,7 @@ pub(super) struct Setup {
     pub(super) test: Option<String>,
     pub(super) others: Vec<String>,
     pub(super) shuffle: Option<u64>,
+    pub(super) watch: Option<Watch>,
 }
 
 pub(super) struct Trial {

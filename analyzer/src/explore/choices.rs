@@ -6,6 +6,12 @@
 use super::plan::Effect;
 use crate::model::Event;
 
+#[cfg(feature = "cli")]
+const MIDNIGHT_SALT: u64 = 1_000_000_000_000;
+/// One in this many runs begins before midnight.
+#[cfg(feature = "cli")]
+const MIDNIGHT_RUNS: u64 = 8;
+
 /// A kind of value that a simulation chooses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
@@ -16,17 +22,20 @@ pub enum Choice {
     Select,
     /// A draw from the system's or the standard library's source of randomness.
     Random,
-    /// How long before a full second of the wall clock the test begins.
+    /// How long before a full second of the wall clock, or before midnight, the test begins.
     Clock,
+    /// Operations on files are points, and take time. Without such a rule they are neither, as older schedules expect.
+    Files,
 }
 
 impl Choice {
     /// Each kind with its name, and the words for it.
-    pub(super) const ALL: [(Choice, &str, &str); 4] = [
+    pub(super) const ALL: [(Choice, &str, &str); 5] = [
         (Choice::MapOrder, "map-order", "the map order"),
         (Choice::Select, "select", "the case of the select"),
         (Choice::Random, "random", "the random value"),
         (Choice::Clock, "clock", "the phase of the wall clock"),
+        (Choice::Files, "files", "the timing of files"),
     ];
 
     pub(super) fn name(self) -> &'static str {
@@ -54,7 +63,20 @@ pub(crate) fn all(seed: u64) -> Vec<super::plan::Injection> {
     let choose = |(kind, ..): (Choice, &str, &str)| {
         super::plan::Injection::everywhere(Effect::Choose { kind, salt: random.below(1 << 32) })
     };
-    Vec::from(Choice::ALL.map(choose))
+    let mut rules = Vec::from(Choice::ALL.map(choose));
+    if random.below(MIDNIGHT_RUNS) == 0 {
+        // Tests take from microseconds to seconds.
+        let scale = 10_u64.pow(4 + random.below(6) as u32);
+        let salt = MIDNIGHT_SALT + random.below(scale);
+        rules[Choice::Clock as usize].effect = Effect::Choose { kind: Choice::Clock, salt };
+    }
+    rules
+}
+
+/// Whether a choice of the clock with this salt begins the test just before the turn of a minute, an hour and a day.
+#[cfg(feature = "cli")]
+pub(super) fn is_at_midnight(salt: u64) -> bool {
+    salt / MIDNIGHT_SALT == 1
 }
 
 /// The effect that a `log` event records, if it is that of a choice.

@@ -1,21 +1,22 @@
 //! Describes the deciding choice of a failure in words, and the usual remedy.
 //!
-//! An experiment has found that choice. The words add only what the failing run's events state.
+//! An experiment has found that choice. The words add only what the events of the failing run and of its twin state.
 
 use std::collections::BTreeSet;
 
 use peerscope_format::filter::PANIC_TOPIC;
+use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
 
-use super::choices::Choice;
+use super::choices::{self, Choice};
 use super::fairness::{self, Doubt};
-use super::order;
+use super::pair::{Timer, is_test_task, noun, who};
 use super::plan::{Effect, Fired};
 use super::source::Sources;
 use super::test_code::is_test_code;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, Trace};
-use crate::report::twin::{Cause, CauseKind};
+use crate::report::twin::{Cause, CauseKind, Operation, Order};
 use crate::text::duration;
 
 /// More injections than these are no cause that a reader could act on, unless they are all values of one kind.
@@ -23,6 +24,20 @@ pub(crate) const MAX_DECIDING: usize = 4;
 
 const UNAWAITED: &str =
     "The test assumes that this task is done. Make it wait, unless the program promises to do that.";
+
+const RECHECK: &str = "The state can change while a task waits there. Check it again after acquiring the lock.";
+/// A timer can fire this late.
+const TIMER_SLACK_NS: u64 = 2_000_000;
+
+/// What a comparison with the twin has shown about the deciding injections.
+#[derive(Default)]
+pub(crate) struct Effects {
+    pub(crate) order: Option<Order>,
+    /// Whether an experiment has shown that this order decides the result.
+    pub(crate) is_confirmed: bool,
+    /// Those of the failing run.
+    pub(crate) timers: Vec<Timer>,
+}
 
 /// The injections without which a run passes.
 pub(crate) struct Deciding<'t> {
@@ -33,6 +48,7 @@ pub(crate) struct Deciding<'t> {
     pub(crate) limit: Option<&'t Doubt>,
     /// Whether they break the test only at one phase of the wall clock.
     pub(crate) needs_clock: bool,
+    pub(crate) effects: Effects,
     pub(crate) sources: Sources<'t>,
 }
 
@@ -65,6 +81,7 @@ impl<'t> Deciding<'t> {
                 if let Some(Doubt::Slept(line) | Doubt::Timeout(line) | Doubt::Deadline(line)) = self.limit {
                     cause.limit = Some(line.clone());
                 }
+                cause.order.clone_from(&self.effects.order);
                 cause
             }
         };
@@ -88,7 +105,9 @@ impl<'t> Deciding<'t> {
     /// The same, if the trace is of a run that passes because of its preemptions.
     pub(crate) fn cause_of_pass(&self) -> Option<Cause> {
         let mut cause = self.cause()?;
-        cause.text = format!("usually fails, but passes if {}", cause.text);
+        if cause.order.is_none() {
+            cause.text = format!("usually fails, but passes if {}", self.held(self.trace.event(self.fired[0].event)));
+        }
         cause.remedy =
             "Nothing enforces the order that passes. Make the later operation wait for the earlier one.".into();
         Some(cause)
@@ -104,9 +123,22 @@ impl<'t> Deciding<'t> {
             _ => format!("the {} at {at} is {time} late", noun(event)),
         };
         let (limit, remedy) = match self.limit {
+            Some(Doubt::Timeout(line) | Doubt::Slept(line))
+                if !self.is_sleep(line)
+                    && let Some(timer) = self.winner(event) =>
+            {
+                (
+                    format!(
+                        "; the timer of {} at {} then fires first",
+                        duration::format(rounded(timer.length_ns)),
+                        timer.src
+                    ),
+                    "Handle the case that this timer expires first, or make it much longer.",
+                )
+            }
             Some(Doubt::Slept(line)) if line != at => (
                 format!("; {} {} at {line}", self.owner(line), self.sleep(line)),
-                match self.trace.events_of(&[Kind::Sleep]).any(|it| it.src() == Some(line)) {
+                match self.is_sleep(line) {
                     true => "Wait for the event itself, or poll for it with a generous deadline, instead of sleeping.",
                     false => "Handle the case that this timer expires first, or make it much longer.",
                 },
@@ -122,9 +154,38 @@ impl<'t> Deciding<'t> {
             _ => (String::new(), "Do not rely on how fast a task runs: wait for the event, or inject a fake clock."),
         };
         // A lab must be correct at any speed, and its tests are not the student's to change.
-        let in_lab = "The state can change while a task waits there. Check it again after acquiring the lock.";
-        let remedy = if crate::course::is_lab(self.trace) { in_lab } else { remedy };
-        (CauseKind::Pause, format!("fails if {what}{arrival}{limit}"), remedy)
+        let remedy = if crate::course::is_lab(self.trace) || self.is_between_locks() { RECHECK } else { remedy };
+        let order = self.effects.order.as_ref().map_or(String::new(), |order| format!("; then {order}"));
+        (CauseKind::Pause, format!("fails if {what}{arrival}{limit}{order}"), remedy)
+    }
+
+    fn is_sleep(&self, line: &str) -> bool {
+        self.trace.events_of(&[Kind::Sleep]).any(|sleep| sleep.src() == Some(line))
+    }
+
+    /// Returns the timer that is due just before the end of `pause`, if only one line has started such a timer.
+    fn winner(&self, pause: Event<'_>) -> Option<&Timer> {
+        let end = fairness::end_of(pause);
+        let window = end.saturating_sub((end - pause.ts()) / 10 + TIMER_SLACK_NS)..=end;
+        let mut timers = self.effects.timers.iter().filter(|timer| window.contains(&timer.due_ns));
+        let first = timers.next()?;
+        timers.all(|other| other.src == first.src).then_some(first)
+    }
+
+    /// Whether the overtaken operation takes a lock of the program again, and the failure follows from what happens then.
+    fn is_between_locks(&self) -> bool {
+        let trace = self.trace;
+        let Some(Order { first, second: Operation { before_event: Some(next), src, .. } }) = &self.effects.order else {
+            return false;
+        };
+        let acquisitions = || trace.events_of(&[Kind::LockAcquire]);
+        let Some(again) = acquisitions().find(|it| it.id().0 == *next && it.src() == Some(src)) else { return false };
+        let is_same = |it: Event<'_>| it.task() == again.task() && it.field::<u64>("lock") == again.field("lock");
+        let failure = trace.events_of(&[Kind::Log]).find(fairness::is_failure);
+        !is_test_task(again)
+            && [&first.src, src].iter().all(|line| !is_test_code(line, self.sources))
+            && acquisitions().take_while(|it| it.id() < again.id()).any(is_same)
+            && failure.is_some_and(|failure| Facts::new(trace, &[]).precedes(again.id(), failure.id()))
     }
 
     /// Whether the program has panicked, and no sleep or timeout of the test has had a part in that.
@@ -153,47 +214,46 @@ impl<'t> Deciding<'t> {
         const EITHER: &str =
             "If the program promises the other order, fix the program. Otherwise make the test enforce that order.";
         let late = self.trace.event(fired.event);
-        let mut notes = self.trace.events_saying(&[Kind::Log], "preempted");
-        let early = notes.find(|it| it.id() > late.id() && it.field("preempted") == late.src());
-        let reads = |call: Option<&str>| matches!(call, Some("Load" | "RLock" | "RUnlock"));
-        let early = early.filter(|it| !(reads(it.field("call")) && reads(it.field("preempted_call"))));
-        let in_test = |event: Event<'_>| event.src().is_some_and(|src| is_test_code(src, self.sources));
-        let swapped = |early: Event<'_>| {
-            let other = if task(early) == task(late) { format!("another {}", noun(late)) } else { task(late) };
-            let first = acts(early, early.field("call"), early.field("caller"));
-            let second =
-                acts(late, early.field("preempted_call"), early.field("preempted_caller").or(late.field("caller")));
-            format!("{} {first} before {other} {second}", task(early))
+        let order = self.effects.order.clone();
+        let lines = match &order {
+            Some(order) => vec![&*order.first.src, &order.second.src],
+            None => Vec::from_iter(late.src()),
         };
+        let in_test = lines.iter().filter(|line| is_test_code(line, self.sources)).count();
         let assertion = self.assertion_without(late);
         let is_held = |assertion: Event<'_>| self.trace.next_in_line(late.id()).is_none_or(|it| it > assertion.id());
-        let (text, remedy) = match (early, assertion) {
-            (Some(early), Some(_)) if is_test_task(early) => (swapped(early), UNAWAITED),
-            (_, Some(assertion)) if is_held(assertion) => {
+        let (text, remedy) = match (&order, assertion) {
+            (Some(order), Some(_)) => (order.to_string(), UNAWAITED),
+            (Some(order), None) if in_test == 2 => {
+                (order.to_string(), "Both lines are in the test. Order them with a channel, a lock or a join.")
+            }
+            (Some(order), None)
+                if in_test == 0 && !self.is_of_test(&order.first) && !self.is_of_test(&order.second) =>
+            {
+                (order.to_string(), "Both lines are in the program. Order them there, or make both orders correct.")
+            }
+            (Some(order), None) => (order.to_string(), EITHER),
+            (None, Some(assertion)) if is_held(assertion) => {
                 let (at, held) = (assertion.src().unwrap_or_default(), late.src().unwrap_or_default());
-                (format!("the test checks at {at} while {} is still at {held}", task(late)), UNAWAITED)
+                (format!("the test checks at {at} while {} is still at {held}", who(late)), UNAWAITED)
             }
-            (Some(early), _) if in_test(early) && in_test(late) => {
-                (swapped(early), "Both lines are in the test. Order them with a channel, a lock or a join.")
-            }
-            (Some(early), None) if ![early, late].into_iter().any(|it| in_test(it) || is_test_task(it)) => {
-                (swapped(early), "Both lines are in the program. Order them there, or make both orders correct.")
-            }
-            (Some(early), _) => (swapped(early), EITHER),
-            (None, _) => {
-                let callers = [late.field::<&str>("overtaken_caller"), late.field("caller")].into_iter().flatten();
-                let callers = Some(Vec::from_iter(callers).join(" and ")).filter(|it| !it.is_empty());
-                let callers = callers.map_or(String::new(), |lines| format!(" (from {lines})"));
-                let text = Some(order::describe(self.trace, fired)).filter(|text| *text != fired.exact.to_string());
-                (text.or_else(|| overtaken_by_one(late)).unwrap_or_else(|| fired.exact.to_string()) + &callers, EITHER)
-            }
+            (None, _) => (format!("fails if {}", self.held(late)), EITHER),
         };
-        let in_rust = late.field::<&str>("overtaken_by").and_then(|text| Some(text.rsplit_once(" at ")?.1));
-        let mut lines = [late.src(), early.and_then(Event::src), in_rust].into_iter().flatten();
-        let mut cause = Cause::new(CauseKind::Order, late.src().map(str::to_owned), None, text, remedy);
-        cause.is_race_in_program =
-            assertion.is_none() && !self.is_idle_worker(late) && !lines.any(|line| is_test_code(line, self.sources));
+        let mut cause = Cause::new(CauseKind::Order, lines.last().map(|line| (*line).to_owned()), None, text, remedy);
+        cause.is_race_in_program = assertion.is_none() && !self.is_idle_worker(late) && in_test == 0;
+        cause.order = order;
         cause
+    }
+
+    fn is_of_test(&self, operation: &Operation) -> bool {
+        let is_own = |begin: Event<'_>| self.trace.task_of(begin, Id::Number(operation.task)) == begin.task();
+        self.trace.events_of(&[Kind::TestBegin]).any(is_own)
+    }
+
+    /// Describes a preemption whose effect is not among the recorded operations.
+    fn held(&self, preemption: Event<'_>) -> String {
+        let at = preemption.src().unwrap_or_default();
+        format!("{} is held up at {at}{} while other tasks go on", who(preemption), arrival(preemption))
     }
 
     /// Whether `preemption` holds a task of the program before it takes its next job, while only the test goes on. That
@@ -274,50 +334,14 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
         Choice::Random => {
             (CauseKind::Random, text, "Handle every value that can be drawn, or give the test a fixed seed.")
         }
-        Choice::Clock => (
-            CauseKind::Clock,
-            format!("fails at one phase of the wall clock, such as the turn of a second, around {at}"),
-            "Read the clock once, allow for a difference, or inject a fake clock.",
-        ),
-    }
-}
-
-/// Says how far another task got while the task of `preemption` was held up, if only one ran.
-fn overtaken_by_one(preemption: Event<'_>) -> Option<String> {
-    let trace = preemption.trace();
-    let meanwhile = (preemption.id().0 + 1..trace.next_in_line(preemption.id())?.0).map(|id| trace.event(EventId(id)));
-    let last = meanwhile.clone().rfind(|event| event.src().is_some() && event.kind() != Some(Kind::TaskEnd))?;
-    let (early, late) = (task(last), task(preemption));
-    let is_alone = meanwhile.clone().all(|event| event.task() == last.task()) && early != late;
-    let (reached, held) = (last.src()?, preemption.src()?);
-    is_alone.then(|| format!("{early} gets to {reached} while {late} is still at {held}{}", arrival(preemption)))
-}
-
-/// "runs `Load` at door.go:21 (from door_test.go:10)"
-fn acts(event: Event<'_>, call: Option<&str>, caller: Option<&str>) -> String {
-    let what = call.map_or("runs".into(), |call| format!("runs `{call}`"));
-    let caller = caller.map_or(String::new(), |caller| format!(" (from {caller})"));
-    format!("{what} at {}{caller}", event.src().unwrap_or_default())
-}
-
-fn task(event: Event<'_>) -> String {
-    let begin = event.trace().events_of(&[Kind::TaskBegin]).find(|begin| begin.task() == event.task());
-    match begin.and_then(Event::src) {
-        _ if is_test_task(event) => "the test".into(),
-        Some(start) => format!("the {} started at {start}", noun(event)),
-        None => format!("another {}", noun(event)),
-    }
-}
-
-fn is_test_task(event: Event<'_>) -> bool {
-    event.field("own") == Some(true) || event.trace().events_of(&[Kind::TestBegin]).any(|it| it.task() == event.task())
-}
-
-fn noun(event: Event<'_>) -> &'static str {
-    match event.field("async") {
-        Some(true) => "task",
-        _ if event.trace().source(event.source()).is_go() => "goroutine",
-        _ => "thread",
+        Choice::Clock | Choice::Files => {
+            let mut phases =
+                event.trace().events_saying(&[Kind::Log], "salt").filter(|it| it.field("choice") == Some("clock"));
+            let is_at_midnight = phases.any(|phase| phase.field("salt").is_some_and(choices::is_at_midnight));
+            let unit = if is_at_midnight { "a minute, an hour or a day" } else { "a second" };
+            let text = format!("fails at one phase of the wall clock, such as the turn of {unit}, around {at}");
+            (CauseKind::Clock, text, "Read the clock once, allow for a difference, or inject a fake clock.")
+        }
     }
 }
 
@@ -339,7 +363,16 @@ mod tests {
         let mut trace = trace_of(&[&[r#""kind":"test.begin","task":1,"name":"T""#], events].concat());
         trace.assume("language", &"go".into());
         let fired = plan::fired(&trace);
-        Deciding { trace: &trace, fired: &fired, limit, needs_clock: false, sources: &|_| None }.cause().unwrap()
+        Deciding {
+            trace: &trace,
+            fired: &fired,
+            limit,
+            needs_clock: false,
+            effects: Effects::default(),
+            sources: &|_| None,
+        }
+        .cause()
+        .unwrap()
     }
 
     #[test]
@@ -356,31 +389,15 @@ mod tests {
     }
 
     #[test]
-    fn an_order_without_a_shared_object_says_how_far_the_other_task_got() {
+    fn an_order_without_a_shared_object_names_only_the_task_that_is_held_up() {
         let events = [
             r#""kind":"task.begin","task":2,"src":"a.go:12""#,
             r#""kind":"fault","task":1,"what":"preempt","before":"sync","rank":1,"rule":0,"nth":1,"src":"a_test.go:9""#,
             r#""kind":"chan.send","task":2,"chan":1,"src":"a.go:14""#,
             r#""kind":"log","task":1,"msg":"canceled","src":"a_test.go:10""#,
         ];
-        let text = "the goroutine started at a.go:12 gets to a.go:14 while the test is still at a_test.go:9";
+        let text = "fails if the test is held up at a_test.go:9 while other tasks go on";
         assert_eq!(cause(&events, None).text, text);
-    }
-
-    #[test]
-    fn an_order_names_both_tasks() {
-        let events = [
-            r#""kind":"task.begin","task":2,"src":"a.go:12""#,
-            r#""kind":"fault","task":2,"what":"preempt","before":"sync","rank":1,"rule":0,"nth":1,"src":"a.go:14""#,
-            concat!(
-                r#""kind":"log","task":1,"topic":"overtake","call":"Load","caller":"a_test.go:10","#,
-                r#""preempted":"a.go:14","preempted_call":"Add","src":"a.go:21""#
-            ),
-        ];
-        assert_eq!(
-            cause(&events, None).text,
-            "the test runs `Load` at a.go:21 (from a_test.go:10) before the goroutine started at a.go:12 runs `Add` at a.go:14"
-        );
     }
 
     #[test]

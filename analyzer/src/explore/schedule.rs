@@ -318,6 +318,7 @@ fn table(injection: &Injection) -> &'static str {
 
 fn first_version(effect: Effect) -> u64 {
     match effect {
+        Effect::Choose { kind: super::choices::Choice::Files, .. } => 6,
         Effect::Delay => 1,
         Effect::DelayTest | Effect::Preempt { .. } | Effect::Network(_) => 2,
         Effect::Pause | Effect::Stall | Effect::Choose { .. } => 4,

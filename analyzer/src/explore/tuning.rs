@@ -67,6 +67,11 @@ pub(crate) mod suite {
     pub(crate) const TESTS_AT_ONCE: usize = 8;
     pub(crate) const TOGETHER_SHARE: f64 = 0.03;
 
+    /// Plain runs in real time get this share of the time. Each takes about this long at most, and a binary gets this many.
+    pub(crate) const PLAIN_SHARE: f64 = 0.1;
+    pub(crate) const QUICK: Duration = Duration::from_millis(500);
+    pub(crate) const PLAIN_RUNS: u64 = 1000;
+
     /// A test joins the batches of its binary if it takes at most this many times as long as the shortest, which is
     /// about the start of a process.
     pub(crate) const SHORT_FACTOR: u32 = 3;

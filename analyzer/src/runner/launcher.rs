@@ -121,11 +121,8 @@ impl Launcher {
 
     /// What the user's command would also run, but a search does not.
     pub(crate) fn unsearched(&self) -> Vec<String> {
-        let Launcher::Rust(target) = self else { return Vec::new() };
-        let has_doc_tests = target.suite.doc_tests.output.starts_with("   Doc-tests");
-        let doc_tests = has_doc_tests.then_some("doc tests; `cargo test --doc` runs them");
-        let memory = "races on plain memory, and memory orderings weaker than SeqCst";
-        doc_tests.into_iter().chain([memory]).map(String::from).collect()
+        let Launcher::Rust(_) = self else { return Vec::new() };
+        vec!["races on plain memory, and memory orderings weaker than SeqCst".into()]
     }
 
     /// Adds the result of the doc tests, which have run with the build, to the run in `directory`.

@@ -88,6 +88,14 @@ pub(crate) struct Outcome {
 }
 
 impl Outcome {
+    /// Whether a test has begun while another of its process was running.
+    pub(crate) fn has_parallel_tests(&self) -> bool {
+        self.traces.iter().any(|trace| {
+            let kinds = Vec::from_iter(trace.events_of(&[Kind::TestBegin, Kind::TestEnd]).filter_map(|it| it.kind()));
+            kinds.windows(2).any(|pair| pair == [Kind::TestBegin; 2])
+        })
+    }
+
     /// A run that has recorded nothing.
     pub(crate) fn new(end: End) -> Outcome {
         Outcome {

@@ -53,6 +53,7 @@ pub(crate) struct Session {
     /// Whether a signal has arrived. The lock lets only one thread fetch signals.
     is_interrupted: Mutex<bool>,
     clock: Mutex<Clock>,
+    time_of_builds: Mutex<Duration>,
 }
 
 /// The failed tests that have had second opinions, and how many of those have changed the way in which a test runs.
@@ -75,6 +76,7 @@ impl Session {
         let signals = Signals::block(&[os::SIGINT, os::SIGTERM, os::SIGHUP, os::SIGQUIT]);
         let clock = Mutex::new(Clock { earlier: Duration::ZERO, started: Some(Instant::now()) });
         Session {
+            time_of_builds: Mutex::default(),
             command,
             options,
             checker,
@@ -107,9 +109,16 @@ impl Session {
     pub(super) fn untimed<R>(&self, build: impl FnOnce() -> R) -> R {
         let earlier = self.now();
         *lock(&self.clock) = Clock { earlier, started: None };
+        let begin = Instant::now();
         let built = build();
+        *lock(&self.time_of_builds) += begin.elapsed();
         lock(&self.clock).started = Some(Instant::now());
         built
+    }
+
+    /// Returns how long the clock has stood still for builds.
+    pub(crate) fn time_of_builds(&self) -> Duration {
+        *lock(&self.time_of_builds)
     }
 
     /// The day on which the wall clock of `run` starts, if it is simulated.

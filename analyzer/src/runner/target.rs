@@ -24,6 +24,11 @@ pub(crate) trait Target: Sync {
         Vec::new()
     }
 
+    /// Returns the entry for the command's doc tests, if it may have any. They run only in real time.
+    fn doc_tests(&self) -> Option<TestId> {
+        None
+    }
+
     /// Whether the command runs a test with this name.
     fn presence(&self, name: &str) -> Presence;
 
@@ -92,6 +97,12 @@ pub(crate) struct TestId {
 }
 
 impl TestId {
+    pub(super) const DOC_TESTS: &str = "(doc tests)";
+
+    pub(crate) fn is_doc_tests(&self) -> bool {
+        self.name.as_deref() == Some(Self::DOC_TESTS)
+    }
+
     /// Whether it stands for our scenarios, and is no test of the user's.
     pub(crate) fn is_scenario(&self) -> bool {
         self.name.as_deref() == Some(crate::explore::scenario::TEST)

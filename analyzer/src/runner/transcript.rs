@@ -41,6 +41,12 @@ pub(super) struct Transcript {
     in_compiler_output: bool,
 }
 
+/// Returns the Go tests that the output in `directory` reports as failed.
+pub(crate) fn failed_tests(directory: &Path) -> Vec<String> {
+    let name = |line: Line| Some(line.text.strip_prefix("--- FAIL: ")?.split_once(" (")?.0.to_owned());
+    captured::lines(directory).filter_map(name).collect()
+}
+
 impl Transcript {
     pub(super) fn read(directory: &Path) -> Transcript {
         Transcript::of(captured::lines(directory))

@@ -10,6 +10,9 @@ use std::task::{Context, Poll, Waker};
 extern "C" {
     fn peerscope_task_spawn(id: u64, flavor: Flavor);
     fn peerscope_task_enter(id: u64, flavor: Flavor, first: usize, second: usize) -> bool;
+    fn peerscope_task_spawn_job(id: u64);
+    fn peerscope_task_begin_job(id: u64);
+    fn peerscope_task_start_timer(length: u64);
     fn peerscope_task_cancel(id: u64);
     fn peerscope_task_leave(outcome: Polled);
     fn peerscope_task_needs_waker(id: u64) -> bool;
@@ -77,8 +80,9 @@ impl Drop for Leave {
 }
 
 pub(crate) fn spawn<S, Id>(id: &Id) {
-    if let Some(flavor) = flavor::<S>() {
-        unsafe { peerscope_task_spawn(number(id), flavor) }
+    match flavor::<S>() {
+        Some(flavor) => unsafe { peerscope_task_spawn(number(id), flavor) },
+        None => unsafe { peerscope_task_spawn_job(number(id)) },
     }
 }
 
@@ -89,7 +93,10 @@ pub(crate) fn poll_task<S, Id, T>(
 ) -> Poll<T> {
     match flavor::<S>() {
         Some(flavor) => poll(number(id), flavor, context, future),
-        None => future(context),
+        None => {
+            unsafe { peerscope_task_begin_job(number(id)) };
+            future(context)
+        }
     }
 }
 
@@ -171,6 +178,10 @@ impl Drop for Timers {
     fn drop(&mut self) {
         unsafe { peerscope_task_fires_timers(false) }
     }
+}
+
+pub(crate) fn start_timer(length: std::time::Duration) {
+    unsafe { peerscope_task_start_timer(length.as_nanos() as u64) }
 }
 
 pub(crate) fn pause_clock() {

@@ -106,13 +106,14 @@ pub(super) fn compare(
     }
     // A new version that does not compile should not cost a search first.
     let new = setup.build(versions, "new", slice::from_ref(&versions.new), false)?.0;
-    let saved = match given {
+    let mut saved = match given {
         Some(given) => vec![given],
         None => {
             let latest = if setup.uses_latest { saved::latest(&new.source_root) } else { Vec::new() };
             [latest, saved::find(new.launcher.session())?, saved::accepted(new.launcher.session())?].concat()
         }
     };
+    let remaining = comparison.take_remaining(new.launcher.target(), &mut saved)?;
     drop(new);
 
     let forms = versions.old_forms();
@@ -146,6 +147,7 @@ pub(super) fn compare(
     }
 
     let new = setup.build(versions, "new", slice::from_ref(&versions.new), true)?.0;
+    answer.evidence.add_remaining(remaining);
     let failures = comparison.examine_new(new.launcher.target(), &change, &mut answer.evidence)?;
     let mut unknown = Vec::new();
     for (index, (done, is_in_old)) in failures.into_iter().enumerate() {

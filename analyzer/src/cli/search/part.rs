@@ -90,6 +90,11 @@ impl Part<'_> {
         focus.iter().for_each(|focus| tests.sort_by_key(|test| focus.of_name(test)));
         let rules = (args.pause.pause, &args.faults.faults, &session.options.repeated);
         let memory = if args.seed.is_none() { Memory::load(target, &tests, rules) } else { Memory::default() };
+        // A failure in real time is not repeatable, so it cannot be looked for in another revision either.
+        let has_plain_runs = args.runs.is_none() && versions.is_none() && args.scenarios != Scenarios::Only;
+        if has_plain_runs {
+            tests.extend(target.doc_tests());
+        }
         let accepted = saved::accepted(session)?;
         let mut saved = [saved::find(session)?, accepted.clone(), memory.failures()].concat();
         saved.retain(|it| it.schedule.is_simulated);
@@ -100,6 +105,7 @@ impl Part<'_> {
             accepted: saved::aims(&accepted, session),
             workers: self.workers(),
             most_runs: args.runs.map_or(u64::MAX, |runs| runs as u64),
+            has_plain_runs,
             until_failure: args.until_failure,
             seed: self.seed,
             pause: args.pause.pause,
@@ -112,6 +118,9 @@ impl Part<'_> {
             suite.remember();
             let mut summary = Summary::new(&suite, launcher, self.seed, args.values)?;
             summary.unconcerned = unconcerned;
+            if !has_plain_runs && target.doc_tests().is_some() {
+                summary.gaps.push("doc tests; `cargo test --doc` runs them".into());
+            }
             summary.time_for_more /= self.workers() as u32;
             summary
                 .errors

@@ -49,6 +49,8 @@ pub(super) struct Test {
     pub(super) runs: u64,
     /// Those of them that shared a process with other tests.
     pub(super) batched: u64,
+    /// Its further runs in real time, and how many of those have failed.
+    pub(super) plain_runs: (u64, u64),
     /// Its runs in earlier searches of the same build.
     pub(super) earlier_runs: u64,
     pub(super) spent: Duration,
@@ -175,6 +177,7 @@ impl Summary {
                 result: verdict.result,
                 runs: verdict.runs,
                 batched: test.batched(),
+                plain_runs: test.plain_runs(),
                 earlier_runs: share.earlier_runs,
                 spent: share.spent,
                 failed: verdict.failed,

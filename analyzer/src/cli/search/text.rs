@@ -160,7 +160,19 @@ impl Report<'_> {
         };
         let fixed = (!fixed.is_empty()).then(|| format!("{} with nothing to vary", plural(fixed.len() as u64, "test")));
         let parts = Vec::from_iter(spread.into_iter().chain(fixed));
-        if parts.is_empty() { Ok(()) } else { writeln!(out, "passed: {}", parts.join(", and ")) }
+        if !parts.is_empty() {
+            writeln!(out, "passed: {}", parts.join(", and "))?;
+        }
+        let mut plain =
+            Vec::from_iter(self.summary.with(TestResult::Passed).map(|it| it.plain_runs.0).filter(|it| *it > 0));
+        plain.sort();
+        let Some(median) = plain.get(plain.len() / 2) else { return Ok(()) };
+        let tests = plural(plain.len() as u64, "quick test");
+        writeln!(
+            out,
+            "passed without simulation too: {tests}, with a median of {} in real time",
+            plural(*median, "run")
+        )
     }
 
     /// The tests about which the search says little.
@@ -266,7 +278,8 @@ pub(super) fn total(summary: &Summary) -> String {
 
 /// The first line of a failure of `test`. It is not escaped.
 pub(super) fn headline(test: &Test, run: &Kept) -> String {
-    let label = if test.real_time.is_some() { " in real time" } else { "" };
+    let is_plain = test.plain_runs.1 > 0 && run.verdict.replay.is_none();
+    let label = if test.real_time.is_some() || is_plain { " in real time" } else { "" };
     let simulated = if test.is_confirmed { "" } else { " simulated" };
     let frequency = match test.result {
         TestResult::Undecided => return format!("undecided: {}", test.shortfall.as_deref().unwrap_or_default()),
@@ -292,6 +305,9 @@ pub(super) fn counts(test: &Test, found: &Found) -> String {
     let runs = plural(test.runs, "run");
     let has_others = found.saved.failure().is_some_and(|failure| !failure.others.is_empty());
     let mut text = match (test.failed, test.runs) {
+        _ if !found.saved.is_simulated && test.real_time.is_none() && test.plain_runs.1 > 0 => {
+            format!("{} of {} failed, which has no replay", test.plain_runs.1, plural(test.plain_runs.0, "plain run"))
+        }
         (0, _) if has_others => format!("failed among other tests, but not in its own {runs}"),
         (0, _) => format!("failed in a replay, but not in its own {runs}"),
         (1, 1) => "failed in its only run".into(),

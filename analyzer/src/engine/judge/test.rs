@@ -80,11 +80,12 @@ pub(in crate::engine) fn verdict(history: &History) -> TestVerdict {
     let is_confirmed = has_shown(Shown::Proof)
         || history.has_failed(Purpose::Saved)
         || history.has_failed(Purpose::RealTime)
+        || history.has_failed(Purpose::Plain)
         || failed_in(Opinion::Plain)
         || failed_in(Opinion::InRealTime) && !passed_in(Opinion::Plain);
     let passes_simulated = [Purpose::Sample, Purpose::Saved, Purpose::Experiment].into_iter().any(passed)
         || [Opinion::Calm, Opinion::OtherSeed].into_iter().any(passed_in);
-    let passes_recorded = passed(Purpose::RealTime) || passed_in(Opinion::InRealTime);
+    let passes_recorded = passed(Purpose::RealTime) || passed(Purpose::Plain) || passed_in(Opinion::InRealTime);
     let is_cleared_by = |opinion| passed_in(opinion) && !failed_in(opinion);
 
     let (result, blame) = match has_failed {

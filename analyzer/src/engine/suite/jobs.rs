@@ -63,6 +63,7 @@ impl Suite<'_> {
                 Some(Plan { provoker: self.new_provoker().screening().into(), seed, injections: choices::all(first) })
             }
             Step::Opinion(_) | Step::List => None,
+            _ if test.id.is_doc_tests() => None,
             _ => Some(Plan { provoker: test.provoker.clone(), seed, injections }),
         };
         let folder = self.options.directory.join(number.to_string());

@@ -48,6 +48,8 @@ pub(crate) enum Step {
     Opinion(Opinion),
     /// Repeats a test that cannot be simulated.
     Repeat,
+    /// Runs quick tests as the user's command does, without the simulator.
+    Plain,
 }
 
 impl Step {
@@ -56,6 +58,7 @@ impl Step {
             Step::First | Step::Search | Step::Suspected => Purpose::Sample,
             Step::Batch | Step::Survey => Purpose::Batch,
             Step::Repeat => Purpose::RealTime,
+            Step::Plain => Purpose::Plain,
             Step::Saved(_) => Purpose::Saved,
             Step::Again(_) | Step::Together | Step::List => Purpose::Experiment,
             Step::Opinion(opinion) => Purpose::Opinion(opinion),
@@ -71,6 +74,8 @@ pub(super) enum Role {
     Group,
     /// The short tests of a binary.
     Batch,
+    /// The quick tests of a binary, in real time.
+    Plain,
 }
 
 pub(crate) struct Searched {
@@ -102,6 +107,8 @@ pub(crate) struct Searched {
     /// How many of its failures came before its first passing run.
     early_failures: usize,
     pub(super) has_listed: bool,
+    /// Of a group: whether some of its tests call `t.Parallel`.
+    pub(super) has_parallel_tests: bool,
     pub(super) is_surveyed: bool,
     /// Whether a run has passed by its own assertions, whatever the detectors found.
     pub(super) has_passed_assertions: bool,
@@ -134,6 +141,7 @@ impl Searched {
             role: Role::Test,
             early_failures: 0,
             has_listed: false,
+            has_parallel_tests: false,
             is_surveyed: false,
             has_passed_assertions: false,
             steps,
@@ -162,6 +170,12 @@ impl Searched {
         self.history.count(|purpose, shown| purpose == Purpose::Batch && shown == Shown::Pass)
     }
 
+    /// Returns the number of its plain runs in real time, and how many of them have failed.
+    pub(crate) fn plain_runs(&self) -> (u64, u64) {
+        let all = self.history.count(|purpose, _| purpose == Purpose::Plain);
+        (all, self.history.count(|purpose, shown| purpose == Purpose::Plain && shown.is_failure()))
+    }
+
     /// Returns how many runs took far longer than its others, or could not be simulated unlike those.
     pub(crate) fn set_aside(&self) -> u64 {
         self.history.count(|purpose, shown| purpose == Purpose::Sample && shown == Shown::Nothing)
@@ -187,6 +201,7 @@ impl Searched {
     }
 
     pub(super) fn is_settled(&self, most_runs: u64) -> bool {
+        let most_runs = if self.id.is_doc_tests() { tuning::FEW_RUNS } else { most_runs };
         let always_fails = self.has_only_failed() && self.runs() >= tuning::RUNS_OF_FAILING_TEST;
         self.is_replaced
             || self.result() == TestResult::Skipped
@@ -212,7 +227,11 @@ impl Searched {
     pub(super) fn next_step(&mut self) -> Step {
         if self.role != Role::Test {
             self.position += 1;
-            return if self.role == Role::Group { Step::Together } else { Step::Batch };
+            return match self.role {
+                Role::Group => Step::Together,
+                Role::Plain => Step::Plain,
+                _ => Step::Batch,
+            };
         }
         self.steps.pop_front().unwrap_or(if self.real_time.is_some() { Step::Repeat } else { Step::Search })
     }
@@ -230,6 +249,7 @@ impl Searched {
             self.is_replaced = outcome.matches_nothing()
                 || self.is_subtest() && outcome.subtests.is_empty() && !done.verdict.has_failed();
         }
+        self.is_replaced |= self.id.is_doc_tests() && outcome.matches_nothing();
         if self.runs() == 0 && !done.verdict.has_failed() {
             let findings = outcome.reports.iter().flat_map(|report| &report.findings);
             let warnings = findings.filter(|it| it.severity == Severity::Warning && it.class != Class::Predicted);
@@ -271,6 +291,9 @@ impl Searched {
             self.early_failures = self.failures.len() + usize::from(has_failed);
         }
         if has_failed {
+            // A failure with a replay takes the place of one from a plain run.
+            let plain = self.failures.extract_if(.., |other| other.run.is_plain && done.run.seed.is_some());
+            plain.for_each(|other| _ = fs::remove_dir_all(other.folder));
             // Of two runs that end at once, the one that was not shrunk ends first.
             match self.failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
                 Some(other) if done.verdict.improves_on(&other.verdict) => {

@@ -9,8 +9,8 @@ use super::test::{Role, Searched, Step};
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job, Plan};
 use crate::engine::judge::test::TestResult;
+use crate::explore::choices;
 use crate::explore::tuning::suite as tuning;
-use crate::explore::{choices, order};
 use crate::runner::target::{Meeting, TestId};
 
 impl Suite<'_> {
@@ -28,7 +28,10 @@ impl Suite<'_> {
     /// Adds the entries for the binary of the test at `index`, once two of its tests have passed.
     pub(super) fn add_group(&self, state: &mut State, index: usize) {
         let id = TestId { name: None, ..state.tests[index].id.clone() };
-        if self.target.meeting() == Meeting::Never || id.binary.is_none() || state.tests.iter().any(|it| it.id == id) {
+        if self.target.meeting() == Meeting::Never
+            || id.binary.is_none()
+            || state.tests.iter().any(|it| it.id == id && it.role != Role::Plain)
+        {
             return;
         }
         if let [(.., one), (.., other), ..] = self.members(state, id.binary)[..] {
@@ -42,7 +45,9 @@ impl Suite<'_> {
 
     /// Makes `job` a run of some tests of the group at `index`. It has too few if they have all failed meanwhile.
     pub(super) fn fill(&self, state: &mut State, index: usize, job: &mut Job) {
-        let (group, meeting) = (&state.tests[index], self.target.meeting());
+        let group = &state.tests[index];
+        let meeting = self.target.meeting();
+        let is_at_once = self.is_at_once(group);
         let (position, seed) = (group.position, self.options.seed.wrapping_add(group.position));
         let mut members = self.members(state, group.id.binary);
         // A test that cannot be simulated meets the others in real time, in half of the runs.
@@ -53,18 +58,27 @@ impl Suite<'_> {
         members.sort_by_key(|(index, ..)| FxBuildHasher.hash_one((FxBuildHasher.hash_one(seed), index)));
         let mut left = self.options.time.mul_f64(tuning::TOGETHER_SHARE);
         members.retain(|(.., time)| left.checked_sub(*time).map(|rest| left = rest).is_some());
-        members.truncate(if meeting == Meeting::AtOnce { tuning::TESTS_AT_ONCE } else { tuning::TESTS_IN_ORDER });
+        // Go's parallel tests follow its other ones, whose order needs some runs too.
+        let is_at_once = is_at_once && (meeting == Meeting::AtOnce || position % 5 != 0);
+        members.truncate(if is_at_once { tuning::TESTS_AT_ONCE } else { tuning::TESTS_IN_ORDER });
         members.sort_by_key(|(index, ..)| *index);
         let mut names = members.iter().filter_map(|(_, test, _)| test.id.name.clone());
         (job.test, job.others) = (names.next(), names.collect());
-        let is_shuffled = meeting == Meeting::Shuffled || meeting == Meeting::InOrder && position % 2 == 0;
+        let is_shuffled = meeting == Meeting::Shuffled || !is_at_once && position % 2 == 0;
         job.run.seed = (!is_real).then_some(seed);
         job.run.shuffle = (is_shuffled && self.target.session().is_go()).then_some(seed >> 1);
-        let preemptions = if meeting == Meeting::AtOnce && position % 2 == 0 { order::sample() } else { Vec::new() };
-        let injections = if is_real { Vec::new() } else { [preemptions, choices::all(seed)].concat() };
+        let injections = match (is_real, is_at_once) {
+            (true, _) => Vec::new(),
+            (false, true) => group.provoker.plan(position, seed),
+            (false, false) => choices::all(seed),
+        };
         job.plan = Some(Plan { provoker: group.provoker.clone(), seed, injections });
         let time = members.iter().map(|(.., time)| *time).sum::<Duration>();
         job.run.allowance.iter_mut().for_each(|allowance| allowance.each = allowance.each.max(3 * time));
+    }
+
+    fn is_at_once(&self, group: &Searched) -> bool {
+        self.target.meeting() == Meeting::AtOnce || group.has_parallel_tests
     }
 
     /// Whether some runs of the group at `index` are in real time.
@@ -74,8 +88,8 @@ impl Suite<'_> {
 
     /// Whether the group at `index` needs no more runs.
     pub(super) fn is_group_settled(&self, state: &State, index: usize) -> bool {
-        let most = if self.target.meeting() == Meeting::AtOnce { tuning::RUNS_AT_ONCE } else { tuning::RUNS_IN_ORDER };
         let group = &state.tests[index];
+        let most = if self.is_at_once(group) { tuning::RUNS_AT_ONCE } else { tuning::RUNS_IN_ORDER };
         group.position >= most.min(self.options.most_runs) || self.members(state, group.id.binary).len() < 2
     }
 

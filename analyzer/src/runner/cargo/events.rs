@@ -250,6 +250,8 @@ impl<'a> Translator<'a> {
             Kind::TaskJoin => self.join_task(a as u32),
             Kind::Reading => self.read_clock(a),
             Kind::Overtake => self.overtake(a as u32, b == 1, c as u32),
+            Kind::Access => self.access(),
+            Kind::Timer => self.watch([("length", some(a))]),
             Kind::Caller => self.add_caller(a as u32),
             Kind::Release => self.release(a, b == 1),
             Kind::Resume => self.resume(a == 1),

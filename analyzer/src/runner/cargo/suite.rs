@@ -64,6 +64,7 @@ pub(crate) struct DocTests {
     pub(crate) passed: usize,
     pub(crate) failed: Vec<String>,
     pub(crate) output: String,
+    pub(crate) lacked_package: bool,
 }
 
 #[derive(Default)]
@@ -76,7 +77,12 @@ pub(crate) struct Suite {
     /// The compiler's messages, if the build failed.
     pub(crate) build_failure: Option<String>,
     graph: BuildGraph,
+    /// Returns the Cargo command again, with its doc tests. Its other tests only leave a file in the given directory.
+    /// The flag also builds the packages that seemed unused.
+    pub(crate) with_doc_tests: Option<Box<CargoCall>>,
 }
+
+type CargoCall = dyn Fn(&Path, bool) -> Command + Send + Sync;
 
 impl Suite {
     /// Builds `command`. Call it before signals are blocked, so that Ctrl-C ends a long build.
@@ -105,12 +111,17 @@ impl Suite {
         let is_copy = cache::directory(cache::COPIES)?.canonicalize().is_ok_and(|it| workspace.root.starts_with(it));
         let target = if is_copy { workspace.root.join("target") } else { target };
         let directory = build_directory(&target, &toolchain).map_err(Error::at(&target))?;
+        let words = command.clone();
+        let call = move |calls: &Path, unused: &[String]| {
+            let mut cargo = Command::new(&words[0]);
+            cargo.args(&words[1..]).env("CARGO_TARGET_DIR", &directory).env("CARGO_BUILD_BUILD_DIR", &directory);
+            toolchain.apply(cargo.env("CARGO_TERM_COLOR", "never"), calls, unused);
+            cargo
+        };
         let (calls, cargo, status) = loop {
             let calls = cache::Temporary::new("calls")?;
-            let mut cargo = Command::new(&command[0]);
-            cargo.args(&command[1..]).env("CARGO_TARGET_DIR", &directory).env("CARGO_BUILD_BUILD_DIR", &directory);
-            cargo.envs((!runs_doc_tests).then_some(("RUSTDOC", "true"))).env("CARGO_TERM_COLOR", "never");
-            toolchain.apply(&mut cargo, calls.path(), &unused);
+            let mut cargo = call(calls.path(), &unused);
+            cargo.envs((!runs_doc_tests).then_some(("RUSTDOC", "true")));
             let status = observer.phase("compiling", || run_captured(&mut cargo, calls.path()))?;
             if status.success() || unused.is_empty() || !toolchain::lacked_package(calls.path()) {
                 break (calls, cargo, status);
@@ -124,6 +135,10 @@ impl Suite {
         }
         let doc_tests = DocTests::read(calls.path());
         let mut suite = Suite { root: workspace.root, doc_tests, graph, ..Suite::default() };
+        if suite.doc_tests.output.starts_with("   Doc-tests") {
+            suite.with_doc_tests =
+                Some(Box::new(move |calls, builds_all| call(calls, if builds_all { &[] } else { &unused })));
+        }
         if !status.success() && suite.doc_tests.failed.is_empty() {
             return Ok(Suite { build_failure: Some(Tail::read(calls.path()).0), ..suite });
         }
@@ -249,12 +264,17 @@ impl Suite {
 }
 
 impl DocTests {
-    fn read(directory: &Path) -> DocTests {
+    pub(crate) fn read(directory: &Path) -> DocTests {
         let (failed, passed): (Vec<_>, Vec<_>) =
             Transcript::read(directory).rust_tests.into_iter().partition(|(_, verdict)| *verdict == Verdict::Failed);
         let output = Tail::read(directory).0;
         let output = output.find("   Doc-tests ").map_or(&*output, |start| &output[start..]).to_owned();
-        DocTests { passed: passed.len(), failed: failed.into_iter().map(|(name, _)| name).collect(), output }
+        DocTests {
+            passed: passed.len(),
+            failed: failed.into_iter().map(|(name, _)| name).collect(),
+            output,
+            lacked_package: toolchain::lacked_package(directory),
+        }
     }
 }
 

@@ -19,7 +19,11 @@ pub(crate) struct Prebuilt {
 impl Prebuilt {
     /// Returns the command that builds the tests of `command` without running them, if it is a plain `go test`.
     /// With `is_direct`, it also prepares [`Prebuilt::direct`].
-    pub(crate) fn plan(overlay: &Overlay, command: &[OsString], is_direct: bool) -> Option<(Prebuilt, Command)> {
+    pub(crate) fn plan(
+        overlay: Option<&Overlay>,
+        command: &[OsString],
+        is_direct: bool,
+    ) -> Option<(Prebuilt, Command)> {
         let (_, arguments) = command.split_first().filter(|_| program_name(command) == "go")?;
         let flags_at = flags::start_of_test_flags(arguments)?;
         if flags::parse(arguments).iter().any(|(name, _)| matches!(*name, "c" | "o" | "exec")) {
@@ -30,8 +34,11 @@ impl Prebuilt {
         // Unlike `-c`, this accepts flags that the tests define.
         arguments.insert(flags_at, if is_direct { direct::SAVE_CALL } else { "-exec=true" }.into());
         prebuilt.apply(&mut arguments);
-        let mut build = Command::new(overlay.program(command));
-        build.args(arguments).envs(&overlay.variables).env(direct::CALLS, prebuilt.directory.path());
+        let mut build = Command::new(overlay.map_or(&*command[0], |overlay| overlay.program(command)));
+        build
+            .args(arguments)
+            .envs(overlay.iter().flat_map(|overlay| &overlay.variables))
+            .env(direct::CALLS, prebuilt.directory.path());
         let output = private::create(&prebuilt.directory.path().join(OUTPUT)).ok()?;
         build.stdout(output.try_clone().ok()?).stderr(output);
         Some((prebuilt, build))

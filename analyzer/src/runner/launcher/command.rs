@@ -53,6 +53,8 @@ impl Build {
     }
 }
 
+type BuildKey = (Option<usize>, bool);
+
 /// How one start of the command ended.
 pub(super) struct Attempt {
     pub(super) end: End,
@@ -71,8 +73,8 @@ pub(crate) struct CommandTarget {
     pub(super) left_out: Mutex<LeftOut>,
     /// Whether a test has turned out to need the other tests of its package.
     pub(super) keeps_together: AtomicBool,
-    /// By binary, the builds for the runs of a simulated command that are in real time.
-    pub(super) real_time: Mutex<BTreeMap<Option<usize>, Arc<Build>>>,
+    /// By binary and [`Run::is_plain`], the builds for the runs of a simulated command that are in real time.
+    pub(super) real_time: Mutex<BTreeMap<BuildKey, Arc<Build>>>,
 }
 
 impl Target for CommandTarget {
@@ -138,7 +140,9 @@ impl Target for CommandTarget {
 
     fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
         if run.is_plain {
-            return Ok(Outcome::new(self.attempt(&Build::default(), &Selection::default(), place, run)?.end));
+            let build =
+                if run.binary.is_some() && self.is_search { self.real_time_build(run)? } else { Arc::default() };
+            return Ok(Outcome::new(self.attempt(&build, &Selection::default(), place, run)?.end));
         }
         self.run_any(place, run)?.unless_all_left_out(place)
     }
@@ -227,10 +231,10 @@ impl CommandTarget {
 
     /// Returns `None` if the command is not a plain `go test` or its build fails; it then reports its own errors.
     pub(super) fn prebuild(&self, build: &Build, run: &Run<'_>) -> Option<Prebuilt> {
-        let overlay = build.overlay.as_ref()?;
+        let overlay = self.build.overlay.as_ref()?;
         let is_direct = (build.is_simulated || run.binary.is_some()) && overlay.allows_direct(&self.session.command);
         let words = if self.is_search { go::with_flag(&self.words(run), "-vet=off")? } else { self.words(run) };
-        let (prebuilt, mut command) = Prebuilt::plan(overlay, &words, is_direct)?;
+        let (prebuilt, mut command) = Prebuilt::plan(build.overlay.as_ref(), &words, is_direct)?;
         let _scratch = Scratch::apply(&mut command).disposable();
         command.stdin(Stdio::null());
         let job = Job::background(command, &self.session.signals).ok()?;
@@ -346,7 +350,9 @@ impl CommandTarget {
             let _ = fs::remove_file(selected);
         }
         let status = match build.direct(run) {
-            Some(direct) if stopped.is_none() => direct.finish(status, place.path(), &output).map_err(unusable)?,
+            Some(direct) if stopped.is_none() && !run.is_plain => {
+                direct.finish(status, place.path(), &output).map_err(unusable)?
+            }
             _ => status,
         };
         copy_output();

@@ -1,5 +1,6 @@
 //! Runs a simulated Cargo command: each test in a process of its own, several at a time, with the results in order.
 
+mod doc_tests;
 mod groups;
 mod unit;
 
@@ -46,6 +47,7 @@ pub(crate) struct RustTarget {
     /// How many units are running, and whether that has ever been more than one.
     running: AtomicUsize,
     has_overlapped: AtomicBool,
+    has_run_doc_tests: AtomicBool,
 }
 
 /// What the runs so far have shown about a unit.
@@ -86,6 +88,12 @@ impl Target for RustTarget {
         Ok(self.suite.units.iter().filter(|unit| !unit.is_ignored).map(id).collect())
     }
 
+    fn doc_tests(&self) -> Option<TestId> {
+        self.suite.with_doc_tests.as_ref()?;
+        let package = self.suite.units.first().map(|unit| self.suite.unique_package(unit)).unwrap_or_default();
+        Some(TestId { binary: None, package, name: Some(TestId::DOC_TESTS.into()) })
+    }
+
     fn presence(&self, name: &str) -> Presence {
         // Cargo lists only the tests that the command selects, so any argument may be the reason.
         let lists_all = self.session.command.len() == 2 && self.suite.build_failure.is_none();
@@ -97,6 +105,9 @@ impl Target for RustTarget {
     }
 
     fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        if run.test == Some(TestId::DOC_TESTS) {
+            return self.run_doc_tests(place, run);
+        }
         match &self.groups(&self.selected(run), run)[..] {
             [group] if run.allowance.is_some() => self.run_single(group, place, run),
             _ => self.run_any(place, run)?.unless_all_left_out(place),
@@ -163,6 +174,7 @@ impl RustTarget {
             gate,
             running,
             has_overlapped,
+            has_run_doc_tests: AtomicBool::default(),
         }
     }
 

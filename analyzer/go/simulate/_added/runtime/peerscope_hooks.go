@@ -18,6 +18,10 @@ var PeerscopeHooks struct {
 	// Choose and Gave neither block nor take a step. The call is empty for a random value.
 	Choose func(kind PeerscopeChoice, call string) (value uint64, isMatched bool)
 	Gave   func(result any)
+	// File precedes an operation on these absolute paths, and may block.
+	File func(isWrite bool, paths []string)
+	// Timer precedes the start of a timer.
+	Timer func(length int64)
 }
 
 // simMayHook reports whether the caller has the turn, and holds none of the runtime's locks.
@@ -45,6 +49,20 @@ func simWoke() { PeerscopeUseClock(PeerscopeWakes) }
 func PeerscopeStall(duration int64) {
 	faketime += min(duration, (maxWhen-faketime)/2)
 	PeerscopeStep()
+}
+
+// PeerscopeWork moves the clock ahead, unless a preemption has stopped it. A step must follow.
+func PeerscopeWork(duration int64) {
+	if simPreempted.ranked == 0 {
+		faketime += duration
+	}
+}
+
+// PeerscopeStartTimer is called with the length of each timer.
+func PeerscopeStartTimer(length int64) {
+	if PeerscopeHooks.Timer != nil && simMayHook() {
+		PeerscopeHooks.Timer(length)
+	}
 }
 
 // PeerscopeTest identifies the test that the caller descends from. Numbers are reused after 256 tests.

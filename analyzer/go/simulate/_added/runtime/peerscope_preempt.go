@@ -19,6 +19,21 @@ const (
 var simPreempted struct {
 	ranked guintptr // A skew heap, with the rank in place of the due time.
 	test   uint8
+
+	// While top-level tests run in parallel, the goroutines of all tests can overtake a preempted one.
+	parallelTests int
+	spansTests    bool
+}
+
+// PeerscopeAddParallel counts a top-level test that calls t.Parallel.
+func PeerscopeAddParallel() { simPreempted.parallelTests++ }
+
+// PeerscopeResumeParallel is called when such a test continues.
+func PeerscopeResumeParallel() { simPreempted.spansTests = simPreempted.parallelTests > 1 }
+
+// simHasRival reports whether a goroutine can run while one of this test is preempted.
+func simHasRival(test uint8) bool {
+	return sim.tests[test].runnable > 0 || simPreempted.spansTests && sim.due != 0
 }
 
 func simMayPreempt(test uint8) bool {
@@ -47,7 +62,7 @@ func PeerscopeWouldBeOvertaken(rank int64) bool {
 	mp = acquirem()
 	timer, next := simNextTimer(mp.p.ptr()), simPreempted.ranked.ptr()
 	releasem(mp)
-	hasRival := sim.tests[gp.sim.test].runnable > 0 || timer != 0 && timer <= faketime+simInstant || next != nil && next.sim.due < rank
+	hasRival := simHasRival(gp.sim.test) || timer != 0 && timer <= faketime+simInstant || next != nil && next.sim.due < rank
 	return hasRival && simMayPreempt(gp.sim.test)
 }
 
@@ -66,18 +81,17 @@ func simQueuePreempted(gp *g) {
 // simNextWhilePreempted removes and returns the goroutine that runs next, or nil if the timer comes first.
 func simNextWhilePreempted(timer int64) (gp *g) {
 	p := &simPreempted
-	test := &sim.tests[p.test]
 	switch {
 	case timer != 0 && timer <= faketime:
 		return nil
-	case test.runnable > 0 && simMayPreempt(p.test):
+	case simHasRival(p.test) && simMayPreempt(p.test):
 		// Goroutines that earlier tests left behind must not change this one.
 		var others guintptr
-		for gp = simPop(&sim.due); gp.sim.test != p.test; gp = simPop(&sim.due) {
+		for gp = simPop(&sim.due); gp.sim.test != p.test && !p.spansTests; gp = simPop(&sim.due) {
 			others = simMerge(others, gp.guintptr())
 		}
 		sim.due = simMerge(sim.due, others)
-		test.runnable--
+		sim.tests[gp.sim.test].runnable--
 	case timer != 0 && timer <= faketime+simInstant && simMayPreempt(p.test):
 		return nil
 	default:

@@ -19,6 +19,7 @@ var simWall struct {
 	offset        int64 // From the monotonic clock.
 	hasDayPerTest bool
 	hasTest       bool
+	isAimed       bool // It begins just before midnight, and never jumps.
 	isShared      bool // The program has read it before the first test.
 
 	slot, earlierOffset int64 // The earliest start that a rule can give the latest test, and the offset before it.
@@ -50,6 +51,7 @@ func simMoveWall(seed uint64, position int) {
 	w := &simWall
 	w.hasTest, w.earlierOffset = true, w.offset
 	switch {
+	case w.isAimed:
 	case w.hasDayPerTest:
 		w.slot = w.date + int64(position)*24*simHour
 		w.offset = max(w.offset, w.slot+int64(seed%simHour)-faketime)
@@ -65,6 +67,9 @@ func simMoveWall(seed uint64, position int) {
 // PeerscopeSetPhase follows PeerscopeBeginTest, and replaces the seed's wall clock. The test begins the given time
 // before a whole second, which the draw selects.
 func PeerscopeSetPhase(beforeSecond int64, draw uint64) {
+	if simWall.isAimed {
+		return
+	}
 	seconds := uint64(60)
 	if simWall.hasDayPerTest {
 		seconds = 3600
@@ -72,6 +77,12 @@ func PeerscopeSetPhase(beforeSecond int64, draw uint64) {
 		seconds = 2
 	}
 	simSetWall(simWall.slot + int64(1+draw%seconds)*simSecond - beforeSecond)
+}
+
+// PeerscopeBeginBeforeMidnight sets the clock to this long before the end of its day in UTC. It precedes the first test.
+func PeerscopeBeginBeforeMidnight(before int64) {
+	simWall.isAimed = true
+	simWall.offset = simWall.date + 24*simHour - before - faketime
 }
 
 // simSetWall adds whole seconds if the clock would otherwise go back.

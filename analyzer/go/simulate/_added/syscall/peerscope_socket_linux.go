@@ -15,9 +15,9 @@ type simSocket = runtime.PeerscopeSocket
 //go:norace
 func simPointers(trap uintptr) int {
 	switch trap {
-	case SYS_CLOSE, SYS_LISTEN, SYS_SHUTDOWN, SYS_SPLICE, SYS_SENDFILE, SYS_IOCTL, SYS_FCNTL, SYS_DUP, SYS_RECVMMSG:
+	case SYS_CLOSE, SYS_LISTEN, SYS_SHUTDOWN, SYS_SPLICE, SYS_SENDFILE, SYS_IOCTL, SYS_FCNTL, SYS_DUP:
 		return 0
-	case SYS_READ, SYS_WRITE, SYS_WRITEV, SYS_BIND, SYS_CONNECT, SYS_SENDMSG, SYS_RECVMSG:
+	case SYS_READ, SYS_WRITE, SYS_WRITEV, SYS_BIND, SYS_CONNECT, SYS_SENDMSG, SYS_RECVMSG, SYS_RECVMMSG:
 		return 0b00001
 	case SYS_ACCEPT4, SYS_GETSOCKNAME, SYS_GETPEERNAME:
 		return 0b00011
@@ -127,9 +127,9 @@ func (c *simCall) execute(trap, a1 uintptr) (n, errno int) {
 	case SYS_RECVFROM:
 		n, _, errno = simReceive(s, simBytes(p[0], size[1]), size[2], p[3], (*uint32)(p[4]))
 	case SYS_RECVMSG:
-		m := (*Msghdr)(p[0])
-		m.Controllen = 0
-		n, m.Flags, errno = simReceive(s, simBytes(unsafe.Pointer(m.Iov.Base), uintptr(m.Iov.Len)), size[1], unsafe.Pointer(m.Name), &m.Namelen)
+		return simReceiveMessage(s, (*Msghdr)(p[0]), size[1])
+	case SYS_RECVMMSG:
+		return simReceiveBatch(s, unsafe.Slice((*simBatched)(p[0]), size[1]), size[2])
 	case SYS_SPLICE, SYS_SENDFILE:
 		errno = int(EINVAL) // Go then copies the bytes itself.
 	default:
@@ -192,6 +192,35 @@ func simReceive(s *simSocket, buffer []byte, flags uintptr, address unsafe.Point
 		}
 	}
 	return n, result, errno
+}
+
+//go:norace
+func simReceiveMessage(s *simSocket, m *Msghdr, flags uintptr) (n, errno int) {
+	m.Controllen = 0
+	n, m.Flags, errno = simReceive(s, simBytes(unsafe.Pointer(m.Iov.Base), uintptr(m.Iov.Len)), flags, unsafe.Pointer(m.Name), &m.Namelen)
+	return n, errno
+}
+
+// simBatched is struct mmsghdr.
+type simBatched struct {
+	header Msghdr
+	length uint32
+}
+
+// simReceiveBatch returns an error only if there is no message at all.
+//
+//go:norace
+func simReceiveBatch(s *simSocket, batch []simBatched, flags uintptr) (count, errno int) {
+	for ; count < len(batch); count++ {
+		n, errno := simReceiveMessage(s, &batch[count].header, flags)
+		if errno != 0 && count == 0 {
+			return 0, errno
+		} else if errno != 0 {
+			break
+		}
+		batch[count].length = uint32(n)
+	}
+	return count, 0
 }
 
 // simSync only checks the descriptor. No simulation loses power, and waiting for the disk can take most of a run.

@@ -54,7 +54,17 @@ func simParallel(level int) {
 	if level > 1 || simHasParallelTest {
 		runtime.PeerscopeNoteParallel()
 	}
+	if level == 1 {
+		runtime.PeerscopeAddParallel()
+	}
 	simHasParallelTest = true
+}
+
+// simResumeParallel is called when t.Parallel returns.
+func simResumeParallel(level int) {
+	if level == 1 {
+		runtime.PeerscopeResumeParallel()
+	}
 }
 
 // simWithScenario adds the test that executes a scenario, but only if the command names it.

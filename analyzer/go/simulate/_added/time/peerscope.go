@@ -13,3 +13,8 @@ func simReadInterval() {
 	runtime.PeerscopeChoose(runtime.PeerscopeClock)
 	runtime.PeerscopeUseClock(runtime.PeerscopeReadsInterval)
 }
+
+func simStartTimer(length Duration) {
+	simReadInterval()
+	runtime.PeerscopeStartTimer(int64(length))
+}

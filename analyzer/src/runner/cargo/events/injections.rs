@@ -4,7 +4,9 @@ use peerscope_format::value::Value;
 
 use super::{Translator, some};
 use crate::report::duration;
-use crate::runner::cargo::protocol::{CHOICES, Choice, Draw, FAULTS, Kind, Origin, PLACES, POINTS, Record, hold};
+use crate::runner::cargo::protocol::{
+    CHOICES, Choice, Draw, FAULTS, Kind, Origin, PLACES, POINTS, Record, access, hold,
+};
 
 /// `Instant::now` and `SystemTime::now` jump to this function, and leave no frame of their own.
 const INNER_READING: &str = "Timespec::now";
@@ -120,6 +122,33 @@ impl Translator<'_> {
         }
     }
 
+    /// An operation that a watch rule reports.
+    pub(super) fn access(&mut self) {
+        let Record { origin, values: [object, details, callers], .. } = self.record;
+        let outer = self.symbols.src(Origin { caller: (callers >> 32) as u32, ..origin });
+        let callers = Vec::from_iter(outer.into_iter().chain(self.symbols.test_src(callers as u32)));
+        let task = self.task();
+        self.watch([
+            ("by", some(task)),
+            ("number", some(u64::from(details as u32 >> access::FLAG_BITS))),
+            ("object", some(object)),
+            ("call", self.callee(origin).map(Value::from)),
+            ("callers", some(callers.join("\t"))),
+            ("path", some(details >> 32)),
+            ("reads", some(details & access::READS != 0)),
+            ("failed", some(details & access::FAILED != 0)),
+        ]);
+    }
+
+    /// Emits a note of a watch rule. It has no task, so that it ends no wait.
+    pub(super) fn watch<const N: usize>(&mut self, fields: [(&'static str, Option<Value>); N]) {
+        self.emit("log", fields);
+        if let Some(event) = self.events.last_mut() {
+            event.task = None;
+            event.fields.extend([("level", "trace".into()), ("topic", "access".into())]);
+        }
+    }
+
     /// An arrival that a census reports.
     pub(super) fn arrive(&mut self, point: usize, nth: u64) {
         self.observe(
@@ -142,6 +171,7 @@ impl Translator<'_> {
             Draw::HashKeys => (Choice::MapOrder, "drew the hash keys of its thread".into()),
             Draw::TokioSeed => (Choice::MapOrder, "drew the keys for `select!` and for its thread's hash maps".into()),
             Draw::Bytes => (Choice::Random, "drew random bytes".into()),
+            Draw::Files => (Choice::Files, "used a file".into()),
             Draw::Phase => {
                 let before = duration::format(salt % 1_000_000_000);
                 (Choice::Clock, format!("read the wall clock in a test that began {before} before a whole second"))

@@ -1,0 +1,133 @@
+//! Narrows the effect of a deciding preemption or pause to the two operations that it swaps.
+//!
+//! The task is held up later and later, for as long as the test still fails. That gives the operation which must not be
+//! late. It is then released earlier and earlier, which gives the operation that must not overtake it.
+
+use super::attempts::Attempts;
+use super::schedules;
+use super::trial::{Setup, Trial};
+use crate::explore::explain::Effects;
+use crate::explore::pair::{Access, Runs, Watch, Watched};
+use crate::explore::plan::{Effect, Injection};
+use crate::runner::Error;
+
+/// How many operations of a task are compared with those of the other run.
+const MAX_CANDIDATES: usize = 300;
+
+/// The keys of two operations, in the order that fails.
+type Pair = [u64; 2];
+
+/// Returns how many of the first `count` indexes pass `test`, assuming that those come first. Index 0 is tried first.
+fn leading(count: usize, mut test: impl FnMut(usize) -> Result<bool, Error>) -> Result<usize, Error> {
+    let mut open = 0..count;
+    while !open.is_empty() {
+        let index = if open.start == 0 { 0 } else { open.start.midpoint(open.end) };
+        if test(index)? { open.start = index + 1 } else { open.end = index }
+    }
+    Ok(open.start)
+}
+
+/// Returns the operations of `task` that are overtaken in the failing run. By default it is the first task with one.
+fn overtaken<'w>(runs: Runs<'w>, task: Option<u64>) -> Vec<&'w Access> {
+    let is_overtaken = |access: &&Access| !runs.overtakers(access).is_empty();
+    let all = runs.after_parting().iter();
+    let task = task.or_else(|| Some(all.clone().take(MAX_CANDIDATES).find(is_overtaken)?.task));
+    all.filter(|access| Some(access.task) == task).take(MAX_CANDIDATES).filter(is_overtaken).collect()
+}
+
+impl Attempts<'_> {
+    /// Compares the failure of `best` with its twin, which has `twin_plan`.
+    pub(super) fn find_effects(&self, best: &mut Trial, twin_plan: &[Injection]) -> Result<Effects, Error> {
+        let plan = best.by_arrival();
+        let Some(failing) = self.watch(best, &plan, Watch::default(), true)? else { return Ok(Effects::default()) };
+        let Some(twin) = self.watch(best, twin_plan, Watch::default(), false)? else { return Ok(Effects::default()) };
+        let runs = Runs::new(&failing, &twin);
+        let sources = schedules::sources(self.target.session().source_root());
+        let describe = |pair: Option<Pair>, best: &Trial| runs.order(pair?, best.outcome.traces.first()?, &sources);
+
+        let mut order = describe(runs.with_other_result().map(|(first, second)| [first.key, second.key]), best);
+        let mut likely = None;
+        if plan.is_empty() && order.is_none() {
+            order = describe(self.bisect(best, (&failing, &twin), twin_plan, None, 0)?, best);
+        }
+        for (index, held) in plan.iter().enumerate().rev() {
+            if order.is_some() {
+                break;
+            }
+            let task = best.outcome.traces.first().and_then(|it| failing.task_of(it.event(best.fired[index].event)));
+            let is_async = matches!(held.effect, Effect::PreemptTask { .. } | Effect::PauseTask);
+            if !is_async {
+                let rest = [&plan[..index], &plan[index + 1..]].concat();
+                let own_twin = if rest.is_empty() { None } else { self.watch(best, &rest, Watch::default(), false)? };
+                if let Some(passing) = own_twin.as_ref().or(rest.is_empty().then_some(&twin)) {
+                    order = describe(self.bisect(best, (&failing, passing), &rest, task, held.rule.duration_ns)?, best);
+                }
+            }
+            // A watch rule cannot hold up an async task. Its first conflict is the best that is known.
+            if held.is_preemption() && (is_async || self.is_spent(best)) {
+                let pair_of = |second: &Access| {
+                    Some([runs.overtakers(second).into_iter().find(|it| !it.is_bookkeeping())?.key, second.key])
+                };
+                let pair = overtaken(runs, task).into_iter().filter(|it| !it.is_bookkeeping()).find_map(pair_of);
+                likely = likely.or(describe(pair, best));
+            }
+        }
+        Ok(Effects { is_confirmed: order.is_some(), order: order.or(likely), timers: failing.timers })
+    }
+
+    /// Holds up `task` in the `passing` run, which has `plan`. Returns the pair whose order alone decides the result.
+    fn bisect(
+        &self,
+        best: &mut Trial,
+        (failing, passing): (&Watched, &Watched),
+        plan: &[Injection],
+        task: Option<u64>,
+        duration_ns: u64,
+    ) -> Result<Option<Pair>, Error> {
+        let mut fails = |hold, until| match self.is_spent(best) {
+            true => Ok(None),
+            false => self.watch(best, plan, Watch { hold, until, duration_ns }, true),
+        };
+        let candidates = overtaken(Runs::new(failing, passing), task);
+        let mut latest = None;
+        leading(candidates.len(), |index| {
+            let run = fails(candidates[index].number, 0)?;
+            Ok(run.map(|run| latest = Some((candidates[index], run))).is_some())
+        })?;
+        let Some((second, held)) = latest else { return Ok(None) };
+        let overtakers = Runs::new(&held, passing).overtakers(second);
+        let first = if duration_ns == 0 {
+            overtakers.get(leading(overtakers.len(), |it| Ok(fails(second.number, overtakers[it].number)?.is_none()))?)
+        } else {
+            // The pause is already as short as it can be. If it also works later, this operation does not matter.
+            let next = passing.accesses.iter().find(|it| it.task == second.task && it.number > second.number);
+            let works_later = next.map(|next| fails(next.number, 0)).transpose()?.flatten().is_some();
+            if works_later { None } else { overtakers.last() }
+        };
+        Ok(first.filter(|_| !self.is_spent(best)).map(|first| [first.key, second.key]))
+    }
+
+    /// Runs `plan` under a watch rule. Returns what that has recorded, if the run fails alike or passes as expected.
+    fn watch(&self, best: &mut Trial, plan: &[Injection], watch: Watch, fails: bool) -> Result<Option<Watched>, Error> {
+        let setup = Setup { watch: Some(watch), ..best.setup.clone() };
+        let mut watched = None;
+        self.replace(best, (&setup, plan), |trial, best| {
+            let is_expected = if fails { trial.cause() == best.cause() } else { trial.has_passed() };
+            if let ([trace], true) = (&trial.outcome.traces[..], is_expected) {
+                watched = Some(Watched::read(trace));
+            }
+            false
+        })?;
+        Ok(watched)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn bisection_finds_every_boundary() {
+        for (count, boundary) in (0..20).flat_map(|count| (0..=count).map(move |boundary| (count, boundary))) {
+            assert_eq!(super::leading(count, |index| Ok(index < boundary)).ok(), Some(boundary));
+        }
+    }
+}

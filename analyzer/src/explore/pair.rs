@@ -1,0 +1,283 @@
+//! Finds the operations on one object whose order differs between a failing run and its twin.
+//!
+//! Both runs have a *watch* rule, under which the simulators record every such operation. Tasks and objects can have other
+//! numbers in the two runs, so an operation is identified by its task's ancestry, its stack, and how often it has occurred.
+
+#[cfg(test)]
+mod tests;
+
+use std::hash::{BuildHasher, Hash};
+
+use rustc_hash::{FxBuildHasher, FxHashMap};
+
+use super::fairness;
+use super::source::Sources;
+use super::test_code::is_test_code;
+use crate::model::{Event, Trace};
+use crate::report::twin::{Operation, Order};
+use crate::value::Id;
+use crate::vocabulary::Kind;
+
+/// Calls of Go's channels and wait groups that have the same effect in either order, because one waits for the other.
+const COMMUTING: [[&str; 2]; 4] = [["send", "receive"], ["close", "receive"], ["Done", "Wait"], ["Done", "Done"]];
+
+/// The watch rule of a run.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Watch {
+    /// The number of the operation that is held up, or 0.
+    pub(crate) hold: u64,
+    /// The number of the last operation that goes before it, or 0 for all that can.
+    pub(crate) until: u64,
+    /// The length of that hold, or 0 for a preemption.
+    pub(crate) duration_ns: u64,
+}
+
+impl Watch {
+    /// Returns its line in a plan.
+    pub(crate) fn encode(self) -> String {
+        format!("point=sync\tfor={}\teffect=watch\tnth={}\tlimit={}\n", self.duration_ns, self.hold, self.until)
+    }
+}
+
+/// One operation of a run.
+#[derive(Debug)]
+pub(crate) struct Access {
+    /// Is equal for the same operation in another run.
+    pub(crate) key: u64,
+    /// The same for its task.
+    pub(crate) task: u64,
+    /// As a [`Watch`] counts.
+    pub(crate) number: u64,
+    object: u64,
+    call: String,
+    /// The user's lines, from the innermost. There is at least one.
+    stack: Vec<String>,
+    is_read: bool,
+    has_failed: bool,
+    /// The number of the program's events before it.
+    position: usize,
+}
+
+impl Access {
+    /// Whether it probably only counts references.
+    pub(crate) fn is_bookkeeping(&self) -> bool {
+        self.call.ends_with("drop") || self.call.ends_with("clone")
+    }
+
+    fn conflicts_with(&self, other: &Access) -> bool {
+        let is_pair = |[one, another]: &[&str; 2]| {
+            (self.call == *one && other.call == *another) || (self.call == *another && other.call == *one)
+        };
+        self.task != other.task && !(self.is_read && other.is_read) && !COMMUTING.iter().any(is_pair)
+    }
+}
+
+/// A timer that a line of the user's has started.
+pub(crate) struct Timer {
+    pub(crate) src: String,
+    pub(crate) length_ns: u64,
+    pub(crate) due_ns: u64,
+}
+
+/// What a watch rule has recorded.
+#[derive(Default)]
+pub(crate) struct Watched {
+    pub(crate) accesses: Vec<Access>,
+    pub(crate) timers: Vec<Timer>,
+    by_key: FxHashMap<u64, usize>,
+    /// The [`Access::task`] for each ID in the trace.
+    tasks: FxHashMap<u64, u64>,
+    /// The number of accesses before the first failed assertion or panic.
+    before_failure: Option<usize>,
+}
+
+/// Returns a key for the next occurrence of `what`.
+fn occurrence(counts: &mut FxHashMap<u64, u64>, what: impl Hash) -> u64 {
+    let kind = FxBuildHasher.hash_one(what);
+    FxBuildHasher.hash_one((kind, *counts.entry(kind).and_modify(|count| *count += 1).or_insert(1)))
+}
+
+fn id_of_task(event: Event<'_>) -> Option<u64> {
+    if let Id::Number(id) = event.trace().tasks().id(event.task()?) { Some(id) } else { None }
+}
+
+impl Watched {
+    pub(crate) fn read(trace: &Trace) -> Watched {
+        let mut run = Watched::default();
+        let mut counts = FxHashMap::default();
+        let mut position = 0;
+        for event in trace.events() {
+            if event.is_search_note() {
+                run.add_note(event, position, &mut counts);
+                continue;
+            }
+            position += 1;
+            let Some(id) = id_of_task(event) else { continue };
+            let task = *run.tasks.entry(id).or_insert_with(|| occurrence(&mut counts, event.src()));
+            if event.kind() == Some(Kind::TaskSpawn) {
+                run.tasks
+                    .extend(event.field("child").map(|it: u64| (it, occurrence(&mut counts, (task, event.src())))));
+            } else if event.kind() == Some(Kind::Log) && fairness::is_failure(&event) {
+                run.before_failure.get_or_insert(run.accesses.len());
+            }
+        }
+        run.by_key = run.accesses.iter().enumerate().map(|(index, access)| (access.key, index)).collect();
+        run
+    }
+
+    fn add_note(&mut self, note: Event<'_>, position: usize, counts: &mut FxHashMap<u64, u64>) -> Option<()> {
+        let src = note.src()?;
+        if let Some(length_ns) = note.field("length") {
+            self.timers.push(Timer { src: src.into(), length_ns, due_ns: note.ts().saturating_add(length_ns) });
+        }
+        let number = note.field("number")?;
+        let task = *self.tasks.get(&note.field("by")?)?;
+        let call: &str = note.field("call")?;
+        let callers = note.field::<&str>("callers").unwrap_or_default().split_terminator('\t');
+        let mut stack = Vec::from_iter([src].into_iter().chain(callers).map(str::to_owned));
+        stack.dedup();
+        let mut object = note.field("object")?;
+        // Go reaches the receiver of a call before its arguments, but makes the call after them.
+        if note.field("again") == Some(true) {
+            let early =
+                self.accesses.iter().rposition(|it| it.task == task && it.call == call && it.stack[0] == src)?;
+            object = self.accesses.remove(early).object;
+        }
+        self.accesses.push(Access {
+            key: occurrence(counts, (task, call, &stack, note.field::<u64>("path"))),
+            task,
+            number,
+            object,
+            call: call.into(),
+            stack,
+            is_read: note.field("reads") == Some(true),
+            has_failed: note.field("failed") == Some(true),
+            position,
+        });
+        Some(())
+    }
+
+    /// Returns the [`Access::task`] for an event of this run, or of the same run without the watch rule.
+    pub(crate) fn task_of(&self, event: Event<'_>) -> Option<u64> {
+        self.tasks.get(&id_of_task(event)?).copied()
+    }
+
+    fn get(&self, key: u64) -> Option<&Access> {
+        self.by_key.get(&key).map(|index| &self.accesses[*index])
+    }
+}
+
+/// A failing run and its twin.
+#[derive(Clone, Copy)]
+pub(crate) struct Runs<'w> {
+    failing: &'w Watched,
+    passing: &'w Watched,
+    /// The number of accesses with which both begin.
+    common: usize,
+}
+
+impl<'w> Runs<'w> {
+    pub(crate) fn new(failing: &'w Watched, passing: &'w Watched) -> Self {
+        let common = failing.accesses.iter().zip(&passing.accesses).take_while(|(a, b)| a.key == b.key).count();
+        Runs { failing, passing, common }
+    }
+
+    /// Returns the accesses of the passing run from where the runs part.
+    pub(crate) fn after_parting(self) -> &'w [Access] {
+        &self.passing.accesses[self.common..]
+    }
+
+    /// Returns the accesses of the failing run that conflict with `second` and precede it, but do not in the passing run.
+    pub(crate) fn overtakers(self, second: &Access) -> Vec<&'w Access> {
+        let Runs { failing, passing, common } = self;
+        let Some(&in_passing) = passing.by_key.get(&second.key) else { return Vec::new() };
+        let in_failing = failing.by_key.get(&second.key).copied();
+        let end = [in_failing, failing.before_failure].into_iter().flatten().fold(failing.accesses.len(), usize::min);
+        let overtakes = |first: &&Access| {
+            let is_same_object = match in_failing {
+                Some(index) => failing.accesses[index].object == first.object,
+                None => passing.get(first.key).is_some_and(|it| it.object == passing.accesses[in_passing].object),
+            };
+            // An atomic that leaves its value as it is counts as a read, which can differ between the runs.
+            let conflicts = || passing.get(first.key).into_iter().chain([*first]).any(|it| it.conflicts_with(second));
+            is_same_object && conflicts() && passing.by_key.get(&first.key).is_none_or(|index| *index > in_passing)
+        };
+        failing.accesses[common.min(end)..end].iter().filter(overtakes).collect()
+    }
+
+    /// Returns a pair in which the use of a file or socket succeeds in one order, and fails in the other.
+    pub(crate) fn with_other_result(self) -> Option<(&'w Access, &'w Access)> {
+        const MAX_TRIES: usize = 100;
+        let differs = |it: &&Access| self.failing.get(it.key).is_some_and(|other| other.has_failed != it.has_failed);
+        let changed = self.after_parting().iter().find(differs)?;
+        let as_first = |second| Some((self.overtakers(second).into_iter().find(|it| it.key == changed.key)?, second));
+        let others = self.after_parting().iter().filter(|other| other.object == changed.object).take(MAX_TRIES);
+        self.overtakers(changed).last().map(|first| (*first, changed)).or_else(|| others.filter_map(as_first).last())
+    }
+
+    /// Describes the operations with these keys. Returns `None` unless both runs bear that order out. `trace` is the
+    /// failing run without the watch rule.
+    pub(crate) fn order(self, [first, second]: [u64; 2], trace: &Trace, sources: Sources<'_>) -> Option<Order> {
+        let second = self.passing.get(second)?;
+        let first = self.overtakers(second).into_iter().find(|access| access.key == first)?;
+        let describe = |own: &Access, other: &Access| {
+            let task = *self.failing.tasks.iter().find(|(_, task)| **task == own.task)?.0;
+            let mut events = trace.events().filter(|event| !event.is_search_note());
+            let next = |access: &Access| events.nth(access.position).map_or(trace.len() as u32, |event| event.id().0);
+            Some(Operation {
+                task,
+                who: who(trace.events().find(|event| id_of_task(*event) == Some(task))?),
+                call: own.call.clone(),
+                src: own.stack[0].clone(),
+                caller: caller(&own.stack, &other.stack, sources).cloned(),
+                before_event: self.failing.get(own.key).map(next),
+                is_in_passing_run: self.passing.get(own.key).is_some(),
+            })
+        };
+        let mut order = Order { first: describe(first, second)?, second: describe(second, first)? };
+        if order.first.who == order.second.who {
+            order.second.who = format!(
+                "another {}",
+                noun(trace.events().find(|event| id_of_task(*event) == Some(order.second.task))?)
+            );
+        }
+        Some(order)
+    }
+}
+
+/// Returns the line of the stack `own` that says most about its operation, apart from the innermost.
+fn caller<'s>(own: &'s [String], other: &[String], sources: Sources<'_>) -> Option<&'s String> {
+    match own.iter().zip(other).position(|(one, another)| one != another) {
+        Some(0) => own.iter().find(|line| is_test_code(line, sources)).filter(|line| **line != own[0]),
+        Some(depth) => own.get(depth),
+        None => own.get(1),
+    }
+}
+
+/// Returns the task of `event` in words, such as "the goroutine started at a.go:12".
+pub(super) fn who(event: Event<'_>) -> String {
+    let life = event.task().map(|task| event.trace().lifetime(task));
+    let mut starts = life.into_iter().flat_map(|life| [life.begin, life.spawn]).flatten();
+    match starts.find_map(|start| event.trace().event(start).src()) {
+        _ if is_test_task(event) => "the test".into(),
+        Some(start) => format!("the {} started at {start}", noun(event)),
+        None => format!("a {}", noun(event)),
+    }
+}
+
+pub(super) fn is_test_task(event: Event<'_>) -> bool {
+    event.field("own") == Some(true) || event.trace().events_of(&[Kind::TestBegin]).any(|it| it.task() == event.task())
+}
+
+pub(super) fn noun(event: Event<'_>) -> &'static str {
+    let trace = event.trace();
+    if trace.source(event.source()).is_go() {
+        "goroutine"
+    } else if event.field("async") == Some(true)
+        || trace.events_of(&[Kind::TaskPoll]).any(|it| it.task() == event.task())
+    {
+        "task"
+    } else {
+        "thread"
+    }
+}

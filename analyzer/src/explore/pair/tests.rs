@@ -1,0 +1,71 @@
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::test_runner::TestRunner;
+
+use super::*;
+use crate::explore::trace_of;
+
+/// An operation of a generated program: its object, and whether it only reads.
+type Program = Vec<Vec<(u64, bool)>>;
+
+/// Runs the tasks of `program` in these turns, with `offset` added to all IDs. Returns the trace and its lines in order.
+fn execute(program: &Program, turns: &[usize], offset: u64) -> (Trace, Vec<String>) {
+    let mut events = Vec::new();
+    for id in (0..program.len() as u64).map(|task| task + offset) {
+        events.push(format!(r#""kind":"task.spawn","task":1,"child":{id},"src":"a.go:1""#));
+        events.push(format!(r#""kind":"task.begin","task":{id}"#));
+    }
+    let mut lines = Vec::new();
+    let mut tasks = Vec::from_iter(program.iter().map(|operations| operations.iter().enumerate()));
+    for task in turns.iter().map(|turn| turn % program.len()) {
+        let Some((step, (object, reads))) = tasks[task].next() else { continue };
+        lines.push(format!("{task}.go:{step}"));
+        events.push(format!(
+            r#""kind":"log","topic":"access","by":{},"number":{},"object":{},"call":"{object}","reads":{reads},"src":"{task}.go:{step}""#,
+            task as u64 + offset,
+            lines.len(),
+            object + offset,
+        ));
+    }
+    (trace_of(&Vec::from_iter(events.iter().map(String::as_str))), lines)
+}
+
+#[test]
+fn exactly_the_conflicts_that_change_places_are_printed() {
+    let turns = || vec(0..12_usize, 0..20);
+    let programs = (vec(vec((0..2_u64, any::<bool>()), 1..4), 2..4), turns(), turns());
+    let result = TestRunner::deterministic().run(&programs, |(program, one, other)| {
+        let (trace, failing) = execute(&program, &one, 10);
+        let (twin, passing) = execute(&program, &other, 20);
+        let watched = [&trace, &twin].map(Watched::read);
+        let runs = Runs::new(&watched[0], &watched[1]);
+        let place = |lines: &[String], line: &String| lines.iter().position(|it| it == line).unwrap_or(usize::MAX);
+        for (first, a) in watched[0].accesses.iter().zip(&failing) {
+            for (second, b) in watched[1].accesses.iter().zip(&passing) {
+                let conflicts = a[..1] != b[..1] && first.call == second.call && !(first.is_read && second.is_read);
+                let swaps = place(&failing, a) < place(&failing, b) && place(&passing, b) < place(&passing, a);
+                let is_expected = conflicts && swaps && (failing.contains(b) || passing.contains(a));
+                let text = runs.order([first.key, second.key], &trace, &|_| None).map(|order| order.to_string());
+                let call = &first.call;
+                let sentence = format!(
+                    "the thread started at a.go:1 runs `{call}` at {a} before another thread runs `{call}` at {b}"
+                );
+                prop_assert_eq!(text, is_expected.then_some(sentence));
+            }
+        }
+        Ok(())
+    });
+    result.unwrap();
+}
+
+#[test]
+fn a_side_is_named_by_the_nearest_frame_that_differs() {
+    let caller = |own: &str, other: &str| {
+        let [own, other] = [own, other].map(|stack| Vec::from_iter(stack.split(' ').map(str::to_owned)));
+        caller(&own, &other, &|_| None).cloned()
+    };
+    assert_eq!(caller("a.go:1 a.go:2 a.go:3", "a.go:1 a.go:2 a.go:4").as_deref(), Some("a.go:3"));
+    assert_eq!(caller("a.go:1 a.go:2", "a.go:1 a.go:2").as_deref(), Some("a.go:2"));
+    assert_eq!(caller("a.go:1 a.go:2 a_test.go:3", "a.go:9").as_deref(), Some("a_test.go:3"));
+    assert_eq!(caller("a_test.go:1 a_test.go:2", "a.go:9"), None);
+}

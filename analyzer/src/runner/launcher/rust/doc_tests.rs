@@ -1,0 +1,53 @@
+//! Runs the doc tests of a search. Rustdoc builds and runs them in one step, so they are only repeated in real time.
+
+use std::io;
+use std::process::Stdio;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
+
+use super::RustTarget;
+use crate::explore::tuning::suite::LONGEST_FIRST_RUN;
+use crate::runner::captured::OUTPUT;
+use crate::runner::cargo::suite::DocTests;
+use crate::runner::os::Job;
+use crate::runner::outcome::Outcome;
+use crate::runner::place::Place;
+use crate::runner::recording::Unrecorded;
+use crate::runner::scratch::Scratch;
+use crate::runner::supervisor::{End, wait};
+use crate::runner::target::Run;
+use crate::runner::{Error, cache, private};
+
+impl RustTarget {
+    pub(super) fn run_doc_tests(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        let (Some(cargo), None) = (&self.suite.with_doc_tests, run.seed) else {
+            return Err(Error::Refused("rustdoc builds and runs them in one step".into()));
+        };
+        let calls = cache::Temporary::new("calls")?;
+        let attempt = |limit: Duration, builds_all| -> io::Result<End> {
+            let output = private::create(&place.path().join(OUTPUT))?;
+            let mut command = cargo(calls.path(), builds_all);
+            command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
+            let _scratch = Scratch::apply(&mut command).disposable();
+            let job = Job::background(command, &self.session.signals)?;
+            let begin = Instant::now();
+            let stopped = wait(&job, || (self.session.is_interrupted() || begin.elapsed() > limit).then(|| job.kill()));
+            let status = job.finish()?;
+            Ok(stopped.map_or(End::Status(status), |()| End::Interrupted))
+        };
+        let execute = |limit| match attempt(limit, false)? {
+            End::Status(1..) if DocTests::read(place.path()).lacked_package => attempt(limit, true),
+            end => Ok(end),
+        };
+        // The first run is mostly a build, which does not count as time of the search.
+        let end = match run.allowance.filter(|_| self.has_run_doc_tests.swap(true, Relaxed)) {
+            Some(allowance) => execute(allowance.until.saturating_sub(self.session.now())),
+            None => self.session.untimed(|| execute(LONGEST_FIRST_RUN)),
+        };
+        let mut outcome = Outcome::new(end.map_err(Error::at(place.path()))?);
+        if outcome.end == End::Status(0) && DocTests::read(place.path()).passed == 0 {
+            outcome.unrecorded.push(Unrecorded::no_match());
+        }
+        Ok(outcome)
+    }
+}
