@@ -14,6 +14,8 @@ pub mod raft;
 pub mod random;
 mod record;
 pub mod rpc;
+#[cfg(test)]
+mod scenario;
 pub mod service;
 pub mod store;
 pub mod story;

@@ -88,6 +88,8 @@ pub mod parking_lot;
 pub mod raft;
 mod recording;
 pub mod rpc;
+#[cfg(feature = "scenario")]
+pub mod scenario;
 #[cfg(feature = "serde")]
 mod serde;
 pub mod sync;

@@ -59,6 +59,7 @@ func instrumentLab(p *Package) {
 			offerScenarios(p, constructor)
 		} else if !p.Quiet {
 			instrumentService(p)
+			offerStoreScenarios(p)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Hands a lab's Raft to the driver of scenarios in the runtime.
+// Hands a lab's Raft or key/value service to the driver of scenarios in the runtime.
 
 package main
 
@@ -11,10 +11,7 @@ import (
 // offerScenarios does nothing unless the constructor is the course's Make.
 func offerScenarios(p *Package, constructor *labFunc) {
 	params := constructor.sig.Params()
-	if !p.Simulated || params.Len() != 4 || constructor.sig.Results().Len() != 1 || !constructor.bootsPeer() {
-		return
-	}
-	if !hasCourseNetwork(p) {
+	if params.Len() != 4 || constructor.sig.Results().Len() != 1 || !constructor.bootsPeer() {
 		return
 	}
 	_, hasDisk := params.At(2).Type().(*types.Pointer)
@@ -22,11 +19,31 @@ func offerScenarios(p *Package, constructor *labFunc) {
 	if !hasDisk || !hasChannel || applied.Dir() != types.SendRecv || !hasMember(p, applied.Elem(), "CommandValid") {
 		return
 	}
+	offer(p, constructor, "OfferRaft", constructor.Name.Name)
+}
+
+// offerStoreScenarios does nothing unless the package has the course's replicated key/value service.
+func offerStoreScenarios(p *Package) {
+	server, clerk := findFunc(p, "", "StartKVServer"), findFunc(p, "", "MakeClerk")
+	if server == nil || clerk == nil || !server.bootsPeer() || server.sig.Results().Len() != 1 {
+		return
+	}
+	count := clerk.sig.Params().Len()
+	if count == 1 && clerk.params("[]*ClientEnd") != nil || count == 2 && clerk.params("Clnt") != nil && clerk.params("[]string") != nil {
+		offer(p, server, "OfferStore", "StartKVServer, MakeClerk")
+	}
+}
+
+// offer calls a function of the runtime with these arguments, followed by labrpc's constructors.
+func offer(p *Package, constructor *labFunc, function, arguments string) {
+	if !p.Simulated || !hasCourseNetwork(p) {
+		return
+	}
 	// The type of the first parameter shows under which name the file imports labrpc.
 	ast.Inspect(constructor.Type.Params.List[0].Type, func(node ast.Node) bool {
 		if end, ok := node.(*ast.SelectorExpr); ok {
-			const call = "func init() { _ps.OfferRaft(%s, %s.MakeNetwork, %[2]s.MakeServer, %[2]s.MakeService) }"
-			constructor.file.Append(fmt.Sprintf(call, constructor.Name.Name, types.ExprString(end.X)))
+			const call = "func init() { _ps.%s(%s, %s.MakeNetwork, %[3]s.MakeServer, %[3]s.MakeService) }"
+			constructor.file.Append(fmt.Sprintf(call, function, arguments, types.ExprString(end.X)))
 			p.hasScenarios = true
 		}
 		return true

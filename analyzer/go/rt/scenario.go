@@ -37,6 +37,12 @@ func (lab *labInterface) runScenario(test interface{}) {
 		s.members = make([]*member, 5)
 		recordStep(steps[0], "the cluster has five peers")
 	}
+	for _, step := range steps {
+		if step.action == "snapshots" && s.isStore() {
+			s.hasSnapshots = true
+			recordStep(step, "the servers take snapshots, with a maxraftstate of %d", courseStateLimit)
+		}
+	}
 	for id := range s.members {
 		s.start(id)
 	}
@@ -54,6 +60,9 @@ func (lab *labInterface) runScenario(test interface{}) {
 	}
 	for _, m := range s.members {
 		m.isDown = true
+	}
+	for _, ck := range s.clerks {
+		ck.isDismissed = true
 	}
 	s.net().Cleanup()
 	for _, m := range s.members {
@@ -93,6 +102,10 @@ func (s *scenario) execute(step *planRule) bool {
 	m := s.members[(uint64(s.latest)+step.who)%size]
 	_, canCompact := m.raft.(compactor)
 	switch action := step.action; {
+	case s.isStore() && action == "commands":
+		return s.employClerks(step)
+	case s.isStore() && (action == "snapshots" || action == "snapshot" || action == "slow-service"):
+		return false
 	case action == "commands":
 		return s.submitAll(step)
 	case action == "isolate":
@@ -267,6 +280,10 @@ func (s *scenario) recover() {
 	if s.heal(); hadLateness {
 		driverSite("").Sleep(longestLateness)
 		NetLongReordering(false)
+	}
+	if s.isStore() {
+		s.awaitClerks()
+		return
 	}
 	const patience = 2 * time.Second
 	for waited := time.Duration(0); waited < recoveryTime; waited += patience {

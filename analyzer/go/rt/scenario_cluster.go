@@ -26,15 +26,27 @@ type labNetwork interface {
 
 // labInterface has the constructors of one lab.
 type labInterface struct {
-	makeRaft, makeNetwork, makeServer, makeService reflect.Value
+	makePeer, makeNetwork, makeServer, makeService reflect.Value
+	// makeClerk is valid if the peers are key/value servers.
+	makeClerk reflect.Value
 	// makeChannel returns an apply channel, and a function that receives from it.
 	makeChannel func() (interface{}, func() (interface{}, bool))
 }
 
 // OfferRaft is called while a package with a Raft is initialized.
 func OfferRaft[E, P, M, R any](makeRaft func([]*E, int, *P, chan M) R, makeNetwork, makeServer, makeService interface{}) {
-	lab := &labInterface{reflect.ValueOf(makeRaft), reflect.ValueOf(makeNetwork), reflect.ValueOf(makeServer), reflect.ValueOf(makeService), makeApplyChannel[M]}
+	offerLab(makeRaft, makeNetwork, makeServer, makeService).makeChannel = makeApplyChannel[M]
+}
+
+func offerLab(makePeer, makeNetwork, makeServer, makeService interface{}) *labInterface {
+	lab := &labInterface{
+		makePeer:    reflect.ValueOf(makePeer),
+		makeNetwork: reflect.ValueOf(makeNetwork),
+		makeServer:  reflect.ValueOf(makeServer),
+		makeService: reflect.ValueOf(makeService),
+	}
 	runtime.PeerscopeScenario = lab.runScenario
+	return lab
 }
 
 func makeApplyChannel[M any]() (interface{}, func() (interface{}, bool)) {
@@ -59,10 +71,11 @@ func invoke(function reflect.Value, args ...interface{}) (result reflect.Value) 
 
 // member is one incarnation of a peer.
 type member struct {
-	id, life         int
-	raft             labRaft
-	disk             reflect.Value
-	isDown, isKilled bool
+	id, life int
+	raft     labRaft
+	disk     reflect.Value
+	owned    []interface{} // What its constructor has returned.
+	isDown   bool
 	machine
 
 	crashesOnPersist bool
@@ -75,6 +88,7 @@ type cluster struct {
 	members []*member
 	isCut   [5][5]bool // By sender and receiver.
 	agreement
+	store
 }
 
 func (c *cluster) net() labNetwork { return c.network.Interface().(labNetwork) }
@@ -90,34 +104,62 @@ func (m *member) read(method string) string {
 
 // start starts a peer, from the disk of its last incarnation if it has had one.
 func (c *cluster) start(id int) {
-	types := c.makeRaft.Type()
-	m := &member{id: id, disk: reflect.New(types.In(2).Elem())}
+	m := &member{id: id}
 	if old := c.members[id]; old != nil {
 		old.kill()
 		m.life, m.disk = old.life+1, old.disk
 	}
-	m.applied, _ = snapshotIndex(m.read("ReadSnapshot"))
-	ends := reflect.Zero(types.In(0))
-	for other := range c.members {
-		ends = reflect.Append(ends, invoke(c.network.MethodByName("MakeEnd"), m.endTo(other)))
-		c.net().Connect(m.endTo(other), other)
+	ends := c.makeEnds(m.endTo)
+	var services []interface{}
+	if c.isStore() {
+		services = c.startStore(m, ends)
+	} else {
+		services = c.startRaft(m, ends)
 	}
-	channel, receive := c.makeChannel()
-	m.raft = invoke(c.makeRaft, ends.Interface(), id, m.disk.Interface(), channel).Interface().(labRaft)
 	c.members[id] = m
-	go Go(driverSite("service")).Run(func() { c.serve(m, receive) })
-
 	server := invoke(c.makeServer)
-	invoke(server.MethodByName("AddService"), invoke(c.makeService, m.raft).Interface())
-	invoke(c.network.MethodByName("AddServer"), id, server.Interface())
+	for _, service := range services {
+		invoke(server.MethodByName("AddService"), invoke(c.makeService, service).Interface())
+	}
+	invoke(c.network.MethodByName("AddServer"), serverName(id), server.Interface())
 	c.rewire()
+}
+
+// startRaft returns the services that receive RPCs.
+func (c *cluster) startRaft(m *member, ends interface{}) []interface{} {
+	disk := m.diskOfType(c.makePeer.Type().In(2))
+	m.applied, _ = snapshotIndex(m.read("ReadSnapshot"))
+	channel, receive := c.makeChannel()
+	m.raft = invoke(c.makePeer, ends, m.id, disk, channel).Interface().(labRaft)
+	m.owned = []interface{}{m.raft}
+	go Go(driverSite("service")).Run(func() { c.serve(m, receive) })
+	return m.owned
+}
+
+func (m *member) diskOfType(pointer reflect.Type) interface{} {
+	if !m.disk.IsValid() {
+		m.disk = reflect.New(pointer.Elem())
+	}
+	return m.disk.Interface()
+}
+
+func serverName(id int) string { return "server-0-" + strconv.Itoa(id) }
+
+// makeEnds returns a disabled ClientEnd to each peer.
+func (c *cluster) makeEnds(nameOf func(peer int) string) interface{} {
+	ends := reflect.Zero(c.makePeer.Type().In(0))
+	for peer := range c.members {
+		ends = reflect.Append(ends, invoke(c.network.MethodByName("MakeEnd"), nameOf(peer)))
+		c.net().Connect(nameOf(peer), serverName(peer))
+	}
+	return ends.Interface()
 }
 
 // crash separates a peer from the network and from its disk. Its goroutines continue until kill.
 func (c *cluster) crash(m *member) {
 	m.isDown = true
 	c.rewire()
-	c.net().DeleteServer(m.id)
+	c.net().DeleteServer(serverName(m.id))
 	duplicate := m.disk.MethodByName("Copy")
 	if !duplicate.IsValid() {
 		duplicate = m.disk.MethodByName("Checkpoint")
@@ -126,9 +168,12 @@ func (c *cluster) crash(m *member) {
 }
 
 func (m *member) kill() {
-	if raft, ok := m.raft.(interface{ Kill() }); ok && !m.isKilled {
-		m.isKilled = true
-		raft.Kill()
+	owned := m.owned
+	m.owned = nil
+	for _, service := range owned {
+		if service, ok := service.(interface{ Kill() }); ok {
+			service.Kill()
+		}
 	}
 }
 

@@ -94,7 +94,12 @@ const EDITS: &[Edit] = &[
 /// These apply only to some versions.
 const OPTIONAL: &[Edit] = &[
     edit(
-        &["time/sleep.rs", "time/timeout.rs"],
+        &["time/sleep.rs"],
+        &["pub fn sleep(duration: Duration) -> Sleep {"],
+        "$0 crate::peerscope::start_timer(duration);",
+    ),
+    edit(
+        &["time/timeout.rs"],
         &["Instant::now().checked_add(duration)"],
         "Instant::now().checked_add({ crate::peerscope::start_timer(duration); duration })",
     ),

@@ -67,9 +67,13 @@ pub(crate) fn compile(directory: &Path, words: Vec<OsString>) -> io::Result<()> 
     }
     add_flags(&mut call, directory)?;
     let is_tokio = variable("CARGO_CRATE_NAME") == "tokio" && call.has("feature=\"rt\"") && !call.has("loom");
-    // The scheduler notices if tokio is not edited, and the report says so.
-    if is_tokio && compile_tokio(&call, directory).is_some() {
-        return Ok(());
+    if let Some((out, _)) = call.output().filter(|_| is_tokio) {
+        // The scheduler notices if tokio is not edited. The report then names the version in this file.
+        let note = out.join("unedited-tokio");
+        if compile_tokio(&call, directory).is_some() {
+            return fs::write(note, "");
+        }
+        fs::write(note, variable("CARGO_PKG_VERSION"))?;
     }
     Err(call.command().exec())
 }

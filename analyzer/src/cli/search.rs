@@ -63,7 +63,7 @@ pub(super) struct Args {
     /// Also end the search of each test after N runs
     #[arg(short = 'n', value_name = "N", value_parser = args::count)]
     runs: Option<usize>,
-    /// Also run Peerscope's own scenarios on a lab's Raft; `auto` does so unless CMD selects particular tests
+    /// Also run Peerscope's own scenarios on a lab's Raft or key/value service; `auto` does so unless CMD selects particular tests
     #[arg(long, value_name = "WHEN", value_enum, default_value_t)]
     scenarios: Scenarios,
     /// End the whole search once a test has failed
@@ -179,7 +179,8 @@ fn search(args: &Args, directory: &Path, report: part::Report<'_>) -> Result<Sum
     summary.ok_or_else(|| {
         Failure::Input(match args.scenarios {
             Scenarios::Only => {
-                "no scenario applies: the command must test the Raft package of a 6.824 / 6.5840 lab in Go".into()
+                "no scenario applies: the command must test the raft or kvraft package of a 6.824 / 6.5840 lab, or have \
+                 a Rust test named `peerscope_scenario`".into()
             }
             _ => format!("{NO_MATCH}; check the test names in the command"),
         })

@@ -116,7 +116,7 @@ impl<'t> Suite<'t> {
                 Duration::ZERO,
             ))
         });
-        tests.sort_by_key(|id| (id.is_scenario(), !id.name.as_deref().is_some_and(scenarios::is_key)));
+        tests.sort_by_key(|id| (id.is_scenario(), !scenarios::is_key(id)));
         let suite = Suite {
             target,
             saved,
@@ -182,7 +182,7 @@ impl<'t> Suite<'t> {
         let State { tests, gaps, .. } = &mut *state;
         gaps.extend(tests.iter().filter_map(batch::gap));
         let ours = tests.iter().filter(|test| test.id.is_scenario());
-        gaps.extend(ours.filter_map(|test| scenarios::gap(scenarios::finished_part(tests, test.id.binary))));
+        gaps.extend(ours.filter_map(|test| scenarios::gap(scenarios::finished_part(tests, &test.id))));
         state
     }
 
@@ -393,7 +393,7 @@ impl<'t> Suite<'t> {
         share.is_exclusive |=
             test.real_time.is_some() || matches!(test.steps.front(), Some(Step::Opinion(it)) if it.is_in_real_time());
         share.is_settled = test.is_settled(self.options.most_runs);
-        share.has_failed = !test.failures.is_empty();
+        share.has_failed = !test.failures.is_empty() && !test.fails_only_in_plain_runs();
     }
 }
 
@@ -425,7 +425,8 @@ impl Strategy for Suite<'_> {
             if !test.position.is_multiple_of(3) {
                 plan.injections.retain(Injection::is_choice);
             }
-            let part = scenarios::finished_part(&state.tests, job.run.binary).unwrap_or(generate::Part::Elections);
+            let part =
+                scenarios::finished_part(&state.tests, &state.tests[turn.test].id).unwrap_or(generate::Part::Elections);
             plan.injections.extend(generate::steps(plan.seed, part));
         }
         if matches!(step, Step::Together | Step::Batch | Step::Plain) {

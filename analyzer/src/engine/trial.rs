@@ -95,7 +95,7 @@ impl Trial {
     }
 
     pub(super) fn is_scenario(&self) -> bool {
-        self.setup.test.as_deref() == Some(scenario::TEST)
+        self.setup.test.as_deref().is_some_and(scenario::is_test)
     }
 
     /// Returns what has led to its failure, if it is a scenario.

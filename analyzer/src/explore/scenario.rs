@@ -16,6 +16,12 @@ use crate::model::{Event, Trace};
 #[cfg(feature = "cli")]
 pub(crate) const TEST: &str = "TestPeerscopeScenario";
 
+/// Whether the test with this name executes scenarios. In Rust, the user declares it.
+#[cfg(feature = "cli")]
+pub(crate) fn is_test(name: &str) -> bool {
+    name == TEST || name.rsplit("::").next() == Some("peerscope_scenario")
+}
+
 /// What a step does. `docs/topics/scenarios.md` describes each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Action {

@@ -115,11 +115,11 @@ impl Table<TaskId, SourceId> {
         if !trace.sources().iter().any(|source| source.is_go()) {
             return;
         }
-        for event in trace.events_of(&[Kind::RpcRecv]) {
+        for event in trace.events_of(&[Kind::RpcRecv]).chain(trace.events_of(&[Kind::MsgRecv])) {
             if let Some(task) = event.head().task
                 && let Id::Text(name) = self.label(task)
                 && (name == "RPC handler" || name.starts_with("reader.func@dmxsrv.go"))
-                && let Some(method) = event.field::<&str>("method")
+                && let Some(method) = event.field::<&str>("method").or_else(|| event.field("why"))
             {
                 self.set_name(task, &format!("{method} handler"));
             }

@@ -19,7 +19,7 @@ pub(crate) trait Target: Sync {
     /// The smallest parts of the command that are known to run by themselves. A run can show smaller ones.
     fn tests(&self) -> Result<Vec<TestId>, Error>;
 
-    /// Returns an entry for each package with a Raft that our scenarios can drive.
+    /// Returns an entry for each Go package that our scenarios can drive.
     fn scenarios(&self) -> Vec<TestId> {
         Vec::new()
     }
@@ -105,7 +105,7 @@ impl TestId {
 
     /// Whether it stands for our scenarios, and is no test of the user's.
     pub(crate) fn is_scenario(&self) -> bool {
-        self.name.as_deref() == Some(crate::explore::scenario::TEST)
+        self.name.as_deref().is_some_and(crate::explore::scenario::is_test)
     }
 
     /// The group that runs this test among others. Only the first level of subtests runs apart, so any later `/` is

@@ -68,6 +68,7 @@ pub struct Step {
 
 /// Why a step is in a story.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum StepKind {
     /// It is the witness with this number, from 1.
     Witness(usize),
@@ -111,6 +112,7 @@ pub struct Arrow {
 
 /// What an arrow stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum ArrowKind {
     /// A request or a one-way message.
     Message,
@@ -138,6 +140,7 @@ pub struct Bar {
 
 /// The state that a bar shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum BarKind {
     /// A peer is disconnected or partitioned.
     CutOff,

@@ -68,10 +68,13 @@ fn the_trace_has_holds_sleeps_and_log_lines() {
 fn older_versions_of_tokio_are_searched_or_reported() {
     let source = fs::read_to_string(sample().join("tests/tasks.rs")).unwrap();
     let (start, _) = source.split_once("/// Assumes that a message").unwrap();
-    for (version, status, part) in [("1.32.1", 1, &*race()), ("1.28.2", 0, "on an executor other than tokio 1.32")] {
+    let newest = if std::env::var_os("PEERSCOPE_TEST_THOROUGH").is_some() { 55 } else { 32 };
+    let race = race();
+    let supported = (32..=newest).map(|minor| (minor, 1, &*race));
+    for (minor, status, part) in supported.chain([(28, 0, "on tokio 1.28.2, which this release does not support")]) {
         let directory = tempfile::tempdir().unwrap();
         let tokio =
-            format!("tokio = {{ version = '={version}', features = ['io-util', 'macros', 'rt', 'sync', 'time'] }}");
+            format!("tokio = {{ version = '~1.{minor}', features = ['io-util', 'macros', 'rt', 'sync', 'time'] }}");
         let manifest = format!(
             "[workspace]\n[package]\nname = 'old'\nversion = '0.1.0'\nedition = '2021'\n[dependencies]\n{tokio}"
         );

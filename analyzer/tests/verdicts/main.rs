@@ -24,6 +24,14 @@ fn go_programs() {
     check_all(false);
 }
 
+#[test]
+fn failures_in_real_time_count_unless_the_search_must_be_repeatable() {
+    let project = Project::new(folder("real_time"));
+    project.expect(&format!("sed -i /doctest/d Cargo.toml && peerscope search {LIMITS} -- $TESTS"), 0, "");
+    let expected = "passes_only_in_simulation .*no replay\n^  .doc tests";
+    project.expect("peerscope search -j 1 --for 60min -- $TESTS", 1, expected);
+}
+
 fn entries(directory: &Path) -> Vec<PathBuf> {
     let mut all = Vec::from_iter(directory.read_dir().unwrap().map(|entry| entry.unwrap().path()));
     all.sort();

@@ -86,3 +86,13 @@ const BUGS: [(&str, &str); 7] = [
     ("reject-match", "replication.go:37"),
     ("compact-by-raft-index", "task-panicked at snapshot.go"),
 ];
+
+#[test]
+#[ignore = "needs Go"]
+fn scenarios_find_the_bugs_of_the_sample_service() {
+    let lab = Project::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/go-lab"));
+    let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min";
+    lab.expect(&format!("cd kvraft && {search} -n 8 -- go test"), 0, "^scenarios: 8 of");
+    let expected = "^fails in a scenario\nthree clerks read and write";
+    lab.expect(&format!("cd kvraft && LAB_BUG=kv-no-duplicate-check {search} -n 100 -- go test"), 1, expected);
+}

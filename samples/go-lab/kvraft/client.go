@@ -49,3 +49,11 @@ func (ck *Clerk) call(op Op) (value string, attempts int) {
 		time.Sleep(10 * time.Millisecond)
 	}
 }
+
+var clerksMade int
+
+// MakeClerk returns a clerk with an ID of its own. Only one goroutine may call it.
+func MakeClerk(servers []*labrpc.ClientEnd) *Clerk {
+	clerksMade++
+	return &Clerk{servers: servers, id: clerksMade}
+}

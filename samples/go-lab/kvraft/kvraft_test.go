@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"golab/labrpc"
+	"golab/raft"
 	tester "golab/tester1"
 )
 
@@ -22,6 +23,7 @@ type config struct {
 }
 
 func makeConfig(t *testing.T) *config {
+	makeRaft = raft.MakeScripted
 	cfg := &config{t: t, net: labrpc.MakeNetwork()}
 	for i := range cfg.servers {
 		cfg.disks[i] = tester.MakePersister()

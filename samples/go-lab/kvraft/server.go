@@ -65,7 +65,7 @@ func StartKVServer(servers []*labrpc.ClientEnd, me int, persister *tester.Persis
 	gob.Register(Op{})
 	kv := &KVServer{data: map[string]string{}, lastSeq: map[int]int{}, waiters: map[int]chan result{}}
 	applyCh := make(chan raft.ApplyMsg)
-	kv.rf = raft.MakeScripted(servers, me, persister, applyCh)
+	kv.rf = makeRaft(servers, me, persister, applyCh)
 	go kv.applier(applyCh)
 	return kv
 }
@@ -179,3 +179,9 @@ func must(err error) {
 		panic(err)
 	}
 }
+
+// Kill stops the server's Raft.
+func (kv *KVServer) Kill() { kv.rf.Kill() }
+
+// makeRaft is a variable so that the tests can turn the election timer off.
+var makeRaft = raft.Make

@@ -68,10 +68,10 @@ impl Diagram {
     pub(crate) fn bar(&self, bar: &Bar) -> Rect {
         let (offset, width) = match bar.kind {
             BarKind::CutOff | BarKind::Stopped => (-17.0, 34.0),
-            BarKind::Role(..) | BarKind::Operation => (-7.0, 14.0),
             BarKind::Hold { depth, .. } => (8.0 * depth as f32, 7.0),
             BarKind::Wait => (-9.0, 8.0),
             BarKind::Pause => (-20.0, 11.0),
+            _ => (-7.0, 14.0),
         };
         let top_of = |half: usize| match self.rows.get(half / 2) {
             Some(row) if half % 2 == 1 => row.center(),

@@ -16,5 +16,6 @@ mod pictures;
 mod recent;
 mod small;
 mod source;
+mod story;
 mod twin;
 mod window;

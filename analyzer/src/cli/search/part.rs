@@ -74,12 +74,14 @@ impl Part<'_> {
         let target = launcher.target();
         let session = launcher.session();
         let selects_all = session.checker.packages.as_ref().is_some_and(|it| it.selects_all());
-        let mut tests = match args.scenarios {
-            Scenarios::Only => target.scenarios(),
-            // A shard does not see which of the course's tests pass.
-            Scenarios::Auto if selects_all && args.shard.is_none() => [target.tests()?, target.scenarios()].concat(),
-            _ => target.tests()?,
-        };
+        // A shard does not see which of the course's tests pass.
+        let is_automatic = args.scenarios == Scenarios::Auto && args.shard.is_none();
+        let is_only = args.scenarios == Scenarios::Only;
+        let mut tests = target.tests()?;
+        if selects_all || is_only {
+            tests.extend(target.scenarios());
+        }
+        tests.retain(|test| is_automatic || test.is_scenario() == is_only);
         if tests.is_empty() && broken.is_empty() && !session.is_interrupted() {
             return Ok(None);
         }

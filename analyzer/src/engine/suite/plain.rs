@@ -20,7 +20,7 @@ impl Suite<'_> {
     fn quick_tests(&self, state: &State, binary: Option<usize>) -> Vec<(usize, Duration)> {
         let members = self.members(state, binary).into_iter();
         let simulated = members.filter(|(_, test, _)| test.real_time.is_none() && test.verdict().blame.is_none());
-        let all = simulated.filter(|(_, test, _)| !test.situation.is_lab);
+        let all = simulated.filter(|(_, test, _)| !test.situation.is_lab && test.failures.is_empty());
         all.map(|(index, test, time)| (index, time + test.simulated_time)).filter(|it| it.1 <= tuning::QUICK).collect()
     }
 

@@ -176,6 +176,11 @@ impl Searched {
         (all, self.history.count(|purpose, shown| purpose == Purpose::Plain && shown.is_failure()))
     }
 
+    /// Whether it has a failure, but none with a replay yet.
+    pub(super) fn fails_only_in_plain_runs(&self) -> bool {
+        !self.failures.is_empty() && self.failures.iter().all(|done| done.run.is_plain)
+    }
+
     /// Returns how many runs took far longer than its others, or could not be simulated unlike those.
     pub(crate) fn set_aside(&self) -> u64 {
         self.history.count(|purpose, shown| purpose == Purpose::Sample && shown == Shown::Nothing)

@@ -14,12 +14,13 @@ use crate::explore::tuning::suite as tuning;
 use crate::runner::target::{Meeting, TestId};
 
 impl Suite<'_> {
-    /// The tests of a binary that pass, each with its index and the time that it takes.
+    /// The tests of a binary that pass in the search, each with its index and the time that it takes.
     pub(super) fn members<'s>(&self, state: &'s State, binary: Option<usize>) -> Vec<(usize, &'s Searched, Duration)> {
         let is_member = |test: &Searched| {
             let is_own =
                 test.id.binary == binary && test.id.name.is_some() && !test.is_subtest() && !test.id.is_scenario();
-            is_own && test.obstacle.is_none() && test.failures.is_empty() && test.result() == TestResult::Passed
+            let passes = test.failures.is_empty() && test.result() == TestResult::Passed;
+            is_own && test.obstacle.is_none() && (passes || test.fails_only_in_plain_runs())
         };
         let members = state.tests.iter().zip(&state.shares.tests).enumerate().filter(|(_, (test, _))| is_member(test));
         members.filter_map(|(index, (test, share))| Some((index, test, share.usual()?))).collect()

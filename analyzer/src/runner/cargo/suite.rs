@@ -32,6 +32,11 @@ pub(crate) struct Binary {
 }
 
 impl Binary {
+    /// Returns the version of its tokio, if our edits did not fit that.
+    pub(super) fn unsupported_tokio(&self) -> Option<String> {
+        std::fs::read_to_string(self.path.with_file_name("unedited-tokio")).ok().filter(|version| !version.is_empty())
+    }
+
     /// Returns a key that changes whenever Cargo builds it again.
     pub(crate) fn key(&self) -> Option<String> {
         Some(cache::key((&self.path, self.path.metadata().ok()?.modified().ok()?)))

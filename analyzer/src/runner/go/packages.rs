@@ -22,7 +22,7 @@ pub(crate) struct Package {
     /// Whether its source allows each test to run in a process of its own.
     #[serde(default)]
     independent: bool,
-    /// Whether it has a Raft that our scenarios can drive.
+    /// Whether it has a Raft or a key/value service that our scenarios can drive.
     #[serde(default)]
     pub(crate) scenarios: bool,
     /// The directories of the project's packages that it imports, and that its tests import.

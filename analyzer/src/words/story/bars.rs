@@ -25,6 +25,8 @@ pub(super) fn of(stories: &Stories<'_, '_>, lanes: &Lanes, steps: &[Step]) -> Ve
     }));
     let mut bars: Vec<Bar> = Vec::new();
     let mut locks = Vec::new();
+    // Beside peers, a task is one of the test, whose locks and sleeps explain nothing.
+    let has_peers = lanes.by_peer && lanes.all.iter().any(|owner| matches!(owner, Owner::Peer(_)));
     for (lane, owner) in lanes.all.iter().enumerate() {
         let own = steps.iter().filter(|step| step.lane == lane && step.actor.is_none());
         let mut spans = Vec::from_iter(own.filter_map(|step| span(trace.event(step.event))));
@@ -33,8 +35,8 @@ pub(super) fn of(stories: &Stories<'_, '_>, lanes: &Lanes, steps: &[Step]) -> Ve
             let step = &steps[half / 2];
             let mut states = match *owner {
                 Owner::Peer(peer) => of_peer(stories, peer, at),
-                Owner::Task(task) => of_task(stories.facts, task, at, &mut locks),
-                Owner::Client(_) | Owner::Other => Vec::new(),
+                Owner::Task(task) if !has_peers => of_task(stories.facts, task, at, &mut locks),
+                Owner::Task(_) | Owner::Client(_) | Owner::Other => Vec::new(),
             };
             // An operation without an event also shows that its task has continued.
             if step.actor.is_some() && step.lane == lane && half % 2 == 1 {

@@ -270,7 +270,11 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
 
     fn is_log_line(&self, event: Event<'_>) -> bool {
         let is_go = self.trace.source(event.source()).is_go();
-        event.kind() == Some(Kind::Log) && (event.is_printed() || !is_go) && !self.stories.plumbing.hides(event)
+        let is_of_tester = event.src().is_some_and(crate::course::is_tester_file);
+        event.kind() == Some(Kind::Log)
+            && (event.is_printed() || !is_go)
+            && !is_of_tester
+            && !self.stories.plumbing.hides(event)
     }
 
     fn log_line_near(&self, witness: Event<'t>) -> Option<EventId> {

@@ -5,7 +5,7 @@ use std::process::Command;
 use serde_json::json;
 
 use super::{MARKUP, page, trace_with};
-use crate::common::{CLEAN, Folder, TWO_LEADERS, json};
+use crate::common::{CLEAN, Folder, TWO_LEADERS, json, peerscope_in};
 
 const FLAGS: &str = "--headless --disable-gpu --disable-quic --no-first-run --disable-background-networking \
     --disable-component-update --disable-sync --enable-logging=stderr --timeout=120000 --dump-dom";
@@ -15,7 +15,8 @@ const FLAGS: &str = "--headless --disable-gpu --disable-quic --no-first-run --di
 fn pages_render_in_chromium() {
     let folder = Folder::new();
     let traces = [(TWO_LEADERS, 1), (CLEAN, 0), (&trace_with(MARKUP), 1)];
-    let pages = traces.map(|(trace, status)| page(&[&folder.file("t.jsonl", trace)], status));
+    let mut pages = traces.map(|(trace, status)| page(&[&folder.file("t.jsonl", trace)], status)).to_vec();
+    pages.extend(cfg!(target_os = "linux").then(|| page_of_search(&folder)));
     // A report cannot run scripts, so an outer page inspects it in frames.
     let input = json!({"pages": pages, "markup": MARKUP}).to_string().replace('<', "\\u003c");
     let script = include_str!("inspect.js");
@@ -36,9 +37,20 @@ fn pages_render_in_chromium() {
     for (index, result) in results.as_array().unwrap().iter().enumerate() {
         assert_eq!(result["styled"], true, "update STYLE_HASH in analyzer/src/html.rs: {console}");
         let expected = json!({
-            "styled": true, "dark": index % 2 == 1, "showsMarkup": index / 2 == 2, "overflows": false, "activeElements": 0,
+            "styled": true, "dark": index % 2 == 1, "showsMarkup": index / 2 >= 2, "overflows": false, "activeElements": 0,
             "lowContrast": [], "misplacedMarks": 0, "hasMarks": index / 2 != 1, "runsScripts": false, "allowsStyles": false,
         });
         assert_eq!(*result, expected, "frame {index}");
     }
+}
+
+/// Searches two tests that fail with markup in their messages.
+fn page_of_search(folder: &Folder) -> String {
+    folder.file("Cargo.toml", "[package]\nname = 'a'\nedition = '2021'\n[lib]\npath = 'lib.rs'\ndoctest = false\n");
+    let test = |name| format!("#[test]\nfn {name}() {{ panic!({MARKUP:?}) }}\n");
+    folder.file("lib.rs", test("one") + &test("other"));
+    let args = Vec::from_iter("search -n 1 --for 60min --format html -- cargo test".split(' '));
+    let run = peerscope_in(folder.path("").as_ref(), &args);
+    assert_eq!((run.status, run.out.matches("<article").count()), (1, 2), "{}", run.err);
+    run.out
 }

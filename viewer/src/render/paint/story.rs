@@ -49,7 +49,7 @@ pub(crate) fn story(
         let stroke = Stroke::new(1.5, arrow_color(arrow.kind, palette));
         match arrow.kind {
             ArrowKind::Message | ArrowKind::Before => _ = painter.line_segment([from, tip - direction * 3.0], stroke),
-            ArrowKind::Reply | ArrowKind::Blocked => painter.extend(Shape::dashed_line(&[from, tip], stroke, 5.0, 3.0)),
+            _ => painter.extend(Shape::dashed_line(&[from, tip], stroke, 5.0, 3.0)),
         }
         arrows::head(painter, tip, direction, 9.0, stroke.color);
     }
@@ -59,7 +59,7 @@ pub(crate) fn story(
             StepKind::Deciding => (6.0, palette.severity(Severity::Warning)),
             StepKind::Consequence => (6.0, palette.severity(Severity::Error)),
             StepKind::Passing => (6.0, palette.severity(Severity::Info)),
-            StepKind::Context | StepKind::Log => (4.0, palette.text_strong()),
+            _ => (4.0, palette.text_strong()),
         };
         let at = diagram.at((row, step.lane)) + offset;
         arrows::circle(painter, at, radius, color, Stroke::new(1.0, palette.background()));
@@ -95,6 +95,6 @@ fn fill(kind: BarKind, palette: Palette) -> Fill {
         BarKind::Hold { lock, .. } => Fill { color: palette.term(lock as u64 + 1), ..of(Look::Held) },
         BarKind::Wait => of(Look::WaitsForOther),
         BarKind::Pause => Fill { color: palette.severity(Severity::Warning), ..of(Look::Held) },
-        BarKind::Operation => of(Look::Operation),
+        _ => of(Look::Operation),
     }
 }

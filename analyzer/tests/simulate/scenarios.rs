@@ -1,0 +1,27 @@
+//! Scenarios on the Raft of `samples/src/lab`.
+
+use std::fs;
+
+use super::{sample, shell};
+
+#[test]
+#[ignore = "builds the recorder"]
+fn scenarios_find_and_replay_a_bug_of_the_sample_raft() {
+    // A package of its own, because that of the samples would also build the analyzer.
+    let directory = tempfile::tempdir().unwrap();
+    let [recorder, sources] = ["../../trace-macros", "../src"].map(|path| sample().join(path).canonicalize().unwrap());
+    let manifest = format!(
+        "[package]\nname = 'lab'\nedition = '2024'\n[lib]\npath = 'lib.rs'\ndoctest = false\n[dependencies]\n\
+         peerscope = {{ path = {recorder:?}, default-features = false, features = ['scenario'] }}"
+    );
+    fs::write(directory.path().join("Cargo.toml"), manifest).unwrap();
+    fs::write(directory.path().join("lib.rs"), "pub mod lab;").unwrap();
+    let run = |line: &str, variables| shell(&format!("cd {:?} && {line}", directory.path()), variables);
+    run(&format!("cp -R {sources:?}/lab* ."), &[]).expect(0, &[]);
+
+    let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 -n 4 --for 60min -- cargo test";
+    run(search, &[]).expect(0, &["scenarios: 4 of"]);
+    let bug = &[("LAB_BUG", "OnlyNewestApplied")];
+    let done = run(search, bug).expect(1, &["fails in a scenario", "leads term", "commands go to peer"]);
+    run(done.line("replay: "), bug).expect(1, &["applies index"]);
+}

@@ -1,0 +1,245 @@
+//! Executes the steps of a scenario. Each step that has an effect becomes a phase of the test.
+
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use super::cluster::{Cluster, Fault};
+use super::service::{Machine, Shared};
+use super::steps::{self, Step};
+use crate::{Current, phase};
+
+const POLL_TIME: Duration = Duration::from_millis(50);
+const ELECTION_TIME: Duration = Duration::from_secs(5);
+const COMMIT_TIME: Duration = Duration::from_secs(2);
+const RECOVERY_TIME: Duration = Duration::from_secs(30);
+
+/// Executes the scenario that `peerscope search` has chosen. `create` gets the number of peers, and starts none of them.
+///
+/// # Panics
+/// If the peers apply wrong entries, or do not agree again after the last fault.
+#[track_caller]
+pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
+    let plan = steps::load().unwrap_or_else(|why| panic!("{why}"));
+    let steps = plan.as_deref().unwrap_or_default();
+    let five_peers = steps.first().filter(|step| step.action == "five-peers");
+    let size = if five_peers.is_some() { 5 } else { 3 };
+    let mut driver = Driver {
+        cluster: create(size),
+        shared: Shared::default(),
+        machines: vec![None; size],
+        minority: Vec::new(),
+        faults: Vec::new(),
+        latest: (0, 0),
+    };
+    five_peers.inspect(|step| step.record("the cluster has five peers"));
+    (0..size).for_each(|peer| driver.start(peer));
+    driver.wait_until(ELECTION_TIME, Driver::has_leader);
+    for step in steps {
+        driver.has_leader();
+        if !driver.has_failed() && driver.execute(step) {
+            sleep(step.wait);
+        }
+    }
+    // A solution that can only elect leaders gets no commands.
+    let has_commands = plan.is_none() || driver.shared.lock().submitted > 0;
+    let recovery = if driver.has_failed() { Ok(()) } else { driver.recover(has_commands) };
+    let failure = driver.shared.lock().failure.clone().or(recovery.err());
+    if let Some(failure) = failure {
+        panic!("{failure}");
+    }
+    (0..size).for_each(|peer| driver.crash(peer));
+}
+
+struct Driver<C> {
+    cluster: C,
+    shared: Shared,
+    /// The index of each running peer's state machine.
+    machines: Vec<Option<usize>>,
+    minority: Vec<usize>,
+    faults: Vec<Fault>,
+    /// The term and the number of the latest leader that it has seen.
+    latest: (u64, usize),
+}
+
+impl<C: Cluster> Driver<C> {
+    fn has_failed(&self) -> bool {
+        self.shared.lock().failure.is_some()
+    }
+
+    fn wait_until(&mut self, limit: Duration, is_done: impl Fn(&mut Self) -> bool) -> bool {
+        let begin = Instant::now();
+        while !self.has_failed() && !is_done(self) {
+            if begin.elapsed() >= limit {
+                return false;
+            }
+            sleep(POLL_TIME);
+        }
+        true
+    }
+
+    /// Returns the term and the number of each peer that believes that it leads.
+    fn leaders(&self) -> Vec<(u64, usize)> {
+        let running = (0..self.machines.len()).filter(|peer| self.machines[*peer].is_some());
+        running.filter_map(|peer| Some((self.cluster.leader_term(peer)?, peer))).collect()
+    }
+
+    /// Also records a new one.
+    fn has_leader(&mut self) -> bool {
+        let leader = self.leaders().into_iter().max();
+        if let Some((term, peer)) = leader.filter(|leader| *leader > self.latest) {
+            self.latest = (term, peer);
+            phase!(Current, "peer {peer} leads term {term}");
+        }
+        leader.is_some()
+    }
+
+    fn with_machine<T>(&self, peer: usize, change: impl FnOnce(&mut Machine) -> T) -> Option<T> {
+        Some(change(&mut self.shared.lock().machines[self.machines[peer]?]))
+    }
+
+    fn start(&mut self, peer: usize) {
+        let service = self.shared.new_service(peer);
+        self.machines[peer] = Some(service.machine);
+        self.cluster.start(peer, service);
+        self.cluster.partition(&self.minority);
+        for fault in self.faults.iter().filter(|fault| matches!(fault, Fault::OneWay(_))) {
+            self.cluster.set_fault(*fault, true);
+        }
+    }
+
+    fn crash(&mut self, peer: usize) {
+        if let Some(machine) = self.machines[peer].take() {
+            self.cluster.crash(peer);
+            self.shared.lock().machines[machine].is_down = true;
+        }
+    }
+
+    fn partition(&mut self, minority: &[usize]) {
+        self.faults.retain(|fault| !matches!(fault, Fault::OneWay(_)));
+        self.minority = minority.to_vec();
+        self.cluster.partition(minority);
+    }
+
+    fn submit(&mut self, peer: usize) -> Option<u64> {
+        self.shared.lock().submitted += 1;
+        let command = self.shared.lock().submitted;
+        self.cluster.submit(peer, command)
+    }
+
+    /// Returns whether the step had an effect. Peers are counted from the latest leader, so that a step keeps its
+    /// meaning if other steps are removed.
+    fn execute(&mut self, step: &Step) -> bool {
+        let size = self.machines.len();
+        let peer = (self.latest.1 + step.who % size) % size;
+        let amount = step.amount;
+        match step.action.as_str() {
+            "commands" => self.submit_to_leaders(step),
+            "isolate" => {
+                step.record(&format!("peer {peer} is cut off"));
+                self.partition(&[peer]);
+            }
+            "split" if size == 5 => {
+                let other = (peer + 1 + amount as usize % 4) % size;
+                step.record(&format!("peers {peer} and {other} are cut off together"));
+                self.partition(&[peer, other]);
+            }
+            "heal" if !self.minority.is_empty() || matches!(self.faults.last(), Some(Fault::OneWay(_))) => {
+                step.record("the partition heals");
+                self.partition(&[]);
+            }
+            "one-way" => return self.begin(step, Fault::OneWay(peer)),
+            "lose" => return self.begin(step, Fault::Loss),
+            "late-requests" => return self.begin(step, Fault::LateRequests(amount)),
+            "late-replies" => return self.begin(step, Fault::LateReplies(amount)),
+            "snapshots" => {
+                step.record(&format!("from now on, each service takes a snapshot at one index in {amount}"));
+                self.shared.lock().snapshot_period = Some(amount);
+            }
+            "restart" => self.restart(step, peer),
+            _ if self.machines[peer].is_none() => return false,
+            "crash" => {
+                step.record(&format!("peer {peer} crashes"));
+                self.crash(peer);
+            }
+            "snapshot" => {
+                step.record(&format!("the service of peer {peer} will take a snapshot at its next entry"));
+                self.with_machine(peer, |machine| machine.wants_snapshot = true);
+            }
+            "slow-service" => {
+                step.record(&format!("the service of peer {peer} now takes {amount} ms for each entry"));
+                self.with_machine(peer, |machine| machine.slowness = Duration::from_millis(amount));
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    fn submit_to_leaders(&mut self, step: &Step) {
+        let leaders = self.leaders();
+        let names = Vec::from_iter(leaders.iter().map(|(_, peer)| format!("to peer {peer}"))).join(" and ");
+        step.record(&match step.amount {
+            _ if leaders.is_empty() => "no peer leads".into(),
+            1 => format!("a command goes {names}"),
+            count => format!("{count} commands go {names}"),
+        });
+        for (_, peer) in leaders {
+            (0..step.amount).for_each(|_| _ = self.submit(peer));
+        }
+    }
+
+    /// Restarts a peer that is down, or else `chosen`.
+    fn restart(&mut self, step: &Step, chosen: usize) {
+        let down = [chosen].into_iter().chain(0..self.machines.len()).find(|peer| self.machines[*peer].is_none());
+        let peer = down.unwrap_or(chosen);
+        step.record(&format!("peer {peer} {}restarts", if down.is_some() { "" } else { "crashes and " }));
+        self.crash(peer);
+        self.start(peer);
+    }
+
+    fn begin(&mut self, step: &Step, fault: Fault) -> bool {
+        let is_supported = self.cluster.set_fault(fault, true);
+        if is_supported {
+            self.faults.push(fault);
+            step.record(&match fault {
+                Fault::Loss => "from now on, some requests and replies are lost".into(),
+                Fault::LateRequests(_) => "from now on, some requests are late".into(),
+                Fault::LateReplies(_) => "from now on, some replies are late".into(),
+                Fault::OneWay(peer) => format!("no request reaches peer {peer} any more"),
+            });
+        }
+        is_supported
+    }
+
+    /// Returns the last applied index and the number of the peer that is furthest behind.
+    fn slowest(&self) -> (u64, usize) {
+        let progress = |peer| self.with_machine(peer, |machine| (machine.applied, peer));
+        (0..self.machines.len()).filter_map(progress).min().unwrap_or_default()
+    }
+
+    /// Ends all faults, after which the cluster must agree again.
+    fn recover(&mut self, has_commands: bool) -> Result<(), String> {
+        phase!(Current, "all faults end");
+        self.partition(&[]);
+        for fault in self.faults.drain(..) {
+            self.cluster.set_fault(fault, false);
+        }
+        for peer in 0..self.machines.len() {
+            if self.with_machine(peer, |machine| machine.slowness = Duration::ZERO).is_none() {
+                self.start(peer);
+            }
+        }
+        let begin = Instant::now();
+        while begin.elapsed() < RECOVERY_TIME {
+            if !self.wait_until(RECOVERY_TIME, Self::has_leader) {
+                return Err(format!("expected one leader, got none, {RECOVERY_TIME:?} after the last fault"));
+            }
+            let index = if has_commands { self.submit(self.latest.1) } else { Some(0) };
+            if self.wait_until(COMMIT_TIME, |driver| index.is_some_and(|index| driver.slowest().0 >= index)) {
+                return Ok(());
+            }
+        }
+        let (applied, peer) = self.slowest();
+        let progress = format!("peer {peer} has applied {applied} of {} entries", self.shared.lock().log.len());
+        Err(format!("failed to reach agreement {RECOVERY_TIME:?} after the last fault: {progress}"))
+    }
+}

@@ -1,0 +1,149 @@
+//! The service of a scenario. It checks that all peers apply the same commands in order, and decides on snapshots.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// What all services share.
+#[derive(Debug, Default)]
+pub(super) struct Agreement {
+    /// The commands are the numbers from 1 to this.
+    pub(super) submitted: u64,
+    /// What was first applied at each index. `None` is an entry of Raft's own.
+    pub(super) log: Vec<Option<u64>>,
+    pub(super) snapshot_period: Option<u64>,
+    /// The first broken check.
+    pub(super) failure: Option<String>,
+    /// One for each start of a peer.
+    pub(super) machines: Vec<Machine>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Machine {
+    pub(super) applied: u64,
+    pub(super) slowness: Duration,
+    pub(super) wants_snapshot: bool,
+    pub(super) is_down: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Shared(Arc<Mutex<Agreement>>);
+
+impl Shared {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Agreement> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn new_service(&self, peer: usize) -> Service {
+        let machines = &mut self.lock().machines;
+        machines.push(Machine::default());
+        Service { peer, machine: machines.len() - 1, shared: self.clone() }
+    }
+}
+
+/// The state machine of one peer, from its start to its crash. A broken check fails the scenario's test.
+#[derive(Clone, Debug)]
+pub struct Service {
+    peer: usize,
+    pub(super) machine: usize,
+    shared: Shared,
+}
+
+impl Service {
+    /// Applies an entry. `command` is `None` if Raft has added the entry for itself. This may block for some time.
+    ///
+    /// Returns whether the caller should now give [`Service::snapshot`] to its peer.
+    pub fn apply(&self, index: u64, command: Option<u64>) -> bool {
+        let mut all = self.shared.lock();
+        let Machine { applied, slowness, is_down, .. } = all.machines[self.machine];
+        // A log may begin with a placeholder.
+        if is_down || all.failure.is_some() || index == 0 && applied == 0 {
+            return false;
+        }
+        all.failure = self.check(&all, index, command);
+        if all.failure.is_some() || index <= applied {
+            return false;
+        }
+        if index > all.log.len() as u64 {
+            all.log.push(command);
+        }
+        let is_due = all.snapshot_period.is_some_and(|period| (index + self.peer as u64).is_multiple_of(period));
+        let machine = &mut all.machines[self.machine];
+        machine.applied = index;
+        let wants_snapshot = std::mem::take(&mut machine.wants_snapshot) || is_due;
+        drop(all);
+        std::thread::sleep(slowness);
+        wants_snapshot && self.is_running()
+    }
+
+    fn check(&self, all: &Agreement, index: u64, command: Option<u64>) -> Option<String> {
+        let name = |command: Option<u64>| command.map_or("no command".into(), |number| format!("command {number}"));
+        let (peer, applied) = (self.peer, all.machines[self.machine].applied);
+        if index == 0 || index > applied + 1 {
+            return Some(format!("peer {peer} applies index {index} after index {applied}"));
+        }
+        let reason = if command.is_some_and(|command| !(1..=all.submitted).contains(&command)) {
+            "which was never submitted".into()
+        } else {
+            let earlier = all.log.get(index as usize - 1).filter(|earlier| **earlier != command)?;
+            format!("where {} was applied before", name(*earlier))
+        };
+        Some(format!("peer {peer} applies {} at index {index}, {reason}", name(command)))
+    }
+
+    /// Whether its peer has not crashed.
+    pub fn is_running(&self) -> bool {
+        !self.shared.lock().machines[self.machine].is_down
+    }
+
+    /// Returns its state.
+    pub fn snapshot(&self) -> String {
+        self.shared.lock().machines[self.machine].applied.to_string()
+    }
+
+    /// Replaces its state with a snapshot. `index` is that of the snapshot's last entry, if Raft has stated it.
+    pub fn restore(&self, index: Option<u64>, snapshot: &[u8]) {
+        let mut all = self.shared.lock();
+        if all.machines[self.machine].is_down || all.failure.is_some() {
+            return;
+        }
+        let own = if snapshot.is_empty() { Some(0) } else { String::from_utf8_lossy(snapshot).parse().ok() };
+        let peer = self.peer;
+        match (own.filter(|own| *own <= all.log.len() as u64), index) {
+            (None, _) => all.failure = Some(format!("peer {peer} delivers a snapshot that no service has taken")),
+            (Some(own), Some(index)) if own != index => {
+                all.failure =
+                    Some(format!("peer {peer} delivers the snapshot of index {own} as that of index {index}"));
+            }
+            (Some(own), _) => all.machines[self.machine].applied = own,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the failure after peer 0 has applied the commands 1 and 2, and peer 1 has acted.
+    fn failure(act: impl Fn(&Service)) -> String {
+        let shared = Shared::default();
+        shared.lock().submitted = 3;
+        let first = shared.new_service(0);
+        (1..=2).for_each(|index| _ = first.apply(index, Some(index)));
+        act(&shared.new_service(1));
+        shared.lock().failure.clone().unwrap_or_default()
+    }
+
+    #[test]
+    fn entries_must_agree_and_have_no_gap() {
+        assert!(failure(|it| _ = it.apply(2, Some(2))).ends_with("index 2 after index 0"));
+        assert!(failure(|it| _ = it.apply(1, Some(3))).ends_with("where command 1 was applied before"));
+        assert!(failure(|it| _ = it.apply(1, Some(4))).ends_with("never submitted"));
+        assert!(failure(|it| it.restore(Some(2), b"1")).ends_with("as that of index 2"));
+        assert!(failure(|it| it.restore(None, b"9")).ends_with("no service has taken"));
+        let continues_after_snapshot = |service: &Service| {
+            service.restore(Some(2), b"2");
+            service.apply(3, None);
+        };
+        assert_eq!(failure(continues_after_snapshot), "");
+    }
+}
