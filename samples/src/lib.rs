@@ -51,4 +51,6 @@ mod guides {
     mod rust_labs {}
     #[doc = include_str!("../../docs/topics/reports.md")]
     mod reports {}
+    #[doc = include_str!("../../docs/topics/scenarios.md")]
+    mod scenarios {}
 }

@@ -113,7 +113,7 @@ impl Story {
     pub(crate) fn of(trace: &Trace, until_ns: u64) -> Story {
         let mut story = Story::default();
         for phase in trace.events_of(&[Kind::TestPhase]).take_while(|phase| phase.ts() <= until_ns) {
-            story.steps.extend(phase.field::<&str>("name").map(str::to_owned));
+            story.add(phase.field("name").unwrap_or_default());
             let fault = match phase.field("action").and_then(Action::from_name) {
                 Some(Action::LateRequests) => "requests that are more than 27 ms late",
                 Some(Action::OneWay) => "a one-way partition",
@@ -125,5 +125,38 @@ impl Story {
             }
         }
         story
+    }
+
+    /// Adds a step, unless it only lets time pass or continues the one before.
+    fn add(&mut self, step: &str) {
+        let last = self.steps.last().map_or("", String::as_str);
+        if let Some(((earlier, peers), (count, _))) = commands(last).zip(commands(step)).filter(|(a, b)| a.1 == b.1) {
+            let joined = format!("{} commands go {peers}", earlier.saturating_add(count));
+            self.steps.pop();
+            self.steps.push(joined);
+        } else if step != "no peer leads" && (step != last || step.contains("restarts")) {
+            self.steps.push(step.into());
+        }
+    }
+}
+
+/// Returns the number of commands in the text of a step, and where they go.
+#[cfg(feature = "cli")]
+fn commands(step: &str) -> Option<(u64, &str)> {
+    let (count, peers) =
+        step.split_once(" commands go ").or(step.strip_prefix("a command goes ").map(|it| ("1", it)))?;
+    Some((count.parse().ok()?, peers))
+}
+
+#[cfg(all(test, feature = "cli"))]
+mod tests {
+    #[test]
+    fn commands_in_a_row_are_one_step() {
+        let mut story = super::Story::default();
+        for step in ["a command goes to peer 0", "no peer leads", "2 commands go to peer 0", "a command goes to peer 1"]
+        {
+            story.add(step);
+        }
+        assert_eq!(story.steps, ["3 commands go to peer 0", "a command goes to peer 1"]);
     }
 }

@@ -134,10 +134,10 @@ fn a_test_passes_only_with_a_recorded_pass_and_no_error() {
 #[test]
 fn a_raft_proof_has_peers_roles_and_both_directions_of_its_rpc() {
     let page = page(&[&Folder::new().file("t.jsonl", TWO_LEADERS), "--only", "stale-reply-acted-on"], 1);
-    assert_eq!(texts(&page, "proof lane"), ["peer 0", "peer 1", "peer 2"]);
+    assert_eq!(texts(&page, "proof lane"), ["peer 0", "peer 2"]);
     let document = parse(&page);
     let targets: Vec<_> = select(&document, "proof head").iter().filter_map(|it| it.attribute("x2")).collect();
-    assert_eq!(targets, ["83.3%", "16.7%"]);
+    assert_eq!(targets, ["75%", "25%"]);
     assert!(["C1", "F2"].iter().all(|label| texts(&page, "proof text").contains(&(*label).into())));
     assert!(texts(&page, "log td").contains(&"votes for peer 0 in term 1".into()));
 }
@@ -165,7 +165,7 @@ fn a_deadlock_has_tasks_holds_and_an_arrow_to_each_holder() {
     let events = steps.map(|(task, kind, lock)| json!({"task": task, "kind": format!("lock.{kind}"), "lock": lock}));
     let page = page(&[&Folder::new().file("t.jsonl", trace(events)), "--only", "deadlock-cycle"], 1);
     assert_eq!(texts(&page, "proof lane"), ["task 1", "task 2"]);
-    assert_eq!(texts(&page, "article key"), ["blocked by", "holds a", "holds b", "waits or sleeps"]);
+    assert_eq!(texts(&page, "article key"), ["blocked by", "holds a", "holds b", "waits"]);
     let document = parse(&page);
     let targets: Vec<_> = select(&document, "proof blocked").iter().filter_map(|it| it.attribute("x2")).collect();
     assert_eq!(targets, ["75%", "25%"]);

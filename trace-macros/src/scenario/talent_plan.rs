@@ -83,17 +83,17 @@ macro_rules! talent_plan_scenarios {
                     let disk = self.members[peer].disk.clone();
                     service.restore(None, &disk.snapshot());
                     let (sender, applied) = futures::channel::mpsc::unbounded();
-                    let node = Node::new(Raft::new(clients, peer, Box::new(disk), sender));
+                    let mut node = Node::new(Raft::new(clients, peer, Box::new(disk), sender));
                     let mut server = labrpc::ServerBuilder::new(peer.to_string());
                     add_raft_service(node.clone(), &mut server).unwrap();
                     self.net.add_server(server.build());
                     self.members[peer].node = Some(node.clone());
-                    let apply: fn(&Node, ApplyMsg, &Service) = $apply;
+                    let apply: fn(&mut Node, ApplyMsg, &Service) = $apply;
                     $crate::thread::spawn(move || {
                         $crate::mark_daemon();
                         for message in ::futures::executor::block_on_stream(applied) {
                             if service.is_running() {
-                                apply(&node, message, &service);
+                                apply(&mut node, message, &service);
                             }
                         }
                     });

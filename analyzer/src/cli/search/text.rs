@@ -119,10 +119,7 @@ impl Report<'_> {
             results.write_story(out, &run.folder)?;
         }
         replay.iter().try_for_each(|replay| replay.write(out, "  "))?;
-        if !has_story {
-            writeln!(out, "  next: peerscope view {}", quoted(&run.folder))?;
-        }
-        writeln!(out)
+        writeln!(out, "  next: peerscope view {}\n", quoted(&run.folder))
     }
 
     fn write_undecided(&self, out: &mut dyn Write) -> io::Result<()> {

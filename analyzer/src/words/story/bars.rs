@@ -26,7 +26,7 @@ pub(super) fn of(stories: &Stories<'_, '_>, lanes: &Lanes, steps: &[Step]) -> Ve
     let mut bars: Vec<Bar> = Vec::new();
     let mut locks = Vec::new();
     // Beside peers, a task is one of the test, whose locks and sleeps explain nothing.
-    let has_peers = lanes.by_peer && lanes.all.iter().any(|owner| matches!(owner, Owner::Peer(_)));
+    let has_peers = lanes.has_peers();
     for (lane, owner) in lanes.all.iter().enumerate() {
         let own = steps.iter().filter(|step| step.lane == lane && step.actor.is_none());
         let mut spans = Vec::from_iter(own.filter_map(|step| span(trace.event(step.event))));

@@ -42,6 +42,10 @@ pub(crate) struct Lanes {
 }
 
 impl Lanes {
+    pub(super) fn has_peers(&self) -> bool {
+        self.by_peer && self.all.iter().any(|owner| matches!(owner, Owner::Peer(_)))
+    }
+
     pub(super) fn new(by_peer: bool, witnesses: &[Event<'_>]) -> Lanes {
         let clients = witnesses.iter().filter_map(|event| event.task().zip(names::client_of(*event))).collect();
         Lanes { all: Vec::new(), by_peer, clients }

@@ -7,7 +7,7 @@ use super::{Step, StepKind, Stories, links, text};
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::registry;
 use crate::model::{Event, EventId, Trace};
-use crate::report::twin::{Cause, Operation, Order};
+use crate::report::twin::{Cause, CauseKind, Operation, Order};
 use crate::report::{FindingNote, Report, WitnessNote};
 use crate::value::Id;
 use crate::vocabulary::Kind;
@@ -135,6 +135,9 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             let is_responsible = event.id() == responsible.id();
             let kind = if is_responsible { StepKind::Responsible(number) } else { StepKind::Witness(number) };
             let mut step = Step { text: safe(&witness.text, MAX_TEXT), ..self.step(event, kind) };
+            if witness.text.contains("(term=") {
+                step.fields.clear();
+            }
             if number > previous + 1 {
                 step.gap = Some(names::count(number - previous - 1, "more step"));
             }
@@ -175,10 +178,14 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         if injections.len() > MAX_OF_KIND {
             injections.clear();
         }
+        // Between peers, a preemption that swaps no known operations has only shifted the timers.
+        if self.lanes.has_peers() && cause.is_none_or(|cause| cause.order.is_none()) {
+            injections.retain(|injection| injection.field("what") != Some("preempt"));
+        }
         injections.iter().for_each(|injection| self.add(*injection, StepKind::Deciding));
         match cause {
             Some(Cause { order: Some(order), .. }) => _ = self.add_order(order, end),
-            Some(cause) if injections.is_empty() => {
+            Some(cause) if injections.is_empty() && cause.kind != CauseKind::Order => {
                 let choices = trace.events_with_field(&[Kind::Log, Kind::Fault], "rule");
                 let own = choices.filter(|choice| choice.src() == cause.src.as_deref());
                 if let Some(choice) = own.min_by_key(|choice| choice.field::<u64>("rule")) {

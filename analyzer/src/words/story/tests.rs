@@ -25,9 +25,9 @@ fn reordered_requests_cross_and_idle_peers_have_no_lane() {
         {"ts":3,"peer":0,"task":2,"term":1,"kind":"rpc.send","rpc":2,"to":1,"method":"AppendEntries","msg_term":1,"prev_index":0,"count":1}
         {"ts":4,"peer":1,"task":3,"term":1,"kind":"rpc.recv","rpc":2}
         {"ts":5,"peer":1,"task":3,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
-        {"ts":346000005,"peer":1,"task":4,"term":1,"kind":"rpc.recv","rpc":1}
-        {"ts":346000006,"peer":1,"task":4,"term":1,"kind":"log","msg":"cutting the log"}
-        {"ts":346000007,"peer":1,"task":4,"term":1,"kind":"log.truncate","from":1}
+        {"ts":346000005,"peer":1,"task":3,"term":1,"kind":"rpc.recv","rpc":1}
+        {"ts":346000006,"peer":1,"task":3,"term":1,"kind":"log","msg":"cutting the log"}
+        {"ts":346000007,"peer":1,"task":3,"term":1,"kind":"log.truncate","from":1}
     "#;
     let (story, text) = story(events, "confirmed-entry-lost", None);
     assert_eq!(Vec::from_iter(story.headings.iter().map(|(name, _)| name)), ["peer 0", "peer 1"]);

@@ -39,6 +39,13 @@ pub(super) fn sentence(facts: &Facts<'_>, event: Event<'_>, owner: Owner) -> Str
             (Owner::Peer(_), Some(task)) => format!("{} of {who} is {}", task_name(trace, task), hold(event)),
             _ => format!("{who} is {}", hold(event)),
         },
+        Some(Kind::Fault) if let Owner::Peer(_) = owner => match event.field("what") {
+            Some("crash") => format!("{who} crashes"),
+            Some("restart") => format!("{who} restarts"),
+            Some("connect") => format!("{who} is connected"),
+            Some("disconnect" | "partition") => format!("{who} is cut off"),
+            _ => plain(),
+        },
         Some(Kind::Fault | Kind::OpCall | Kind::OpReturn | Kind::TestBegin | Kind::TestEnd) => plain(),
         None | Some(Kind::TimerFire | Kind::Invariant | Kind::TestPhase) => format!("{who}: {}", plain()),
         _ => format!("{who} {}", plain()),

@@ -88,6 +88,7 @@ impl<'a> Lines<'a> {
         if is_new {
             let replayed = loaded.run.replay().zip(statement);
             let replayed = replayed.filter(|(replay, id)| split(&replay.step(*id).src).is_some_and(|at| at.0 == name));
+            let replayed = replayed.filter(|_| !file.is_changed);
             shown.statements = Arc::new(replayed.map(|(replay, id)| leading_to(replay, id, file)).unwrap_or_default());
         }
         if is_new || shown.size != size {
@@ -101,6 +102,7 @@ impl<'a> Lines<'a> {
             shown.selection.1 == name && context.iter().all(|it| shown.visible.contains(&shown.row_of(*it)));
         let needs_scrolling = shown.size != size || is_new && !is_in_view;
         let finding = loaded.report.as_ref().and_then(|report| report.findings.get(state.finding?));
+        let finding = finding.filter(|_| !file.is_changed);
         Lines { name, file, line, finding, shown: Shown { selection, size, ..shown }, needs_scrolling }
     }
 
@@ -138,8 +140,7 @@ impl<'a> Lines<'a> {
         source_commands: &mut Vec<SourceCommand>,
     ) {
         let palette = Palette::of(ui.visuals());
-        let is_selected = number == self.line;
-        if is_selected {
+        if self.is_selected(number) {
             let band = Rect::from_x_y_ranges(ui.clip_rect().x_range(), ui.max_rect().y_range());
             ui.painter().rect_filled(band, 0.0, palette.selection_background());
         }
@@ -160,9 +161,14 @@ impl<'a> Lines<'a> {
         }
     }
 
+    /// After an edit, the line with this number may be another than the one that ran.
+    fn is_selected(&self, number: usize) -> bool {
+        number == self.line && !self.file.is_changed
+    }
+
     /// A line's number, in a column of this width, and its text.
     fn code(&self, ui: &mut Ui, number: usize, width: f32, text: String) {
-        let (palette, is_selected) = (Palette::of(ui.visuals()), number == self.line);
+        let (palette, is_selected) = (Palette::of(ui.visuals()), self.is_selected(number));
         let color = match is_selected {
             true => palette.text_strong(),
             false if text.trim_start().starts_with("//") => palette.text_weak(),
