@@ -175,6 +175,7 @@ fn only_the_reader_touches_trace_files() {
         "report/ci/paths.rs",
         "report/custom/file.rs",
         "report/excerpt.rs",
+        "report/search.rs",
         "report/twin/",
         "report/values/files.rs",
         "settings.rs",

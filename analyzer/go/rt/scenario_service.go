@@ -24,7 +24,7 @@ type machine struct {
 type agreement struct {
 	t              TB
 	submitted      int   // The commands are the numbers from 1 to this.
-	log            []int // The command that was first applied at each index, from index 1.
+	log            []int // The command that was first applied at each index, from index 1. A leader's no-op is 0.
 	snapshotPeriod int
 	hasFailed      bool
 }
@@ -61,10 +61,10 @@ func (c *cluster) apply(m *member, index int, value interface{}) {
 		// The course's tester tolerates the placeholder at the start of a log.
 	case index < 1 || index > m.applied+1:
 		c.fail("no-gap", "peer %d applies index %d after index %d", m.id, index, m.applied)
-	case command < 1 || command > c.submitted:
+	case value != nil && (command < 1 || command > c.submitted):
 		c.fail("known-command", "peer %d applies %v at index %d, which was never passed to Start", m.id, value, index)
 	case index <= len(c.log) && c.log[index-1] != command:
-		c.fail("same-command", "peer %d applies command %d at index %d, where command %d was applied before", m.id, command, index, c.log[index-1])
+		c.fail("same-command", "peer %d applies %s at index %d, where %s was applied before", m.id, commandName(command), index, commandName(c.log[index-1]))
 	case index > m.applied:
 		if m.applied = index; index > len(c.log) {
 			c.log = push(c.log, command)
@@ -74,6 +74,13 @@ func (c *cluster) apply(m *member, index int, value interface{}) {
 			raft.Snapshot(index, snapshotAt(index))
 		}
 	}
+}
+
+func commandName(command int) string {
+	if command == 0 {
+		return "nil"
+	}
+	return fmt.Sprint("command ", command)
 }
 
 type compactor interface {

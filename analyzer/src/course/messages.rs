@@ -1,7 +1,8 @@
 //! Classifies a test failure by its message, for example as "no leader", "wrong value" or "hang". The class tells root
 //! cause analysis where to look.
 //!
-//! The phrases come from the test harnesses of MIT's 6.824 / 6.5840 labs, plus some that are common in other tests.
+//! The phrases come from the test harnesses of MIT's 6.824 / 6.5840 labs and from our scenarios, plus some that are
+//! common in other tests.
 
 /// What a test observed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +27,8 @@ pub(crate) enum Symptom {
 
 /// The first row with a phrase in the message decides.
 const PHRASES: &[(Symptom, &[&str])] = &[
+    (Symptom::ApplyOrder, &["applies index", "delivers a snapshot", "delivers the snapshot"]),
+    (Symptom::Divergence, &["was applied before", "which was never passed", "which was never submitted"]),
     (Symptom::Race, &["race detected", "data race", "concurrent map"]),
     (
         Symptom::ApplyOrder,
@@ -87,6 +90,7 @@ const PHRASES: &[(Symptom, &[&str])] = &[
             "didn't complete",
             "didn't finish",
             "gets finished",
+            "has not returned",
             "too few ops",
             "completions with",
         ],

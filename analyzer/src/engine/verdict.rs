@@ -39,7 +39,8 @@ impl Provocation {
     /// Writes the preemptions and delays that a failure needs.
     pub(crate) fn write(&self, out: &mut dyn Write, indent: &str) -> io::Result<()> {
         if let Some(Story { steps, beyond_course }) = &self.story {
-            writeln!(out, "{indent}in this scenario of Peerscope's, which is no test of the course:")?;
+            let start = if steps.is_empty() { " the cluster starts" } else { "" };
+            writeln!(out, "{indent}in this scenario of Peerscope's, which is no test of the course:{start}")?;
             steps
                 .iter()
                 .zip(1..)

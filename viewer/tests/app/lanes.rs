@@ -87,6 +87,7 @@ fn the_picker_lists_verdicts_and_switches_tests() {
 "#;
     let folder = Folder::new();
     let mut viewer = Viewer::open(&[&folder.file("tests.jsonl", jsonl)], None);
+    viewer.press(eframe::egui::Key::Y);
     assert!(shows(&viewer, "group peer 1") && !shows(&viewer, "group peer 0"));
     viewer.0.get_by_value("rejoin: failed, 1 error").click();
     viewer.0.run_ok();

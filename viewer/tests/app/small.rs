@@ -15,6 +15,7 @@ fn the_timeline_keeps_more_than_half_of_a_small_window() {
     for [width, height] in SIZES {
         let mut viewer = Viewer::of_size([width, height]);
         viewer.load(&[&trace], None);
+        viewer.press(Key::Y);
         let (strip, rows) = viewer.app().state.strip;
         // The lane names take 28% of the timeline, and the scroll bar a little more.
         let least = width * 0.55 * 0.72 - 12.0;
@@ -35,6 +36,7 @@ fn both_leaders_are_seen_in_a_small_window() {
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
     let mut viewer = Viewer::of_size([1000.0, 600.0]);
     viewer.load(&[&trace], Some(At::Finding("two-leaders-in-term/1".into())));
+    viewer.press(Key::Y);
     let state = &viewer.app().state;
     let loaded = viewer.app().loaded.as_ref().expect("it is open");
     let bottom = state.scroll + f64::from(state.strip.1);
@@ -50,6 +52,7 @@ fn the_timeline_gets_most_of_a_laptop_screen() {
     let folder = Folder::new();
     let mut viewer = Viewer::of_size([1280.0, 720.0]);
     viewer.load(&[&folder.file("lab.jsonl", TWO_LEADERS)], None);
+    viewer.press(Key::Y);
     let (width, height) = viewer.app().state.strip;
     assert!(width >= 750.0 && height >= 610.0, "{width}x{height}");
 }

@@ -31,8 +31,9 @@ fn select_hello(viewer: &mut Viewer) {
 fn the_pane_keeps_its_size_until_it_is_closed() {
     let folder = Folder::new();
     let mut viewer = Viewer::open(&[&folder.file("run.jsonl", TRACE)], None);
-    let strip = viewer.app().state.strip;
+    assert!(viewer.0.query_by_label_contains("Source: ").is_none(), "an empty pane takes no space");
     select_hello(&mut viewer);
+    let strip = viewer.app().state.strip;
     assert!(shows(&viewer, NEARBY_LINE) && !shows(&viewer, CHANGED));
     viewer.press(Key::Num3);
     assert!(shows(&viewer, NEARBY_LINE), "it shares its row with the events");
@@ -68,6 +69,7 @@ fn a_run_leads_to_its_detailed_replay_where_keys_step() {
     let mut viewer = Viewer::open(&[&folder.file("run.jsonl", TRACE)], None);
     viewer.press(Key::F8);
     assert_eq!(viewer.app().message(), Some("stepping needs the trace of a detailed replay"));
+    select_hello(&mut viewer);
     viewer.0.get_by_label("Show values").click();
     viewer.0.run_ok();
     viewer.settle();

@@ -38,6 +38,7 @@ fn both_runs_open_where_they_part_and_a_click_selects() {
     assert!(report.is_some_and(|it| it.findings.iter().all(|finding| !finding.fix.contains("cause unknown"))));
     assert_eq!(state.event, Some(EventId(100)));
     assert!(state.view.contains(100_000) && !state.view.contains(50_000), "{:?}", state.view);
+    viewer.press(eframe::egui::Key::Y);
     let [failing, passing] = ["failing #100 pause", "passing #100 on time"].map(|it| viewer.0.get_by_label(it).rect());
     assert!(failing.top() == passing.top() && failing.left() < passing.left());
     viewer.0.get_by_label("failing #99 step").click();
@@ -50,9 +51,10 @@ fn a_damaged_twin_or_cause_is_a_note() {
     let folder = flaky();
     for (file, has_cause) in [("passing/run.jsonl", true), ("cause.json", false)] {
         folder.file(file, "");
-        let viewer = Viewer::open(&[&folder.path("")], None);
+        let mut viewer = Viewer::open(&[&folder.path("")], None);
         let (message, name) = (viewer.app().message(), file.split('/').next().expect("a name"));
         assert!(message.is_some_and(|it| it.contains(name)) && viewer.app().failure().is_none(), "{message:?}");
+        viewer.press(eframe::egui::Key::Y);
         assert_eq!((shows(&viewer, HEADLINE), shows(&viewer, "failing #")), (has_cause, false));
     }
 }

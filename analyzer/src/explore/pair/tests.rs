@@ -1,3 +1,5 @@
+//! Checks the pairs of generated programs against both of their runs.
+
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;

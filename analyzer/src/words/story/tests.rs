@@ -1,3 +1,5 @@
+//! The stories of small traces.
+
 use serde_json::json;
 
 use super::*;

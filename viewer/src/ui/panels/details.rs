@@ -54,7 +54,10 @@ fn contents(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
             }
             // The list of witnesses stays in view while the user steps through it.
             if is_new && !finding.is_some_and(|(.., note)| note.witnesses.iter().any(|it| it.event == event.0)) {
-                ui.scroll_to_rect(Rect::from_min_size(ui.cursor().min, vec2(1.0, IN_VIEW)), None);
+                ui.scroll_to_rect(
+                    Rect::from_min_size(ui.cursor().min, vec2(1.0, IN_VIEW.min(ui.clip_rect().height() / 2.0))),
+                    None,
+                );
             }
             loaded.run.facts(|facts| event::show(ui, facts, event, state, loaded, commands));
         }

@@ -142,6 +142,7 @@ fn selecting_another_event_scrolls_to_the_top() {
     harness.run_steps(30);
     assert!(top(&harness, "task 2 of peer 0: waits for raft") < above - 20.0);
     harness.state_mut().state.event = Some(EventId(3));
+    harness.state_mut().state.touched = true;
     harness.run_steps(3);
     assert_eq!(top(&harness, "task 1 of peer 0: waits for raft"), above);
 }

@@ -24,6 +24,8 @@ impl Pane {
     fn new(mut loaded: Loaded, file: &str, text: &str) -> Pane {
         let project = tempfile::tempdir().expect("a folder");
         fs::write(project.path().join(file), text).expect("a file");
+        let written = fs::File::options().write(true).open(project.path().join(file));
+        written.and_then(|it| it.set_modified(std::time::UNIX_EPOCH)).expect("a time before the trace");
         loaded.sources = Sources::new(project.path().to_owned(), loaded.run.trace());
         let frame = |ui: &mut Ui, Bench { state, loaded, commands }: &mut Bench| {
             if ui.ctx().cumulative_pass_nr() == 0 {
