@@ -12,7 +12,7 @@ fn scenarios_find_and_replay_a_bug_of_the_sample_raft() {
     let [recorder, sources] = ["../../trace-macros", "../src"].map(|path| sample().join(path).canonicalize().unwrap());
     let manifest = format!(
         "[package]\nname = 'lab'\nedition = '2024'\n[lib]\npath = 'lib.rs'\ndoctest = false\n[dependencies]\n\
-         peerscope = {{ path = {recorder:?}, default-features = false, features = ['scenario'] }}"
+         serde_json = '1'\npeerscope = {{ path = {recorder:?}, default-features = false, features = ['scenario'] }}"
     );
     fs::write(directory.path().join("Cargo.toml"), manifest).unwrap();
     fs::write(directory.path().join("lib.rs"), "pub mod lab;").unwrap();

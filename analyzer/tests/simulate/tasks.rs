@@ -20,7 +20,7 @@ fn line(comment: &str) -> String {
 fn race() -> String {
     let [check, update] = ["the check", "the update"].map(line);
     format!(
-        "`RwLock::read` at {check} runs before `RwLock::write` at {update}; this order needs a multi-threaded runtime"
+        "`RwLock::read` at {check} before another task runs `RwLock::write` at {update}; this order needs a multi-threaded runtime"
     )
 }
 
