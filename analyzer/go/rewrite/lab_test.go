@@ -424,3 +424,21 @@ func TestUnrecognizedRaftIsAGap(t *testing.T) {
 	}
 	expectEvents(t, runEditedLab(t, "me int, disk", "_ int, disk"), 1, traceEvent{"topic": "coverage"})
 }
+
+func TestSnapshotOfOneEntryInAZeroBasedLog(t *testing.T) {
+	events := runEditedLab(t, "votedFor: -1", "votedFor: -1, commitIndex: -1, offset: -1", "Entry, *before", "Entry, 0",
+		"command, rf.commitIndex}", "command, rf.commitIndex + 1}",
+		"return rf.commitIndex", "if command == 1 { rf.Snapshot(1, nil) }; return rf.commitIndex + 1",
+		"len(rf.log)-1-*after:", "index-1-rf.offset:", "index + *bias", "index - 1")
+	expectEvents(t, events, 0, traceEvent{"kind": "log.truncate"})
+	expectEvents(t, events, 1, traceEvent{"kind": "snapshot", "last_index": "1", "how": "taken"})
+}
+
+func TestReplyIsDroppedUnderAnOuterLock(t *testing.T) {
+	const call = `rf.peers[1].Call("Raft.Reject", &Ballot{}, &Ballot{})`
+	for code, uses := range map[string]int{"": 1, "rf.mu.Lock(); rf.mu.Unlock();": 0} {
+		events, line := runLab(t, call, "var outer sync.Mutex; outer.Lock(); defer outer.Unlock(); "+call,
+			"rf.nextIndex[1] = 0", code+"rf.mu.Lock(); rf.nextIndex[1] = 1; rf.mu.Unlock()")
+		expectEvents(t, events, uses, traceEvent{"kind": "reply.used", "src": line("rf.nextIndex[1] = 1")})
+	}
+}

@@ -86,6 +86,7 @@ type labTask struct {
 	service            *serviceTask
 	storeArguments     [2]interface{}
 	replyWasPassed     bool // reply came through a channel
+	heldAtReply        int  // the number of locks held when reply arrived
 }
 
 func labTaskOf(g *G) *labTask {

@@ -11,7 +11,7 @@ import (
 )
 
 // logLayout describes how a solution numbers its log. It is learned from a new peer and from the first snapshot.
-type logLayout uint8
+type logLayout uint16
 
 const (
 	zeroBased       logLayout = 1 << iota // the first entry has index 0
@@ -22,6 +22,7 @@ const (
 	relativeIndexes                       // commitIndex, nextIndex and matchIndex count from the snapshot
 	exclusiveCommit                       // commitIndex is the first index that is not committed
 	exclusiveMatch                        // matchIndex is the first index that is not acknowledged
+	negativeOffset                        // the offset is -1 until the first snapshot; other processes are not told
 )
 
 var layout logLayout
@@ -99,7 +100,7 @@ func sameObject(a, b interface{}) bool {
 func (p *labPeer) readBase(length, expected int) (base int) {
 	if p.has(PartOffset) {
 		base = p.state.Read(PartOffset, 0)
-		if base > 0 {
+		if base > 0 || layout&negativeOffset != 0 {
 			base += layout.count(zeroBased)
 		}
 		if layout&snapshotSeen == 0 && expected > 0 && base == expected+1 {
@@ -188,6 +189,8 @@ func (p *labPeer) recordInitialLog(g *G, restored bool) {
 		}
 		if p.state.Read(PartOffset, 0) == 1 {
 			layout |= offsetIsNext
+		} else if p.has(PartOffset) && p.state.Read(PartOffset, 0) == -1 {
+			layout |= negativeOffset
 		}
 		if p.has(PartLog) {
 			// The log is known to be empty, even in a test that never appends.
@@ -228,7 +231,9 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 		return
 	}
 	if base != p.base {
-		if dirty&PartCommit != 0 && t.handling == nil && p.readCommit() == p.rawCommit-base {
+		// A solution may keep its relative commitIndex from becoming negative.
+		isShifted := p.readCommit() == p.rawCommit-base || p.readCommit() == 0 && 0 < p.rawCommit && p.rawCommit < base
+		if dirty&PartCommit != 0 && t.handling == nil && isShifted {
 			layout |= relativeIndexes
 		}
 		p.moveBase(g, site, base)

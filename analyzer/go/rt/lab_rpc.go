@@ -248,7 +248,7 @@ func (call *RPC) Return(ok *bool) {
 	if *ok {
 		outcome, reply = "ok", call.reply
 		t := labTaskOf(g)
-		t.reply, t.replyWasPassed = call, false
+		t.reply, t.replyWasPassed, t.heldAtReply = call, false, g.Held()
 	}
 	g.Emit(call.site, "rpc.return", push(push(call.fields("from", reply), "outcome"), outcome)...)
 }
@@ -264,7 +264,7 @@ func replyOf(g *G) *RPC {
 func takeReply(g *G, reply *RPC) {
 	if t, ok := g.Lab.(*labTask); reply != nil || ok && t.replyWasPassed {
 		t = labTaskOf(g)
-		t.reply, t.replyWasPassed = reply, reply != nil
+		t.reply, t.replyWasPassed, t.heldAtReply = reply, reply != nil, g.Held()
 	}
 }
 

@@ -93,7 +93,7 @@ func labRelease(g *G, _ *Site, _ unsafe.Pointer) {
 		if t.dirty != 0 && g.Held() <= t.held {
 			flushState(g, true)
 		}
-		if g.Held() <= 1 && t.reply != nil {
+		if g.Held() <= t.heldAtReply+1 && t.reply != nil {
 			t.reply.seen = true
 		}
 		t.raisedTerm = t.raisedTerm && g.Held() > t.held

@@ -51,8 +51,10 @@ func (lab *labInterface) runScenario(test interface{}) {
 		if s.hasFailed {
 			break
 		}
-		if s.hasLeader(); s.execute(step) {
+		// A step without an effect must not call a peer, because the replay lacks that step.
+		if s.execute(step) {
 			driverSite("").Sleep(time.Duration(step.duration))
+			s.hasLeader()
 		}
 	}
 	if !s.hasFailed {

@@ -116,6 +116,9 @@ func (c *cluster) start(id int) {
 	} else {
 		services = c.startRaft(m, ends)
 	}
+	if !c.canKill() {
+		m.owned = nil
+	}
 	c.members[id] = m
 	server := invoke(c.makeServer)
 	for _, service := range services {
@@ -165,6 +168,16 @@ func (c *cluster) crash(m *member) {
 		duplicate = m.disk.MethodByName("Checkpoint")
 	}
 	m.disk = invoke(duplicate)
+}
+
+// canKill is false since 2026, where the tester kills a process. A Kill method is then dead code.
+func (lab *labInterface) canKill() bool {
+	peer := lab.makePeer.Type().Out(0)
+	if peer.Kind() == reflect.Slice {
+		peer = peer.Elem()
+	}
+	_, ok := peer.MethodByName("Kill")
+	return ok
 }
 
 func (m *member) kill() {

@@ -35,9 +35,10 @@ pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
     (0..size).for_each(|peer| driver.start(peer));
     driver.wait_until(ELECTION_TIME, Driver::has_leader);
     for step in steps {
-        driver.has_leader();
+        // A step without an effect must not call a peer, because the replay lacks that step.
         if !driver.has_failed() && driver.execute(step) {
             sleep(step.wait);
+            driver.has_leader();
         }
     }
     // A solution that can only elect leaders gets no commands.
