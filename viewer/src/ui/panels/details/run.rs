@@ -25,7 +25,12 @@ pub(super) fn show(ui: &mut Ui, loaded: &Loaded) {
     field(ui, "events", &names::grouped(loaded.events()));
     // An outline has only some of the peers, tasks and locks.
     if !loaded.is_outline() {
-        field(ui, "peers", &names::grouped(trace.peers().len()));
+        // The count of `check` leaves out the peers that are only mentioned.
+        let peers = match loaded.report.as_ref().map(|report| &report.traces[..]) {
+            Some([file]) => file.peers,
+            _ => trace.peers().len(),
+        };
+        field(ui, "peers", &names::grouped(peers));
         field(ui, "tasks", &names::grouped(trace.tasks().len()));
         field(ui, "locks", &names::grouped(trace.locks().len()));
     }
