@@ -437,7 +437,7 @@ func TestSnapshotOfOneEntryInAZeroBasedLog(t *testing.T) {
 func TestReplyIsDroppedUnderAnOuterLock(t *testing.T) {
 	const call = `rf.peers[1].Call("Raft.Reject", &Ballot{}, &Ballot{})`
 	for code, uses := range map[string]int{"": 1, "rf.mu.Lock(); rf.mu.Unlock();": 0} {
-		events, line := runLab(t, call, "var outer sync.Mutex; outer.Lock(); defer outer.Unlock(); "+call,
+		events, line := runLab(t, call, "rf.nextIndex[2] = 1; var outer sync.Mutex; outer.Lock(); defer outer.Unlock(); "+call,
 			"rf.nextIndex[1] = 0", code+"rf.mu.Lock(); rf.nextIndex[1] = 1; rf.mu.Unlock()")
 		expectEvents(t, events, uses, traceEvent{"kind": "reply.used", "src": line("rf.nextIndex[1] = 1")})
 	}
