@@ -75,6 +75,11 @@ impl Attempts<'_> {
         }
         let holds_tasks = is_few && best.counts() && !best.fired.iter().any(|it| it.exact.is_choice());
         let effects = if holds_tasks { self.find_effects(best, &[])? } else { Effects::default() };
+        // In a lab, any preemption changes the later random timeouts, and another seed often fails by itself.
+        let is_assertion = best.cause().is_some_and(|cause| cause.is_assertion());
+        if holds_tasks && is_assertion && best.delays() == 0 && best.outcome.is_lab() && !effects.swaps_two_lines() {
+            return Ok(None);
+        }
         if holds_tasks && !effects.is_confirmed && !self.order_matters(best)? {
             return Ok(None);
         }

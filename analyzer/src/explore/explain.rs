@@ -14,6 +14,7 @@ use super::pair::{Timer, is_test_task, noun, who};
 use super::plan::{Effect, Fired};
 use super::source::Sources;
 use super::test_code::is_test_code;
+use crate::course;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, Trace};
 use crate::report::twin::{Cause, CauseKind, Operation, Order};
@@ -37,6 +38,14 @@ pub(crate) struct Effects {
     pub(crate) is_confirmed: bool,
     /// Those of the failing run.
     pub(crate) timers: Vec<Timer>,
+}
+
+impl Effects {
+    /// Whether the order is confirmed, and its two sides can be told apart.
+    pub(crate) fn swaps_two_lines(&self) -> bool {
+        let differs = |it: &Order| it.first.src != it.second.src || it.first.caller != it.second.caller;
+        self.is_confirmed && self.order.as_ref().is_some_and(differs)
+    }
 }
 
 /// The injections without which a run passes.
@@ -122,10 +131,14 @@ impl<'t> Deciding<'t> {
             _ if is_test_task(event) => format!("the test is {time} late at {at}"),
             _ => format!("the {} at {at} is {time} late", noun(event)),
         };
+        let is_lab = course::is_lab(self.trace);
         let (limit, remedy) = match self.limit {
+            // The tester's network always has some timer that expires during a pause.
+            Some(Doubt::Timeout(line)) if is_lab && course::is_tester_file(line) => (String::new(), RECHECK),
             Some(Doubt::Timeout(line) | Doubt::Slept(line))
                 if !self.is_sleep(line)
-                    && let Some(timer) = self.winner(event) =>
+                    && let Some(timer) = self.winner(event)
+                    && !(is_lab && course::is_tester_file(&timer.src)) =>
             {
                 (
                     format!(
@@ -154,7 +167,7 @@ impl<'t> Deciding<'t> {
             _ => (String::new(), "Do not rely on how fast a task runs: wait for the event, or inject a fake clock."),
         };
         // A lab must be correct at any speed, and its tests are not the student's to change.
-        let remedy = if crate::course::is_lab(self.trace) || self.is_between_locks() { RECHECK } else { remedy };
+        let remedy = if is_lab || self.is_between_locks() { RECHECK } else { remedy };
         let order = self.effects.order.as_ref().map_or(String::new(), |order| format!("; then {order}"));
         (CauseKind::Pause, format!("fails if {what}{arrival}{limit}{order}"), remedy)
     }
