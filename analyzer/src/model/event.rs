@@ -173,7 +173,7 @@ impl<'t> Event<'t> {
 
     /// Whether a Go program printed this. The notes of the Go runtime have topics of their own.
     pub(crate) fn is_printed(self) -> bool {
-        self.kind() == Some(Kind::Log) && matches!(self.topic(), None | Some("test"))
+        self.kind() == Some(Kind::Log) && matches!(self.record().common(Common::Topic), None | Some("test"))
     }
 
     /// The field `name`, if it is present and has type `T`: `event.field::<u64>("txn")`. Works for custom kinds too.

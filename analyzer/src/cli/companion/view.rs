@@ -48,12 +48,14 @@ pub(in crate::cli) fn run(args: Args) -> Result<Exit, Failure> {
         return Ok(Exit::Unusable);
     };
     let mut arguments = args.verbatim();
-    if arguments.is_empty()
+    if !names_trace(&arguments)
         && let Some((source_root, runs)) = cache::latest_search()
     {
-        // The viewer quotes the sources below its working directory.
-        let _ = env::set_current_dir(source_root);
-        arguments.push(runs.into());
+        // The viewer quotes the sources below its working directory, but an option may have a path relative to ours.
+        if arguments.is_empty() {
+            let _ = env::set_current_dir(source_root);
+        }
+        arguments.insert(0, runs.into());
     }
     super::replace_process(&viewer, arguments)
 }
@@ -74,4 +76,28 @@ fn alternatives(args: &[OsString]) -> [String; 3] {
             env!("CARGO_PKG_RUST_VERSION")
         ),
     ]
+}
+
+/// Whether some argument is neither an option of the viewer nor the value of one.
+fn names_trace(arguments: &[std::ffi::OsString]) -> bool {
+    const WITH_VALUE: [&str; 5] = ["--at", "--axis", "--screenshot", "--size", "--svg"];
+    let mut words = arguments.iter().map(|word| word.to_string_lossy());
+    while let Some(word) = words.next() {
+        if WITH_VALUE.contains(&&*word) {
+            words.next();
+        } else if word == "--" || word == "--follow" || !word.starts_with("--") {
+            return true;
+        }
+    }
+    false
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_value_of_an_option_is_no_trace() {
+        let names_trace = |line: &str| super::names_trace(&Vec::from_iter(line.split(' ').map(Into::into)));
+        assert!(!names_trace("--light --screenshot a.png --size=9x9"));
+        assert!(names_trace("--screenshot a.png run") && names_trace("--light run") && names_trace("-- --odd"));
+    }
 }

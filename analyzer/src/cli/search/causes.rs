@@ -67,10 +67,12 @@ fn rank(verdict: &Verdict) -> impl Ord + use<> {
 }
 
 fn key<'s>(test: &'s TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'s> {
-    let has_line = verdict.failure.as_ref().is_some_and(|(cause, _)| cause.finding().1.is_some());
+    let line = verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
     match choice(verdict, sources) {
         Some((file, name)) => Key::Choice(file, name),
-        None if has_line => Key::Finding(verdict.cause()),
+        // One wrong line can break several rules.
+        None if let Some(line) = line.filter(|_| verdict.is_proved()) => Key::Finding(line.into()),
+        None if line.is_some() => Key::Finding(verdict.cause()),
         None => Key::Test(test, verdict.cause()),
     }
 }

@@ -8,7 +8,8 @@ use crate::testing::trace_from_jsonl;
 
 /// Returns the story of the first finding of `detector`, and the text report.
 fn story(events: &str, detector: &str, cause: Option<&Cause>) -> (Story, String) {
-    let trace = trace_from_jsonl(events);
+    let mut trace = trace_from_jsonl(events);
+    trace.assume("language", &"go".into());
     let facts = Facts::new(&trace, &[]);
     let mut report = report::check_facts(&facts, &Options { only: vec![detector.into()], ..Options::default() });
     let stories = Stories::new(&facts);
