@@ -68,12 +68,13 @@ pub(crate) fn compile(directory: &Path, words: Vec<OsString>) -> io::Result<()> 
     add_flags(&mut call, directory)?;
     let is_tokio = variable("CARGO_CRATE_NAME") == "tokio" && call.has("feature=\"rt\"") && !call.has("loom");
     if let Some((out, _)) = call.output().filter(|_| is_tokio) {
-        // The scheduler notices if tokio is not edited. The report then names the version in this file.
-        let note = out.join("unedited-tokio");
+        // The scheduler notices if tokio is not edited. This file lets the report name its version.
+        let note = out.join(format!("unedited-tokio-{}", variable("CARGO_PKG_VERSION")));
         if compile_tokio(&call, directory).is_some() {
-            return fs::write(note, "");
+            let _ = fs::remove_file(note);
+            return Ok(());
         }
-        fs::write(note, variable("CARGO_PKG_VERSION"))?;
+        fs::write(note, "")?;
     }
     Err(call.command().exec())
 }

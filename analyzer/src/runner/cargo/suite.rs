@@ -32,9 +32,12 @@ pub(crate) struct Binary {
 }
 
 impl Binary {
-    /// Returns the version of its tokio, if our edits did not fit that.
-    pub(super) fn unsupported_tokio(&self) -> Option<String> {
-        std::fs::read_to_string(self.path.with_file_name("unedited-tokio")).ok().filter(|version| !version.is_empty())
+    /// Returns the version of tokio in the workspace at `root`, if our edits did not fit that.
+    pub(super) fn unsupported_tokio(&self, root: &Path) -> Option<String> {
+        // Other projects may build in the same directory.
+        let lock = std::fs::read_to_string(root.join("Cargo.lock")).ok()?;
+        let mut versions = lock.split("name = \"tokio\"").skip(1).filter_map(|rest| rest.split('"').nth(1));
+        versions.find(|it| self.path.with_file_name(format!("unedited-tokio-{it}")).exists()).map(str::to_owned)
     }
 
     /// Returns a key that changes whenever Cargo builds it again.

@@ -59,10 +59,12 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     }
     let unordered = match log.unordered {
         Unordered::None => None,
-        Unordered::Executor => Some(match process.suite.binaries[process.unit.binary].unsupported_tokio() {
-            Some(version) => format!("on tokio {version}, which this release does not support"),
-            None => "on an executor other than tokio 1.32 or later".into(),
-        }),
+        Unordered::Executor => {
+            Some(match process.suite.binaries[process.unit.binary].unsupported_tokio(&process.suite.root) {
+                Some(version) => format!("on tokio {version}, which this release does not support"),
+                None => "on an executor other than tokio 1.32 or later".into(),
+            })
+        }
         Unordered::PausedClock => Some("in tests that pause tokio's clock".into()),
     };
     header.meta.extend(unordered.map(|why| (UNORDERED_TASKS.into(), why.into())));
