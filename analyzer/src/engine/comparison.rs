@@ -381,11 +381,14 @@ impl Comparison {
             let usual = if needs_holds { tuning::TRY_BEFORE_HOLDS_SHARE } else { tuning::TRY_SHARE };
             let (usual_end, until) = (share(new, end, usual), share(new, last, tuning::TRY_LONGER_SHARE));
             // After the usual time, only the failure that is the quickest to decide gets more runs.
-            let asked = (0..known.len()).rev().filter(|index| known[*index].is_asked && old[*index].same.failed > 0);
-            let main = asked.max_by_key(|index| old[*index].same.failed.min(tuning::ENOUGH_FAILURES));
+            let is_open = |index: &usize| {
+                let is_possible = !series.has_shown(&aims[0]) || known[*index].is_other_bug_than(&known[0]);
+                is_possible && known[*index].is_asked && old[*index].same.failed > 0 && !series.has_shown(&aims[*index])
+            };
             let is_enough = |index: usize, tally: &Tally| {
-                let has_answer =
-                    Some(index) != main || old[index].gone_in(tally).is_some() || series.has_shown(&aims[0]);
+                let open = (0..known.len()).rev().filter(is_open);
+                let main = open.max_by_key(|index| old[*index].same.failed.min(tuning::ENOUGH_FAILURES));
+                let has_answer = Some(index) != main || old[index].gone_in(tally).is_some();
                 let has_many = has_failed() && tally.any.runs >= 2 * old[index].any.runs.max(tuning::MEASURED_RUNS);
                 series.has_shown(&aims[index])
                     || tally.any.runs >= old[index].same.runs_to_confirm()

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::comparison::{Comparison, Evidence};
 use super::fake::{Circumstances, Fake, FakeTest};
+use super::judge::fix;
 use super::judge::test::{Blame, TestResult};
 use super::rerun;
 use super::saved::Saved;
@@ -258,6 +259,21 @@ fn a_comparison_goes_on_until_it_can_answer() {
         comparison.examine_new(&slow(passes), &Change::default(), &mut evidence).unwrap();
         assert_eq!(evidence.known.iter().any(|known| known.is_gone()), is_gone);
     }
+}
+
+#[test]
+fn a_bug_that_remains_does_not_hide_the_fix_of_another() {
+    let tests = [FakeTest::new("A", race), FakeTest::new("B", |now| race(now).map(|_| 20))];
+    let (mut evidence, _) = compare(&tests, &[tests[0].clone(), FakeTest::new("B", passes)], &[]);
+    assert!(evidence.known[0].has_recurred && evidence.known[1].is_gone());
+    // Two assertions may be symptoms of one bug.
+    assert!(fix::gone(&evidence).is_none());
+    for (known, detector) in evidence.known.iter_mut().zip(["double-vote", "commit-without-quorum"]) {
+        let mut failure = known.saved.failure().unwrap().clone();
+        failure.detector = Some(detector.into());
+        known.saved = known.saved.clone().with_failure(failure);
+    }
+    assert_eq!(fix::gone(&evidence).unwrap().cause, evidence.known[1].cause);
 }
 
 #[test]

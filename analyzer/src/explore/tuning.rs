@@ -10,6 +10,8 @@ pub(crate) mod suite {
     pub(crate) const TIME: Duration = Duration::from_secs(60);
     pub(crate) const LONGEST_FIRST_RUN: Duration = Duration::from_secs(3 * 60);
     pub(crate) const ALL_FIRST_RUNS: Duration = Duration::from_secs(15 * 60);
+    /// The only test, if it runs in real time, may be a script with a whole suite.
+    pub(crate) const LONGEST_ONLY_RUN: Duration = Duration::from_secs(10 * 60);
     /// A first run is suspended after this long, so that it cannot keep short tests from starting. Its next slices grow
     /// by this factor, up to this share of the time.
     pub(crate) const FIRST_SLICE: Duration = Duration::from_millis(250);
@@ -158,6 +160,8 @@ pub(crate) mod confirm {
     /// The shares of that overtime after which the search for a failure ends, and its measurement.
     pub(crate) const FIND_OVERTIME: f64 = 0.3;
     pub(crate) const MEASURE_OVERTIME: f64 = 0.55;
+    /// The share of it for replaying the known failures in the new version, to see which ones the change is about.
+    pub(crate) const FOCUS_OVERTIME: f64 = 0.1;
     /// With this many failures of the old version, about as many runs of the new one give an answer.
     pub(crate) const ENOUGH_FAILURES: u64 = 7;
 

@@ -69,7 +69,8 @@ pub(super) struct Answer {
 impl Answer {
     /// The failure of the new version that is reported in full.
     fn failure(&self) -> Option<&NewFailure> {
-        let has_recurred = self.evidence.known.first().is_some_and(|known| known.has_recurred);
+        let has_recurred =
+            self.evidence.known.first().is_some_and(|known| known.has_recurred) && fix::gone(&self.evidence).is_none();
         self.failures.iter().find(|it| has_recurred || !it.is_as_before()).or(self.failures.first())
     }
 
@@ -92,9 +93,9 @@ impl Answer {
         let cause = self.failure().map_or("", |failure| &failure.cause);
         match self.verdict() {
             Verdict::Fixed(known) => (fixed.into(), &known.cause),
-            Verdict::PartlyFixed(known) => match self.failures.len() {
-                1 => (format!("{fixed}; 1 other failure remains, as before"), &known.cause),
-                count => (format!("{fixed}; {count} other failures remain, as before"), &known.cause),
+            Verdict::PartlyFixed(_) => match self.failures.len() {
+                1 => (format!("{fixed}; 1 other failure remains, as before"), cause),
+                count => (format!("{fixed}; {count} other failures remain, as before"), cause),
             },
             Verdict::StillFails => ("still fails".into(), cause),
             Verdict::FailsDifferently => ("fails differently".into(), cause),
@@ -123,6 +124,9 @@ impl Answer {
         let counts = |old: Count, new: Count| {
             format!("old: {} of {} directed runs fail; new: {} of {}", old.failed, old.runs, new.failed, new.runs)
         };
+        if let Verdict::PartlyFixed(known) = self.verdict() {
+            writeln!(out, "  gone: {}", Escaped(&known.cause))?;
+        }
         if let Verdict::Fixed(known) | Verdict::PartlyFixed(known) = self.verdict() {
             let (old, new) = known.counts();
             let bound = 100.0 * evidence::highest_rate(new.runs);
@@ -217,7 +221,7 @@ impl Answer {
         // Scripts know four answers, and take `fixed` to mean that nothing fails.
         let (answer, subject) = match (self.verdict(), self.headline()) {
             (Verdict::Fixed(_), (_, subject)) => ("fixed".into(), subject),
-            (Verdict::PartlyFixed(_), _) => ("still fails".into(), self.failure().map_or("", |it| &it.cause)),
+            (Verdict::PartlyFixed(_), (_, subject)) => ("still fails".into(), subject),
             (_, headline) => headline,
         };
         let known = self.evidence.known.iter().map(|known| {

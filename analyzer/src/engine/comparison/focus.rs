@@ -28,7 +28,7 @@ impl Comparison {
             return Ok(Vec::new());
         }
         let each = self.time.mul_f64(tuning::RECHECK_SHARE);
-        let end = new.now() + each;
+        let end = new.now() + each + self.overtime.mul_f64(tuning::FOCUS_OVERTIME);
         let series = self.series(new, "focus", self.provoker(new, &[]).screening());
         let series = series.allowing(Allowance { each, until: Duration::MAX });
         let mut found = BTreeSet::new();

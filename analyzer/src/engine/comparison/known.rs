@@ -1,7 +1,7 @@
 //! What a comparison has learned about one failure of the old version, and what that says about a change.
 
 use crate::engine::campaign::Done;
-use crate::engine::causes::Cause;
+use crate::engine::causes::{self, Cause};
 use crate::engine::schedules;
 use crate::engine::series::Tally;
 use crate::engine::verdict::Provocation;
@@ -102,6 +102,15 @@ impl Known {
     /// Whether the runs are evidence that this failure is gone, whatever other failures remain.
     pub(crate) fn is_gone(&self) -> bool {
         !self.has_recurred && self.old.gone_in(&self.new).is_some()
+    }
+
+    /// Whether different detectors have proved it and `other`. A change can then fix one of them and leave the other.
+    pub(crate) fn is_other_bug_than(&self, other: &Known) -> bool {
+        self.proved_by().zip(other.proved_by()).is_some_and(|(one, other)| one != other)
+    }
+
+    fn proved_by(&self) -> Option<&str> {
+        self.saved.failure()?.detector.as_deref().filter(|detector| !causes::is_assertion(detector))
     }
 
     /// Returns the directed runs of the old and the new version that a report quotes.

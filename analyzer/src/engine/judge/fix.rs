@@ -22,12 +22,16 @@ pub(crate) enum Age {
     New,
 }
 
+/// Returns the failure that the change has removed. While the first one recurs, that must be a different bug.
+pub(crate) fn gone(evidence: &Evidence) -> Option<&Known> {
+    let recurred = evidence.known.first().filter(|known| known.has_recurred);
+    let can_be_fixed = |known: &&Known| known.is_asked && recurred.is_none_or(|first| known.is_other_bug_than(first));
+    evidence.known.iter().filter(can_be_fixed).find(|known| known.is_gone() && evidence.doubt.is_none())
+}
+
 /// `failure` is the age of the new version's main failure, if it has any.
 pub(crate) fn verdict(evidence: &Evidence, failure: Option<Age>, is_interrupted: bool) -> FixVerdict<'_> {
-    let asked = || evidence.known.iter().filter(|known| known.is_asked);
-    let has_recurred = evidence.known.first().is_some_and(|known| known.has_recurred);
-    let gone = asked().find(|known| known.is_gone() && evidence.doubt.is_none() && !has_recurred);
-    match (failure, gone) {
+    match (failure, gone(evidence)) {
         (Some(Age::New), _) => FixVerdict::FailsDifferently,
         (Some(_), Some(gone)) => FixVerdict::PartlyFixed(gone),
         (Some(Age::Known), None) => FixVerdict::StillFails,
