@@ -343,6 +343,10 @@ func instrumentTester(p *Package, fn *labFunc) {
 	case name == "fatalf" && fn.sig.Variadic() && fn.sig.Params().Len() == 2 && len(fn.params("string")) == 1 &&
 		len(fn.params("[]any"))+len(fn.params("[]interface{}")) == 1:
 		fn.prepend("_ps.TesterFatalf(%s...)", args)
+	case name == "makegroup" && len(fn.params("Tgid")) == 1:
+		fn.prepend("_ps.TesterMakeGroup(int(%s))", fn.params("Tgid")[0])
+	case name == "exitgroup" && takes(1, "Tgid"):
+		fn.prepend("_ps.TesterRemoveGroup(int(%s))", args)
 	case name == "startserver" && takes(1, "int"):
 		fn.prepend("_ps.TesterStart(%s, %s)", group, args)
 	case name == "partition" && takes(2, "[]int"):

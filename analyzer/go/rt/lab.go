@@ -29,6 +29,7 @@ type labNet struct {
 	servers                        []*labServer
 	names, ends                    table[*labServer] // by their own name, and by that of a ClientEnd
 	receivers                      table[*labPeer]   // by the address of a Raft or a service
+	groups                         table[*labGroup]
 	lossy, reordering, partitioned bool
 	hasLongValues, failureReported bool
 	clientCalls                    int // in progress
@@ -216,16 +217,6 @@ func (net *labNet) target(end reflect.Value) *labServer {
 		return nil
 	}
 	return net.ends.get(hashString(labName(end.Elem().FieldByName("endname"))))
-}
-
-func (net *labNet) cluster(group string) interface{} {
-	if net.number > 1 {
-		return group + "." + strconv.Itoa(net.number)
-	}
-	if group == "0" {
-		return nil
-	}
-	return group
 }
 
 func emitIn(g *G, scope *Scope, site *Site, name string, fields ...interface{}) {

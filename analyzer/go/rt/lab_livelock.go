@@ -22,12 +22,20 @@ const (
 type retries struct {
 	since    uint64
 	requests int
+	// toRemoved counts the latest requests in a row that went to groups which the tester has removed.
+	toRemoved int
 }
 
 func (r *retries) reset() { *r = retries{since: now()} }
 
-// add counts a request of the clerk that g runs, and ends the process in a livelock.
-func (r *retries) add(g *G) {
+// countRequest counts a request of the client that g runs, and ends the process in a livelock.
+func (net *labNet) countRequest(g *G, call *RPC, to *labServer) {
+	r := &net.retries
+	if to != nil && net.groupNamed(to.group).isRemoved {
+		r.toRemoved++
+	} else if r.toRemoved = 0; !labTaskOf(g).inClerk {
+		return
+	}
 	r.requests++
 	if r.requests < livelockRequests || time.Duration(now()-r.since) < livelockTime || g.test == nil {
 		return
@@ -40,8 +48,13 @@ func (r *retries) add(g *G) {
 		return
 	}
 	why := fmt.Sprintf("stopped as a livelock: the clerks sent %d requests in %v and did not complete an operation", r.requests, livelockTime)
+	var site *Site
+	if r.toRemoved >= livelockRequests {
+		site = call.site
+		why = fmt.Sprintf("stopped as a livelock: %s is still sent to group %s, which has left and shut down", call.method, to.group)
+	}
 	name := g.test.name
-	test.abortTest(nil, why)
+	test.abortTest(site, why)
 	endProcess("exit 1")
 	rec.Unlock()
 	fmt.Printf("--- FAIL: %s\n    peerscope: %s\n", name, why)

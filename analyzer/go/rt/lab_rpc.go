@@ -192,8 +192,8 @@ func CallRPC(end interface{}, method string, args, reply interface{}) *RPC {
 	if p == nil {
 		net.clientCalls++
 	}
-	if t.inClerk && isSimulated {
-		net.retries.add(g)
+	if isSimulated && (t.inClerk || p == nil) {
+		net.countRequest(g, call, net.target(reflect.ValueOf(end)))
 	}
 	call.latency = net.latency()
 	return call

@@ -28,3 +28,9 @@ func TestQueueAllowsABurstAndBoundsTheWait(t *testing.T) {
 		t.Errorf("waits %v, expected %v", waits, want)
 	}
 }
+
+func TestEncodedStateIsNotCompared(t *testing.T) {
+	if got := summary(reflect.ValueOf(struct{ State []byte }{[]byte{1, 2}})); got != nil {
+		t.Errorf("bytes have the summary %v, expected none", got)
+	}
+}

@@ -60,7 +60,7 @@ func isShared(v reflect.Value) bool {
 // deepDigest counts only the length of a map, and treats nil as empty, as gob does. It exhausts the budget if it gives up.
 func deepDigest(v reflect.Value, budget *int) (digest uint64) {
 	const mix = 0x9e3779b97f4a7c15
-	if *budget--; isShared(v) || isOpaque(v) {
+	if *budget--; isShared(v) || isOpaque(v) || isEncoded(v) {
 		*budget = 0
 	}
 	if *budget <= 0 {
@@ -88,6 +88,11 @@ func deepDigest(v reflect.Value, budget *int) (digest uint64) {
 		return hashValue(v, 0)
 	}
 	return digest * mix
+}
+
+// isEncoded reports whether v may come from gob, which encodes equal maps in different orders.
+func isEncoded(v reflect.Value) bool {
+	return v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && v.Len() > 0
 }
 
 // isOpaque reports whether v is local to a process, or has its own synchronization.

@@ -20,6 +20,8 @@ pub(crate) enum Symptom {
     WrongLeader,
     NoAgreement,
     Hang,
+    /// A client or a controller keeps sending to a group of the sharded lab that no longer exists.
+    RemovedGroup,
     Size,
     RpcCount,
     Other,
@@ -27,6 +29,7 @@ pub(crate) enum Symptom {
 
 /// The first row with a phrase in the message decides.
 const PHRASES: &[(Symptom, &[&str])] = &[
+    (Symptom::RemovedGroup, &["which has left and shut down"]),
     (Symptom::ApplyOrder, &["applies index", "delivers a snapshot", "delivers the snapshot"]),
     (Symptom::Divergence, &["was applied before", "which was never passed", "which was never submitted"]),
     (Symptom::Race, &["race detected", "data race", "concurrent map"]),

@@ -97,6 +97,9 @@ fn add(finding: &mut Finding, witnesses: impl IntoIterator<Item = Witness>) {
 pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, finding: &mut Finding) {
     let (facts, words) = (failure.facts, Words(failure.facts.trace()));
     let of_peer = |event: Event<'_>| failure.peer().is_none_or(|peer| event.peer() == Some(peer));
+    if failure.symptom == Symptom::RemovedGroup {
+        return show_retries(failure, finding);
+    }
     let waits = &failure.obstructions;
     let is_proven =
         |stall: &&Stall| stall.has_majority && elapsed(facts.trace().event(stall.since), failure.event) >= LONG_NS;
@@ -162,6 +165,15 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
     // Six waits cover an ordinary chain from the test to its cause. A longer chain is truncated for readability.
     add(finding, waits.chain.iter().take(6).map(|wait| Witness::new(wait.begin, words.waiting(facts, wait))));
     finding.fix = format!("{CAUSE_UNKNOWN}; {advice}");
+}
+
+/// Shows the last requests to a group that has left, in place of the states of the peers, which play no part.
+fn show_retries(failure: &Failure<'_, '_>, finding: &mut Finding) {
+    finding.witnesses.retain(|known| known.event == failure.event.id());
+    let requests = failure.latest(3, |event| is(event, &[Kind::RpcSend]) && event.src() == failure.event.src());
+    add(finding, requests.into_iter().map(|event| witness(failure.facts, event)));
+    finding.fix =
+        "limit this retry loop, and then read the configuration again: a newer one no longer has that group".into();
 }
 
 /// Returns the events of the last completed call from outside the peers, if it is at most [`LONG_NS`] old. An older
