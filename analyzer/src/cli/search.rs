@@ -26,7 +26,7 @@ use crate::engine::saved;
 use crate::explore::schedule::Date;
 use crate::explore::tuning::suite as tuning;
 use crate::runner::recording::NO_MATCH;
-use crate::runner::{cache, scratch, wrapper};
+use crate::runner::{cache, go, scratch, wrapper};
 
 const HELP: &str = "\
 Each test is simulated many times, with other orders, pauses and random values. Your files are not changed. The report \
@@ -165,17 +165,18 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 fn search(args: &Args, directory: &Path, report: part::Report<'_>) -> Result<Summary, Failure> {
+    let is_map_reduce = go::map_reduce::is_command(&args.command);
     let whole = Part {
         args,
         command: args.command.clone(),
         inside: Vec::new(),
         time: args.time.unwrap_or(tuning::TIME),
-        seed: launch::seed_or_new(args.seed),
+        seed: launch::seed_or_new(args.seed.or(is_map_reduce.then_some(0))),
         date: launch::date_or_next(args.date)?,
         directory: directory.to_owned(),
     };
-    let summary =
-        if wrapper::is_wrapper(&args.command) { wrapped::search(&whole) } else { whole.search(Some(report)) }?;
+    let is_wrapper = wrapper::is_wrapper(&args.command) && !is_map_reduce;
+    let summary = if is_wrapper { wrapped::search(&whole) } else { whole.search(Some(report)) }?;
     summary.ok_or_else(|| {
         Failure::Input(match args.scenarios {
             Scenarios::Only => {

@@ -41,7 +41,7 @@ use crate::explore::tuning::suite as tuning;
 use crate::parallel::lock;
 use crate::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS};
 use crate::runner::Error;
-use crate::runner::go::subtests;
+use crate::runner::go::{map_reduce, subtests};
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Sharing, Target, TestId};
 
@@ -239,6 +239,10 @@ impl<'t> Suite<'t> {
             ..Situation::default()
         };
         state.shares.add(weight * relation.weight(), guess);
+        if !self.target.session().options.simulate {
+            test.refused(Step::First, map_reduce::REASON.into(), false);
+            state.shares.tests[state.tests.len()].is_exclusive = true;
+        }
         if let Some(earlier) = self.options.memory.of(&id) {
             let start = &mut state.surveys.entry(id.binary).or_default().earlier_start;
             *start = start.iter().copied().chain((earlier.runs > 0).then_some(earlier.cost)).min();

@@ -173,6 +173,7 @@ impl Shares {
         let (test, _) = self.open().find(|(_, it)| it.finished == 0 && it.is_exclusive && is_wanted(it))?;
         let has_rival = self.open().any(|(other, it)| other != test && (it.is_exclusive || self.workers == 1));
         let limit = match self.only_first {
+            true if self.tests.len() == 1 => tuning::LONGEST_ONLY_RUN,
             true => tuning::LONGEST_FIRST_RUN,
             false if has_rival => left / 3 * 2,
             false => left,

@@ -2,6 +2,7 @@
 
 pub(super) mod direct;
 pub(crate) mod flags;
+pub(crate) mod map_reduce;
 pub(super) mod narrow;
 pub(super) mod packages;
 pub(super) mod prebuilt;
@@ -61,7 +62,8 @@ impl Instrument {
             (Instrument::Always, _) => true,
             (Instrument::Auto, "go") => command.iter().take(4).any(|word| word == "test" || word == "run"),
             (Instrument::Auto, "make" | "gmake") => project.has_go_sources(),
-            _ => false,
+            (Instrument::Auto, _) => map_reduce::is_command(command),
+            (Instrument::Never, _) => false,
         };
         wanted.then_some(project)
     }

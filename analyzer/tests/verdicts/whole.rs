@@ -8,6 +8,10 @@ fn shop() -> Project {
     Project::new(folder("shop"))
 }
 
+fn lab() -> Project {
+    Project::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/go-lab"))
+}
+
 fn search(options: &str) -> String {
     format!("peerscope search {LIMITS} {options} -- $TESTS ./...")
 }
@@ -67,7 +71,7 @@ fn an_accepted_failure_covers_one_cause_in_one_row() {
 #[test]
 #[ignore = "needs Go"]
 fn scenarios_find_the_raft_bugs_of_the_sample() {
-    let lab = Project::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/go-lab"));
+    let lab = lab();
     let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min";
     lab.expect(&format!("cd raft && {search} -n 30 -- go test"), 0, "^scenarios: 30 of");
     for (bug, detector) in BUGS {
@@ -90,9 +94,27 @@ const BUGS: [(&str, &str); 7] = [
 #[test]
 #[ignore = "needs Go"]
 fn scenarios_find_the_bugs_of_the_sample_service() {
-    let lab = Project::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/go-lab"));
+    let lab = lab();
     let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min";
     lab.expect(&format!("cd kvraft && {search} -n 8 -- go test"), 0, "^scenarios: 8 of");
     let expected = "^fails in a scenario\nthree clerks read and write";
     lab.expect(&format!("cd kvraft && LAB_BUG=kv-no-duplicate-check {search} -n 100 -- go test"), 1, expected);
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_group_that_has_left_does_not_restart() {
+    let lab = lab();
+    lab.write("raft/groups_test.go", include_str!("groups/groups_test.go"));
+    let expected = "Freeze is still sent to group 7\nlimit this retry loop\n1 failing, 1 passed";
+    lab.expect("cd raft && peerscope search --seed 1 -n 2 --for 60min -- go test -run TestGroup", 1, expected);
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn the_script_of_the_map_reduce_lab_is_recorded_and_repeated() {
+    let lab = Project::new(folder("map_reduce"));
+    let search = "peerscope search -n 2 --for 60min -- sh test-mr.sh";
+    lab.expect(search, 0, "MapReduce lab starts processes\n^1 passed; 2 runs");
+    lab.expect(&format!("sed -i /Unlock/d mrapps/worker.go && {search}"), 1, "self-deadlock");
 }

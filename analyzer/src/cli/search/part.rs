@@ -196,7 +196,7 @@ impl Part<'_> {
             stall: STALL,
             time_limit: None,
             first: None,
-            simulate: true,
+            simulate: !go::map_reduce::is_command(&command),
             date: self.date,
             repeated: [selection.words(), self.inside.clone()].concat(),
             runs_doc_tests: false,

@@ -36,7 +36,7 @@ pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
     let wanted = [
         (Opinion::Alone, u64::from(situation.may_be_disturbed)),
         (Opinion::InGroup, u64::from(situation.is_isolated && !situation.is_lab)),
-        (Opinion::Calm, tuning::CALM_RUNS),
+        (Opinion::Calm, if situation.is_lab && verdict.is_confirmed { 0 } else { tuning::CALM_RUNS }),
         (Opinion::Plain, u64::from(needs_real_time && situation.has_plain_build)),
         (Opinion::OtherSeed, if needs_real_time { situation.seeds } else { 0 }),
         (Opinion::InRealTime, u64::from(needs_real_time)),

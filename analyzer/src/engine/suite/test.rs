@@ -320,7 +320,10 @@ impl Searched {
         if self.result() == TestResult::Flaky && self.real_time.is_none() && !self.id.is_scenario() {
             self.provoker.judge.assume_passing();
             let early = 0..mem::take(&mut self.early_failures).min(self.failures.len());
-            self.steps.extend(early.filter(|index| self.failures[*index].verdict.deciding.is_none()).map(Step::Again));
+            // A run of a lab is expensive, and its detectors have already named the cause.
+            let is_proved = |done: &Done| self.situation.is_lab && shown_in(done) == Shown::Proof;
+            let is_open = |done: &Done| done.verdict.deciding.is_none() && !is_proved(done);
+            self.steps.extend(early.filter(|index| is_open(&self.failures[*index])).map(Step::Again));
         }
     }
 

@@ -15,7 +15,7 @@ use crate::runner::build_graph::{BuildGraph, Dependencies};
 pub(crate) struct Package {
     path: String,
     pub(crate) dir: PathBuf,
-    tests: Option<Vec<String>>,
+    pub(super) tests: Option<Vec<String>>,
     /// Why it is not instrumented; empty if it is.
     #[serde(default)]
     pub(crate) untraced: String,

@@ -83,7 +83,11 @@ impl Target for CommandTarget {
     }
 
     fn tests(&self) -> Result<Vec<TestId>, Error> {
-        let Some(packages) = self.session.checker.packages.as_ref().filter(|_| !self.build.binaries.is_empty()) else {
+        let packages = self.session.checker.packages.as_ref();
+        if let Some(names) = packages.and_then(|it| go::map_reduce::tests(&self.session.command, it)) {
+            return Ok(names.into_iter().map(|name| TestId { name: Some(name), ..TestId::default() }).collect());
+        }
+        let Some(packages) = packages.filter(|_| !self.build.binaries.is_empty()) else {
             let is_direct = self.build.overlay.as_ref().is_some_and(|it| it.allows_direct(&self.session.command));
             return match &self.build.prebuilt {
                 // The program of `go run` is like one test.

@@ -1,0 +1,1 @@
+go build -o worker ./mrapps && ./worker
