@@ -214,6 +214,11 @@ func TestLinesOfPredicatesAndOfRestoredState(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"kind": "term", "restored": "true", "src": at("d.Decode(&rf.term)")})
 }
 
+func TestVoteOverwrittenAfterTheRestore(t *testing.T) {
+	events, at := runLab(t, "d.Decode(&rf.log)", "d.Decode(&rf.log)\nrf.votedFor = -1 // again")
+	expectEvents(t, events, 1, traceEvent{"kind": "vote", "restored": "true", "src": at("// again")})
+}
+
 func TestRoleIsInferredFromRequests(t *testing.T) {
 	events := runEditedLab(t, `rf.role == "leader"`, `rf.is("leader")`, "role                                string", "role interface{}",
 		"type Clerk", "func (rf *Raft) is(role string) bool { return rf.role == role }; type Clerk")

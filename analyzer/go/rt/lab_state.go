@@ -73,6 +73,7 @@ type raftShadow struct {
 	applyCh                    uint64
 	ready                      bool
 	restoreSite                *Site
+	restoredVoteSite           *Site // the last assignment of the vote after the restore began
 	term, role, vote, voteTerm int
 	commit, rawCommit          int
 	progress                   [][2]int
@@ -140,7 +141,13 @@ func BindRaft(raft interface{}, state RaftState, applyCh interface{}) {
 func WroteState(site *Site, parts Parts) {
 	g := Current()
 	p, t := labPeerOf(g), labTaskOf(g)
-	if p == nil || !p.ready && p.node == nil {
+	if p == nil {
+		return
+	}
+	if !p.ready && p.node == nil {
+		if p.restoreSite != nil && parts&PartVote != 0 {
+			p.restoredVoteSite = decidedAt(site, RelayWrite)
+		}
 		return
 	}
 	if site = decidedAt(site, RelayWrite); p.node != nil {
@@ -291,7 +298,10 @@ func (p *labPeer) recordInitial(g *G) {
 		g.Emit(p.restoreSite, "term", "restored", true)
 		if p.has(PartVote&^p.Stored) && p.term > 0 {
 			p.vote, p.voteTerm = p.readVote(), p.term
-			g.Emit(p.restoreSite, "vote", "for", p.voteField(), "restored", true)
+			if p.restoredVoteSite == nil {
+				p.restoredVoteSite = p.restoreSite
+			}
+			g.Emit(p.restoredVoteSite, "vote", "for", p.voteField(), "restored", true)
 		}
 	}
 	if p.has(PartLog & p.Stored) {

@@ -4,12 +4,14 @@
 //! waits for a task that panicked, or for a lock that it or a failed test still held. Left in the report, they would distract from the
 //! real bug.
 
+use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
 
 use super::{Family, Raised, TASK_PANICKED};
 use crate::course;
 use crate::diagnose::finding::{Object, Severity, TEST_FAILED};
-use crate::facts::Facts;
+use crate::facts::trace::failures::is_failed_assertion;
+use crate::facts::{Facts, WaitOn};
 use crate::model::{EventId, Source};
 
 /// Drops findings about the course's code, a killed peer's cleanup, and what a crashed process left behind.
@@ -36,6 +38,7 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
             && trace.event(acquire).src().is_some_and(|src| src.contains("_test.go:"))
             && facts.holds().began_at(acquire).is_some_and(|hold| hold.is_open())
     };
+    let waits = waits_for_failed_helpers(facts);
     let is_lab = course::is_lab(trace);
     let is_course = |event| is_lab && trace.event(event).src().is_some_and(course::is_tester_file);
     raised.retain(|Raised { detector, finding }| {
@@ -50,6 +53,9 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
         if family(detector).starts_with("raft") {
             return !facts.stops().before(event).is_some_and(|stop| stop.by_force);
         }
+        if finding.witnesses.iter().any(|witness| waits.contains(&witness.event)) {
+            return false;
+        }
         let mut placed = finding.witnesses.iter().map(|it| it.event).filter(|it| trace.event(*it).src().is_some());
         let holds_course_lock =
             finding.affects().iter().any(|it| matches!(it, Object::Hold(acquire) if is_course(*acquire)));
@@ -59,4 +65,17 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
         let mut objects = finding.affects().iter().chain(finding.affected_by().iter().map(|(object, _)| object));
         !is_noise && !finding.affected_by().iter().any(is_abandoned) && !objects.any(is_held_by_failed_test)
     });
+}
+
+/// Returns the waits in which tests are left after one of their goroutines has failed an assertion and ended. That
+/// goroutine has skipped the rest of its work, so such a wait shows no second bug.
+fn waits_for_failed_helpers(facts: &Facts<'_>) -> FxHashSet<EventId> {
+    let trace = facts.trace();
+    let events = facts.failures().iter().map(|failure| trace.event(failure.event));
+    let ended =
+        events.filter(|it| is_failed_assertion(*it) && it.task().is_some_and(|it| trace.lifetime(it).end.is_some()));
+    let tests: FxHashSet<_> = ended.map(|assertion| assertion.test()).collect();
+    let tasks = trace.events_of(&[Kind::TestBegin]).filter(|begin| tests.contains(&begin.test()));
+    let waits = tasks.filter_map(|begin| Some(facts.wait_graph().chain(begin.task()?).first()?.wait));
+    waits.filter(|wait| matches!(wait.on, WaitOn::Group(_) | WaitOn::Channel { .. })).map(|wait| wait.begin).collect()
 }

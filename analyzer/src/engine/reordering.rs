@@ -54,12 +54,15 @@ impl Attempts<'_> {
             if order.is_some() {
                 break;
             }
-            let task = best.outcome.traces.first().and_then(|it| failing.task_of(it.event(best.fired[index].event)));
+            let event = best.outcome.traces.first().map(|trace| trace.event(best.fired[index].event));
+            let task = event.and_then(|event| failing.task_of(event));
+            let mut late = event.map(|event| failing.held_with(event)).unwrap_or_default().into_iter();
             let is_async = matches!(held.effect, Effect::PreemptTask { .. } | Effect::PauseTask);
             if !is_async {
                 let rest = [&plan[..index], &plan[index + 1..]].concat();
                 let own_twin = if rest.is_empty() { None } else { self.watch(best, &rest, Watch::default(), false)? };
-                if let Some(passing) = own_twin.as_ref().or(rest.is_empty().then_some(&twin)) {
+                let passing = own_twin.as_ref().or(rest.is_empty().then_some(&twin));
+                while let Some((passing, task)) = passing.zip(late.next()).filter(|_| order.is_none()) {
                     order = describe(self.bisect(best, (&failing, passing), &rest, task, held.rule.duration_ns)?, best);
                 }
             }

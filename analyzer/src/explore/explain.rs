@@ -236,7 +236,7 @@ impl<'t> Deciding<'t> {
         let assertion = self.assertion_without(late);
         let is_held = |assertion: Event<'_>| self.trace.next_in_line(late.id()).is_none_or(|it| it > assertion.id());
         let (text, remedy) = match (&order, assertion) {
-            (Some(order), Some(_)) => (order.to_string(), UNAWAITED),
+            (Some(order), Some(_)) if !self.is_of_test(&order.second) => (order.to_string(), UNAWAITED),
             (Some(order), None) if in_test == 2 => {
                 (order.to_string(), "Both lines are in the test. Order them with a channel, a lock or a join.")
             }
@@ -245,7 +245,7 @@ impl<'t> Deciding<'t> {
             {
                 (order.to_string(), "Both lines are in the program. Order them there, or make both orders correct.")
             }
-            (Some(order), None) => (order.to_string(), EITHER),
+            (Some(order), _) => (order.to_string(), EITHER),
             (None, Some(assertion)) if is_held(assertion) => {
                 let (at, held) = (assertion.src().unwrap_or_default(), late.src().unwrap_or_default());
                 (format!("the test checks at {at} while {} is still at {held}", who(late)), UNAWAITED)

@@ -89,6 +89,8 @@ pub(crate) struct Watched {
     tasks: FxHashMap<u64, u64>,
     /// The number of accesses before the first failed assertion or panic.
     before_failure: Option<usize>,
+    /// The [`Access::task`] that has failed there.
+    failed_task: Option<u64>,
 }
 
 /// Returns a key for the next occurrence of `what`.
@@ -119,6 +121,7 @@ impl Watched {
                     .extend(event.field("child").map(|it: u64| (it, occurrence(&mut counts, (task, event.src())))));
             } else if event.kind() == Some(Kind::Log) && fairness::is_failure(&event) {
                 run.before_failure.get_or_insert(run.accesses.len());
+                run.failed_task.get_or_insert(task);
             }
         }
         run.by_key = run.accesses.iter().enumerate().map(|(index, access)| (access.key, index)).collect();
@@ -160,6 +163,14 @@ impl Watched {
     /// Returns the [`Access::task`] for an event of this run, or of the same run without the watch rule.
     pub(crate) fn task_of(&self, event: Event<'_>) -> Option<u64> {
         self.tasks.get(&id_of_task(event)?).copied()
+    }
+
+    /// Returns the tasks that may be late because the thread of `event` is held up, the likeliest first. The thread of
+    /// an async task may also run the task that fails.
+    pub(crate) fn held_with(&self, event: Event<'_>) -> Vec<Option<u64>> {
+        let own = self.task_of(event);
+        let other = self.failed_task.filter(|task| is_async(event) && Some(*task) != own);
+        other.map(Some).into_iter().chain([own]).collect()
     }
 
     fn get(&self, key: u64) -> Option<&Access> {
@@ -273,11 +284,13 @@ pub(super) fn noun(event: Event<'_>) -> &'static str {
     let trace = event.trace();
     if trace.source(event.source()).is_go() {
         "goroutine"
-    } else if event.field("async") == Some(true)
-        || trace.events_of(&[Kind::TaskPoll]).any(|it| it.task() == event.task())
-    {
+    } else if is_async(event) {
         "task"
     } else {
         "thread"
     }
+}
+
+fn is_async(event: Event<'_>) -> bool {
+    event.field("async") == Some(true) || event.trace().events_of(&[Kind::TaskPoll]).any(|it| it.task() == event.task())
 }

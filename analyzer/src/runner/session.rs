@@ -70,6 +70,18 @@ struct Clock {
     started: Option<Instant>,
 }
 
+pub(super) struct StoppedClock<'s> {
+    session: &'s Session,
+    since: Instant,
+}
+
+impl Drop for StoppedClock<'_> {
+    fn drop(&mut self) {
+        *lock(&self.session.time_of_builds) += self.since.elapsed();
+        lock(&self.session.clock).started = Some(Instant::now());
+    }
+}
+
 impl Session {
     /// Call it before starting threads, because it blocks signals until [`Session::release`].
     pub(crate) fn new(command: Vec<OsString>, options: Options, checker: Checker) -> Session {
@@ -107,13 +119,15 @@ impl Session {
 
     /// Stops the clock during `build`. Calls must not overlap.
     pub(super) fn untimed<R>(&self, build: impl FnOnce() -> R) -> R {
+        let _stopped = self.stop_clock();
+        build()
+    }
+
+    /// The same, until the result is dropped.
+    pub(super) fn stop_clock(&self) -> StoppedClock<'_> {
         let earlier = self.now();
         *lock(&self.clock) = Clock { earlier, started: None };
-        let begin = Instant::now();
-        let built = build();
-        *lock(&self.time_of_builds) += begin.elapsed();
-        lock(&self.clock).started = Some(Instant::now());
-        built
+        StoppedClock { session: self, since: Instant::now() }
     }
 
     /// Returns how long the clock has stood still for builds.

@@ -30,6 +30,8 @@ fn failures_in_real_time_count_unless_the_search_must_be_repeatable() {
     project.expect(&format!("sed -i /doctest/d Cargo.toml && peerscope search {LIMITS} -- $TESTS"), 0, "");
     let expected = "passes_only_in_simulation .*no replay\n^  .doc tests";
     project.expect("peerscope search -j 1 --for 60min -- $TESTS", 1, expected);
+    project.expect("peerscope search -n 1 --for 60min -- $TESTS --doc", 1, "^  .doc tests");
+    project.expect("peerscope search -n 1 --for 60min -- $TESTS --doc absent", 2, "no test matches");
 }
 
 fn entries(directory: &Path) -> Vec<PathBuf> {

@@ -82,6 +82,13 @@ impl Part<'_> {
             tests.extend(target.scenarios());
         }
         tests.retain(|test| is_automatic || test.is_scenario() == is_only);
+        // A failure in real time is not repeatable, so it cannot be looked for in another revision either.
+        let has_plain_runs = args.runs.is_none() && versions.is_none() && args.scenarios != Scenarios::Only;
+        if has_plain_runs || tests.is_empty() && !is_only {
+            tests.extend(target.doc_tests());
+        }
+        let has_only_doc_tests = matches!(&tests[..], [only] if only.is_doc_tests()) && args.shard.is_none();
+        let lacks_doc_tests = target.doc_tests().is_some_and(|all| !tests.contains(&all));
         if tests.is_empty() && broken.is_empty() && !session.is_interrupted() {
             return Ok(None);
         }
@@ -92,11 +99,6 @@ impl Part<'_> {
         focus.iter().for_each(|focus| tests.sort_by_key(|test| focus.of_name(test)));
         let rules = (args.pause.pause, &args.faults.faults, &session.options.repeated);
         let memory = if args.seed.is_none() { Memory::load(target, &tests, rules) } else { Memory::default() };
-        // A failure in real time is not repeatable, so it cannot be looked for in another revision either.
-        let has_plain_runs = args.runs.is_none() && versions.is_none() && args.scenarios != Scenarios::Only;
-        if has_plain_runs {
-            tests.extend(target.doc_tests());
-        }
         let accepted = saved::accepted(session)?;
         let mut saved = [saved::find(session)?, accepted.clone(), memory.failures()].concat();
         saved.retain(|it| it.schedule.is_simulated);
@@ -120,7 +122,7 @@ impl Part<'_> {
             suite.remember();
             let mut summary = Summary::new(&suite, launcher, self.seed, args.values)?;
             summary.unconcerned = unconcerned;
-            if !has_plain_runs && target.doc_tests().is_some() {
+            if lacks_doc_tests {
                 summary.gaps.push("doc tests; `cargo test --doc` runs them".into());
             }
             summary.time_for_more /= self.workers() as u32;
@@ -141,7 +143,8 @@ impl Part<'_> {
             }
         };
         progress::shown(|| self.status(&suite), || suite.search(&on_overdue))?;
-        summarize().map(Some)
+        // Only a run shows whether the filter matches any doc test.
+        summarize().map(|summary| Some(summary).filter(|it| !(has_only_doc_tests && it.tests.is_empty())))
     }
 
     fn status(&self, suite: &Suite<'_>) -> String {

@@ -9,6 +9,7 @@ use peerscope_analyzer::report::twin::CauseKind;
 
 use super::causes::{self, Bug};
 use super::summary::{Found, Kept, Standing, Summary, Test};
+use crate::course::{self, Symptom};
 use crate::engine::Verdict;
 use crate::engine::judge::test::TestResult;
 use crate::explore::fairness::Doubt;
@@ -99,8 +100,10 @@ impl Report<'_> {
         if is_proved && let Some(cause) = deciding {
             writeln!(out, "  {}: {}", cause.kind.label(), Escaped(clip(&cause.text, 600)))?;
         }
-        for (test, found) in bug.0.iter().take(MAX_LINES) {
-            writeln!(out, "  {} ({}): {}", self.name(test), counts(test, found), Escaped(found.run.verdict.cause()))?;
+        for (index, (test, found)) in bug.0.iter().take(MAX_LINES).enumerate() {
+            let own = Some(found.run.verdict.cause()).filter(|own| index == 0 || *own != run.verdict.cause());
+            let cause = own.map(|own| format!(": {}", Escaped(own))).unwrap_or_default();
+            writeln!(out, "  {} ({}){cause}", self.name(test), counts(test, found))?;
         }
         if bug.0.len() > MAX_LINES {
             writeln!(out, "  and {} more (see --format json)", bug.0.len() - MAX_LINES)?;
@@ -191,9 +194,12 @@ impl Report<'_> {
         } else {
             list(out, "few runs", few.iter().filter_map(line))?;
         }
-        let real = self.summary.tests.iter().filter_map(|test| {
-            let cause = Escaped(clip(test.real_time.as_ref()?, 300));
-            Some(format!("{} ({}): {cause}", self.name(test), plural(test.runs, "run")))
+        let mut real = Vec::from_iter(self.summary.tests.iter().filter_map(|it| Some((it.real_time.as_ref()?, it))));
+        real.sort_by_key(|(cause, _)| *cause);
+        let real = real.chunk_by(|a, b| a.0 == b.0).map(|same| {
+            let (cause, test) = same[0];
+            let others = if same.len() > 1 { format!(" and {} more", same.len() - 1) } else { String::new() };
+            format!("{} ({}){others}: {}", self.name(test), plural(test.runs, "run"), Escaped(clip(cause, 300)))
         });
         list(out, "in real time", real)?;
         let slow = self.summary.tests.iter().filter(|test| test.set_aside > 0);
@@ -289,7 +295,8 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
     match &run.verdict.deciding {
         _ if run.verdict.is_proved() => format!("{frequency}: {}", run.verdict.cause()),
         Some(deciding) => clip(&deciding.headline(), 600).into(),
-        None if test.id.is_scenario() => {
+        // These messages are ours, and state the cause.
+        None if test.id.is_scenario() || course::classify(&title(run)) == Symptom::RemovedGroup => {
             format!("{frequency}: {}", title(run).trim_start_matches(&format!("test `{}` failed: ", test.id)))
         }
         None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
@@ -306,7 +313,7 @@ pub(super) fn counts(test: &Test, found: &Found) -> String {
             format!("{} of {} failed, which has no replay", test.plain_runs.1, plural(test.plain_runs.0, "plain run"))
         }
         (0, _) if has_others => format!("failed among other tests, but not in its own {runs}"),
-        (0, _) => format!("failed in a replay, but not in its own {runs}"),
+        (0, _) => format!("failed in a replay or an experiment, but not in its own {runs}"),
         (1, 1) => "failed in its only run".into(),
         (failed, _) => format!("{failed} of {runs} failed"),
     };

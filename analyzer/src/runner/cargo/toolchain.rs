@@ -47,8 +47,15 @@ impl Toolchain {
             command.envs(name.map(|name| ("RUSTUP_TOOLCHAIN", name))).stdin(Stdio::null());
             command
         };
-        let version = rustc().arg("-vV").output().ok().filter(|done| done.status.success());
-        let version = version.ok_or(Error::Other("cannot run `rustc`; install Rust (https://rustup.rs)".into()))?;
+        let version = rustc().arg("-vV").output();
+        let version =
+            version.map_err(|_| Error::Other("cannot run `rustc`; install Rust (https://rustup.rs)".into()))?;
+        if !version.status.success() {
+            return Err(Error::Other(format!(
+                "`rustc -vV` failed: {}",
+                String::from_utf8_lossy(&version.stderr).trim()
+            )));
+        }
         let version = String::from_utf8_lossy(&version.stdout).into_owned();
         let host = version.lines().find_map(|line| line.strip_prefix("host: ")).unwrap_or("an unknown system");
         if host != TARGET {

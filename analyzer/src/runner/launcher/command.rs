@@ -385,6 +385,8 @@ impl CommandTarget {
         let mut supervisor = Supervisor::new(stall, self.session.options.observer)
             .announcing(self.session.options.first.is_none() && run.allowance.is_none());
         let mut meter = Meter::new(&self.session, run);
+        // In a search without simulation, each run begins with the command's own build.
+        let mut building = (self.is_search && !self.build.is_simulated).then(|| self.session.stop_clock());
         wait(job, || {
             each_time();
             if meter.must_stop(job, build_time.map_or(Duration::ZERO, |it| begin.elapsed() - it)) {
@@ -393,6 +395,7 @@ impl CommandTarget {
             }
             if build_time.is_none() && self.is_built(build, run, place, begin.elapsed()) {
                 build_time = Some(begin.elapsed());
+                building.take();
                 run.has_started.inspect(|flag| flag.store(true, Relaxed));
             }
             let left = time_limit.saturating_sub(run.spent).saturating_add(meter.suspended);

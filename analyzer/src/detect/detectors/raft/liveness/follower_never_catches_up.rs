@@ -205,6 +205,12 @@ fn dropped_snapshot<'r>(facts: &Facts<'_>, link: &'r Link, first: &Round, reject
     (lacks_entry && is_uncommitted && life(snapshot) == life(rejected)).then_some(snapshot)
 }
 
+/// Returns the last index of the follower's snapshot when it replies.
+fn snapshot_end(facts: &Facts<'_>, round: &Round) -> Option<u64> {
+    let earlier = facts.trace().events_of(&[Kind::Snapshot]).take_while(|event| event.id() < round.replied);
+    number(earlier.filter(|event| event.peer() == Some(round.to)).last()?, "last_index")
+}
+
 fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: bool) -> Finding {
     let words = Words(facts.trace());
     let (leader, follower) = (words.peer(stall.leader.peer), words.peer(streak.last.to));
@@ -247,6 +253,12 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
             ),
             "ignore a snapshot only if term < currentTerm (Figure 13, step 1) or its entries are already committed; a candidate \
              that receives one in its own term converts to follower, as for AppendEntries (Figure 2, Candidates)",
+        ),
+        (_, Some(rejected), _) if let Some(end) = snapshot_end(facts, rejected).filter(|end| prev < *end) => (
+            rejected.replied,
+            format!("it keeps rejecting prevLogIndex={prev}, which is inside its snapshot up to index {end}"),
+            "entries in a snapshot are committed, so they match: skip them and accept the rest of the request, or reply \
+             with a hint that moves nextIndex to the end of the snapshot (section 7)",
         ),
         (Some(snapshot), Some(_), _) => (
             snapshot.replied,
@@ -324,187 +336,4 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
 }
 
 #[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::DETECTOR;
-    use crate::test_support::script::{Script, expect};
-
-    fn snapshot(run: &mut Script) {
-        run.call(0, 1, "InstallSnapshot", json!({"last_index": 3}), Some(json!({})));
-    }
-
-    #[test]
-    fn leader_commit_may_be_exclusive() {
-        expect(DETECTOR.name, &[], |run| {
-            run.elect(0, 1..=4);
-            run.leader_commit = 5;
-            run.append(30, 4, 0, true);
-        });
-    }
-
-    #[test]
-    fn next_index_is_never_decreased() {
-        expect(DETECTOR.name, &["error", "rejecting prevLogIndex=3", "decrease nextIndex"], |run| {
-            run.elect(0, 1..=4);
-            run.append(11, 3, 1, false);
-        });
-    }
-
-    #[test]
-    fn only_rejected_entries_decrease_next_index() {
-        expect(DETECTOR.name, &["error", "ignores these replies", "at raft.go:5"], |run| {
-            run.elect(0, 1..=4);
-            for _ in 0..11 {
-                run.append(1, 3, 0, false);
-                run.emit(0, "lock.acquire", json!({"lock": 1, "src": "raft.go:5"}));
-                run.emit(0, "lock.release", json!({"lock": 1}));
-            }
-            run.append(1, 3, 1, false);
-            run.emit(0, "progress", json!({"of": 1, "next": 1, "src": "raft.go:9"}));
-        });
-    }
-
-    #[test]
-    fn a_matching_request_is_rejected() {
-        expect(DETECTOR.name, &["error", "where its log matches"], |run| {
-            run.elect(0, 1..=4);
-            run.append(11, 0, 4, false);
-        });
-    }
-
-    #[test]
-    fn the_same_batch_is_sent_forever() {
-        expect(DETECTOR.name, &["error", "already has"], |run| {
-            run.elect(0, 1..=4);
-            run.append(11, 0, 2, true);
-        });
-    }
-
-    #[test]
-    fn entries_are_never_sent() {
-        expect(DETECTOR.name, &["error", "index 0 of 4"], |run| {
-            run.elect(0, 1..=4);
-            run.append(11, 0, 0, true);
-        });
-    }
-
-    #[test]
-    fn a_snapshot_does_not_help() {
-        expect(DETECTOR.name, &["error", "Figure 13"], |run| {
-            run.elect(0, 1..=4);
-            for _ in 0..8 {
-                run.append(1, 3, 1, false);
-                snapshot(run);
-                run.emit(1, "snapshot", json!({"last_index": 3, "how": "installed"}));
-            }
-        });
-    }
-
-    #[test]
-    fn chunks_of_a_snapshot_are_not_a_stall() {
-        expect(DETECTOR.name, &[], |run| {
-            run.elect(0, 1..=4);
-            (0..30).for_each(|_| snapshot(run));
-        });
-    }
-
-    #[test]
-    fn recovery_under_a_later_leader_is_a_warning() {
-        expect(DETECTOR.name, &["warning"], |run| {
-            run.elect(0, 1..=4);
-            run.append(11, 3, 1, false);
-            run.elect(0, 5..=5);
-            run.append(1, 0, 5, true);
-        });
-    }
-
-    #[test]
-    fn a_passed_test_is_a_warning() {
-        expect(DETECTOR.name, &["warning"], |run| {
-            run.elect(0, 1..=4);
-            run.append(11, 3, 1, false);
-            run.verdict = Some("pass");
-        });
-    }
-
-    #[test]
-    fn lost_events_may_hide_the_recovery() {
-        expect(DETECTOR.name, &[], |run| {
-            run.elect(0, 1..=4);
-            run.append(11, 3, 1, false);
-            run.emit(0, "lost", json!({"events": 5}));
-        });
-    }
-
-    #[test]
-    fn a_killed_follower_may_reject_everything() {
-        expect(DETECTOR.name, &[], |run| {
-            run.emit(1, "peer.stop", json!({"how": "killed"}));
-            run.elect(0, 1..=4);
-            run.append(11, 3, 1, false);
-        });
-    }
-
-    #[test]
-    fn heartbeats_may_overtake_entries() {
-        expect(DETECTOR.name, &[], |run| {
-            run.verdict = None;
-            run.elect(0, 1..=4);
-            run.append(1, 0, 0, true);
-            run.call(0, 1, "AppendEntries", json!({"prev_index": 0, "count": 4}), None);
-            run.append(20, 0, 0, true);
-        });
-    }
-
-    #[test]
-    fn an_idle_cluster_is_not_stalled() {
-        expect(DETECTOR.name, &[], |run| {
-            run.elect(0, 1..=4);
-            run.append(1, 0, 4, true);
-            run.append(20, 4, 0, true);
-        });
-    }
-
-    #[test]
-    fn the_follower_ignores_the_snapshot() {
-        expect(DETECTOR.name, &["error", "without installing it"], |run| {
-            run.elect(0, 1..=4);
-            for _ in 0..12 {
-                run.append(1, 3, 1, false);
-                snapshot(run);
-            }
-        });
-    }
-
-    #[test]
-    fn the_leader_relies_on_a_snapshot_that_was_not_installed() {
-        for (is_installed, symptom) in [(false, "acknowledges InstallSnapshot up to index 3"), (true, "backs up")] {
-            expect(DETECTOR.name, &["error", symptom], |run| {
-                run.elect(0, 1..=4);
-                run.store(1, 1..=1);
-                snapshot(run);
-                if is_installed {
-                    run.emit(1, "snapshot", json!({"last_index": 3, "how": "installed"}));
-                }
-                run.append(11, 3, 1, false);
-            });
-        }
-    }
-
-    #[test]
-    fn the_finding_points_to_the_code_that_handles_the_rejection() {
-        for (follower, place) in [(1, "at raft.go:9"), (2, "at raft.go:5")] {
-            expect(DETECTOR.name, &["error", place], |run| {
-                run.elect(0, 1..=4);
-                for _ in 0..11 {
-                    run.append(1, 3, 1, false);
-                    run.emit(0, "lock.acquire", json!({"lock": 1, "src": "raft.go:5"}));
-                    run.emit(0, "progress", json!({"of": follower, "next": 4, "src": "raft.go:9"}));
-                    run.emit(0, "lock.release", json!({"lock": 1}));
-                    run.append(1, 3, 0, false);
-                }
-            });
-        }
-    }
-}
+mod tests;

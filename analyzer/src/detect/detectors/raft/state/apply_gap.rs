@@ -16,7 +16,7 @@ use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::{Advance, Advanced, Digest, Facts, Mark, Slot, clusters};
-use crate::model::{Dense, PeerId};
+use crate::model::{Dense, EventId, PeerId};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -156,6 +156,15 @@ fn has_no_snapshot(facts: &Facts<'_>, jump: &Jump, missing: u64) -> bool {
         || log.is_some_and(|log| matches!(log.slot(missing), Slot::Entry(_)))
 }
 
+/// Returns the peer's own apply of the last skipped entry, if only an older snapshot has undone it.
+fn applied_before_snapshot(facts: &Facts<'_>, jump: &Jump) -> Option<EventId> {
+    let snapshot = Some(facts.trace().event(jump.from.event)).filter(|it| it.kind() == Some(Kind::Snapshot))?;
+    let applies = facts.steps().of(Advanced::Apply).filter(|it| it.peer == jump.peer && it.to.event < snapshot.id());
+    let last = applies.last()?.to;
+    let is_same_life = facts.trace().event(last.event).incarnation() == snapshot.incarnation();
+    (is_same_life && last.index == jump.to.index - 1).then_some(last.event)
+}
+
 fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
@@ -172,8 +181,17 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
         Some(Kind::Snapshot) => format!("{peer} installs a snapshot up to entry {}", jump.from.index),
         _ => format!("{peer} starts with lastApplied=0"),
     };
+    if let Some(applied) = applied_before_snapshot(facts, jump) {
+        finding.deed = jump.from.event;
+        finding.title = format!("{before} although it has applied entry {last}, and continues with the next entry");
+        finding.fix = "ignore a snapshot that ends at or before lastApplied, also if entries were applied while it \
+            waited for the apply channel: it would take the service back in time"
+            .into();
+        finding.witness(applied, format!("{peer} applies entry {last}"));
+    } else {
+        finding.witness(by_another, format!("{} applies entry {missing}", words.actor(by_another)));
+    }
     finding.witness(jump.from.event, before);
-    finding.witness(by_another, format!("{} applies entry {missing}", words.actor(by_another)));
     finding.witness(jump.to.event, format!("{peer} applies entry {} next", jump.to.index));
     finding.order_witnesses();
     finding.count = count;
@@ -229,6 +247,20 @@ mod tests {
     fn a_snapshot_leaves_nothing_out() {
         let snapshot = r#"{"ts":1,"peer":1,"term":1,"kind":"snapshot","how":"installed","last_index":3,"last_term":1}"#;
         apply(&[1, 2, 3, 4], &[1, 4], snapshot, "clean apply-gap");
+    }
+
+    #[test]
+    fn an_old_snapshot_is_blamed_instead_of_the_applier() {
+        apply(
+            &[1, 2, 3],
+            &[1, 3],
+            r#"{"ts":1,"peer":1,"term":1,"kind":"apply","index":2,"src":"raft.rs:9"}
+               {"ts":1,"peer":1,"term":1,"kind":"snapshot","how":"installed","last_index":1,"src":"raft.rs:5"}"#,
+            "error apply-gap: peer 1 installs a snapshot up to entry 1 although it has applied entry 2, and continues with the next entry
+               raft.rs:9 peer 1 applies entry 2
+               raft.rs:5 peer 1 installs a snapshot up to entry 1
+               raft.rs:9 peer 1 applies entry 3 next",
+        );
     }
 
     #[test]

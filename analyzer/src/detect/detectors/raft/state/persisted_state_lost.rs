@@ -75,6 +75,7 @@ struct Read {
     term: Option<Term>,
     /// `None` if it records no `vote` event.
     vote: Option<Voted>,
+    vote_event: Option<EventId>,
     log: bool,
     is_empty: bool,
 }
@@ -193,7 +194,10 @@ impl Walk<'_, '_> {
         }
         if (is_new || how == Some(Some("restarted"))) && self.disks.contains_key(&peer) {
             let begin = event.id();
-            self.reads.insert(peer, Read { begin, end: begin, term: None, vote: None, log: false, is_empty: true });
+            self.reads.insert(
+                peer,
+                Read { begin, end: begin, term: None, vote: None, vote_event: None, log: false, is_empty: true },
+            );
         }
         if event.kind() == Some(Kind::PeerStart) {
             return;
@@ -284,7 +288,16 @@ impl Walk<'_, '_> {
             persistent_state(trace, read.term, read.vote.unwrap_or(Voted::Unrecorded), self.last_restored(peer, read));
         for (title, persist, objects) in lost {
             let fix = "restore currentTerm, votedFor and the log before handling requests (Figure 2, State)";
-            let mut finding = Finding::new(Class::Happened, Nature::Violation, read.end, title, fix);
+            // Go records the restored vote at the line that has assigned it last.
+            let is_go = trace.source(trace.event(persist).source()).is_go();
+            let vote = read.vote_event.filter(|_| is_go && matches!(objects[..], [Object::Ballot(..)]));
+            let mut finding = Finding::new(Class::Happened, Nature::Violation, vote.unwrap_or(read.end), title, fix);
+            if vote.is_some() {
+                finding.fix += ", and do not reset votedFor afterwards";
+                if trace.event(persist).field::<u64>("vote") == Some(0) {
+                    finding.fix += "; gob does not decode a field that is 0, so decode into a new struct";
+                }
+            }
             let had_snapshot =
                 || trace.events_of(&[Kind::Snapshot]).any(|it| it.peer() == Some(peer) && it.id() < read.begin);
             if matches!(objects[..], [Object::History(_)]) && had_snapshot() {
@@ -292,7 +305,7 @@ impl Walk<'_, '_> {
             }
             finding.witness(persist, format!("{who} {}", persisting(trace, persist)));
             finding.witness(read.begin, format!("{who} restarts"));
-            finding.witness(read.end, format!("{who} restores {restored}"));
+            finding.witness(finding.key_event(), format!("{who} restores {restored}"));
             finding.witness(first_step, format!("{who} resumes with {restored}"));
             finding.order_witnesses();
             finding.peers = vec![peer];
@@ -369,7 +382,7 @@ impl Read {
         (self.end, self.is_empty) = (event.id(), false);
         self.term = self.term.max(event.term());
         match event.body() {
-            Body::Vote(_) => self.vote = Some(Voted::of(event)),
+            Body::Vote(_) => (self.vote, self.vote_event) = (Some(Voted::of(event)), Some(event.id())),
             // Only restored entries show where the log ends. A snapshot shows only where it begins.
             Body::LogAppend(_) => self.log = true,
             _ => {}
