@@ -31,6 +31,7 @@ pub(super) struct Circumstances {
     pub(super) preempted: BTreeSet<u32>,
     pub(super) delayed: BTreeSet<u32>,
     pub(super) is_alone: bool,
+    pub(super) without_race: bool,
     /// How long it was paused at line 4, and what it drew at each line.
     pub(super) paused: Duration,
     pub(super) drawn: BTreeMap<u32, u64>,
@@ -62,7 +63,16 @@ impl FakeTest {
     /// Its events under `plan`, and whether it failed.
     fn events(&self, run: &Run<'_>, plan: &str, earlier: Vec<&'static str>) -> (Vec<Value>, bool) {
         let ((preempted, delayed, paused, drawn), is_alone) = (Default::default(), run.test == Some(self.name));
-        let mut now = Circumstances { seed: run.seed, preempted, delayed, is_alone, paused, drawn, earlier };
+        let mut now = Circumstances {
+            seed: run.seed,
+            preempted,
+            delayed,
+            is_alone,
+            without_race: run.without_race,
+            paused,
+            drawn,
+            earlier,
+        };
         let mut events = Vec::new();
         for line in LINES {
             let src = format!("a.go:{line}");

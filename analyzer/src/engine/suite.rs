@@ -4,7 +4,9 @@ mod batch;
 pub(crate) mod focus;
 mod jobs;
 pub(crate) mod memory;
+mod options;
 mod plain;
+mod race;
 mod scenarios;
 mod survey;
 pub(crate) mod test;
@@ -18,8 +20,8 @@ use std::{fs, mem};
 
 use peerscope_format::value::Value;
 
-use self::focus::{Focus, Relation};
-use self::memory::{Memory, Remembered};
+use self::focus::Relation;
+use self::memory::Remembered;
 use self::survey::Surveys;
 use self::test::{Role, Searched, Step};
 use super::campaign::{Campaign, Done, Next, Strategy};
@@ -31,7 +33,6 @@ use super::judge::test::Blame;
 use super::provoker::Provoker;
 use super::saved::{self, Saved};
 use crate::explore::aim::Aim;
-use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
 use crate::explore::scenario::generate;
 use crate::explore::search::Means;
@@ -45,31 +46,7 @@ use crate::runner::go::{map_reduce, subtests};
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Sharing, Target, TestId};
 
-#[derive(Default)]
-pub(crate) struct Options {
-    pub(crate) time: Duration,
-    /// How long the first runs may take before that time begins.
-    pub(crate) first_runs: Duration,
-    pub(crate) memory: Memory,
-    /// The saved failures that need no explanation.
-    pub(crate) accepted: Vec<Aim>,
-    pub(crate) workers: usize,
-    /// The limit for each test.
-    pub(crate) most_runs: u64,
-    /// Whether quick tests also run in real time. The result is then not repeatable.
-    pub(crate) has_plain_runs: bool,
-    /// Whether the first failure ends the search.
-    pub(crate) until_failure: bool,
-    /// The seed of each test's first run. Its later runs count on from there.
-    pub(crate) seed: u64,
-    /// The longest pause that a test must survive.
-    pub(crate) pause: Duration,
-    pub(crate) faults: Vec<Fault>,
-    /// Prefers the tests that are close to a change.
-    pub(crate) focus: Option<Focus>,
-    /// Each run has a numbered directory in this one. Only those of failures are kept.
-    pub(crate) directory: PathBuf,
-}
+pub(crate) use self::options::Options;
 
 pub(crate) struct Suite<'t> {
     target: &'t dyn Target,
@@ -178,8 +155,9 @@ impl<'t> Suite<'t> {
     /// The same, with a verdict for the tests that needed more runs.
     pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
         let mut state = self.state();
-        test::leave_failures_to_subtests(&mut state.tests);
         let State { tests, gaps, .. } = &mut *state;
+        gaps.extend(race::merge(tests));
+        test::leave_failures_to_subtests(tests);
         gaps.extend(tests.iter().filter_map(batch::gap));
         let ours = tests.iter().filter(|test| test.id.is_scenario());
         gaps.extend(ours.filter_map(|test| scenarios::gap(scenarios::finished_part(tests, &test.id))));
@@ -383,7 +361,7 @@ impl<'t> Suite<'t> {
                 return state.shares.tests[index].is_settled = self.is_group_settled(state, index);
             }
             Role::Batch | Role::Plain => return,
-            Role::Test => {}
+            Role::Test | Role::Race => {}
         }
         let test = &state.tests[index];
         let has_enough = test.runs() >= tuning::RUNS_BEFORE_OPINION.min(self.options.most_runs) || !test.has_choices;
@@ -495,6 +473,9 @@ impl Strategy for Suite<'_> {
             Err(error) => return Err(error),
         };
         state.shares.end(turn, ending, took, used);
+        if step == Step::First {
+            self.add_race(&mut state, turn.test);
+        }
         self.update(&mut state, turn.test);
         self.update_scenarios(&mut state);
         if matches!(step, Step::First | Step::Survey) || step == Step::Repeat && state.tests[turn.test].runs() == 1 {

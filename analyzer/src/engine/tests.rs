@@ -112,6 +112,22 @@ fn first_runs_can_come_before_the_time() {
 }
 
 #[test]
+fn runs_with_the_race_detector_join_their_tests() {
+    let racy = FakeTest::new("A", |now| (!now.without_race).then_some(10));
+    let slow = FakeTest { name: "B", cost: TIME / 5, ..racy.clone() };
+    let both = FakeTest::new("C", |now| Some(if now.without_race { 20 } else { 30 }));
+    let (target, directory) = (Fake::new(&[racy, slow, both]), tempfile::tempdir().unwrap());
+    let options = Options { separates_race: true, most_runs: 3, ..options(directory.path()) };
+    let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
+    suite.search(&|| {}).unwrap();
+    let state = suite.conclude();
+    let listed = Vec::from_iter(state.tests.iter().filter(|test| test.is_listed(&state.tests)));
+    assert_eq!(results(&listed), ["B passed", "C fails", "A fails"]);
+    assert_eq!(listed[1].failures.len(), 2);
+    assert!(state.gaps.iter().any(|gap| gap.starts_with("data races in B,")));
+}
+
+#[test]
 fn a_test_without_choices_runs_once() {
     search(&[FakeTest { choices: "", ..FakeTest::new("A", passes) }], |tests, target| {
         assert_eq!((tests[0].runs(), target.now()), (1, Duration::from_millis(50)));

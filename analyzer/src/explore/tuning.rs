@@ -74,6 +74,12 @@ pub(crate) mod suite {
     pub(crate) const QUICK: Duration = Duration::from_millis(500);
     pub(crate) const PLAIN_RUNS: u64 = 1000;
 
+    /// The race detector makes a lab's test about this many times slower. The test is sure to get a run with it if that
+    /// takes at most this share of the time, and its further ones have this weight.
+    pub(crate) const RACE_SLOWDOWN: u32 = 10;
+    pub(crate) const RACE_RUN_SHARE: f64 = 0.3;
+    pub(crate) const RACE_WEIGHT: f64 = 0.25;
+
     /// A test joins the batches of its binary if it takes at most this many times as long as the shortest, which is
     /// about the start of a process.
     pub(crate) const SHORT_FACTOR: u32 = 3;

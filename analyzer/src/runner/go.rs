@@ -290,6 +290,7 @@ fn variable(line: &str) -> Option<(String, String)> {
 }
 
 /// An instrumented project, usable for any number of runs.
+#[derive(Clone)]
 pub(crate) struct Overlay {
     variables: BTreeMap<String, String>,
     directory: PathBuf,

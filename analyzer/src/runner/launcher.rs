@@ -6,6 +6,7 @@ mod meter;
 mod parts;
 mod refused;
 mod rust;
+mod variants;
 
 use std::ffi::OsString;
 use std::path::Path;

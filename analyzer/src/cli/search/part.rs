@@ -74,6 +74,7 @@ impl Part<'_> {
         let target = launcher.target();
         let session = launcher.session();
         let selects_all = session.checker.packages.as_ref().is_some_and(|it| it.selects_all());
+        let is_lab = session.checker.packages.as_ref().is_some_and(|it| it.is_lab() && it.has_filter());
         // A shard does not see which of the course's tests pass.
         let is_automatic = args.scenarios == Scenarios::Auto && args.shard.is_none();
         let is_only = args.scenarios == Scenarios::Only;
@@ -110,6 +111,7 @@ impl Part<'_> {
             workers: self.workers(),
             most_runs: args.runs.map_or(u64::MAX, |runs| runs as u64),
             has_plain_runs,
+            separates_race: is_lab && args.runs.is_none() && self.command.iter().any(|word| word == "-race"),
             until_failure: args.until_failure,
             seed: self.seed,
             pause: args.pause.pause,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Suite;
 use super::focus::Relation;
-use super::test::{Searched, Step};
+use super::test::{Role, Searched, Step};
 use crate::engine::campaign::{Job, Plan};
 use crate::engine::history::Opinion;
 use crate::explore::choices;
@@ -45,6 +45,7 @@ impl Suite<'_> {
                 _ => None,
             },
             binary: test.id.binary,
+            without_race: self.options.separates_race && test.role != Role::Race,
             shuffle: failure.and_then(|it| it.shuffle),
             allowance: Some(Allowance { each, until: self.stop() }),
             subtests: match step {

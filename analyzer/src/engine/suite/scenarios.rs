@@ -20,9 +20,11 @@ impl Suite<'_> {
     pub(super) fn update_scenarios(&self, state: &mut State) {
         for index in 0..state.tests.len() {
             let id = &state.tests[index].id;
-            if id.is_scenario() {
+            if id.is_scenario() && state.tests[index].role == Role::Test {
                 let share = &mut state.shares.tests[index];
-                share.weight = state.tests.iter().filter(|test| test.id.binary == id.binary).count() as f64;
+                share.weight =
+                    state.tests.iter().filter(|test| test.id.binary == id.binary && test.role != Role::Race).count()
+                        as f64;
                 share.is_always_new = true;
                 share.guess(Duration::from_millis(500));
                 let is_early = finished_part(&state.tests, id).is_none();

@@ -76,6 +76,8 @@ pub(super) enum Role {
     Batch,
     /// The quick tests of a binary, in real time.
     Plain,
+    /// A test with the race detector, if its other runs lack that.
+    Race,
 }
 
 pub(crate) struct Searched {
@@ -104,6 +106,8 @@ pub(crate) struct Searched {
     /// Whether other entries stand for it, such as its subtests.
     pub(super) is_replaced: bool,
     pub(super) role: Role,
+    /// The index of its entry with [`Role::Race`].
+    pub(super) race_entry: Option<usize>,
     /// How many of its failures came before its first passing run.
     early_failures: usize,
     pub(super) has_listed: bool,
@@ -139,6 +143,7 @@ impl Searched {
             has_choices: true,
             is_replaced: false,
             role: Role::Test,
+            race_entry: None,
             early_failures: 0,
             has_listed: false,
             has_parallel_tests: false,
@@ -230,7 +235,7 @@ impl Searched {
     }
 
     pub(super) fn next_step(&mut self) -> Step {
-        if self.role != Role::Test {
+        if !matches!(self.role, Role::Test | Role::Race) {
             self.position += 1;
             return match self.role {
                 Role::Group => Step::Together,
@@ -270,7 +275,7 @@ impl Searched {
     pub(super) fn parts(&self, step: Step, outcome: &Outcome) -> Vec<String> {
         let left_out = outcome.left_out.iter().flat_map(|tests| &tests.tests);
         match &self.id.name {
-            _ if step != Step::First || self.has_listed || self.is_subtest() => Vec::new(),
+            _ if step != Step::First || self.has_listed || self.is_subtest() || self.role == Role::Race => Vec::new(),
 
             None => outcome.tests.iter().map(|test| &test.name).chain(left_out).cloned().collect(),
             Some(name) if is_sequential(outcome, name) => Vec::new(),

@@ -17,8 +17,11 @@ impl Suite<'_> {
     /// The tests of a binary that pass in the search, each with its index and the time that it takes.
     pub(super) fn members<'s>(&self, state: &'s State, binary: Option<usize>) -> Vec<(usize, &'s Searched, Duration)> {
         let is_member = |test: &Searched| {
-            let is_own =
-                test.id.binary == binary && test.id.name.is_some() && !test.is_subtest() && !test.id.is_scenario();
+            let is_own = test.id.binary == binary
+                && test.role == Role::Test
+                && test.id.name.is_some()
+                && !test.is_subtest()
+                && !test.id.is_scenario();
             let passes = test.failures.is_empty() && test.result() == TestResult::Passed;
             is_own && test.obstacle.is_none() && (passes || test.fails_only_in_plain_runs())
         };

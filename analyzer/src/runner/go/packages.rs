@@ -97,6 +97,11 @@ impl Packages {
         self.filter.as_ref().is_some_and(|filter| filter.run.is_empty())
     }
 
+    /// Whether they include the network of the course's labs.
+    pub(crate) fn is_lab(&self) -> bool {
+        self.directories().any(|directory| directory.ends_with("labrpc"))
+    }
+
     pub(crate) fn directories(&self) -> impl Iterator<Item = &Path> {
         self.all.iter().map(|package| &*package.dir)
     }

@@ -53,7 +53,15 @@ impl Build {
     }
 }
 
-type BuildKey = (Option<usize>, bool);
+/// How a further build differs from the simulated command.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Variant {
+    RealTime,
+    Plain,
+    WithoutRace,
+}
+
+type BuildKey = (Option<usize>, Variant);
 
 /// How one start of the command ended.
 pub(super) struct Attempt {
@@ -73,8 +81,8 @@ pub(crate) struct CommandTarget {
     pub(super) left_out: Mutex<LeftOut>,
     /// Whether a test has turned out to need the other tests of its package.
     pub(super) keeps_together: AtomicBool,
-    /// By binary and [`Run::is_plain`], the builds for the runs of a simulated command that are in real time.
-    pub(super) real_time: Mutex<BTreeMap<BuildKey, Arc<Build>>>,
+    /// The further builds that runs of a simulated command have needed, by binary.
+    pub(super) variants: Mutex<BTreeMap<BuildKey, Arc<Build>>>,
 }
 
 impl Target for CommandTarget {
@@ -144,8 +152,7 @@ impl Target for CommandTarget {
 
     fn run(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
         if run.is_plain {
-            let build =
-                if run.binary.is_some() && self.is_search { self.real_time_build(run)? } else { Arc::default() };
+            let build = if run.binary.is_some() && self.is_search { self.variant(run)? } else { Arc::default() };
             return Ok(Outcome::new(self.attempt(&build, &Selection::default(), place, run)?.end));
         }
         self.run_any(place, run)?.unless_all_left_out(place)
@@ -157,6 +164,7 @@ impl Target for CommandTarget {
 
     fn command(&self, run: &Run<'_>) -> Option<Vec<OsString>> {
         let mut words = self.session.words(run);
+        words.retain(|word| !(run.without_race && run.seed.is_some() && word == "-race"));
         if let Some((binary, packages)) = self.build.direct(run).zip(self.session.checker.packages.as_ref())
             && self.build.binaries.len() > 1
         {
@@ -205,7 +213,7 @@ impl Target for CommandTarget {
 
 impl CommandTarget {
     pub(super) fn new(session: Session, go: Option<(Project, Overlay)>) -> CommandTarget {
-        let ((project, overlay), (left_out, real_time, keeps_together)) = (go.unzip(), Default::default());
+        let ((project, overlay), (left_out, variants, keeps_together)) = (go.unzip(), Default::default());
         let build = Build { is_simulated: session.options.simulate, overlay, ..Build::default() };
         let mut target = CommandTarget {
             session,
@@ -214,7 +222,7 @@ impl CommandTarget {
             has_tried_to_link: false,
             is_search: false,
             left_out,
-            real_time,
+            variants,
             keeps_together,
         };
         if target.session.options.time_limit.is_some() {
@@ -293,10 +301,12 @@ impl CommandTarget {
     pub(super) fn execute(&self, place: &Place, run: &Run<'_>) -> Result<End, Error> {
         let all = Selection::default();
         match run.seed {
-            None if self.build.is_simulated => Ok(self.attempt(&*self.real_time_build(run)?, &all, place, run)?.end),
+            None if self.build.is_simulated => Ok(self.attempt(&*self.variant(run)?, &all, place, run)?.end),
             None => Ok(self.attempt(&self.build, &all, place, run)?.end),
             Some(_) if is_single(run) => {
-                let Attempt { end, refusals } = self.attempt(&self.build, &all, place, run)?;
+                let variant = run.without_race.then(|| self.variant(run)).transpose()?;
+                let Attempt { end, refusals } =
+                    self.attempt(variant.as_deref().unwrap_or(&self.build), &all, place, run)?;
                 refusals.into_iter().next().map_or(Ok(end), |refusal| Err(Error::Refused(refusal.cause)))
             }
             Some(_) => self.simulate(place, run),

@@ -5,7 +5,7 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::sync::{Arc, MutexGuard};
+use std::sync::MutexGuard;
 
 use super::command::{Attempt, Build, CommandTarget};
 use crate::parallel::lock;
@@ -76,28 +76,6 @@ impl CommandTarget {
             // This explains why nothing was recorded.
             outcome.unrecorded.retain(Unrecorded::has_subject);
         }
-    }
-
-    /// The build without the simulator for the package of `run`. The first call for a package builds it.
-    pub(super) fn real_time_build(&self, run: &Run<'_>) -> Result<Arc<Build>, Error> {
-        let mut builds = lock(&self.real_time);
-        if let Some(build) = builds.get(&(run.binary, run.is_plain)) {
-            return Ok(build.clone());
-        }
-        let (settings, observer) = (&self.session.checker.settings, self.session.options.observer);
-        let build = self.session.untimed(|| {
-            let project = if run.is_plain { None } else { self.project.as_ref() };
-            let overlay = project.map(|it| it.instrument(settings, false, observer)).transpose()?;
-            let build = Build { overlay, ..Build::default() };
-            let prebuilt = self.prebuild(&build, &Run { binary: run.binary, number: run.number, ..Run::default() });
-            if run.is_plain && prebuilt.is_none() {
-                return Err(Error::Refused("plain runs in real time, because their build has failed".into()));
-            }
-            let binaries =
-                prebuilt.as_ref().zip(self.session.checker.packages.as_ref()).map(|(it, all)| it.direct(all));
-            Ok(Build { prebuilt, binaries: binaries.unwrap_or_default(), ..build })
-        })?;
-        Ok(builds.entry((run.binary, run.is_plain)).or_insert(Arc::new(build)).clone())
     }
 
     /// Runs the tests that the simulated run in `place` has left out, in real time, and adds them to its `outcome`.
