@@ -195,7 +195,7 @@ func CallRPC(end interface{}, method string, args, reply interface{}) *RPC {
 	if isSimulated && (t.inClerk || p == nil) {
 		net.countRequest(g, call, net.target(reflect.ValueOf(end)))
 	}
-	call.latency = net.latency()
+	call.latency = net.latency(g.isTestOrMain())
 	return call
 }
 

@@ -34,3 +34,12 @@ func TestEncodedStateIsNotCompared(t *testing.T) {
 		t.Errorf("bytes have the summary %v, expected none", got)
 	}
 }
+
+func TestOnlyBackgroundClientsOfOneServerAreSlowed(t *testing.T) {
+	for _, isOfTest := range []bool{true, false} {
+		net := &labNet{servers: make([]*labServer, 1), requests: queue(time.Duration(now()) + time.Hour)}
+		if got := net.latency(isOfTest); (got == 0) != isOfTest {
+			t.Errorf("isOfTest=%v: latency %v", isOfTest, got)
+		}
+	}
+}

@@ -1,7 +1,7 @@
 //! Lists the assertions of MIT's 6.824 / 6.5840 lab tests that assume timing, identified by their failure messages.
 //!
 //! A correct solution can fail these if its tasks or messages are delayed, so such a failure under injected delays does
-//! not prove a bug. Every other assertion is about safety, including those about the sizes of logs and snapshots.
+//! not prove a bug.
 
 /// Parts of the messages, in lower case. They hold for every edition that has the test.
 const ASSERTIONS: &[&str] = &[
@@ -33,12 +33,16 @@ const ASSERTIONS: &[&str] = &[
     "did not complete",
     "get too few ops",
     "checkcounter: only",
+    // rsm: the leader that the tester found is the one that it cuts off.
+    "dec's in minority completed",
     // shardctrler and shardkv.
     "leader not found",
     "completions with one shard dead",
     "gets didn't finish",
     "few gets finished",
     "didn't complete",
+    // A controller has begun its change by the time that the test cuts it off.
+    "didn't recover",
     // MapReduce: workers overlap, and none is presumed dead.
     "worker(s) instead of",
     "did not run in parallel",

@@ -103,8 +103,14 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
     let waits = &failure.obstructions;
     let is_proven =
         |stall: &&Stall| stall.has_majority && elapsed(facts.trace().event(stall.since), failure.event) >= LONG_NS;
+    // A lab's test ends its clients with a send, which blocks for as long as one of them keeps retrying.
+    let awaits_client = failure.symptom == Symptom::Hang
+        && matches!(&waits.chain[..], [only] if facts.trace().event(only.begin).peer().is_none() && waits.roots.len() == 1)
+        && !last_client_call(failure).is_empty();
     let (events, hint) = match (failure.symptom, failure.stalls.iter().find(is_proven)) {
-        _ if !waits.roots.is_empty() => (Vec::new(), "start at the task that the others wait for".to_owned()),
+        _ if !waits.roots.is_empty() && !awaits_client => {
+            (Vec::new(), "start at the task that the others wait for".to_owned())
+        }
         (_, Some(stall)) => stalled(failure, extents, stall),
         (Symptom::Divergence, _) if failure.index().is_some() => {
             let index = failure.index().unwrap_or(0);

@@ -139,8 +139,8 @@ impl Comparison {
     fn aim(&self, known: &Known, session: &Session, change: &Change) -> Aim {
         let sources = schedules::sources(session.source_root());
         let [mut saved, mut origin] = [&known.saved, &known.origin].map(Schedule::clone);
-        saved.follow_renames(&sources, |_| change.names());
-        origin.follow_renames(&sources, |_| change.names());
+        saved.follow_change(change, &sources);
+        origin.follow_change(change, &sources);
         let aim = Aim::new(&saved, &sources, change).found_by(Some(&origin), &sources);
         aim.pausing(longest_pause_ns(ns(self.pause)))
     }
@@ -455,7 +455,7 @@ impl Comparison {
     /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads.
     pub(crate) fn has_failure(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<bool, Error> {
         let (mut failure, sources) = (failure.clone(), schedules::sources(other.session().source_root()));
-        failure.follow_renames(&sources, |_| change.names());
+        failure.follow_change(change, &sources);
         let aim = &Aim::new(&failure, &sources, change).pausing(longest_pause_ns(ns(self.pause)));
         if aim.test().is_some_and(|test| other.presence(test) != Presence::Selected) {
             return Ok(false);

@@ -119,6 +119,7 @@ fn find_in(directory: &str, session: &Session) -> Result<Vec<Saved>, Error> {
             let mut schedule = schedules::load(&file)?;
             schedule.rename_files(|name| relative(root, &holder.join(name)));
             schedule.follow_renames(&schedules::sources(Some(root)), |gone| files_like(root, gone));
+            schedule.follow_failing_line(&schedules::sources(Some(root)));
             let name = file.strip_prefix(root).unwrap_or(&file).display().to_string();
             all.push(Saved { name, schedule, origin: None });
         }

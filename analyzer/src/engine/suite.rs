@@ -156,7 +156,7 @@ impl<'t> Suite<'t> {
     pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
         let mut state = self.state();
         let State { tests, gaps, .. } = &mut *state;
-        gaps.extend(race::merge(tests));
+        gaps.extend(self.options.separates_race.then(|| race::merge(tests)).flatten());
         test::leave_failures_to_subtests(tests);
         gaps.extend(tests.iter().filter_map(batch::gap));
         let ours = tests.iter().filter(|test| test.id.is_scenario());
@@ -364,6 +364,9 @@ impl<'t> Suite<'t> {
             Role::Test | Role::Race => {}
         }
         let test = &state.tests[index];
+        // Each run of doc tests compiles them again.
+        let is_minor = test.id.is_doc_tests() && state.tests.len() > 1;
+        let most_runs = self.options.most_runs.min(if is_minor { tuning::FEW_RUNS } else { u64::MAX });
         let has_enough = test.runs() >= tuning::RUNS_BEFORE_OPINION.min(self.options.most_runs) || !test.has_choices;
         let (test, share) = (&mut state.tests[index], &mut state.shares.tests[index]);
         let is_due = has_enough || share.spent > self.options.time.mul_f64(tuning::SHARE_BEFORE_OPINION);
@@ -374,7 +377,7 @@ impl<'t> Suite<'t> {
         share.is_urgent = test.runs() > 0 && !test.steps.is_empty() || test.next_opinion().is_some();
         share.is_exclusive |=
             test.real_time.is_some() || matches!(test.steps.front(), Some(Step::Opinion(it)) if it.is_in_real_time());
-        share.is_settled = test.is_settled(self.options.most_runs);
+        share.is_settled = test.is_settled(most_runs);
         share.has_failed = !test.failures.is_empty() && !test.fails_only_in_plain_runs();
     }
 }

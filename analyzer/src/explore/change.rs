@@ -92,6 +92,19 @@ impl Change {
         added.iter().min_by_key(|at| distance(at.as_str())).cloned()
     }
 
+    /// Returns the old and the new name of each function that has changed in nothing else.
+    #[cfg(feature = "cli")]
+    pub(super) fn renamed_functions(&self) -> Vec<(String, String)> {
+        let [old, new] = [0, 1].map(|side| BTreeMap::from_iter(self.files.values().flat_map(|it| bodies(&it[side]))));
+        let added = Vec::from_iter(new.iter().filter(|(name, _)| !old.contains_key(*name)));
+        let removed = old.iter().filter(|(name, body)| !new.contains_key(*name) && body.len() > 1);
+        let renamed = removed.filter_map(|(name, body)| {
+            let same = Vec::from_iter(added.iter().filter(|(_, other)| other[1..] == body[1..]));
+            (same.len() == 1).then(|| (name.clone(), same[0].0.clone()))
+        });
+        renamed.collect()
+    }
+
     /// Returns the names of the files.
     #[cfg(feature = "cli")]
     pub(crate) fn names(&self) -> Vec<String> {

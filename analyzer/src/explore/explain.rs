@@ -167,7 +167,12 @@ impl<'t> Deciding<'t> {
             _ => (String::new(), "Do not rely on how fast a task runs: wait for the event, or inject a fake clock."),
         };
         // A lab must be correct at any speed, and its tests are not the student's to change.
-        let remedy = if is_lab || self.is_between_locks() { RECHECK } else { remedy };
+        let remedy = match is_lab {
+            _ if self.is_between_locks() => RECHECK,
+            true if event.field("point") == Some("lock") => RECHECK,
+            true => "Other peers and goroutines go on during this delay. Handle what they can change meanwhile.",
+            false => remedy,
+        };
         let order = self.effects.order.as_ref().map_or(String::new(), |order| format!("; then {order}"));
         (CauseKind::Pause, format!("fails if {what}{arrival}{limit}{order}"), remedy)
     }

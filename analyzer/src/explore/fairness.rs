@@ -15,7 +15,7 @@ use super::clocks::{self, Clocks, Decisions};
 use super::plan::{delay_events, test_name};
 use super::source::Sources;
 use super::test_code::TestCode;
-use crate::course;
+use crate::course::{self, Symptom};
 use crate::detect::finding::TEST_FAILED;
 use crate::detect::registry;
 use crate::facts::trace::failures::is_failed_assertion;
@@ -28,6 +28,9 @@ const WAITING: &[&str] = &["leaked-task", "pool-exhausted", "stuck-task", "unans
 /// The detectors of those families whose errors hold whatever other tasks do next.
 const CERTAIN: &[&str] =
     &["channel-misuse", "deadlock-cycle", "lock-never-released", "self-deadlock", "wait-group-misuse"];
+
+/// The labs' testers wait about a second before they measure the size of the saved state.
+const CATCH_UP_NS: u64 = 2_000_000_000;
 
 /// Why a delay may explain a failure of a correct program. Most carry a source line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -147,8 +150,7 @@ fn doubt_of(
     }
     if course::is_lab(trace) {
         let message = end.and_then(|end| end.field("why")).unwrap_or(&*finding.title);
-        let has_zombie = course::assumes_instant_kill(message) && delays.iter().any(|delay| outlives_peer(*delay));
-        return (has_zombie || course::assumes_timing(message)).then_some(Doubt::LabTiming);
+        return doubt_in_lab(failure, message, &delays);
     }
     let test = test_name(failure);
     let clocks = clocks::read(trace).remove(&test)?;
@@ -167,6 +169,24 @@ fn doubt_of(
         .or_else(|| rust_clock_reading(failure, delays[0], sources))
         .or(is_test_delayed.then_some(Doubt::TestDelayed))
         .or((is_assertion(failure) && delays.iter().any(is_pause)).then_some(Doubt::Paused))
+}
+
+/// The same for the `failure` of a lab's test, after these `delays`.
+fn doubt_in_lab(failure: Event<'_>, message: &str, delays: &[Event<'_>]) -> Option<Doubt> {
+    let mut of_peers = delays.iter().copied().filter(|delay| delay.peer().is_some());
+    let needs_speed = match course::classify(message) {
+        _ if course::assumes_timing(message) => true,
+        _ if course::assumes_instant_kill(message) => of_peers.any(outlives_peer),
+        // A server that was held up may not have caught up with its snapshots yet.
+        Symptom::Size => of_peers.any(|delay| end_of(delay).saturating_add(CATCH_UP_NS) > failure.ts()),
+        // The tester was not written for a Raft that stands still, and some of its code then crashes.
+        Symptom::Other | Symptom::Hang | Symptom::NoLeader if failure.src().is_some_and(course::is_tester_file) => {
+            return (failure.trace().has_terms() && failure.peer().is_none() && of_peers.next().is_some())
+                .then_some(Doubt::Paused);
+        }
+        _ => false,
+    };
+    needs_speed.then_some(Doubt::LabTiming)
 }
 
 /// Whether a delay was still in progress when the last test ended. A check for leaks may then have seen its task.

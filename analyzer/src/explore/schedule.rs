@@ -4,6 +4,8 @@
 
 mod date;
 mod parse;
+#[cfg(feature = "cli")]
+mod renames;
 
 use std::ops::RangeInclusive;
 
@@ -145,22 +147,6 @@ impl Schedule {
         let failure = self.failure.iter_mut().filter(|it| it.anchor.is_some()).map(|it| &mut it.at);
         for at in entries.chain(failure) {
             *at = at.as_deref().and_then(split).map(|(file, line)| format!("{}:{line}", rename(file)));
-        }
-    }
-
-    /// Moves each line whose function has left its file to the one of `candidates` that has it, if there is exactly one.
-    #[cfg(feature = "cli")]
-    pub(crate) fn follow_renames(&mut self, sources: Sources<'_>, candidates: impl Fn(&str) -> Vec<String>) {
-        let entries = self.entries.iter_mut().map(|(it, anchor)| (&mut it.rule.at, &*anchor));
-        for (at, anchor) in entries.chain(self.failure.iter_mut().map(|it| (&mut it.at, &it.anchor))) {
-            let Some(((file, line), anchor)) = at.as_deref().and_then(split).zip(anchor.as_ref()) else { continue };
-            let has_line = |other: &String| sources(other).is_some_and(|text| anchor.exact(&text).is_some());
-            let is_gone =
-                sources(file).is_none_or(|text| super::source::lines(&text).all(|it| it.function != anchor.function));
-            let others = if is_gone { candidates(file) } else { Vec::new() };
-            if let [only] = &Vec::from_iter(others.into_iter().filter(has_line))[..] {
-                *at = Some(format!("{only}:{line}"));
-            }
         }
     }
 

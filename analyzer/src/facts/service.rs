@@ -17,6 +17,7 @@ pub(crate) use self::requests::{Request, Submission};
 pub(crate) use self::restores::Omission;
 pub(crate) use self::steps::Step;
 use super::Facts;
+use crate::course::{self, Symptom};
 use crate::model::{EventId, TestId, Trace};
 
 /// What the trace shows of replicated services.
@@ -41,7 +42,7 @@ impl<'t> Service<'t> {
         let mut service = Service {
             requests: requests::follow(facts, &replicas),
             replicas,
-            failed_tests: facts.failures().iter().map(|failure| trace.event(failure.event).test()).collect(),
+            failed_tests: failed_tests(facts),
             ..Service::default()
         };
         service.divergences =
@@ -50,7 +51,7 @@ impl<'t> Service<'t> {
         service
     }
 
-    /// Whether the test of `event` failed.
+    /// Whether the test of `event` failed in a way that a wrong state can explain.
     pub(crate) fn fails(&self, trace: &Trace, event: EventId) -> bool {
         self.failed_tests.iter().any(|test| test.is_none() || *test == trace.event(event).test())
     }
@@ -59,6 +60,18 @@ impl<'t> Service<'t> {
     pub(crate) fn omission_before(&self, applied: &Applied<'_>) -> Option<&Omission<'t>> {
         self.omissions.iter().find(|omission| omission.replica == applied.replica && omission.event < applied.event)
     }
+}
+
+/// Returns the tests whose failure makes a suspicious state an error. One that our delays can explain does not.
+fn failed_tests(facts: &Facts<'_>) -> Vec<Option<TestId>> {
+    let trace = facts.trace();
+    let is_delayed = trace.events_with_field(&[Kind::Fault], "point").next().is_some();
+    let is_unrelated = |message| match course::classify(message) {
+        Symptom::RemovedGroup => true,
+        symptom => is_delayed && (symptom == Symptom::Size || course::assumes_timing(message)),
+    };
+    let failures = facts.failures().iter().filter(|failure| !is_unrelated(failure.message));
+    failures.map(|failure| trace.event(failure.event).test()).collect()
 }
 
 /// Whether the service's own steps are recorded.

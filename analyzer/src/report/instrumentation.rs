@@ -35,6 +35,7 @@ const TIMING: &[&str] = &[
     "busy-wait",
     "long-lock-hold",
     "polling-sleep",
+    "snapshot-too-large",
     "starved-peer",
     "task-outlives-kill",
     "writer-starvation",

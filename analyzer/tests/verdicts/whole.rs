@@ -53,7 +53,7 @@ fn the_gate_follows_imports_and_moves() {
     shop.expect(&search("--changed-since HEAD --format github"), 1, expected);
     shop.expect("commit", 0, "");
     shop.expect(&search("--baseline HEAD"), 0, "also in HEAD");
-    shop.expect("git mv mail post", 0, "");
+    shop.expect("git mv mail post && sed -i s/TestRows/TestTable/ post/*_test.go", 0, "");
     shop.expect(&search("--changed-since HEAD"), 0, "also in HEAD");
 }
 

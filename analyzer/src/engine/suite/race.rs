@@ -38,7 +38,8 @@ impl Suite<'_> {
 
 /// Leaves one entry for each test to the report. Returns what the race detector has not seen.
 pub(super) fn merge(tests: &mut [Searched]) -> Option<String> {
-    let mut unchecked = Vec::new();
+    let in_real_time = tests.iter().filter(|test| test.real_time.is_some() && !test.is_replaced);
+    let mut unchecked = Vec::from_iter(in_real_time.map(|test| test.id.to_string()));
     for index in 0..tests.len() {
         let Some(other) = tests[index].race_entry.take() else { continue };
         let Ok([test, race]) = tests.get_disjoint_mut([index, other]) else { continue };
@@ -58,7 +59,7 @@ pub(super) fn merge(tests: &mut [Searched]) -> Option<String> {
     }
     let more = if unchecked.len() > 1 { format!(" and {} more tests", unchecked.len() - 1) } else { String::new() };
     Some(format!(
-        "data races in {}{more}, because `-race` makes a run too slow; allow more time with --for",
+        "data races in {}{more}, because `-race` makes a run too slow; with -n, every run has it",
         unchecked.first()?
     ))
 }

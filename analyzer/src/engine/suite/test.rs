@@ -211,7 +211,6 @@ impl Searched {
     }
 
     pub(super) fn is_settled(&self, most_runs: u64) -> bool {
-        let most_runs = if self.id.is_doc_tests() { most_runs.min(tuning::FEW_RUNS) } else { most_runs };
         let always_fails = self.has_only_failed() && self.runs() >= tuning::RUNS_OF_FAILING_TEST;
         self.is_replaced
             || self.result() == TestResult::Skipped

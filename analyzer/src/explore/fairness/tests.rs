@@ -143,6 +143,11 @@ fn every_assertion_of_a_lab_counts_unless_it_assumes_timing() {
     };
     assert_eq!(doubt(&[], "leader rejected Start()"), Some(Doubt::LabTiming));
     assert_eq!(doubt(&select(1, 500, EXPIRES), "a message of the next edition"), None);
+    let raft = (2, r#""kind":"term","task":2,"peer":0,"term":1"#);
+    assert_eq!(doubt(&[raft], "a message of the next edition"), Some(Doubt::Paused));
+    assert_eq!(doubt(&[raft], "history is not linearizable"), None);
+    assert_eq!(doubt(&[], "logs were not trimmed"), Some(Doubt::LabTiming));
+    assert_eq!(doubt_in(r#""language":"go","lab":true"#, &[DELAY], &[], "logs were not trimmed"), None);
     assert_eq!(doubt(&[], "server 0 apply out of order 3"), None);
     let stop = (5, r#""kind":"peer.stop","task":1,"peer":0"#);
     assert_eq!(doubt(&[stop], "server 0 apply out of order 3"), Some(Doubt::LabTiming));

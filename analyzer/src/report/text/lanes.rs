@@ -41,7 +41,7 @@ impl<'r> Lanes<'r> {
     pub(super) fn write(&self, pen: &mut Pen<'_>, witness: &WitnessNote) -> io::Result<()> {
         let width = self.name;
         for (name, colour) in &self.peers {
-            if witness.peer.as_deref() == Some(*name) {
+            if witness.peer.as_deref() == Some(*name) && witness.colour == *colour {
                 pen.put(Ink::Peer(*colour), format_args!("{:<width$}", clip(name, MAX_NAME)))?;
                 pen.plain(" ")?;
             } else {

@@ -164,7 +164,7 @@ impl Target for CommandTarget {
 
     fn command(&self, run: &Run<'_>) -> Option<Vec<OsString>> {
         let mut words = self.session.words(run);
-        words.retain(|word| !(run.without_race && run.seed.is_some() && word == "-race"));
+        words.retain(|word| !(run.without_race && word == "-race"));
         if let Some((binary, packages)) = self.build.direct(run).zip(self.session.checker.packages.as_ref())
             && self.build.binaries.len() > 1
         {
