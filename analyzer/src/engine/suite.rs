@@ -453,7 +453,11 @@ impl Strategy for Suite<'_> {
             let binary = state.tests[turn.test].id.binary;
             state.surveys.entry(binary).or_default().is_running = false;
         }
-        let took = done.as_ref().map_or(used, |done| done.took);
+        let mut took = done.as_ref().map_or(used, |done| done.took);
+        // The clock stands still during the first run of doc tests, but not during the next.
+        if state.tests[turn.test].id.is_doc_tests() && state.tests[turn.test].runs() == 0 {
+            took += self.target.session().time_of_builds();
+        }
         let (ending, is_kept) = match done {
             Ok(Done { outcome, .. }) if outcome.build_failure.is_some() => {
                 return Err(Error::Build(outcome.build_failure.map(|messages| messages.0).unwrap_or_default()));

@@ -72,7 +72,8 @@ struct Report<'s> {
 impl Report<'_> {
     fn name(&self, test: &Test) -> String {
         let package = test.id.package.strip_prefix(self.common).unwrap_or(&test.id.package).trim_start_matches('/');
-        let package = if package.is_empty() { String::new() } else { format!(" in {package}") };
+        let package =
+            if package.is_empty() || test.id.is_doc_tests() { String::new() } else { format!(" in {package}") };
         Escaped(format!("{}{package}", clip(&test.id.to_string(), 200))).to_string()
     }
 
@@ -85,7 +86,14 @@ impl Report<'_> {
                     0 => String::new(),
                     more => format!(" and {more} more"),
                 };
-                writeln!(out, "{number}. {} [{}{more}]", Escaped(headline(test, &found.run)), self.name(test))?;
+                let mut line = headline(test, &found.run);
+                if !(found.run.verdict.is_proved()
+                    || found.run.verdict.deciding.is_some()
+                    || is_own_check(test, &found.run))
+                {
+                    line += &format!(": {}", found.run.verdict.cause());
+                }
+                writeln!(out, "{number}. {} [{}{more}]", Escaped(line), self.name(test))?;
             }
             writeln!(out)?;
         }
@@ -288,6 +296,7 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
         TestResult::Undecided => return format!("undecided: {}", test.shortfall.as_deref().unwrap_or_default()),
         _ if test.id.is_scenario() => "fails in a scenario".into(),
         TestResult::Fails if test.runs == 1 => format!("failed in its only{simulated} run{label}"),
+        TestResult::Fails if test.failures.len() > 1 && run.verdict.is_proved() => "found in a failing test".into(),
         TestResult::Fails if test.failed == test.runs => format!("fails in every{simulated} run{label}"),
         TestResult::Fails => "has never passed by itself".into(),
         _ => format!("flaky{label}"),
@@ -295,13 +304,17 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
     match &run.verdict.deciding {
         _ if run.verdict.is_proved() => format!("{frequency}: {}", run.verdict.cause()),
         Some(deciding) => clip(&deciding.headline(), 600).into(),
-        // These messages are ours, and state the cause.
-        None if test.id.is_scenario() || course::classify(&title(run)) == Symptom::RemovedGroup => {
+        None if is_own_check(test, run) => {
             format!("{frequency}: {}", title(run).trim_start_matches(&format!("test `{}` failed: ", test.id)))
         }
         None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
         None => frequency,
     }
+}
+
+/// Whether the message of a failure is ours, and so states its cause.
+fn is_own_check(test: &Test, run: &Kept) -> bool {
+    test.id.is_scenario() || course::classify(&title(run)) == Symptom::RemovedGroup
 }
 
 /// Says how many of the independent runs of `test` have failed.
