@@ -259,7 +259,8 @@ mod tests {
             "error apply-gap: peer 1 installs a snapshot up to entry 1 although it has applied entry 2, and continues with the next entry
                raft.rs:9 peer 1 applies entry 2
                raft.rs:5 peer 1 installs a snapshot up to entry 1
-               raft.rs:9 peer 1 applies entry 3 next",
+               raft.rs:9 peer 1 applies entry 3 next
+               because of snapshot-regression",
         );
     }
 
