@@ -251,6 +251,8 @@ func (call *RPC) Return(ok *bool) {
 		t.reply, t.replyWasPassed, t.heldAtReply = call, false, g.Held()
 	}
 	g.Emit(call.site, "rpc.return", push(push(call.fields("from", reply), "outcome"), outcome)...)
+	// The task keeps the call, and a memory test must not count its reply.
+	call.reply = reflect.Value{}
 }
 
 func replyOf(g *G) *RPC {

@@ -43,3 +43,12 @@ func TestOnlyBackgroundClientsOfOneServerAreSlowed(t *testing.T) {
 		}
 	}
 }
+
+func TestFinishedCallDoesNotKeepItsReply(t *testing.T) {
+	defer func(was bool) { isLab = was }(isLab)
+	call, ok := &RPC{other: -1, reply: reflect.ValueOf(new([]byte))}, true
+	call.Return(&ok)
+	if call.reply.IsValid() {
+		t.Error("the reply is still reachable from its call")
+	}
+}
