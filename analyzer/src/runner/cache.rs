@@ -2,12 +2,13 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::{env, fs, io};
 
 use super::captured::OUTPUT;
 use super::private;
-use crate::read;
 use crate::runner::{Error, os};
+use crate::{parallel, read};
 
 /// The subdirectory with the copies of projects that `confirm` makes.
 pub(crate) const COPIES: &str = "copies";
@@ -117,17 +118,23 @@ fn empty_directory(path: &Path) -> Result<PathBuf, Error> {
 /// Creates the next numbered directory in the cache, and removes the oldest finished runs.
 fn directory_in_cache() -> Result<PathBuf, Error> {
     const KEPT: usize = 20;
+    /// The lock on the directory of this command. A search has no output file of its own that could be locked.
+    static IN_USE: Mutex<Option<fs::File>> = Mutex::new(None);
     let runs = directory("test-runs")?;
     let _lock = lock(&runs)?;
     let entries = fs::read_dir(&runs).into_iter().flatten().flatten();
     let mut numbers: Vec<u32> = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
     numbers.sort();
     for old in numbers.iter().rev().skip(KEPT).map(|number| runs.join(number.to_string())) {
-        if !read::is_being_written(&old.join(OUTPUT)) {
+        let is_locked =
+            fs::File::open(&old).is_ok_and(|it| matches!(os::try_lock(&it), Err(fs::TryLockError::WouldBlock)));
+        if !is_locked && !read::is_being_written(&old.join(OUTPUT)) {
             let _ = fs::remove_dir_all(old);
         }
     }
-    empty_directory(&runs.join(numbers.last().map_or(1, |last| u64::from(*last) + 1).to_string()))
+    let own = empty_directory(&runs.join(numbers.last().map_or(1, |last| u64::from(*last) + 1).to_string()))?;
+    *parallel::lock(&IN_USE) = fs::File::open(&own).ok().filter(|it| os::try_lock(it).is_ok());
+    Ok(own)
 }
 
 /// Notes the directory of the latest search in this project, or that it has found nothing. Errors are ignored, because

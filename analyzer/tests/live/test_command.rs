@@ -442,6 +442,10 @@ fn the_oldest_runs_are_removed_from_the_cache() {
     (1..=21).for_each(|run| fs::create_dir_all(stage.path(&format!("cache/test-runs/{run}"))).unwrap());
     expect(&mut with_go(&stage, "test false", ""), 1, &["test-runs/22/output.txt"]);
     assert!(!stage.path("cache/test-runs/1").exists() && stage.path("cache/test-runs/2").exists());
+    let running = fs::File::open(stage.path("cache/test-runs/2")).unwrap();
+    running.lock().unwrap();
+    expect(&mut with_go(&stage, "test false", ""), 1, &["test-runs/23/output.txt"]);
+    assert!(stage.path("cache/test-runs/2").exists());
 }
 
 #[test]
