@@ -85,7 +85,9 @@ impl<'t> Suite<'t> {
             begun: 0,
         };
         let total = options.time.mul_f64(tuning::EXPLAINING_SHARE).saturating_mul(options.workers as u32);
-        let effort = Effort::new(options.time.mul_f64(tuning::SHRINK_SHARE), total).into();
+        let is_alone = tests.iter().filter(|id| !id.is_doc_tests()).count() == 1 && !tests[0].is_scenario();
+        let each = options.time.mul_f64(if is_alone { tuning::ONLY_TEST_SHRINK_SHARE } else { tuning::SHRINK_SHARE });
+        let effort = Effort::new(each, total.max(each)).into();
         tests.sort_by_cached_key(|id| {
             options.memory.of(id).map(|it| (it.failures.is_empty(), it.runs, it.cost)).unwrap_or((
                 true,

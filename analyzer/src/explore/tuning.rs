@@ -101,6 +101,8 @@ pub(crate) mod suite {
     pub(crate) const EXPLAINING_SHARE: f64 = 0.3;
     /// The shrinking of one failure may take this share of the time.
     pub(crate) const SHRINK_SHARE: f64 = 0.125;
+    /// The same, if there is no other test that needs the time.
+    pub(crate) const ONLY_TEST_SHRINK_SHARE: f64 = 0.5;
     /// A failure that is found near the end may be shrunk and replayed for this share of the time beyond it.
     pub(crate) const OVERTIME_SHARE: f64 = 0.08;
 }
