@@ -279,7 +279,15 @@ impl CommandTarget {
             _ => self.check(place, end, run)?,
         };
         outcome.subtests = subtests::take(place, run.subtests);
+        if self.builds_in_each_run() && matches!(end, End::Status(1..)) && place.files().is_empty() {
+            outcome.build_failure.get_or_insert_with(|| Tail::read(place.path()));
+        }
         Ok(outcome)
+    }
+
+    /// In a search without simulation, each run begins with the command's own build.
+    fn builds_in_each_run(&self) -> bool {
+        self.is_search && !self.build.is_simulated
     }
 
     /// The second half of a run. A simulated run is first cut back to its first hang.
@@ -395,8 +403,7 @@ impl CommandTarget {
         let mut supervisor = Supervisor::new(stall, self.session.options.observer)
             .announcing(self.session.options.first.is_none() && run.allowance.is_none());
         let mut meter = Meter::new(&self.session, run);
-        // In a search without simulation, each run begins with the command's own build.
-        let mut building = (self.is_search && !self.build.is_simulated).then(|| self.session.stop_clock());
+        let mut building = self.builds_in_each_run().then(|| self.session.stop_clock());
         wait(job, || {
             each_time();
             if meter.must_stop(job, build_time.map_or(Duration::ZERO, |it| begin.elapsed() - it)) {
