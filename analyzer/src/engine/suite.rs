@@ -95,7 +95,8 @@ impl<'t> Suite<'t> {
                 Duration::ZERO,
             ))
         });
-        tests.sort_by_key(|id| (id.is_scenario(), !scenarios::is_key(id)));
+        // The first run of doc tests costs no time of the search, so it must not wait for long first runs.
+        tests.sort_by_key(|id| (!id.is_doc_tests(), id.is_scenario(), !scenarios::is_key(id)));
         let suite = Suite {
             target,
             saved,
