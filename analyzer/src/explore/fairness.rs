@@ -29,7 +29,7 @@ const WAITING: &[&str] = &["leaked-task", "pool-exhausted", "stuck-task", "unans
 const CERTAIN: &[&str] =
     &["channel-misuse", "deadlock-cycle", "lock-never-released", "self-deadlock", "wait-group-misuse"];
 
-/// The labs' testers wait about a second before they measure the size of the saved state.
+/// The time that a delayed server gets to take its snapshots. The exact value is a judgement.
 const CATCH_UP_NS: u64 = 2_000_000_000;
 
 /// Why a delay may explain a failure of a correct program. Most carry a source line.

@@ -74,7 +74,7 @@ pub(crate) mod suite {
     pub(crate) const QUICK: Duration = Duration::from_millis(500);
     pub(crate) const PLAIN_RUNS: u64 = 1000;
 
-    /// The race detector makes a lab's test about this many times slower. The test is sure to get a run with it if that
+    /// An estimate of how many times slower the race detector makes a test. The test is sure to get a run with it if that
     /// takes at most this share of the time, and its further ones have this weight.
     pub(crate) const RACE_SLOWDOWN: u32 = 10;
     pub(crate) const RACE_RUN_SHARE: f64 = 0.3;

@@ -1,6 +1,6 @@
 //! Gives a lab's runs under `-race` entries of their own, so that its other runs can do without the race detector.
 //!
-//! The detector makes a lab about ten times slower. It needs only one run in which both accesses happen, while other bugs
+//! The detector makes a lab many times slower. It needs only one run in which both accesses happen, while other bugs
 //! need many runs.
 
 use std::{fs, mem};
