@@ -29,7 +29,6 @@ pub(crate) fn sample() -> Vec<Injection> {
 }
 
 /// The same, but the test's own future takes part too. On one thread, a test may rely on its place among its tasks.
-#[cfg(feature = "cli")]
 pub(super) fn sample_with_test() -> Vec<Injection> {
     let mut plan = sample();
     for injection in &mut plan {

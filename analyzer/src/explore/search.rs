@@ -31,6 +31,34 @@ pub enum Means {
     Delays,
 }
 
+/// What one run injects. Some failures need a delay to bring two tasks together, and then a preemption.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "cli"), allow(dead_code))]
+enum Turn {
+    Nothing,
+    Order,
+    /// Preemptions, and a count of the points at which a pause is possible.
+    Census,
+    OrderWithTest,
+    Pause,
+    LongPause,
+    OrderAndPause,
+    Delays,
+    OrderAndDelays,
+}
+
+/// Each round has every stage, so that a few runs reach them all.
+#[cfg(feature = "cli")]
+const TURNS: [[Turn; 8]; 4] = {
+    use Turn::*;
+    [
+        [OrderAndDelays, Census, Pause, Order, Delays, Pause, Order, OrderAndPause],
+        [OrderAndDelays, Census, Pause, Order, Delays, Pause, OrderWithTest, OrderAndPause],
+        [OrderAndDelays, Census, LongPause, Order, Delays, Pause, Order, OrderAndPause],
+        [OrderAndDelays, Census, Pause, Order, Delays, Pause, OrderWithTest, OrderAndPause],
+    ]
+};
+
 /// What a search has learned from its runs.
 #[derive(Debug)]
 pub struct Search {
@@ -91,19 +119,18 @@ impl Search {
         let mut random = Random(!seed);
         let first_stage = (FIRST_STAGE_EVENTS / self.events.unwrap_or(0).max(1)).min(self.runs / 3);
         let is_first_stage = position <= first_stage.clamp(*FIRST_STAGE_RUNS.start(), *FIRST_STAGE_RUNS.end());
-        match self.means {
-            Means::Delays => self.second_stage(&mut random, seed),
-            _ if position == 0 => Vec::new(),
-            Means::Order => order::sample(),
-            Means::Both if is_first_stage || self.events.is_none() => order::sample(),
-            // Some failures need a delay to bring two tasks together, and then a preemption.
-            Means::Both if random.below(2) == 0 => [order::sample(), self.second_stage(&mut random, seed)].concat(),
-            Means::Both => self.second_stage(&mut random, seed),
-        }
+        let turn = match self.means {
+            Means::Delays => Turn::Delays,
+            _ if position == 0 => Turn::Nothing,
+            Means::Order => Turn::Order,
+            Means::Both if is_first_stage || self.events.is_none() => Turn::Order,
+            Means::Both if random.below(2) == 0 => Turn::OrderAndDelays,
+            Means::Both => Turn::Delays,
+        };
+        self.injections(turn, &mut random, seed, 0)
     }
 
-    /// The plan of the run at this position in the search of a suite. The stages take turns from the start, so that a few
-    /// runs reach all of them.
+    /// The same for the search of a suite, which follows [`TURNS`] from the start.
     ///
     /// Pauses last `pause_ns`. Once a test has a margin, most last `shorter_ns`, to look for a smaller one.
     #[cfg(feature = "cli")]
@@ -114,32 +141,36 @@ impl Search {
         pause_ns: u64,
         shorter_ns: Option<u64>,
     ) -> Vec<Injection> {
-        use super::tuning::experiment::{LONG_PAUSE_FACTOR, LONG_PAUSE_ROUNDS};
-        const STAGES: u64 = 8;
-        let stage = position % STAGES;
-        let round = position / STAGES;
-        let mut random = Random(!seed);
-        let has_pauses = pause_ns > 0 && !self.is_lab;
+        let turns = TURNS.as_flattened();
+        let turn = if position == 0 { Turn::Nothing } else { turns[position as usize % turns.len()] };
         let length_ns = match shorter_ns {
+            _ if self.is_lab || pause_ns == 0 => 0,
             Some(ns) if !position.is_multiple_of(3) => ns,
-            None if stage == 2 && round % LONG_PAUSE_ROUNDS == 2 => pause_ns.saturating_mul(LONG_PAUSE_FACTOR),
+            None if turn == Turn::LongPause => pause_ns.saturating_mul(super::tuning::experiment::LONG_PAUSE_FACTOR),
             _ => pause_ns,
         };
-        let pauses = match stage {
-            2 | 5 | 7 if has_pauses => self.pauses.plan(&mut random, length_ns),
+        [self.injections(turn, &mut Random(!seed), seed, length_ns), super::choices::all(seed)].concat()
+    }
+
+    /// Returns the plan for one turn of any search. Delays take the place of pauses that are not possible.
+    #[cfg_attr(not(feature = "cli"), allow(unused_variables))]
+    fn injections(&mut self, turn: Turn, random: &mut Random, seed: u64, pause_ns: u64) -> Vec<Injection> {
+        let pauses = match turn {
+            #[cfg(feature = "cli")]
+            Turn::Pause | Turn::LongPause | Turn::OrderAndPause if pause_ns > 0 => self.pauses.plan(random, pause_ns),
             _ => Vec::new(),
         };
-        let plan = match stage {
-            _ if position == 0 => Vec::new(),
-            1 if has_pauses => [order::sample(), vec![Injection::census()]].concat(),
-            6 if round % 2 == 1 => order::sample_with_test(),
-            1 | 3 | 6 => order::sample(),
-            7 if !pauses.is_empty() => [order::sample(), pauses].concat(),
-            _ if !pauses.is_empty() => pauses,
-            2 | 4 => self.second_stage(&mut random, seed),
-            _ => [order::sample(), self.second_stage(&mut random, seed)].concat(),
-        };
-        [plan, super::choices::all(seed)].concat()
+        match turn {
+            Turn::Nothing => Vec::new(),
+            #[cfg(feature = "cli")]
+            Turn::Census if pause_ns > 0 => [order::sample(), vec![Injection::census()]].concat(),
+            Turn::Order | Turn::Census => order::sample(),
+            Turn::OrderWithTest => order::sample_with_test(),
+            Turn::Pause | Turn::LongPause if !pauses.is_empty() => pauses,
+            Turn::Pause | Turn::LongPause | Turn::Delays => self.second_stage(random, seed),
+            Turn::OrderAndPause if !pauses.is_empty() => [order::sample(), pauses].concat(),
+            Turn::OrderAndPause | Turn::OrderAndDelays => [order::sample(), self.second_stage(random, seed)].concat(),
+        }
     }
 
     /// Returns where it has tried pauses, for [`Search::resume`].

@@ -130,8 +130,7 @@ pub(crate) mod experiment {
     pub(crate) fn longest_pause_ns(limit_ns: u64) -> u64 {
         limit_ns - limit_ns / PRECISION
     }
-    /// One run in this many rounds has a pause that is this many times longer, to find margins that are only listed.
-    pub(crate) const LONG_PAUSE_ROUNDS: u64 = 4;
+    /// A long pause is this many times the usual one, to find margins that are only listed.
     pub(crate) const LONG_PAUSE_FACTOR: u64 = 20;
     /// Tests that run at once get this many seeds to meet in the same way again.
     pub(crate) const SEEDS_AT_ONCE: u64 = 8;
