@@ -30,6 +30,12 @@ pub(crate) struct Package {
     test_imports: Option<Vec<PathBuf>>,
 }
 
+impl Package {
+    pub(crate) fn has_test(&self, name: &str) -> bool {
+        self.tests.iter().flatten().any(|test| test == name)
+    }
+}
+
 pub(crate) struct Packages {
     all: Vec<Package>,
     /// `None` if the command does not show which tests it runs.
@@ -108,8 +114,7 @@ impl Packages {
 
     /// The directories of the packages that have a top-level test with this name.
     pub(crate) fn directories_of(&self, test: &str) -> impl Iterator<Item = &Path> {
-        let has_test = move |package: &&Package| package.tests.iter().flatten().any(|name| name == test);
-        self.all.iter().filter(has_test).map(|package| &*package.dir)
+        self.all.iter().filter(move |package| package.has_test(test)).map(|package| &*package.dir)
     }
 
     /// Whether any package has a top-level test with this name.

@@ -155,7 +155,8 @@ impl Target for CommandTarget {
             let build = if run.binary.is_some() && self.is_search { self.variant(run)? } else { Arc::default() };
             return Ok(Outcome::new(self.attempt(&build, &Selection::default(), place, run)?.end));
         }
-        self.run_any(place, run)?.unless_all_left_out(place)
+        let binary = run.binary.or_else(|| self.only_binary_with(run.test?));
+        self.run_any(place, &Run { binary, ..*run })?.unless_all_left_out(place)
     }
 
     fn complete(&self, place: &Place, run: &Run<'_>, outcome: &mut Outcome) -> Result<(), Error> {
@@ -229,6 +230,16 @@ impl CommandTarget {
             target.build_binaries();
         }
         target
+    }
+
+    /// Returns the binary that has this test, if there are several and only one does. Go would link them all in each run.
+    fn only_binary_with(&self, test: &str) -> Option<usize> {
+        let packages = self.session.checker.packages.as_ref()?;
+        let top = test.split('/').next()?;
+        let has_test = |binary: &Direct| packages.find(&binary.package).is_none_or(|it| it.has_test(top));
+        let mut found = self.build.binaries.iter().enumerate().filter(|(_, binary)| has_test(binary));
+        let (index, binary) = found.next()?;
+        (found.next().is_none() && binary.can_narrow() && self.build.binaries.len() > 1).then_some(index)
     }
 
     pub(super) fn build_binaries(&mut self) {
