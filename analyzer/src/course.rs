@@ -13,6 +13,9 @@ pub(crate) use self::messages::{Symptom, classify, number_after, numbers_after};
 pub(crate) use self::timing::{assumes_instant_kill, assumes_timing};
 use crate::model::{Event, Source, Trace};
 
+/// The name under which a scenario runs, as if it were a test of the Raft's package.
+pub(crate) const SCENARIO_TEST: &str = "TestPeerscopeScenario";
+
 /// Folders that hold only the course's code.
 const FOLDERS: [&str; 7] = ["labrpc", "labgob", "tester1", "kvtest1", "models1", "sockrpc", "demux"];
 /// The course's files beside a solution. A trace names them relative to where the command ran, often without a folder.

@@ -64,6 +64,8 @@ type runPlan struct {
 	sites    table[*plannedSite]
 	arrivals table[uint64] // By line, point, test and incarnation, so a count does not depend on the rules.
 	fired    table[uint64] // By rule and test.
+
+	delaysHaveEnded bool // A scenario has reached its quiet end.
 }
 
 // plan is nil unless the run is provoked.

@@ -42,7 +42,7 @@ func (s *Site) provoke(at point) {
 	}
 	g, does := Current(), delays
 	s.interrupt(at, atPoint)
-	if isLab && g.test != nil && g.test.ended {
+	if plan.delaysHaveEnded || isLab && g.test != nil && g.test.ended {
 		return
 	} else if g.isTestOrMain() {
 		does = delaysTest

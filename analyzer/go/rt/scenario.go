@@ -28,7 +28,7 @@ func (lab *labInterface) runScenario(test interface{}) {
 	t := test.(TB)
 	defer Test(driverSite(""), 0, t).Return()
 	s := &scenario{cluster: cluster{labInterface: lab, network: invoke(lab.makeNetwork), members: make([]*member, 3)}}
-	s.t, onLeg = t, s.interfere
+	s.t, onLeg, beforeSend = t, s.interfere, s.noteSend
 	var steps []*planRule
 	if plan != nil {
 		steps, s.draws = plan.steps, plan.seed
@@ -271,6 +271,9 @@ func (s *scenario) interfere(when leg) {
 // recover ends all faults, after which the cluster must agree again.
 func (s *scenario) recover() {
 	TesterPhase("all faults end")
+	if plan != nil {
+		plan.delaysHaveEnded = true
+	}
 	hadLateness := s.latePercent != [len(s.latePercent)]uint64{}
 	s.latePercent = [len(s.latePercent)]uint64{}
 	s.setReliable(true)
@@ -290,7 +293,7 @@ func (s *scenario) recover() {
 	const patience = 2 * time.Second
 	for waited := time.Duration(0); waited < recoveryTime; waited += patience {
 		if !s.await(recoveryTime, s.hasLeader) {
-			s.fail("leader", "expected one leader, got none, %v after the last fault", recoveryTime)
+			s.fail(nil, "expected one leader, got none, %v after the last fault", recoveryTime)
 		}
 		if s.hasFailed || s.submitted == 0 {
 			return
@@ -304,7 +307,7 @@ func (s *scenario) recover() {
 		}
 	}
 	last := s.slowest()
-	s.fail("agreement", "failed to reach agreement %v after the last fault: peer %d has applied %d of %d entries", recoveryTime, last.id, last.applied, len(s.log))
+	s.fail(nil, "failed to reach agreement %v after the last fault: peer %d has applied %d of %d entries", recoveryTime, last.id, last.applied, len(s.log))
 }
 
 // goal is an index that all peers must apply. It is no closure, which the race detector would see.

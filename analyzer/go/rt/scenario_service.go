@@ -16,6 +16,7 @@ import (
 // machine is the service of one incarnation. Its state is the agreed log up to an index.
 type machine struct {
 	applied       int
+	highest       int // The highest index that it had reached before any snapshot arrived.
 	slowness      time.Duration
 	wantsSnapshot bool
 }
@@ -27,23 +28,52 @@ type agreement struct {
 	log            []int // The command that was first applied at each index, from index 1. A leader's no-op is 0.
 	snapshotPeriod int
 	hasFailed      bool
+	// By peer, the lines of its latest sends to the service.
+	commandSites, snapshotSites [5]*Site
 }
 
-// fail reports the first broken check. Its name stands in for a source line, so that each check is a failure of its own.
-func (a *agreement) fail(check, format string, args ...interface{}) {
-	if !a.hasFailed {
-		a.hasFailed = true
-		src := "scenario/" + check + ":1"
-		TracedTest{At(hashString(src), src, ""), a.t}.Error(fmt.Sprintf(format, args...))
+// fail reports the first broken check, and ends the test there. The site is nil if no line is to blame.
+func (a *agreement) fail(site *Site, format string, args ...interface{}) {
+	if a.hasFailed {
+		return
 	}
+	a.hasFailed = true
+	if site == nil {
+		site = driverSite("")
+	}
+	why := fmt.Sprintf(format, args...)
+	TracedTest{site, a.t}.Error(why)
+	g := Current()
+	rec.Lock()
+	defer rec.Unlock()
+	g.abortTest(site, why)
+}
+
+// noteSend remembers the line at which a peer sends an ApplyMsg to its service.
+func (c *cluster) noteSend(g *G, site *Site, value interface{}) {
+	labSend(g, site, value)
+	peer, message := labPeerOf(g), reflect.ValueOf(value)
+	if peer == nil || peer.stopped || !labTaskOf(g).applying || message.Kind() != reflect.Struct || message.Type().Name() != "ApplyMsg" {
+		return
+	}
+	if hasSnapshot(message) {
+		c.snapshotSites[peer.server.id] = site
+	} else {
+		c.commandSites[peer.server.id] = site
+	}
+}
+
+func hasSnapshot(message reflect.Value) bool {
+	flag := message.FieldByName("SnapshotValid")
+	return flag.Kind() == reflect.Bool && flag.Bool()
 }
 
 func (c *cluster) serve(m *member, receive func() (interface{}, bool)) {
 	for value, ok := receive(); ok; value, ok = receive() {
 		message := reflect.ValueOf(value)
-		switch isSnapshot := message.FieldByName("SnapshotValid"); {
+		switch {
 		case m.isDown || c.hasFailed:
-		case isSnapshot.IsValid() && isSnapshot.Bool():
+		case hasSnapshot(message):
 			c.install(m, message)
 		case message.FieldByName("CommandValid").Bool():
 			c.apply(m, int(message.FieldByName("CommandIndex").Int()), message.FieldByName("Command").Interface())
@@ -56,15 +86,20 @@ func (c *cluster) serve(m *member, receive func() (interface{}, bool)) {
 
 func (c *cluster) apply(m *member, index int, value interface{}) {
 	command, _ := value.(int)
+	site := c.commandSites[m.id]
 	switch {
 	case index == 0 && m.applied == 0:
 		// The course's tester tolerates the placeholder at the start of a log.
+	case index > m.applied+1 && m.applied < m.highest:
+		c.fail(c.snapshotSites[m.id], "peer %d delivers the snapshot of index %d after index %d, and then applies index %d", m.id, m.applied, m.highest, index)
+	case index > 1 && m.applied == 0 && m.life > 0:
+		c.fail(site, "peer %d applies index %d first, but its persister had no snapshot when it restarted", m.id, index)
 	case index < 1 || index > m.applied+1:
-		c.fail("no-gap", "peer %d applies index %d after index %d", m.id, index, m.applied)
+		c.fail(site, "peer %d applies index %d after index %d", m.id, index, m.applied)
 	case value != nil && (command < 1 || command > c.submitted):
-		c.fail("known-command", "peer %d applies %v at index %d, which was never passed to Start", m.id, value, index)
+		c.fail(site, "peer %d applies %v at index %d, which was never passed to Start", m.id, value, index)
 	case index <= len(c.log) && c.log[index-1] != command:
-		c.fail("same-command", "peer %d applies %s at index %d, where %s was applied before", m.id, commandName(command), index, commandName(c.log[index-1]))
+		c.fail(site, "peer %d applies %s at index %d, where %s was applied before", m.id, commandName(command), index, commandName(c.log[index-1]))
 	case index > m.applied:
 		if m.applied = index; index > len(c.log) {
 			c.log = push(c.log, command)
@@ -97,9 +132,12 @@ func (c *cluster) install(m *member, message reflect.Value) {
 		return
 	}
 	if own, ok := snapshotIndex(string(snapshot)); !ok && index > 0 {
-		c.fail("whole-snapshot", "peer %d delivers a snapshot for index %d that no service has taken", m.id, index)
+		c.fail(c.snapshotSites[m.id], "peer %d delivers a snapshot for index %d that no service has taken", m.id, index)
 	} else if own != index {
-		c.fail("whole-snapshot", "peer %d delivers the snapshot of index %d as that of index %d", m.id, own, index)
+		c.fail(c.snapshotSites[m.id], "peer %d delivers the snapshot of index %d as that of index %d", m.id, own, index)
+	}
+	if m.applied > m.highest {
+		m.highest = m.applied
 	}
 	m.applied = index
 }

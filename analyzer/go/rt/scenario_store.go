@@ -169,5 +169,5 @@ func (s *scenario) awaitClerks() {
 			return
 		}
 	}
-	s.fail("operation-returns", "an operation of clerk %d has not returned %v after the last fault", busy.id, recoveryTime)
+	s.fail(nil, "an operation of clerk %d has not returned %v after the last fault", busy.id, recoveryTime)
 }

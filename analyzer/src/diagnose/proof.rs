@@ -49,8 +49,11 @@ pub(super) fn holds(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
         // Go's race detector both reports the race and fails the test.
         Symptom::Race => true,
         Symptom::Divergence | Symptom::ApplyOrder => {
-            event.kind() == Some(Kind::Apply)
-                && event.field("index").is_some_and(is_named)
+            // The finding may be about an earlier step, such as the snapshot that made this apply skip entries.
+            let is_failed_apply =
+                |it: Event<'_>| it.kind() == Some(Kind::Apply) && it.field("index").is_some_and(is_named);
+            (is_failed_apply(event)
+                || event.kind() == Some(Kind::Snapshot) && witnesses().next_back().is_some_and(is_failed_apply))
                 && failure.peer().is_none_or(|peer| event.peer() == Some(peer) || finding.peers.contains(&peer))
         }
         Symptom::WrongLeader => {

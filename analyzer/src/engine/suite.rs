@@ -409,8 +409,8 @@ impl Strategy for Suite<'_> {
         if let Some(plan) =
             job.plan.as_mut().filter(|_| test.id.is_scenario() && matches!(step, Step::First | Step::Search))
         {
-            // A failure without preemptions and delays is much easier to follow, so most runs have none.
-            if !test.position.is_multiple_of(3) {
+            // A failure without preemptions and delays is much easier to follow, so a third of the runs have none.
+            if test.position.is_multiple_of(3) {
                 plan.injections.retain(Injection::is_choice);
             }
             let part =

@@ -10,11 +10,9 @@ pub(crate) mod shrink;
 use peerscope_format::vocabulary::Kind;
 
 use super::plan::{Effect, Fired, Injection};
-use crate::model::{Event, Trace};
-
-/// The name under which a scenario runs, as if it were a test of the Raft's package.
 #[cfg(feature = "cli")]
-pub(crate) const TEST: &str = "TestPeerscopeScenario";
+pub(crate) use crate::course::SCENARIO_TEST as TEST;
+use crate::model::{Event, Trace};
 
 /// Whether the test with this name executes scenarios. In Rust, the user declares it.
 #[cfg(feature = "cli")]

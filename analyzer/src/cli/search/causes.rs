@@ -71,7 +71,9 @@ fn key<'s>(test: &'s TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'s>
     match choice(verdict, sources) {
         Some((file, name)) => Key::Choice(file, name),
         // One wrong line can break several rules.
-        None if let Some(line) = line.filter(|_| verdict.is_proved()) => Key::Finding(line.into()),
+        None if let Some(line) = line.filter(|_| verdict.is_proved() || test.is_scenario()) => {
+            Key::Finding(line.into())
+        }
         None if line.is_some() => Key::Finding(verdict.cause()),
         None => Key::Test(test, verdict.cause()),
     }

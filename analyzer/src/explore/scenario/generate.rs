@@ -37,6 +37,33 @@ const EVENTS: [(Action, Part, f64, f64); 10] = [
     (Action::SlowService, Part::Log, 0.3, 1.0),
 ];
 
+/// How the steps of one run follow each other.
+#[derive(Clone, Copy)]
+enum Pace {
+    Mixed,
+    /// Commands arrive faster than a slow service applies them.
+    Backlog,
+    /// The next fault comes while a leader is being replaced.
+    Elections,
+}
+
+impl Pace {
+    fn apply(self, step: &mut Step, random: &mut Random) {
+        match (self, step.action) {
+            (Pace::Mixed, _) => {}
+            (Pace::Backlog, Action::SlowService) => {
+                step.amount *= 8;
+                step.wait_ms %= 150;
+            }
+            (_, Action::Commands | Action::Snapshot | Action::SlowService) => step.wait_ms %= 150,
+            (Pace::Elections, Action::Isolate | Action::Split | Action::OneWay) if step.who == 0 => {
+                step.wait_ms = 300 + random.below(700);
+            }
+            _ => {}
+        }
+    }
+}
+
 /// Returns the steps of the scenario with this seed.
 pub(crate) fn steps(seed: u64, part: Part) -> Vec<Injection> {
     let mut random = Random(seed.rotate_left(16));
@@ -47,6 +74,8 @@ pub(crate) fn steps(seed: u64, part: Part) -> Vec<Injection> {
     for _ in 0..10 + random.below(40) {
         steps.extend(random.weighted(&weights).map(|index| step(EVENTS[index].0, &mut random)));
     }
+    let pace = [Pace::Mixed, Pace::Backlog, Pace::Elections][random.below(3) as usize];
+    steps.iter_mut().for_each(|step| pace.apply(step, &mut random));
     steps.into_iter().map(|step| Injection::everywhere(Effect::Step(step))).collect()
 }
 
@@ -55,7 +84,7 @@ fn step(action: Action, random: &mut Random) -> Step {
         Action::Commands if random.below(3) == 0 => 1 + random.below(12),
         Action::Commands | Action::Split => 1 + random.below(3),
         Action::LateRequests | Action::LateReplies => 5 + random.below(45),
-        Action::Snapshots => 2 + random.below(8),
+        Action::Snapshots => 1 + random.below(9),
         Action::SlowService => 1 + random.below(20),
         _ => 0,
     };

@@ -320,6 +320,10 @@ impl Walk<'_, '_> {
 /// arrives.
 fn races_with_kill(facts: &Facts<'_>, persist: EventId) -> bool {
     let (trace, write) = (facts.trace(), facts.trace().event(persist));
+    // Our own driver stops a peer and copies its disk in one step.
+    if write.test().is_some_and(|test| trace.tests().name(test) == crate::course::SCENARIO_TEST) {
+        return false;
+    }
     let Some(kill) =
         facts.stops().of(write).map(|stop| stop.event).filter(|kill| trace.event(*kill).task() != write.task())
     else {
