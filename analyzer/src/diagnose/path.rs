@@ -16,6 +16,7 @@ use super::proof;
 use super::stall::{Stall, Step};
 use crate::course::{self, Symptom};
 use crate::diagnose::finding::{Class, Finding, Object, Severity};
+use crate::facts::trace::failures::is_failed_assertion;
 use crate::model::{Event, EventId};
 
 /// How directly a finding explains a failure, best first.
@@ -96,6 +97,10 @@ pub(super) fn fit(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, suspect:
     if suspect.blocks() && facts.stops().before(suspect.event).is_some_and(|stop| stop.by_force) {
         // The tester has disconnected a killed peer, so its tasks matter only to a test that checks for them.
         return ["kill", "leak"].iter().any(|word| failure.message.contains(word)).then_some(Fit::Hazard);
+    }
+    // The test went on after its assertion, so a task that waits for a signal may have been left behind only later.
+    if suspect.blocks() && suspect.family == "signaling" && is_failed_assertion(failure.event) && !failure.is_lab {
+        return None;
     }
     if let Some(fit) = blocked(failure, suspect) {
         return Some(fit);

@@ -86,7 +86,8 @@ impl Attempts<'_> {
         let sources = schedules::sources(self.target.session().source_root());
         let is_clock = |it: &Injection| matches!(it.effect, Effect::Choose { kind: Choice::Clock, .. });
         let ([trace], Some(failed)) = (&best.outcome.traces[..], &best.failed) else { return Ok(None) };
-        let needs_clock = matches!(&setup.base[..], [only] if is_clock(only)) && best.counts() && !self.is_spent(best);
+        // The base has only the kinds of choice that the failure needs.
+        let needs_clock = is_few && setup.base.iter().any(is_clock) && best.counts() && !self.is_spent(best);
         let limit = near_miss.map_or(failed.limit.clone(), |it| it.limit(trace, failed.limit.as_ref()));
         let mut cause =
             Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, effects, sources: &sources }

@@ -150,7 +150,13 @@ fn overtaking(preemption: Event<'_>, rule: &Rule) -> Option<String> {
     let others: Vec<_> = meanwhile.filter(|it| it.test() == preemption.test() && object(*it).is_some()).collect();
     let conflict = |event: Event<'_>| {
         let other = others.iter().rfind(|other| object(**other) == object(event))?;
-        Some(format!("{} runs before {}", words(*other)?, words(event)?))
+        let first = words(*other)?;
+        let second = words(event)?;
+        Some(if first == second {
+            format!("two tasks reach {first} in the other order")
+        } else {
+            format!("{first} runs before {second}")
+        })
     };
     // The preempted operation may be one that is not recorded, such as an atomic one.
     let is_recorded = own().next().is_some_and(|next| operation(next).is_some());
