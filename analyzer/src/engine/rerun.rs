@@ -17,7 +17,7 @@ use crate::parallel::lock;
 use crate::report::escape::clip;
 use crate::runner::Error;
 use crate::runner::go::subtests;
-use crate::runner::outcome::{Outcome, Test};
+use crate::runner::outcome::{Outcome, SPINS, Test};
 use crate::runner::place::Place;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Adaptation, Allowance, Run, Sharing, Target};
@@ -79,7 +79,11 @@ impl Failure<'_> {
         let failure = causes::of(End::Status(1), Some(Ok(self.outcome.report_of(test))), session.checks());
         let Some((cause, title)) = failure else { return Ok(false) };
         let is_flaky = self.run.test.is_some() && is_flaky(&cause);
-        let Some(blame) = self.inquire(test, &cause, is_flaky)? else { return Ok(false) };
+        // The duration of a spin is only that of our patience, and says nothing about the time that the test needs.
+        let duration_ns = if title.ends_with(SPINS) { 0 } else { test.duration_ns.unwrap_or(0) };
+        let Some(blame) = self.inquire(test, &cause, Duration::from_nanos(duration_ns), is_flaky)? else {
+            return Ok(false);
+        };
         let at = cause.finding().1.map(|src| format!("{src}: ")).unwrap_or_default();
         let (name, failure) = (&test.name, format!("{at}{}", clip(title.lines().next().unwrap_or_default(), 200)));
         let note = |text: String| session.options.observer.note(&text);
@@ -114,10 +118,15 @@ impl Failure<'_> {
     }
 
     /// Asks for opinions while one of them could put the blame on us.
-    fn inquire(&mut self, test: &Test, cause: &Cause, is_flaky: bool) -> Result<Option<Blame>, Error> {
+    fn inquire(
+        &mut self,
+        test: &Test,
+        cause: &Cause,
+        duration: Duration,
+        is_flaky: bool,
+    ) -> Result<Option<Blame>, Error> {
         let target = self.target;
         let begin = target.now();
-        let duration = Duration::from_nanos(test.duration_ns.unwrap_or(0));
         let can_select = target.command(&Run { test: Some(&test.name), ..*self.run }).is_some();
         let is_quick = duration <= tuning::MAX_SLEEPS || self.outcome.was_slowed;
         let mut situation = Situation {

@@ -31,6 +31,9 @@ pub(crate) const CHILDREN: &str = "children";
 /// A trace file grows in chunks, so even the smallest has about half of this size.
 const SMALL_BYTES: u64 = 1 << 20;
 
+/// Why the simulator has stopped a test whose threads only read, and repeat the same states.
+pub(crate) const SPINS: &str = "a thread spins on memory that no other thread changes";
+
 /// One execution of a test.
 pub(crate) struct Test {
     pub(crate) name: String,

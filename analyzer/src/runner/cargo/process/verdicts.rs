@@ -5,6 +5,7 @@ use crate::report::duration;
 use crate::runner::cargo::output::{Output, Panic};
 use crate::runner::cargo::protocol::{Hang, Kind};
 use crate::runner::cargo::symbols::Symbols;
+use crate::runner::outcome::SPINS;
 use crate::runner::supervisor::End;
 
 /// A message and a line.
@@ -81,7 +82,7 @@ fn describe(log: &Log, end: End, error: Option<&str>, panic: Option<&Panic>, sym
         return reason(error, panic).or(Some((why, None)));
     };
     let why = match hang {
-        Hang::Spinning => "a thread spins on memory that no other thread changes".into(),
+        Hang::Spinning => SPINS.into(),
         Hang::Reading => {
             "it was stopped after 30 million atomic reads with no write; a thread spins, or computes for long".into()
         }
