@@ -33,11 +33,11 @@ mismatch() {
 traced() {
   local expected=$1 bug=$2 status=0 race= directory=.
   shift 2
-  local command=(go test -timeout 3m "$@")
+  local command=(go test -vet=off -timeout 3m "$@")
   if [ "$form" = process-per-peer ]; then
     [[ $1 == -race ]] && race=-race
     directory=..
-    command=(make DAEMON="$scratch/raft1d" RACE="$race" RUN="-timeout 3m $*" raft1)
+    command=(make DAEMON="$scratch/raft1d" RACE="$race" RUN="-vet=off -timeout 3m $*" raft1)
   fi
   variant="$form: LAB_BUG=$bug $*"
   echo "$variant"

@@ -5,6 +5,14 @@
 export CARGO_TARGET_DIR="${PEERSCOPE_CI_TARGET:-$cache/target}"
 export CARGO_TERM_COLOR=never CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
 
+# Every build that a step starts by itself is also linted.
+cargo() {
+  case $1 in
+    build | test) command cargo --config .ci/lint.toml "$@" ;;
+    *) command cargo "$@" ;;
+  esac
+}
+
 # Sets `cpu` to the user and system seconds of all finished child processes. `times` would start at zero in a subshell.
 read_cpu() {
   times >"$scratch/times"
@@ -56,9 +64,9 @@ build_programs_of() {
   cargo test --quiet --workspace --test "$1" --no-run
 }
 
-# fuzz SECONDS [CARGO_FLAG]...: replays the corpus, then feeds damaged traces to the readers and the analyzer.
+# fuzz SECONDS FUZZER...: replays the corpus, then feeds damaged traces to the readers and the analyzer.
 fuzz() {
-  local seconds=$1 sample fuzzer=(cargo run --manifest-path trace-macros/fuzz/Cargo.toml "${@:2}" --)
+  local seconds=$1 sample fuzzer=("${@:2}")
   build_programs_of reports
   for sample in raft-stale-votes raft-lock-across-rpc; do
     "$CARGO_TARGET_DIR/debug/peerscope-samples" run "$sample" -o "$scratch/$sample.pscope"

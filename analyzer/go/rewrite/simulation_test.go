@@ -43,7 +43,7 @@ func tracedBinaryOf(t *testing.T, dir string, chosen options, flags ...string) f
 		t.Fatal(err)
 	}
 	binary := filepath.Join(t.TempDir(), "simulated.test")
-	if out := f.output(f.env, concat([]string{"test", "-c", "-vet=off", "-o", binary}, flags)...); out != "" {
+	if out := f.output(f.env, concat([]string{"test", "-c", "-vet=off", "-ldflags=-w", "-o", binary}, flags)...); out != "" {
 		t.Fatal(out)
 	}
 	return func(env string, args ...string) (string, string) {

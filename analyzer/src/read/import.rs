@@ -41,7 +41,9 @@ fn read(opened: Opened, rules: &[Rule], progress: &Progress) -> Result<Imported,
         return Err("is empty; expected a trace file".into());
     } else if head.starts_with(MARK) {
         Image::read(&mut file).map_err(|error| format!("invalid .pscope file: {error}"))?
-    } else if let Some(format) = peerscope_import::detect(&head, rules).filter(|_| !json::is_trace(&head)) {
+    } else if !json::is_trace(&head)
+        && let Some(format) = peerscope_import::detect(&head, rules)
+    {
         let mut reader = Reader::new(format, buffered(file), rules);
         let (image, mut problems) =
             json::read(&mut reader).map_err(|error| format!("{}: {error}", format.description))?;

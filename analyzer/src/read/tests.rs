@@ -144,7 +144,7 @@ fn damaged_events_never_panic_the_reader() {
         vec![(40, "lock.acquire", lock(2)), (45, "rpc.send", vec![("rpc", 2)]), (46, "task.begin", vec![])],
         vec![(41, "rpc.recv", vec![("rpc", 2)]), (42, "lock.wait", lock(0)), (43, "task.end", vec![])],
     ]);
-    for seed in 0..6000_usize {
+    for seed in 0..crate::test_support::campaign_size(6000) as usize {
         let mut image = image.clone();
         for change in 0..=seed % 3 {
             let chunk = &mut image.chunks[(seed + change) % 3].payload;

@@ -17,6 +17,7 @@ use crate::detect::finding::{Class, Finding};
 use crate::detect::registry;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, Trace};
+use crate::test_support::campaign_size;
 use crate::test_support::program::{
     Program, Run, nesting_programs, run_by, run_scheduled, schedules, talking_programs,
 };
@@ -81,7 +82,7 @@ fn predicted(detector: &str, trace: &Trace) -> Vec<Finding> {
 fn is_brought_about(detector: &str, programs: &impl Strategy<Value = Program>) {
     let mut runner = TestRunner::deterministic();
     let mut brought_about = 0;
-    for _ in 0..4_000 {
+    for _ in 0..campaign_size(4_000) {
         let (program, schedule) = (programs, schedules()).new_tree(&mut runner).expect("there are programs").current();
         let run = run_scheduled(&program, &schedule);
         let trace = trace_from_jsonl(&run.jsonl);
@@ -95,7 +96,7 @@ fn is_brought_about(detector: &str, programs: &impl Strategy<Value = Program>) {
         }
     }
     println!("{brought_about} predictions of {detector}, all brought about");
-    assert!(brought_about > 100, "only {brought_about} were predicted: that proves little");
+    assert!(brought_about > campaign_size(100), "only {brought_about} were predicted: that proves little");
 }
 
 #[test]

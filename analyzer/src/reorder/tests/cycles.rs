@@ -11,6 +11,7 @@ use super::predicted;
 use super::reference::Small;
 use crate::detect::finding::Finding;
 use crate::model::Trace;
+use crate::test_support::campaign_size;
 use crate::test_support::program::{crossing_programs, run_scheduled, schedules};
 use crate::testing::trace_from_jsonl;
 
@@ -30,7 +31,7 @@ fn it_finds_each_cycle_that_this_order_has() {
     const MOST: usize = 20_000;
     let mut runner = TestRunner::deterministic();
     let (mut programs, mut cycles) = (0, 0);
-    while programs < 400 {
+    while programs < campaign_size(400) {
         let new = (crossing_programs(), schedules()).new_tree(&mut runner);
         let (program, schedule) = new.expect("there are programs").current();
         let run = run_scheduled(&program, &schedule);
@@ -51,5 +52,5 @@ fn it_finds_each_cycle_that_this_order_has() {
         cycles += found.len();
     }
     println!("{cycles} cycles in {programs} programs");
-    assert!(cycles > 100, "only {cycles} cycles: that proves little");
+    assert!(cycles > campaign_size(100) as usize, "only {cycles} cycles: that proves little");
 }

@@ -11,6 +11,7 @@ use proptest::test_runner::TestRunner;
 use super::{steps, task};
 use crate::detect::detectors::races::predicted_races::{PredictedRace, predict};
 use crate::facts::Facts;
+use crate::test_support::campaign_size;
 use crate::test_support::program::{Program, programs, run_by, run_scheduled, schedules, sharing_programs};
 use crate::testing::trace_from_jsonl;
 
@@ -45,7 +46,7 @@ fn next_line(program: &Program, mut steps: VecDeque<usize>, task: usize) -> Stri
 fn are_brought_about(programs: &impl Strategy<Value = Program>) {
     let mut runner = TestRunner::deterministic();
     let mut brought_about = 0;
-    for _ in 0..3_000 {
+    for _ in 0..campaign_size(3_000) {
         let (program, schedule) = (programs, schedules()).new_tree(&mut runner).expect("there are programs").current();
         let run = run_scheduled(&program, &schedule);
         let trace = trace_from_jsonl(&run.jsonl);
@@ -63,7 +64,7 @@ fn are_brought_about(programs: &impl Strategy<Value = Program>) {
         }
     }
     println!("{brought_about} races, all brought about");
-    assert!(brought_about > 300, "only {brought_about} were predicted: that proves little");
+    assert!(brought_about > campaign_size(300), "only {brought_about} were predicted: that proves little");
 }
 
 #[test]

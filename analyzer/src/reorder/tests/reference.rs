@@ -13,6 +13,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use super::races::all_races;
 use crate::facts::Facts;
 use crate::model::{Dense, Event, EventId, LineId, Trace};
+use crate::test_support::campaign_size;
 use crate::test_support::program::{crossing_programs, run, run_scheduled, schedules, sharing_programs};
 use crate::testing::trace_from_jsonl;
 
@@ -219,7 +220,7 @@ fn it_finds_all_races_of_this_order_and_none_that_no_order_has() {
     const MOST: usize = 20_000;
     let mut runner = TestRunner::deterministic();
     let (mut programs, mut races, mut in_other_orders) = (0, 0, 0);
-    while programs < 600 {
+    while programs < campaign_size(600) {
         let new = (sharing_programs(), schedules()).new_tree(&mut runner);
         let (program, schedule) = new.expect("there are programs").current();
         let run = run_scheduled(&program, &schedule);
@@ -243,7 +244,7 @@ fn it_finds_all_races_of_this_order_and_none_that_no_order_has() {
         in_other_orders += all.len() - found.len();
     }
     println!("{races} races of {programs} programs; {in_other_orders} more if locks may be taken in another order");
-    assert!(races > 300, "only {races} races: that proves little");
+    assert!(races > campaign_size(300) as usize, "only {races} races: that proves little");
 }
 
 /// The generated programs must use only event kinds that the reference models.
