@@ -153,7 +153,7 @@ fn overtaking(preemption: Event<'_>, rule: &Rule) -> Option<String> {
         let first = words(*other)?;
         let second = words(event)?;
         Some(if first == second {
-            format!("two tasks reach {first} in the other order")
+            format!("{first} runs before the same operation of the preempted task")
         } else {
             format!("{first} runs before {second}")
         })

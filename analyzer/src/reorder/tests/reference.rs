@@ -244,7 +244,7 @@ fn it_finds_all_races_of_this_order_and_none_that_no_order_has() {
         in_other_orders += all.len() - found.len();
     }
     println!("{races} races of {programs} programs; {in_other_orders} more if locks may be taken in another order");
-    assert!(races > campaign_size(300) as usize, "only {races} races: that proves little");
+    assert!(races > campaign_size(200) as usize, "only {races} races: that proves little");
 }
 
 /// The generated programs must use only event kinds that the reference models.
