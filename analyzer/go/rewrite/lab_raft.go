@@ -204,6 +204,9 @@ func (m *stateMapping) overlaps(target ast.Expr, b *binding, whole bool) bool {
 	case *ast.Ident:
 		field := m.pointers[m.p.Info.Uses[e]]
 		return field != nil && m.overlaps(field, b, whole)
+	case *ast.CallExpr:
+		field := m.returnedAddress(e)
+		return field != nil && m.overlaps(field, b, whole)
 	case *ast.ParenExpr:
 		return m.overlaps(e.X, b, whole)
 	case *ast.IndexExpr:
@@ -226,6 +229,24 @@ func (m *stateMapping) overlaps(target ast.Expr, b *binding, whole bool) bool {
 		return m.overlaps(e.X, b, false)
 	}
 	return false
+}
+
+// returnedAddress returns rf.log for a call of a method that has `return &rf.log[i]`, and otherwise nil.
+func (m *stateMapping) returnedAddress(call *ast.CallExpr) (field ast.Expr) {
+	method, ok := call.Fun.(*ast.SelectorExpr)
+	if !ok || m.bodies[m.p.Info.Uses[method.Sel]] == nil {
+		return nil
+	}
+	eachNode(m.bodies[m.p.Info.Uses[method.Sel]].Body, func(node ast.Node, in ast.Stmt) {
+		_, returns := in.(*ast.ReturnStmt)
+		if address, ok := node.(*ast.UnaryExpr); ok && returns && address.Op == token.AND {
+			// A further call could be recursive.
+			if slot, ok := address.X.(*ast.IndexExpr); ok && !strings.Contains(types.ExprString(slot.X), "(") {
+				field = slot.X
+			}
+		}
+	})
+	return field
 }
 
 func (m *stateMapping) written(node ast.Node) string {

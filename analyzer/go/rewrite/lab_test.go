@@ -293,6 +293,15 @@ func TestSliceLongerThanTheLog(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"kind": "log.append", "first": "2", "entries": "term:1,digest:2"})
 }
 
+func TestLogBehindHelpersAndBesideAPendingSnapshot(t *testing.T) {
+	events := runEditedLab(t, "offset, commitIndex int", "offset, commitIndex, pendingSnapshotIndex int",
+		"type Clerk", "func (rf *Raft) slot(i int) *Entry { return &rf.log[i] }; type Clerk",
+		"return rf.commitIndex,", "if command == 5 { *rf.slot(len(rf.log)-1) = Entry{rf.term, 9} }; return rf.commitIndex,")
+	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 1, traceEvent{"kind": "snapshot", "last_index": "3", "how": "taken"})
+	expectEvents(t, events, 1, traceEvent{"kind": "log.append", "first": "5", "entries": "term:1,digest:9"})
+}
+
 func TestRoleIsVerifiedAgainstRequests(t *testing.T) {
 	const become = `rf.role = "leader"`
 	const heartbeats = `; for i := 0; i < 5; i++ { rf.peers[2].Call("Raft.AppendEntries", &Ballot{Term: rf.term}, &Ballot{}) }`

@@ -40,7 +40,7 @@ use crate::explore::shares::{Ending, Grant, Shares, Turn};
 use crate::explore::steering;
 use crate::explore::tuning::suite as tuning;
 use crate::parallel::lock;
-use crate::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS};
+use crate::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS, WRONG_MAPPING};
 use crate::runner::Error;
 use crate::runner::go::{map_reduce, subtests};
 use crate::runner::supervisor::End;
@@ -273,9 +273,16 @@ impl<'t> Suite<'t> {
                 (Ending::Other, Some(done))
             }
             _ => {
-                // Those of later runs include the injections.
-                let gaps = done.outcome.reports.iter().filter(|_| step == Step::First).flat_map(|report| &report.gaps);
-                state.gaps.extend(gaps.filter(|gap| gap.detector == INSTRUMENTATION).map(|gap| gap.why.clone()));
+                // Later runs also have gaps for their injections. A wrong mapping may show only in one with a snapshot.
+                let gaps = done.outcome.reports.iter().flat_map(|report| &report.gaps);
+                for gap in gaps.filter(|gap| gap.detector == INSTRUMENTATION) {
+                    let is_mapping = |why: &String| why.starts_with(WRONG_MAPPING);
+                    let is_new =
+                        if is_mapping(&gap.why) { !state.gaps.iter().any(is_mapping) } else { step == Step::First };
+                    if is_new {
+                        state.gaps.insert(gap.why.clone());
+                    }
+                }
                 for source in done.outcome.traces.iter().flat_map(|trace| trace.sources()) {
                     if let Some(Value::Text(which)) = source.header.meta(UNORDERED_TASKS) {
                         state.gaps.insert(format!("other orders of async tasks {which}; only threads were reordered"));

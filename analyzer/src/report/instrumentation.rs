@@ -20,7 +20,7 @@ pub const RACE_TOPIC: &str = peerscope_import::go::RACE_TOPIC;
 pub const INSTRUMENTATION: &str = "instrumentation";
 
 /// The start of the gap that invalidates all recorded Raft state, including the events before it.
-const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
+pub(crate) const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
 
 /// The start of the gap for a type that looks like Raft's state, but is not recorded.
 const UNRECOGNIZED_RAFT: &str = "the Raft state in `";
