@@ -53,8 +53,13 @@ func (net *labNet) countRequest(g *G, call *RPC, to *labServer) {
 		site = call.site
 		why = fmt.Sprintf("stopped as a livelock: %s is still sent to group %s, which has left and shut down", call.method, to.group)
 	}
+	test.exitTest(site, why)
+}
+
+// exitTest fails the test that g runs, and ends the process. The caller holds rec's lock.
+func (g *G) exitTest(site *Site, why string) {
 	name := g.test.name
-	test.abortTest(site, why)
+	g.abortTest(site, why)
 	endProcess("exit 1")
 	rec.Unlock()
 	fmt.Printf("--- FAIL: %s\n    peerscope: %s\n", name, why)

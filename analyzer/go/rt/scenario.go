@@ -22,6 +22,8 @@ type scenario struct {
 	latest, term int // The latest leader that it has seen, and its term.
 	latePercent  [replyTravels + 1]uint64
 	draws        uint64
+	driver       *G
+	awakeSince   uint64 // When the driver's latest sleep ends.
 }
 
 func (lab *labInterface) runScenario(test interface{}) {
@@ -29,6 +31,7 @@ func (lab *labInterface) runScenario(test interface{}) {
 	defer Test(driverSite(""), 0, t).Return()
 	s := &scenario{cluster: cluster{labInterface: lab, network: invoke(lab.makeNetwork), members: make([]*member, 3)}}
 	s.t, onLeg, beforeSend = t, s.interfere, s.noteSend
+	s.driver, s.awakeSince = Current(), now()
 	var steps []*planRule
 	if plan != nil {
 		steps, s.draws = plan.steps, plan.seed
@@ -53,7 +56,7 @@ func (lab *labInterface) runScenario(test interface{}) {
 		}
 		// A step without an effect must not call a peer, because the replay lacks that step.
 		if s.execute(step) {
-			driverSite("").Sleep(time.Duration(step.duration))
+			s.sleep(time.Duration(step.duration))
 			s.hasLeader()
 		}
 	}
@@ -77,12 +80,40 @@ func recordStep(step *planRule, format string, args ...interface{}) {
 		"amount", step.amount, "for", step.duration, "rule", step.index)
 }
 
+func (s *scenario) sleep(duration time.Duration) {
+	s.awakeSince = now() + uint64(duration)
+	driverSite("").Sleep(duration)
+}
+
+// checkDriver ends a run in which a peer blocks the driver while other peers keep sending. It first ends our own delays.
+func (s *scenario) checkDriver() {
+	blocked := time.Duration(int64(now() - s.awakeSince))
+	if blocked > recoveryTime/2 {
+		s.endDelays()
+	}
+	if blocked > recoveryTime {
+		rec.Lock()
+		s.driver.exitTest(nil, fmt.Sprintf("timed out: a peer has blocked the test for %v", recoveryTime))
+	}
+}
+
+func (s *scenario) endDelays() {
+	for _, m := range s.members {
+		if m != nil {
+			m.slowness = 0
+		}
+	}
+	if plan != nil {
+		plan.delaysHaveEnded = true
+	}
+}
+
 func (s *scenario) await(limit time.Duration, isDone func() bool) bool {
 	for waited := time.Duration(0); !s.hasFailed && !isDone(); waited += pollTime {
 		if waited >= limit {
 			return false
 		}
-		driverSite("").Sleep(pollTime)
+		s.sleep(pollTime)
 	}
 	return true
 }
@@ -250,6 +281,7 @@ func (s *scenario) setLate(when leg, percent uint64) {
 }
 
 func (s *scenario) interfere(when leg) {
+	s.checkDriver()
 	peer := labPeerOf(Current())
 	if peer == nil || peer.stopped {
 		return
@@ -271,19 +303,17 @@ func (s *scenario) interfere(when leg) {
 // recover ends all faults, after which the cluster must agree again.
 func (s *scenario) recover() {
 	TesterPhase("all faults end")
-	if plan != nil {
-		plan.delaysHaveEnded = true
-	}
+	s.endDelays()
 	hadLateness := s.latePercent != [len(s.latePercent)]uint64{}
 	s.latePercent = [len(s.latePercent)]uint64{}
 	s.setReliable(true)
 	for _, m := range s.members {
-		if m.crashesOnPersist, m.slowness = false, 0; m.isDown {
+		if m.crashesOnPersist = false; m.isDown {
 			s.start(m.id)
 		}
 	}
 	if s.heal(); hadLateness {
-		driverSite("").Sleep(longestLateness)
+		s.sleep(longestLateness)
 		NetLongReordering(false)
 	}
 	if s.isStore() {
@@ -307,7 +337,11 @@ func (s *scenario) recover() {
 		}
 	}
 	last := s.slowest()
-	s.fail(nil, "failed to reach agreement %v after the last fault: peer %d has applied %d of %d entries", recoveryTime, last.id, last.applied, len(s.log))
+	progress := fmt.Sprintf("peer %d has applied %d of %d entries", last.id, last.applied, len(s.log))
+	if last.applied == len(s.log) {
+		progress = "no peer applies a new command"
+	}
+	s.fail(nil, "failed to reach agreement %v after the last fault: %s", recoveryTime, progress)
 }
 
 // goal is an index that all peers must apply. It is no closure, which the race detector would see.

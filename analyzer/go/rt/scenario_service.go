@@ -30,6 +30,8 @@ type agreement struct {
 	hasFailed      bool
 	// By peer, the lines of its latest sends to the service.
 	commandSites, snapshotSites [5]*Site
+	// By peer, the index of a snapshot that it had installed but not sent when it last sent a command, or 0.
+	undelivered [5]int
 }
 
 // fail reports the first broken check, and ends the test there. The site is nil if no line is to blame.
@@ -51,7 +53,7 @@ func (a *agreement) fail(site *Site, format string, args ...interface{}) {
 
 // noteSend remembers the line at which a peer sends an ApplyMsg to its service.
 func (c *cluster) noteSend(g *G, site *Site, value interface{}) {
-	labSend(g, site, value)
+	defer labSend(g, site, value)
 	peer, message := labPeerOf(g), reflect.ValueOf(value)
 	if peer == nil || peer.stopped || !labTaskOf(g).applying || message.Kind() != reflect.Struct || message.Type().Name() != "ApplyMsg" {
 		return
@@ -59,7 +61,10 @@ func (c *cluster) noteSend(g *G, site *Site, value interface{}) {
 	if hasSnapshot(message) {
 		c.snapshotSites[peer.server.id] = site
 	} else {
-		c.commandSites[peer.server.id] = site
+		c.commandSites[peer.server.id], c.undelivered[peer.server.id] = site, 0
+		if peer.has(partApply) && !peer.Conditional && peer.base > peer.delivered {
+			c.undelivered[peer.server.id] = peer.base
+		}
 	}
 }
 
@@ -92,6 +97,8 @@ func (c *cluster) apply(m *member, index int, value interface{}) {
 		// The course's tester tolerates the placeholder at the start of a log.
 	case index > m.applied+1 && m.applied < m.highest:
 		c.fail(c.snapshotSites[m.id], "peer %d delivers the snapshot of index %d after index %d, and then applies index %d", m.id, m.applied, m.highest, index)
+	case index > m.applied+1 && index == c.undelivered[m.id]+1:
+		c.fail(site, "peer %d applies index %d before it delivers the snapshot of index %d", m.id, index, index-1)
 	case index > 1 && m.applied == 0 && m.life > 0:
 		c.fail(site, "peer %d applies index %d first, but its persister had no snapshot when it restarted", m.id, index)
 	case index < 1 || index > m.applied+1:

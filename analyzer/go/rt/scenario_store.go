@@ -156,7 +156,7 @@ func (s *scenario) awaitClerks() {
 	var busy *clerk
 	for waited := time.Duration(0); waited < recoveryTime; waited += 4 * pollTime {
 		last.backlog = 1
-		driverSite("").Sleep(4 * pollTime)
+		s.sleep(4 * pollTime)
 		if busy = nil; last.done < 3 {
 			busy = last
 		}

@@ -240,7 +240,10 @@ impl<C: Cluster> Driver<C> {
             }
         }
         let (applied, peer) = self.slowest();
-        let progress = format!("peer {peer} has applied {applied} of {} entries", self.shared.lock().log.len());
+        let progress = match self.shared.lock().log.len() as u64 {
+            all if all == applied => "no peer applies a new command".into(),
+            all => format!("peer {peer} has applied {applied} of {all} entries"),
+        };
         Err(format!("failed to reach agreement {RECOVERY_TIME:?} after the last fault: {progress}"))
     }
 }
