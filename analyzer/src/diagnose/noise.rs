@@ -4,7 +4,6 @@
 //! waits for a task that panicked, or for a lock that it or a failed test still held. Left in the report, they would distract from the
 //! real bug.
 
-use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashSet;
 
 use super::{Family, Raised, TASK_PANICKED};
@@ -67,15 +66,16 @@ pub(super) fn remove(facts: &Facts<'_>, raised: &mut Vec<Raised>, family: Family
     });
 }
 
-/// Returns the waits in which tests are left after one of their goroutines has failed an assertion and ended. That
-/// goroutine has skipped the rest of its work, so such a wait shows no second bug.
+/// Returns the waits in which tasks are left after a goroutine of their test has failed an assertion and ended. That
+/// goroutine has skipped the rest of its work, and the test that waits for it has too. Such a wait shows no second bug.
 fn waits_for_failed_helpers(facts: &Facts<'_>) -> FxHashSet<EventId> {
     let trace = facts.trace();
     let events = facts.failures().iter().map(|failure| trace.event(failure.event));
     let ended =
         events.filter(|it| is_failed_assertion(*it) && it.task().is_some_and(|it| trace.lifetime(it).end.is_some()));
     let tests: FxHashSet<_> = ended.map(|assertion| assertion.test()).collect();
-    let tasks = trace.events_of(&[Kind::TestBegin]).filter(|begin| tests.contains(&begin.test()));
-    let waits = tasks.filter_map(|begin| Some(facts.wait_graph().chain(begin.task()?).first()?.wait));
-    waits.filter(|wait| matches!(wait.on, WaitOn::Group(_) | WaitOn::Channel { .. })).map(|wait| wait.begin).collect()
+    let tasks = trace.tasks().ids().filter(|_| !tests.is_empty());
+    let waits = tasks.filter_map(|task| Some(facts.wait_graph().chain(task).first()?.wait));
+    let signals = waits.filter(|wait| matches!(wait.on, WaitOn::Group(_) | WaitOn::Channel { .. }));
+    signals.map(|wait| wait.begin).filter(|begin| tests.contains(&trace.event(*begin).test())).collect()
 }

@@ -168,7 +168,7 @@ impl<'t> Deciding<'t> {
         };
         // A lab must be correct at any speed, and its tests are not the student's to change.
         let remedy = match is_lab {
-            _ if self.is_between_locks() => RECHECK,
+            _ if self.is_between_locks(event) => RECHECK,
             true if event.field("point") == Some("lock") => RECHECK,
             true => "Other peers and goroutines go on during this delay. Handle what they can change meanwhile.",
             false => remedy,
@@ -190,8 +190,9 @@ impl<'t> Deciding<'t> {
         timers.all(|other| other.src == first.src).then_some(first)
     }
 
-    /// Whether the overtaken operation takes a lock of the program again, and the failure follows from what happens then.
-    fn is_between_locks(&self) -> bool {
+    /// Whether the overtaken operation takes a lock of the program that its task had before the `pause`, and the failure
+    /// follows from what happens then.
+    fn is_between_locks(&self, pause: Event<'_>) -> bool {
         let trace = self.trace;
         let Some(Order { first, second: Operation { before_event: Some(next), src, .. } }) = &self.effects.order else {
             return false;
@@ -202,7 +203,7 @@ impl<'t> Deciding<'t> {
         let failure = trace.events_of(&[Kind::Log]).find(fairness::is_failure);
         !is_test_task(again)
             && [&first.src, src].iter().all(|line| !is_test_code(line, self.sources))
-            && acquisitions().take_while(|it| it.id() < again.id()).any(is_same)
+            && acquisitions().take_while(|it| it.id() < pause.id()).any(is_same)
             && failure.is_some_and(|failure| Facts::new(trace, &[]).precedes(again.id(), failure.id()))
     }
 

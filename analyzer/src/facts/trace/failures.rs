@@ -3,20 +3,22 @@
 //! A run that was killed for not finishing also counts as a failure. Root cause analysis starts from these failures.
 
 use std::borrow::Cow;
+use std::cell::LazyCell;
 
 use peerscope_format::header::StopReason;
 use peerscope_format::vocabulary::{Body, Kind};
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::panics::{last_panic, message};
-use crate::model::{Event, EventId, Trace};
+use crate::model::{Event, EventId, TestId, Trace};
 
 /// A failed test.
 pub(crate) struct Failure<'t> {
     /// Empty for a run without named tests.
     pub(crate) name: Cow<'t, str>,
     pub(crate) message: &'t str,
-    /// The panic of the test's own task, which precedes any clean-up; without one, the `test.end`.
+    /// The panic of the test's own task, which precedes any clean-up, or an assertion that failed before a panic.
+    /// Without one, the `test.end`.
     pub(crate) event: EventId,
 }
 
@@ -27,6 +29,7 @@ pub(crate) struct Failure<'t> {
 pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
     let mut failures = Vec::new();
     let (mut with_verdict, mut failed_programs) = (FxHashSet::default(), FxHashSet::default());
+    let assertions = LazyCell::new(|| assertions_before_panics(trace));
     for end in trace.events_of(&[Kind::TestEnd, Kind::ProcessEnd]) {
         match end.body() {
             Body::TestEnd(body) => {
@@ -40,10 +43,11 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
                 let panic =
                     panic.filter(|it| it.test() == end.test() && why.is_none_or(|why| why.contains(message(*it))));
                 let name = end.test().map(|test| trace.tests().name(test)).or(body.name.map(Cow::from));
+                let assertion = assertions.get(&end.test()).filter(|it| it.id() < end.id() && it.src() == end.src());
                 failures.push(Failure {
                     name: name.unwrap_or_default(),
                     message: panic.map(message).or(body.why).unwrap_or_default(),
-                    event: panic.unwrap_or(end).id(),
+                    event: panic.or(assertion.copied()).unwrap_or(end).id(),
                 });
             }
             Body::ProcessEnd(body) if body.how == Some("exit 101") => drop(failed_programs.insert(end.source())),
@@ -68,6 +72,20 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
     }
     failures.sort_by_key(|failure| failure.event);
     failures
+}
+
+/// Returns the first failed assertion of each test that went on and then panicked, as one does that uses a nil result.
+fn assertions_before_panics(trace: &Trace) -> FxHashMap<Option<TestId>, Event<'_>> {
+    let mut first = FxHashMap::default();
+    let mut before_panics = FxHashMap::default();
+    for log in trace.events_of(&[Kind::Log]) {
+        if is_failed_assertion(log) {
+            first.entry(log.test()).or_insert(log);
+        } else if log.topic() == Some("panic") {
+            before_panics.extend(first.get(&log.test()).map(|assertion| (log.test(), *assertion)));
+        }
+    }
+    before_panics
 }
 
 /// The first failed assertion of a test that went on, and was then stopped before its verdict.

@@ -179,6 +179,19 @@ mod tests {
     }
 
     #[test]
+    fn a_later_panic_is_not_the_cause_of_a_failed_assertion() {
+        check(
+            r#"{"ts":1,"test":"t","task":1,"kind":"log","topic":"test","level":"error","msg":"no result","src":"t.go:5"}
+            {"ts":2,"test":"t","task":1,"kind":"log","topic":"panic","msg":"index out of range","src":"t.go:7"}
+            {"ts":3,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"no result","src":"t.go:5"}
+            {"ts":4,"test":"t","task":1,"kind":"task.end","how":"panic: index out of range"}
+            {"ts":5,"kind":"process.end","how":"panic"}
+            error test-failed: test `t` failed: no result
+              t.go:5 the test fails"#,
+        );
+    }
+
+    #[test]
     fn a_run_that_hit_its_time_limit_failed() {
         check(&format!(
             r#"{{"peerscope":1,"unit":"ns","meta":{{"stopped_at":9,"stopped_why":"time-limit"}}}}
