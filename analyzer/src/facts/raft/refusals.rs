@@ -14,6 +14,9 @@ use crate::model::{EventId, PeerId};
 
 type EventPair = (EventId, EventId);
 
+/// Stands for a reply that the trace does not have.
+const NEVER: EventId = EventId(u32::MAX);
+
 pub(crate) struct Refusals<'f, 't> {
     facts: &'f Facts<'t>,
     /// By voter, term and candidate: the last reply, or `None` if any reply granted the vote.
@@ -51,7 +54,7 @@ impl<'f, 't> Refusals<'f, 't> {
             let last_reply = rpc.replies.last().filter(|_| rpc.replies.len() >= rpc.recvs.len());
             for recv in rpc.recvs {
                 let Some(voter) = trace.event(*recv).peer() else { continue };
-                let handled = (*recv, last_reply.copied().unwrap_or(EventId(u32::MAX)));
+                let handled = (*recv, last_reply.copied().unwrap_or(NEVER));
                 requests.entry((voter, rpc.caller)).or_default().push(handled);
             }
         }
@@ -70,6 +73,14 @@ impl<'f, 't> Refusals<'f, 't> {
             Some(Some(refusal)) if *refusal > ballot.event => true,
             _ => !ballot.restored && ballot.candidate != ballot.voter && self.is_unrequested(ballot),
         }
+    }
+
+    /// Whether the trace ends before the reply to the candidate, which may still be a refusal.
+    pub(crate) fn is_pending(&self, ballot: &Ballot) -> bool {
+        let last = self.requests.get(&(ballot.voter, Some(ballot.candidate))).and_then(|handled| handled.last());
+        !self.replies.is_empty()
+            && !self.replies.contains_key(&(ballot.voter, ballot.term, ballot.candidate))
+            && last.is_some_and(|(_, reply)| *reply == NEVER)
     }
 
     /// Whether the trace shows that no vote request of the candidate was being handled at `ballot`.

@@ -64,7 +64,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let claimed = claimed(facts);
     let mut unsure = Unsure::default();
     let refusals = Refusals::new(facts);
-    let given = facts.ballots().by_term().flat_map(first_for_each).filter(|ballot| !refusals.cancel(ballot));
+    let given = facts
+        .ballots()
+        .by_term()
+        .flat_map(first_for_each)
+        .filter(|ballot| !refusals.cancel(ballot) && !refusals.is_pending(ballot));
     let findings = given.filter_map(|ballot| evaluate(facts, &claimed, ballot, &mut unsure)).collect();
     let mut outcome = Outcome::new(findings, gaps);
     outcome.gaps.extend(unsure.gaps(facts));
@@ -252,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn setting_voted_for_before_a_refusal_is_not_a_vote() {
+    fn setting_voted_for_before_a_refusal_or_without_a_reply_is_not_a_vote() {
         check_ended(
             r#"
             {"ts":1,"peer":0,"term":2,"kind":"log.append","first":1,"entries":[{"term":1}]}
@@ -261,6 +265,9 @@ mod tests {
             {"ts":4,"peer":1,"term":2,"kind":"rpc.recv","rpc":1}
             {"ts":5,"peer":1,"term":3,"kind":"vote","for":0}
             {"ts":6,"peer":1,"term":3,"kind":"rpc.reply","rpc":1,"granted":false}
+            {"ts":7,"peer":0,"term":4,"kind":"rpc.send","rpc":2,"method":"RequestVote","to":1,"msg_term":4,"last_index":1,"last_term":1}
+            {"ts":8,"peer":1,"term":3,"kind":"rpc.recv","rpc":2}
+            {"ts":9,"peer":1,"term":4,"kind":"vote","for":0}
 
             clean vote-for-stale-log
             "#,

@@ -103,6 +103,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     let mut accounts = Accounts::default();
     let mut unsure = Vec::new();
+    let mut latest = FxHashMap::default();
     for event in trace.events_of(&[Kind::Progress, Kind::RpcReturn, Kind::MsgRecv, Kind::Config, Kind::PeerStart]) {
         let Some(leader) = event.peer() else { continue };
         let term = event.term().or_else(|| facts.roles().stated_at(leader, event.incarnation(), event.id())?.term);
@@ -111,10 +112,17 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 let Some(follower) = body.of.and_then(|id| trace.peer_of(event, id)).filter(|of| *of != leader) else {
                     continue;
                 };
+                let key = (leader, event.incarnation(), follower);
+                let earlier =
+                    body.matched.and_then(|index| latest.insert(key, Mark { index: index.0, event: event.id() }));
                 if let Some(found) =
                     accounts.of(event, term, leader, follower).evaluate(facts, event, body, &mut unsure)
                 {
-                    outcome.findings.push(report(facts, [leader, follower], found));
+                    let mut finding = report(facts, [leader, follower], found);
+                    if let Some(earlier) = earlier.filter(|it| found.is_left_over_from(*it)) {
+                        blame_election(facts, &mut finding, found, earlier);
+                    }
+                    outcome.findings.push(finding);
                 }
             }
             Body::RpcReturn(body) => {
@@ -145,6 +153,15 @@ struct Found {
     /// The index that the follower had acknowledged, or the leader's previous `matchIndex`.
     known: Mark,
     falls: bool,
+    /// Whether `known` is the leader's election.
+    is_since_election: bool,
+}
+
+impl Found {
+    /// Whether the index has not changed since `earlier`, although the leader was elected again in between.
+    fn is_left_over_from(&self, earlier: Mark) -> bool {
+        self.is_since_election && earlier.index == self.matched.index && earlier.event < self.known.event
+    }
 }
 
 impl Account {
@@ -165,7 +182,12 @@ impl Account {
         let matched = Mark { index: body.matched?.0, event: event.id() };
         let before = self.matched.replace(matched);
         if let Some(known) = before.filter(|before| matched.index < before.index && matched.index > 0) {
-            return facts.precedes(known.event, matched.event).then_some(Found { matched, known, falls: true });
+            return facts.precedes(known.event, matched.event).then_some(Found {
+                matched,
+                known,
+                falls: true,
+                is_since_election: false,
+            });
         }
         let rises = before.is_none_or(|before| before.index < matched.index);
         if !rises || matched.index <= self.confirmed.map_or(0, |known| known.index) {
@@ -176,7 +198,9 @@ impl Account {
         let elected = || facts.roles().leading_at(event).map(|role| Mark { index: 0, event: role.begin });
         let known = self.confirmed.or_else(elected);
         match event.peer().map(|peer| (peer, is_followed(facts, peer, self.term))) {
-            Some((_, true)) if !self.is_open && known.is_some() => Some(Found { matched, known: known?, falls: false }),
+            Some((_, true)) if !self.is_open && known.is_some() => {
+                Some(Found { matched, known: known?, falls: false, is_since_election: self.confirmed.is_none() })
+            }
             peer => {
                 unsure.extend(peer.map(|(peer, _)| peer));
                 None
@@ -238,7 +262,7 @@ fn by_message(event: Event<'_>, body: MsgRecv<'_>) -> Option<(Option<PeerId>, Op
 fn report(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
-    let Found { matched, known, falls } = found;
+    let Found { matched, known, falls, .. } = found;
     let (who, of) = (words.peer(leader), words.peer(follower));
     let noting = |mark: Mark| format!("{who} sets matchIndex[{of}]={}", mark.index);
     let (nature, title, before) = if falls {
@@ -265,6 +289,21 @@ fn report(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> F
         finding.acts = vec![Object::History(trace.peers().scope(leader))];
     }
     finding
+}
+
+/// The line that first shows an index which was never reset is not the one to change.
+fn blame_election(facts: &Facts<'_>, finding: &mut Finding, found: Found, earlier: Mark) {
+    let words = Words(facts.trace());
+    let leader = words.peer(finding.peers[0]);
+    let value = format!("matchIndex[{}]={}", words.peer(finding.peers[1]), earlier.index);
+    finding.deed = found.known.event;
+    finding.title = format!("{leader} becomes leader, and keeps {value} from an earlier term");
+    finding.fix =
+        "after each election, set matchIndex to 0 and nextIndex to the end of the log (Figure 2, State)".into();
+    finding.witnesses.pop();
+    finding.witness(earlier.event, format!("{leader} sets {value}"));
+    finding.witness(found.matched.event, format!("{leader} still has {value}"));
+    finding.order_witnesses();
 }
 
 #[cfg(test)]
@@ -300,6 +339,20 @@ mod tests {
             "error stale-index-from-reply: peer 0 sets matchIndex[peer 1]=8, but that follower has acknowledged 7
                raft.rs:55 peer 1 has acknowledged entries up to 7
                raft.rs:60 peer 0 sets matchIndex[peer 1]=8",
+        );
+    }
+
+    #[test]
+    fn an_index_that_is_not_reset_is_blamed_on_the_election() {
+        notes(
+            &[7],
+            r#""success":true"#,
+            r#"{"ts":10,"peer":0,"term":4,"kind":"role","role":"leader","src":"raft.rs:30"}
+            {"ts":11,"peer":0,"term":4,"kind":"progress","of":1,"match":7,"src":"raft.rs:70"}
+            error stale-index-from-reply: peer 0 becomes leader, and keeps matchIndex[peer 1]=7 from an earlier term
+              raft.rs:60 peer 0 sets matchIndex[peer 1]=7
+              raft.rs:30 peer 0 becomes leader; peer 1 has acknowledged nothing yet
+              raft.rs:70 peer 0 still has matchIndex[peer 1]=7"#,
         );
     }
 

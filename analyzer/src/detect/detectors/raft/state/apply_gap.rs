@@ -156,13 +156,12 @@ fn has_no_snapshot(facts: &Facts<'_>, jump: &Jump, missing: u64) -> bool {
         || log.is_some_and(|log| matches!(log.slot(missing), Slot::Entry(_)))
 }
 
-/// Returns the peer's own apply of the last skipped entry, if only an older snapshot has undone it.
+/// Returns the apply or snapshot with which the peer had reached the last skipped entry, if only an older snapshot has undone it.
 fn applied_before_snapshot(facts: &Facts<'_>, jump: &Jump) -> Option<EventId> {
     let snapshot = Some(facts.trace().event(jump.from.event)).filter(|it| it.kind() == Some(Kind::Snapshot))?;
-    let applies = facts.steps().of(Advanced::Apply).filter(|it| it.peer == jump.peer && it.to.event < snapshot.id());
-    let last = applies.last()?.to;
-    let is_same_life = facts.trace().event(last.event).incarnation() == snapshot.incarnation();
-    (is_same_life && last.index == jump.to.index - 1).then_some(last.event)
+    let earlier = facts.trace().events_of(&[Kind::Apply, Kind::Snapshot]).take_while(|it| it.id() < snapshot.id());
+    let mut own = earlier.filter(|it| it.peer() == snapshot.peer() && it.incarnation() == snapshot.incarnation());
+    own.find(|it| it.field("index").or(it.field("last_index")) == Some(jump.to.index - 1)).map(|it| it.id())
 }
 
 fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Finding {
@@ -187,7 +186,9 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
         finding.fix = "ignore a snapshot that ends at or before lastApplied, also if entries were applied while it \
             waited for the apply channel: it would take the service back in time"
             .into();
-        finding.witness(applied, format!("{peer} applies entry {last}"));
+        let how =
+            if trace.event(applied).kind() == Some(Kind::Apply) { "applies" } else { "installs a snapshot up to" };
+        finding.witness(applied, format!("{peer} {how} entry {last}"));
     } else {
         finding.witness(by_another, format!("{} applies entry {missing}", words.actor(by_another)));
     }
