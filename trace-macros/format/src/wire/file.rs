@@ -131,7 +131,7 @@ impl FileHead {
             return Err(Corrupt("not a Peerscope trace (unrecognized header)"));
         }
         if bytes.len() < FILE_HEAD {
-            return Err(Corrupt("the trace is truncated in its header"));
+            return Err(Corrupt("the trace is truncated in its header; copy or record it again"));
         }
         let u32_at = |at: usize| u32::from_le_bytes([bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]]);
         let u64_at = |at: usize| u64::from(u32_at(at)) | u64::from(u32_at(at + 4)) << 32;
@@ -145,7 +145,7 @@ impl FileHead {
         };
         let body_len = u32_at(16) as usize;
         if body_len > FILE_HEAD - start || u32_at(HEAD_CRC_OFFSET) != head_crc(bytes, start, body_len) {
-            return Err(Corrupt("checksum mismatch in the trace header"));
+            return Err(Corrupt("checksum mismatch in the trace header; copy or record the trace again"));
         }
         let chunk_size = u32_at(12);
         if !CHUNK_SIZES.contains(&chunk_size) {
