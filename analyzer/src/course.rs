@@ -16,6 +16,11 @@ use crate::model::{Event, Source, Trace};
 /// The name under which a scenario runs, as if it were a test of the Raft's package.
 pub(crate) const SCENARIO_TEST: &str = "TestPeerscopeScenario";
 
+/// Whether the test with this name executes scenarios. In Rust, the user declares it.
+pub(crate) fn is_scenario(test: &str) -> bool {
+    test == SCENARIO_TEST || test.rsplit("::").next() == Some("peerscope_scenario")
+}
+
 /// Folders that hold only the course's code.
 const FOLDERS: [&str; 7] = ["labrpc", "labgob", "tester1", "kvtest1", "models1", "sockrpc", "demux"];
 /// The course's files beside a solution. A trace names them relative to where the command ran, often without a folder.

@@ -20,6 +20,7 @@ mod links;
 mod noise;
 mod path;
 mod proof;
+mod scenario;
 mod stall;
 mod steps;
 
@@ -79,7 +80,8 @@ pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -
     let failed = (0..raised.len()).filter(|place| raised[*place].detector == TEST_FAILED);
     let on_path = links::ancestors(&causes, failed.chain(guesses.iter().map(|(_, guess)| *guess)));
     let order = order(&causes, 0..causes.len());
-    let (linked, group_of) = group(facts.trace(), raised, &causes, &order, &on_path);
+    let (mut linked, group_of) = group(facts.trace(), raised, &causes, &order, &on_path);
+    scenario::unlink_warnings(facts.trace(), &mut linked);
     let guesses = guesses.into_iter().map(|(failure, guess)| (group_of[failure], group_of[guess]));
     failures_first(facts.trace(), linked, guesses)
 }
@@ -95,7 +97,8 @@ fn failures_first(trace: &Trace, linked: Vec<Linked>, guesses: impl Iterator<Ite
         *detector == TEST_FAILED
             || finding.severity() == Severity::Error && finding.affects().iter().any(|it| tests.contains(it))
     };
-    let failures: Vec<usize> = (0..linked.len()).filter(|place| is_failure(&linked[*place])).collect();
+    let mut failures = scenario::violations(trace, &linked);
+    failures.extend((0..linked.len()).filter(|place| is_failure(&linked[*place])));
     if failures.is_empty() {
         return linked;
     }

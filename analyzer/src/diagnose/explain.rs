@@ -31,7 +31,7 @@ const MAX_FOLLOWED: usize = 64;
 const MAX_SUSPECTS: usize = 64;
 /// The detector whose findings are harmless unless the peer restarts later. Replying before persisting loses state only
 /// in a crash.
-const NEEDS_RESTART: &str = "answer-before-persist";
+pub(super) const NEEDS_RESTART: &str = "answer-before-persist";
 
 /// Adds the causes of each failed test to `causes`. If a test has none, adds the events before the failure to its
 /// finding. Returns each failure without a cause, paired with the errors that fit it best.

@@ -37,20 +37,6 @@ pub(crate) fn of_outcome(outcome: &Outcome, options: &Options) -> Option<(Cause,
     of(outcome.end, Some(Ok(all)), options).filter(|_| outcome.end != End::Interrupted)
 }
 
-/// Makes the first violation of a scenario its failure. A Raft that has broken one rule goes on to break others in correct
-/// code. A warning proves nothing about a failed check, and so is not its cause.
-pub(super) fn put_first_violation_first(report: &mut Report) {
-    let is_error = |finding: &&FindingNote| finding.severity == Severity::Error;
-    let errors = Vec::from_iter(report.findings.iter().filter(is_error).map(|finding| finding.id.clone()));
-    for check in report.findings.iter_mut().filter(|finding| finding.detector == TEST_FAILED) {
-        check.caused_by.retain(|id| errors.contains(id));
-    }
-    report.findings.sort_by_key(|finding| {
-        let proved_at = finding.witnesses.iter().map(|witness| witness.event).max();
-        (is_assertion(finding.detector), proved_at)
-    });
-}
-
 /// Whether the findings of a detector only repeat a test's own verdict.
 pub(super) fn is_assertion(detector: &str) -> bool {
     matches!(detector, TEST_FAILED | "task-panicked")

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::causes::Cause;
+use crate::course;
 use crate::explore::fairness::{Baseline, Doubt};
 use crate::explore::order;
 use crate::explore::pair::Watch;
 use crate::explore::plan::{self, Effect, Fired, Injection};
-use crate::explore::scenario::{self, Story};
+use crate::explore::scenario::Story;
 use crate::model::Trace;
 use crate::report::Report;
 use crate::runner::outcome::Outcome;
@@ -95,7 +96,7 @@ impl Trial {
     }
 
     pub(super) fn is_scenario(&self) -> bool {
-        self.setup.test.as_deref().is_some_and(scenario::is_test)
+        self.setup.test.as_deref().is_some_and(course::is_scenario)
     }
 
     /// Returns what has led to its failure, if it is a scenario.

@@ -14,12 +14,6 @@ use super::plan::{Effect, Fired, Injection};
 pub(crate) use crate::course::SCENARIO_TEST as TEST;
 use crate::model::{Event, Trace};
 
-/// Whether the test with this name executes scenarios. In Rust, the user declares it.
-#[cfg(feature = "cli")]
-pub(crate) fn is_test(name: &str) -> bool {
-    name == TEST || name.rsplit("::").next() == Some("peerscope_scenario")
-}
-
 /// What a step does. `docs/topics/scenarios.md` describes each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Action {

@@ -6,6 +6,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::{FindingNote, Report, WitnessNote};
+use crate::course;
 use crate::detect::finding::{Severity, TEST_FAILED};
 
 /// The occurrences of one bug. Every index refers to [`Report::findings`].
@@ -164,6 +165,12 @@ fn in_reading_order(findings: &[FindingNote], groups: Vec<Group>, group_of: &[us
             }
             None => stack.push((number, 0)),
         }
+    }
+    // The findings of a scenario begin with its first violation, which ranks like a failed test.
+    if findings.first().and_then(|first| first.test.as_deref()).is_some_and(course::is_scenario)
+        && worst[0].2 == Severity::Error
+    {
+        worst[0] = (false, false, Severity::Error);
     }
     stack.sort_by_key(|(root, _)| std::cmp::Reverse((worst[*root], *root)));
     // The stack reverses them, so a failed test follows its siblings.

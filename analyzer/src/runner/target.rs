@@ -105,7 +105,7 @@ impl TestId {
 
     /// Whether it stands for our scenarios, and is no test of the user's.
     pub(crate) fn is_scenario(&self) -> bool {
-        self.name.as_deref().is_some_and(crate::explore::scenario::is_test)
+        self.name.as_deref().is_some_and(crate::course::is_scenario)
     }
 
     /// The group that runs this test among others. Only the first level of subtests runs apart, so any later `/` is

@@ -141,10 +141,7 @@ impl Judge {
             limits.push((Doubt::Paused, end.to_string()));
         }
         let (limit, own_title) = limits.into_iter().next().filter(|_| !certain.fails(options)).unzip();
-        let mut report = if limit.is_some() { all } else { certain };
-        if trial.is_scenario() {
-            causes::put_first_violation_first(&mut report);
-        }
+        let report = if limit.is_some() { all } else { certain };
         let test = report.first_failure(options).and_then(|finding| finding.test.clone());
         let (cause, title) = causes::of(end, Some(Ok(report)), options).filter(|_| end != End::Interrupted)?;
         Some(Failed { cause, title: own_title.unwrap_or(title), test, doubt: None, limit })

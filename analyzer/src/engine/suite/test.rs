@@ -211,7 +211,9 @@ impl Searched {
     }
 
     pub(super) fn is_settled(&self, most_runs: u64) -> bool {
-        let always_fails = self.has_only_failed() && self.runs() >= tuning::RUNS_OF_FAILING_TEST;
+        // The next scenario can still reach another bug.
+        let always_fails =
+            self.has_only_failed() && !self.id.is_scenario() && self.runs() >= tuning::RUNS_OF_FAILING_TEST;
         self.is_replaced
             || self.result() == TestResult::Skipped
             || self.verdict().blame == Some(Blame::Isolation)

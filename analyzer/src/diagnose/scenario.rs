@@ -1,0 +1,85 @@
+//! Orders the findings of a scenario. It is reported by its first violation, because a Raft that has broken one rule goes
+//! on to break others in correct code.
+
+use std::cmp::Reverse;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::Linked;
+use super::explain::NEEDS_RESTART;
+use super::finding::{Severity, TASK_PANICKED, TEST_FAILED};
+use crate::course;
+use crate::model::{EventId, Trace};
+
+fn is_in_scenario(trace: &Trace, linked: &Linked) -> bool {
+    let test = trace.event(linked.finding.key_event()).test();
+    test.is_some_and(|test| course::is_scenario(&trace.tests().name(test)))
+}
+
+/// Most scenarios have some warning, so one proves nothing about a failed check.
+pub(super) fn unlink_warnings(trace: &Trace, all: &mut [Linked]) {
+    let is_error = Vec::from_iter(all.iter().map(|it| it.finding.severity() == Severity::Error));
+    for check in all.iter_mut().filter(|it| it.detector == TEST_FAILED && is_in_scenario(trace, it)) {
+        check.caused_by.retain(|cause| is_error[*cause]);
+    }
+}
+
+/// Returns the indexes of the violations that can have led to others, from the earliest.
+pub(super) fn violations(trace: &Trace, all: &[Linked]) -> Vec<usize> {
+    let mut violations = Vec::new();
+    for (index, linked) in all.iter().enumerate() {
+        if linked.finding.severity() == Severity::Error
+            && ![TEST_FAILED, TASK_PANICKED].contains(&linked.detector)
+            && is_in_scenario(trace, linked)
+            && let Some(since) = takes_effect(trace, linked)
+        {
+            // If one step proves several violations, the one that blames that step is the most direct.
+            violations.push((since, Reverse(linked.finding.key_event()), index));
+        }
+    }
+    violations.sort();
+    violations.into_iter().map(|(.., index)| index).collect()
+}
+
+/// Returns the event from which on a violation can lead to others. State that was not persisted is only missed at a restart.
+fn takes_effect(trace: &Trace, Linked { detector, finding, .. }: &Linked) -> Option<EventId> {
+    if *detector != NEEDS_RESTART {
+        return finding.witnesses.iter().map(|witness| witness.event).max();
+    }
+    let reply = trace.event(finding.key_event());
+    let mut starts = trace.events_of(&[Kind::PeerStart]);
+    starts.find(|start| start.id() > reply.id() && start.peer() == reply.peer()).map(|start| start.id())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::report::{Options, check};
+    use crate::testing::trace_from_jsonl;
+
+    /// Returns the detector that leads the report if `restarted` restarts between two violations.
+    fn first(test: &str, restarted: u32) -> &'static str {
+        let events = [
+            r#""kind":"persist","peer":0,"term":1,"durable_term":1,"vote":-1"#,
+            r#""kind":"vote","peer":0,"term":1,"for":1"#,
+            r#""kind":"rpc.reply","peer":0,"term":1,"rpc":1,"to":1,"granted":true"#,
+            r#""kind":"persist","peer":0,"term":1,"durable_term":1,"vote":1"#,
+            &format!(r#""kind":"peer.start","peer":{restarted}"#),
+            r#""kind":"vote","peer":2,"term":2,"for":0"#,
+            r#""kind":"vote","peer":2,"term":2,"for":1"#,
+            r#""kind":"test.end","verdict":"fail","why":"a check failed""#,
+        ];
+        let lines =
+            events.iter().zip(1..).map(|(fields, ts)| format!("{{\"ts\":{ts},\"test\":\"{test}\",{fields}}}\n"));
+        let options = Options::default();
+        let report = check(&trace_from_jsonl(&String::from_iter(lines)), &[], &options);
+        let shown = report.findings[report.groups()[0].shown].detector;
+        assert_eq!(report.first_failure(&options).unwrap().detector, shown, "a search would name another finding");
+        shown
+    }
+
+    #[test]
+    fn a_late_persist_leads_only_if_its_peer_restarts() {
+        assert_eq!(first("TestPeerscopeScenario", 0), "answer-before-persist");
+        assert_eq!(first("raft::peerscope_scenario", 1), "double-vote");
+    }
+}
