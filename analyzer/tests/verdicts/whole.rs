@@ -78,6 +78,8 @@ fn scenarios_find_the_raft_bugs_of_the_sample() {
         let expected = format!("^fails in a scenario\n{detector}");
         lab.expect(&format!("cd raft && LAB_BUG={bug} {search} -n 500 -- go test"), 1, &expected);
     }
+    let expected = "^fails in a scenario: data-race at election.go";
+    lab.expect(&format!("cd raft && LAB_BUG=race {search} -n 500 -- go test -race"), 1, expected);
 }
 
 /// Each bug, and what the report says about it.
