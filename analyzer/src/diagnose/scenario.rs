@@ -59,10 +59,11 @@ mod tests {
     /// Returns the detector that leads the report if `restarted` restarts between two violations.
     fn first(test: &str, restarted: u32) -> &'static str {
         let events = [
-            r#""kind":"persist","peer":0,"term":1,"durable_term":1,"vote":-1"#,
-            r#""kind":"vote","peer":0,"term":1,"for":1"#,
-            r#""kind":"rpc.reply","peer":0,"term":1,"rpc":1,"to":1,"granted":true"#,
-            r#""kind":"persist","peer":0,"term":1,"durable_term":1,"vote":1"#,
+            r#""kind":"term","peer":0,"term":1"#,
+            r#""kind":"persist","peer":0,"term":2,"durable_term":2,"vote":-1"#,
+            r#""kind":"vote","peer":0,"term":2,"for":1"#,
+            r#""kind":"rpc.reply","peer":0,"term":2,"rpc":1,"to":1,"granted":true"#,
+            r#""kind":"persist","peer":0,"term":2,"durable_term":2,"vote":1"#,
             &format!(r#""kind":"peer.start","peer":{restarted}"#),
             r#""kind":"vote","peer":2,"term":2,"for":0"#,
             r#""kind":"vote","peer":2,"term":2,"for":1"#,
