@@ -91,6 +91,13 @@ const CONSEQUENCES: [&str; 3] = ["follower-never-catches-up", "deposed-leader-se
 const BY_ABSENCE: [&str; 3] = ["apply-gap", "commit-without-quorum", "leader-without-majority"];
 
 #[test]
+fn a_follower_is_not_blamed_for_the_entries_of_two_leaders_in_one_term() {
+    let run = run(31, Some(Fault::LeaderWithoutMajority));
+    assert!(run.broken.contains("log-divergence"));
+    assert!(alarms(&evaluate(&run)).iter().all(|(detector, _)| *detector != "invalid-step"));
+}
+
+#[test]
 fn a_bug_that_took_effect_is_found() {
     for (fault, name) in Fault::ALL {
         let (mut harmful, mut found) = (0, 0);

@@ -131,9 +131,11 @@ pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
         return Some(report(append, title));
     }
     let leader = cx.leader_log(input)?;
+    // A follower compares only terms. If two entries of one term differ, the bug is elsewhere.
     if let Some((kept, leaders)) = after.slot(prev + 1).entry().zip(leader.slot(prev + 1).entry())
         && first > prev + 1
         && kept.differs(&leaders)
+        && kept.term != leaders.term
     {
         let title = format!(
             "{peer} appends at index {first} for a request with prevLogIndex={prev}, and keeps the conflicting {}",
