@@ -94,7 +94,10 @@ const BY_ABSENCE: [&str; 3] = ["apply-gap", "commit-without-quorum", "leader-wit
 fn a_follower_is_not_blamed_for_the_entries_of_two_leaders_in_one_term() {
     let run = run(31, Some(Fault::LeaderWithoutMajority));
     assert!(run.broken.contains("log-divergence"));
-    assert!(alarms(&evaluate(&run)).iter().all(|(detector, _)| *detector != "invalid-step"));
+    let verdict = evaluate(&run);
+    let mut invalid_steps = alarms(&verdict);
+    invalid_steps.retain(|(detector, _)| *detector == "invalid-step");
+    assert_eq!(invalid_steps, []);
 }
 
 #[test]

@@ -131,9 +131,10 @@ pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
         return Some(report(append, title));
     }
     let leader = cx.leader_log(input)?;
-    // A follower compares only terms. If two entries of one term differ, the bug is elsewhere.
+    // A follower compares only terms, and only after its snapshot. Any other difference comes from a bug elsewhere.
     if let Some((kept, leaders)) = after.slot(prev + 1).entry().zip(leader.slot(prev + 1).entry())
         && first > prev + 1
+        && cx.matches(step, input) == Some(true)
         && kept.differs(&leaders)
         && kept.term != leaders.term
     {
