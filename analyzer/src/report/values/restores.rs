@@ -105,6 +105,10 @@ impl<'r> Search<'r> {
         let log = self.log;
         let step_of = |number| log.get(number).map(Record::step);
         let task_of = |number| step_of(number).and_then(|step| log.get(step)).map(Record::task);
+        let is_in_restore = |step: &Number| self.ordinal(*step, &DECODERS) > 0;
+        if step_of(write).as_ref().is_some_and(is_in_restore) {
+            return;
+        }
         let is_creation =
             |number| log.get(number).and_then(|it| log.program.operand(it.id())).is_some_and(|it| it.text.is_empty());
         // An initial value is written at most once after the creation.
@@ -114,7 +118,7 @@ impl<'r> Search<'r> {
             (task_of(object.number), Vec::from_iter(log.writes_to(object.range.clone(), place.moment)));
         later.retain(|it| it.number > write);
         let first = later.iter().rev().take(MAX_STEPS).filter(|it| task_of(it.number) == task);
-        let restores = first.filter_map(|it| step_of(it.number)).filter(|step| self.ordinal(*step, &DECODERS) > 0);
+        let restores = first.filter_map(|it| step_of(it.number)).filter(is_in_restore);
         let Some(last) = restores.last() else { return };
         let fields = log.get(object.number).and_then(|it| log.program.type_of(it.declared_type())).map(|it| &it.fields);
         let offset = place.address.saturating_sub(object.range.start);

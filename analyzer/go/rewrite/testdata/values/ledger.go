@@ -74,6 +74,13 @@ func Restore(saved []byte) *Ledger {
 	return l
 }
 
+func Reload(saved []byte) *Ledger {
+	l, decoder := &Ledger{}, gob.NewDecoder(bytes.NewReader(saved))
+	decoder.Decode(&l.balance)
+	decoder.Decode(&l.entries)
+	return l
+}
+
 func (l *Ledger) Serve(epochs chan int) {
 	for epoch := range epochs {
 		l.mu.Lock()

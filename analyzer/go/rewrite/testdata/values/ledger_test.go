@@ -38,6 +38,12 @@ func TestRestored(t *testing.T) {
 	}
 }
 
+func TestReloaded(t *testing.T) {
+	if l := Reload((&Ledger{balance: 7}).Save()); l.balance != 7 {
+		t.Fatal(l.balance)
+	}
+}
+
 func TestGuard(t *testing.T) {
 	l, epochs := &Ledger{}, make(chan int)
 	defer close(epochs)
