@@ -84,7 +84,7 @@ pub(crate) struct Evidence {
     pub(crate) others: Others,
     /// The sleeps and timers of the old version, as delays at their lines.
     waits: Option<Schedule>,
-    /// The time that the old version has used.
+    /// The time that the steps so far have used.
     spent: Duration,
 }
 
@@ -117,6 +117,12 @@ impl Comparison {
             directory: self.directory.join(name),
             ..self.clone()
         }
+    }
+
+    /// A comparison for one call of [`Comparison::has_failure`], with its share of the overtime that is left.
+    pub(crate) fn recheck(&self, evidence: &Evidence) -> Comparison {
+        let left = (self.time + self.overtime).saturating_sub(evidence.spent).min(self.overtime);
+        Comparison { overtime: left / tuning::MAX_RECHECKS as u32, ..self.clone() }
     }
 
     fn provoker(&self, target: &dyn Target, aims: &[Aim]) -> Provoker {
@@ -356,6 +362,7 @@ impl Comparison {
         evidence: &mut Evidence,
     ) -> Result<Vec<(Done, bool)>, Error> {
         let session = new.session();
+        let start = new.now();
         // Overtime makes up for what the old version has taken from the usual share of the new one.
         let least = (self.time / 3).min(self.overtime);
         let mut end = new.now() + self.time.saturating_sub(evidence.spent).max(least);
@@ -439,6 +446,7 @@ impl Comparison {
             }
         }
         evidence.others = mem::take(&mut *series.others());
+        evidence.spent += new.now() - start;
 
         let before = evidence.before.iter().map(|it| Aim::new(it, &sources, change));
         let all = Vec::from_iter(aims.iter().cloned().chain(before));
@@ -465,11 +473,21 @@ impl Comparison {
         // The question is only whether the simulation fails in the same way, so these runs get no second opinion.
         let series = series.allowing(Allowance { each: self.time, until: Duration::MAX });
         let observer = other.session().options.observer;
-        let is_enough = |_, tally: &Tally| series.has_shown(aim) || tally.any.runs >= 5 * tuning::MEASURED_RUNS;
         let end = || other.now() + self.time.mul_f64(tuning::RECHECK_SHARE);
+        // The tally also counts a run in which another bug of that version is the root cause.
+        let mut is_in_tally = false;
         let attempt = || {
             series.add(series.run(Try::Exact(aim))?);
-            series.direct(end(), (slice::from_ref(aim), &[]), &is_enough)?;
+            let usual_end = end();
+            let is_enough = |_, tally: &Tally| {
+                let wanted = tuning::MEASURED_RUNS * if other.now() < usual_end { 5 } else { 1 };
+                series.has_shown(aim) || tally.same.failed > 0 || tally.any.runs >= wanted
+            };
+            let tallies = series.direct(usual_end + self.overtime, (slice::from_ref(aim), &[]), &is_enough)?;
+            is_in_tally = tallies[0].same.failed > 0;
+            if is_in_tally {
+                return Ok(());
+            }
             // The lines of the schedule may be new, while the same failure has other ways to happen.
             let mut tests = other.tests()?;
             let top = aim.test().and_then(|name| name.split('/').next());
@@ -488,13 +506,14 @@ impl Comparison {
             Err(Error::Refused(cause)) => observer.note(&format!("cannot try a failure in the other version: {cause}")),
             result => result?,
         }
-        if !series.has_shown(aim) && series.begun() < tuning::MEASURED_RUNS.min(self.most_runs as u64) {
+        let has_shown = is_in_tally || series.has_shown(aim);
+        if !has_shown && series.begun() < tuning::MEASURED_RUNS.min(self.most_runs as u64) {
             let (test, runs) = (aim.test().unwrap_or("the tests"), series.begun());
             let advice = self.advice();
             observer.note(&format!(
                 "the other version may have this failure too, but {test} had only {runs} runs there; {advice}"
             ));
         }
-        Ok(series.has_shown(aim))
+        Ok(has_shown)
     }
 }

@@ -414,6 +414,18 @@ fn a_failure_is_found_in_another_version_however_it_happens_there() {
 }
 
 #[test]
+fn a_slow_test_gets_overtime_before_its_failure_is_called_new() {
+    let (evidence, _) = compare(&[FakeTest::new("A", race)], &[FakeTest::new("A", passes)], &[]);
+    let rare = FakeTest { cost: TIME / 50, ..FakeTest::new("A", |now| (now.seed == Some(40)).then_some(10)) };
+    for (overtime, is_found) in [(Duration::ZERO, false), (9 * TIME, true)] {
+        let directory = tempfile::tempdir().unwrap();
+        let recheck = Comparison { time: TIME, overtime, ..comparison(directory.path()) }.recheck(&Evidence::default());
+        let other = Fake::new(std::slice::from_ref(&rare));
+        assert_eq!(recheck.has_failure(&other, &evidence.known[0].saved, &Change::default()).unwrap(), is_found);
+    }
+}
+
+#[test]
 fn a_test_that_cannot_be_simulated_is_compared_in_real_time() {
     let forks = |failure| [FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", failure) }];
     let (evidence, failure) = compare(&forks(|_| Some(10)), &forks(passes), &[]);

@@ -124,7 +124,7 @@ impl Answer {
         let counts = |old: Count, new: Count| {
             format!("old: {} of {} directed runs fail; new: {} of {}", old.failed, old.runs, new.failed, new.runs)
         };
-        if let Verdict::PartlyFixed(known) = self.verdict() {
+        if let Some(known) = fix::gone(&self.evidence).filter(|_| !self.failures.is_empty()) {
             writeln!(out, "  gone: {}", Escaped(&known.cause))?;
         }
         if let Verdict::Fixed(known) | Verdict::PartlyFixed(known) = self.verdict() {
@@ -152,7 +152,11 @@ impl Answer {
             lines.try_for_each(|line| writeln!(out, "       {line}"))?;
         }
         for failure in self.failures.iter().filter(|_| self.failures.len() > 1) {
-            let age = if failure.is_as_before() { "as before" } else { "not seen in the old version" };
+            let age = match failure.is_in_old {
+                _ if failure.is_as_before() => "as before",
+                Some(_) => "not seen in the old version",
+                None => "not looked for in the old version",
+            };
             writeln!(out, "  fails, {age}: {}", Escaped(&failure.cause))?;
         }
         match self.failure().and_then(|failure| failure.is_in_old) {

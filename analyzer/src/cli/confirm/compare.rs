@@ -157,13 +157,14 @@ pub(super) fn compare(
     }
     answer.is_interrupted = new.launcher.session().is_interrupted();
     drop(new);
+    let recheck = comparison.recheck(&answer.evidence);
 
     // A new test may simply avoid a race that the program still has, for example by turning on an option.
     let race = answer.evidence.known.first().filter(|known| known.needs_other_program().is_some());
     let is_open = answer.failures.is_empty() && answer.evidence.doubt.is_none() && !answer.is_interrupted;
     if let Some((race, files)) = race.zip(versions.new_with_old_tests()).filter(|_| is_open)
         && let Ok((mixed, _)) = setup.try_build(versions, "old", slice::from_ref(&files), false)?
-        && comparison.has_failure(mixed.launcher.target(), &race.saved, &change)?
+        && recheck.has_failure(mixed.launcher.target(), &race.saved, &change)?
     {
         answer.evidence.doubt = Some("the old test still shows this failure in the new program".into());
     }
@@ -179,7 +180,7 @@ pub(super) fn compare(
     if !unknown.is_empty() && !answer.is_interrupted {
         let old = setup.build(versions, "old", slice::from_ref(form), false)?.0;
         for (index, saved) in unknown.iter().take(tuning::MAX_RECHECKS) {
-            let is_in_old = comparison.has_failure(old.launcher.target(), saved, &change.reversed())?;
+            let is_in_old = recheck.has_failure(old.launcher.target(), saved, &change.reversed())?;
             answer.failures[*index].is_in_old = Some(is_in_old);
             if !is_in_old {
                 break;
