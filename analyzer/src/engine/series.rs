@@ -2,7 +2,7 @@
 //!
 //! It counts their results, and keeps the first run of each failure. `test --provoke` and `confirm` consist of these.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -60,6 +60,8 @@ pub(crate) struct Tally {
     pub(crate) skipped: u64,
     /// By detector and line, the first warning of the runs that passed without delays.
     pub(crate) warnings: BTreeMap<(&'static str, Option<String>), FindingNote>,
+    /// The detectors that have found an error in any run.
+    pub(crate) errors: BTreeSet<&'static str>,
 }
 
 impl Tally {
@@ -331,6 +333,7 @@ impl Strategy for Directing<'_> {
             tally.recipes.extend(recipe.or(done.run.seed).filter(|_| has_failed));
             tally.skipped +=
                 u64::from(done.outcome.tests.iter().any(|test| test.verdict == verdicts::Verdict::Skipped));
+            tally.errors.extend(findings.clone().filter(|it| it.severity == Severity::Error).map(|it| it.detector));
             let is_plain = !has_failed && done.verdict.provocation.injected == 0;
             for warning in findings.filter(|it| is_plain && it.severity == Severity::Warning) {
                 tally

@@ -159,7 +159,7 @@ impl Known {
         });
         let describe = |warning: &FindingNote| {
             let (FindingNote { detector, title, .. }, at) = (warning, warning.src().unwrap_or("?"));
-            match self.old.warnings.keys().any(|(old, _)| old == detector) {
+            match self.old.errors.contains(detector) || self.old.warnings.keys().any(|(old, _)| old == detector) {
                 false => Some(format!("new warning: {detector} at {at}: {title}")),
                 true => change.adds_line(at).then(|| format!("the {detector} warning has moved to {at}: {title}")),
             }
