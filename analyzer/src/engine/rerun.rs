@@ -134,6 +134,7 @@ impl Failure<'_> {
             is_isolated: test.ran_alone && target.sharing() != Sharing::Never,
             has_plain_build: target.session().is_go(),
             can_run_in_real_time: !is_flaky && can_select && is_quick && self.run.others.is_empty(),
+            repeats_in_real_time: false,
             is_lab: self.outcome.is_lab(),
             seeds: tuning::SEEDS,
         };

@@ -217,6 +217,7 @@ impl<'t> Suite<'t> {
             is_isolated: test.id.name.is_some() && self.target.sharing() != Sharing::Never,
             has_plain_build: self.target.session().is_go(),
             can_run_in_real_time: true,
+            repeats_in_real_time: self.options.has_plain_runs,
             ..Situation::default()
         };
         state.shares.add(weight * relation.weight(), guess);

@@ -1,5 +1,6 @@
 //! Search, shrinking and comparison, on a fake target with one worker.
 
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use super::comparison::{Comparison, Evidence};
@@ -187,6 +188,20 @@ fn a_slow_test_gets_more_seeds_before_the_simulation_is_blamed() {
     search(&[FakeTest { cost: TIME / 8, ..FakeTest::new("A", |now| now.seed.map(|_| 10)) }], |tests, _| {
         assert_eq!((results(tests), tests[0].failures.len()), (vec!["A undecided".into()], 1))
     });
+}
+
+#[test]
+fn an_undecided_test_is_repeated_in_real_time() {
+    static REAL_RUNS: AtomicU64 = AtomicU64::new(0);
+    let rare = |now: &Circumstances| (now.seed.is_some() || REAL_RUNS.fetch_add(1, Relaxed) == 30).then_some(10);
+    let target = Fake::new(&[FakeTest::new("Rare", rare), FakeTest::new("Ours", |now| now.seed.map(|_| 20))]);
+    let directory = tempfile::tempdir().unwrap();
+    let options = Options { has_plain_runs: true, ..options(directory.path()) };
+    let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
+    suite.search(&|| {}).unwrap();
+    let state = suite.conclude();
+    assert_eq!(results(&[&state.tests[0], &state.tests[1]]), ["Rare flaky", "Ours undecided"]);
+    assert_eq!(state.tests[0].plain_runs(), (31, 1));
 }
 
 #[test]

@@ -145,6 +145,8 @@ pub(crate) mod inquiry {
     pub(crate) const SEEDS_TIME: Duration = Duration::from_secs(10);
     /// Calm runs still differ in which task wakes first.
     pub(crate) const CALM_RUNS: u64 = 2;
+    /// A search gives an undecided test this many runs in real time for each simulated one.
+    pub(crate) const REPEATS_PER_RUN: u64 = 4;
     /// A test that sleeps for longer would keep the user waiting in real time.
     pub(crate) const MAX_SLEEPS: Duration = Duration::from_secs(10);
     /// No opinion on a single test takes longer. It then shows nothing.

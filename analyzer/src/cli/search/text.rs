@@ -334,7 +334,10 @@ pub(super) fn counts(test: &Test, found: &Found) -> String {
         text += &format!(", in {} ways", test.failures.len());
     }
     if test.result == TestResult::Flaky && test.failed == test.runs {
-        text += "; it passed in an experiment";
+        text += &match test.plain_runs {
+            (all, failed) if (1..all).contains(&failed) => format!(", and {failed} of {all} in real time"),
+            _ => "; it passed in an experiment".into(),
+        };
     }
     if found.results.assertions_passed() {
         text += "; its assertions passed, but a detector found a bug";

@@ -1,6 +1,6 @@
 //! The second opinions that a test needs if it has only failed.
 
-use super::test::{TestResult, verdict};
+use super::test::{Blame, TestResult, verdict};
 use crate::engine::history::{History, Opinion, Purpose, Shown};
 use crate::explore::order::calm_seed;
 use crate::explore::tuning::inquiry as tuning;
@@ -19,10 +19,19 @@ pub(crate) struct Situation {
     /// The user's command builds it without our recorder.
     pub(crate) has_plain_build: bool,
     pub(crate) can_run_in_real_time: bool,
+    /// Whether there is time for more than one such run.
+    pub(crate) repeats_in_real_time: bool,
     /// The tests of a lab are independent, and take minutes in real time.
     pub(crate) is_lab: bool,
     /// How many other seeds must fail too.
     pub(crate) seeds: u64,
+}
+
+impl Situation {
+    /// Returns the opinion that is closest to the user's own command.
+    pub(crate) fn plain_opinion(self) -> Opinion {
+        if self.has_plain_build { Opinion::Plain } else { Opinion::InRealTime }
+    }
 }
 
 /// Returns the opinions that can still change the verdict, in the order in which to ask for them.
@@ -42,6 +51,16 @@ pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
         (Opinion::InRealTime, u64::from(needs_real_time)),
     ];
     wanted.into_iter().filter(|(opinion, runs)| opinion.asked(history) < *runs).map(|(opinion, _)| opinion).collect()
+}
+
+/// Returns the opinion in real time that is worth asking for again. One pass there says little, if the bug is rare.
+pub(crate) fn repeated(history: &History, situation: Situation) -> Option<Opinion> {
+    let verdict = verdict(history);
+    let opinion = situation.plain_opinion();
+    let is_open = matches!(verdict.blame, Some(Blame::Simulator | Blame::Recorder));
+    let is_too_slow = history.has(Purpose::Opinion(opinion), Shown::Nothing);
+    let wanted = tuning::REPEATS_PER_RUN * verdict.runs;
+    (situation.repeats_in_real_time && is_open && !is_too_slow && opinion.asked(history) < wanted).then_some(opinion)
 }
 
 impl Opinion {

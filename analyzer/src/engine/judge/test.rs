@@ -85,19 +85,20 @@ pub(in crate::engine) fn verdict(history: &History) -> TestVerdict {
         || failed_in(Opinion::InRealTime) && !passed_in(Opinion::Plain);
     let passes_simulated = [Purpose::Sample, Purpose::Saved, Purpose::Experiment].into_iter().any(passed)
         || [Opinion::Calm, Opinion::OtherSeed].into_iter().any(passed_in);
-    let passes_recorded = passed(Purpose::RealTime) || passed(Purpose::Plain) || passed_in(Opinion::InRealTime);
+    let passes_in_real_time = [Purpose::RealTime, Purpose::Plain].into_iter().any(passed)
+        || [Opinion::InRealTime, Opinion::Plain].into_iter().any(passed_in);
     let is_cleared_by = |opinion| passed_in(opinion) && !failed_in(opinion);
 
     let (result, blame) = match has_failed {
-        false if passes_simulated || passes_recorded || passed(Purpose::Batch) => (TestResult::Passed, None),
+        false if passes_simulated || passes_in_real_time || passed(Purpose::Batch) => (TestResult::Passed, None),
         false if has_shown(Shown::Skip) => (TestResult::Skipped, None),
         false => (TestResult::Unfinished, None),
-        true if passes_simulated || passes_recorded && is_confirmed => (TestResult::Flaky, None),
+        true if passes_simulated || passes_in_real_time && is_confirmed => (TestResult::Flaky, None),
         true if is_cleared_by(Opinion::Alone) => (TestResult::Passed, Some(Blame::Neighbors)),
         true if is_cleared_by(Opinion::InGroup) => (TestResult::Passed, Some(Blame::Isolation)),
         true if is_confirmed => (TestResult::Fails, None),
         true if failed_in(Opinion::InRealTime) => (TestResult::Undecided, Some(Blame::Recorder)),
-        true if passes_recorded || passed_in(Opinion::Plain) => (TestResult::Undecided, Some(Blame::Simulator)),
+        true if passes_in_real_time => (TestResult::Undecided, Some(Blame::Simulator)),
         true if !has_shown(Shown::Failure) => (TestResult::Undecided, Some(Blame::Slowdown)),
         true => (TestResult::Fails, None),
     };

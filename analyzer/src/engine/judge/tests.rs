@@ -13,6 +13,7 @@ const ANY_OPINION: Situation = Situation {
     is_isolated: true,
     has_plain_build: true,
     can_run_in_real_time: true,
+    repeats_in_real_time: false,
     is_lab: false,
     seeds: 3,
 };

@@ -177,8 +177,9 @@ impl Searched {
 
     /// Returns the number of its plain runs in real time, and how many of them have failed.
     pub(crate) fn plain_runs(&self) -> (u64, u64) {
-        let all = self.history.count(|purpose, _| purpose == Purpose::Plain);
-        (all, self.history.count(|purpose, shown| purpose == Purpose::Plain && shown.is_failure()))
+        let plain = [Purpose::Plain, Purpose::Opinion(self.situation.plain_opinion())];
+        let all = self.history.count(|purpose, shown| plain.contains(&purpose) && shown != Shown::Nothing);
+        (all, self.history.count(|purpose, shown| plain.contains(&purpose) && shown.is_failure()))
     }
 
     /// Whether it has a failure, but none with a replay yet.
@@ -244,7 +245,12 @@ impl Searched {
                 _ => Step::Batch,
             };
         }
-        self.steps.pop_front().unwrap_or(if self.real_time.is_some() { Step::Repeat } else { Step::Search })
+        let usual = match inquiry::repeated(&self.history, self.situation) {
+            _ if self.real_time.is_some() => Step::Repeat,
+            Some(opinion) => Step::Opinion(opinion),
+            None => Step::Search,
+        };
+        self.steps.pop_front().unwrap_or(usual)
     }
 
     /// Learns what a run that has finished shows, apart from its result.
