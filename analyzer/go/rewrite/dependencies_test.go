@@ -75,6 +75,37 @@ func TestDependenciesHavePreemptionPoints(t *testing.T) {
 	}
 }
 
+func TestMutexesOfGoDeadlockAreRecorded(t *testing.T) {
+	root := writeSources(t, t.TempDir(), map[string]string{
+		"lib/go.mod": "module example.com/go-deadlock\ngo 1.21\n",
+		"lib/lib.go": `package deadlock
+			import "sync"
+			var Calls int
+			type RWMutex struct{ mu sync.RWMutex }
+			func (m *RWMutex) Lock()    { Calls++; m.mu.Lock() }
+			func (m *RWMutex) Unlock()  { m.mu.Unlock() }
+			func (m *RWMutex) RLock()   { m.mu.RLock() }
+			func (m *RWMutex) RUnlock() { m.mu.RUnlock() }
+			func (m *RWMutex) RLocker() sync.Locker { return m.mu.RLocker() }`,
+		"app/go.mod": "module app\ngo 1.21\nrequire example.com/go-deadlock v1.0.0\nreplace example.com/go-deadlock => ../lib\n",
+		"app/main.go": `package main
+			import ("sync"; "example.com/go-deadlock")
+			func main() {
+				var mu deadlock.RWMutex
+				ready := sync.NewCond(&mu)
+				mu.Lock()
+				go func() { mu.RLock(); ready.Signal(); mu.RUnlock() }()
+				ready.Wait()
+				mu.Unlock()
+				println(deadlock.Calls)
+			}`,
+	})
+	events := newFixture(t, filepath.Join(root, "app")).sameOutput()
+	expectEvents(t, events, 2, traceEvent{"kind": "lock.acquire", "mode": "exclusive"})
+	expectEvents(t, events, 2, traceEvent{"kind": "lock.release", "mode": "exclusive"})
+	expectEvents(t, events, 1, traceEvent{"kind": "lock.release", "mode": "shared"})
+}
+
 // downloadLibrary puts a module without a go.mod into a new module cache, from a proxy that is a directory.
 func downloadLibrary(t *testing.T, root string) {
 	const version = "proxy/example.com/lib/@v/v1.0.0"

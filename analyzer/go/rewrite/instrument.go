@@ -26,6 +26,8 @@ var tracedMethods = map[string]string{
 	"log.Logger":     "Print Printf Println Fatal Fatalf Fatalln",
 }
 
+var foreignLock = regexp.MustCompile(`/go-deadlock\.(RW)?Mutex$`)
+
 var debugFunctionName = regexp.MustCompile(`(?i)^(d|debug|log)printf?\d*$|^(debug|dbg|trace|[d]?log|debuglog|logdebug)f?$`)
 
 func listed(words, word string) bool { return strings.Contains(" "+words+" ", " "+word+" ") }
@@ -351,6 +353,8 @@ func (in *instrumenter) method(e *ast.SelectorExpr, selection *types.Selection) 
 		return
 	case types.IsInterface(declared) && listed("Lock Unlock", name):
 		standIn = "Locker"
+	case foreignLock.MatchString(owner) && listed("Lock Unlock RLock RUnlock", name):
+		standIn = "Foreign"
 	case !listed(tracedMethods[owner], name):
 		return
 	}

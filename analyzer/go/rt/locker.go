@@ -44,6 +44,9 @@ func (s *Site) Locker(l sync.Locker) sync.Locker {
 		return lock
 	}
 	locks, unlocks := receiverOf(l, lockMethod), receiverOf(l, unlockMethod)
+	if isForeignLock(locks) && isForeignLock(unlocks) && locks == unlocks {
+		return s.Foreign(locks.(sync.Locker))
+	}
 	lock, tracesLock := s.plainLock(locks)
 	unlock, tracesUnlock := s.plainLock(unlocks)
 	switch {
