@@ -49,6 +49,9 @@ func (lab *labInterface) runScenario(test interface{}) {
 	for id := range s.members {
 		s.start(id)
 	}
+	if raft := s.members[0].raft; !s.isStore() && hasMethod(raft, "Snapshot") && !hasCourseSnapshots(raft) {
+		Gap(driverSite(""), "scenarios with snapshots, because Snapshot or CondInstallSnapshot does not have the course's signature")
+	}
 	s.await(electionTime, s.hasLeader)
 	for _, step := range steps {
 		if s.hasFailed {
@@ -133,7 +136,7 @@ func (s *scenario) hasLeader() bool {
 func (s *scenario) execute(step *planRule) bool {
 	size := uint64(len(s.members))
 	m := s.members[(uint64(s.latest)+step.who)%size]
-	_, canCompact := m.raft.(compactor)
+	canCompact := hasCourseSnapshots(m.raft)
 	switch action := step.action; {
 	case s.isStore() && action == "commands":
 		return s.employClerks(step)

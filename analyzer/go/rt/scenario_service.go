@@ -101,7 +101,7 @@ func (c *cluster) apply(m *member, index int, value interface{}) {
 		c.fail(site, "peer %d applies index %d before it delivers the snapshot of index %d", m.id, index, index-1)
 	case index > 1 && m.applied == 0 && m.life > 0:
 		c.fail(site, "peer %d applies index %d first, but its persister had no snapshot when it restarted", m.id, index)
-	case index < 1 || index > m.applied+1:
+	case index < 1 || index > m.applied+1 || index <= m.applied && forbidsRepeats(m.raft):
 		c.fail(site, "peer %d applies index %d after index %d", m.id, index, m.applied)
 	case value != nil && (command < 1 || command > c.submitted):
 		c.fail(site, "peer %d applies %v at index %d, which was never passed to Start", m.id, value, index)
@@ -129,12 +129,30 @@ type compactor interface {
 	Snapshot(index int, snapshot []byte)
 }
 
+// asker is the Raft of 2021 and 2022, whose service asks before it installs a snapshot.
+type asker interface {
+	CondInstallSnapshot(term, index int, snapshot []byte) bool
+}
+
+func hasMethod(raft labRaft, name string) bool {
+	return reflect.ValueOf(raft).MethodByName(name).IsValid()
+}
+
+// hasCourseSnapshots is false if the solution has changed the signature of either method.
+func hasCourseSnapshots(raft labRaft) bool {
+	_, compacts := raft.(compactor)
+	_, asks := raft.(asker)
+	return compacts && asks == hasMethod(raft, "CondInstallSnapshot")
+}
+
+// forbidsRepeats is true for the editions since 2023. Earlier testers may ignore an entry that they already have.
+func forbidsRepeats(raft labRaft) bool {
+	return hasCourseSnapshots(raft) && !hasMethod(raft, "CondInstallSnapshot")
+}
+
 func (c *cluster) install(m *member, message reflect.Value) {
 	snapshot, index := message.FieldByName("Snapshot").Bytes(), int(message.FieldByName("SnapshotIndex").Int())
-	// In 2021 and 2022, the service asks first.
-	raft, asks := m.raft.(interface {
-		CondInstallSnapshot(term, index int, snapshot []byte) bool
-	})
+	raft, asks := m.raft.(asker)
 	if asks && !raft.CondInstallSnapshot(int(message.FieldByName("SnapshotTerm").Int()), index, snapshot) {
 		return
 	}
