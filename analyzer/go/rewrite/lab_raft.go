@@ -184,9 +184,7 @@ func (m *stateMapping) targets(node ast.Node) []ast.Expr {
 			found = append(found, method.X)
 		}
 		for _, arg := range n.Args {
-			if cast, ok := arg.(*ast.CallExpr); ok && m.p.Info.Types[cast.Fun].IsType() {
-				arg = cast.Args[0]
-			}
+			arg = m.withoutConversions(arg)
 			if address, ok := arg.(*ast.UnaryExpr); ok && address.Op == token.AND && !m.p.Info.Types[n.Fun].IsType() {
 				found = append(found, address.X)
 			} else if _, isVariable := arg.(*ast.Ident); isVariable && strings.HasPrefix(name, "atomic.") {
@@ -196,6 +194,13 @@ func (m *stateMapping) targets(node ast.Node) []ast.Expr {
 		return found
 	}
 	return nil
+}
+
+func (m *stateMapping) withoutConversions(e ast.Expr) ast.Expr {
+	if cast, ok := e.(*ast.CallExpr); ok && m.p.Info.Types[cast.Fun].IsType() {
+		return m.withoutConversions(cast.Args[0])
+	}
+	return e
 }
 
 // overlaps reports whether target is b, a part of it, or (if whole) a struct that contains it.

@@ -302,6 +302,41 @@ func TestLogBehindHelpersAndBesideAPendingSnapshot(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"kind": "log.append", "first": "5", "entries": "term:1,digest:9"})
 }
 
+func TestTruncationHasTheLineThatShortensTheLog(t *testing.T) {
+	events, at := runLab(t, "rf.followers[1].match.Add(1)",
+		"if command == 2 {\nrf.log[0].Term = 0\nrf.log = rf.log[:2] // shortens\nrf.persist()\nrf.log = append(rf.log, Entry{1, 2})\n}")
+	expectEvents(t, events, 1, traceEvent{"kind": "log.truncate", "src": at("// shortens")})
+}
+
+func TestTermOverwrittenAfterTheRestore(t *testing.T) {
+	events, at := runLab(t, "d.Decode(&rf.log)", "d.Decode(&rf.log)\nrf.term = 0 // again")
+	expectEvents(t, events, 1, traceEvent{"kind": "term", "restored": "true", "src": at("// again")})
+}
+
+func TestWriteThroughSeveralConversions(t *testing.T) {
+	events := runEditedLab(t, `"sync"`, `"sync"; "unsafe"`, "rf.commitIndex++", "atomic.AddInt64((*int64)(unsafe.Pointer(&rf.commitIndex)), 1)")
+	expectEvents(t, events, 5, traceEvent{"kind": "commit"})
+}
+
+func TestStateIsRecordedBeforeAChannelIsClosed(t *testing.T) {
+	var order []string
+	for _, event := range runEditedLab(t, "rf.term++", "rf.term++; close(make(chan int))") {
+		if event["context"] == "TestSteps//0" && listed("term chan.close", event["kind"]) {
+			order = append(order, event["kind"])
+		}
+	}
+	if got := strings.Join(order, " "); !strings.HasPrefix(got, "term term chan.close") {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestNoOpAfterTheFirstCommands(t *testing.T) {
+	events := runEditedLab(t, "rf.log = append(rf.log, Entry{rf.term, command})",
+		"if command == 3 { rf.log = append(rf.log, Entry{Term: rf.term}) }; rf.log = append(rf.log, Entry{rf.term, command})")
+	expectEvents(t, events, 1, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 0, traceEvent{"kind": "apply", "index": "4"})
+}
+
 func TestRoleIsVerifiedAgainstRequests(t *testing.T) {
 	const become = `rf.role = "leader"`
 	const heartbeats = `; for i := 0; i < 5; i++ { rf.peers[2].Call("Raft.AppendEntries", &Ballot{Term: rf.term}, &Ballot{}) }`

@@ -65,6 +65,9 @@ func Escape[C any](site *Site, ch C) C {
 func beforeClose[T any](site *Site, ch chan<- T) {
 	site.pause(beforeChannel, operationOn(dataWord(ch), "close"))
 	g := Current()
+	if g.Scope.Lab != nil {
+		beforeSend(g, site, nil)
+	}
 	rec.Lock()
 	if o := g.channel(site, dataWord(ch), cap(ch), true); ch != nil && !o.state.closed {
 		o.state.closed = true

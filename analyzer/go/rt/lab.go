@@ -52,6 +52,7 @@ type labServer struct {
 	peer             *labPeer // nil if it runs in another process
 	name             string   // outside the labs, its id as text
 	isNumbered       bool     // that id is its number
+	overwritten      castVote // the latest vote that a request for pre-votes has overwritten
 }
 
 // labPeer is one incarnation.
@@ -71,7 +72,8 @@ type labPeer struct {
 type labTask struct {
 	booted             *labPeer
 	callSite           *Site
-	firstLogSite       *Site // a truncation precedes the append that follows it
+	truncationSite     *Site // the first write that shortened the log, or else the first write to it
+	hasShortenedLog    bool
 	calling, handling  *RPC
 	control            *ControlCall // the one that it handles
 	reply              *RPC         // the latest reply, until it is used

@@ -43,12 +43,33 @@ type logEntry struct {
 type logShadow struct {
 	base       int        // the last index of the snapshot
 	entries    []logEntry // from base+1
+	extent     logExtent
 	hadEntries bool
 	compaction *Site // a compaction that waits for commitIndex to reach it
 	baseTerm   int
 	delivered  int // the latest index sent to the service, as an entry or as a snapshot
 	applied    int // the latest index sent as an entry, which shows that the entry is committed
 	covered    int // the service has, or will get, a snapshot up to here
+}
+
+// logExtent is the length of the solution's slice, and its own last index if it has one.
+type logExtent struct{ length, end int }
+
+func (p *labPeer) readExtent() logExtent {
+	return logExtent{p.state.Read(PartLog, 0), p.state.Read(PartEnd, 0)}
+}
+
+// noteLogWrite finds the line of a truncation among the writes of one critical section.
+func (p *labPeer) noteLogWrite(t *labTask, site *Site) {
+	if t.dirty&PartLog == 0 {
+		t.truncationSite, t.hasShortenedLog = site, false
+	}
+	if t.hasShortenedLog || !p.has(PartLog&^p.Stored) {
+		return
+	}
+	if now := p.readExtent(); now.length < p.extent.length || now.end < p.extent.end {
+		t.truncationSite, t.hasShortenedLog = site, true
+	}
 }
 
 func (l *logShadow) last() int { return l.base + len(l.entries) }
@@ -175,7 +196,8 @@ func (p *labPeer) extend(position, length int) []interface{} {
 
 func (p *labPeer) recordInitialLog(g *G, restored bool) {
 	p.state.CopyLog()
-	length := p.state.Read(PartLog, 0)
+	p.extent = p.readExtent()
+	length := p.extent.length
 	if !restored {
 		if length == 1 {
 			layout |= initialDummy
@@ -224,7 +246,8 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 		site = t.site(PartLog)
 		p.state.CopyLog()
 	}
-	length := p.state.Read(PartLog, 0)
+	p.extent = p.readExtent()
+	length := p.extent.length
 	base := p.readBase(length, t.snapshot)
 	skip, oldLast := p.placeholders(base, length), p.last()
 	if !p.verifyBase(g, t, site, base, skip, length) {
@@ -248,7 +271,7 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 		old.command = command
 	}
 	if last := base + length - skip; same < len(p.entries) {
-		g.Emit(t.firstLogSite, "log.truncate", "from", base+same+1)
+		g.Emit(t.truncationSite, "log.truncate", "from", base+same+1)
 	} else if last < oldLast {
 		g.Emit(site, "log.truncate", "from", last+1)
 	}

@@ -1,7 +1,7 @@
 // Turns assignments to a Raft solution's state, such as its term or vote, into events.
 //
 // An assignment only marks the field as changed. The same goroutine reads and records the field just before others can
-// see it: at an unlock, a send, a `go` statement or a write to disk. Intermediate values are therefore not recorded,
+// see it: at an unlock, a send or close, a `go` statement or a write to disk. Intermediate values are therefore not recorded,
 // and the reads need no further lock.
 
 package rt
@@ -66,6 +66,8 @@ type RaftState interface {
 	Entry(position int) (term, index int, command interface{})
 }
 
+type castVote struct{ term, vote int }
+
 // raftShadow is the state of an incarnation as recorded so far.
 type raftShadow struct {
 	RaftForm
@@ -73,7 +75,8 @@ type raftShadow struct {
 	applyCh                    uint64
 	ready                      bool
 	restoreSite                *Site
-	restoredVoteSite           *Site // the last assignment of the vote after the restore began
+	restoredTermSite           *Site // the last assignment of the term after the restore began
+	restoredVoteSite           *Site // the same for the vote
 	term, role, vote, voteTerm int
 	commit, rawCommit          int
 	progress                   [][2]int
@@ -145,6 +148,9 @@ func WroteState(site *Site, parts Parts) {
 		return
 	}
 	if !p.ready && p.node == nil {
+		if p.restoreSite != nil && parts&PartTerm != 0 {
+			p.restoredTermSite = decidedAt(site, RelayWrite)
+		}
 		if p.restoreSite != nil && parts&PartVote != 0 {
 			p.restoredVoteSite = decidedAt(site, RelayWrite)
 		}
@@ -159,8 +165,8 @@ func WroteState(site *Site, parts Parts) {
 	if parts&PartEnd != 0 {
 		parts = parts&^PartEnd | PartLog
 	}
-	if t.dirty&PartLog == 0 && parts&PartLog != 0 {
-		t.firstLogSite = site
+	if parts&PartLog != 0 {
+		p.noteLogWrite(t, site)
 	}
 	for i := range t.sites {
 		if parts&(1<<i) != 0 {
@@ -292,17 +298,10 @@ func (p *labPeer) recordInitial(g *G) {
 	if !restored || p.restoreSite == nil {
 		p.restoreSite = p.site
 	}
-	if !restored {
-		g.Emit(p.site, "term")
+	if restored {
+		p.recordRestoredElection(g)
 	} else {
-		g.Emit(p.restoreSite, "term", "restored", true)
-		if p.has(PartVote&^p.Stored) && p.term > 0 {
-			p.vote, p.voteTerm = p.readVote(), p.term
-			if p.restoredVoteSite == nil {
-				p.restoredVoteSite = p.restoreSite
-			}
-			g.Emit(p.restoredVoteSite, "vote", "for", p.voteField(), "restored", true)
-		}
+		g.Emit(p.site, "term")
 	}
 	if p.has(PartLog & p.Stored) {
 		p.recordInitialStore(g)
@@ -310,6 +309,24 @@ func (p *labPeer) recordInitial(g *G) {
 		p.recordInitialLog(g, restored)
 	}
 	g.Emit(p.site, "role", "role", roleNames[p.role])
+}
+
+func (p *labPeer) recordRestoredElection(g *G) {
+	orRestore := func(site *Site) *Site {
+		if site == nil {
+			return p.restoreSite
+		}
+		return site
+	}
+	g.Emit(orRestore(p.restoredTermSite), "term", "restored", true)
+	if !p.has(PartVote&^p.Stored) || p.term <= 0 {
+		return
+	}
+	p.vote, p.voteTerm = p.readVote(), p.term
+	if old := p.server.overwritten; p.vote == p.server.id && old.term == p.term {
+		p.vote, p.voteIsOverwritten = old.vote, old.vote != p.vote
+	}
+	g.Emit(orRestore(p.restoredVoteSite), "vote", "for", p.voteField(), "restored", true)
 }
 
 func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
@@ -326,7 +343,9 @@ func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 			roleSite = t.site(PartVote)
 		}
 	} else if now == RoleNotLeader || candidateIsUnknown && now != RoleLeader {
-		if role = RoleFollower; vote == p.server.id && (p.role != RoleLeader || term != p.term) {
+		// A vote that is left from an earlier term is no candidacy, and no request makes its receiver a candidate.
+		hasOwnVote := vote == p.server.id && (dirty&PartVote != 0 || p.voteTerm == term)
+		if role = RoleFollower; hasOwnVote && t.handling == nil && (p.role != RoleLeader || term != p.term) {
 			role = RoleCandidate
 		}
 	} else if dirty&PartRole != 0 && now != RoleStopped {
@@ -348,6 +367,7 @@ func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 	// A follower that asks for pre-votes may overwrite its vote with its own id. No request carries that vote.
 	if dirty&PartVote != 0 && role == RoleFollower && vote == p.server.id && p.vote >= 0 && term == p.voteTerm {
 		p.voteIsOverwritten = vote != p.vote
+		p.server.overwritten = castVote{term, p.vote}
 	} else if (dirty&PartVote != 0 || p.voteIsOverwritten) && (vote != p.vote || term != p.voteTerm) {
 		p.voteIsOverwritten = false
 		if t.clearedAt != nil && term == p.voteTerm && p.has(PartVote) && !p.stopped {
@@ -407,7 +427,10 @@ func (p *labPeer) recordProgress(g *G, t *labTask, dirty Parts) {
 		if replied && now != old && !all && (!t.reply.seen || now[1] > old[1]) {
 			t.useReply(g, site, "update nextIndex and matchIndex")
 		}
-		g.Emit(site, "progress", fields...)
+		// An event without an index stands for a negative nextIndex.
+		if len(fields) > 2 || p.has(PartNext) {
+			g.Emit(site, "progress", fields...)
+		}
 	}
 }
 
@@ -415,7 +438,12 @@ func (p *labPeer) recordCommit(g *G, site *Site) {
 	before := p.rawCommit
 	p.rawCommit = p.absolute(p.readCommit())
 	// A snapshot commits its entries even if the solution's commitIndex catches up later.
-	if p.rawCommit > p.commit || p.rawCommit < before && p.rawCommit >= 0 {
+	switch {
+	case p.rawCommit > p.commit && p.rawCommit == before:
+		// An old snapshot has lowered the recorded index, but not the solution's.
+		p.commit = p.rawCommit
+		g.Emit(site, "commit", "index", p.commit, "restored", true)
+	case p.rawCommit > p.commit || p.rawCommit < before && p.rawCommit >= 0:
 		p.commit = p.rawCommit
 		g.Emit(site, "commit", "index", p.commit)
 	}

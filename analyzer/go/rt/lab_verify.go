@@ -124,20 +124,34 @@ func (v Visit) LeaveStart(index, _ *int, isLeader *bool) {
 	if p != nil && *isLeader && p.has(PartRole) && !roleAgrees[RoleLeader] {
 		p.missedElection(v.g, v.site, "Start accepts commands")
 	}
-	if t.appended = 0; p == nil || !*isLeader || appended == 0 || !p.has(partApply) || *p.agreement() {
+	if t.appended = 0; p == nil || !*isLeader || appended == 0 || !p.has(partApply) {
+		return
+	}
+	// The first no-op may come long after the indexes have agreed.
+	skipsNoOps := *index < appended && p.hasNoOp()
+	if *p.agreement() && !skipsNoOps {
 		return
 	}
 	why := "Start returned index " + strconv.Itoa(*index) + " for log entry " + strconv.Itoa(appended)
-	switch previous := p.at(appended - 1); {
+	switch {
 	case *index == appended:
 		*p.agreement() = true
-	case *index < appended && p.base == 0 && previous != nil && previous.command == nil:
+	case skipsNoOps:
 		unverified |= partApply
 		mappingFailure = "applied entries are not recorded: " + why + ", so the service's indexes skip no-op entries"
 		p.server.net.reportFailure(v.site)
 	default:
 		p.fail(v.g, v.site, indexParts, p.indexKey(), why)
 	}
+}
+
+func (l *logShadow) hasNoOp() bool {
+	for _, entry := range l.entries {
+		if entry.command == nil {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *labPeer) indexKey() string {
@@ -246,6 +260,7 @@ func (p *labPeer) verifyBase(g *G, t *labTask, site *Site, base, skip, length in
 	case indexesAgree[1]:
 	case t.snapshot > p.base && base != t.snapshot && (shrinks || base != p.base):
 		why = "the log starts after " + strconv.Itoa(base) + " following a snapshot up to " + strconv.Itoa(t.snapshot)
+	case p.Indexed && !p.has(PartOffset): // The first entry stores its own index.
 	case shrinks && t.handling == nil && base+length-skip < p.commit:
 		why = "the log was compacted, but its first index did not change"
 	}
