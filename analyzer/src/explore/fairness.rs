@@ -56,13 +56,15 @@ pub enum Doubt {
     Shuffled,
     /// The test's own future has changed places with a task, which its runtime of one thread does not do.
     OneThread,
+    /// A lab's tester has checked a message of a killed peer against the peer that replaced it.
+    KilledPeer,
 }
 
 impl Doubt {
     /// Whether the test assumes that the machine is fast. It is then flaky if a short pause breaks it.
     #[cfg(feature = "cli")]
     pub(crate) fn is_about_speed(&self) -> bool {
-        !matches!(self, Doubt::Unfinished | Doubt::TimeLimit | Doubt::LabTiming | Doubt::Shuffled | Doubt::OneThread)
+        matches!(self, Doubt::TestDelayed | Doubt::Slept(_) | Doubt::Timeout(_) | Doubt::Deadline(_) | Doubt::Paused)
     }
 }
 
@@ -79,6 +81,7 @@ impl fmt::Display for Doubt {
             Doubt::Paused => write!(f, "it needs a pause that is longer than --pause"),
             Doubt::Shuffled => write!(f, "the command does not run the tests in this order"),
             Doubt::OneThread => write!(f, "the test assumes the order in which one thread runs its tasks"),
+            Doubt::KilledPeer => write!(f, "the tester has received the entry from a peer that it had already killed"),
         }
     }
 }
@@ -98,6 +101,26 @@ impl Baseline {
 #[cfg(feature = "cli")]
 pub(crate) fn has_reordered_test(trace: &Trace) -> bool {
     trace.events_saying(&[Kind::Fault], "with_test").any(|event| event.field("one_thread") == Some(true))
+}
+
+/// Whether a lab's tester has failed on an entry that it received from a peer that it had killed. No solution can
+/// prevent that, because the peer may already be blocked in its send.
+#[cfg(feature = "cli")]
+pub(crate) fn fails_on_killed_peer(trace: &Trace) -> bool {
+    let sender = || {
+        let failure = trace.events_of(&[Kind::Log]).find(is_failure)?;
+        course::assumes_instant_kill(failure.field("msg")?).then_some(())?;
+        let earlier = std::iter::successors(Some(failure.id()), |id| trace.previous_in_line(*id));
+        let received = earlier.map(|id| trace.event(id)).find(|it| it.kind() == Some(Kind::ChanReceived))?;
+        let channel = received.field::<u64>("chan");
+        let send = trace.events_of(&[Kind::ChanSend, Kind::ChanSent]).find(|it| it.field("chan") == channel)?;
+        Some((send.peer()?, send.incarnation(), failure.id()))
+    };
+    course::is_lab(trace)
+        && sender().is_some_and(|(peer, incarnation, failure)| {
+            let mut stops = trace.events_of(&[Kind::PeerStop]).take_while(|stop| stop.id() < failure);
+            stops.any(|stop| stop.peer() == Some(peer) && stop.incarnation() == incarnation)
+        })
 }
 
 /// Whether there is a [`doubt`], when nothing is known beyond the trace.

@@ -223,11 +223,17 @@ impl Report<'_> {
         };
         let tests = || self.summary.tests.iter();
         let is_shuffled = |run: &Kept| run.verdict.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::OtherTest);
-        let labels = ["fails only when shuffled", "fails only with reordered tasks", "fails only with delays"];
+        let labels = [
+            "fails only when shuffled",
+            "fails only with reordered tasks",
+            "fails by a race in the course's tester",
+            "fails only with delays",
+        ];
         let label_of = |run: &Kept| match &run.verdict.provocation.doubt {
             _ if is_shuffled(run) => labels[0],
             Some(doubt) if *doubt == Doubt::OneThread.to_string() => labels[1],
-            _ => labels[2],
+            Some(doubt) if *doubt == Doubt::KilledPeer.to_string() => labels[2],
+            _ => labels[3],
         };
         for label in labels {
             let first = |test: &'_ Test| {

@@ -82,6 +82,9 @@ impl Judge {
             let doubt = failed.limit.clone().filter(|limit| !self.must_survive(trial, &failed, limit));
             let has_reordered_test = trial.traces().any(|(trace, _)| fairness::has_reordered_test(trace));
             let doubt = has_reordered_test.then_some(Doubt::OneThread).or(doubt);
+            let is_testers =
+                failed.cause.is_assertion() && trial.traces().any(|it| fairness::fails_on_killed_peer(it.0));
+            let doubt = is_testers.then_some(Doubt::KilledPeer).or(doubt);
             Failed { doubt: if is_unusual { Some(Doubt::Shuffled) } else { doubt }, ..failed }
         });
         self.has_passed.fetch_or(trial.has_passed(), Relaxed);

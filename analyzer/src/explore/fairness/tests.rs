@@ -204,3 +204,19 @@ fn with_margins_a_delay_is_like_a_pause_unless_it_makes_a_check_stale() {
     ];
     assert_eq!(with_margins(&stale), None);
 }
+
+#[test]
+fn an_entry_from_a_killed_peer_is_the_testers_race() {
+    let steps = |incarnation: u32| {
+        let send = format!(r#""kind":"chan.send","task":2,"peer":0,"inc":{incarnation},"chan":1"#);
+        let steps = [
+            (1, r#""kind":"peer.stop","task":1,"peer":0,"inc":0"#),
+            (2, &send),
+            (3, r#""kind":"chan.received","task":3,"chan":1,"seq":1"#),
+            (4, r#""kind":"log","task":3,"topic":"test","level":"error","msg":"server 0 apply out of order 32""#),
+        ];
+        trace(r#""language":"go","lab":true"#, &steps)
+    };
+    assert!(fails_on_killed_peer(&steps(0)));
+    assert!(!fails_on_killed_peer(&steps(1)));
+}
