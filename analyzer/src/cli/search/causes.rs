@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::summary::{Found, Summary, Test};
+use crate::detect::registry;
 use crate::engine::{Verdict, schedules};
 use crate::explore::schedule::Sources;
 use crate::explore::{code_at, is_test_code};
@@ -28,6 +29,8 @@ impl<'s> Bug<'s> {
 enum Key<'s> {
     /// A finding with its line.
     Finding(String),
+    /// A broken rule of Raft: its detector, and the file and the name of the function.
+    Rule(&'static str, String, String),
     /// The file and the name of a deciding choice.
     Choice(String, String),
     /// Without a line, two tests need not fail for the same reason.
@@ -42,7 +45,12 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
     let mut bugs = Vec::new();
     let mut places = BTreeMap::new();
     for (test, found) in failures {
-        let place = *places.entry(key(&test.id, &found.run.verdict, &sources)).or_insert(bugs.len());
+        let verdict = &found.run.verdict;
+        let keys = Vec::from_iter([key(&test.id, verdict, &sources)].into_iter().chain(rule(verdict, &sources)));
+        let place = keys.iter().find_map(|key| places.get(key).copied()).unwrap_or(bugs.len());
+        for key in keys {
+            places.entry(key).or_insert(place);
+        }
         if place == bugs.len() {
             bugs.push(Bug(Vec::new()));
         }
@@ -77,6 +85,15 @@ fn key<'s>(test: &'s TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'s>
         None if line.is_some() => Key::Finding(verdict.cause()),
         None => Key::Test(test, verdict.cause()),
     }
+}
+
+/// One missing check in a handler breaks the same rule at each line that follows it.
+fn rule(verdict: &Verdict, sources: Sources<'_>) -> Option<Key<'static>> {
+    let (detector, line) = verdict.failure.as_ref()?.0.finding();
+    // `invalid-step` stands for many rules.
+    let detector = registry::find(detector?).filter(|it| it.matches("raft") && it.name != "invalid-step")?.name;
+    let (function, _) = code_at(line?, sources)?;
+    Some(Key::Rule(detector, line?.rsplit_once(':')?.0.into(), function))
 }
 
 /// Returns the file of the choice that decides a failed assertion, and a name for it that survives edits elsewhere.
