@@ -127,6 +127,16 @@ fn is_everywhere(facts: &Facts<'_>, entry: &Entry, commit: EventId) -> bool {
     }
 }
 
+/// Whether another peer has committed the entry before, and a chain of messages can have told the leader so.
+fn may_have_learned(facts: &Facts<'_>, entry: &Entry, commit: EventId) -> bool {
+    let cluster = facts.cluster_of(entry.peer);
+    let earlier = facts.steps().of(Advanced::Commit).take_while(|advance| advance.to.event < commit);
+    earlier
+        .filter(|advance| advance.peer != entry.peer && cluster.contains(&advance.peer))
+        .filter(|advance| advance.to.index >= entry.index && advance.from.is_none_or(|from| from.index < entry.index))
+        .any(|advance| facts.precedes(advance.to.event, commit))
+}
+
 fn index_of(facts: &Facts<'_>, commit: EventId) -> Option<u64> {
     let body = facts.trace().event(commit).typed::<peerscope_format::vocabulary::Commit<'_>>()?;
     body.index.map(|index| index.0)
@@ -160,6 +170,9 @@ fn report(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, comm
     if is_everywhere(facts, entry, commit) {
         finding.title += "; this is safe only because every voter has the entry";
         finding.downgrade();
+    } else if may_have_learned(facts, entry, commit) {
+        finding.title += "; this is safe only because another peer had committed the entry";
+        finding.downgrade();
     }
     finding
 }
@@ -191,6 +204,23 @@ mod tests {
             "0,1,2",
             r#"{"ts":4,"peer":0,"term":4,"kind":"commit","index":2,"src":"raft.rs:95"}"#,
             "error commit-of-older-term-by-counting: peer 0, the leader of term 4, commits entry 2 of term 2 and none of its own term
+               raft.rs:90 peer 0 appends entry 2 of term 2
+               raft.rs:65 peer 0 becomes leader in term 4
+               raft.rs:95 peer 0 commits up to index 2 in term 4",
+        );
+    }
+
+    #[test]
+    fn a_commit_that_the_leader_may_have_learned_of_is_a_warning() {
+        commits(
+            "0,1,2",
+            r#"
+            {"ts":4,"peer":1,"term":2,"kind":"peer.start","how":"restarted","members":[0,1,2]}
+            {"ts":4,"peer":1,"term":2,"kind":"commit","index":2}
+            {"ts":5,"peer":1,"term":2,"kind":"msg.send","msg":7,"to":0}
+            {"ts":6,"peer":0,"term":4,"kind":"msg.recv","msg":7,"from":1}
+            {"ts":7,"peer":0,"term":4,"kind":"commit","index":2,"src":"raft.rs:95"}"#,
+            "warning commit-of-older-term-by-counting: peer 0, the leader of term 4, commits entry 2 of term 2 and none of its own term; this is safe only because another peer had committed the entry
                raft.rs:90 peer 0 appends entry 2 of term 2
                raft.rs:65 peer 0 becomes leader in term 4
                raft.rs:95 peer 0 commits up to index 2 in term 4",

@@ -349,6 +349,32 @@ mod tests {
     }
 
     #[test]
+    fn a_leader_may_persist_its_copy_before_the_commit_has_an_effect() {
+        let errors = |between: &str| {
+            let events = [
+                r#""peer":0,"kind":"peer.start","how":"fresh","members":[0,1,2]"#,
+                r#""peer":1,"kind":"peer.start","how":"fresh","members":[0,1,2]"#,
+                r#""peer":2,"kind":"peer.start","how":"fresh","members":[0,1,2]"#,
+                r#""peer":0,"kind":"role","role":"leader""#,
+                r#""peer":0,"kind":"log.append","first":1,"entries":[{"term":1}]"#,
+                r#""peer":1,"kind":"log.append","first":1,"entries":[{"term":1}]"#,
+                r#""peer":2,"kind":"log.append","first":1,"entries":[]"#,
+                r#""peer":0,"kind":"lock.acquire","lock":1"#,
+                r#""peer":0,"kind":"commit","index":1"#,
+                between,
+                r#""peer":0,"kind":"persist","durable_term":1,"last_index":1"#,
+                r#""peer":0,"kind":"lock.release","lock":1"#,
+                r#""peer":2,"kind":"log.append","first":1,"entries":[{"term":2}]"#,
+            ];
+            let lines = events.iter().zip(1..).map(|(fields, ts)| format!("{{\"ts\":{ts},\"term\":1,{fields}}}\n"));
+            let trace = crate::testing::trace_from_jsonl(&lines.collect::<String>());
+            super::run(&super::Facts::new(&trace, &[]), &super::Thresholds::default()).findings.len()
+        };
+        assert_eq!(errors(r#""peer":0,"kind":"log","msg":"committed""#), 0);
+        assert_eq!(errors(r#""peer":0,"kind":"apply","index":1"#), 1);
+    }
+
+    #[test]
     fn a_lagging_follower_costs_no_causal_query_unless_its_copy_decides() {
         let scans = |timely: u32| {
             let line = |peer: u32, kind: &str, fields: &str| {

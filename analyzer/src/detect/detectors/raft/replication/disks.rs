@@ -5,6 +5,7 @@
 use peerscope_format::vocabulary::{Kind, Persist};
 use rustc_hash::FxHashMap;
 
+use crate::facts::raft::steps::{Section, last_of_section};
 use crate::facts::{Advance, Entry, Facts, Mark};
 use crate::model::{EventId, PeerId};
 
@@ -70,7 +71,7 @@ impl Disks {
         }
         let life = |event| facts.trace().event(event).incarnation();
         match saved {
-            Some(saved) => !facts.precedes(at, saved.event),
+            Some(saved) => !facts.precedes(at, saved.event) || is_before_unlock(facts, commit, saved),
             None if later.len() >= LOOKAHEAD => true,
             None if disk.started > Some(at) => {
                 facts.logs().copies(copy).any(|other| other.peer == copy.peer && is_kept(&other))
@@ -83,4 +84,17 @@ impl Disks {
             }
         }
     }
+}
+
+/// Whether the critical section of `commit` also writes the disk, and has applied or sent nothing in between.
+fn is_before_unlock(facts: &Facts<'_>, commit: &Advance, saved: &Mark) -> bool {
+    let at = commit.to.event;
+    let last = |kinds| match last_of_section(facts, at, kinds) {
+        Section::Closed(last) => Some(last),
+        Section::Open | Section::Unmarked => None,
+    };
+    let is_own = facts.trace().event(saved.event).peer() == Some(commit.peer);
+    is_own
+        && last(&[Kind::Persist]) >= Some(saved.event)
+        && last(&[Kind::Apply, Kind::RpcSend, Kind::MsgSend]) == Some(at)
 }

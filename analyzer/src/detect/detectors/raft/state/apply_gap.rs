@@ -12,7 +12,7 @@ use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::detectors::raft::protocol;
+use crate::detect::detectors::raft::{indexes, protocol};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::{Advance, Advanced, Digest, Facts, Mark, Slot, clusters};
@@ -71,7 +71,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
             None => unsure.push(jump.peer),
             // If the logs diverge, this is a different entry. Other detectors report that.
             Some(missing) if has_another(facts, jump, missing) => {}
-            Some(_) if !facts.precedes(jump.from.event, jump.to.event) => unordered.push(jump.peer),
+            Some(_) if !indexes::is_delivered_before(facts, jump.from, jump.to) => unordered.push(jump.peer),
             Some(missing) if !has_no_snapshot(facts, jump, missing.index) => unsure.push(jump.peer),
             Some(missing) => {
                 found.entry(jump.peer).and_modify(|(.., count)| *count += 1).or_insert((jump, missing, 1));

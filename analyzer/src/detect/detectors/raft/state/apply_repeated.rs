@@ -56,7 +56,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let from = advance.from.filter(|from| advance.step == Advanced::Apply && advance.to.index <= from.index)?;
         // Some programs number entries from 0, so the initial index of a `peer.start` is not a previous apply.
         let is_first = facts.trace().event(from.event).kind() == Some(Kind::PeerStart);
-        (!is_first).then(|| (from, facts.precedes(from.event, advance.to.event)))
+        (!is_first).then(|| (from, indexes::is_delivered_before(facts, from, advance.to)))
     })
 }
 
@@ -95,6 +95,16 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
 mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
+
+    #[test]
+    fn two_goroutines_deliver_in_the_order_of_the_trace() {
+        let trace = crate::testing::trace_from_jsonl(
+            r#"{"peerscope":1,"meta":{"language":"go"}}
+            {"ts":1,"peer":0,"task":1,"term":1,"kind":"apply","index":2}
+            {"ts":2,"peer":0,"task":2,"term":1,"kind":"apply","index":1}"#,
+        );
+        assert_eq!(super::run(&super::Facts::new(&trace, &[]), &super::Thresholds::default()).findings.len(), 1);
+    }
 
     /// Peer 0 applies entries 1 and 2, runs `between`, and applies entry `index`.
     fn then(between: &str, index: u32, verdict: &str) {

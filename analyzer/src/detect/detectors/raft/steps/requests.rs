@@ -153,6 +153,17 @@ pub(super) fn entries_not_in_log(cx: &Context<'_, '_>, step: &Step<'_>) -> Optio
     Some(shown.iter().flatten().fold(deviation, |deviation, entry| with_origin(cx, deviation, sent, entry)))
 }
 
+/// A request has an entry of a later term than its own, which its sender cannot have had when it built the request.
+pub(super) fn entries_overwritten(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.handles(Request::Append)?;
+    let (sent, term) = (input.sent.as_ref()?, input.arguments.term?);
+    let first = step.writes.append?;
+    let entry = cx.log_after(step)?.reaches().filter(|entry| entry.event >= first && entry.term > Some(term))?;
+    let title = format!("{} sends {} in a request of term {term}", cx.name(sent.peer), name(&entry));
+    let affects = [Object::History(cx.scope(step.peer)), Object::Progress(step.peer)];
+    Some(with_origin(cx, Deviation::new(Harm::Proven, sent.event, title, affects), sent, &entry))
+}
+
 pub(super) fn wrong_leader_commit(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
     let input = step.handles(Request::Append).filter(|_| step.writes.commit.is_some())?;
     let (sent, value) = (input.sent.as_ref()?, input.arguments.leader_commit?);

@@ -88,6 +88,11 @@ pub(super) const RULES: &[Rule] = &[
         "send a copy of the log from prevLogIndex + 1 to its end, and nothing else; in Go, append to a slice of length 0, \
          because make([]T, n) already has n zero entries (Figure 2, Leaders)",
     ),
+    safety(
+        requests::entries_overwritten,
+        "copy the entries, and read currentTerm, in one critical section; in Go, a slice of the log changes when the log \
+         is overwritten before the request is encoded (Figure 2, Leaders)",
+    ),
     rule(requests::wrong_leader_commit, "send commitIndex as leaderCommit (Figure 2, AppendEntries)"),
     rule(
         requests::wrong_last_entry,

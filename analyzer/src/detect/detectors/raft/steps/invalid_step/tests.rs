@@ -239,6 +239,14 @@ fn a_higher_term_is_ignored_or_adopted_without_stepping_down() {
 }
 
 #[test]
+fn the_sender_is_blamed_for_an_entry_of_a_later_term_than_its_request() {
+    check("error: peer 0 sends entry 3 of term 3 in a request of term 2", |run, bug| {
+        run.act(1, &[term(3), role("candidate"), vote(1), role("leader")]);
+        run.call(0, 2, request(2, (1, 1), 2, 0), &[append(2, &[2, if bug { 3 } else { 2 }])], accepted(true));
+    });
+}
+
+#[test]
 fn an_entry_of_a_higher_term_is_an_error_in_any_run() {
     let elect = |run: &mut Run| {
         run.act(0, &[role("follower")]);
