@@ -73,6 +73,7 @@ struct Read {
     begin: EventId,
     end: EventId,
     term: Option<Term>,
+    term_event: Option<EventId>,
     /// `None` if it records no `vote` event.
     vote: Option<Voted>,
     vote_event: Option<EventId>,
@@ -196,7 +197,16 @@ impl Walk<'_, '_> {
             let begin = event.id();
             self.reads.insert(
                 peer,
-                Read { begin, end: begin, term: None, vote: None, vote_event: None, log: false, is_empty: true },
+                Read {
+                    begin,
+                    end: begin,
+                    term: None,
+                    term_event: None,
+                    vote: None,
+                    vote_event: None,
+                    log: false,
+                    is_empty: true,
+                },
             );
         }
         if event.kind() == Some(Kind::PeerStart) {
@@ -288,10 +298,12 @@ impl Walk<'_, '_> {
             persistent_state(trace, read.term, read.vote.unwrap_or(Voted::Unrecorded), self.last_restored(peer, read));
         for (title, persist, objects) in lost {
             let fix = "restore currentTerm, votedFor and the log before handling requests (Figure 2, State)";
-            // Go records the restored vote at the line that has assigned it last.
+            // Go records the restored term and vote at the lines that have assigned them last.
             let is_go = trace.source(trace.event(persist).source()).is_go();
             let vote = read.vote_event.filter(|_| is_go && matches!(objects[..], [Object::Ballot(..)]));
-            let mut finding = Finding::new(Class::Happened, Nature::Violation, vote.unwrap_or(read.end), title, fix);
+            let term = read.term_event.filter(|_| is_go && matches!(objects[..], [Object::Term(..), ..]));
+            let line = vote.or(term).unwrap_or(read.end);
+            let mut finding = Finding::new(Class::Happened, Nature::Violation, line, title, fix);
             if vote.is_some() {
                 finding.fix += ", and do not reset votedFor afterwards";
                 if trace.event(persist).field::<u64>("vote") == Some(0) {
@@ -386,6 +398,7 @@ impl Read {
         (self.end, self.is_empty) = (event.id(), false);
         self.term = self.term.max(event.term());
         match event.body() {
+            Body::TermChange(_) => self.term_event = Some(event.id()),
             Body::Vote(_) => (self.vote, self.vote_event) = (Some(Voted::of(event)), Some(event.id())),
             // Only restored entries show where the log ends. A snapshot shows only where it begins.
             Body::LogAppend(_) => self.log = true,
