@@ -1,6 +1,7 @@
 // Included by `main.rs`, once for the original types and once for the tracked ones: code that exercises the atomics.
 // They are `std`'s own unless the `atomic` feature is on.
 
+#[cfg_attr(not(feature = "atomic"), allow(deprecated))]
 pub(crate) fn atomics() -> Seen {
     use sync::atomic::Ordering::{AcqRel, Acquire, Relaxed, Release, SeqCst};
     use sync::atomic::*;

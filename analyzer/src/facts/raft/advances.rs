@@ -214,9 +214,7 @@ impl Now {
             }
             Step::Apply => self.applied.replace(to),
             Step::Install => {
-                // An entry is often applied outside the lock, so only its commit is known to precede the snapshot.
-                let index = |mark: Option<Mark>| mark.map(|mark| mark.index);
-                let farther = if index(self.applied) > index(self.committed) { self.applied } else { self.committed };
+                let farther = self.committed.max(self.applied);
                 let known = Some(to).filter(|_| !is_restored);
                 *self = Now { committed: Some(to), applied: Some(to), compacted: Some(to), farthest: known };
                 farther
