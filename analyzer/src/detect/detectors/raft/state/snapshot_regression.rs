@@ -44,7 +44,10 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     indexes::check(facts, &[Kind::Snapshot], report, |advance| {
         let is_snapshot = matches!(advance.step, Advanced::Install | Advanced::Compact);
         let from = advance.from.filter(|from| is_snapshot && advance.to.index < from.index)?;
-        Some((from, facts.precedes(from.event, advance.to.event)))
+        // An entry is often applied outside the lock. Only its commit is then known to precede the snapshot.
+        let committed = advance.committed.filter(|it| advance.step == Advanced::Install && advance.to.index < it.index);
+        let ordered = [from].into_iter().chain(committed).find(|it| facts.precedes(it.event, advance.to.event));
+        Some((ordered.unwrap_or(from), ordered.is_some()))
     })
 }
 
@@ -78,6 +81,16 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
 mod tests {
     use crate::test_support::fixture::check_ended;
     use crate::testing::verdict::check;
+
+    #[test]
+    fn a_commit_shows_the_order_if_the_apply_is_concurrent() {
+        let trace = crate::testing::trace_from_jsonl(
+            r#"{"ts":1,"peer":0,"task":1,"term":1,"kind":"commit","index":4}
+            {"ts":2,"peer":0,"task":2,"term":1,"kind":"apply","index":4}
+            {"ts":3,"peer":0,"task":1,"term":1,"kind":"snapshot","last_index":2,"how":"installed"}"#,
+        );
+        assert_eq!(super::run(&super::Facts::new(&trace, &[]), &super::Thresholds::default()).findings.len(), 1);
+    }
 
     /// Peer 2 applies entry 60, and then records a snapshot up to `last_index`.
     fn snapshot(how: &str, last_index: u32, verdict: &str) {
