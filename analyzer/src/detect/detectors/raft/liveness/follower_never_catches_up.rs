@@ -211,6 +211,23 @@ fn snapshot_end(facts: &Facts<'_>, round: &Round) -> Option<u64> {
     number(earlier.filter(|event| event.peer() == Some(round.to)).last()?, "last_index")
 }
 
+/// Returns the leader's last assignment of `nextIndex` before the snapshot of `round`, if that has gone back to an
+/// acknowledged entry.
+fn lowered_next_index(facts: &Facts<'_>, stall: &Stall<'_>, round: &Round) -> Option<(EventId, u64)> {
+    if round.request != Request::Snapshot {
+        return None;
+    }
+    let trace = facts.trace();
+    let earlier = trace.events_of(&[Kind::Progress]).take_while(|event| event.id() < round.sent);
+    let assignments = earlier.filter(|event| event.peer() == Some(stall.leader.peer)).filter_map(|event| {
+        let Body::Progress(body) = event.body() else { return None };
+        (trace.peer_of(event, body.of?) == Some(round.to)).then_some((event.id(), body.next?.0))
+    });
+    let (event, next) = assignments.last()?;
+    let mut replied = stall.link.rounds.iter().take_while(|round| round.returned < event);
+    replied.any(|round| round.reply == Reply::Accepted && round.last.get() >= Some(next)).then_some((event, next))
+}
+
 fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: bool) -> Finding {
     let words = Words(facts.trace());
     let (leader, follower) = (words.peer(stall.leader.peer), words.peer(streak.last.to));
@@ -313,6 +330,9 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
             let (event, action) = match Handling::of(facts, round) {
                 Handling { assignment: Some((event, next)), .. } => {
                     (event, format!("sets nextIndex of {follower} to {next}"))
+                }
+                _ if let Some((event, next)) = lowered_next_index(facts, stall, round) => {
+                    (event, format!("sets nextIndex of {follower} to {next}, which that follower has acknowledged"))
                 }
                 Handling { begin: Some(event), .. } => (event, "continues here after the reply".into()),
                 _ => (key_event, "receives the reply".into()),

@@ -140,9 +140,19 @@ fn report(facts: &Facts<'_>, conflict: &Conflict, count: usize) -> Finding {
             format!("{who} {have} {} after different entries: {} and {}", name(first), name(one), name(other))
         }
     };
-    let fix = "accept entries only if the log matches prevLogIndex and prevLogTerm; on a conflict, delete the \
-        existing entry and all that follow it (Figure 2, AppendEntries, steps 2 and 3)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, first.event.max(second.event), title, fix);
+    let (earlier, later) = if first.event < second.event { (first, second) } else { (second, first) };
+    let is_installed_with_it = |entry: &Entry| {
+        let event = trace.event(entry.event);
+        event.kind() == Some(Kind::Snapshot) && event.line() == trace.event(later.event).line()
+    };
+    let fix = if before.iter().flatten().any(is_installed_with_it) {
+        "keep the entries after a snapshot only if the log has an entry with lastIncludedIndex and lastIncludedTerm; \
+        otherwise discard the whole log (Figure 13, steps 6 and 7)"
+    } else {
+        "accept entries only if the log matches prevLogIndex and prevLogTerm; on a conflict, delete the \
+        existing entry and all that follow it (Figure 2, AppendEntries, steps 2 and 3)"
+    };
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, later.event, title, fix);
     for entry in before.iter().flatten().chain([first, second]) {
         finding.witness(entry.event, writing(words, entry));
     }
@@ -154,6 +164,11 @@ fn report(facts: &Facts<'_>, conflict: &Conflict, count: usize) -> Finding {
     finding.suffers = vec![(Object::History(scope), finding.key_event())];
     finding.suffers.extend(second.term.map(|term| (Object::Election(scope, term), finding.key_event())));
     finding.peers = peers;
+    // The leader of a term defines its entries, even if a follower has made one up before.
+    let leads_its_term = |entry: &Entry| entry.term.is_some_and(|term| facts.roles().claim(entry.peer, term).is_some());
+    if before.is_none() && earlier.index == later.index && leads_its_term(later) && !leads_its_term(earlier) {
+        finding.deed = earlier.event;
+    }
     finding
 }
 
@@ -183,6 +198,32 @@ mod tests {
                raft.rs:90 peer 0 appends entry 2 of term 2
                raft.rs:91 peer 1 appends entry 2 of term 2",
         );
+    }
+
+    fn finding_of(events: &[&str]) -> super::Finding {
+        let lines = events.iter().zip(1..).map(|(fields, ts)| format!("{{\"ts\":{ts},\"term\":3,{fields}}}\n"));
+        let trace = crate::testing::trace_from_jsonl(&lines.collect::<String>());
+        super::run(&super::Facts::new(&trace, &[]), &super::Thresholds::default()).findings.remove(0)
+    }
+
+    #[test]
+    fn a_leader_is_not_blamed_for_an_entry_that_a_follower_made_up() {
+        let finding = finding_of(&[
+            r#""peer":0,"kind":"role","role":"leader""#,
+            r#""peer":1,"kind":"log.append","first":1,"entries":[{"term":3,"digest":"x"}]"#,
+            r#""peer":0,"kind":"log.append","first":1,"entries":[{"term":3,"digest":"a"}]"#,
+        ]);
+        assert_eq!(finding.key_event(), finding.witnesses[0].event);
+    }
+
+    #[test]
+    fn entries_kept_after_a_snapshot_get_the_advice_for_snapshots() {
+        let finding = finding_of(&[
+            r#""peer":1,"task":1,"kind":"log.append","first":1,"entries":[{"term":1},{"term":1}]"#,
+            r#""peer":1,"task":2,"kind":"snapshot","last_index":1,"last_term":2,"how":"installed""#,
+            r#""peer":1,"task":2,"kind":"log.append","first":2,"entries":[{"term":1}]"#,
+        ]);
+        assert!(finding.fix.contains("Figure 13"), "{}", finding.fix);
     }
 
     #[test]

@@ -86,6 +86,25 @@ fn a_snapshot_does_not_help() {
 }
 
 #[test]
+fn a_late_rejection_moves_next_index_into_the_snapshot() {
+    // If the follower has not acknowledged those entries, it was right to back up.
+    for (is_acknowledged, line) in [(true, "at raft.go:9"), (false, "at raft.go:5")] {
+        expect(DETECTOR.name, &["error", "the same snapshot", line], |run| {
+            run.elect(0, 1..=4);
+            run.append(1, 0, 3, is_acknowledged);
+            run.emit(0, "progress", json!({"of": 1, "next": 1, "src": "raft.go:9"}));
+            run.emit(1, "commit", json!({"index": 3}));
+            for _ in 0..30 {
+                run.wait(150);
+                snapshot(run);
+                run.emit(0, "lock.acquire", json!({"lock": 1, "src": "raft.go:5"}));
+                run.emit(0, "lock.release", json!({"lock": 1}));
+            }
+        });
+    }
+}
+
+#[test]
 fn chunks_of_a_snapshot_are_not_a_stall() {
     expect(DETECTOR.name, &[], |run| {
         run.elect(0, 1..=4);
