@@ -211,21 +211,26 @@ fn snapshot_end(facts: &Facts<'_>, round: &Round) -> Option<u64> {
     number(earlier.filter(|event| event.peer() == Some(round.to)).last()?, "last_index")
 }
 
-/// Returns the leader's last assignment of `nextIndex` before the snapshot of `round`, if that has gone back to an
-/// acknowledged entry.
+/// Returns the leader's last assignment of `nextIndex` before the snapshot of `round`, if that is not above its
+/// `matchIndex`.
 fn lowered_next_index(facts: &Facts<'_>, stall: &Stall<'_>, round: &Round) -> Option<(EventId, u64)> {
     if round.request != Request::Snapshot {
         return None;
     }
     let trace = facts.trace();
     let earlier = trace.events_of(&[Kind::Progress]).take_while(|event| event.id() < round.sent);
-    let assignments = earlier.filter(|event| event.peer() == Some(stall.leader.peer)).filter_map(|event| {
-        let Body::Progress(body) = event.body() else { return None };
-        (trace.peer_of(event, body.of?) == Some(round.to)).then_some((event.id(), body.next?.0))
-    });
-    let (event, next) = assignments.last()?;
-    let mut replied = stall.link.rounds.iter().take_while(|round| round.returned < event);
-    replied.any(|round| round.reply == Reply::Accepted && round.last.get() >= Some(next)).then_some((event, next))
+    let mut matched = None;
+    let mut lowered = None;
+    for event in earlier.filter(|event| event.peer() == Some(stall.leader.peer)) {
+        let Body::Progress(body) = event.body() else { continue };
+        if body.of.and_then(|id| trace.peer_of(event, id)) == Some(round.to) {
+            matched = body.matched.or(matched);
+            if let Some(next) = body.next {
+                lowered = (matched >= Some(next)).then_some((event.id(), next.0));
+            }
+        }
+    }
+    lowered
 }
 
 fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: bool) -> Finding {
@@ -332,7 +337,7 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
                     (event, format!("sets nextIndex of {follower} to {next}"))
                 }
                 _ if let Some((event, next)) = lowered_next_index(facts, stall, round) => {
-                    (event, format!("sets nextIndex of {follower} to {next}, which that follower has acknowledged"))
+                    (event, format!("sets nextIndex of {follower} to {next}, which is not above its matchIndex"))
                 }
                 Handling { begin: Some(event), .. } => (event, "continues here after the reply".into()),
                 _ => (key_event, "receives the reply".into()),

@@ -92,6 +92,7 @@ fn a_late_rejection_moves_next_index_into_the_snapshot() {
         expect(DETECTOR.name, &["error", "the same snapshot", line], |run| {
             run.elect(0, 1..=4);
             run.append(1, 0, 3, is_acknowledged);
+            run.emit(0, "progress", json!({"of": 1, "match": if is_acknowledged { 3 } else { 0 }}));
             run.emit(0, "progress", json!({"of": 1, "next": 1, "src": "raft.go:9"}));
             run.emit(1, "commit", json!({"index": 3}));
             for _ in 0..30 {
