@@ -22,6 +22,7 @@ pub(crate) mod retry;
 pub(crate) mod saved;
 pub(crate) mod schedules;
 pub(crate) mod series;
+mod story;
 pub(crate) mod suite;
 #[cfg(test)]
 mod tests;

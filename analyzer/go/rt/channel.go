@@ -151,6 +151,7 @@ func (op *channelOp) finish(g *G, selectID uint64, ok bool) {
 	}
 	if op.direction == receiving {
 		takeReply(g, reply)
+		noteReceive(g, op)
 	}
 }
 

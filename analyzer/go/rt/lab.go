@@ -30,6 +30,7 @@ type labNet struct {
 	names, ends                    table[*labServer] // by their own name, and by that of a ClientEnd
 	receivers                      table[*labPeer]   // by the address of a Raft or a service
 	groups                         table[*labGroup]
+	snapshotTerms                  table[int] // by group and index, of the snapshots that peers have taken
 	lossy, reordering, partitioned bool
 	hasLongValues, failureReported bool
 	clientCalls                    int // in progress

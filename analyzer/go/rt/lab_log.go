@@ -47,9 +47,10 @@ type logShadow struct {
 	hadEntries bool
 	compaction *Site // a compaction that waits for commitIndex to reach it
 	baseTerm   int
-	delivered  int // the latest index sent to the service, as an entry or as a snapshot
-	applied    int // the latest index sent as an entry, which shows that the entry is committed
-	covered    int // the service has, or will get, a snapshot up to here
+	delivered  int  // the latest index sent to the service, as an entry or as a snapshot
+	applied    int  // the latest index sent as an entry, which shows that the entry is committed
+	takesBack  bool // the peer has received from its own apply channel, so a send is no delivery
+	covered    int  // the service has, or will get, a snapshot up to here
 }
 
 // logExtent is the length of the solution's slice, and its own last index if it has one.
@@ -291,9 +292,15 @@ func (p *labPeer) moveBase(g *G, site *Site, base int) {
 	if call := labTaskOf(g).handling; call != nil {
 		term = call.snapshotTerm
 	}
+	// CondInstallSnapshot has no request, and some requests hide the term in a struct.
+	taken, key := &p.server.net.snapshotTerms, mix(hashString(p.server.group), uint64(base))
+	if term <= 0 {
+		term = taken.get(key)
+	}
 	entry := p.at(base)
 	if entry != nil && (base <= p.commit || base <= p.applied || !p.has(PartCommit) && (term <= 0 || term == entry.term)) {
 		p.compaction, p.baseTerm = site, entry.term
+		taken.put(key, entry.term)
 		p.entries, p.base = p.entries[base-p.base:], base
 		p.cover(g, site, base)
 		return
@@ -336,6 +343,15 @@ func Applying(channel interface{}) {
 	labTaskOf(g).applying = p != nil && p.applyCh == addressOf(reflect.ValueOf(channel))
 }
 
+// noteReceive notices a peer that empties its apply channel during a snapshot. It is called with the recorder's lock.
+func noteReceive(g *G, op *channelOp) {
+	if t, ok := g.Lab.(*labTask); ok && t.snapshot > 0 && op.channel != nil {
+		if p := labPeerOf(g); p != nil && channelTable.get(p.applyCh) == op.channel {
+			p.takesBack = true
+		}
+	}
+}
+
 func labSend(g *G, site *Site, value interface{}) {
 	p := labPeerOf(g)
 	if p == nil {
@@ -366,7 +382,7 @@ func labSend(g *G, site *Site, value interface{}) {
 			p.recordApply(g, site, index, commandDigest(command.Interface()))
 		}
 	} else if isSnapshot && !p.Conditional {
-		if index < p.delivered {
+		if index < p.delivered && !p.takesBack {
 			g.Emit(site, "snapshot", "last_index", index, "how", "installed")
 			g.Emit(site, "commit", "index", p.commit, "restored", true)
 			p.covered = index
@@ -405,6 +421,9 @@ func (p *labPeer) recordApply(g *G, site *Site, index int, digest interface{}) {
 	fields := []interface{}{"index", index, "digest", digest}
 	if entry := p.at(index); entry != nil && entry.digest == digest {
 		fields = append(fields, "entry_term", entry.term)
+	}
+	if p.takesBack {
+		fields = append(fields, "restored", true)
 	}
 	g.Emit(site, "apply", fields...)
 }

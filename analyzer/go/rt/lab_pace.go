@@ -51,7 +51,11 @@ const (
 )
 
 // onLeg is set during a scenario. It is called without locks, in a goroutine that acts for the sender or the handler.
-var onLeg func(leg)
+// The call is nil in a handler.
+var onLeg func(leg, *RPC)
+
+// onPersist is also set during a scenario. It follows each write to a persister.
+var onPersist func(*labPeer, *Site)
 
 // travel lets a request that has been encoded spend its time in the network.
 func (call *RPC) travel() {
@@ -59,7 +63,7 @@ func (call *RPC) travel() {
 		time.Sleep(call.latency + 1)
 	}
 	if onLeg != nil {
-		onLeg(requestTravels)
+		onLeg(requestTravels, call)
 	}
 	call.site.pause(inRequest, operation{})
 }

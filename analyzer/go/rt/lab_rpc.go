@@ -237,7 +237,7 @@ func NetForward(_ string, payload []byte) {
 // Return records the fate of a call.
 func (call *RPC) Return(ok *bool) {
 	if onLeg != nil && *ok {
-		onLeg(replyTravels)
+		onLeg(replyTravels, call)
 	}
 	g, net := lockNet()
 	defer labMu.Unlock()
@@ -291,7 +291,7 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 	}
 	site := handlerSites.get(hashString(in[0].Type().String()) + hashString(method))
 	if onLeg != nil {
-		defer onLeg(handlerBegins)
+		defer onLeg(handlerBegins, nil)
 	}
 	defer site.pause(atHandler, operation{})
 	g, net := lockNet()
@@ -324,7 +324,7 @@ func ReplyRPC() {
 		labMu.Unlock()
 		t.handling = nil
 		if onLeg != nil {
-			onLeg(handlerEnds)
+			onLeg(handlerEnds, nil)
 		}
 		call.visit.Leave()
 	} else if t.control != nil {

@@ -453,6 +453,9 @@ func (p *labPeer) recordCommit(g *G, site *Site) {
 func Persisted(site *Site) {
 	g := Current()
 	p := labPeerOf(g)
+	if p != nil && p.ready && onPersist != nil {
+		defer onPersist(p, decidedAt(site, RelaySave))
+	}
 	if p == nil || !p.ready || !p.has(PartTerm) || bits.OnesCount16(uint16(p.Encoded&(PartTerm|PartVote|PartLog))) < 2 {
 		return
 	}

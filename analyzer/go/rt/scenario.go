@@ -11,26 +11,33 @@ import (
 )
 
 const (
-	pollTime        = 50 * time.Millisecond
-	electionTime    = 5 * time.Second  // The course allows as much.
-	recoveryTime    = 30 * time.Second // Three times what it allows for one agreement.
-	longestLateness = 2 * time.Second
+	pollTime     = 50 * time.Millisecond
+	electionTime = 5 * time.Second  // The course allows as much.
+	recoveryTime = 30 * time.Second // Three times what it allows for one agreement.
+	// A cluster that handles this many requests without progress is in a loop. Simulating all of that would be slow.
+	futileRequests = 2000
 )
 
 type scenario struct {
 	cluster
 	latest, term int // The latest leader that it has seen, and its term.
-	latePercent  [replyTravels + 1]uint64
-	draws        uint64
-	driver       *G
-	awakeSince   uint64 // When the driver's latest sleep ends.
+	lateness
+	requests int // How many the peers have handled.
+	progress struct {
+		applied, requests int
+		at                uint64
+	} // When the slowest peer was last seen to advance.
+	commandPeriod time.Duration
+	draws         uint64
+	driver        *G
+	awakeSince    uint64 // When the driver's latest sleep ends.
 }
 
 func (lab *labInterface) runScenario(test interface{}) {
 	t := test.(TB)
 	defer Test(driverSite(""), 0, t).Return()
 	s := &scenario{cluster: cluster{labInterface: lab, network: invoke(lab.makeNetwork), members: make([]*member, 3)}}
-	s.t, onLeg, beforeSend = t, s.interfere, s.noteSend
+	s.t, onLeg, beforeSend, onPersist = t, s.interfere, s.noteSend, s.noteWrite
 	s.driver, s.awakeSince = Current(), now()
 	var steps []*planRule
 	if plan != nil {
@@ -54,7 +61,7 @@ func (lab *labInterface) runScenario(test interface{}) {
 	}
 	s.await(electionTime, s.hasLeader)
 	for _, step := range steps {
-		if s.hasFailed {
+		if s.hasFailed || !s.isStore() && s.isLooping(0) {
 			break
 		}
 		// A step without an effect must not call a peer, because the replay lacks that step.
@@ -131,6 +138,10 @@ func (s *scenario) hasLeader() bool {
 	return leader != nil
 }
 
+func (s *scenario) majorityHasLeader() bool {
+	return s.hasLeader() && !s.members[s.latest].isDown && s.hearsMajority(s.latest)
+}
+
 // execute reports whether the step had an effect. Peers are counted from the latest leader, so that a step keeps its
 // meaning if other steps are removed.
 func (s *scenario) execute(step *planRule) bool {
@@ -140,33 +151,20 @@ func (s *scenario) execute(step *planRule) bool {
 	switch action := step.action; {
 	case s.isStore() && action == "commands":
 		return s.employClerks(step)
-	case s.isStore() && (action == "snapshots" || action == "snapshot" || action == "slow-service"):
+	case s.isStore() && (action == "snapshots" || action == "snapshot" || action == "slow-service" || action == "steady-commands"):
 		return false
 	case action == "commands":
 		return s.submitAll(step)
-	case action == "isolate":
-		recordStep(step, "peer %d is cut off", m.id)
-		s.partition(m.id)
-	case action == "split" && size == 5:
-		other := (m.id + 1 + int(step.amount%4)) % 5
-		recordStep(step, "peers %d and %d are cut off together", m.id, other)
-		s.partition(m.id, other)
-	case action == "one-way":
-		recordStep(step, "no request reaches peer %d, but its own get through", m.id)
-		s.partition(m.id)
-		s.isCut[m.id] = [5]bool{}
-		s.rewire()
-	case action == "heal" && s.isCut != [5][5]bool{}:
-		recordStep(step, "the partition heals")
-		s.heal()
-	case action == "lose" && s.setReliable(false):
-		recordStep(step, "from now on, some requests and replies are lost")
-	case action == "late-requests":
-		recordStep(step, "from now on, %d%% of requests are up to 2 s late", step.amount)
-		s.setLate(requestTravels, step.amount)
-	case action == "late-replies":
-		recordStep(step, "from now on, %d%% of replies are up to 2 s late", step.amount)
-		s.setLate(replyTravels, step.amount)
+	case action == "steady-commands" && s.commandPeriod == 0 && step.amount > 0:
+		recordStep(step, "from now on, each leader gets a command every %d ms", step.amount)
+		s.commandPeriod = time.Duration(step.amount) * time.Millisecond
+		go Go(driverSite("client")).Run(s.keepSubmitting)
+	case action == "await-leader":
+		recordStep(step, "the majority elects a leader")
+		for waited := time.Duration(0); waited < electionTime/2 && !s.majorityHasLeader(); waited += pollTime / 2 {
+			s.sleep(pollTime / 2)
+		}
+	case s.disturbNetwork(step, m.id):
 	case action == "snapshots" && canCompact:
 		recordStep(step, "from now on, each service takes a snapshot at one index in %d", step.amount)
 		s.snapshotPeriod = int(step.amount)
@@ -181,6 +179,9 @@ func (s *scenario) execute(step *planRule) bool {
 	case action == "crash-on-persist":
 		recordStep(step, "peer %d will crash between its next persist and the reply", m.id)
 		m.crashesOnPersist = true
+	case action == "crash-on-write":
+		recordStep(step, "peer %d will crash just after a write to its persister", m.id)
+		m.writesUntilCrash = int(step.amount)
 	case action == "snapshot" && canCompact:
 		recordStep(step, "the service of peer %d will take a snapshot at its next entry", m.id)
 		m.wantsSnapshot = true
@@ -220,6 +221,18 @@ func (s *scenario) submitAll(step *planRule) bool {
 	return true
 }
 
+// keepSubmitting has a goroutine of its own, so that the search can delay it inside Start.
+func (s *scenario) keepSubmitting() {
+	for s.commandPeriod > 0 && !s.hasFailed {
+		for _, m := range s.members {
+			if !m.isDown {
+				s.submit(m)
+			}
+		}
+		driverSite("client").Sleep(s.commandPeriod)
+	}
+}
+
 func (s *scenario) submit(m *member) (index int, isLeader bool) {
 	s.submitted++
 	index, _, isLeader = m.raft.Start(s.submitted)
@@ -244,79 +257,20 @@ func (s *scenario) restartOne(step *planRule, m *member) bool {
 	return true
 }
 
-// partition separates some peers from the others, in place of any earlier partition.
-func (s *scenario) partition(minority ...int) {
-	var isInside [5]bool
-	var majority []int
-	for _, id := range minority {
-		isInside[id] = true
-	}
-	for from := range s.members {
-		for to := range s.members {
-			s.isCut[from][to] = isInside[from] != isInside[to]
-		}
-		if !isInside[from] {
-			majority = append(majority, from)
-		}
-	}
-	TesterPartition(0, majority, minority)
-	s.rewire()
-}
-
-func (s *scenario) heal() {
-	s.isCut = [5][5]bool{}
-	s.rewire()
-	TesterHeal(0)
-}
-
-// setReliable reports whether the lab's network has that setting.
-func (s *scenario) setReliable(yes bool) bool {
-	network, ok := s.net().(interface{ Reliable(bool) })
-	if ok {
-		network.Reliable(yes)
-	}
-	return ok
-}
-
-func (s *scenario) setLate(when leg, percent uint64) {
-	s.latePercent[when] = percent
-	NetLongReordering(true)
-}
-
-func (s *scenario) interfere(when leg) {
-	s.checkDriver()
-	peer := labPeerOf(Current())
-	if peer == nil || peer.stopped {
-		return
-	}
-	switch m := s.members[peer.server.id]; {
-	case s.latePercent[when] > 0:
-		// Short delays reorder messages within a term, and long ones across terms.
-		if s.draws = mix(s.draws, 1); s.draws%100 < s.latePercent[when] {
-			time.Sleep(time.Duration(s.draws>>16) % (longestLateness >> (s.draws >> 8 % 4)))
-		}
-	case m == nil || !m.crashesOnPersist || m.isDown:
-	case when == handlerBegins:
-		m.stateBefore = m.read("ReadRaftState")
-	case when == handlerEnds && m.stateBefore != m.read("ReadRaftState"):
-		s.crash(m)
-	}
-}
-
 // recover ends all faults, after which the cluster must agree again.
 func (s *scenario) recover() {
 	TesterPhase("all faults end")
 	s.endDelays()
-	hadLateness := s.latePercent != [len(s.latePercent)]uint64{}
-	s.latePercent = [len(s.latePercent)]uint64{}
+	longestDelay := s.longestDelay
+	s.lateness, s.commandPeriod = lateness{}, 0
 	s.setReliable(true)
 	for _, m := range s.members {
-		if m.crashesOnPersist = false; m.isDown {
+		if m.crashesOnPersist, m.writesUntilCrash = false, 0; m.isDown {
 			s.start(m.id)
 		}
 	}
-	if s.heal(); hadLateness {
-		s.sleep(longestLateness)
+	if s.heal(); longestDelay > 0 {
+		s.sleep(longestDelay)
 		NetLongReordering(false)
 	}
 	if s.isStore() {
@@ -324,7 +278,8 @@ func (s *scenario) recover() {
 		return
 	}
 	const patience = 2 * time.Second
-	for waited := time.Duration(0); waited < recoveryTime; waited += patience {
+	waited := time.Duration(0)
+	for s.noteProgress(); waited < recoveryTime && !s.isLooping(electionTime); waited += patience {
 		if !s.await(recoveryTime, s.hasLeader) {
 			s.fail(nil, "expected one leader, got none, %v after the last fault", recoveryTime)
 		}
@@ -344,7 +299,19 @@ func (s *scenario) recover() {
 	if last.applied == len(s.log) {
 		progress = "no peer applies a new command"
 	}
-	s.fail(nil, "failed to reach agreement %v after the last fault: %s", recoveryTime, progress)
+	s.fail(nil, "failed to reach agreement %v after the last fault: %s", waited, progress)
+}
+
+func (s *scenario) noteProgress() {
+	s.progress.applied, s.progress.requests, s.progress.at = s.slowest().applied, s.requests, now()
+}
+
+// isLooping reports whether the slowest peer has applied nothing for this time, despite a great many requests.
+func (s *scenario) isLooping(atLeast time.Duration) bool {
+	if s.slowest().applied != s.progress.applied {
+		s.noteProgress()
+	}
+	return s.requests-s.progress.requests > futileRequests && time.Duration(now()-s.progress.at) >= atLeast
 }
 
 // goal is an index that all peers must apply. It is no closure, which the race detector would see.

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"runtime"
 	"strconv"
+	"time"
 )
 
 // labRaft is what the Raft of every edition has.
@@ -78,6 +79,8 @@ type member struct {
 	isDown   bool
 	machine
 
+	isCrashing       bool // Its disk has not been copied yet.
+	writesUntilCrash int
 	crashesOnPersist bool
 	stateBefore      string // What its disk held when its latest handler began.
 }
@@ -106,6 +109,9 @@ func (m *member) read(method string) string {
 func (c *cluster) start(id int) {
 	m := &member{id: id}
 	if old := c.members[id]; old != nil {
+		for old.isCrashing {
+			time.Sleep(time.Microsecond)
+		}
 		old.kill()
 		m.life, m.disk = old.life+1, old.disk
 	}
@@ -160,14 +166,14 @@ func (c *cluster) makeEnds(nameOf func(peer int) string) interface{} {
 
 // crash separates a peer from the network and from its disk. Its goroutines continue until kill.
 func (c *cluster) crash(m *member) {
-	m.isDown = true
+	m.isDown, m.isCrashing = true, true
 	c.rewire()
 	c.net().DeleteServer(serverName(m.id))
 	duplicate := m.disk.MethodByName("Copy")
 	if !duplicate.IsValid() {
 		duplicate = m.disk.MethodByName("Checkpoint")
 	}
-	m.disk = invoke(duplicate)
+	m.disk, m.isCrashing = invoke(duplicate), false
 }
 
 // canKill is false since 2026, where the tester kills a process. A Kill method is then dead code.

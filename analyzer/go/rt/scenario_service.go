@@ -17,6 +17,7 @@ import (
 type machine struct {
 	applied       int
 	highest       int // The highest index that it had reached before any snapshot arrived.
+	installed     int // The index of the latest snapshot that has arrived.
 	slowness      time.Duration
 	wantsSnapshot bool
 }
@@ -32,6 +33,7 @@ type agreement struct {
 	commandSites, snapshotSites [5]*Site
 	// By peer, the index of a snapshot that it had installed but not sent when it last sent a command, or 0.
 	undelivered [5]int
+	tornWrites  [5]tornWrite
 }
 
 // fail reports the first broken check, and ends the test there. The site is nil if no line is to blame.
@@ -91,10 +93,12 @@ func (c *cluster) serve(m *member, receive func() (interface{}, bool)) {
 
 func (c *cluster) apply(m *member, index int, value interface{}) {
 	command, _ := value.(int)
-	site := c.commandSites[m.id]
+	site, torn := c.commandSites[m.id], c.tornWrites[m.id]
 	switch {
 	case index == 0 && m.applied == 0:
 		// The course's tester tolerates the placeholder at the start of a log.
+	case index > m.applied+1 && m.life > 0 && torn.snapshot == m.applied && torn.base == index-1:
+		c.fail(torn.site, "%s; after a restart, it applies index %d first", torn.describe(m.id), index)
 	case index > m.applied+1 && m.applied < m.highest:
 		c.fail(c.snapshotSites[m.id], "peer %d delivers the snapshot of index %d after index %d, and then applies index %d", m.id, m.applied, m.highest, index)
 	case index > m.applied+1 && index == c.undelivered[m.id]+1:
@@ -102,7 +106,11 @@ func (c *cluster) apply(m *member, index int, value interface{}) {
 	case index > 1 && m.applied == 0 && m.life > 0:
 		c.fail(site, "peer %d applies index %d first, but its persister had no snapshot when it restarted", m.id, index)
 	case index < 1 || index > m.applied+1 || index <= m.applied && forbidsRepeats(m.raft):
-		c.fail(site, "peer %d applies index %d after index %d", m.id, index, m.applied)
+		previous := "index"
+		if m.installed > 0 && m.installed == m.applied {
+			previous = "the snapshot of index"
+		}
+		c.fail(site, "peer %d applies index %d after %s %d", m.id, index, previous, m.applied)
 	case value != nil && (command < 1 || command > c.submitted):
 		c.fail(site, "peer %d applies %v at index %d, which was never passed to Start", m.id, value, index)
 	case index <= len(c.log) && c.log[index-1] != command:
@@ -156,7 +164,13 @@ func (c *cluster) install(m *member, message reflect.Value) {
 	if asks && !raft.CondInstallSnapshot(int(message.FieldByName("SnapshotTerm").Int()), index, snapshot) {
 		return
 	}
-	if own, ok := snapshotIndex(string(snapshot)); !ok && index > 0 {
+	own, ok := snapshotIndex(string(snapshot))
+	for peer, torn := range c.tornWrites {
+		if own != index && torn.snapshot == own && torn.base == index {
+			c.fail(torn.site, "%s; peer %d then delivers a snapshot with the wrong contents", torn.describe(peer), m.id)
+		}
+	}
+	if !ok && index > 0 {
 		c.fail(c.snapshotSites[m.id], "peer %d delivers a snapshot for index %d that no service has taken", m.id, index)
 	} else if own != index {
 		c.fail(c.snapshotSites[m.id], "peer %d delivers the snapshot of index %d as that of index %d", m.id, own, index)
@@ -164,8 +178,10 @@ func (c *cluster) install(m *member, message reflect.Value) {
 	if m.applied > m.highest {
 		m.highest = m.applied
 	}
-	m.applied = index
+	m.applied, m.installed = index, index
 }
+
+const maxSnapshotSize = 8
 
 // snapshotAt encodes an index as package gob does. The course's snapshots begin in that way, and some solutions read that.
 func snapshotAt(index int) []byte {

@@ -12,6 +12,9 @@ pub(crate) const TEST_FAILED: &str = "test-failed";
 
 /// How the fix of a failed test begins if no finding explains it.
 pub(crate) const CAUSE_UNKNOWN: &str = "cause unknown";
+/// The fix for every way in which snapshots and entries can reach a service out of order. They are one bug.
+pub(crate) const DELIVER_IN_ORDER: &str = "deliver snapshots and entries from one task, which chooses each message under \
+    the lock: a snapshot only if it ends after lastApplied, and then the entry after it (section 7)";
 
 /// The detector that reports a panic.
 pub(crate) const TASK_PANICKED: &str = "task-panicked";

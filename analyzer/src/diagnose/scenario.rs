@@ -7,7 +7,7 @@ use peerscope_format::vocabulary::Kind;
 
 use super::Linked;
 use super::explain::NEEDS_RESTART;
-use super::finding::{Severity, TASK_PANICKED, TEST_FAILED};
+use super::finding::{DELIVER_IN_ORDER, Severity, TASK_PANICKED, TEST_FAILED};
 use crate::course;
 use crate::model::{EventId, Trace};
 
@@ -21,6 +21,27 @@ pub(super) fn unlink_warnings(trace: &Trace, all: &mut [Linked]) {
     let is_error = Vec::from_iter(all.iter().map(|it| it.finding.severity() == Severity::Error));
     for check in all.iter_mut().filter(|it| it.detector == TEST_FAILED && is_in_scenario(trace, it)) {
         check.caused_by.retain(|cause| is_error[*cause]);
+    }
+}
+
+/// The checks of our drivers that imply a fix, by a phrase of their message. The first match decides.
+const FIXES: [(&str, &str); 3] = [
+    (
+        "persists a log that begins",
+        "save the trimmed log and its snapshot in one write, and pass that snapshot to every later write, also after a restart",
+    ),
+    (
+        "as that of index",
+        "read a snapshot's bytes and its index in one critical section, both for InstallSnapshot and for the ApplyMsg",
+    ),
+    ("the snapshot of index", DELIVER_IN_ORDER),
+];
+
+pub(super) fn advise(trace: &Trace, all: &mut [Linked]) {
+    for Linked { finding, .. } in all.iter_mut().filter(|it| it.detector == TEST_FAILED && is_in_scenario(trace, it)) {
+        if let Some((_, fix)) = FIXES.iter().find(|(phrase, _)| finding.title.contains(phrase)) {
+            finding.fix = (*fix).into();
+        }
     }
 }
 

@@ -26,8 +26,6 @@ const SHRINK_RUNS: usize = 400;
 const SHRINK_TIME_IN_DOUBT: Duration = Duration::from_secs(2);
 /// How often a plan is repeated in real time, within the same time again.
 const REPETITIONS: usize = 5;
-/// With how many seeds a scenario is shrunk.
-const SCENARIO_ROUNDS: u64 = 3;
 
 pub(super) struct Attempts<'a> {
     pub(super) judge: &'a Judge,
@@ -184,28 +182,6 @@ impl Attempts<'_> {
             self.adopt(best, &setup, &delays)?;
         }
         self.minimize(best)
-    }
-
-    /// Reduces the steps of a scenario, and then its other injections.
-    pub(super) fn shrink_scenario(&self, best: &mut Trial) -> Result<(), Error> {
-        let mut setup = best.setup.clone();
-        if best.fired.len() > best.steps().len() {
-            self.adopt(best, &setup, &best.steps())?;
-        }
-        let (leading, all) = (best.steps_before_failure(), best.steps());
-        let mut fails = |setup: &Setup, steps: &[Injection]| {
-            let others = Vec::from_iter(best.by_line().into_iter().filter(|it| !it.is_step()));
-            let is_adopted = self.adopt(best, setup, &[steps, &others].concat())? == Some(true);
-            Ok::<_, Error>(is_adopted.then(|| best.steps()))
-        };
-        // Removing the last steps leaves the run as it was up to there.
-        let mut steps = fails(&setup, &leading)?.unwrap_or(all);
-        // Removing any other step changes the later random timeouts, so a shorter list may fail only with another seed.
-        for round in 1..=SCENARIO_ROUNDS {
-            steps = crate::explore::scenario::shrink::shrink(steps, |steps| fails(&setup, steps))?;
-            setup.seed = setup.seed.wrapping_add(round * 1_000_003);
-        }
-        if best.fired.len() > best.steps().len() { self.minimize(best) } else { Ok(()) }
     }
 
     /// Removes the injections of whole lines, and then single ones. Only in a simulation does an arrival keep its number.

@@ -13,6 +13,7 @@ use super::effort::Effort;
 use super::judge::Policy;
 use super::judge::run::Judge;
 use super::schedules::{self, SCHEDULE};
+use super::story;
 use super::trial::{Failed, Setup, Trial};
 use super::verdict::{Provocation, Verdict};
 use crate::explore::aim::Aim;
@@ -66,6 +67,8 @@ struct Examined {
     was_too_large: bool,
     /// A run with pauses of up to this length improves on its margin.
     shorter_ns: Option<u64>,
+    /// A scenario improves on its story if it has fewer lines than this.
+    story_length: usize,
 }
 
 /// The execution that stands for a run.
@@ -166,7 +169,8 @@ impl Provoker {
     fn claim(&self, kind: &(Cause, bool), trial: &Trial) -> bool {
         let mut all = lock(&self.examined);
         let examined = all.entry(kind.clone()).or_default();
-        let is_shorter = examined.shorter_ns.is_some_and(|ns| trial.paused_ns() <= ns);
+        let is_shorter = examined.shorter_ns.is_some_and(|ns| trial.paused_ns() <= ns)
+            || trial.story_length() < examined.story_length;
         let is_small = examined.was_too_large && (1..=MAX_DECIDING).contains(&trial.fired.len());
         let is_due = examined.times == 0 || is_shorter || is_small || examined.is_open && self.judge.has_passed();
         if is_due {
@@ -258,7 +262,11 @@ impl Provoker {
     ) -> Result<Option<twin::Cause>, Error> {
         (attempts.begin, attempts.runs) = (attempts.target.now(), Cell::default());
         if trial.is_scenario() {
-            return attempts.shrink_scenario(trial).map(|()| None);
+            // Scenarios often find several bugs, and a shorter run of each.
+            attempts.limit /= 2;
+            attempts.shrink_scenario(trial)?;
+            lock(&self.examined).entry(kind.clone()).or_default().story_length = trial.story_length();
+            return Ok(None);
         }
         let mut deciding = None;
         if trial.setup.others.is_empty() {
@@ -303,6 +311,10 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
     note.needed = injected().count();
     note.delays =
         if is_exact { trial.describe(SHOWN) } else { injected().take(SHOWN).map(Injection::to_string).collect() };
+    if trial.is_scenario() && note.needed > SHOWN {
+        note.delays = story::summary(&trial.lines_besides_steps());
+        note.needed = note.delays.len();
+    }
     plan.sort_by_key(schedule::position);
     let (setup, mut options) = (Setup { base: trial.used_base(), ..trial.setup.clone() }, Vec::new());
     if !plan.is_empty() || !setup.base.is_empty() {

@@ -33,7 +33,6 @@ use super::judge::test::Blame;
 use super::provoker::Provoker;
 use super::saved::{self, Saved};
 use crate::explore::aim::Aim;
-use crate::explore::plan::Injection;
 use crate::explore::scenario::generate;
 use crate::explore::search::Means;
 use crate::explore::shares::{Ending, Grant, Shares, Turn};
@@ -417,10 +416,6 @@ impl Strategy for Suite<'_> {
         if let Some(plan) =
             job.plan.as_mut().filter(|_| test.id.is_scenario() && matches!(step, Step::First | Step::Search))
         {
-            // A failure without preemptions and delays is much easier to follow, so a third of the runs have none.
-            if test.position.is_multiple_of(3) {
-                plan.injections.retain(Injection::is_choice);
-            }
             let part =
                 scenarios::finished_part(&state.tests, &state.tests[turn.test].id).unwrap_or(generate::Part::Elections);
             plan.injections.extend(generate::steps(plan.seed, part));

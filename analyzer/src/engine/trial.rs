@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::causes::Cause;
 use crate::course;
+use crate::explore::choices::{Choice, is_at_midnight};
 use crate::explore::fairness::{Baseline, Doubt};
 use crate::explore::order;
 use crate::explore::pair::Watch;
@@ -61,9 +62,16 @@ impl Trial {
         Trial { setup, place, outcome, plan, fired, chosen, failed: None }
     }
 
-    /// The rules of the base that have made a choice.
+    /// The rules of the base that have made a choice. Midnight also moves the clock before the test, which no event shows.
     pub(super) fn used_base(&self) -> Vec<Injection> {
-        self.setup.base.iter().filter(|it| self.chosen.contains(&it.effect)).cloned().collect()
+        let is_midnight =
+            |effect| matches!(effect, Effect::Choose { kind: Choice::Clock, salt } if is_at_midnight(salt));
+        self.setup
+            .base
+            .iter()
+            .filter(|it| self.chosen.contains(&it.effect) || is_midnight(it.effect))
+            .cloned()
+            .collect()
     }
 
     /// The length of all its delays and pauses.
@@ -104,13 +112,25 @@ impl Trial {
         self.time_of_failure().filter(|_| self.is_scenario()).map(|(trace, ns)| Story::of(trace, ns))
     }
 
+    /// Returns the number of steps and conditions that a reader of its story has to follow. A delay in the code is as
+    /// hard to follow as several steps.
+    pub(super) fn story_length(&self) -> usize {
+        self.story().map_or(0, |story| story.steps.len() + 3 * self.lines_besides_steps().len())
+    }
+
+    pub(super) fn lines_besides_steps(&self) -> Vec<Injection> {
+        self.by_line().into_iter().filter(|it| !it.is_step()).collect()
+    }
+
     pub(super) fn steps_before_failure(&self) -> Vec<Injection> {
+        self.before_failure().filter(Injection::is_step).collect()
+    }
+
+    /// Returns the injections of a scenario that came before its failure.
+    pub(super) fn before_failure(&self) -> impl Iterator<Item = Injection> {
         let end = self.time_of_failure();
-        let steps = self.fired.iter().filter(|it| it.exact.is_step());
-        steps
-            .filter(|it| end.is_none_or(|(trace, ns)| trace.event(it.event).ts() <= ns))
-            .map(|it| it.exact.clone())
-            .collect()
+        let is_early = move |it: &&Fired| end.is_none_or(|(trace, ns)| trace.event(it.event).ts() <= ns);
+        self.fired.iter().filter(is_early).map(|it| it.exact.clone())
     }
 
     fn time_of_failure(&self) -> Option<(&Trace, u64)> {

@@ -113,7 +113,9 @@ impl Verdict {
     /// Whether it explains a failure better than `other` does.
     pub(crate) fn improves_on(&self, other: &Verdict) -> bool {
         let margin = |verdict: &Verdict| verdict.deciding.as_ref().map_or(f64::MAX, |it| it.margin_ms.unwrap_or(0.0));
-        self.provocation.shrunk && (margin(self) < margin(other) || !other.provocation.shrunk)
+        // A scenario is only shrunk again if it is already shorter.
+        self.provocation.shrunk
+            && (self.provocation.story.is_some() || margin(self) < margin(other) || !other.provocation.shrunk)
     }
 
     /// Whether the run had this known failure.

@@ -75,7 +75,7 @@ pub(crate) fn all(seed: u64) -> Vec<super::plan::Injection> {
 
 /// Whether a choice of the clock with this salt begins the test just before the turn of a minute, an hour and a day.
 #[cfg(feature = "cli")]
-pub(super) fn is_at_midnight(salt: u64) -> bool {
+pub(crate) fn is_at_midnight(salt: u64) -> bool {
     salt / MIDNIGHT_SALT == 1
 }
 

@@ -32,10 +32,18 @@ pub(crate) enum Action {
     Snapshot,
     Snapshots,
     SlowService,
+    SteadyCommands,
+    AwaitLeader,
+    LateVotes,
+    LateSnapshots,
+    StaleReplies,
+    SlowLink,
+    SlowNetwork,
+    CrashOnWrite,
 }
 
 impl Action {
-    pub(super) const ALL: [(Action, &str); 15] = [
+    pub(super) const ALL: [(Action, &str); 23] = [
         (Action::FivePeers, "five-peers"),
         (Action::Commands, "commands"),
         (Action::Isolate, "isolate"),
@@ -51,6 +59,14 @@ impl Action {
         (Action::Snapshot, "snapshot"),
         (Action::Snapshots, "snapshots"),
         (Action::SlowService, "slow-service"),
+        (Action::SteadyCommands, "steady-commands"),
+        (Action::AwaitLeader, "await-leader"),
+        (Action::LateVotes, "late-votes"),
+        (Action::LateSnapshots, "late-snapshots"),
+        (Action::StaleReplies, "stale-replies"),
+        (Action::SlowLink, "slow-link"),
+        (Action::SlowNetwork, "slow-network"),
+        (Action::CrashOnWrite, "crash-on-write"),
     ];
 
     pub(super) fn name(self) -> &'static str {
@@ -105,9 +121,21 @@ impl Story {
     pub(crate) fn of(trace: &Trace, until_ns: u64) -> Story {
         let mut story = Story::default();
         for phase in trace.events_of(&[Kind::TestPhase]).take_while(|phase| phase.ts() <= until_ns) {
-            story.add(phase.field("name").unwrap_or_default());
-            let fault = match phase.field("action").and_then(Action::from_name) {
-                Some(Action::LateRequests) => "requests that are more than 27 ms late",
+            let action = phase.field("action").and_then(Action::from_name);
+            // The next phase names the leader, if there is a new one.
+            if action != Some(Action::AwaitLeader) {
+                story.add(phase.field("name").unwrap_or_default());
+            }
+            let fault = match action {
+                Some(Action::SlowLink | Action::SlowNetwork) if phase.field::<u64>("amount") <= Some(27) => continue,
+                Some(
+                    Action::LateRequests
+                    | Action::LateVotes
+                    | Action::LateSnapshots
+                    | Action::SlowLink
+                    | Action::SlowNetwork,
+                ) => "requests that are more than 27 ms late",
+                Some(Action::StaleReplies) => "replies that are more than 2.2 s late",
                 Some(Action::OneWay) => "a one-way partition",
                 Some(Action::SlowService) => "a slow service",
                 _ => continue,

@@ -152,6 +152,20 @@ impl Search {
         [self.injections(turn, &mut Random(!seed), seed, length_ns), super::choices::all(seed)].concat()
     }
 
+    /// The same for a scenario, without its steps. A failure is easiest to follow if it needs nothing else, and hardest if
+    /// it needs preemptions.
+    #[cfg(feature = "cli")]
+    pub(crate) fn plan_for_scenario(&mut self, position: u64, seed: u64) -> Vec<Injection> {
+        let mut random = Random(!seed);
+        let injections = match position % 10 {
+            0..4 => Vec::new(),
+            4..8 => self.steering.widen_windows(&mut random),
+            8 => self.second_stage(&mut random, seed),
+            _ => order::sample(),
+        };
+        [injections, super::choices::all(seed)].concat()
+    }
+
     /// Returns the plan for one turn of any search. Delays take the place of pauses that are not possible.
     #[cfg_attr(not(feature = "cli"), allow(unused_variables))]
     fn injections(&mut self, turn: Turn, random: &mut Random, seed: u64, pause_ns: u64) -> Vec<Injection> {

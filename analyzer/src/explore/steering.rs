@@ -39,6 +39,8 @@ struct Place {
     arrivals: u64,
     /// How likely a delay here is to reveal a bug, from what the task does around it.
     promise: f64,
+    /// Whether a task without a lock gets here with something that it has read under one.
+    is_window: bool,
     tries: u32,
     /// The tries in which it was delayed, and of those, the ones that showed something new.
     hits: u32,
@@ -71,6 +73,7 @@ struct Test {
 #[derive(Default)]
 struct Observed<'t> {
     places: FxHashMap<(&'t str, Point, Effect), (u64, f64)>,
+    windows: FxHashSet<(&'t str, Point)>,
     timers: FxHashMap<&'t str, u64>,
     seen: FxHashSet<u64>,
 }
@@ -124,6 +127,7 @@ impl Steering {
             for ((src, point, effect), (arrivals, promise)) in observed.places {
                 let place = test.places.entry((src.to_owned(), point, effect)).or_default();
                 (place.arrivals, place.promise) = (place.arrivals.max(arrivals), place.promise.max(promise));
+                place.is_window |= observed.windows.contains(&(src, point));
             }
             for (src, ns) in observed.timers {
                 let longest = test.timers.entry(src.to_owned()).or_default();
@@ -146,6 +150,28 @@ impl Steering {
     /// The length of a delay that is not tied to one test.
     pub(super) fn duration(&self, random: &mut Random) -> u64 {
         random.duration(&Vec::from_iter(self.tests.values().flat_map(|test| test.timers.values().copied())))
+    }
+
+    /// Delays many arrivals at a few windows between critical sections. A scenario has no deadline that they could break.
+    #[cfg(feature = "cli")]
+    pub(super) fn widen_windows(&self, random: &mut Random) -> Vec<Injection> {
+        let places = self.tests.values().flat_map(|test| &test.places);
+        let windows = Vec::from_iter(places.filter(|(_, place)| place.is_window));
+        // The other windows mostly precede a request, which the network delays anyway.
+        let weight = |point| if matches!(point, Point::Channel | Point::Lock) { 3.0 } else { 1.0 };
+        let mut weights = Vec::from_iter(windows.iter().map(|((_, point, _), _)| weight(*point)));
+        let count = 2 + random.below(3);
+        let widen = |_| {
+            let index = random.weighted(&weights)?;
+            weights[index] = 0.0;
+            let ((src, point, effect), place) = windows[index];
+            let expected = [20, 60, 200][random.below(3) as usize];
+            let per_million = Some((1_000_000 * expected / place.arrivals.max(1)).clamp(1, 500_000));
+            let duration_ns = [20, 120, 120, 300, 700][random.below(5) as usize] * MILLISECOND;
+            let rule = Rule { at: Some(src.clone()), point: *point, per_million, duration_ns, ..Rule::default() };
+            Some(Injection { rule, effect: *effect })
+        };
+        (0..count).filter_map(widen).collect()
     }
 
     pub(super) fn injections(&mut self, seed: u64) -> Vec<Injection> {
@@ -207,6 +233,20 @@ struct Progress<'t> {
     release: Option<&'t str>,
 }
 
+impl<'t> Progress<'t> {
+    /// Returns the point in the window that the task's next event ends, if it ends one.
+    fn window_before(&self, kind: Kind, src: &'t str) -> Option<(&'t str, Point)> {
+        match kind {
+            _ if self.held > 0 => None,
+            Kind::TaskBegin => Some((src, Point::Start)),
+            Kind::LockAcquire if self.has_released => Some((src, Point::Lock)),
+            Kind::ChanSent => Some((src, Point::Channel)),
+            Kind::RpcSend | Kind::Apply | Kind::ChanSend | Kind::TaskSpawn => Some((self.release?, Point::Unlock)),
+            _ => None,
+        }
+    }
+}
+
 fn observe(trace: &Trace) -> Vec<(Option<String>, Observed<'_>)> {
     let mut tests = FxHashMap::<_, Observed<'_>>::default();
     let mut tasks = FxHashMap::<_, Progress<'_>>::default();
@@ -242,6 +282,7 @@ fn observe(trace: &Trace) -> Vec<(Option<String>, Observed<'_>)> {
         };
         test.seen.insert(FxBuildHasher.hash_one((src, kind as u32)));
         let progress = tasks.entry(task).or_default();
+        test.windows.extend(progress.window_before(kind, src));
         // The Rust recorder has no points after an unlock or in the network, but has them at shared variables.
         if let Some(release) = progress.release.take().filter(|_| is_go) {
             match kind {

@@ -33,6 +33,8 @@ pub(crate) mod suite {
     pub(crate) const OUTLIER_FACTOR: u32 = 10;
     pub(crate) const OUTLIER_SHARE: f64 = 0.125;
     pub(crate) const MIN_OUTLIER: Duration = Duration::from_secs(1);
+    /// A scenario ends by itself, and one that takes long has often found a livelock.
+    pub(crate) const SCENARIO_OUTLIER: Duration = Duration::from_secs(10);
 
     /// A test's weight halves after this many runs in a row without a new line or order, and falls further after more.
     pub(crate) const STALE_RUNS: f64 = 20.0;

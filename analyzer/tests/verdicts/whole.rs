@@ -82,6 +82,38 @@ fn scenarios_find_the_raft_bugs_of_the_sample() {
     lab.expect(&format!("cd raft && LAB_BUG=race {search} -n 500 -- go test -race"), 1, expected);
 }
 
+/// Edits of the sample's `snapshot.go`, for `sed`, and what the report says about each.
+const SNAPSHOT_BUGS: [(&str, &str); 3] = [
+    (
+        "s/rf.snapshot = snapshot/rf.persist(); &/",
+        "persists a log that begins after index .*snapshot.go:49\nfix: save the trimmed log\nnot cause unknown",
+    ),
+    (
+        "s/rf.commit(args.LastIncludedIndex)/&; go rf.deliver(args); rf.lastApplied = rf.commitIndex/",
+        "the snapshot of index|apply-(gap|repeated)|snapshot-regression\nfix: (deliver snapshots and|ignore a snapshot)",
+    ),
+    (
+        "s/rf.acknowledge(peer, args.LastIncludedIndex)/go rf.sendSnapshot(peer, args)/",
+        "follower-never-catches-up\nagreement 6s after\nnot set aside",
+    ),
+];
+
+#[test]
+#[ignore = "needs Go"]
+fn scenarios_find_a_torn_write_a_late_delivery_and_a_livelock() {
+    let lab = lab();
+    lab.write("raft/deliver.go", include_str!("snapshots/deliver.go"));
+    lab.expect("sed -i 's/defer close(applyCh)/channels.Store(rf, applyCh)/' raft/raft.go", 0, "");
+    for (edit, expected) in SNAPSHOT_BUGS {
+        let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min -n 500 -- go test";
+        lab.expect(
+            &format!("cd raft && sed '{edit}' \"$SOURCE/raft/snapshot.go\" >snapshot.go && {search}"),
+            1,
+            expected,
+        );
+    }
+}
+
 /// Each bug, and what the report says about it.
 const BUGS: [(&str, &str); 7] = [
     ("relock", "self-deadlock"),

@@ -30,6 +30,7 @@ pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
         minority: Vec::new(),
         faults: Vec::new(),
         latest: (0, 0),
+        next_command: None,
     };
     five_peers.inspect(|step| step.record("the cluster has five peers"));
     (0..size).for_each(|peer| driver.start(peer));
@@ -37,7 +38,7 @@ pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
     for step in steps {
         // A step without an effect must not call a peer, because the replay lacks that step.
         if !driver.has_failed() && driver.execute(step) {
-            sleep(step.wait);
+            driver.wait(step.wait);
             driver.has_leader();
         }
     }
@@ -60,11 +61,25 @@ struct Driver<C> {
     faults: Vec<Fault>,
     /// The term and the number of the latest leader that it has seen.
     latest: (u64, usize),
+    /// When the next of the steady commands is due, and their period.
+    next_command: Option<(Instant, Duration)>,
 }
 
 impl<C: Cluster> Driver<C> {
     fn has_failed(&self) -> bool {
         self.shared.lock().failure.is_some()
+    }
+
+    /// Sleeps, and submits the steady commands that are due meanwhile.
+    fn wait(&mut self, mut time: Duration) {
+        while let Some((due, period)) = self.next_command {
+            let pause = due.saturating_duration_since(Instant::now());
+            let Some(rest) = time.checked_sub(pause) else { break };
+            sleep(pause);
+            self.leaders().into_iter().for_each(|(_, peer)| _ = self.submit(peer));
+            (time, self.next_command) = (rest, Some((Instant::now() + period, period)));
+        }
+        sleep(time);
     }
 
     fn wait_until(&mut self, limit: Duration, is_done: impl Fn(&mut Self) -> bool) -> bool {
@@ -73,7 +88,7 @@ impl<C: Cluster> Driver<C> {
             if begin.elapsed() >= limit {
                 return false;
             }
-            sleep(POLL_TIME);
+            self.wait(POLL_TIME);
         }
         true
     }
@@ -135,6 +150,14 @@ impl<C: Cluster> Driver<C> {
         let amount = step.amount;
         match step.action.as_str() {
             "commands" => self.submit_to_leaders(step),
+            "steady-commands" if amount > 0 => {
+                step.record(&format!("from now on, each leader gets a command every {amount} ms"));
+                self.next_command = Some((Instant::now(), Duration::from_millis(amount)));
+            }
+            "await-leader" => {
+                step.record("the majority elects a leader");
+                self.wait_until(ELECTION_TIME / 2, |it| it.has_leader() && !it.minority.contains(&it.latest.1));
+            }
             "isolate" => {
                 step.record(&format!("peer {peer} is cut off"));
                 self.partition(&[peer]);
@@ -220,6 +243,7 @@ impl<C: Cluster> Driver<C> {
     /// Ends all faults, after which the cluster must agree again.
     fn recover(&mut self, has_commands: bool) -> Result<(), String> {
         phase!(Current, "all faults end");
+        self.next_command = None;
         self.partition(&[]);
         for fault in self.faults.drain(..) {
             self.cluster.set_fault(fault, false);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::summary::{Found, Summary, Test};
 use crate::detect::registry;
+use crate::diagnose::finding::DELIVER_IN_ORDER;
 use crate::engine::{Verdict, schedules};
 use crate::explore::schedule::Sources;
 use crate::explore::{code_at, is_test_code};
@@ -31,6 +32,10 @@ enum Key<'s> {
     Finding(String),
     /// A broken rule of Raft: its detector, and the file and the name of the function.
     Rule(&'static str, String, String),
+    /// The line of a broken rule. If a task also blocks there, that is another bug.
+    RuleAt(String),
+    /// The Raft of this package delivers snapshots and entries out of order.
+    Delivery(&'s str),
     /// The file and the name of a deciding choice.
     Choice(String, String),
     /// Without a line, two tests need not fail for the same reason.
@@ -42,21 +47,31 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
     let mut failures =
         Vec::from_iter(summary.tests.iter().flat_map(|test| test.new_failures().map(move |it| (test, it))));
     failures.sort_by_key(|(_, found)| rank(&found.run.verdict));
-    let mut bugs = Vec::new();
-    let mut places = BTreeMap::new();
-    for (test, found) in failures {
+    let keys = failures.iter().map(|(test, found)| {
         let verdict = &found.run.verdict;
-        let keys = Vec::from_iter([key(&test.id, verdict, &sources)].into_iter().chain(rule(verdict, &sources)));
-        let place = keys.iter().find_map(|key| places.get(key).copied()).unwrap_or(bugs.len());
-        for key in keys {
-            places.entry(key).or_insert(place);
-        }
-        if place == bugs.len() {
-            bugs.push(Bug(Vec::new()));
-        }
-        bugs[place].0.push((test, found));
+        let fix = verdict.failure.as_ref().and_then(|(cause, _)| found.results.fix_of(cause.finding()));
+        let delivery = (fix == Some(DELIVER_IN_ORDER)).then_some(Key::Delivery(&test.id.package));
+        [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), delivery].into_iter().flatten()
+    });
+    let mut bugs = BTreeMap::<_, Vec<_>>::new();
+    for (first, failure) in first_of_groups(keys).into_iter().zip(&failures) {
+        bugs.entry(first).or_default().push(*failure);
     }
-    bugs
+    bugs.into_values().map(Bug).collect()
+}
+
+/// Returns for each item the index of the first one that shares a key with it, directly or through others.
+fn first_of_groups<K: Ord>(items: impl IntoIterator<Item = impl IntoIterator<Item = K>>) -> Vec<usize> {
+    let mut firsts = Vec::new();
+    let mut owners = BTreeMap::new();
+    for (index, keys) in items.into_iter().enumerate() {
+        firsts.push(index);
+        for key in keys {
+            let (own, other) = (firsts[index], firsts[*owners.entry(key).or_insert(index)]);
+            firsts.iter_mut().filter(|it| **it == own.max(other)).for_each(|it| *it = own.min(other));
+        }
+    }
+    firsts
 }
 
 /// Proved bugs come first, and then the other failures by the pause that they need.
@@ -68,7 +83,7 @@ fn rank(verdict: &Verdict) -> impl Ord + use<> {
     (
         !verdict.is_proved(),
         pause_ns,
-        verdict.provocation.story.is_none(),
+        verdict.provocation.story.as_ref().map_or(usize::MAX, |story| story.steps.len()),
         verdict.deciding.is_none(),
         verdict.provocation.needed,
     )
@@ -80,7 +95,9 @@ fn key<'s>(test: &'s TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'s>
         Some((file, name)) => Key::Choice(file, name),
         // One wrong line can break several rules.
         None if let Some(line) = line.filter(|_| verdict.is_proved() || test.is_scenario()) => {
-            Key::Finding(line.into())
+            let detector = verdict.failure.as_ref().and_then(|(cause, _)| registry::find(cause.finding().0?));
+            let is_rule = !verdict.is_proved() || detector.is_some_and(|it| it.matches("raft"));
+            if is_rule { Key::RuleAt(line.into()) } else { Key::Finding(line.into()) }
         }
         None if line.is_some() => Key::Finding(verdict.cause()),
         None => Key::Test(test, verdict.cause()),
@@ -92,6 +109,8 @@ fn rule(verdict: &Verdict, sources: Sources<'_>) -> Option<Key<'static>> {
     let (detector, line) = verdict.failure.as_ref()?.0.finding();
     // `invalid-step` stands for many rules.
     let detector = registry::find(detector?).filter(|it| it.matches("raft") && it.name != "invalid-step")?.name;
+    // A handler that accepts an old snapshot takes both back.
+    let detector = if detector == "snapshot-regression" { "commit-regression" } else { detector };
     let (function, _) = code_at(line?, sources)?;
     Some(Key::Rule(detector, line?.rsplit_once(':')?.0.into(), function))
 }
@@ -109,4 +128,13 @@ pub(super) fn choice(verdict: &Verdict, sources: Sources<'_>) -> Option<(String,
         None => format!("{kind} at {at}"),
     };
     Some((at.rsplit_once(':')?.0.into(), name))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_later_failure_joins_the_groups_that_it_shares_keys_with() {
+        let keys = ["a", "b", "c", "cd", "da", "b"].map(str::chars);
+        assert_eq!(super::first_of_groups(keys), [0, 1, 0, 0, 0, 1]);
+    }
 }

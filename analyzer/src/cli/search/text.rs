@@ -311,7 +311,9 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
         _ if run.verdict.is_proved() => format!("{frequency}: {}", run.verdict.cause()),
         Some(deciding) => clip(&deciding.headline(), 600).into(),
         None if is_own_check(test, run) => {
-            format!("{frequency}: {}", title(run).trim_start_matches(&format!("test `{}` failed: ", test.id)))
+            let line = run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
+            let at = line.map(|line| format!(" ({line})")).unwrap_or_default();
+            format!("{frequency}: {}{at}", title(run).trim_start_matches(&format!("test `{}` failed: ", test.id)))
         }
         None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
         None => frequency,

@@ -1,7 +1,8 @@
 //! Draws scenarios by swarm testing (Groce and others, ISSTA 2012): each has only some kinds of fault. If every run had
 //! all kinds, they would undo each other, as a restart does a long partition.
 
-use super::{Action, Step};
+use super::Action::{self, *};
+use super::Step;
 use crate::explore::plan::{Effect, Injection};
 use crate::explore::steering::Random;
 
@@ -14,84 +15,205 @@ pub(crate) enum Part {
     Snapshots,
 }
 
-/// The conditions of a whole run, each with the part that it needs and its probability.
-const CONDITIONS: [(Action, Part, f64); 5] = [
-    (Action::FivePeers, Part::Elections, 0.3),
-    (Action::Lose, Part::Elections, 0.4),
-    (Action::LateRequests, Part::Elections, 0.5),
-    (Action::LateReplies, Part::Elections, 0.5),
-    (Action::Snapshots, Part::Snapshots, 0.6),
+/// The conditions of a whole run, each with its probability in percent.
+const CONDITIONS: [(Action, u64); 12] = [
+    (FivePeers, 15),
+    (Snapshots, 50),
+    (Lose, 20),
+    (LateRequests, 20),
+    (LateReplies, 25),
+    (LateVotes, 15),
+    (LateSnapshots, 25),
+    (StaleReplies, 20),
+    (SlowNetwork, 25),
+    (SlowLink, 15),
+    (SlowService, 25),
+    (SteadyCommands, 25),
 ];
 
-/// The same for the other steps, with the weight of each in the runs that have it.
-const EVENTS: [(Action, Part, f64, f64); 10] = [
-    (Action::Commands, Part::Log, 1.0, 8.0),
-    (Action::Heal, Part::Elections, 1.0, 2.0),
-    (Action::Isolate, Part::Elections, 0.8, 4.0),
-    (Action::Split, Part::Elections, 0.6, 2.0),
-    (Action::OneWay, Part::Elections, 0.25, 1.0),
-    (Action::Restart, Part::Persistence, 0.6, 3.0),
-    (Action::Crash, Part::Persistence, 0.3, 1.0),
-    (Action::CrashOnPersist, Part::Persistence, 0.3, 1.0),
-    (Action::Snapshot, Part::Snapshots, 0.5, 2.0),
-    (Action::SlowService, Part::Log, 0.3, 1.0),
+/// Conditions that are likely in one kind of run, because they matter most together, and its most episodes.
+const THEMES: [(&[Action], u64); 6] = [
+    (&[], 8),
+    (&[], 8),
+    (&[], 4),
+    // A follower gets one snapshot after another, between its entries.
+    (&[Snapshots, SlowLink, SteadyCommands], 3),
+    (&[Snapshots, LateReplies, SlowService, SteadyCommands], 3),
+    // Several candidates compete.
+    (&[FivePeers, LateVotes], 4),
 ];
 
-/// How the steps of one run follow each other.
-#[derive(Clone, Copy)]
-enum Pace {
-    Mixed,
-    /// Commands arrive faster than a slow service applies them.
-    Backlog,
-    /// The next fault comes while a leader is being replaced.
-    Elections,
-}
+/// Adds a few steps that belong together. Drawn one by one, they would seldom follow each other closely enough.
+type Episode = fn(&mut Draft);
 
-impl Pace {
-    fn apply(self, step: &mut Step, random: &mut Random) {
-        match (self, step.action) {
-            (Pace::Mixed, _) => {}
-            (Pace::Backlog, Action::SlowService) => {
-                step.amount *= 8;
-                step.wait_ms %= 150;
-            }
-            (_, Action::Commands | Action::Snapshot | Action::SlowService) => step.wait_ms %= 150,
-            (Pace::Elections, Action::Isolate | Action::Split | Action::OneWay) if step.who == 0 => {
-                step.wait_ms = 300 + random.below(700);
-            }
-            _ => {}
-        }
-    }
-}
+/// Each kind of episode, with the percentage of runs that have it and its weight in those.
+const EPISODES: [(Episode, u64, f64); 7] = [
+    (Draft::commands, 100, 1.0),
+    (Draft::replace_leader, 70, 5.0),
+    (Draft::leave_follower_behind, 50, 3.0),
+    (Draft::force_election, 40, 2.0),
+    (Draft::restart_peers, 35, 2.0),
+    (Draft::crash_while_writing, 30, 2.0),
+    (Draft::any_steps, 40, 3.0),
+];
+
+/// The limits of a wait: none, about a heartbeat, and an election.
+const AT_ONCE: u64 = 1;
+const HEARTBEAT: u64 = 150;
+const ELECTION: u64 = 1000;
+const LEADER: u64 = 0;
 
 /// Returns the steps of the scenario with this seed.
 pub(crate) fn steps(seed: u64, part: Part) -> Vec<Injection> {
-    let mut random = Random(seed.rotate_left(16));
-    let mut has = |needed: Part, probability: f64| (random.below(100) as f64) < 100.0 * probability && needed <= part;
-    let conditions = Vec::from_iter(CONDITIONS.into_iter().filter(|it| has(it.1, it.2)));
-    let weights = EVENTS.map(|(_, needed, probability, weight)| if has(needed, probability) { weight } else { 0.0 });
-    let mut steps = Vec::from_iter(conditions.iter().map(|it| Step { who: 0, wait_ms: 0, ..step(it.0, &mut random) }));
-    for _ in 0..10 + random.below(40) {
-        steps.extend(random.weighted(&weights).map(|index| step(EVENTS[index].0, &mut random)));
+    let mut draft = Draft { random: Random(seed.rotate_left(16)), steps: Vec::new(), is_orderly: false };
+    let (theme, episodes) = draft.pick(&THEMES);
+    // Some solutions fail whenever two requests overtake each other, which would hide their other bugs.
+    draft.is_orderly = draft.chance(25);
+    for (action, percent) in CONDITIONS {
+        let reorders = matches!(action, Lose | LateRequests | SlowNetwork | SlowLink);
+        if draft.chance(if theme.contains(&action) { 85 } else { percent }) && !(draft.is_orderly && reorders) {
+            let follower = draft.follower();
+            draft.add(action, follower, AT_ONCE);
+        }
     }
-    let pace = [Pace::Mixed, Pace::Backlog, Pace::Elections][random.below(3) as usize];
-    steps.iter_mut().for_each(|step| pace.apply(step, &mut random));
-    steps.into_iter().map(|step| Injection::everywhere(Effect::Step(step))).collect()
+    draft.episodes(episodes);
+    let supported = draft.steps.into_iter().filter(|step| needed_for(step.action) <= part);
+    supported.map(|step| Injection::everywhere(Effect::Step(step))).collect()
 }
 
-fn step(action: Action, random: &mut Random) -> Step {
-    let amount = match action {
-        Action::Commands if random.below(3) == 0 => 1 + random.below(12),
-        Action::Commands | Action::Split => 1 + random.below(3),
-        Action::LateRequests | Action::LateReplies => 5 + random.below(45),
-        Action::Snapshots => 1 + random.below(9),
-        Action::SlowService => 1 + random.below(20),
-        _ => 0,
-    };
-    // Most faults matter most at the leader. The next step comes at once, within a heartbeat, or after an election.
-    let who = if random.below(2) == 0 { 0 } else { 1 + random.below(4) };
-    let longest_ms = [1, 120, 1200][random.below(3) as usize];
-    Step { action, who, amount, wait_ms: random.below(longest_ms) }
+/// Returns the part of the lab without which a correct solution cannot survive `action`.
+fn needed_for(action: Action) -> Part {
+    match action {
+        Commands | SteadyCommands | SlowService => Part::Log,
+        Crash | CrashOnPersist | CrashOnWrite | Restart => Part::Persistence,
+        Snapshot | Snapshots | LateSnapshots => Part::Snapshots,
+        FivePeers | AwaitLeader | Isolate | Split | OneWay | Heal | Lose => Part::Elections,
+        LateRequests | LateReplies | LateVotes | StaleReplies | SlowLink | SlowNetwork => Part::Elections,
+    }
+}
+
+struct Draft {
+    random: Random,
+    steps: Vec<Step>,
+    is_orderly: bool,
+}
+
+impl Draft {
+    fn episodes(&mut self, most: u64) {
+        let weights = EPISODES.map(|(_, percent, weight)| if self.chance(percent) { weight } else { 0.0 });
+        for _ in 0..=self.random.below(most) {
+            if let Some(index) = self.random.weighted(&weights) {
+                EPISODES[index].0(self);
+            }
+        }
+    }
+
+    fn commands(&mut self) {
+        self.add(Commands, LEADER, HEARTBEAT);
+        self.add(Commands, LEADER, ELECTION / 2);
+    }
+
+    /// Leaves entries that only some peers have, as in Figure 8 of the Raft paper.
+    fn replace_leader(&mut self) {
+        self.maybe(Commands, HEARTBEAT);
+        let fault = if self.has_five_peers() && self.chance(50) { Split } else { Isolate };
+        self.add(fault, LEADER, AT_ONCE);
+        self.maybe(Commands, AT_ONCE);
+        self.add(AwaitLeader, LEADER, AT_ONCE);
+        self.maybe(Commands, 2 * HEARTBEAT);
+        self.maybe(Heal, 2 * HEARTBEAT);
+    }
+
+    /// The follower catches up, perhaps by a snapshot, while new entries arrive.
+    fn leave_follower_behind(&mut self) {
+        let follower = self.follower();
+        self.maybe(Commands, HEARTBEAT);
+        self.add(Isolate, follower, AT_ONCE);
+        self.add(Commands, LEADER, 2 * HEARTBEAT);
+        self.maybe(Snapshot, AT_ONCE);
+        self.add(Heal, LEADER, HEARTBEAT);
+        self.add(Commands, LEADER, 2 * HEARTBEAT);
+    }
+
+    /// A follower deposes the leader with its higher term, and that leader may win again.
+    fn force_election(&mut self) {
+        let (follower, fault) = (self.follower(), self.pick(&[Isolate, OneWay]));
+        self.add(fault, follower, ELECTION);
+        self.maybe(Commands, ELECTION);
+        self.add(Heal, LEADER, 2 * HEARTBEAT);
+        self.add(AwaitLeader, LEADER, HEARTBEAT);
+    }
+
+    fn restart_peers(&mut self) {
+        for _ in 0..=self.random.below(3) {
+            let (peer, wait) = (self.any_peer(), self.pick(&[AT_ONCE, HEARTBEAT]));
+            self.add(Restart, peer, wait);
+        }
+        self.maybe(AwaitLeader, HEARTBEAT);
+        self.maybe(Commands, 2 * HEARTBEAT);
+    }
+
+    fn crash_while_writing(&mut self) {
+        let (peer, fault) = (self.any_peer(), self.pick(&[CrashOnWrite, CrashOnWrite, CrashOnPersist]));
+        self.add(fault, peer, AT_ONCE);
+        self.maybe(Heal, AT_ONCE);
+        self.add(Commands, LEADER, ELECTION / 2);
+        self.add(Restart, peer, HEARTBEAT);
+    }
+
+    fn any_steps(&mut self) {
+        for _ in 0..3 {
+            let action = self.pick(&[Commands, Heal, Isolate, Split, OneWay, Restart, Crash, Snapshot, SlowService]);
+            let (peer, wait) = (self.any_peer(), self.pick(&[AT_ONCE, HEARTBEAT, ELECTION]));
+            self.add(action, peer, wait);
+        }
+    }
+
+    fn maybe(&mut self, action: Action, longest_wait_ms: u64) {
+        if self.chance(55) {
+            self.add(action, LEADER, longest_wait_ms);
+        }
+    }
+
+    fn add(&mut self, action: Action, who: u64, longest_wait_ms: u64) {
+        let amount = self.pick(match action {
+            Commands if self.is_orderly => &[1],
+            Commands => &[1, 1, 2, 2, 3, 5, 9],
+            SteadyCommands => &[30, 70, 130, 300],
+            Split => &[0, 1, 2, 3],
+            LateRequests | LateReplies => &[5, 15, 30, 50],
+            LateVotes | LateSnapshots => &[30, 50, 70],
+            StaleReplies => &[10, 30],
+            SlowNetwork => &[10, 25, 60, 120],
+            SlowLink => &[100, 200, 400],
+            Snapshots => &[1, 2, 3, 4, 6, 9],
+            SlowService => &[5, 20, 60, 150],
+            CrashOnWrite => &[1, 2, 2, 3, 4, 6],
+            _ => &[0],
+        });
+        self.steps.push(Step { action, who, amount, wait_ms: self.random.below(longest_wait_ms) });
+    }
+
+    fn has_five_peers(&self) -> bool {
+        self.steps.first().is_some_and(|step| step.action == FivePeers)
+    }
+
+    /// Prefers one follower, because many bugs need several faults at the same peer.
+    fn follower(&mut self) -> u64 {
+        self.pick(if self.has_five_peers() { &[1, 1, 1, 2, 3, 4] } else { &[1, 1, 2] })
+    }
+
+    fn any_peer(&mut self) -> u64 {
+        if self.chance(40) { LEADER } else { self.follower() }
+    }
+
+    fn chance(&mut self, percent: u64) -> bool {
+        self.random.below(100) < percent
+    }
+
+    fn pick<T: Copy>(&mut self, items: &[T]) -> T {
+        items[self.random.below(items.len() as u64) as usize]
+    }
 }
 
 #[cfg(test)]
@@ -104,7 +226,7 @@ mod tests {
     #[test]
     fn a_scenario_has_only_what_the_solution_supports() {
         let actions = |part| {
-            let all = (0..50).flat_map(|seed| steps(seed, part));
+            let all = (0..200).flat_map(|seed| steps(seed, part));
             BTreeSet::from_iter(
                 all.filter_map(|it| if let Effect::Step(step) = it.effect { Some(step.action) } else { None }),
             )

@@ -12,6 +12,7 @@ const VERSION_1: &str = include_str!("../schedule-1.toml");
 const VERSION_3: &str = include_str!("../schedule-3.toml");
 const VERSION_4: &str = include_str!("../schedule-4.toml");
 const VERSION_5: &str = include_str!("../schedule-5.toml");
+const VERSION_6: &str = include_str!("../schedule-6.toml");
 const SOURCE: &str = "func other() {\n\trf.mu.Lock()\n}\nfunc (rf *Raft) vote() {\n\trf.mu.Lock()\n\trf.mu.Lock()\n}\n";
 
 fn lines_in(source: &str) -> Result<Vec<String>, String> {
@@ -64,7 +65,7 @@ fn a_delay_follows_its_rust_function_and_needs_no_source_of_a_dependency() {
 #[test]
 fn errors_name_the_line_and_the_cause() {
     for (from, to, line, why) in [
-        ("version = 1", "version = 7\nnovel = 1", 1, "upgrade Peerscope"),
+        ("version = 1", "version = 8\nnovel = 1", 1, "upgrade Peerscope"),
         ("nth = 3", "nth = 0", 17, "invalid `nth`"),
         ("nth = 3", "ntth = 3", 17, "unknown key `ntth`"),
         ("\"700ms\"", "\"700", 18, "invalid TOML"),
@@ -143,6 +144,13 @@ fn version_5_has_a_date_and_older_ones_keep_theirs() {
         let error = Schedule::parse(&VERSION_5.replace("2028-02-29", date)).unwrap_err();
         assert!(error.line == 5 && error.why.contains("invalid `date`"), "{error:?}");
     }
+}
+
+#[test]
+fn version_6_opens_whole_and_newer_steps_need_version_7() {
+    assert_eq!(Schedule::parse(VERSION_6).unwrap().to_text(), VERSION_6);
+    let newer = Schedule::parse(&VERSION_6.replace("slow-service", "slow-link")).unwrap();
+    assert!(newer.to_text().contains("version = 7"));
 }
 
 prop_compose! {

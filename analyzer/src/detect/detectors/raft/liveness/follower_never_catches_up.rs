@@ -282,6 +282,18 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
             "entries in a snapshot are committed, so they match: skip them and accept the rest of the request, or reply \
              with a hint that moves nextIndex to the end of the snapshot (section 7)",
         ),
+        (Some(snapshot), Some(rejected), _)
+            if snapshot.last.get().is_some_and(|last| last < prev) && !should_match(rejected) =>
+        {
+            (
+                rejected.returned,
+                format!(
+                    "it keeps rejecting prevLogIndex={prev}, and the leader sends an older snapshot instead of backing up"
+                ),
+                "after a rejection, decrease nextIndex (Figure 2, Leaders); after InstallSnapshot, continue from \
+             lastIncludedIndex + 1",
+            )
+        }
         (Some(snapshot), Some(_), _) => (
             snapshot.replied,
             format!("it is sent the same snapshot again and again, and still rejects prevLogIndex={prev}"),

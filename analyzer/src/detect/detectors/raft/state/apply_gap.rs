@@ -15,6 +15,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::{indexes, protocol};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
+use crate::diagnose::finding::DELIVER_IN_ORDER;
 use crate::facts::{Advance, Advanced, Digest, Facts, Mark, Slot, clusters};
 use crate::model::{Dense, EventId, PeerId};
 
@@ -183,9 +184,7 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
     if let Some(applied) = applied_before_snapshot(facts, jump) {
         finding.deed = jump.from.event;
         finding.title = format!("{before} although it has applied entry {last}, and continues with the next entry");
-        finding.fix = "ignore a snapshot that ends at or before lastApplied, also if entries were applied while it \
-            waited for the apply channel: it would take the service back in time"
-            .into();
+        finding.fix = DELIVER_IN_ORDER.into();
         let how =
             if trace.event(applied).kind() == Some(Kind::Apply) { "applies" } else { "installs a snapshot up to" };
         finding.witness(applied, format!("{peer} {how} entry {last}"));

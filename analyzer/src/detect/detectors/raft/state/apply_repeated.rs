@@ -11,6 +11,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::indexes;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
+use crate::diagnose::finding::DELIVER_IN_ORDER;
 use crate::facts::{Advance, Advanced, Facts, Mark};
 use crate::model::PeerId;
 
@@ -81,6 +82,8 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
     };
     let fix = if is_restart {
         "after reading the persistent state, set lastApplied and commitIndex to the snapshot's last index (section 7)"
+    } else if is_snapshot {
+        DELIVER_IN_ORDER
     } else {
         "apply entries in one place, and increment lastApplied before delivering the entry (Figure 2, All Servers)"
     };

@@ -1,0 +1,70 @@
+//! Shortens a scenario that has failed, until a reader can follow it.
+//!
+//! Removing anything changes the later random timeouts. A shorter plan may therefore fail only with another seed.
+
+use super::attempts::{Attempts, fails_alike};
+use super::trial::{Setup, Trial};
+use crate::explore::plan::{Injection, Rule};
+use crate::explore::scenario::shrink::shrink;
+use crate::runner::Error;
+
+/// With how many seeds a scenario is shrunk.
+const ROUNDS: u64 = 4;
+/// A story of this many lines gets no further round, because the search needs the time more.
+const SHORT: usize = 8;
+
+/// Describes injections that are too many for a list of their arrivals.
+pub(super) fn summary(lines: &[Injection]) -> Vec<String> {
+    let plain = |it: &Injection| Injection {
+        rule: Rule { per_million: None, limit: None, ..it.rule.clone() },
+        effect: it.effect,
+    };
+    let delays = lines.iter().filter(|it| !it.is_preemption()).map(|it| format!("{} at times", plain(it)));
+    let order = lines.iter().any(Injection::is_preemption).then(|| "ready tasks run in a random order".into());
+    delays.chain(order).collect()
+}
+
+impl Attempts<'_> {
+    pub(super) fn shrink_scenario(&self, best: &mut Trial) -> Result<(), Error> {
+        let mut setup = best.setup.clone();
+        for _ in 0..ROUNDS {
+            self.remove_delays(best, &setup)?;
+            shrink(best.steps_before_failure(), |steps| {
+                let plan = [steps, &best.lines_besides_steps()].concat();
+                Ok::<_, Error>(self.shorten(best, &setup, &plan)?.then(|| best.steps_before_failure()))
+            })?;
+            if best.story_length() <= SHORT {
+                break;
+            }
+            setup.seed = setup.seed.wrapping_add(1_000_003);
+        }
+        if best.lines_besides_steps().is_empty() { Ok(()) } else { self.remove_arrivals(best) }
+    }
+
+    /// Tries the steps alone, and then the delays of each line alone.
+    fn remove_delays(&self, best: &mut Trial, setup: &Setup) -> Result<(), Error> {
+        let (steps, lines) = (best.steps_before_failure(), best.lines_besides_steps());
+        if lines.is_empty() || self.shorten(best, setup, &steps)? || lines.len() == 1 {
+            return Ok(());
+        }
+        for line in lines.into_iter().filter(Injection::takes_time) {
+            if self.shorten(best, setup, &[&*steps, &[line]].concat())? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn remove_arrivals(&self, best: &mut Trial) -> Result<(), Error> {
+        let (setup, steps) = (best.setup.clone(), best.steps());
+        let arrivals = best.before_failure().filter(|it| !it.is_step()).collect();
+        super::attempts::minimize(arrivals, |some| self.adopt(best, &setup, &[&steps, some].concat())).map(drop)
+    }
+
+    /// Executes `plan`, which replaces `best` if it fails alike, with a story that is no longer.
+    fn shorten(&self, best: &mut Trial, setup: &Setup, plan: &[Injection]) -> Result<bool, Error> {
+        let is_wanted =
+            |trial: &Trial, best: &Trial| fails_alike(trial, best) && trial.story_length() <= best.story_length();
+        Ok(!self.is_spent(best) && self.replace(best, (setup, plan), is_wanted)?)
+    }
+}
