@@ -255,9 +255,7 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 		return
 	}
 	if base != p.base {
-		// A solution may keep its relative commitIndex from becoming negative.
-		isShifted := p.readCommit() == p.rawCommit-base || p.readCommit() == 0 && 0 < p.rawCommit && p.rawCommit < base
-		if dirty&PartCommit != 0 && t.handling == nil && isShifted {
+		if dirty&PartCommit != 0 && t.handling == nil && isShifted(p.rawCommit-layout.count(zeroBased), p.readCommit(), base) {
 			layout |= relativeIndexes
 		}
 		p.moveBase(g, site, base)
@@ -281,8 +279,16 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 			p.inferRole(g, site, RoleCandidate, RoleLeader)
 		}
 		g.Emit(site, "log.append", "first", base+same+1, "entries", p.extend(skip+same, length))
-		t.appended = p.last()
+		// Of several entries, some can be from another goroutine's Start.
+		if t.appended = 0; skip+same+1 == length {
+			t.appended = p.last()
+		}
 	}
+}
+
+// isShifted reports whether an index now counts from the snapshot. A solution may keep it from becoming negative.
+func isShifted(before, after, base int) bool {
+	return after < before && (after == before-base || after == 0 && before < base)
 }
 
 // moveBase records a snapshot. One that covers only committed entries is a compaction, wherever it came from.
@@ -372,10 +378,10 @@ func labSend(g *G, site *Site, value interface{}) {
 	}
 	labMu.Lock()
 	defer labMu.Unlock()
-	index, isCommand := validIndex(message, "CommandValid", "CommandIndex")
+	index, isCommand := validIndex(message, "Command")
 	isSnapshot := isCommand && hasSnapshotFlag(message)
 	if !isCommand {
-		index, isSnapshot = validIndex(message, "SnapshotValid", "SnapshotIndex")
+		index, isSnapshot = validIndex(message, "Snapshot")
 	}
 	if isCommand && !isSnapshot {
 		if command := message.FieldByName("Command"); command.IsValid() {
@@ -404,8 +410,24 @@ func hasSnapshotFlag(message reflect.Value) bool {
 	return false
 }
 
-func validIndex(message reflect.Value, validField, indexField string) (int, bool) {
-	valid, index := message.FieldByName(validField), message.FieldByName(indexField)
+// indexField returns CommandIndex or SnapshotIndex, by its prefix. Some solutions rename them.
+func indexField(message reflect.Value, prefix string) (found reflect.Value) {
+	if field := message.FieldByName(prefix + "Index"); field.IsValid() {
+		return field
+	}
+	for i := 0; i < message.NumField(); i++ {
+		if name := message.Type().Field(i).Name; strings.HasPrefix(name, prefix) && name != prefix && !strings.Contains(name, "Term") && message.Field(i).CanInt() {
+			if found.IsValid() {
+				return reflect.Value{}
+			}
+			found = message.Field(i)
+		}
+	}
+	return found
+}
+
+func validIndex(message reflect.Value, prefix string) (int, bool) {
+	valid, index := message.FieldByName(prefix+"Valid"), indexField(message, prefix)
 	if valid.Kind() != reflect.Bool || !valid.Bool() || !index.CanInt() {
 		return 0, false
 	}

@@ -121,6 +121,10 @@ func (call *RPC) content(fields []interface{}, message reflect.Value) []interfac
 }
 
 func (call *RPC) describe(message reflect.Type) (fields []messageField) {
+	hasEntries := false
+	for i := 0; i < message.NumField(); i++ {
+		hasEntries = hasEntries || eventField(message.Field(i).Name, message.Field(i).Type) == "count"
+	}
 	for i := 0; i < message.NumField(); i++ {
 		if field := message.Field(i); field.IsExported() {
 			name := eventField(field.Name, field.Type)
@@ -129,7 +133,9 @@ func (call *RPC) describe(message reflect.Type) (fields []messageField) {
 					name = ""
 				}
 			}
-			if name == "" || !call.isRaft {
+			// Beside entries, LastLogIndex can mean the entry before them as well as the end of the log.
+			isAmbiguous := hasEntries && strings.HasPrefix(name, "last_") && !call.isVote() && !strings.Contains(call.method, "Snap")
+			if name == "" || !call.isRaft || isAmbiguous {
 				name = field.Name
 			}
 			fields = push(fields, messageField{name: name, position: i, isIndex: name == "prev_index" || name == "last_index" || name == "leader_commit"})

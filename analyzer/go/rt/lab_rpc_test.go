@@ -52,3 +52,15 @@ func TestFinishedCallDoesNotKeepItsReply(t *testing.T) {
 		t.Error("the reply is still reachable from its call")
 	}
 }
+
+func TestLastIndexBesideEntriesIsNotInterpreted(t *testing.T) {
+	request := reflect.TypeOf(struct {
+		LastLogIndex int
+		Entries      []int
+	}{})
+	for method, want := range map[string]string{"AppendEntries": "LastLogIndex", "InstallSnapshot": "last_index"} {
+		if got := (&RPC{method: method, isRaft: true}).describe(request)[0].name; got != want {
+			t.Errorf("%s records %q, expected %q", method, got, want)
+		}
+	}
+}

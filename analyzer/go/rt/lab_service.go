@@ -131,9 +131,9 @@ func (s *serviceTask) take(g *G, site *Site, message reflect.Value) {
 	if message.Kind() != reflect.Struct {
 		return
 	}
-	index, isEntry := validIndex(message, "CommandValid", "CommandIndex")
+	index, isEntry := validIndex(message, "Command")
 	if !isEntry {
-		index, _ = validIndex(message, "SnapshotValid", "SnapshotIndex")
+		index, _ = validIndex(message, "Snapshot")
 	}
 	if index == s.index && isEntry == s.isEntry {
 		return

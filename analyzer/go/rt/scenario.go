@@ -36,6 +36,7 @@ type scenario struct {
 func (lab *labInterface) runScenario(test interface{}) {
 	t := test.(TB)
 	defer Test(driverSite(""), 0, t).Return()
+	defer refuseOwnPanic()
 	s := &scenario{cluster: cluster{labInterface: lab, network: invoke(lab.makeNetwork), members: make([]*member, 3)}}
 	s.t, onLeg, beforeSend, onPersist = t, s.interfere, s.noteSend, s.noteWrite
 	s.driver, s.awakeSince = Current(), now()

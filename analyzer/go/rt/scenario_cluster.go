@@ -6,6 +6,7 @@
 package rt
 
 import (
+	"fmt"
 	"reflect"
 	"runtime"
 	"strconv"
@@ -68,6 +69,13 @@ func invoke(function reflect.Value, args ...interface{}) (result reflect.Value) 
 		result = results[0]
 	}
 	return result
+}
+
+// refuseOwnPanic is deferred by the driver's goroutines. A panic with none of the lab's code on its stack is no bug of the lab.
+func refuseOwnPanic() {
+	if panicSite() == &unknownSite {
+		Refuse(fmt.Sprintf("the lab's interface differs from the course's (%v); use --scenarios never", recover()))
+	}
 }
 
 // member is one incarnation of a peer.

@@ -76,6 +76,7 @@ func hasSnapshot(message reflect.Value) bool {
 }
 
 func (c *cluster) serve(m *member, receive func() (interface{}, bool)) {
+	defer refuseOwnPanic()
 	for value, ok := receive(); ok; value, ok = receive() {
 		message := reflect.ValueOf(value)
 		switch {
@@ -83,7 +84,7 @@ func (c *cluster) serve(m *member, receive func() (interface{}, bool)) {
 		case hasSnapshot(message):
 			c.install(m, message)
 		case message.FieldByName("CommandValid").Bool():
-			c.apply(m, int(message.FieldByName("CommandIndex").Int()), message.FieldByName("Command").Interface())
+			c.apply(m, int(indexField(message, "Command").Int()), message.FieldByName("Command").Interface())
 		}
 		if m.slowness > 0 {
 			driverSite("service").Sleep(m.slowness)
@@ -159,7 +160,7 @@ func forbidsRepeats(raft labRaft) bool {
 }
 
 func (c *cluster) install(m *member, message reflect.Value) {
-	snapshot, index := message.FieldByName("Snapshot").Bytes(), int(message.FieldByName("SnapshotIndex").Int())
+	snapshot, index := message.FieldByName("Snapshot").Bytes(), int(indexField(message, "Snapshot").Int())
 	raft, asks := m.raft.(asker)
 	if asks && !raft.CondInstallSnapshot(int(message.FieldByName("SnapshotTerm").Int()), index, snapshot) {
 		return

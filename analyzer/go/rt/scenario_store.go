@@ -103,6 +103,7 @@ func (c *cluster) addClerk(seed uint64) *clerk {
 func (ck *clerk) endTo(peer int) string { return fmt.Sprint("clerk ", ck.id, ">", peer) }
 
 func (ck *clerk) work() {
+	defer refuseOwnPanic()
 	for ; !ck.isDismissed; time.Sleep(pollTime / 10) {
 		if ck.backlog > 0 {
 			ck.operate()

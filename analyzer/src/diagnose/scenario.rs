@@ -28,7 +28,7 @@ pub(super) fn unlink_warnings(trace: &Trace, all: &mut [Linked]) {
 const FIXES: [(&str, &str); 3] = [
     (
         "persists a log that begins",
-        "save the trimmed log and its snapshot in one write, and pass that snapshot to every later write, also after a restart",
+        "save the trimmed log and its snapshot in one write, and keep that snapshot in later writes until a newer one comes",
     ),
     (
         "as that of index",

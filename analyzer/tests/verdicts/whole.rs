@@ -114,6 +114,16 @@ fn scenarios_find_a_torn_write_a_late_delivery_and_a_livelock() {
     }
 }
 
+#[test]
+#[ignore = "needs Go"]
+fn an_interface_that_scenarios_cannot_use_is_no_failure_of_the_lab() {
+    let search = "peerscope search --scenarios only --seed 1 -j 1 --for 60min -n 4 -- go test";
+    let lab = lab();
+    lab.expect(&format!("cd raft && sed -i s/CommandIndex/CommandId/g *.go && {search}"), 0, "^scenarios: 4 of");
+    let expected = "interface differs from the course's\nnot panicked";
+    lab.expect(&format!("cd raft && sed -i s/CommandId/Position/g *.go && {search}"), 2, expected);
+}
+
 /// Each bug, and what the report says about it.
 const BUGS: [(&str, &str); 7] = [
     ("relock", "self-deadlock"),

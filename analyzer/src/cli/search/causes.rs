@@ -1,10 +1,10 @@
 //! Groups the failures of a search by their cause, across tests and assertions, and puts the worst first.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::summary::{Found, Summary, Test};
 use crate::detect::registry;
-use crate::diagnose::finding::DELIVER_IN_ORDER;
+use crate::diagnose::finding::{DELIVER_IN_ORDER, TEST_FAILED};
 use crate::engine::{Verdict, schedules};
 use crate::explore::schedule::Sources;
 use crate::explore::{code_at, is_test_code};
@@ -32,10 +32,12 @@ enum Key<'s> {
     Finding(String),
     /// A broken rule of Raft: its detector, and the file and the name of the function.
     Rule(&'static str, String, String),
-    /// The line of a broken rule. If a task also blocks there, that is another bug.
+    /// The line of a broken rule. If a task also blocks or panics there, that is another bug.
     RuleAt(String),
     /// The Raft of this package delivers snapshots and entries out of order.
     Delivery(&'s str),
+    /// The lines of a deadlock, which any of its tasks can complete.
+    Cycle(BTreeSet<Option<&'s str>>),
     /// The file and the name of a deciding choice.
     Choice(String, String),
     /// Without a line, two tests need not fail for the same reason.
@@ -49,9 +51,11 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
     failures.sort_by_key(|(_, found)| rank(&found.run.verdict));
     let keys = failures.iter().map(|(test, found)| {
         let verdict = &found.run.verdict;
-        let fix = verdict.failure.as_ref().and_then(|(cause, _)| found.results.fix_of(cause.finding()));
-        let delivery = (fix == Some(DELIVER_IN_ORDER)).then_some(Key::Delivery(&test.id.package));
-        [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), delivery].into_iter().flatten()
+        let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause.finding()));
+        let delivery = finding.filter(|it| it.fix == DELIVER_IN_ORDER).map(|_| Key::Delivery(&test.id.package));
+        let cycle = finding.filter(|it| it.detector == "deadlock-cycle" && it.src().is_some());
+        let cycle = cycle.map(|it| Key::Cycle(it.witnesses.iter().map(|witness| witness.src.as_deref()).collect()));
+        [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), delivery, cycle].into_iter().flatten()
     });
     let mut bugs = BTreeMap::<_, Vec<_>>::new();
     for (first, failure) in first_of_groups(keys).into_iter().zip(&failures) {
@@ -96,7 +100,7 @@ fn key<'s>(test: &'s TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'s>
         // One wrong line can break several rules.
         None if let Some(line) = line.filter(|_| verdict.is_proved() || test.is_scenario()) => {
             let detector = verdict.failure.as_ref().and_then(|(cause, _)| registry::find(cause.finding().0?));
-            let is_rule = !verdict.is_proved() || detector.is_some_and(|it| it.matches("raft"));
+            let is_rule = detector.is_some_and(|it| it.matches("raft") || it.name == TEST_FAILED);
             if is_rule { Key::RuleAt(line.into()) } else { Key::Finding(line.into()) }
         }
         None if line.is_some() => Key::Finding(verdict.cause()),

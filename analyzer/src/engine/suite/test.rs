@@ -354,12 +354,13 @@ impl Searched {
 
     /// Notes that a run could not be simulated. Returns whether the test now runs in real time because of that.
     pub(super) fn refused(&mut self, step: Step, cause: String, may_have_subtests: bool) -> bool {
-        if step != Step::First {
+        // Only a later scenario may reach the part of a lab that its driver cannot use.
+        if step != Step::First && !(self.id.is_scenario() && cause.contains("--scenarios")) {
             self.history.add(step.purpose(), Shown::Nothing);
             return false;
         }
         if self.id.is_scenario() {
-            self.obstacle = Some(format!("scenarios need a simulation, but {cause}"));
+            self.obstacle = Some(format!("scenarios cannot run: {cause}"));
             return false;
         }
         (self.real_time, self.steps) = (Some(cause), VecDeque::new());

@@ -60,7 +60,9 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     let mut sleeps: FxHashMap<TaskId, (Stop, Vec<EventId>)> = FxHashMap::default();
     // A task that sleeps at a new source line has noticed the kill, and is shutting down.
     let mut places: FxHashMap<TaskId, FxHashSet<Option<&str>>> = FxHashMap::default();
-    let events = if stops.is_empty() { None } else { Some(trace.events_of(&KINDS)) };
+    // The driver of a scenario can crash a peer long before it calls `Kill`.
+    let is_scenario = trace.tests().ids().any(|test| trace.tests().name(test) == crate::course::SCENARIO_TEST);
+    let events = if stops.is_empty() || is_scenario { None } else { Some(trace.events_of(&KINDS)) };
     for event in events.into_iter().flatten().filter(|event| is_by_time(*event)) {
         let Some(task) = event.task() else { continue };
         let Some(stop) = stops.before(event).filter(|stop| stop.by_force) else {

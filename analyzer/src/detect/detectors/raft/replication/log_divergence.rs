@@ -15,7 +15,9 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
+use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::histories::{first_lost, runs};
+use crate::facts::raft::steps::last_input;
 use crate::facts::{Entry, Facts};
 use crate::model::PeerId;
 
@@ -145,7 +147,8 @@ fn report(facts: &Facts<'_>, conflict: &Conflict, count: usize) -> Finding {
         let event = trace.event(entry.event);
         event.kind() == Some(Kind::Snapshot) && event.line() == trace.event(later.event).line()
     };
-    let fix = if before.iter().flatten().any(is_installed_with_it) {
+    let handles_snapshot = is_named(last_input(facts, later.event).and_then(|it| it.field("method")), &["snap"]);
+    let fix = if handles_snapshot || before.iter().flatten().any(is_installed_with_it) {
         "keep the entries after a snapshot only if the log has an entry with lastIncludedIndex and lastIncludedTerm; \
         otherwise discard the whole log (Figure 13, steps 6 and 7)"
     } else {

@@ -199,7 +199,7 @@ pub(super) fn campaign_before_persist(cx: &Context<'_, '_>, step: &Step<'_>) -> 
     let votes_again = cx.facts.ballots().of(step.peer, term).iter().any(|ballot| {
         !ballot.restored && ballot.candidate != step.peer && trace.event(ballot.event).incarnation() > life
     });
-    let (harm, peer) = (if votes_again { Harm::Unsafe } else { Harm::None }, cx.name(step.peer));
+    let (harm, peer) = (if votes_again { Harm::Proven } else { Harm::None }, cx.name(step.peer));
     let title = format!("{peer} requests votes for term {term} before it has persisted its own vote");
     let mut deviation =
         Deviation::new(harm, step.begin, title, [Object::Ballot(step.peer, term), Object::Term(step.peer, term)]);

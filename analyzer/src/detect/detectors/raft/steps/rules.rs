@@ -13,7 +13,7 @@ use crate::model::EventId;
 /// What a deviation did to this run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Harm {
-    /// The logs or the committed entries now conflict, or a log is ahead of its peer's term. Always an error.
+    /// The logs, the committed entries or two votes now conflict, or a log is ahead of its peer's term. Always an error.
     Proven,
     /// A peer now relies on something false. An error if the test fails.
     Unsafe,
@@ -170,7 +170,7 @@ pub(super) const RULES: &[Rule] = &[
         roles::own_vote_given_away,
         "set votedFor to the peer itself when it starts an election (Figure 2, Candidates)",
     ),
-    rule(
+    safety(
         roles::campaign_before_persist,
         "persist currentTerm and votedFor before sending RequestVote (Figure 2, State)",
     ),

@@ -365,7 +365,7 @@ fn a_snapshot_is_installed_at_another_index() {
 
 #[test]
 fn votes_are_requested_before_the_own_vote_is_persisted() {
-    check_quiet("error: peer 2 requests votes for term 3 before it has persisted its own vote", |run, bug| {
+    check("error: peer 2 requests votes for term 3 before it has persisted its own vote", |run, bug| {
         let persist = |term, vote| ("persist", json!({"durable_term": term, "vote": vote}));
         run.act(2, &[persist(2, 0), term(3), role("candidate"), vote(2)]);
         run.act(2, only_if(!bug, &[persist(3, 2)]));

@@ -1,0 +1,24 @@
+package rt
+
+import (
+	"reflect"
+	"testing"
+)
+
+func TestRenamedIndexIsFoundUnlessAmbiguous(t *testing.T) {
+	renamed := struct{ CommandTerm, CommandId, SnapshotId int }{1, 2, 3}
+	if got := indexField(reflect.ValueOf(renamed), "Command").Int(); got != 2 {
+		t.Errorf("index %d, expected 2", got)
+	}
+	if indexField(reflect.ValueOf(struct{ CommandId, CommandSeq int }{}), "Command").IsValid() {
+		t.Error("one of two candidates was taken")
+	}
+}
+
+func TestOnlyAnIndexThatDecreasesIsRelative(t *testing.T) {
+	for indexes, want := range map[[3]int]bool{{12, 2, 10}: true, {9, 0, 10}: true, {0, 0, 1}: false, {5, 5, 1}: false, {12, 10, 10}: false} {
+		if got := isShifted(indexes[0], indexes[1], indexes[2]); got != want {
+			t.Errorf("isShifted%v = %v", indexes, got)
+		}
+	}
+}
