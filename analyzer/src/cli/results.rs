@@ -161,15 +161,6 @@ impl Results {
         self.outcome.end == End::Status(0) && self.outcome.tests.iter().all(|test| test.verdict == Verdict::Passed)
     }
 
-    /// Returns the finding with this detector and line.
-    pub(crate) fn finding(&self, cause: (Option<&str>, Option<&str>)) -> Option<&crate::report::FindingNote> {
-        self.outcome
-            .reports
-            .iter()
-            .flat_map(|report| &report.findings)
-            .find(|it| (Some(it.detector), it.src()) == cause)
-    }
-
     pub(crate) fn need_attention(&self) -> bool {
         self.exit() != Exit::Clean
             || self.detailed.is_some()

@@ -101,6 +101,13 @@ impl Attempts<'_> {
         runs > SHRINK_RUNS || runs > 2 && self.is_late(self.begin, time) || self.target.session().is_interrupted()
     }
 
+    /// Extends the budget so that a third of it is left, for a check that must not be skipped.
+    pub(super) fn reserve_a_third(&mut self) {
+        let used = self.target.now().saturating_sub(self.begin);
+        self.limit = self.limit.max(used + self.limit / 3);
+        self.runs.set(self.runs.get().min(SHRINK_RUNS / 3 * 2));
+    }
+
     /// Executes `plan`. If the result is wanted, it replaces `best` and its files.
     pub(super) fn replace(
         &self,

@@ -12,6 +12,7 @@ use crate::explore::choices::{self, Choice};
 use crate::explore::explain::{self, Deciding, Effects, MAX_DECIDING};
 use crate::explore::margin::NearMiss;
 use crate::explore::plan::{Effect, Injection, Rule};
+use crate::explore::tally::Tally;
 use crate::explore::tuning::experiment as tuning;
 use crate::explore::{order, schedule};
 use crate::report::twin::{Cause, CauseKind, PASSING};
@@ -25,6 +26,14 @@ enum Probe {
     FailsAlike,
     /// It failed in another way, or there was no time for it.
     Unknown,
+}
+
+/// Whether another seed keeps the random draws. With the same ones, an injection may only change which task gets which.
+/// With others, it may lack a value that its failure needs, so those runs can only speak against it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Values {
+    Same,
+    Other,
 }
 
 /// `setup` with another seed. The seeds of a search are consecutive, so these are far from them.
@@ -43,17 +52,18 @@ impl Attempts<'_> {
         let mut near_miss = None;
         if best.delays() > 0 && best.fired.len() <= MAX_DECIDING {
             near_miss = self.find_margin(best)?;
-            if !self.pause_matters(best)? {
-                return Ok(None);
-            }
         }
         // A sum of many random draws, for example, has no single one that decides.
         let is_one_kind = best.plan.iter().all(|it| it.is_choice() && it.effect == best.plan[0].effect);
         let is_few = best.fired.len() <= MAX_DECIDING;
-        if !(is_few || is_one_kind) || self.target.session().is_interrupted() {
+        let line = best.fired.first().and_then(|it| it.exact.rule.at.clone());
+        let is_one_window = best.fired.iter().all(|it| it.exact.is_preemption() && it.exact.rule.at == line);
+        if !(is_few || is_one_kind || is_one_window && !best.outcome.is_lab()) || self.target.session().is_interrupted()
+        {
             return Ok(None);
         } else if is_few {
             self.reduce_base(best)?;
+            self.avoid_midnight(best)?;
             // The simulators record more about a rule for one line, and a replay has the rules in this order.
             let (setup, mut exact) = (best.setup.clone(), best.by_arrival());
             exact.sort_by_key(schedule::position);
@@ -80,14 +90,24 @@ impl Attempts<'_> {
         if holds_tasks && is_assertion && best.delays() == 0 && best.outcome.is_lab() && !effects.swaps_two_lines() {
             return Ok(None);
         }
-        if holds_tasks && !effects.is_confirmed && !self.order_matters(best)? {
-            return Ok(None);
-        }
-        let sources = schedules::sources(self.target.session().source_root());
         let is_clock = |it: &Injection| matches!(it.effect, Effect::Choose { kind: Choice::Clock, .. });
-        let ([trace], Some(failed)) = (&best.outcome.traces[..], &best.failed) else { return Ok(None) };
         // The base has only the kinds of choice that the failure needs.
         let needs_clock = is_few && setup.base.iter().any(is_clock) && best.counts() && !self.is_spent(best);
+        let is_short = (1..tuning::SHORT_PAUSE_NS).contains(&best.paused_ns());
+        if is_short || holds_tasks && is_assertion || !is_few && is_one_window {
+            let mut plan = match is_few {
+                true => best.by_arrival(),
+                false => order::at_every_point(&Rule { at: line, ..Rule::default() }, Effect::Preempt { rank: None }),
+            };
+            // The margin differs a little from seed to seed.
+            plan.iter_mut().filter(|_| is_short).for_each(|it| it.rule.duration_ns *= tuning::LONG_PAUSE_FACTOR);
+            let is_likely = !is_short && (effects.is_confirmed || best.delays() > 0);
+            if !self.decides_elsewhere(best, &plan, is_likely)? {
+                return Ok(None);
+            }
+        }
+        let sources = schedules::sources(self.target.session().source_root());
+        let ([trace], Some(failed)) = (&best.outcome.traces[..], &best.failed) else { return Ok(None) };
         let limit = near_miss.map_or(failed.limit.clone(), |it| it.limit(trace, failed.limit.as_ref()));
         let mut cause =
             Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, effects, sources: &sources }
@@ -245,6 +265,7 @@ impl Attempts<'_> {
         if plan.len() > MAX_DECIDING
             || !self.always(best, &setup, &plan, Probe::Passes)?
             || !self.replace(best, (&setup, &[]), fails_alike)?
+            || self.tally(best, [&plan, &[]], Values::Other)?.is_contradicted()
         {
             return Ok(None);
         }
@@ -316,41 +337,49 @@ impl Attempts<'_> {
         Ok(passing.map(|(ns, baseline)| NearMiss { baseline, shorter_ns: fails - ns }))
     }
 
-    /// Whether the place of the pauses matters. Steps and timers have random delays too, so a very short pause can break
-    /// one seed merely by shifting all later events.
-    fn pause_matters(&self, best: &mut Trial) -> Result<bool, Error> {
-        if !(1..tuning::SHORT_PAUSE_NS).contains(&best.paused_ns()) {
-            return Ok(true);
-        }
-        let (setup, mut plan) = (best.setup.clone(), best.by_arrival());
-        plan.iter_mut().for_each(|it| it.rule.duration_ns *= tuning::LONG_PAUSE_FACTOR);
-        for number in 1..=tuning::OTHER_SEEDS {
-            if self.probe(best, &reseeded(&setup, number), &plan)? != Probe::Passes {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+    /// Whether `plan` also decides the result under other seeds. Steps and timers have random delays, so any injection can
+    /// break one seed merely by shifting all later events. `is_likely` says that another experiment supports it.
+    fn decides_elsewhere(&mut self, best: &mut Trial, plan: &[Injection], is_likely: bool) -> Result<bool, Error> {
+        self.reserve_a_third();
+        let runs = [&[], plan];
+        Ok((is_likely || self.tally(best, runs, Values::Same)?.shows_cause())
+            && !self.tally(best, runs, Values::Other)?.is_contradicted())
     }
 
-    /// Whether the preemptions also break the test under another seed. Otherwise they may only have shifted later events.
-    fn order_matters(&self, best: &mut Trial) -> Result<bool, Error> {
-        if best.delays() > 0 || best.cause().is_some_and(|cause| !cause.is_assertion()) {
-            return Ok(true);
-        }
-        let setup = best.setup.clone();
-        let plan = best.by_arrival();
+    /// Compares a plan that has passed with one that has failed, under other seeds.
+    fn tally(&self, best: &mut Trial, [passing, failing]: [&[Injection]; 2], values: Values) -> Result<Tally, Error> {
+        let (setup, mut tally) = (best.setup.clone(), Tally::default());
         for number in 1..=tuning::TRIES {
-            let other = reseeded(&setup, number);
-            let decides = match self.probe(best, &other, &plan)? {
-                Probe::Passes => false,
-                Probe::FailsAlike => true,
-                Probe::Unknown => number <= tuning::OTHER_SEEDS && self.is_spent(best),
-            };
-            if decides {
-                return Ok(true);
+            if tally.is_complete() || values == Values::Other && tally.is_steady() {
+                break;
+            }
+            let mut other = reseeded(&setup, number);
+            if values == Values::Other {
+                other.base.retain(|it| !matches!(it.effect, Effect::Choose { kind: Choice::Random, .. }));
+            }
+            if setup.seed == order::calm_seed(setup.seed) {
+                other.seed = order::calm_seed(other.seed);
+            }
+            let results = [self.probe(best, &other, passing)?, self.probe(best, &other, failing)?];
+            if !results.contains(&Probe::Unknown) {
+                tally.add(results.map(|it| it == Probe::FailsAlike));
             }
         }
-        Ok(false)
+        Ok(tally)
+    }
+
+    /// Moves the clock from the turn of a day to that of an ordinary second, if the failure allows that.
+    fn avoid_midnight(&self, best: &mut Trial) -> Result<(), Error> {
+        let plan = best.by_arrival();
+        let [base, ordinary] =
+            [&best.setup.base, &plan].map(|all| Vec::from_iter(all.iter().map(choices::without_midnight)));
+        if base != best.setup.base || ordinary != plan {
+            let setup = Setup { base, ..best.setup.clone() };
+            if self.probe(best, &setup, &[])? == Probe::Passes {
+                self.adopt(best, &setup, &ordinary)?;
+            }
+        }
+        Ok(())
     }
 
     /// Leaves to the seed all kinds of choice that can be left to it, so that the schedule is small.

@@ -311,6 +311,7 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
     note.needed = injected().count();
     note.delays =
         if is_exact { trial.describe(SHOWN) } else { injected().take(SHOWN).map(Injection::to_string).collect() };
+    note.delays.dedup();
     if trial.is_scenario() && note.needed > SHOWN {
         note.delays = story::summary(&trial.lines_besides_steps());
         note.needed = note.delays.len();

@@ -13,6 +13,7 @@ use crate::runner::Error;
 
 /// How many operations of a task are compared with those of the other run.
 const MAX_CANDIDATES: usize = 300;
+const MAX_TASKS: usize = 6;
 
 /// The keys of two operations, in the order that fails.
 type Pair = [u64; 2];
@@ -35,6 +36,17 @@ fn overtaken<'w>(runs: Runs<'w>, task: Option<u64>) -> Vec<&'w Access> {
     all.filter(|access| Some(access.task) == task).take(MAX_CANDIDATES).filter(is_overtaken).collect()
 }
 
+/// Returns the first few tasks with an operation that is overtaken in the failing run.
+fn overtaken_tasks(runs: Runs<'_>) -> Vec<u64> {
+    let mut tasks = Vec::new();
+    for access in runs.after_parting().iter().take(MAX_CANDIDATES) {
+        if tasks.len() < MAX_TASKS && !tasks.contains(&access.task) && !runs.overtakers(access).is_empty() {
+            tasks.push(access.task);
+        }
+    }
+    tasks
+}
+
 impl Attempts<'_> {
     /// Compares the failure of `best` with its twin, which has `twin_plan`.
     pub(super) fn find_effects(&self, best: &mut Trial, twin_plan: &[Injection]) -> Result<Effects, Error> {
@@ -47,8 +59,10 @@ impl Attempts<'_> {
 
         let mut order = describe(runs.with_other_result().map(|(first, second)| [first.key, second.key]), best);
         let mut likely = None;
-        if plan.is_empty() && order.is_none() {
-            order = describe(self.bisect(best, (&failing, &twin), twin_plan, None, 0)?, best);
+        // Without an injection, nothing says which task is late.
+        let mut late = if plan.is_empty() { overtaken_tasks(runs) } else { Vec::new() }.into_iter();
+        while let Some(task) = late.next().filter(|_| order.is_none()) {
+            order = describe(self.bisect(best, (&failing, &twin), twin_plan, Some(task), 0)?, best);
         }
         for (index, held) in plan.iter().enumerate().rev() {
             if order.is_some() {

@@ -185,6 +185,10 @@ impl<'t> Suite<'t> {
         *lock(&self.end)
     }
 
+    fn is_over(&self) -> bool {
+        self.target.now() >= self.end() || self.target.session().is_interrupted()
+    }
+
     /// Returns when all runs are stopped.
     fn stop(&self) -> Duration {
         self.end() + self.options.time.mul_f64(tuning::OVERTIME_SHARE)
@@ -245,6 +249,14 @@ impl<'t> Suite<'t> {
         match step {
             Step::Opinion(opinion) => {
                 self.hear(state, index, opinion, &done);
+                (Ending::Other, Some(done))
+            }
+            Step::Together | Step::Plain if done.outcome.end == End::Interrupted && !self.is_over() => {
+                let tests = if done.others.is_empty() { "a test" } else { "several tests in one process" };
+                let package = &test.id.package;
+                state
+                    .gaps
+                    .insert(format!("a run of {tests} of {package}, which took far longer than usual and may hang"));
                 (Ending::Other, Some(done))
             }
             _ if done.outcome.end == End::Interrupted => (self.set_aside(test, step, &done), Some(done)),
@@ -320,7 +332,7 @@ impl<'t> Suite<'t> {
     }
 
     fn set_aside(&self, test: &mut Searched, step: Step, done: &Done) -> Ending {
-        let is_over = self.target.now() >= self.end() || self.target.session().is_interrupted();
+        let is_over = self.is_over();
         match step {
             Step::List | Step::Together | Step::Batch | Step::Survey | Step::Plain => return Ending::Other,
             Step::First => test.steps.push_front(Step::First),
@@ -366,10 +378,7 @@ impl<'t> Suite<'t> {
     /// Passes on to the shares what the test at `index` needs next.
     fn update(&self, state: &mut State, index: usize) {
         match state.tests[index].role {
-            Role::Group => {
-                state.shares.tests[index].is_exclusive |= self.has_real_time_runs(state, index);
-                return state.shares.tests[index].is_settled = self.is_group_settled(state, index);
-            }
+            Role::Group => return self.update_group(state, index),
             Role::Batch | Role::Plain => return,
             Role::Test | Role::Race => {}
         }

@@ -172,6 +172,16 @@ fn a_test_that_cannot_be_simulated_meets_the_others_in_real_time() {
 }
 
 #[test]
+fn a_rare_failure_beside_other_tests_in_real_time_is_flaky() {
+    static MEETINGS: AtomicU64 = AtomicU64::new(0);
+    let once = |now: &Circumstances| (!now.earlier.is_empty() && MEETINGS.fetch_add(1, Relaxed) == 50).then_some(10);
+    let tests = [FakeTest::new("A", passes), FakeTest::new("B", once)];
+    let mut target = Fake::new(&tests.map(|test| FakeTest { refusal: Some("it starts a process"), ..test }));
+    target.meeting = Meeting::AtOnce;
+    search_in(target, |tests, _| assert_eq!(results(tests), ["A passed", "B flaky"]));
+}
+
+#[test]
 fn a_failure_that_comes_from_the_way_we_run_a_test_does_not_count() {
     let tests = [FakeTest::new("A", |now| now.is_alone.then_some(10)), FakeTest::new("B", |now| now.seed.map(|_| 20))];
     search(&tests, |tests, _| {
@@ -312,6 +322,12 @@ fn a_failure_that_no_choice_decides_gets_no_cause() {
     search(&[FakeTest::new("A", |now| (now.seed.unwrap() % 3 == 0).then_some(10))], |tests, _| {
         assert!(tests[0].result() == TestResult::Flaky && tests[0].failures[0].verdict.deciding.is_none());
     });
+}
+
+#[test]
+fn a_preemption_that_only_changes_which_seeds_fail_is_no_cause() {
+    let shifted = |now: &Circumstances| ((now.seed.unwrap() % 2 == 0) != now.preempted.contains(&2)).then_some(10);
+    search(&[FakeTest::new("A", shifted)], |tests, _| assert!(tests[0].failures[0].verdict.deciding.is_none()));
 }
 
 #[test]

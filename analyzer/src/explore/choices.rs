@@ -79,6 +79,18 @@ pub(crate) fn is_at_midnight(salt: u64) -> bool {
     salt / MIDNIGHT_SALT == 1
 }
 
+/// Returns `injection` with the same phase of the clock, but before an ordinary second.
+#[cfg(feature = "cli")]
+pub(crate) fn without_midnight(injection: &super::plan::Injection) -> super::plan::Injection {
+    let mut ordinary = injection.clone();
+    if let Effect::Choose { kind: Choice::Clock, salt } = &mut ordinary.effect
+        && is_at_midnight(*salt)
+    {
+        *salt -= MIDNIGHT_SALT;
+    }
+    ordinary
+}
+
 /// The effect that a `log` event records, if it is that of a choice.
 pub(super) fn recorded(event: Event<'_>) -> Option<Effect> {
     let kind = Choice::from_name(event.field::<&str>("choice").filter(|_| event.topic() == Some("choice"))?)?;

@@ -94,7 +94,11 @@ impl<'t> Deciding<'t> {
                 cause
             }
         };
-        if self.fired.len() > MAX_DECIDING {
+        if self.fired.len() > MAX_DECIDING && first.exact.is_preemption() {
+            let (noun, at) = (noun(event), event.src().unwrap_or_default());
+            cause.text = format!("fails if a {noun} that reaches {at} is often held up there while others go on");
+            cause.remedy = "What a task has read before this line can be out of date after it.".into();
+        } else if self.fired.len() > MAX_DECIDING {
             let lines = BTreeSet::from_iter(self.fired.iter().filter_map(|it| it.exact.rule.at.as_deref()));
             let more = if lines.len() > MAX_DECIDING { " and elsewhere" } else { "" };
             let lines = Vec::from_iter(lines.into_iter().take(MAX_DECIDING)).join(", ");
@@ -240,7 +244,11 @@ impl<'t> Deciding<'t> {
         };
         let in_test = lines.iter().filter(|line| is_test_code(line, self.sources)).count();
         let assertion = self.assertion_without(late);
-        let is_held = |assertion: Event<'_>| self.trace.next_in_line(late.id()).is_none_or(|it| it > assertion.id());
+        // A task in a dependency can go on without events, but a preemption ends before any timer.
+        let is_held = |assertion: Event<'_>| {
+            assertion.ts().saturating_sub(late.ts()) < TIMER_SLACK_NS
+                && self.trace.next_in_line(late.id()).is_none_or(|it| it > assertion.id())
+        };
         let (text, remedy) = match (&order, assertion) {
             (Some(order), Some(_)) if !self.is_of_test(&order.second) => (order.to_string(), UNAWAITED),
             (Some(order), None) if in_test == 2 => {

@@ -66,6 +66,8 @@ pub(crate) mod suite {
     /// The tests of a binary run together at most this often: more often if they are threads, whose order varies too.
     pub(crate) const RUNS_IN_ORDER: u64 = 30;
     pub(crate) const RUNS_AT_ONCE: u64 = 300;
+    /// For each of them that cannot be simulated, those runs get this weight, and no limit.
+    pub(crate) const REAL_GROUP_WEIGHT: f64 = 4.0;
     /// Such a run has at most this many tests, which together take at most this share of the time.
     pub(crate) const TESTS_IN_ORDER: usize = 200;
     pub(crate) const TESTS_AT_ONCE: usize = 8;

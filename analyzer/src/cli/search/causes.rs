@@ -36,7 +36,7 @@ enum Key<'s> {
     RuleAt(String),
     /// The Raft of this package delivers snapshots and entries out of order.
     Delivery(&'s str),
-    /// The lines of a deadlock, which any of its tasks can complete.
+    /// The lines of a deadlock or a data race, which any of its tasks can complete.
     Cycle(BTreeSet<Option<&'s str>>),
     /// The file and the name of a deciding choice.
     Choice(String, String),
@@ -51,9 +51,10 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
     failures.sort_by_key(|(_, found)| rank(&found.run.verdict));
     let keys = failures.iter().map(|(test, found)| {
         let verdict = &found.run.verdict;
-        let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause.finding()));
+        let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause));
+        let finding = finding.map(|(report, index)| &report.findings[index]);
         let delivery = finding.filter(|it| it.fix == DELIVER_IN_ORDER).map(|_| Key::Delivery(&test.id.package));
-        let cycle = finding.filter(|it| it.detector == "deadlock-cycle" && it.src().is_some());
+        let cycle = finding.filter(|it| matches!(it.detector, "deadlock-cycle" | "data-race") && it.src().is_some());
         let cycle = cycle.map(|it| Key::Cycle(it.witnesses.iter().map(|witness| witness.src.as_deref()).collect()));
         [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), delivery, cycle].into_iter().flatten()
     });

@@ -299,7 +299,8 @@ impl Searched {
         }
         let provocation = &done.verdict.provocation;
         let has_failed = done.verdict.has_failed();
-        self.history.add(step.purpose(), shown_in(&done));
+        let is_real = step == Step::Together && self.real_time.is_some();
+        self.history.add(if is_real { Purpose::RealTime } else { step.purpose() }, shown_in(&done));
         if has_failed && done.verdict.deciding.is_some() {
             // Its twin.
             self.history.add(Purpose::Experiment, Shown::Pass);
@@ -400,8 +401,12 @@ pub(super) fn leave_failures_to_subtests(tests: &mut [Searched]) {
     for test in tests.iter_mut().filter(|test| !test.failures.is_empty()) {
         let id = Some(test.id.clone());
         let counts = test.result().is_failure();
-        let repeated =
-            test.failures.extract_if(.., |done| of_subtests.contains(&(id.clone(), done.verdict.cause(), counts)));
+        // A plain run has no trace, and so no cause to compare.
+        let is_repeated = |done: &mut Done| {
+            let mut own = of_subtests.iter().filter(|(parent, _, also_counts)| *parent == id && *also_counts == counts);
+            own.any(|(_, cause, _)| done.run.is_plain || *cause == done.verdict.cause())
+        };
+        let repeated = test.failures.extract_if(.., is_repeated);
         repeated.for_each(|done| _ = fs::remove_dir_all(done.folder));
         test.is_replaced |= test.failures.is_empty();
     }

@@ -85,16 +85,21 @@ impl Suite<'_> {
         self.target.meeting() == Meeting::AtOnce || group.has_parallel_tests
     }
 
-    /// Whether some runs of the group at `index` are in real time.
-    pub(super) fn has_real_time_runs(&self, state: &State, index: usize) -> bool {
-        self.members(state, state.tests[index].id.binary).iter().any(|(_, test, _)| test.real_time.is_some())
-    }
-
-    /// Whether the group at `index` needs no more runs.
-    pub(super) fn is_group_settled(&self, state: &State, index: usize) -> bool {
+    /// Passes on to the shares what the group at `index` needs.
+    pub(super) fn update_group(&self, state: &mut State, index: usize) {
         let group = &state.tests[index];
-        let most = if self.is_at_once(group) { tuning::RUNS_AT_ONCE } else { tuning::RUNS_IN_ORDER };
-        group.position >= most.min(self.options.most_runs) || self.members(state, group.id.binary).len() < 2
+        let members = self.members(state, group.id.binary);
+        let (count, real) = (members.len(), members.iter().filter(|(_, test, _)| test.real_time.is_some()).count());
+        let is_at_once = self.is_at_once(group);
+        let mut most = if is_at_once { tuning::RUNS_AT_ONCE } else { tuning::RUNS_IN_ORDER };
+        let share = &mut state.shares.tests[index];
+        // In real time, tests meet only by chance, and a run together tries all that one alone does.
+        if real > 0 && is_at_once {
+            (share.weight, share.is_always_new) = (share.weight.max(real as f64 * tuning::REAL_GROUP_WEIGHT), true);
+            most = u64::MAX;
+        }
+        share.is_exclusive |= real > 0;
+        share.is_settled = group.position >= most.min(self.options.most_runs) || count < 2;
     }
 
     /// Passes a new failure of a group's run on to the test that failed. Returns the run unless its files are to be kept.
