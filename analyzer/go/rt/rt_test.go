@@ -70,3 +70,11 @@ func BenchmarkTracedMutex(b *testing.B) {
 		At(2, "bench.go:2", "mu").Mutex(&benchmarked).Unlock()
 	}
 }
+
+func TestPollingAContextOnlyReadsIt(t *testing.T) {
+	for call, want := range map[string]bool{"Err": true, "Range": true, "LoadInt32": true, "Store": false, "Lock": false} {
+		if got := (operation{call: call}).reads(); got != want {
+			t.Errorf("%s reads: %v", call, got)
+		}
+	}
+}

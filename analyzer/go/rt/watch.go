@@ -52,5 +52,9 @@ func (s *Site) watch(op operation) { s.recordWatched(s.reachWatched(op), op) }
 
 // reads reports whether the operation leaves its object as it is.
 func (op operation) reads() bool {
-	return op.isRead || op.call == "RLock" || op.call == "TryRLock" || len(op.call) >= 4 && op.call[:4] == "Load"
+	switch op.call {
+	case "RLock", "TryRLock", "Err", "Range":
+		return true
+	}
+	return op.isRead || len(op.call) >= 4 && op.call[:4] == "Load"
 }

@@ -16,6 +16,7 @@ use super::source::Sources;
 use super::test_code::is_test_code;
 use crate::course;
 use crate::facts::Facts;
+use crate::facts::trace::failures::is_failed_assertion;
 use crate::model::{Event, EventId, Trace};
 use crate::report::twin::{Cause, CauseKind, Operation, Order};
 use crate::text::duration;
@@ -274,7 +275,9 @@ impl<'t> Deciding<'t> {
 
     fn is_of_test(&self, operation: &Operation) -> bool {
         let is_own = |begin: Event<'_>| self.trace.task_of(begin, Id::Number(operation.task)) == begin.task();
-        self.trace.events_of(&[Kind::TestBegin]).any(is_own)
+        // A subtest has a goroutine of its own.
+        let assertion = self.trace.events_of(&[Kind::Log]).find(|log| is_failed_assertion(*log));
+        self.trace.events_of(&[Kind::TestBegin]).chain(assertion).any(is_own)
     }
 
     /// Describes a preemption whose effect is not among the recorded operations.

@@ -70,6 +70,13 @@ fn an_accepted_failure_covers_one_cause_in_one_row() {
 
 #[test]
 #[ignore = "needs Go"]
+fn a_test_that_blocks_in_a_system_call_runs_in_real_time() {
+    let expected = "^in real time: TestFifo .*blocked in one system call\n^1 passed";
+    Project::new(folder("fifo")).expect("peerscope search -n 2 --for 60min -- $TESTS", 0, expected);
+}
+
+#[test]
+#[ignore = "needs Go"]
 fn scenarios_find_the_raft_bugs_of_the_sample() {
     let lab = lab();
     let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min";

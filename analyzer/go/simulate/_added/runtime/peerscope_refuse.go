@@ -81,12 +81,29 @@ func simMonitor() {
 	sched.nmsys++
 	checkdead()
 	unlock(&sched.lock)
+	var calls uint32
+	blocked := 0
 	for seen, idle := sim.turns, 0; ; idle++ {
 		if usleep(100_000); sim.turns != seen {
 			seen, idle = sim.turns, 0
+		}
+		if blocked++; idle == 0 || allp[0].syscalltick != calls {
+			calls, blocked = allp[0].syscalltick, 0
+		}
+		if blocked == 30 && simIsInSystemCall() {
+			simRefuse("a goroutine has been blocked in one system call for 3 s")
 		}
 		if idle == 300 {
 			simRefuse("a goroutine has been in a system call, or in a loop outside your module, for 30 s")
 		}
 	}
+}
+
+// simIsInSystemCall reports that of the goroutine whose turn it is. No other can then end the call. C code may only compute.
+func simIsInSystemCall() (yes bool) {
+	forEachGRace(func(gp *g) {
+		mp := gp.m
+		yes = yes || gp.sim.isUser && !gp.sim.needsTurn && readgstatus(gp) == _Gsyscall && mp != nil && !mp.incgo
+	})
+	return yes
 }
