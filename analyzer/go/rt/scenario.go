@@ -236,6 +236,7 @@ func (s *scenario) keepSubmitting() {
 
 func (s *scenario) submit(m *member) (index int, isLeader bool) {
 	s.submitted++
+	m.acquire()
 	index, _, isLeader = m.raft.Start(s.submitted)
 	return index, isLeader
 }

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"strconv"
 	"time"
+	"unsafe"
 )
 
 // labRaft is what the Raft of every edition has.
@@ -108,6 +109,10 @@ func (m *member) endTo(other int) string {
 	return strconv.Itoa(m.id) + "." + strconv.Itoa(m.life) + ">" + strconv.Itoa(other)
 }
 
+// release and acquire show the race detector that another goroutine takes over a new peer, or the disk of a crashed one.
+func (m *member) release() { raceRelease(unsafe.Pointer(m)) }
+func (m *member) acquire() { raceAcquire(unsafe.Pointer(m)) }
+
 // read calls a method of the persister that returns bytes.
 func (m *member) read(method string) string {
 	return string(invoke(m.disk.MethodByName(method)).Bytes())
@@ -120,6 +125,7 @@ func (c *cluster) start(id int) {
 		for old.isCrashing {
 			time.Sleep(time.Microsecond)
 		}
+		old.acquire()
 		old.kill()
 		m.life, m.disk = old.life+1, old.disk
 	}
@@ -133,6 +139,7 @@ func (c *cluster) start(id int) {
 	if !c.canKill() {
 		m.owned = nil
 	}
+	m.release()
 	c.members[id] = m
 	server := invoke(c.makeServer)
 	for _, service := range services {
@@ -182,6 +189,7 @@ func (c *cluster) crash(m *member) {
 		duplicate = m.disk.MethodByName("Checkpoint")
 	}
 	m.disk, m.isCrashing = invoke(duplicate), false
+	m.release()
 }
 
 // canKill is false since 2026, where the tester kills a process. A Kill method is then dead code.

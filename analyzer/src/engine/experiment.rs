@@ -99,7 +99,7 @@ impl Attempts<'_> {
                 true => best.by_arrival(),
                 false => order::at_every_point(&Rule { at: line, ..Rule::default() }, Effect::Preempt { rank: None }),
             };
-            // The margin differs a little from seed to seed.
+            // Random delays of the same size would hide a short pause.
             plan.iter_mut().filter(|_| is_short).for_each(|it| it.rule.duration_ns *= tuning::LONG_PAUSE_FACTOR);
             let is_likely = !is_short && (effects.is_confirmed || best.delays() > 0);
             if !self.decides_elsewhere(best, &plan, is_likely)? {

@@ -326,7 +326,8 @@ fn a_failure_that_no_choice_decides_gets_no_cause() {
 
 #[test]
 fn a_preemption_that_only_changes_which_seeds_fail_is_no_cause() {
-    let shifted = |now: &Circumstances| ((now.seed.unwrap() % 2 == 0) != now.preempted.contains(&2)).then_some(10);
+    let shifted =
+        |now: &Circumstances| (now.seed.unwrap().is_multiple_of(2) != now.preempted.contains(&2)).then_some(10);
     search(&[FakeTest::new("A", shifted)], |tests, _| assert!(tests[0].failures[0].verdict.deciding.is_none()));
 }
 

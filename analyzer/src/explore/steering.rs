@@ -374,6 +374,14 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_window_is_between_critical_sections_and_not_inside_one() {
+        let window = |has_released, held| {
+            Progress { has_released, held, release: None }.window_before(Kind::LockAcquire, "a.go:2")
+        };
+        assert_eq!([window(true, 0), window(true, 1), window(false, 0)], [Some(("a.go:2", Point::Lock)), None, None]);
+    }
+
+    #[test]
     fn prefers_a_window_and_delays_on_the_scale_of_the_timers() {
         let section = |task: u32, line: u32| {
             [("acquire", line), ("release", line + 1)]

@@ -80,7 +80,7 @@ fn a_test_that_blocks_in_a_system_call_runs_in_real_time() {
 fn scenarios_find_the_raft_bugs_of_the_sample() {
     let lab = lab();
     let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min";
-    lab.expect(&format!("cd raft && {search} -n 30 -- go test"), 0, "^scenarios: 30 of");
+    lab.expect(&format!("cd raft && {search} -n 30 -- go test -race"), 0, "^scenarios: 30 of");
     for (bug, detector) in BUGS {
         let expected = format!("^fails in a scenario\n{detector}");
         lab.expect(&format!("cd raft && LAB_BUG={bug} {search} -n 500 -- go test"), 1, &expected);
