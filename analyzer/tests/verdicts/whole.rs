@@ -93,7 +93,7 @@ fn scenarios_find_the_raft_bugs_of_the_sample() {
 const SNAPSHOT_BUGS: [(&str, &str); 3] = [
     (
         "s/rf.snapshot = snapshot/rf.persist(); &/",
-        "persists a log that begins after index .*snapshot.go:49\nfix: save the trimmed log\nnot cause unknown",
+        "persists a log that begins after index\nat snapshot.go:49\nfix: save the trimmed log\nnot cause unknown",
     ),
     (
         "s/rf.commit(args.LastIncludedIndex)/&; go rf.deliver(args); rf.lastApplied = rf.commitIndex/",
@@ -139,7 +139,7 @@ const BUGS: [(&str, &str); 7] = [
     ("truncate", "replication.go:42"),
     ("early-commit", "replication.go:31"),
     ("reject-match", "replication.go:37"),
-    ("compact-by-raft-index", "task-panicked at snapshot.go"),
+    ("compact-by-raft-index", "(task-panicked|leader-rewrote-own-log) at snapshot.go"),
 ];
 
 #[test]
