@@ -41,8 +41,6 @@ pub(crate) mod shares;
 pub mod shrink;
 mod source;
 pub mod steering;
-#[cfg(feature = "cli")]
-pub(crate) mod tally;
 mod test_code;
 mod tokens;
 #[cfg(feature = "cli")]

@@ -2,6 +2,8 @@
 //!
 //! An experiment has found that choice. The words add only what the events of the failing run and of its twin state.
 
+pub(crate) mod tally;
+
 use std::collections::BTreeSet;
 
 use peerscope_format::filter::PANIC_TOPIC;

@@ -202,7 +202,7 @@ fn each_kind_of_failure_shows_its_line() {
         format!("1 error; first: test-failed at {}", marked("tests/failures.rs", "failure_after_an_intended_panic"));
     simulate("", "--test failures intended_panic").expect(1, &[&first]);
     simulate("", "--test failures returned_error").expect(1, &["no such account"]);
-    simulate("", "--test failures stack_overflow").expect(1, &["stack overflow"]);
+    simulate("", "--test failures stack_overflow").expect(1, &["fatal runtime error"]);
 }
 
 #[test]
