@@ -22,6 +22,6 @@ fn scenarios_find_and_replay_a_bug_of_the_sample_raft() {
     let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 -n 4 --for 60min -- cargo test";
     run(search, &[]).expect(0, &["scenarios: 4 of"]);
     let bug = &[("LAB_BUG", "OnlyNewestApplied")];
-    let done = run(search, bug).expect(1, &["fails in a scenario", "leads term", "commands go to peer"]);
+    let done = run(search, bug).expect(1, &["fails in a scenario", "leads term", "gets a command every"]);
     run(done.line("replay: "), bug).expect(1, &["applies index"]);
 }
