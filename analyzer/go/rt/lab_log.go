@@ -279,10 +279,7 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 			p.inferRole(g, site, RoleCandidate, RoleLeader)
 		}
 		g.Emit(site, "log.append", "first", base+same+1, "entries", p.extend(skip+same, length))
-		// Of several entries, some can be from another goroutine's Start.
-		if t.appended = 0; skip+same+1 == length {
-			t.appended = p.last()
-		}
+		t.appended = p.last()
 	}
 }
 
