@@ -2,8 +2,7 @@
 //!
 //! One that merely shifts later events repairs about as many seeds as it breaks. A cause only breaks them.
 
-/// A cause must break this many seeds, and [`BREAKS_PER_REPAIR`] more for each that it repairs. Chance does that for
-/// fewer than one in ten.
+/// A cause must break this many seeds, and [`BREAKS_PER_REPAIR`] more for each that it repairs.
 const BREAKS: u32 = 4;
 const BREAKS_PER_REPAIR: u32 = 3;
 /// With this many repairs and few more breaks, further seeds are not worth their time.
