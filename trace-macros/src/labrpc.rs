@@ -8,6 +8,6 @@ mod network;
 mod wrappers;
 
 #[doc(hidden)]
-pub use self::calls::{Delivery, End, handle, harness_task};
+pub use self::calls::{Delays, Delivery, End, handle, harness_task};
 #[doc(hidden)]
 pub use self::network::Recorder;

@@ -5,11 +5,13 @@
 //! Without it, the test only commits one command.
 
 mod cluster;
+mod delays;
 mod driver;
 mod service;
 mod steps;
 mod talent_plan;
 
 pub use self::cluster::{Cluster, Fault};
+pub use self::delays::Leg;
 pub use self::driver::run;
 pub use self::service::Service;

@@ -42,6 +42,9 @@ pub trait Service: Send + Sync {
     fn install_snapshot(&self, args: InstallSnapshotArgs) -> InstallSnapshotReply;
 }
 
+/// Returns how much longer a message travels than the weather says, or `None` if it is lost.
+pub(super) type Interference = Box<dyn Fn(&Message) -> Option<Duration> + Send>;
+
 /// The network between the peers.
 pub struct Network {
     state: Mutex<State>,
@@ -52,6 +55,7 @@ pub struct Network {
 struct State {
     random: Random,
     weather: Weather,
+    interference: Interference,
     endpoints: Vec<Endpoint>,
     gates: Vec<ClosedGate>,
     /// The reply to each call whose caller is still waiting, or `None` if it has not arrived.
@@ -133,6 +137,7 @@ impl Network {
         let state = State {
             random: Random::new(seed),
             weather: Weather::FAIR,
+            interference: Box::new(|_| Some(Duration::ZERO)),
             endpoints: (0..peers).map(|_| Endpoint::default()).collect(),
             gates: Vec::new(),
             answers: HashMap::new(),
@@ -172,6 +177,11 @@ impl Network {
     /// Sets the loss rate and the delays for messages that are sent from now on.
     pub fn set_weather(&self, weather: Weather) {
         self.state.lock().unwrap().weather = weather;
+    }
+
+    #[cfg(test)]
+    pub(super) fn set_interference(&self, interference: Interference) {
+        self.state.lock().unwrap().interference = interference;
     }
 
     /// Connects or disconnects a peer.
@@ -274,7 +284,7 @@ impl Network {
         let mut state = self.state.lock().unwrap();
         let weather = state.weather.clone();
         let delay = weather.draw_delay(message.leg, &mut state.random);
-        let delay = delay.ok_or(Loss::Dropped)?;
+        let delay = delay.ok_or(Loss::Dropped)? + (state.interference)(&message).ok_or(Loss::Dropped)?;
         let arrival = Instant::now() + delay;
         if !delay.is_zero() {
             self.note(&mut state, Stage::Delayed, message);

@@ -1,12 +1,14 @@
 //! Lets `peerscope search` run its scenarios on the lab's Raft. `LAB_BUG` selects a mistake by its name.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use peerscope::scenario::{self, Cluster, Fault, Service};
 use peerscope::{Current, Peer, fault};
 
 use super::applied::StateMachine;
 use super::config::Config;
+use super::message::{Leg, Message};
 use super::mistake::Mistake;
 use super::network::Network;
 use super::persister::Persister;
@@ -20,9 +22,37 @@ struct Lab {
     config: Config,
     network: Arc<Network>,
     weather: Weather,
-    disks: Vec<Arc<Persister>>,
     peers: Vec<Option<Arc<Raft>>>,
     starts: u64,
+    links: Links,
+}
+
+/// What decides the fate of a message.
+#[derive(Clone)]
+struct Links {
+    disks: Vec<Arc<Persister>>,
+    services: Vec<Option<Service>>,
+    /// The peers that no request reaches.
+    deaf: Vec<usize>,
+}
+
+impl Links {
+    fn delay(&self, message: &Message) -> Option<Duration> {
+        let (caller, callee) = (self.services[message.caller].as_ref()?, self.services[message.callee].as_ref()?);
+        let disk = || format!("{:?}", self.disks[message.callee].load()).into_bytes();
+        let (leg, is_lost) = match message.leg {
+            Leg::Request => (scenario::Leg::Request, self.deaf.contains(&message.callee)),
+            Leg::Reply => (scenario::Leg::Reply, callee.crashes_before_reply(disk)),
+        };
+        (!is_lost).then(|| caller.delays(message.callee, message.method.name(), leg).sum())
+    }
+}
+
+impl Lab {
+    fn update_links(&self) {
+        let links = self.links.clone();
+        self.network.set_interference(Box::new(move |message| links.delay(message)));
+    }
 }
 
 /// This Raft decides by itself when to take a snapshot.
@@ -44,7 +74,8 @@ impl Cluster for Lab {
     fn start(&mut self, peer: usize, service: Service) {
         self.starts += 1;
         let client = self.network.client(peer);
-        let disk = self.disks[peer].clone();
+        let disk = self.links.disks[peer].clone();
+        self.links.services[peer] = Some(service.clone());
         let raft = Raft::make(client, self.peers.len(), self.config.clone(), self.starts, disk, Box::new(service));
         self.network.serve(peer, raft.clone());
         self.peers[peer] = Some(raft);
@@ -66,6 +97,8 @@ impl Cluster for Lab {
             fault!(Current, "partition", minority);
         }
         self.network.set_parts(|peer| usize::from(minority.contains(&peer)));
+        self.links.deaf.clear();
+        self.update_links();
     }
 
     fn leader_term(&self, peer: usize) -> Option<u64> {
@@ -81,6 +114,14 @@ impl Cluster for Lab {
         match fault {
             Fault::Loss => self.weather.lost_percent = if is_active { Weather::STORMY.lost_percent } else { 0 },
             Fault::LateReplies(percent) => self.weather.late_percent = if is_active { percent } else { 0 },
+            Fault::OneWay(peer) => {
+                self.links.deaf.extend(is_active.then_some(peer));
+                self.update_links();
+                fault!(Current, "partition", [peer]);
+                return true;
+            }
+            Fault::CrashBeforeReply => return true,
+            Fault::Delays => {}
             _ => return false,
         }
         let all = Vec::from_iter(0..self.peers.len());
@@ -98,7 +139,11 @@ fn peerscope_scenario() {
         network: Network::new(size, 1, config.rpc_timeout),
         weather: Weather { late_delay: Weather::STORMY.late_delay, ..Weather::FAIR },
         config,
-        disks: (0..size).map(|_| Arc::default()).collect(),
+        links: Links {
+            disks: (0..size).map(|_| Arc::default()).collect(),
+            services: vec![None; size],
+            deaf: Vec::new(),
+        },
         peers: vec![None; size],
         starts: 0,
     });

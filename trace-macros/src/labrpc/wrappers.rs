@@ -22,7 +22,7 @@ macro_rules! labrpc {
             use std::panic::Location;
             use std::sync::{Arc, Mutex};
 
-            use $crate::labrpc::{Delivery, End, Recorder, handle, harness_task};
+            use $crate::labrpc::{Delays, Delivery, End, Recorder, handle, harness_task};
             use $crate::raft::transport::Fields;
 
             use super::*;
@@ -82,6 +82,14 @@ macro_rules! labrpc {
                     self.0.set_long_reordering(yes);
                 }
 
+                /// Records that a scenario delays messages. Returns true, because the clients support that.
+                #[doc(hidden)]
+                #[track_caller]
+                pub fn allow_delays(&self, yes: bool) -> bool {
+                    self.1.set_fault("delay", yes);
+                    true
+                }
+
                 #[track_caller]
                 pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
                     self.0.spawn(harness_task(task));
@@ -109,6 +117,11 @@ macro_rules! labrpc {
             }
 
             impl Client {
+                #[doc(hidden)]
+                pub fn set_delays(&self, source: impl Fn(&str, bool) -> Delays + Send + Sync + 'static) {
+                    self.end.set_delays(Box::new(source));
+                }
+
                 #[track_caller]
                 pub fn call<Req, Rsp>(&self, method: &'static str, request: &Req) -> RpcFuture<Result<Rsp>>
                 where
@@ -123,8 +136,12 @@ macro_rules! labrpc {
                     let mut client = self.inner.clone();
                     client.hooks = Arc::new(Mutex::new(Some(Arc::new(Hooks(delivery, client.hooks.clone())))));
                     let result = client.call::<Req, Rsp>(method, request);
+                    let end = self.end.clone();
                     Box::pin(async move {
                         let result = result.await;
+                        if result.is_ok() {
+                            end.travel(method, true).await;
+                        }
                         match &result {
                             Ok(reply) => call.returned(Fields::from_debug(reply)),
                             Err(Error::Timeout | Error::Stopped) => call.failed("dropped"),

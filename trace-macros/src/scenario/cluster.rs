@@ -20,7 +20,7 @@ pub trait Cluster {
     /// Offers a command to a running peer, without waiting for it. Returns its index if the peer accepts it.
     fn submit(&mut self, peer: usize, command: u64) -> Option<u64>;
 
-    /// Begins or ends a fault of the network. Returns false if the network cannot have that fault.
+    /// Begins or ends a fault. Returns false if the cluster cannot have that fault.
     fn set_fault(&mut self, _fault: Fault, _is_active: bool) -> bool {
         false
     }
@@ -38,4 +38,8 @@ pub enum Fault {
     LateReplies(u64),
     /// No request reaches this peer, but its own get through. The next partition ends this.
     OneWay(usize),
+    /// Each message waits for its [`Service::delays`]. This also provides late requests and replies.
+    Delays,
+    /// Each handler calls [`Service::crashes_before_reply`].
+    CrashBeforeReply,
 }

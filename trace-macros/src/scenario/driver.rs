@@ -4,11 +4,13 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use super::cluster::{Cluster, Fault};
+use super::delays::Lateness;
 use super::service::{Machine, Shared};
 use super::steps::{self, Step};
 use crate::{Current, phase};
 
 const POLL_TIME: Duration = Duration::from_millis(50);
+const CRASH_POLL_TIME: Duration = Duration::from_millis(5);
 const ELECTION_TIME: Duration = Duration::from_secs(5);
 const COMMIT_TIME: Duration = Duration::from_secs(2);
 const RECOVERY_TIME: Duration = Duration::from_secs(30);
@@ -20,7 +22,7 @@ const RECOVERY_TIME: Duration = Duration::from_secs(30);
 #[track_caller]
 pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
     let plan = steps::load().unwrap_or_else(|why| panic!("{why}"));
-    let steps = plan.as_deref().unwrap_or_default();
+    let steps = plan.as_ref().map_or(&[][..], |plan| &plan.steps);
     let five_peers = steps.first().filter(|step| step.action == "five-peers");
     let size = if five_peers.is_some() { 5 } else { 3 };
     let mut driver = Driver {
@@ -31,7 +33,9 @@ pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
         faults: Vec::new(),
         latest: (0, 0),
         next_command: None,
+        doomed: Vec::new(),
     };
+    driver.shared.lock().lateness = Lateness::new(plan.as_ref().map_or(0, |plan| plan.seed));
     five_peers.inspect(|step| step.record("the cluster has five peers"));
     (0..size).for_each(|peer| driver.start(peer));
     driver.wait_until(ELECTION_TIME, Driver::has_leader);
@@ -63,6 +67,8 @@ struct Driver<C> {
     latest: (u64, usize),
     /// When the next of the steady commands is due, and their period.
     next_command: Option<(Instant, Duration)>,
+    /// The peers that will crash before a reply.
+    doomed: Vec<usize>,
 }
 
 impl<C: Cluster> Driver<C> {
@@ -75,11 +81,29 @@ impl<C: Cluster> Driver<C> {
         while let Some((due, period)) = self.next_command {
             let pause = due.saturating_duration_since(Instant::now());
             let Some(rest) = time.checked_sub(pause) else { break };
-            sleep(pause);
+            self.sleep(pause);
             self.leaders().into_iter().for_each(|(_, peer)| _ = self.submit(peer));
             (time, self.next_command) = (rest, Some((Instant::now() + period, period)));
         }
+        self.sleep(time);
+    }
+
+    /// Sleeps, and crashes each peer that has lost its last reply meanwhile.
+    fn sleep(&mut self, mut time: Duration) {
+        while !self.doomed.is_empty() && time > CRASH_POLL_TIME {
+            sleep(CRASH_POLL_TIME);
+            time -= CRASH_POLL_TIME;
+            self.crash_doomed();
+        }
         sleep(time);
+    }
+
+    fn crash_doomed(&mut self) {
+        for peer in self.doomed.clone() {
+            if self.with_machine(peer, |machine| machine.is_down) == Some(true) {
+                self.crash(peer);
+            }
+        }
     }
 
     fn wait_until(&mut self, limit: Duration, is_done: impl Fn(&mut Self) -> bool) -> bool {
@@ -104,6 +128,7 @@ impl<C: Cluster> Driver<C> {
         let leader = self.leaders().into_iter().max();
         if let Some((term, peer)) = leader.filter(|leader| *leader > self.latest) {
             self.latest = (term, peer);
+            self.shared.lock().leader = self.latest;
             phase!(Current, "peer {peer} leads term {term}");
         }
         leader.is_some()
@@ -124,6 +149,7 @@ impl<C: Cluster> Driver<C> {
     }
 
     fn crash(&mut self, peer: usize) {
+        self.doomed.retain(|other| *other != peer);
         if let Some(machine) = self.machines[peer].take() {
             self.cluster.crash(peer);
             self.shared.lock().machines[machine].is_down = true;
@@ -167,14 +193,18 @@ impl<C: Cluster> Driver<C> {
                 step.record(&format!("peers {peer} and {other} are cut off together"));
                 self.partition(&[peer, other]);
             }
-            "heal" if !self.minority.is_empty() || matches!(self.faults.last(), Some(Fault::OneWay(_))) => {
+            "heal" if !self.minority.is_empty() || self.faults.iter().any(|it| matches!(it, Fault::OneWay(_))) => {
                 step.record("the partition heals");
                 self.partition(&[]);
             }
-            "one-way" => return self.begin(step, Fault::OneWay(peer)),
-            "lose" => return self.begin(step, Fault::Loss),
-            "late-requests" => return self.begin(step, Fault::LateRequests(amount)),
-            "late-replies" => return self.begin(step, Fault::LateReplies(amount)),
+            "one-way" => {
+                return self.begin(step, Fault::OneWay(peer), &format!("no request reaches peer {peer} any more"));
+            }
+            "lose" => return self.begin(step, Fault::Loss, "from now on, some requests and replies are lost"),
+            "late-requests" if self.begin(step, Fault::LateRequests(amount), "from now on, some requests are late") => {
+            }
+            "late-replies" if self.begin(step, Fault::LateReplies(amount), "from now on, some replies are late") => {}
+            _ if self.delay_messages(step, peer) => {}
             "snapshots" => {
                 step.record(&format!("from now on, each service takes a snapshot at one index in {amount}"));
                 self.shared.lock().snapshot_period = Some(amount);
@@ -184,6 +214,11 @@ impl<C: Cluster> Driver<C> {
             "crash" => {
                 step.record(&format!("peer {peer} crashes"));
                 self.crash(peer);
+            }
+            "crash-on-persist" | "crash-on-write" if self.enable(Fault::CrashBeforeReply) => {
+                step.record(&format!("peer {peer} will crash between a persist and the reply"));
+                self.with_machine(peer, |machine| machine.changes_until_crash = amount.max(1));
+                self.doomed.push(peer);
             }
             "snapshot" => {
                 step.record(&format!("the service of peer {peer} will take a snapshot at its next entry"));
@@ -220,16 +255,22 @@ impl<C: Cluster> Driver<C> {
         self.start(peer);
     }
 
-    fn begin(&mut self, step: &Step, fault: Fault) -> bool {
+    /// Returns whether the cluster supports `fault`.
+    fn enable(&mut self, fault: Fault) -> bool {
         let is_supported = self.cluster.set_fault(fault, true);
+        self.faults.extend(is_supported.then_some(fault));
+        is_supported
+    }
+
+    fn begin(&mut self, step: &Step, fault: Fault, effect: &str) -> bool {
+        self.enable(fault).then(|| step.record(effect)).is_some()
+    }
+
+    fn delay_messages(&mut self, step: &Step, peer: usize) -> bool {
+        let Some(effect) = Lateness::default().add(step, peer) else { return false };
+        let is_supported = self.begin(step, Fault::Delays, &format!("from now on, {effect}"));
         if is_supported {
-            self.faults.push(fault);
-            step.record(&match fault {
-                Fault::Loss => "from now on, some requests and replies are lost".into(),
-                Fault::LateRequests(_) => "from now on, some requests are late".into(),
-                Fault::LateReplies(_) => "from now on, some replies are late".into(),
-                Fault::OneWay(peer) => format!("no request reaches peer {peer} any more"),
-            });
+            self.shared.lock().lateness.add(step, peer);
         }
         is_supported
     }
@@ -244,6 +285,10 @@ impl<C: Cluster> Driver<C> {
     fn recover(&mut self, has_commands: bool) -> Result<(), String> {
         phase!(Current, "all faults end");
         self.next_command = None;
+        self.shared.lock().machines.iter_mut().for_each(|machine| machine.changes_until_crash = 0);
+        self.crash_doomed();
+        self.doomed.clear();
+        self.shared.lock().lateness = Lateness::default();
         self.partition(&[]);
         for fault in self.faults.drain(..) {
             self.cluster.set_fault(fault, false);

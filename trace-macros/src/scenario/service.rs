@@ -3,6 +3,12 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use super::delays::{Delay, Lateness, Leg};
+
+/// A sender may send nothing else until it has its reply, so a stale one waits for only this many polls.
+const STALE_POLLS: usize = 80;
+const STALE_POLL_TIME: Duration = Duration::from_millis(50);
+
 /// What all services share.
 #[derive(Debug, Default)]
 pub(super) struct Agreement {
@@ -15,6 +21,9 @@ pub(super) struct Agreement {
     pub(super) failure: Option<String>,
     /// One for each start of a peer.
     pub(super) machines: Vec<Machine>,
+    pub(super) lateness: Lateness,
+    /// The term and the number of the latest leader that the driver has seen.
+    pub(super) leader: (u64, usize),
 }
 
 #[derive(Debug, Default)]
@@ -23,6 +32,10 @@ pub(super) struct Machine {
     pub(super) slowness: Duration,
     pub(super) wants_snapshot: bool,
     pub(super) is_down: bool,
+    /// Its peer crashes before a reply, when its disk has changed this many more times. 0 is never.
+    pub(super) changes_until_crash: u64,
+    /// What the disk held at its latest reply since that was planned.
+    pub(super) disk: Option<Vec<u8>>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -95,6 +108,36 @@ impl Service {
         !self.shared.lock().machines[self.machine].is_down
     }
 
+    /// Returns the times for which a message must wait, one after the other. It belongs to an RPC from this service's
+    /// peer to `callee`. Take the next time only after the previous one has passed.
+    pub fn delays(&self, callee: usize, method: &str, leg: Leg) -> Box<dyn Iterator<Item = Duration> + Send> {
+        let mut all = self.shared.lock();
+        match all.lateness.draw([self.peer, callee], method, leg) {
+            Delay::For(time) => Box::new(Some(time).filter(|time| !time.is_zero()).into_iter()),
+            Delay::Stale => {
+                let (Service { peer, shared, .. }, (sent_in, _)) = (self.clone(), all.leader);
+                let leads_again =
+                    move || matches!(shared.lock().leader, (term, leader) if term > sent_in && leader == peer);
+                Box::new((0..STALE_POLLS).take_while(move |_| !leads_again()).map(|_| STALE_POLL_TIME))
+            }
+        }
+    }
+
+    /// Call this when a handler of its peer has returned. `disk` reads what that peer has persisted.
+    ///
+    /// If it returns true, the reply must be lost. [`Cluster::crash`](super::Cluster::crash) follows.
+    pub fn crashes_before_reply(&self, disk: impl FnOnce() -> Vec<u8>) -> bool {
+        let is_planned = self.shared.lock().machines[self.machine].changes_until_crash > 0;
+        let disk = is_planned.then(disk);
+        let machine = &mut self.shared.lock().machines[self.machine];
+        if machine.changes_until_crash > 0 && machine.disk.is_some() && disk.is_some() && machine.disk != disk {
+            machine.changes_until_crash -= 1;
+            machine.is_down |= machine.changes_until_crash == 0;
+        }
+        machine.disk = disk;
+        machine.is_down
+    }
+
     /// Returns its state.
     pub fn snapshot(&self) -> String {
         self.shared.lock().machines[self.machine].applied.to_string()
@@ -131,6 +174,16 @@ mod tests {
         (1..=2).for_each(|index| _ = first.apply(index, Some(index)));
         act(&shared.new_service(1));
         shared.lock().failure.clone().unwrap_or_default()
+    }
+
+    #[test]
+    fn a_peer_crashes_before_the_reply_that_follows_a_change_of_its_disk() {
+        let shared = Shared::default();
+        let service = shared.new_service(0);
+        assert!(!service.crashes_before_reply(|| vec![0]));
+        shared.lock().machines[0].changes_until_crash = 2;
+        let crashes = [1, 2, 2, 3, 3].map(|state| service.crashes_before_reply(|| vec![state]));
+        assert_eq!(crashes, [false, false, false, true, true]);
     }
 
     #[test]

@@ -7,6 +7,12 @@ use peerscope_format::vocabulary::Kind;
 use crate::recording::site::Site;
 use crate::tracking::seen::Seen;
 
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Plan {
+    pub(super) seed: u64,
+    pub(super) steps: Vec<Step>,
+}
+
 /// `docs/topics/scenarios.md` describes the fields.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Step {
@@ -29,13 +35,13 @@ impl Step {
 }
 
 /// Returns `None` if there is no plan.
-pub(super) fn load() -> Result<Option<Vec<Step>>, String> {
+pub(super) fn load() -> Result<Option<Plan>, String> {
     let Some(path) = std::env::var_os("PEERSCOPE_PLAN").filter(|path| !path.is_empty()) else { return Ok(None) };
     let steps = std::fs::read_to_string(&path).map_err(|error| error.to_string()).and_then(|text| parse(&text));
     steps.map(Some).map_err(|why| format!("cannot use PEERSCOPE_PLAN={}: {why}", path.display()))
 }
 
-pub(super) fn parse(plan: &str) -> Result<Vec<Step>, String> {
+pub(super) fn parse(plan: &str) -> Result<Plan, String> {
     let mut steps = Vec::new();
     for (line, rule) in plan.lines().skip(1).zip(0..) {
         let field = |key: &str| line.split('\t').find_map(|field| field.strip_prefix(key)?.strip_prefix('='));
@@ -54,7 +60,8 @@ pub(super) fn parse(plan: &str) -> Result<Vec<Step>, String> {
             });
         }
     }
-    Ok(steps)
+    let seed = plan.lines().next().and_then(|header| header.split(' ').nth(2)?.parse().ok());
+    Ok(Plan { seed: seed.unwrap_or(0), steps })
 }
 
 #[cfg(test)]
@@ -65,9 +72,9 @@ mod tests {
     fn a_step_keeps_its_position_among_the_rules_and_must_be_whole() {
         let plan = "peerscope-plan 1 7\npoint=lock\tfor=1\nfor=5\teffect=step\taction=crash\twho=2\tamount=0";
         let step = Step { action: "crash".into(), who: 2, amount: 0, wait: Duration::from_nanos(5), rule: 1 };
-        assert_eq!(parse(plan), Ok(vec![step]));
+        assert_eq!(parse(plan), Ok(Plan { seed: 7, steps: vec![step] }));
         for end in 0..plan.len() {
-            assert!(parse(&plan[..end]).map_or_else(|why| why.starts_with("line 3"), |steps| steps.is_empty()));
+            assert!(parse(&plan[..end]).map_or_else(|why| why.starts_with("line 3"), |plan| plan.steps.is_empty()));
         }
     }
 }

@@ -17,13 +17,15 @@
 macro_rules! talent_plan_scenarios {
     () => {
         $crate::talent_plan_scenarios!(|node, message, service| match message {
-            crate::raft::ApplyMsg::Command { data, index } => {
+            crate::raft::ApplyMsg::Command { data, index, .. } => {
                 let entry = labcodec::decode::<crate::raft::config::Entry>(&data).ok().filter(|_| !data.is_empty());
                 if service.apply(index, entry.map(|entry| entry.x)) {
                     node.snapshot(index, service.snapshot().as_bytes());
                 }
             }
-            crate::raft::ApplyMsg::Snapshot { data, index, term } if node.cond_install_snapshot(term, index, &data) => {
+            crate::raft::ApplyMsg::Snapshot { data, index, term, .. }
+                if node.cond_install_snapshot(term, index, &data) =>
+            {
                 service.restore(Some(index), &data);
             }
             _ => {}
@@ -32,24 +34,49 @@ macro_rules! talent_plan_scenarios {
     ($apply:expr) => {
         #[test]
         fn peerscope_scenario() {
-            use ::std::sync::Arc;
-            use $crate::scenario::{Cluster, Fault, Service};
+            use ::std::sync::{Arc, Mutex};
+            use $crate::scenario::{Cluster, Fault, Leg, Service};
 
             use crate::proto::raftpb::{RaftClient, add_raft_service};
             use crate::raft::persister::{Persister, SimplePersister};
             use crate::raft::{ApplyMsg, Node, Raft, config};
 
-            /// `peerscope::labrpc!` adds a method with this name, which then takes precedence.
+            /// `peerscope::labrpc!` adds methods with these names, which then take precedence.
             #[allow(dead_code)]
             trait WithoutAdapter {
                 fn start_peer(&self, _: usize) {}
+                fn set_delays<D>(&self, _: impl Fn(&str, bool) -> D) {}
+                fn allow_delays(&self, _: bool) -> bool {
+                    false
+                }
             }
             impl WithoutAdapter for labrpc::Network {}
+            impl WithoutAdapter for labrpc::Client {}
+
+            /// Sees the replies of one peer. It has the service and the disk of that peer's latest start.
+            #[derive(Default)]
+            struct Replies(Mutex<Option<(Service, Arc<SimplePersister>)>>);
+
+            impl labrpc::RpcHooks for Replies {
+                fn before_dispatch(&self, _: &str, _: &[u8]) -> labrpc::Result<()> {
+                    Ok(())
+                }
+
+                fn after_dispatch(&self, _: &str, reply: labrpc::Result<Vec<u8>>) -> labrpc::Result<Vec<u8>> {
+                    match &*self.0.lock().unwrap() {
+                        Some((service, disk)) if service.crashes_before_reply(|| disk.raft_state()) => {
+                            Err(labrpc::Error::Stopped)
+                        }
+                        _ => reply,
+                    }
+                }
+            }
 
             #[derive(Default)]
             struct Member {
                 node: Option<Node>,
                 disk: Arc<SimplePersister>,
+                replies: Arc<Replies>,
                 starts: usize,
             }
 
@@ -77,11 +104,17 @@ macro_rules! talent_plan_scenarios {
                     let connect = |other: usize| {
                         let client = self.net.create_client(self.end(peer, other));
                         self.net.connect(&self.end(peer, other), &other.to_string());
+                        client.set_hooks(self.members[other].replies.clone());
+                        let service = service.clone();
+                        client.set_delays(move |method, is_reply| {
+                            service.delays(other, method, if is_reply { Leg::Reply } else { Leg::Request })
+                        });
                         RaftClient::new(client)
                     };
                     let clients = (0..self.members.len()).map(connect).collect();
                     let disk = self.members[peer].disk.clone();
                     service.restore(None, &disk.snapshot());
+                    *self.members[peer].replies.0.lock().unwrap() = Some((service.clone(), disk.clone()));
                     let (sender, applied) = futures::channel::mpsc::unbounded();
                     let mut node = Node::new(Raft::new(clients, peer, Box::new(disk), sender));
                     let mut server = labrpc::ServerBuilder::new(peer.to_string());
@@ -139,6 +172,8 @@ macro_rules! talent_plan_scenarios {
                             let others = (0..self.members.len()).filter(|other| *other != peer);
                             others.for_each(|other| self.link(other, peer, !is_active));
                         }
+                        Fault::Delays => return self.net.allow_delays(is_active),
+                        Fault::CrashBeforeReply => {}
                         _ => return false,
                     }
                     true

@@ -5,7 +5,7 @@
 //! and branch, and an unrecorded one costs nothing.
 
 mod pause;
-mod plan;
+pub(crate) mod plan;
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};

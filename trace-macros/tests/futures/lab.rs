@@ -102,6 +102,20 @@ fn rpcs(trace: &Trace, kind: Kind) -> Vec<u64> {
 }
 
 #[test]
+fn a_late_request_waits_before_its_handler_and_a_late_reply_after_it() {
+    recorded(|| {
+        let (_net, [node, voter, _]) = cluster();
+        let (sender, seen) = std::sync::mpsc::channel();
+        node.clients[1].set_delays(move |_, is_reply| {
+            sender.send((is_reply, voter.raft.read().unwrap().vote)).unwrap();
+            Box::new([std::time::Duration::from_millis(1)].into_iter())
+        });
+        assert!(block_on(node.campaign(1, 1)).unwrap().vote_granted);
+        assert_eq!(Vec::from_iter(seen.try_iter()), [(false, None), (true, Some(0))]);
+    });
+}
+
+#[test]
 fn a_request_sent_under_the_lock_has_the_new_term_and_arrives_after_the_unlock() {
     let trace = recorded(|| {
         let (_net, [node, ..]) = cluster();

@@ -175,7 +175,7 @@ fn id_text(id: &Value) -> Option<String> {
 }
 
 /// SplitMix64.
-fn mix(sum: u64, value: u64) -> u64 {
+pub(crate) fn mix(sum: u64, value: u64) -> u64 {
     let x = sum.wrapping_mul(0x9e37_79b9_7f4a_7c15).wrapping_add(value);
     let x = (x ^ x >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let x = (x ^ x >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
