@@ -25,7 +25,7 @@ pub(super) fn unlink_warnings(trace: &Trace, all: &mut [Linked]) {
 }
 
 /// The checks of our drivers that imply a fix, by a phrase of their message. The first match decides.
-const FIXES: [(&str, &str); 3] = [
+const FIXES: [(&str, &str); 4] = [
     (
         "persists a log that begins",
         "save the trimmed log and its snapshot in one write, and keep that snapshot in later writes until a newer one comes",
@@ -35,6 +35,7 @@ const FIXES: [(&str, &str); 3] = [
         "read a snapshot's bytes and its index in one critical section, both for InstallSnapshot and for the ApplyMsg",
     ),
     ("the snapshot of index", DELIVER_IN_ORDER),
+    (" after index ", "send each committed entry to the service once, in the order of the log, and all from one task"),
 ];
 
 pub(super) fn advise(trace: &Trace, all: &mut [Linked]) {

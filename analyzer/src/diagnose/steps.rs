@@ -8,6 +8,7 @@
 //! would cut that step off, and many more would bury it.
 
 use peerscope_format::shape::Slot;
+use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;
 
 use super::extent::Extents;
@@ -69,8 +70,10 @@ fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
     let mut text = format!("{} {action}", Words(facts.trace()).actor(event.id()));
     text.extend(event.term().map(|term| format!(" in term {term}")));
     let fields = event.record().fields();
-    let fields = fields.filter(|(name, slot, _)| {
-        !matches!(slot, Slot::Common(_)) && !matches!(*name, "rpc" | "method" | "model" | "via")
+    let fields = fields.filter(|(name, slot, value)| {
+        !matches!(slot, Slot::Common(_))
+            && !matches!(value, ValueRef::Null)
+            && !matches!(*name, "rpc" | "method" | "model" | "via")
     });
     for (number, (name, _, value)) in fields.enumerate() {
         let mut value = value.to_string();

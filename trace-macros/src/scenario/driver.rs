@@ -39,12 +39,12 @@ pub fn run<C: Cluster>(create: impl FnOnce(usize) -> C) {
     five_peers.inspect(|step| step.record("the cluster has five peers"));
     (0..size).for_each(|peer| driver.start(peer));
     driver.wait_until(ELECTION_TIME, Driver::has_leader);
-    for step in steps {
-        // A step without an effect must not call a peer, because the replay lacks that step.
-        if !driver.has_failed() && driver.execute(step) {
-            driver.wait(step.wait);
-            driver.has_leader();
-        }
+    let mut remaining = steps.iter();
+    // A step without an effect must not call a peer or take a lock, because the replay lacks that step.
+    while !driver.has_failed() {
+        let Some(step) = remaining.find(|step| driver.execute(step)) else { break };
+        driver.wait(step.wait);
+        driver.has_leader();
     }
     // A solution that can only elect leaders gets no commands.
     let has_commands = plan.is_none() || driver.shared.lock().submitted > 0;

@@ -29,6 +29,8 @@ pub(super) struct Agreement {
 #[derive(Debug, Default)]
 pub(super) struct Machine {
     pub(super) applied: u64,
+    /// The highest index that it has applied. An old snapshot takes `applied` back below that.
+    highest: u64,
     pub(super) slowness: Duration,
     pub(super) wants_snapshot: bool,
     pub(super) is_down: bool,
@@ -81,7 +83,7 @@ impl Service {
         }
         let is_due = all.snapshot_period.is_some_and(|period| (index + self.peer as u64).is_multiple_of(period));
         let machine = &mut all.machines[self.machine];
-        machine.applied = index;
+        (machine.applied, machine.highest) = (index, index.max(machine.highest));
         let wants_snapshot = std::mem::take(&mut machine.wants_snapshot) || is_due;
         drop(all);
         std::thread::sleep(slowness);
@@ -90,8 +92,11 @@ impl Service {
 
     fn check(&self, all: &Agreement, index: u64, command: Option<u64>) -> Option<String> {
         let name = |command: Option<u64>| command.map_or("no command".into(), |number| format!("command {number}"));
-        let (peer, applied) = (self.peer, all.machines[self.machine].applied);
-        if index == 0 || index > applied + 1 {
+        let (peer, Machine { applied, highest, .. }) = (self.peer, &all.machines[self.machine]);
+        if index > applied + 1 && applied < highest {
+            let snapshot = format!("the snapshot of index {applied} after index {highest}");
+            return Some(format!("peer {peer} delivers {snapshot}, and then applies index {index}"));
+        } else if index == 0 || index > applied + 1 {
             return Some(format!("peer {peer} applies index {index} after index {applied}"));
         }
         let reason = if command.is_some_and(|command| !(1..=all.submitted).contains(&command)) {
@@ -193,6 +198,12 @@ mod tests {
         assert!(failure(|it| _ = it.apply(1, Some(4))).ends_with("never submitted"));
         assert!(failure(|it| it.restore(Some(2), b"1")).ends_with("as that of index 2"));
         assert!(failure(|it| it.restore(None, b"9")).ends_with("no service has taken"));
+        let goes_back = |service: &Service| {
+            (1..=2).for_each(|index| _ = service.apply(index, Some(index)));
+            service.restore(Some(1), b"1");
+            service.apply(3, None);
+        };
+        assert!(failure(goes_back).contains("the snapshot of index 1 after index 2"));
         let continues_after_snapshot = |service: &Service| {
             service.restore(Some(2), b"2");
             service.apply(3, None);
