@@ -73,6 +73,19 @@ func TestMappingIsInferred(t *testing.T) {
 	}
 }
 
+func TestOffsetIsFoundByItsUse(t *testing.T) {
+	raft := strings.NewReplacer("lastIncludedIndex", "gone", "Term int;", "Serial, Term int;").Replace(plainRaft)
+	for _, c := range []struct{ key, want, snapshot, start string }{
+		{"snapshot_index", "rf.gone", "rf.log, rf.gone, rf.choice, rf.commitIndex = rf.log[i-rf.gone:], i, 0, i", "rf.gone + rf.commitIndex"},
+		{"entry_index", "entry.Serial", "rf.log = rf.log[i-rf.log[0].Serial:]", "rf.log[0].Serial"},
+	} {
+		m := mappingOf(t, raft+"\nfunc (rf *Raft) Snapshot(i int) {"+c.snapshot+"}\nfunc (rf *Raft) Start() int { return "+c.start+"}", nil)
+		if found := m.keys[c.key]; found == nil || found.expr != c.want {
+			t.Errorf("%s: got %v", c.key, found)
+		}
+	}
+}
+
 func TestMappingOverrides(t *testing.T) {
 	m := mappingOf(t, plainRaft, map[string]string{"vote": "rf.choice - 1", "commit": "none"})
 	if m.keys["vote"].leaf().Name() != "choice" || m.keys["commit"] != nil || m.problems != nil {

@@ -84,6 +84,7 @@ type labTask struct {
 	dirty              Parts
 	sites              [8]*Site // the latest assignment of each part
 	held               int      // the number of locks held at the latest assignment
+	firstAppended      int      // a task that records an append can also see those of other tasks
 	appended, snapshot int      // the index of the entry or snapshot that the current call is about
 	applying, inClerk  bool
 	modelSteps         int

@@ -279,7 +279,7 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 			p.inferRole(g, site, RoleCandidate, RoleLeader)
 		}
 		g.Emit(site, "log.append", "first", base+same+1, "entries", p.extend(skip+same, length))
-		t.appended = p.last()
+		t.firstAppended, t.appended = base+same+1, p.last()
 	}
 }
 

@@ -140,7 +140,7 @@ func (v Visit) LeaveStart(index, _ *int, isLeader *bool) {
 		unverified |= partApply
 		mappingFailure = "applied entries are not recorded: " + why + ", so the service's indexes skip no-op entries"
 		p.server.net.reportFailure(v.site)
-	default:
+	case *index < t.firstAppended || *index > appended:
 		p.fail(v.g, v.site, indexParts, p.indexKey(), why)
 	}
 }
