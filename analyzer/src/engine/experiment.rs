@@ -11,7 +11,7 @@ use super::trial::{Setup, Trial};
 use crate::explore::choices::{self, Choice};
 use crate::explore::explain::tally::Tally;
 use crate::explore::explain::{self, Deciding, Effects, MAX_DECIDING};
-use crate::explore::margin::NearMiss;
+use crate::explore::margin::{self, NearMiss};
 use crate::explore::plan::{Effect, Injection, Rule};
 use crate::explore::tuning::experiment as tuning;
 use crate::explore::{order, schedule};
@@ -117,6 +117,24 @@ impl Attempts<'_> {
             cause.is_race_in_program = !self.fails_without_overlap(best, starts)?;
         }
         Ok(cause)
+    }
+
+    /// Returns the delay of a run in real time as its cause, if that breaks the test nearly every time.
+    pub(super) fn explain_in_real_time(&self, best: &mut Trial) -> Result<Option<Cause>, Error> {
+        let plan = best.by_line();
+        if best.fired.len() != 1
+            || !best.counts()
+            || !self.tally(best, [&[], &plan], Values::Same)?.is_reliable()
+            || self.keep_twin(&best.setup, &[])?.is_none()
+        {
+            return Ok(None);
+        }
+        let sources = schedules::sources(self.target.session().source_root());
+        let ([trace], Some(failed)) = (&best.outcome.traces[..], &best.failed) else { return Ok(None) };
+        // Clocks decide many things differently in each run, so only a sleep during the delay is named.
+        let limit = failed.limit.as_ref().filter(|it| margin::is_slept_through(trace, it));
+        let effects = Effects::default();
+        Ok(Deciding { trace, fired: &best.fired, limit, needs_clock: false, effects, sources: &sources }.cause())
     }
 
     /// Whether the failure also happens before the task that the test starts at one of these lines has begun. The test
@@ -350,7 +368,8 @@ impl Attempts<'_> {
     fn tally(&self, best: &mut Trial, [passing, failing]: [&[Injection]; 2], values: Values) -> Result<Tally, Error> {
         let (setup, mut tally) = (best.setup.clone(), Tally::default());
         for number in 1..=tuning::TRIES {
-            if tally.is_complete() || values == Values::Other && tally.is_steady() {
+            let is_hopeless = self.run.seed.is_none() && tally.often_passes();
+            if tally.is_complete() || is_hopeless || values == Values::Other && tally.is_steady() {
                 break;
             }
             let mut other = reseeded(&setup, number);

@@ -43,6 +43,8 @@ pub(super) struct Circumstances {
 pub(super) struct FakeTest {
     pub(super) name: &'static str,
     pub(super) cost: Duration,
+    /// The cost of a run in real time, if it differs.
+    pub(super) real_cost: Option<Duration>,
     pub(super) choices: &'static str,
     pub(super) refusal: Option<&'static str>,
     pub(super) is_slowed: bool,
@@ -53,7 +55,15 @@ pub(super) struct FakeTest {
 impl FakeTest {
     /// A name with a `/` is that of a subtest.
     pub(super) fn new(name: &'static str, failure: fn(&Circumstances) -> Option<u32>) -> FakeTest {
-        FakeTest { name, cost: Duration::from_millis(50), choices: "order", refusal: None, is_slowed: false, failure }
+        FakeTest {
+            name,
+            cost: Duration::from_millis(50),
+            real_cost: None,
+            choices: "order",
+            refusal: None,
+            is_slowed: false,
+            failure,
+        }
     }
 
     fn top(&self) -> &'static str {
@@ -208,12 +218,16 @@ impl Target for Fake {
         } else if let Some(cause) = selected.iter().find_map(|test| test.refusal).filter(|_| run.seed.is_some()) {
             return Err(Error::Refused(cause.into()));
         }
-        let cost = selected.iter().map(|test| test.cost).sum::<Duration>();
+        let cost =
+            selected.iter().map(|it| it.real_cost.filter(|_| run.seed.is_none()).unwrap_or(it.cost)).sum::<Duration>();
         if !subtests.is_empty() && run.subtests == Subtests::RunAndList {
             fs::write(place.path().join(crate::runner::go::subtests::FILE), "").unwrap();
         }
-        if !self.spend(cost, run) {
+        let exceeded = run.time_limit.filter(|limit| cost > *limit);
+        if !self.spend(exceeded.unwrap_or(cost), run) {
             return Ok(Outcome { subtests, ..Outcome::new(End::Interrupted) });
+        } else if let Some(limit) = exceeded {
+            return Ok(Outcome::new(End::TookTooLong(limit)));
         }
         let path = run.variables.iter().find(|(name, _)| *name == plan::VARIABLE);
         let plan = path.map_or(String::new(), |(_, path)| fs::read_to_string(path).unwrap());

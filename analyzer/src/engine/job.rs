@@ -52,6 +52,12 @@ pub(crate) struct Done {
 }
 
 impl Job {
+    /// Lets a run in real time go on until `limit`, where it fails. Setting it aside would hide a hang.
+    pub(super) fn fail_after(&mut self, limit: Duration) {
+        self.run.time_limit = Some(limit);
+        self.run.allowance.iter_mut().for_each(|allowance| allowance.each = Duration::MAX);
+    }
+
     pub(crate) fn execute(self, target: &dyn Target, slice: Option<&dyn Slice>) -> Result<Done, Error> {
         let (Job { folder, mut run, mut test, mut others, plan }, begin) = (self, target.now());
         let own = Run { test: test.as_deref(), others: &others, slice, ..run };
@@ -97,17 +103,13 @@ impl Done {
         Ok(Some(saved.with_cause(self.verdict.deciding.as_ref().map(|it| it.headline()))))
     }
 
-    /// The same, also for a run in real time. Its schedule then only identifies the failure.
+    /// The same, also for a run in real time. Its schedule then has at most some delays.
     pub(crate) fn to_any_saved(&self, session: &Session) -> Result<Option<Schedule>, Error> {
         let Some(failure) = self.verdict.failure.clone().filter(|_| self.run.seed.is_none()) else {
             return self.to_saved(session);
         };
-        Ok(Some(saved::describe(
-            Schedule::of(0, false, &[], &|_| None),
-            failure,
-            session,
-            (&self.run(), &self.outcome),
-        )))
+        let schedule = self.schedule()?.map_or_else(|| Schedule::of(0, false, &[], &|_| None), |(_, it)| it);
+        Ok(Some(saved::describe(schedule, failure, session, (&self.run(), &self.outcome))))
     }
 
     /// The plan that found this run's failure.

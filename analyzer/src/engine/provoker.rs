@@ -282,15 +282,17 @@ impl Provoker {
         if self.needs_schedule && is_unlocated && self.judge.has_passed() {
             attempts.move_to_passing_setup(trial)?;
         }
-        if self.judge.policy.measures_margins() && attempts.run.seed.is_some() {
-            deciding = attempts.explain(trial)?;
+        if self.judge.policy.measures_margins() {
+            let is_simulated = attempts.run.seed.is_some();
+            deciding = if is_simulated { attempts.explain(trial)? } else { attempts.explain_in_real_time(trial)? };
             // A detector knows the fix for what it has proved, and a wider margin is not that.
             deciding.iter_mut().filter(|_| !kind.0.is_assertion()).for_each(|it| it.remedy.clear());
             let mut all = lock(&self.examined);
             let examined = all.entry((kind.0.clone(), trial.counts())).or_default();
             examined.times = examined.times.max(1);
             let may_repeat = trial.counts() && examined.times < tuning::EXAMINATIONS;
-            let is_spent = attempts.is_spent(trial);
+            // In real time, only a run with a delay can have a cause.
+            let is_spent = attempts.is_spent(trial) || !is_simulated;
             let has_margin = deciding.as_ref().is_some_and(|it| it.margin_ms.is_some());
             examined.is_open = may_repeat && deciding.is_none() && !is_spent;
             examined.was_too_large = may_repeat && deciding.is_none() && is_spent;

@@ -188,7 +188,7 @@ impl<'t> Series<'t> {
         let is_simulated = !matches!(next, Try::InRealTime) && aim.is_none_or(|aim| aim.is_simulated);
         let (seed, test, injections) = match next {
             Try::InRealTime => (own, None, Vec::new()),
-            _ if !is_simulated => (own, aim.and_then(Aim::test), Vec::new()),
+            _ if !is_simulated => (own, aim.and_then(Aim::test), aim.map(Aim::exact).unwrap_or_default()),
             Try::Search => (own, None, self.provoker.search().plan(self.searched.fetch_add(1, Relaxed), own)),
             Try::Exact(aim) => (aim.seed, aim.test(), aim.exact()),
             Try::With(aim, plan) => (aim.seed, aim.test(), plan.to_vec()),

@@ -251,12 +251,13 @@ impl<'t> Suite<'t> {
                 self.hear(state, index, opinion, &done);
                 (Ending::Other, Some(done))
             }
-            Step::Together | Step::Plain if done.outcome.end == End::Interrupted && !self.is_over() => {
-                let tests = if done.others.is_empty() { "a test" } else { "several tests in one process" };
-                let package = &test.id.package;
-                state
-                    .gaps
-                    .insert(format!("a run of {tests} of {package}, which took far longer than usual and may hang"));
+            Step::Plain if done.outcome.end == End::Interrupted && done.run.time_limit.is_none() => {
+                self.give_up_plain(state, &done);
+                (Ending::Other, Some(done))
+            }
+            Step::Together if done.outcome.end == End::Interrupted && !self.is_over() => {
+                let tests = format!("several tests of {} in one process", test.id.package);
+                state.gaps.insert(format!("a simulated run of {tests}, which took far longer than usual"));
                 (Ending::Other, Some(done))
             }
             _ if done.outcome.end == End::Interrupted => (self.set_aside(test, step, &done), Some(done)),
@@ -429,6 +430,10 @@ impl Strategy for Suite<'_> {
                 scenarios::finished_part(&state.tests, &state.tests[turn.test].id).unwrap_or(generate::Part::Elections);
             plan.injections.extend(generate::steps(plan.seed, part));
         }
+        let is_timed = step == Step::Repeat && state.tests[turn.test].runs() > 0 && job.plan.is_some();
+        if let Some(usual) = state.shares.tests[turn.test].usual().filter(|_| is_timed) {
+            job.fail_after(tuning::hang_time(usual));
+        }
         if matches!(step, Step::Together | Step::Batch | Step::Plain) {
             match step {
                 Step::Batch => self.fill_batch(&mut state, turn.test, &mut job),
@@ -458,6 +463,7 @@ impl Strategy for Suite<'_> {
             return false;
         }
         state.shares.suspend(turn.test, number, used);
+        self.add_plain(&mut state, turn.test);
         true
     }
 

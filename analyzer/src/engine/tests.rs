@@ -160,6 +160,19 @@ fn a_test_that_cannot_be_simulated_is_repeated_in_real_time() {
 }
 
 #[test]
+fn a_delay_in_real_time_is_a_cause_only_if_it_breaks_the_test_reliably() {
+    static RUNS: AtomicU64 = AtomicU64::new(0);
+    let tests = [
+        FakeTest::new("A", |now| now.delayed.contains(&3).then_some(10)),
+        FakeTest::new("B", |_| (RUNS.fetch_add(1, Relaxed) % 5 == 4).then_some(20)),
+    ];
+    search(&tests.map(|test| FakeTest { refusal: Some("it forks"), ..test }), |tests, _| {
+        assert_eq!(deciding(tests[0]).src.as_deref(), Some("a.go:3"));
+        assert!(tests[1].failures[0].verdict.deciding.is_none());
+    });
+}
+
+#[test]
 fn a_test_that_cannot_be_simulated_meets_the_others_in_real_time() {
     let outside = FakeTest { refusal: Some("it starts a process"), ..FakeTest::new("A", passes) };
     let victim = FakeTest { choices: "", ..FakeTest::new("B", |now| now.earlier.contains(&"A").then_some(10)) };
@@ -212,6 +225,31 @@ fn an_undecided_test_is_repeated_in_real_time() {
     let state = suite.conclude();
     assert_eq!(results(&[&state.tests[0], &state.tests[1]]), ["Rare flaky", "Ours undecided"]);
     assert_eq!(state.tests[0].plain_runs(), (31, 1));
+}
+
+/// Returns the result of a search that has plain runs.
+fn result_with_plain_runs(test: FakeTest) -> TestResult {
+    let (target, directory) = (Fake::new(&[test]), tempfile::tempdir().unwrap());
+    let options = Options { has_plain_runs: true, ..options(directory.path()) };
+    let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
+    suite.search(&|| {}).unwrap();
+    suite.conclude().tests[0].result()
+}
+
+#[test]
+fn a_hang_in_real_time_is_a_failure() {
+    let hangs = FakeTest { real_cost: Some(100 * TIME), ..FakeTest::new("A", passes) };
+    assert_eq!(result_with_plain_runs(hangs), TestResult::Flaky);
+}
+
+#[test]
+fn a_test_whose_simulation_never_ends_gets_plain_runs() {
+    let result = |real_cost, failure| {
+        result_with_plain_runs(FakeTest { cost: 100 * TIME, real_cost, ..FakeTest::new("A", failure) })
+    };
+    assert_eq!(result(Some(TIME / 1000), |_| Some(10)), TestResult::Fails);
+    assert_eq!(result(Some(TIME / 1000), passes), TestResult::Unfinished);
+    assert_eq!(result(None, passes), TestResult::Unfinished);
 }
 
 #[test]

@@ -50,10 +50,7 @@ impl NearMiss {
         };
         // Nothing records that a sleep ended too early for the work after the pause, or a comparison of times in Rust.
         let is_unrecorded = |limit: &&Doubt| match limit {
-            Doubt::Slept(line) => {
-                let mut sleeps = wake_ups.iter().filter(|it| it.src() == Some(line));
-                sleeps.any(|sleep| delays.iter().any(|delay| lasts_through(*sleep, *delay)))
-            }
+            Doubt::Slept(_) => is_slept_through(trace, limit),
             other => matches!(other, Doubt::Deadline(_)) && !trace.source(delays[0].source()).is_go(),
         };
         overtaking.or_else(changed).or_else(|| suspected.filter(is_unrecorded).cloned())
@@ -87,6 +84,15 @@ pub(crate) fn outlasted(trace: &Trace) -> Vec<String> {
     let readings = trace.events_saying(&[Kind::Log], "read").filter(|it| it.topic() == Some("clock")).filter(is_late);
     let ended = last.into_iter().filter(|(_, ts)| pauses.iter().any(|it| it.contains(ts))).map(|(line, _)| line);
     ended.chain(readings.filter_map(Event::src)).map(str::to_owned).collect()
+}
+
+/// Whether `limit` is a sleep that is in progress during a delay of another task, before the failure.
+pub(crate) fn is_slept_through(trace: &Trace, limit: &Doubt) -> bool {
+    let Doubt::Slept(line) = limit else { return false };
+    let failure = trace.events_of(&[Kind::Log]).find(fairness::is_failure);
+    let delays = Vec::from_iter(delay_events(trace).filter(|it| failure.is_none_or(|last| it.id() < last.id())));
+    let wake_ups = clocks::read(trace).into_values().flat_map(|clocks| clocks.wake_ups).map(|id| trace.event(id));
+    wake_ups.filter(|it| it.src() == Some(line)).any(|sleep| delays.iter().any(|delay| lasts_through(sleep, *delay)))
 }
 
 /// Whether the wait that ends with `wake_up` is another task's, and is in progress during `delay`.

@@ -166,6 +166,13 @@ impl Search {
         [injections, super::choices::all(seed)].concat()
     }
 
+    /// The same for a test that cannot be simulated. A delay leaves half of `pause_ns` to the real machine.
+    #[cfg(feature = "cli")]
+    pub(crate) fn plan_in_real_time(&mut self, position: u64, seed: u64, pause_ns: u64) -> Vec<Injection> {
+        let has_delay = position % 3 != 1 && pause_ns > 0 && !self.is_lab;
+        Vec::from_iter(has_delay.then(|| self.steering.one_delay(&mut Random(!seed), pause_ns / 2)).flatten())
+    }
+
     /// Returns the plan for one turn of any search. Delays take the place of pauses that are not possible.
     #[cfg_attr(not(feature = "cli"), allow(unused_variables))]
     fn injections(&mut self, turn: Turn, random: &mut Random, seed: u64, pause_ns: u64) -> Vec<Injection> {

@@ -174,6 +174,18 @@ impl Steering {
         (0..count).filter_map(widen).collect()
     }
 
+    /// Delays one arrival at a point that has seldom been tried.
+    #[cfg(feature = "cli")]
+    pub(super) fn one_delay(&mut self, random: &mut Random, duration_ns: u64) -> Option<Injection> {
+        let mut places = Vec::from_iter(self.tests.values_mut().flat_map(|test| &mut test.places));
+        let weights = Vec::from_iter(places.iter().map(|(_, place)| f64::from(1 + place.tries).powi(-4)));
+        let ((src, point, effect), place) = places.swap_remove(random.weighted(&weights)?);
+        let nth = if place.tries == 0 { 1 } else { 1 + random.below(place.arrivals.max(1)) };
+        place.tries += 1;
+        let rule = Rule { at: Some(src.clone()), point: *point, nth: Some(nth), duration_ns, ..Rule::default() };
+        Some(Injection { rule: Rule { limit: Some(1), ..rule }, effect: *effect })
+    }
+
     pub(super) fn injections(&mut self, seed: u64) -> Vec<Injection> {
         // Predictions take turns, and leave every fifth run to the general search.
         self.streak = (self.streak + 1) % 5 * u32::from(!self.directed.is_empty());

@@ -73,10 +73,18 @@ pub(crate) mod suite {
     pub(crate) const TESTS_AT_ONCE: usize = 8;
     pub(crate) const TOGETHER_SHARE: f64 = 0.03;
 
-    /// Plain runs in real time get this share of the time. Each takes about this long at most, and a binary gets this many.
+    /// Plain runs in real time get this share of the time. Each takes about this long at most, unless there
+    /// is time for [`FEWEST_PLAIN_RUNS`] of every test. A binary gets this many.
     pub(crate) const PLAIN_SHARE: f64 = 0.1;
     pub(crate) const QUICK: Duration = Duration::from_millis(500);
     pub(crate) const PLAIN_RUNS: u64 = 1000;
+    pub(crate) const FEWEST_PLAIN_RUNS: u32 = 2;
+    /// A test whose first simulated run has had this share of the time gets plain runs meanwhile.
+    pub(crate) const SHARE_BEFORE_PLAIN: f64 = 0.25;
+    /// Returns the time after which a run in real time hangs. It outlasts the timeouts that tests commonly have.
+    pub(crate) fn hang_time(usual: Duration) -> Duration {
+        Duration::from_secs(15 + usual.as_secs().saturating_mul(2 * u64::from(OUTLIER_FACTOR)))
+    }
 
     /// An estimate of how many times slower the race detector makes a test. The test is sure to get a run with it if that
     /// takes at most this share of the time, and its further ones have this weight.

@@ -41,6 +41,8 @@ pub(crate) struct Run<'a> {
     pub(crate) jobs: Option<usize>,
     /// How much of the time limit other parts of the suite have used.
     pub(crate) spent: Duration,
+    /// After this much real time, it has failed.
+    pub(crate) time_limit: Option<Duration>,
     pub(crate) allowance: Option<Allowance>,
     pub(crate) slice: Option<&'a dyn Slice>,
     pub(crate) subtests: Subtests,

@@ -41,9 +41,14 @@ pub(super) struct Transcript {
     in_compiler_output: bool,
 }
 
-/// Returns the Go tests that the output in `directory` reports as failed.
+/// Returns the Go tests that the output in `directory` reports as failed, or as running at its timeout.
 pub(crate) fn failed_tests(directory: &Path) -> Vec<String> {
-    let name = |line: Line| Some(line.text.strip_prefix("--- FAIL: ")?.split_once(" (")?.0.to_owned());
+    let mut has_timed_out = false;
+    let name = |line: Line| {
+        has_timed_out |= line.text == "\trunning tests:";
+        let start = if has_timed_out { "\t\t" } else { "--- FAIL: " };
+        Some(line.text.strip_prefix(start)?.split_once(" (")?.0.split('/').next()?.to_owned())
+    };
     captured::lines(directory).filter_map(name).collect()
 }
 

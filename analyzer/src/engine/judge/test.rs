@@ -90,7 +90,8 @@ pub(in crate::engine) fn verdict(history: &History) -> TestVerdict {
     let is_cleared_by = |opinion| passed_in(opinion) && !failed_in(opinion);
 
     let (result, blame) = match has_failed {
-        false if passes_simulated || passes_in_real_time || passed(Purpose::Batch) => (TestResult::Passed, None),
+        // Plain runs are no search.
+        false if passes_simulated || passed(Purpose::RealTime) || passed(Purpose::Batch) => (TestResult::Passed, None),
         false if has_shown(Shown::Skip) => (TestResult::Skipped, None),
         false => (TestResult::Unfinished, None),
         true if passes_simulated || passes_in_real_time && is_confirmed => (TestResult::Flaky, None),

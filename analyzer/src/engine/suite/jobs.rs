@@ -24,6 +24,11 @@ impl Suite<'_> {
                     false => (seed, test.provoker.plan(test.position, seed)),
                 }
             }
+            Step::Repeat if self.target.session().options.simulate => {
+                test.position += 1;
+                let (seed, pause_ns) = (first.wrapping_add(test.position), test.provoker.judge.policy.pause_ns());
+                (seed, test.provoker.search().plan_in_real_time(test.position, seed, pause_ns))
+            }
             Step::Saved(index) => (self.saved[index].seed, self.saved[index].exact()),
             Step::Again(index) if index < test.failures.len() => {
                 (test.failures[index].run.seed.unwrap_or(first), test.failures[index].origin.clone())

@@ -13,15 +13,40 @@ use crate::engine::campaign::{Done, Job};
 use crate::engine::history::{Purpose, Shown};
 use crate::explore::tuning::suite as tuning;
 use crate::runner::target::{Meeting, TestId};
-use crate::runner::transcript;
 
 impl Suite<'_> {
+    fn plain_budget(&self) -> Duration {
+        self.options.time.mul_f64(tuning::PLAIN_SHARE * self.options.workers as f64)
+    }
+
+    /// Returns the longest time that a plain run should take.
+    fn longest_plain_run(&self, state: &State) -> Duration {
+        let count = state.tests.iter().filter(|test| test.role == Role::Test && !test.is_subtest()).count() as u32;
+        tuning::QUICK.max(self.plain_budget() / tuning::FEWEST_PLAIN_RUNS / count.max(1))
+    }
+
     /// Returns the tests of a binary that pass and are quick, each with its index and its likely time.
     fn quick_tests(&self, state: &State, binary: Option<usize>) -> Vec<(usize, Duration)> {
+        let longest = self.longest_plain_run(state);
         let members = self.members(state, binary).into_iter();
         let simulated = members.filter(|(_, test, _)| test.real_time.is_none() && test.verdict().blame.is_none());
         let all = simulated.filter(|(_, test, _)| !test.situation.is_lab && test.failures.is_empty());
-        all.map(|(index, test, time)| (index, time + test.simulated_time)).filter(|it| it.1 <= tuning::QUICK).collect()
+        let quick = all.map(|(index, test, time)| (index, time + test.simulated_time)).filter(|it| it.1 <= longest);
+        quick.chain(self.stuck_tests(state, binary).map(|index| (index, longest))).collect()
+    }
+
+    /// Returns the tests whose first simulated run does not end. They may still be quick in real time.
+    fn stuck_tests(&self, state: &State, binary: Option<usize>) -> impl Iterator<Item = usize> {
+        let patience = self.options.time.mul_f64(tuning::SHARE_BEFORE_PLAIN);
+        (0..state.tests.len()).filter(move |index| {
+            let test = &state.tests[*index];
+            state.shares.tests[*index].too_short > Some(patience)
+                && (test.id.binary, test.role, test.runs()) == (binary, Role::Test, 0)
+                && test.real_time.is_none()
+                && test.failures.is_empty()
+                && !test.id.is_scenario()
+                && !test.history.has(Purpose::Plain, Shown::Nothing)
+        })
     }
 
     /// Gives the binary of the test at `index` an entry for its plain runs, with a weight that follows its tests.
@@ -46,9 +71,10 @@ impl Suite<'_> {
         let entry = &state.tests[index];
         let entries = state.tests.iter().zip(&state.shares.tests).filter(|(test, _)| test.role == Role::Plain);
         let spent: Duration = entries.map(|(_, share)| share.spent).sum();
-        let budget = self.options.time.mul_f64(tuning::PLAIN_SHARE * self.options.workers as f64);
+        let budget = self.plain_budget();
         // A build does not count as time of the search, but the user still waits for it.
-        let is_too_late_to_build = entry.position == 1 && self.target.session().time_of_builds() > budget * 2;
+        let is_too_late_to_build =
+            entry.position == 1 && !spent.is_zero() && self.target.session().time_of_builds() > budget * 2;
         if spent > budget || is_too_late_to_build || entry.position > tuning::PLAIN_RUNS {
             return;
         }
@@ -57,7 +83,8 @@ impl Suite<'_> {
             (state.tests[*index].plain_runs().0, FxBuildHasher.hash_one((entry.position, index)))
         });
         tests.truncate(if self.target.meeting() == Meeting::Never { 1 } else { tuning::TESTS_IN_ORDER });
-        let mut left = tuning::QUICK;
+        let longest = self.longest_plain_run(state);
+        let mut left = longest;
         tests.retain(|(_, time)| left.checked_sub(*time).map(|rest| left = rest).is_some());
         tests.sort();
         let mut names = tests.iter().filter_map(|(index, _)| state.tests[*index].id.name.clone());
@@ -66,7 +93,18 @@ impl Suite<'_> {
         job.plan = None;
         job.run.seed = None;
         job.run.is_plain = true;
-        job.run.allowance.iter_mut().for_each(|it| it.each = it.each.max(tuning::QUICK * tuning::OUTLIER_FACTOR));
+        let has_finished = |test: &Searched| test.runs() + test.batched() + test.plain_runs().0 > 0;
+        if tests.iter().all(|(index, _)| has_finished(&state.tests[*index])) {
+            job.fail_after(tuning::hang_time(longest - left));
+        } else {
+            job.run.allowance.iter_mut().for_each(|allowance| allowance.each = longest);
+        }
+    }
+
+    /// Notes that a test is slow in real time too.
+    pub(super) fn give_up_plain(&self, state: &mut State, done: &Done) {
+        let own = state.tests.iter_mut().filter(|test| test.id.binary == done.run.binary && test.id.name == done.test);
+        own.for_each(|test| test.history.add(Purpose::Plain, Shown::Nothing));
     }
 
     /// Adds a plain run to the histories of its tests. Returns it unless its files are to be kept.
@@ -74,18 +112,13 @@ impl Suite<'_> {
         let names = Vec::from_iter(done.test.iter().chain(&done.others).cloned());
         let binary = done.run.binary;
         let has_run = |test: &&mut Searched| test.id.binary == binary && names.contains(&test.id.to_string());
-        let mut tests = Vec::from_iter(state.tests.iter_mut().filter(has_run));
         if !done.verdict.has_failed() {
-            tests.iter_mut().for_each(|test| test.history.add(Purpose::Plain, Shown::Pass));
+            state.tests.iter_mut().filter(has_run).for_each(|test| test.history.add(Purpose::Plain, Shown::Pass));
             return Some(done);
         }
-        let mut failed = transcript::failed_tests(&done.folder);
-        failed.extend(done.outcome.failed_tests(self.target.session().checks()).map(|test| test.name.clone()));
-        // A crash outside any test still counts. The first test of the process then stands for all.
-        let culprit = tests.iter().position(|test| failed.contains(&test.id.to_string())).unwrap_or(0);
-        let Some(test) = tests.get_mut(culprit).filter(|test| test.failures.is_empty()) else { return Some(done) };
-        done.test.clone_from(&test.id.name);
-        done.others = names.iter().filter(|name| Some(*name) != done.test.as_ref()).cloned().collect();
+        let Some(test) = self.victim(state, &mut done).filter(|test| test.failures.is_empty()) else {
+            return Some(done);
+        };
         test.is_replaced = false;
         test.count(Step::Plain, done)
     }

@@ -12,6 +12,7 @@ use crate::engine::judge::test::TestResult;
 use crate::explore::choices;
 use crate::explore::tuning::suite as tuning;
 use crate::runner::target::{Meeting, TestId};
+use crate::runner::transcript;
 
 impl Suite<'_> {
     /// The tests of a binary that pass in the search, each with its index and the time that it takes.
@@ -79,6 +80,9 @@ impl Suite<'_> {
         job.plan = Some(Plan { provoker: group.provoker.clone(), seed, injections });
         let time = members.iter().map(|(.., time)| *time).sum::<Duration>();
         job.run.allowance.iter_mut().for_each(|allowance| allowance.each = allowance.each.max(3 * time));
+        if is_real {
+            job.fail_after(tuning::hang_time(time));
+        }
     }
 
     fn is_at_once(&self, group: &Searched) -> bool {
@@ -102,21 +106,24 @@ impl Suite<'_> {
         share.is_settled = group.position >= most.min(self.options.most_runs) || count < 2;
     }
 
+    /// Returns the test that has failed in a process with several, and makes it the first one of `done`.
+    pub(super) fn victim<'s>(&self, state: &'s mut State, done: &mut Done) -> Option<&'s mut Searched> {
+        let mut failed = transcript::failed_tests(&done.folder);
+        failed.extend(done.outcome.failed_tests(self.target.session().checks()).map(|test| test.name.clone()));
+        let mut names = Vec::from_iter([done.test.clone()?].into_iter().chain(done.others.drain(..)));
+        // A crash outside any test still counts. The first test of the process then stands for all.
+        done.test = Some(names.remove(names.iter().position(|name| failed.contains(name)).unwrap_or(0)));
+        done.others = names;
+        state.tests.iter_mut().find(|test| test.id.binary == done.run.binary && test.id.name == done.test)
+    }
+
     /// Passes a new failure of a group's run on to the test that failed. Returns the run unless its files are to be kept.
-    pub(super) fn count_together(&self, state: &mut State, done: Done) -> Option<Done> {
-        let is_victim = |test: &Searched| test.id.binary == done.run.binary && test.id.name == done.test;
-        let has_victim =
-            done.outcome.failed_tests(self.target.session().checks()).any(|it| Some(&it.name) == done.test.as_ref());
+    pub(super) fn count_together(&self, state: &mut State, mut done: Done) -> Option<Done> {
         if !done.verdict.provocation.shrunk {
             return Some(done);
         }
-        let Some(victim) = state.tests.iter().position(is_victim).filter(|_| has_victim) else {
-            let gap =
-                format!("why several tests failed in one process, with no test to blame: {}", done.verdict.cause());
-            state.gaps.extend(done.verdict.has_failed().then_some(gap));
-            return Some(done);
-        };
-        state.tests[victim].is_replaced = false;
-        state.tests[victim].count(Step::Together, done)
+        let Some(victim) = self.victim(state, &mut done) else { return Some(done) };
+        victim.is_replaced = false;
+        victim.count(Step::Together, done)
     }
 }

@@ -41,6 +41,16 @@ impl Tally {
         !self.is_contradicted() && (self.breaks > BREAKS_PER_REPAIR * self.repairs || never_passes)
     }
 
+    /// Whether the test has passed more than once with the injection.
+    pub(crate) fn often_passes(&self) -> bool {
+        self.passes_anyway + self.repairs > 1
+    }
+
+    /// The stricter rule for real time, where two runs with one seed differ in more than the injection.
+    pub(crate) fn is_reliable(&self) -> bool {
+        self.is_complete() && !self.often_passes()
+    }
+
     /// Whether the test fails about as often without the injection.
     pub(crate) fn is_contradicted(&self) -> bool {
         self.repairs >= REPAIRS && 2 * self.repairs > self.breaks

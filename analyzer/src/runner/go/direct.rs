@@ -100,6 +100,7 @@ impl Direct {
         narrow::with_others(&mut arguments, run.test.unwrap_or_default(), run.others, run.shuffle);
         let mut command = Command::new(&self.binary);
         command.args(arguments);
+        command.args(run.time_limit.filter(|_| run.is_plain).map(|it| format!("-test.timeout={}s", it.as_secs())));
         command.current_dir(&self.directory).env("PWD", &self.directory);
         command
     }

@@ -408,7 +408,9 @@ impl CommandTarget {
         each_time: &mut dyn FnMut(),
     ) -> Option<End> {
         let (begin, mut build_time) = (Instant::now(), None);
-        let time_limit = build.time_limit.or(self.session.options.time_limit).unwrap_or(Duration::MAX);
+        // A plain binary enforces the run's limit itself, and then prints where it hangs.
+        let own_limit = run.time_limit.filter(|_| !(run.is_plain && build.direct(run).is_some()));
+        let time_limit = own_limit.or(build.time_limit).or(self.session.options.time_limit).unwrap_or(Duration::MAX);
         // The stall time of a simulated run is virtual.
         let stall = (!build.is_simulated).then_some(self.session.options.stall);
         let mut supervisor = Supervisor::new(stall, self.session.options.observer)

@@ -223,7 +223,8 @@ impl RustTarget {
     /// Starts one process for the units of `group`, whatever becomes of it.
     fn run_single(&self, group: &[usize], place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
         let (index, others) = (group[0], &group[1..]);
-        let execution = Execution { target: self, index, others, place, run, limit: Duration::MAX };
+        let limit = run.time_limit.unwrap_or(Duration::MAX);
+        let execution = Execution { target: self, index, others, place, run, limit };
         let ending = if run.is_alone { execution.run() } else { execution.once() };
         let mut outcome = match ending.map_err(Error::at(place.path()))? {
             Ending::Refused(cause) => return Err(Error::Refused(cause)),
