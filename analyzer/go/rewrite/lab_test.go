@@ -496,6 +496,12 @@ func TestSnapshotOfOneEntryInAZeroBasedLog(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"kind": "snapshot", "last_index": "1", "how": "taken"})
 }
 
+func TestLogThatIsSavedDuringASnapshotThatIsIgnored(t *testing.T) {
+	events := runEditedLab(t, "rf.log = rf.log[len(rf.log)-1-*after:]",
+		"if index > 0 { rf.log = append(rf.log, make([]Entry, 20)...); rf.persist(); return }")
+	expectEvents(t, events, 1, traceEvent{"kind": "persist", "last_index": "24"})
+}
+
 func TestReplyIsDroppedUnderAnOuterLock(t *testing.T) {
 	const call = `rf.peers[1].Call("Raft.Reject", &Ballot{}, &Ballot{})`
 	for code, uses := range map[string]int{"": 1, "rf.mu.Lock(); rf.mu.Unlock();": 0} {

@@ -79,6 +79,7 @@ type labTask struct {
 	control            *ControlCall // the one that it handles
 	reply              *RPC         // the latest reply, until it is used
 	savedAt            *Site        // a write to disk that preceded the term of its vote
+	logSavedAt         *Site        // a write to disk of a log that is not recorded yet
 	clearedAt          *Site        // a write that cleared the vote, which a later one may have replaced
 	raisedTerm         bool         // in the current critical section
 	dirty              Parts

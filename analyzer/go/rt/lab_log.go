@@ -255,6 +255,9 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 		return
 	}
 	if base != p.base {
+		if dirty&PartLog != 0 && t.hasShortenedLog {
+			site = t.truncationSite
+		}
 		if dirty&PartCommit != 0 && t.handling == nil && isShifted(p.rawCommit-layout.count(zeroBased), p.readCommit(), base) {
 			layout |= relativeIndexes
 		}

@@ -167,6 +167,7 @@ func WroteState(site *Site, parts Parts) {
 	}
 	if parts&PartLog != 0 {
 		p.noteLogWrite(t, site)
+		t.logSavedAt = nil
 	}
 	for i := range t.sites {
 		if parts&(1<<i) != 0 {
@@ -236,6 +237,11 @@ func flushState(g *G, final bool) {
 		p.recordCommit(g, t.site(PartCommit))
 	}
 	p.recordCompaction(g)
+	if site := t.logSavedAt; site != nil && dirty&PartLog != 0 {
+		if t.logSavedAt = nil; dirty&electionParts == 0 && p.has(PartLog) {
+			p.recordPersist(g, t, site)
+		}
+	}
 	if site := t.savedAt; site != nil && dirty&PartVote != 0 {
 		if t.savedAt = nil; dirty&PartTerm == 0 && p.has(PartTerm) {
 			p.recordPersist(g, t, site)
@@ -466,6 +472,9 @@ func Persisted(site *Site) {
 	defer labMu.Unlock()
 	if p.has(PartTerm) {
 		p.recordPersist(g, t, site)
+	}
+	if t.dirty&PartLog != 0 {
+		t.logSavedAt = site
 	}
 }
 

@@ -257,6 +257,8 @@ func (p *labPeer) verifyBase(g *G, t *labTask, site *Site, base, skip, length in
 	switch {
 	case skip > 1:
 		why = "the log's length does not fit a snapshot up to " + strconv.Itoa(base)
+	case p.Indexed && !p.has(PartOffset) && layout&initialDummy == 0 && base != p.base && (length == 0 || t.snapshot > 0 && base == t.snapshot+1):
+		why = "the log keeps no entry for its snapshot"
 	case indexesAgree[1]:
 	case t.snapshot > p.base && base != t.snapshot && (shrinks || base != p.base):
 		why = "the log starts after " + strconv.Itoa(base) + " following a snapshot up to " + strconv.Itoa(t.snapshot)

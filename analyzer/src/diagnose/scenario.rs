@@ -8,8 +8,9 @@ use peerscope_format::vocabulary::Kind;
 use super::Linked;
 use super::explain::NEEDS_RESTART;
 use super::finding::{DELIVER_IN_ORDER, Severity, TASK_PANICKED, TEST_FAILED};
+use super::steps::STACK_TOPIC;
 use crate::course;
-use crate::model::{EventId, Trace};
+use crate::model::{Event, EventId, Trace};
 
 fn is_in_scenario(trace: &Trace, linked: &Linked) -> bool {
     let test = trace.event(linked.finding.key_event()).test();
@@ -43,6 +44,16 @@ pub(super) fn advise(trace: &Trace, all: &mut [Linked]) {
         if let Some((_, fix)) = FIXES.iter().find(|(phrase, _)| finding.title.contains(phrase)) {
             finding.fix = (*fix).into();
         }
+    }
+}
+
+/// A Raft often panics in a helper that indexes its log, while the missing check belongs in the caller.
+pub(super) fn name_callers(trace: &Trace, all: &mut [Linked]) {
+    for Linked { finding, .. } in all.iter_mut().filter(|it| it.detector == TASK_PANICKED && is_in_scenario(trace, it))
+    {
+        let caller =
+            finding.witnesses.iter().map(|it| trace.event(it.event)).find(|it| it.topic() == Some(STACK_TOPIC));
+        finding.title.extend(caller.and_then(Event::src).map(|line| format!(", in a call from {line}")));
     }
 }
 

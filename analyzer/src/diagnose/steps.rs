@@ -23,7 +23,7 @@ use crate::model::{Event, PeerId};
 use crate::text::duration;
 
 /// The topic of the log events that follow a panic, one for each caller.
-const STACK_TOPIC: &str = "stack";
+pub(super) const STACK_TOPIC: &str = "stack";
 
 /// The fixes for the Go panics whose message implies one.
 const PANIC_FIXES: [(&str, &str); 4] = [

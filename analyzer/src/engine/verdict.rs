@@ -51,8 +51,11 @@ impl Provocation {
         } else if self.needed == 0 {
             writeln!(out, "{indent}fails with no delay at all")?;
         }
+        // In real time, a test may fail by itself during a run with delays.
+        let is_chance = self.reproduced.is_some_and(|(failed, all)| 2 * failed < all);
+        let opening = if is_chance { "in this run," } else { "fails when" };
         for (index, delay) in self.delays.iter().enumerate() {
-            writeln!(out, "{indent}{} {}", if index == 0 { "fails when" } else { "       and" }, Escaped(delay))?;
+            writeln!(out, "{indent}{} {}", if index == 0 { opening } else { "       and" }, Escaped(delay))?;
         }
         if self.needed > self.delays.len() {
             writeln!(out, "{indent}       and {} more", self.needed - self.delays.len())?;

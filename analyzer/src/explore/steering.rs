@@ -183,7 +183,7 @@ impl Steering {
         let nth = if place.tries == 0 { 1 } else { 1 + random.below(place.arrivals.max(1)) };
         place.tries += 1;
         let rule = Rule { at: Some(src.clone()), point: *point, nth: Some(nth), duration_ns, ..Rule::default() };
-        Some(Injection { rule: Rule { limit: Some(1), ..rule }, effect: *effect })
+        Some(Injection { rule, effect: *effect })
     }
 
     pub(super) fn injections(&mut self, seed: u64) -> Vec<Injection> {

@@ -161,7 +161,7 @@ fn report(facts: &Facts<'_>, first: &Ballot, second: &Ballot) -> Finding {
             "{voter} must persist votedFor before replying, and restore it before handling requests (Figure 2, State)"
         )
     } else if cleared.is_some() {
-        "clear votedFor only when currentTerm increases, not whenever the peer becomes a follower (Figure 2, State)"
+        "clear votedFor only when currentTerm increases, not whenever the peer changes its role (Figure 2, State)"
             .into()
     } else {
         "grant a vote only if votedFor is null or candidateId (Figure 2, RequestVote, step 2); clear \

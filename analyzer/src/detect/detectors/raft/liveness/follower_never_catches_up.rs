@@ -280,7 +280,7 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
             rejected.replied,
             format!("it keeps rejecting prevLogIndex={prev}, which is inside its snapshot up to index {end}"),
             "entries in a snapshot are committed, so they match: skip them and accept the rest of the request, or reply \
-             with a hint that moves nextIndex to the end of the snapshot (section 7)",
+             with a hint that moves nextIndex to lastIncludedIndex + 1 (section 7)",
         ),
         (Some(snapshot), Some(rejected), _)
             if snapshot.last.get().is_some_and(|last| last < prev) && !should_match(rejected) =>

@@ -122,6 +122,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                     if let Some(earlier) = earlier.filter(|it| found.is_left_over_from(*it)) {
                         blame_election(facts, &mut finding, found, earlier);
                     }
+                    if !found.falls && facts.failures().is_empty() && commits_nothing(facts, leader, found.matched) {
+                        finding.nature = Nature::Habit;
+                    }
                     outcome.findings.push(finding);
                 }
             }
@@ -144,6 +147,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         format!("{keeps} matchIndex for followers whose replies or acknowledged indexes are not recorded")
     }));
     outcome
+}
+
+/// Whether a leader cannot commit an entry by counting `matched`: that entry is committed, or is of an earlier term.
+fn commits_nothing(facts: &Facts<'_>, leader: PeerId, matched: Mark) -> bool {
+    let entry = facts.logs().at(leader, matched.event).and_then(|log| log.slot(matched.index).entry());
+    let term = facts.trace().event(matched.event).term();
+    entry.is_some_and(|entry| entry.term.is_some() && entry.term < term)
+        || matched.index <= facts.rounds().commit_at(leader, matched.event)
 }
 
 /// A wrong index.
@@ -242,7 +253,8 @@ fn sent(facts: &Facts<'_>, rpc: &Rpc<'_>) -> Option<u64> {
     let body: RpcSend<'_> = facts.trace().event(rpc.send.filter(|_| !rpc.ambiguous)?).typed()?;
     match (body.prev_index, body.count) {
         (Some(before), Some(count)) => before.0.checked_add(count),
-        _ => body.last_index.map(|last| last.0),
+        // A snapshot may carry the entries that follow it.
+        (_, count) => body.last_index?.0.checked_add(count.unwrap_or(0)),
     }
 }
 
@@ -353,6 +365,31 @@ mod tests {
               raft.rs:60 peer 0 sets matchIndex[peer 1]=7
               raft.rs:30 peer 0 becomes leader; peer 1 has acknowledged nothing yet
               raft.rs:70 peer 0 still has matchIndex[peer 1]=7"#,
+        );
+    }
+
+    #[test]
+    fn an_index_that_cannot_commit_anything_is_a_warning() {
+        notes(
+            &[],
+            r#""success":true"#,
+            r#"{"ts":10,"peer":0,"term":2,"kind":"log.append","first":8,"entries":[{"term":1}]}
+            {"ts":11,"peer":0,"term":2,"kind":"progress","of":1,"match":8,"src":"raft.rs:70"}
+            warning stale-index-from-reply: peer 0 sets matchIndex[peer 1]=8, but that follower has acknowledged 7
+              raft.rs:55 peer 1 has acknowledged entries up to 7
+              raft.rs:70 peer 0 sets matchIndex[peer 1]=8"#,
+        );
+    }
+
+    #[test]
+    fn a_snapshot_can_carry_entries() {
+        notes(
+            &[],
+            r#""success":true"#,
+            r#"{"ts":10,"peer":0,"term":2,"kind":"rpc.send","rpc":2,"method":"InstallSnapshot","to":1,"last_index":7,"count":2}
+            {"ts":11,"peer":0,"term":2,"kind":"rpc.return","rpc":2,"from":1}
+            {"ts":12,"peer":0,"term":2,"kind":"progress","of":1,"match":9}
+            clean stale-index-from-reply"#,
         );
     }
 
