@@ -100,7 +100,7 @@ impl<C: Cluster> Driver<C> {
 
     fn crash_doomed(&mut self) {
         for peer in self.doomed.clone() {
-            if self.with_machine(peer, |machine| machine.is_down) == Some(true) {
+            if self.with_machine(peer, |machine| machine.is_crashing) == Some(true) {
                 self.crash(peer);
             }
         }

@@ -36,6 +36,8 @@ pub(super) struct Machine {
     pub(super) is_down: bool,
     /// Its peer crashes before a reply, when its disk has changed this many more times. 0 is never.
     pub(super) changes_until_crash: u64,
+    /// Its peer has lost its last reply. The service goes on until the driver has crashed that peer.
+    pub(super) is_crashing: bool,
     /// What the disk held at its latest reply since that was planned.
     pub(super) disk: Option<Vec<u8>>,
 }
@@ -137,10 +139,10 @@ impl Service {
         let machine = &mut self.shared.lock().machines[self.machine];
         if machine.changes_until_crash > 0 && machine.disk.is_some() && disk.is_some() && machine.disk != disk {
             machine.changes_until_crash -= 1;
-            machine.is_down |= machine.changes_until_crash == 0;
+            machine.is_crashing = machine.changes_until_crash == 0;
         }
         machine.disk = disk;
-        machine.is_down
+        machine.is_crashing
     }
 
     /// Returns its state.
@@ -189,6 +191,8 @@ mod tests {
         shared.lock().machines[0].changes_until_crash = 2;
         let crashes = [1, 2, 2, 3, 3].map(|state| service.crashes_before_reply(|| vec![state]));
         assert_eq!(crashes, [false, false, false, true, true]);
+        service.apply(1, None);
+        assert_eq!(service.snapshot(), "1", "the peer can still take a snapshot");
     }
 
     #[test]
