@@ -502,6 +502,20 @@ func TestLogThatIsSavedDuringASnapshotThatIsIgnored(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"kind": "persist", "last_index": "24"})
 }
 
+func TestHelperBetweenTheTwoHalvesOfASnapshot(t *testing.T) {
+	events := runEditedLab(t, "rf.log = rf.log[len", "rf.offset = index; rf.Help(); rf.log = rf.log[len",
+		"type Clerk", "func (rf *Raft) Help() {}; type Clerk")
+	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 0, traceEvent{"kind": "log.truncate"})
+}
+
+func TestOwnVoteBeforeItsTermWithoutALock(t *testing.T) {
+	events := runEditedLab(t, "rf.nextIndex[1] = 0", `rf.term++; rf.role = "follower"; rf.votedFor = 1; rf.persist()
+		rf.role = "candidate"; rf.votedFor = 0; rf.term++`)
+	expectEvents(t, events, 0, traceEvent{"kind": "vote", "for": "0", "term": "2"})
+	expectEvents(t, events, 1, traceEvent{"kind": "vote", "for": "0", "term": "3"})
+}
+
 func TestReplyIsDroppedUnderAnOuterLock(t *testing.T) {
 	const call = `rf.peers[1].Call("Raft.Reject", &Ballot{}, &Ballot{})`
 	for code, uses := range map[string]int{"": 1, "rf.mu.Lock(); rf.mu.Unlock();": 0} {

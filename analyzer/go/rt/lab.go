@@ -527,7 +527,8 @@ func (v Visit) Kill() Visit {
 // Leave ends the call.
 func (v Visit) Leave() {
 	if v.g.Scope != v.outer || v.g.Held() == 0 {
-		flushState(v.g, true)
+		// A snapshot may call a helper between its changes of the offset and of the log.
+		flushState(v.g, v.snapshot == 0)
 	}
 	v.g.Scope, labTaskOf(v.g).snapshot = v.outer, v.snapshot
 }

@@ -25,7 +25,11 @@ const (
 	negativeOffset                        // the offset is -1 until the first snapshot; other processes are not told
 )
 
-var layout logLayout
+var (
+	layout logLayout
+	// hasOtherIndexes holds if the index that an entry stores is not its place in the log. It may skip no-op entries.
+	hasOtherIndexes bool
+)
 
 func (l logLayout) count(flag logLayout) int {
 	if l&flag != 0 {
@@ -156,7 +160,7 @@ func (p *labPeer) placeholders(base, length int) int {
 		return 1
 	case base == 0:
 		return layout.count(initialDummy)
-	case p.Indexed && (count == 0 || count == 1):
+	case p.Indexed && !hasOtherIndexes && (count == 0 || count == 1):
 	case layout&snapshotSeen != 0:
 		return layout.count(snapshotDummy)
 	case base < p.last() && length >= p.last()-base:
@@ -187,7 +191,10 @@ func (p *labPeer) usedLength(base, skip, length int) int {
 func (p *labPeer) extend(position, length int) []interface{} {
 	added := make([]interface{}, 0, length-position)
 	for ; position < length; position++ {
-		term, _, command := p.state.Entry(position)
+		term, index, command := p.state.Entry(position)
+		if p.Indexed && p.base == 0 && p.has(PartOffset) && index+layout.count(zeroBased) != p.last()+1 {
+			hasOtherIndexes = true
+		}
 		entry := logEntry{term, command, commandDigest(command)}
 		p.entries, p.hadEntries = push(p.entries, entry), true
 		added = append(added, Fields{"term", term, "digest", entry.digest})
@@ -295,8 +302,8 @@ func isShifted(before, after, base int) bool {
 // That the service already has the snapshot says nothing about the entries that it replaces.
 func (p *labPeer) moveBase(g *G, site *Site, base int) {
 	term := 0
-	if call := labTaskOf(g).handling; call != nil {
-		term = call.snapshotTerm
+	if t := labTaskOf(g); t.handling != nil && (t.snapshot == 0 || t.snapshot == base) {
+		term = t.handling.snapshotTerm
 	}
 	// CondInstallSnapshot has no request, and some requests hide the term in a struct.
 	taken, key := &p.server.net.snapshotTerms, mix(hashString(p.server.group), uint64(base))

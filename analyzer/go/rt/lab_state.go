@@ -178,8 +178,9 @@ func WroteState(site *Site, parts Parts) {
 		t.clearedAt = site
 	}
 	t.dirty |= parts
-	// An event loop without a lock may grant its vote before it adopts the candidate's term.
-	isGrant := parts == PartVote && p.has(PartVote) && t.handling == nil && p.readVote() >= 0 && p.readVote() != p.server.id
+	// An event loop without a lock may vote before it raises its term, for another candidate or for itself.
+	isGrant := parts == PartVote && p.has(PartVote) && t.handling == nil && p.readVote() >= 0 &&
+		(p.readVote() != p.server.id || p.vote >= 0 && p.voteTerm == p.term)
 	if t.held = g.Held(); t.held == 0 && parts&(PartLog|PartOffset) == 0 && !isGrant {
 		flushState(g, false)
 	}

@@ -236,8 +236,11 @@ func (s *scenario) keepSubmitting() {
 
 func (s *scenario) submit(m *member) (index int, isLeader bool) {
 	s.submitted++
+	command := s.submitted
 	m.acquire()
-	index, _, isLeader = m.raft.Start(s.submitted)
+	if index, _, isLeader = m.raft.Start(command); isLeader {
+		s.promised.put(uint64(command), index)
+	}
 	return index, isLeader
 }
 
@@ -295,6 +298,7 @@ func (s *scenario) recover() {
 		if s.await(patience, (&goal{s, index, isLeader}).isReached) {
 			return
 		}
+		s.snapshotPeriod = 0 // A peer that gets only snapshots would otherwise seem to catch up.
 	}
 	last := s.slowest()
 	progress := fmt.Sprintf("peer %d has applied %d of %d entries", last.id, last.applied, len(s.log))

@@ -25,8 +25,9 @@ type machine struct {
 // agreement is what all services share.
 type agreement struct {
 	t              TB
-	submitted      int   // The commands are the numbers from 1 to this.
-	log            []int // The command that was first applied at each index, from index 1. A leader's no-op is 0.
+	submitted      int        // The commands are the numbers from 1 to this.
+	log            []int      // The command that was first applied at each index, from index 1. A leader's no-op is 0.
+	promised       table[int] // By command, the index that Start has returned, until the command is first applied.
 	snapshotPeriod int
 	hasFailed      bool
 	// By peer, the lines of its latest sends to the service.
@@ -94,7 +95,7 @@ func (c *cluster) serve(m *member, receive func() (interface{}, bool)) {
 
 func (c *cluster) apply(m *member, index int, value interface{}) {
 	command, _ := value.(int)
-	site, torn := c.commandSites[m.id], c.tornWrites[m.id]
+	site, torn, promised := c.commandSites[m.id], c.tornWrites[m.id], c.promised.get(uint64(command))
 	switch {
 	case index == 0 && m.applied == 0:
 		// The course's tester tolerates the placeholder at the start of a log.
@@ -115,8 +116,11 @@ func (c *cluster) apply(m *member, index int, value interface{}) {
 	case value != nil && (command < 1 || command > c.submitted):
 		c.fail(site, "peer %d applies %v at index %d, which was never passed to Start", m.id, value, index)
 	case index <= len(c.log) && c.log[index-1] != command:
-		c.fail(site, "peer %d applies %s at index %d, where %s was applied before", m.id, commandName(command), index, commandName(c.log[index-1]))
+		c.fail(nil, "peer %d applies %s at index %d, where %s was applied before", m.id, commandName(command), index, commandName(c.log[index-1]))
+	case promised > 0 && promised != index:
+		c.fail(nil, "Start has returned index %d for command %d, but peer %d applies it at index %d", promised, command, m.id, index)
 	case index > m.applied:
+		c.promised.del(uint64(command))
 		if m.applied = index; index > len(c.log) {
 			c.log = push(c.log, command)
 		}

@@ -26,7 +26,11 @@ pub(super) fn unlink_warnings(trace: &Trace, all: &mut [Linked]) {
 }
 
 /// The checks of our drivers that imply a fix, by a phrase of their message. The first match decides.
-const FIXES: [(&str, &str); 4] = [
+const FIXES: [(&str, &str); 5] = [
+    (
+        "Start has returned",
+        "return the index of the new entry in the whole log, from the critical section that appends it",
+    ),
     (
         "persists a log that begins",
         "save the trimmed log and its snapshot in one write, and keep that snapshot in later writes until a newer one comes",
@@ -59,11 +63,14 @@ pub(super) fn name_callers(trace: &Trace, all: &mut [Linked]) {
 
 /// Returns the indexes of the violations that can have led to others, from the earliest.
 pub(super) fn violations(trace: &Trace, all: &[Linked]) -> Vec<usize> {
+    let checks = all.iter().filter(|it| it.detector == TEST_FAILED && is_in_scenario(trace, it));
+    let failure = checks.map(|it| it.finding.key_event()).min();
     let mut violations = Vec::new();
     for (index, linked) in all.iter().enumerate() {
         if linked.finding.severity() == Severity::Error
             && ![TEST_FAILED, TASK_PANICKED].contains(&linked.detector)
             && is_in_scenario(trace, linked)
+            && failure.is_none_or(|failure| linked.finding.key_event() <= failure)
             && let Some(since) = takes_effect(trace, linked)
         {
             // If one step proves several violations, the one that blames that step is the most direct.

@@ -90,7 +90,7 @@ fn scenarios_find_the_raft_bugs_of_the_sample() {
 }
 
 /// Edits of the sample's `snapshot.go`, for `sed`, and what the report says about each.
-const SNAPSHOT_BUGS: [(&str, &str); 2] = [
+const SNAPSHOT_BUGS: [(&str, &str); 3] = [
     (
         "s/rf.snapshot = snapshot/rf.persist(); &/",
         "persists a log that begins after index\nat snapshot.go:49\nfix: save the trimmed log\nnot cause unknown",
@@ -99,11 +99,15 @@ const SNAPSHOT_BUGS: [(&str, &str); 2] = [
         "s/rf.commit(args.LastIncludedIndex)/&; go rf.deliver(args); rf.lastApplied = rf.commitIndex/",
         "the snapshot of index|apply-(gap|repeated)|snapshot-regression\nfix: (deliver snapshots and|ignore a snapshot)",
     ),
+    (
+        "s/rf.acknowledge(peer, args.LastIncludedIndex)/go rf.sendSnapshot(peer, args)/",
+        "follower-never-catches-up\nagreement 6s after\nnot set aside",
+    ),
 ];
 
 #[test]
 #[ignore = "needs Go"]
-fn scenarios_find_a_torn_write_and_a_late_delivery() {
+fn scenarios_find_a_torn_write_a_late_delivery_and_a_livelock() {
     let lab = lab();
     lab.write("raft/deliver.go", include_str!("snapshots/deliver.go"));
     lab.expect("sed -i 's/defer close(applyCh)/channels.Store(rf, applyCh)/' raft/raft.go", 0, "");

@@ -307,6 +307,8 @@ impl<C: Cluster> Driver<C> {
             if self.wait_until(COMMIT_TIME, |driver| index.is_some_and(|index| driver.slowest().0 >= index)) {
                 return Ok(());
             }
+            // A peer that gets only snapshots would otherwise seem to catch up.
+            self.shared.lock().snapshot_period = None;
         }
         let (applied, peer) = self.slowest();
         let progress = match self.shared.lock().log.len() as u64 {

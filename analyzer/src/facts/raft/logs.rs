@@ -290,14 +290,16 @@ impl Logs {
 
     /// The first term from which the trace records every entry that ever entered the peer's log, if there is one.
     pub fn written_since(&self, facts: &Facts<'_>, peer: PeerId) -> Option<Term> {
-        let since = facts
-            .accounts()
-            .since(peer)
-            .filter(|_| !self.silent.contains(&peer) && !self.incomplete.contains(&peer))?;
+        let since = self.appended_since(facts, peer)?;
         match self.installed[peer.index()] {
             Some(term) => term.0.checked_add(1).map(|after| since.max(Term(after))),
             None => Some(since),
         }
+    }
+
+    /// The same, apart from the entries that it got in snapshots.
+    pub(crate) fn appended_since(&self, facts: &Facts<'_>, peer: PeerId) -> Option<Term> {
+        facts.accounts().since(peer).filter(|_| !self.silent.contains(&peer) && !self.incomplete.contains(&peer))
     }
 }
 

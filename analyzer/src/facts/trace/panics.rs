@@ -86,7 +86,7 @@ pub(crate) fn goes_on(trace: &Trace, event: EventId) -> bool {
 }
 
 /// The most events that a task's destructors are assumed to record while it unwinds.
-const LONGEST_UNWINDING: usize = 1_000;
+const LONGEST_UNWINDING: usize = 20_000;
 
 /// The log event that recorded the panic which led to `end`.
 fn said(trace: &Trace, end: Event<'_>) -> Option<EventId> {

@@ -23,7 +23,7 @@ use crate::facts::raft::exchanges::Exchanges;
 use crate::facts::raft::histories::committed_log;
 use crate::facts::raft::quorums::{Quorum, Quorums};
 use crate::facts::raft::steps::{Section, last_of_section};
-use crate::facts::{Advance, Advanced, Entry, Facts, clusters};
+use crate::facts::{Advance, Advanced, Entry, Facts, Mark, clusters};
 use crate::model::{Dense, EventId, PeerId};
 
 /// The declaration.
@@ -66,12 +66,13 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let clusters = clusters(trace);
     let mut quorums = Quorums::new(facts, |facts, peer| {
-        facts.logs().written_since(facts, peer).filter(|_| facts.coverage().peer(peer).writes(Kind::LogAppend))
+        facts.logs().appended_since(facts, peer).filter(|_| facts.coverage().peer(peer).writes(Kind::LogAppend))
     });
     // For each cluster: the highest index checked so far.
     let mut checked: FxHashMap<u32, u64> = FxHashMap::default();
     let (mut lonely, mut unsure) = (Vec::new(), Vec::new());
     let disks = Disks::new(facts);
+    let snapshots = LazyCell::new(|| growing_snapshots(facts));
     let exchanges = LazyCell::new(|| Exchanges::new(facts));
     for advance in facts.steps().of(Advanced::Commit) {
         let checked = checked.entry(clusters[advance.peer.index()]).or_default();
@@ -105,6 +106,14 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         let mut having: Vec<_> = copies.iter().chain([&entry]).filter(is_durable).map(|copy| copy.peer).collect();
         having.sort();
         having.dedup();
+        let is_seen = quorums.evaluate(config, term, event, &having) == Quorum::Seen;
+        let may_have_snapshot = |peer: &&PeerId| {
+            let own = snapshots.get(peer).map_or(&[][..], Vec::as_slice);
+            let first = own.get(own.partition_point(|it| it.index < advance.to.index));
+            !having.contains(peer) && first.is_some_and(|it| !facts.precedes(event.id(), it.event))
+        };
+        let by_snapshot = Vec::from_iter(facts.cluster_of(advance.peer).iter().filter(may_have_snapshot));
+        having.extend(by_snapshot);
         match quorums.evaluate(config, term, event, &having) {
             Quorum::Missing(minority) => {
                 let mut finding = report(facts, &advance, &entry, (&copies, &disks), &format!("{minority} have"));
@@ -128,8 +137,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                     "no follower has acknowledged",
                 ));
             }
-            Quorum::Seen => {}
-            Quorum::Possible => unsure.push(advance.peer),
+            _ if is_seen => {}
+            _ => unsure.push(advance.peer),
         }
     }
     let gap = gaps::of_peers(facts, lonely, |one| {
@@ -147,6 +156,19 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         )
     }));
     outcome
+}
+
+/// Returns for each peer the installed snapshots that reach further than its earlier ones.
+fn growing_snapshots(facts: &Facts<'_>) -> FxHashMap<PeerId, Vec<Mark>> {
+    let mut all = FxHashMap::<_, Vec<Mark>>::default();
+    for event in facts.trace().events_of(&[Kind::Snapshot]).filter(|it| it.field("how") != Some("taken")) {
+        let Some(own) = event.peer().map(|peer| all.entry(peer).or_default()) else { continue };
+        let index = event.field("last_index").unwrap_or(u64::MAX);
+        if own.last().is_none_or(|last| last.index < index) {
+            own.push(Mark { index, event: event.id() });
+        }
+    }
+    all
 }
 
 /// Whether the peers of the first few `copies` are a quorum. That takes more than a `minority`, and two peers: a sole
@@ -294,6 +316,19 @@ mod tests {
                raft.rs:90 peer 0 appends entry 1 of term 1
                raft.rs:91 peer 1 appends entry 1 of term 1
                raft.rs:95 peer 0 commits up to index 1 in term 1",
+        );
+    }
+
+    #[test]
+    fn a_snapshot_that_follows_the_commit_is_no_copy() {
+        commits(
+            1,
+            "",
+            r#"{"ts":6,"peer":2,"term":1,"kind":"snapshot","last_index":2,"last_term":1,"how":"installed"}
+            error commit-without-quorum: peer 0 commits entry 1 of term 1, which 2 of 5 voters have
+               raft.rs:90 peer 0 appends entry 1 of term 1
+               raft.rs:91 peer 1 appends entry 1 of term 1
+               raft.rs:95 peer 0 commits up to index 1 in term 1"#,
         );
     }
 

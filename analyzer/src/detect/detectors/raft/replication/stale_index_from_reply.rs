@@ -122,7 +122,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                     if let Some(earlier) = earlier.filter(|it| found.is_left_over_from(*it)) {
                         blame_election(facts, &mut finding, found, earlier);
                     }
-                    if !found.falls && facts.failures().is_empty() && commits_nothing(facts, leader, found.matched) {
+                    if !found.falls && is_harmless(facts, [leader, follower], found.matched) {
                         finding.nature = Nature::Habit;
                     }
                     outcome.findings.push(finding);
@@ -149,12 +149,19 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     outcome
 }
 
-/// Whether a leader cannot commit an entry by counting `matched`: that entry is committed, or is of an earlier term.
-fn commits_nothing(facts: &Facts<'_>, leader: PeerId, matched: Mark) -> bool {
-    let entry = facts.logs().at(leader, matched.event).and_then(|log| log.slot(matched.index).entry());
+/// Whether an index that no reply has acknowledged does no harm.
+fn is_harmless(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], matched: Mark) -> bool {
+    let entry = |peer| facts.logs().at(peer, matched.event)?.slot(matched.index).entry();
+    let is_committed = |peer| matched.index <= facts.rounds().commit_at(peer, matched.event);
+    // Some programs acknowledge entries in a request of their own.
+    let has_arrived = entry(follower).is_some_and(|copy| {
+        let is_same = entry(leader).map_or_else(|| is_committed(leader), |own| !own.differs(&copy));
+        is_same && facts.precedes(copy.event, matched.event)
+    });
+    // The leader commits no such entry by counting, but it may stop sending it.
     let term = facts.trace().event(matched.event).term();
-    entry.is_some_and(|entry| entry.term.is_some() && entry.term < term)
-        || matched.index <= facts.rounds().commit_at(leader, matched.event)
+    let is_old = is_committed(leader) || entry(leader).is_some_and(|own| own.term.is_some() && own.term < term);
+    has_arrived || is_committed(follower) || is_old && facts.failures().is_empty()
 }
 
 /// A wrong index.
@@ -290,8 +297,13 @@ fn report(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> F
         };
         (Nature::Violation, title, before)
     };
-    let fix = "use the values sent in the request: matchIndex = max(matchIndex, prevLogIndex + entries.len()) \
-        (Figure 2, State and Leaders)";
+    let rpc = trace.event(known.event).typed::<RpcReturn<'_>>().and_then(|body| trace.tables().rpcs.get((), body.rpc?));
+    let is_snapshot = rpc.and_then(|rpc| facts.rpcs().get(rpc).method).is_some_and(|method| method.contains("Snap"))
+        && trace.event(known.event).task() == trace.event(matched.event).task();
+    let end = if is_snapshot { "lastIncludedIndex" } else { "prevLogIndex + entries.len()" };
+    let fix = format!(
+        "use the values sent in the request: matchIndex = max(matchIndex, {end}) (Figure 2, State and Leaders)"
+    );
     let mut finding = Finding::new(Class::Happened, nature, matched.event, title, fix);
     finding.witness(known.event, before);
     finding.witness(matched.event, noting(matched));

@@ -82,8 +82,10 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
     };
     let fix = if is_restart {
         "after reading the persistent state, set lastApplied and commitIndex to the snapshot's last index (section 7)"
-    } else if is_snapshot {
+    } else if is_snapshot || trace.event(from.event).restored() && !is_again {
         DELIVER_IN_ORDER
+    } else if !is_again && trace.event(from.event).task() != trace.event(advance.to.event).task() {
+        "deliver all entries from one task: two tasks that send to the service can overtake each other"
     } else {
         "apply entries in one place, and increment lastApplied before delivering the entry (Figure 2, All Servers)"
     };
