@@ -15,6 +15,7 @@ mod fake;
 mod history;
 mod job;
 pub(crate) mod judge;
+mod prevention;
 mod provoker;
 mod reordering;
 pub(crate) mod rerun;
@@ -22,6 +23,7 @@ pub(crate) mod retry;
 pub(crate) mod saved;
 pub(crate) mod schedules;
 pub(crate) mod series;
+mod single;
 mod story;
 pub(crate) mod suite;
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The executions of one provoked run: the first, a control without injections, and those that shrink a failure. They
 //! replace each other in the run's directory.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
@@ -27,6 +27,15 @@ const SHRINK_TIME_IN_DOUBT: Duration = Duration::from_secs(2);
 /// How often a plan is repeated in real time, within the same time again.
 const REPETITIONS: usize = 5;
 
+/// How a run ended, compared with the failure that is being examined.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Probe {
+    Passes,
+    FailsAlike,
+    /// It failed in another way, or there was no time for it.
+    Unknown,
+}
+
 pub(super) struct Attempts<'a> {
     pub(super) judge: &'a Judge,
     /// The time for the work on one failure.
@@ -39,6 +48,8 @@ pub(super) struct Attempts<'a> {
     /// When the work on a failure began, and how many executions it has had.
     pub(super) begin: Duration,
     pub(super) runs: Cell<usize>,
+    /// How simulated runs without injections have ended.
+    pub(super) probed: RefCell<Vec<(Setup, Probe)>>,
 }
 
 impl Attempts<'_> {

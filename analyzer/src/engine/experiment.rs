@@ -3,10 +3,12 @@
 //! Shrinking has already reduced the injections. If none is left, the seed or the values of the base are to blame. The
 //! failure is then moved to a setup that passes, where it is an injection again.
 
-use std::fs;
+use std::ops::RangeInclusive;
+use std::{fs, mem, slice};
 
-use super::attempts::{Attempts, fails_alike, minimize};
+use super::attempts::{Attempts, Probe, fails_alike, minimize};
 use super::schedules;
+use super::single::Hold;
 use super::trial::{Setup, Trial};
 use crate::explore::choices::{self, Choice};
 use crate::explore::explain::tally::Tally;
@@ -19,36 +21,41 @@ use crate::report::twin::{Cause, CauseKind, PASSING};
 use crate::runner::Error;
 use crate::runner::target::Meeting;
 
-/// How a run ended, compared with the failure that is being examined.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Probe {
-    Passes,
-    FailsAlike,
-    /// It failed in another way, or there was no time for it.
-    Unknown,
-}
+/// The numbers of the other seeds that an experiment tries.
+type Tries = RangeInclusive<u64>;
 
 /// Whether another seed keeps the random draws. With the same ones, an injection may only change which task gets which.
 /// With others, it may lack a value that its failure needs, so those runs can only speak against it.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Values {
+pub(super) enum Values {
     Same,
     Other,
 }
 
 /// `setup` with another seed. The seeds of a search are consecutive, so these are far from them.
-fn reseeded(setup: &Setup, number: u64) -> Setup {
+pub(super) fn reseeded(setup: &Setup, number: u64) -> Setup {
     Setup { seed: (setup.seed % 1_000_000_007 + 7_777_777 * number) % 1_000_000_007, ..setup.clone() }
 }
 
 impl Attempts<'_> {
     /// Reduces `best` to its deciding choice. Returns that, if a twin without it has passed.
     pub(super) fn explain(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
-        if best.fired.is_empty() && !self.judge.has_passed() {
+        let own = best.fired.is_empty().then(|| best.setup.clone());
+        if own.is_some() && !self.judge.has_passed() {
             return Ok(None);
-        } else if best.fired.is_empty() && !self.move_to_passing_setup(best)? {
-            return self.explain_by_passing_order(best);
         }
+        let has_injections = own.is_none() || self.move_to_passing_setup(best)?;
+        let cause = if has_injections { self.explain_injections(best)? } else { None };
+        match own {
+            Some(setup) if cause.is_none() && (!has_injections || self.adopt(best, &setup, &[])? == Some(true)) => {
+                self.explain_by_what_passes(best)
+            }
+            _ => Ok(cause),
+        }
+    }
+
+    fn explain_injections(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
+        self.strengthen_one(best)?;
         let mut near_miss = None;
         if best.delays() > 0 && best.fired.len() <= MAX_DECIDING {
             near_miss = self.find_margin(best)?;
@@ -122,11 +129,15 @@ impl Attempts<'_> {
     /// Returns the delay of a run in real time as its cause, if that breaks the test nearly every time.
     pub(super) fn explain_in_real_time(&self, best: &mut Trial) -> Result<Option<Cause>, Error> {
         let plan = best.by_line();
-        if best.fired.len() != 1
-            || !best.counts()
-            || !self.tally(best, [&[], &plan], Values::Same)?.is_reliable()
-            || self.keep_twin(&best.setup, &[])?.is_none()
-        {
+        if best.fired.len() != 1 || !best.counts() {
+            return Ok(None);
+        } else if !self.tally(best, [&[], &plan], Values::Same)?.is_reliable() {
+            // A report should not list a delay if the test also fails without one.
+            for _ in 0..tuning::OTHER_SEEDS {
+                self.shrink(best)?;
+            }
+            return Ok(None);
+        } else if self.keep_twin(&best.setup, &[])?.is_none() {
             return Ok(None);
         }
         let sources = schedules::sources(self.target.session().source_root());
@@ -194,7 +205,12 @@ impl Attempts<'_> {
         Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once)))
     }
 
-    fn probe(&self, best: &mut Trial, setup: &Setup, plan: &[Injection]) -> Result<Probe, Error> {
+    pub(super) fn probe(&self, best: &mut Trial, setup: &Setup, plan: &[Injection]) -> Result<Probe, Error> {
+        // Several experiments ask how the same seeds do by themselves.
+        let key = (plan.is_empty() && self.run.seed.is_some()).then(|| setup.clone());
+        if let Some((_, known)) = self.probed.borrow().iter().find(|(other, _)| Some(other) == key.as_ref()) {
+            return Ok(*known);
+        }
         let mut result = Probe::Unknown;
         if !self.is_spent(best) {
             self.replace(best, (setup, plan), |trial, best| {
@@ -206,11 +222,18 @@ impl Attempts<'_> {
                 false
             })?;
         }
+        self.probed.borrow_mut().extend(key.filter(|_| result != Probe::Unknown).map(|setup| (setup, result)));
         Ok(result)
     }
 
     /// Whether each of some other seeds gives this result.
-    fn always(&self, best: &mut Trial, setup: &Setup, plan: &[Injection], result: Probe) -> Result<bool, Error> {
+    pub(super) fn always(
+        &self,
+        best: &mut Trial,
+        setup: &Setup,
+        plan: &[Injection],
+        result: Probe,
+    ) -> Result<bool, Error> {
         for number in 1..=tuning::OTHER_SEEDS {
             if self.probe(best, &reseeded(setup, number), plan)? != result {
                 return Ok(false);
@@ -222,19 +245,42 @@ impl Attempts<'_> {
     /// Makes a failure that needs no injection one that does.
     pub(super) fn move_to_passing_setup(&self, best: &mut Trial) -> Result<bool, Error> {
         let (setup, values) = (best.setup.clone(), best.used_base());
-        let is_moved = !values.is_empty()
-            && self.always(best, &setup, &[], Probe::FailsAlike)?
-            && self.blame_values(best, &setup, values)?
-            || self.blame_order(best, &setup, tuning::TRIES)?;
-        if is_moved {
-            self.minimize(best)?;
+        let may_be_values = !values.is_empty() && self.always(best, &setup, &[], Probe::FailsAlike)?;
+        for tries in [1..=tuning::FIRST_TRIES, tuning::FIRST_TRIES + 1..=tuning::TRIES] {
+            if may_be_values && self.blame_values(best, &setup, values.clone(), tries.clone())?
+                || self.blame_order(best, &setup, tries.clone())?
+                || *tries.start() == 1 && self.blame_pause(best, &setup)?
+            {
+                return self.minimize(best).map(|()| true);
+            }
         }
-        Ok(is_moved)
+        Ok(false)
+    }
+
+    /// Looks for one brief pause that breaks several seeds which pass by themselves.
+    fn blame_pause(&self, best: &mut Trial, setup: &Setup) -> Result<bool, Error> {
+        if best.outcome.is_lab() || self.judge.policy.pause_ns() < tuning::BRIEF_PAUSE_NS {
+            return Ok(false);
+        }
+        let mut passing = Vec::new();
+        for setup in (1..=tuning::OTHER_SEEDS * tuning::FIRST_TRIES).map(|number| reseeded(setup, number)) {
+            passing.extend((self.probe(best, &setup, &[])? == Probe::Passes).then_some(setup));
+            if passing.len() as u64 == tuning::OTHER_SEEDS {
+                return self.hold_at_one_line(best, &passing, Hold::Pause);
+            }
+        }
+        Ok(false)
     }
 
     /// Injects the `values` of a failing `setup` into a base with which it passes.
-    fn blame_values(&self, best: &mut Trial, setup: &Setup, values: Vec<Injection>) -> Result<bool, Error> {
-        for number in 1..=tuning::TRIES {
+    fn blame_values(
+        &self,
+        best: &mut Trial,
+        setup: &Setup,
+        values: Vec<Injection>,
+        tries: Tries,
+    ) -> Result<bool, Error> {
+        for number in tries {
             let passing = Setup { base: choices::all(reseeded(setup, number).seed), ..setup.clone() };
             if self.probe(best, &passing, &[])? != Probe::Passes {
                 continue;
@@ -249,66 +295,27 @@ impl Attempts<'_> {
     }
 
     /// Looks for a seed that passes by itself, and fails with preemptions. A calm one stands in for each that fails.
-    fn blame_order(&self, best: &mut Trial, setup: &Setup, tries: u64) -> Result<bool, Error> {
-        let mut has_passed = false;
-        for number in 1..=tries {
+    fn blame_order(&self, best: &mut Trial, setup: &Setup, tries: Tries) -> Result<bool, Error> {
+        let (mut has_passed, first) = (false, *tries.start());
+        for number in tries {
             let usual = reseeded(setup, number);
             let calm = Setup { seed: order::calm_seed(usual.seed), ..usual.clone() };
             for setup in [usual, calm] {
                 if self.probe(best, &setup, &[])? == Probe::Passes {
-                    has_passed = true;
-                    if self.adopt(best, &setup, &order::sample())? == Some(true) {
+                    let is_first = !mem::replace(&mut has_passed, true);
+                    if is_first && self.hold_at_one_line(best, slice::from_ref(&setup), Hold::Preemption)?
+                        || self.adopt(best, &setup, &order::sample())? == Some(true)
+                    {
                         return Ok(true);
                     }
                     break;
                 }
             }
-            if !has_passed && number > tuning::OTHER_SEEDS {
+            if !has_passed && number >= first + tuning::OTHER_SEEDS {
                 break;
             }
         }
         Ok(false)
-    }
-
-    /// Explains a test that fails unless it is preempted. The twin is then the run with the preemptions.
-    fn explain_by_passing_order(&self, best: &mut Trial) -> Result<Option<Cause>, Error> {
-        if !self.always(best, &best.setup.clone(), &[], Probe::FailsAlike)? {
-            return Ok(None);
-        }
-        let Some((setup, plan)) = self.find_passing_order(best)? else { return Ok(None) };
-        let passes = |plan: &[Injection]| {
-            if self.is_spent(best) { Ok(None) } else { Ok(Some(self.probe(best, &setup, plan)? == Probe::Passes)) }
-        };
-        let plan = minimize(plan, passes)?;
-        if plan.len() > MAX_DECIDING
-            || !self.always(best, &setup, &plan, Probe::Passes)?
-            || !self.replace(best, (&setup, &[]), fails_alike)?
-            || self.tally(best, [&plan, &[]], Values::Other)?.is_contradicted()
-        {
-            return Ok(None);
-        }
-        let Some(twin) = self.keep_twin(&setup, &plan)? else { return Ok(None) };
-        let effects = self.find_effects(best, &plan)?;
-        let [trace] = &twin.outcome.traces[..] else { return Ok(None) };
-        let sources = schedules::sources(self.target.session().source_root());
-        Ok(Deciding { trace, fired: &twin.fired, limit: None, needs_clock: false, effects, sources: &sources }
-            .cause_of_pass())
-    }
-
-    /// Returns a setup that passes with preemptions, and those preemptions.
-    fn find_passing_order(&self, best: &mut Trial) -> Result<Option<(Setup, Vec<Injection>)>, Error> {
-        let mut found = None;
-        for number in 1..=tuning::TRIES {
-            if found.is_some() || self.is_spent(best) {
-                break;
-            }
-            let setup = reseeded(&best.setup, number);
-            self.replace(best, (&setup, &order::sample()), |trial, _| {
-                found = trial.has_passed().then(|| (setup.clone(), trial.by_arrival()));
-                false
-            })?;
-        }
-        Ok(found)
     }
 
     /// Shortens the delays and pauses as far as the failure allows. If it needs no time at all, preemptions replace them.
@@ -348,7 +355,7 @@ impl Attempts<'_> {
             *(if is_alike { &mut fails } else { &mut passes }) = ns;
         }
         if (1..tuning::SHORT_PAUSE_NS).contains(&fails)
-            && self.blame_order(best, &setup, tuning::TRIES_WITHOUT_PAUSE)?
+            && self.blame_order(best, &setup, 1..=tuning::TRIES_WITHOUT_PAUSE)?
         {
             return self.minimize(best).map(|()| None);
         }
@@ -365,7 +372,12 @@ impl Attempts<'_> {
     }
 
     /// Compares a plan that has passed with one that has failed, under other seeds.
-    fn tally(&self, best: &mut Trial, [passing, failing]: [&[Injection]; 2], values: Values) -> Result<Tally, Error> {
+    pub(super) fn tally(
+        &self,
+        best: &mut Trial,
+        [passing, failing]: [&[Injection]; 2],
+        values: Values,
+    ) -> Result<Tally, Error> {
         let (setup, mut tally) = (best.setup.clone(), Tally::default());
         for number in 1..=tuning::TRIES {
             let is_hopeless = self.run.seed.is_none() && tally.often_passes();
@@ -426,7 +438,7 @@ impl Attempts<'_> {
     }
 
     /// Runs `setup` with `plan`. If it passes, its traces and its schedule stay beside those of the failure.
-    fn keep_twin(&self, setup: &Setup, plan: &[Injection]) -> Result<Option<Trial>, Error> {
+    pub(super) fn keep_twin(&self, setup: &Setup, plan: &[Injection]) -> Result<Option<Trial>, Error> {
         let folder = self.folder.join(PASSING);
         match self.execute_in(&folder, setup, plan) {
             Ok(twin) if twin.has_passed() => {

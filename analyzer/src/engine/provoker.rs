@@ -190,8 +190,17 @@ impl Provoker {
     ) -> Result<Executed, Error> {
         let unsliced = Run { slice: None, ..*run };
         let (baseline, begin, runs) = (Baseline::default(), target.now(), Cell::default());
-        let mut attempts =
-            Attempts { judge: &self.judge, limit: self.effort.limit(), target, folder, run, baseline, begin, runs };
+        let mut attempts = Attempts {
+            judge: &self.judge,
+            limit: self.effort.limit(),
+            target,
+            folder,
+            run,
+            baseline,
+            begin,
+            runs,
+            probed: Default::default(),
+        };
         let is_base = |it: &Injection| it.is_choice() && it.rule.at.is_none() || it.is_census();
         let (base, plan): (Vec<_>, Vec<_>) = plan.into_iter().partition(is_base);
         let (test, others) = (run.test.map(str::to_owned), run.others.to_vec());

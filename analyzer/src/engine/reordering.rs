@@ -7,7 +7,7 @@ use super::attempts::Attempts;
 use super::schedules;
 use super::trial::{Setup, Trial};
 use crate::explore::explain::Effects;
-use crate::explore::pair::{Access, Runs, Watch, Watched};
+use crate::explore::pair::{Access, Conflicts, Runs, Watch, Watched};
 use crate::explore::plan::{Effect, Injection};
 use crate::runner::Error;
 
@@ -58,11 +58,15 @@ impl Attempts<'_> {
         let describe = |pair: Option<Pair>, best: &Trial| runs.order(pair?, best.outcome.traces.first()?, &sources);
 
         let mut order = describe(runs.with_other_result().map(|(first, second)| [first.key, second.key]), best);
-        let mut likely = None;
+        let (mut likely, mut indirect) = (None, None);
+        let longer_ns = 2 * twin_plan.iter().map(|it| it.rule.duration_ns).sum::<u64>();
         // Without an injection, nothing says which task is late.
         let mut late = if plan.is_empty() { overtaken_tasks(runs) } else { Vec::new() }.into_iter();
         while let Some(task) = late.next().filter(|_| order.is_none()) {
-            order = describe(self.bisect(best, (&failing, &twin), twin_plan, Some(task), 0)?, best);
+            order = describe(
+                self.bisect(best, (&failing, &twin, Conflicts::OnOneObject), twin_plan, Some(task), longer_ns)?,
+                best,
+            );
         }
         for (index, held) in plan.iter().enumerate().rev() {
             if order.is_some() {
@@ -77,7 +81,15 @@ impl Attempts<'_> {
                 let own_twin = if rest.is_empty() { None } else { self.watch(best, &rest, Watch::default(), false)? };
                 let passing = own_twin.as_ref().or(rest.is_empty().then_some(&twin));
                 while let Some((passing, task)) = passing.zip(late.next()).filter(|_| order.is_none()) {
-                    order = describe(self.bisect(best, (&failing, passing), &rest, task, held.rule.duration_ns)?, best);
+                    let compared = (&failing, passing, Conflicts::OnOneObject);
+                    order = describe(self.bisect(best, compared, &rest, task, held.rule.duration_ns)?, best);
+                }
+                let is_open = order.is_none() && indirect.is_none() && held.is_preemption() && !best.outcome.is_lab();
+                if let Some(passing) = passing.filter(|_| is_open) {
+                    let pair = self.bisect(best, (&failing, passing, Conflicts::Anywhere), &rest, task, 0)?;
+                    let found = pair.zip(best.outcome.traces.first());
+                    indirect =
+                        found.and_then(|(pair, trace)| runs.with(Conflicts::Anywhere).order(pair, trace, &sources));
                 }
             }
             // A watch rule cannot hold up an async task. Its first conflict is the best that is known.
@@ -89,14 +101,15 @@ impl Attempts<'_> {
                 likely = likely.or(describe(pair, best));
             }
         }
-        Ok(Effects { is_confirmed: order.is_some(), order: order.or(likely), timers: failing.timers })
+        let timers = if plan.is_empty() { twin.timers } else { failing.timers };
+        Ok(Effects { is_confirmed: order.is_some(), order: order.or(likely), indirect, timers })
     }
 
     /// Holds up `task` in the `passing` run, which has `plan`. Returns the pair whose order alone decides the result.
     fn bisect(
         &self,
         best: &mut Trial,
-        (failing, passing): (&Watched, &Watched),
+        (failing, passing, scope): (&Watched, &Watched, Conflicts),
         plan: &[Injection],
         task: Option<u64>,
         duration_ns: u64,
@@ -105,14 +118,14 @@ impl Attempts<'_> {
             true => Ok(None),
             false => self.watch(best, plan, Watch { hold, until, duration_ns }, true),
         };
-        let candidates = overtaken(Runs::new(failing, passing), task);
+        let candidates = overtaken(Runs::new(failing, passing).with(scope), task);
         let mut latest = None;
         leading(candidates.len(), |index| {
             let run = fails(candidates[index].number, 0)?;
             Ok(run.map(|run| latest = Some((candidates[index], run))).is_some())
         })?;
         let Some((second, held)) = latest else { return Ok(None) };
-        let overtakers = Runs::new(&held, passing).overtakers(second);
+        let overtakers = Runs::new(&held, passing).with(scope).overtakers(second);
         let first = if duration_ns == 0 {
             overtakers.get(leading(overtakers.len(), |it| Ok(fails(second.number, overtakers[it].number)?.is_none()))?)
         } else {

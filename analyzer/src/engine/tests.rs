@@ -243,6 +243,15 @@ fn a_hang_in_real_time_is_a_failure() {
 }
 
 #[test]
+fn a_test_that_is_slow_only_in_simulation_gets_plain_runs() {
+    let test = FakeTest::new("A", |now| now.seed.is_none().then_some(10));
+    assert_eq!(
+        result_with_plain_runs(FakeTest { cost: TIME / 6, real_cost: Some(TIME / 100), ..test }),
+        TestResult::Flaky
+    );
+}
+
+#[test]
 fn a_test_whose_simulation_never_ends_gets_plain_runs() {
     let result = |real_cost, failure| {
         result_with_plain_runs(FakeTest { cost: 100 * TIME, real_cost, ..FakeTest::new("A", failure) })
@@ -325,6 +334,14 @@ fn a_test_that_usually_fails_is_explained_by_the_order_that_passes() {
     search(&[FakeTest::new("A", |now| (!now.preempted.contains(&7)).then_some(10))], |tests, _| {
         assert!(deciding(tests[0]).text.starts_with("usually fails, but passes if"));
         assert_eq!(deciding(tests[0]).src.as_deref(), Some("a.go:7"));
+    });
+}
+
+#[test]
+fn a_failure_that_only_a_pause_prevents_is_explained_by_that_pause() {
+    let test = FakeTest::new("A", |now| (now.seed? % 3 == 0 && now.paused.is_zero()).then_some(10));
+    search(&[FakeTest { cost: TIME / 10_000, ..test }], |tests, _| {
+        assert!(deciding(tests[0]).text.ends_with("in none where the goroutine at a.go:4 is 2 ms late"));
     });
 }
 

@@ -29,7 +29,7 @@ pub(super) struct Failed {
 }
 
 /// What decides a run, apart from the injections that an experiment varies.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, PartialEq)]
 pub(super) struct Setup {
     pub(super) seed: u64,
     /// The rules that stay in the plan: those that make all choices of a kind, and a census.

@@ -52,7 +52,7 @@ impl Provocation {
             writeln!(out, "{indent}fails with no delay at all")?;
         }
         // In real time, a test may fail by itself during a run with delays.
-        let is_chance = self.reproduced.is_some_and(|(failed, all)| 2 * failed < all);
+        let is_chance = self.reproduced.is_some_and(|(failed, all)| 3 * failed < 2 * all);
         let opening = if is_chance { "in this run," } else { "fails when" };
         for (index, delay) in self.delays.iter().enumerate() {
             writeln!(out, "{indent}{} {}", if index == 0 { opening } else { "       and" }, Escaped(delay))?;

@@ -5,6 +5,7 @@
 pub(crate) mod tally;
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::value::Id;
@@ -39,7 +40,9 @@ pub(crate) struct Effects {
     pub(crate) order: Option<Order>,
     /// Whether an experiment has shown that this order decides the result.
     pub(crate) is_confirmed: bool,
-    /// Those of the failing run.
+    /// An order that decides the result, although its operations are on different objects.
+    pub(crate) indirect: Option<Order>,
+    /// Those of the run with the injections.
     pub(crate) timers: Vec<Timer>,
 }
 
@@ -118,18 +121,27 @@ impl<'t> Deciding<'t> {
         Some(cause)
     }
 
-    /// The same, if the trace is of a run that passes because of its preemptions.
+    /// The same, if the trace is of a run that passes because of its injections.
     pub(crate) fn cause_of_pass(&self) -> Option<Cause> {
-        let mut cause = self.cause()?;
-        if cause.order.is_none() {
-            cause.text = format!("usually fails, but passes if {}", self.held(self.trace.event(self.fired[0].event)));
+        let first = self.fired.first()?;
+        let (mut cause, event) = (self.order(first), self.trace.event(first.event));
+        if cause.order.is_none() && first.exact.takes_time() {
+            let window = event.ts().saturating_sub(TIMER_SLACK_NS)..=fairness::end_of(event);
+            let timer = self.only_timer(|it| window.contains(&it.due_ns) && Some(&*it.src) != event.src());
+            let effect = timer.map(|timer| format!(", so that {} fires first", words_for(timer))).unwrap_or_default();
+            cause.text = format!("fails in some runs, but in none where {}{effect}", self.lateness(first));
+            cause.is_race_in_program = false;
+        } else if cause.order.is_none() {
+            cause.text = format!("usually fails, but passes if {}", self.held(event));
+        } else if !first.exact.takes_time() {
+            cause = self.cause()?;
         }
         cause.remedy =
             "Nothing enforces the order that passes. Make the later operation wait for the earlier one.".into();
         Some(cause)
     }
 
-    fn pause(&self, fired: &Fired) -> (CauseKind, String, &'static str) {
+    fn lateness(&self, fired: &Fired) -> String {
         let (event, time) = (self.trace.event(fired.event), duration::format(rounded(fired.exact.rule.duration_ns)));
         let (at, arrival) = (event.src().unwrap_or_default(), arrival(event));
         let what = match fired.exact.effect {
@@ -138,21 +150,26 @@ impl<'t> Deciding<'t> {
             _ if is_test_task(event) => format!("the test is {time} late at {at}"),
             _ => format!("the {} at {at} is {time} late", noun(event)),
         };
-        let is_lab = course::is_lab(self.trace);
+        what + &arrival
+    }
+
+    fn pause(&self, fired: &Fired) -> (CauseKind, String, &'static str) {
+        let event = self.trace.event(fired.event);
+        let (at, is_lab) = (event.src().unwrap_or_default(), course::is_lab(self.trace));
+        let may_be_timer = match self.limit {
+            Some(Doubt::Timeout(line) | Doubt::Slept(line)) => !self.is_sleep(line),
+            Some(Doubt::Deadline(_)) => false,
+            _ => !is_lab,
+        };
         let (limit, remedy) = match self.limit {
             // The tester's network always has some timer that expires during a pause.
             Some(Doubt::Timeout(line)) if is_lab && course::is_tester_file(line) => (String::new(), RECHECK),
-            Some(Doubt::Timeout(line) | Doubt::Slept(line))
-                if !self.is_sleep(line)
-                    && let Some(timer) = self.winner(event)
-                    && !(is_lab && course::is_tester_file(&timer.src)) =>
+            _ if may_be_timer
+                && let Some(timer) = self.winner(event)
+                && !(is_lab && course::is_tester_file(&timer.src)) =>
             {
                 (
-                    format!(
-                        "; the timer of {} at {} then fires first",
-                        duration::format(rounded(timer.length_ns)),
-                        timer.src
-                    ),
+                    format!("; {} then fires first", words_for(timer)),
                     "Handle the case that this timer expires first, or make it much longer.",
                 )
             }
@@ -171,7 +188,10 @@ impl<'t> Deciding<'t> {
                 format!("; {} then uses the time at {line}", self.owner(line)),
                 "Inject a fake clock, or leave a much wider margin between the two times.",
             ),
-            _ => (String::new(), "Do not rely on how fast a task runs: wait for the event, or inject a fake clock."),
+            _ => (
+                self.timer_before_failure(event).filter(|_| !is_lab).unwrap_or_default(),
+                "Do not rely on how fast a task runs: wait for the event, or inject a fake clock.",
+            ),
         };
         // A lab must be correct at any speed, and its tests are not the student's to change.
         let remedy = match is_lab {
@@ -181,7 +201,7 @@ impl<'t> Deciding<'t> {
             false => remedy,
         };
         let order = self.effects.order.as_ref().map_or(String::new(), |order| format!("; then {order}"));
-        (CauseKind::Pause, format!("fails if {what}{arrival}{limit}{order}"), remedy)
+        (CauseKind::Pause, format!("fails if {}{limit}{order}", self.lateness(fired)), remedy)
     }
 
     fn is_sleep(&self, line: &str) -> bool {
@@ -191,8 +211,22 @@ impl<'t> Deciding<'t> {
     /// Returns the timer that is due just before the end of `pause`, if only one line has started such a timer.
     fn winner(&self, pause: Event<'_>) -> Option<&Timer> {
         let end = fairness::end_of(pause);
-        let window = end.saturating_sub((end - pause.ts()) / 10 + TIMER_SLACK_NS)..=end;
-        let mut timers = self.effects.timers.iter().filter(|timer| window.contains(&timer.due_ns));
+        self.timer_due_in(end.saturating_sub((end - pause.ts()) / 10 + TIMER_SLACK_NS)..=end)
+    }
+
+    /// A pause may delay a later timer of its own task, which another one then overtakes.
+    fn timer_before_failure(&self, pause: Event<'_>) -> Option<String> {
+        let end = self.trace.events_of(&[Kind::Log]).find(fairness::is_failure)?.ts();
+        let timer = self.timer_due_in(end.saturating_sub(TIMER_SLACK_NS).max(pause.ts())..=end)?;
+        Some(format!("; the test fails just after {} fires", words_for(timer)))
+    }
+
+    fn timer_due_in(&self, window: RangeInclusive<u64>) -> Option<&Timer> {
+        self.only_timer(|timer| window.contains(&timer.due_ns))
+    }
+
+    fn only_timer(&self, is_wanted: impl Fn(&Timer) -> bool) -> Option<&Timer> {
+        let mut timers = self.effects.timers.iter().filter(|timer| is_wanted(timer));
         let first = timers.next()?;
         timers.all(|other| other.src == first.src).then_some(first)
     }
@@ -266,6 +300,9 @@ impl<'t> Deciding<'t> {
             (None, Some(assertion)) if is_held(assertion) => {
                 let (at, held) = (assertion.src().unwrap_or_default(), late.src().unwrap_or_default());
                 (format!("the test checks at {at} while {} is still at {held}", who(late)), UNAWAITED)
+            }
+            (None, _) if let Some(Order { first, second }) = &self.effects.indirect => {
+                (format!("{first} and goes on, before {second}"), EITHER)
             }
             (None, _) => (format!("fails if {}", self.held(late)), EITHER),
         };
@@ -375,6 +412,10 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
             (CauseKind::Clock, text, "Read the clock once, allow for a difference, or inject a fake clock.")
         }
     }
+}
+
+fn words_for(timer: &Timer) -> String {
+    format!("the timer of {} at {}", duration::format(rounded(timer.length_ns)), timer.src)
 }
 
 fn arrival(event: Event<'_>) -> String {

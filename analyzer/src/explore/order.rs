@@ -15,7 +15,8 @@ const OWN_EVENTS: usize = 50;
 const OTHER_EVENTS: usize = 50_000;
 
 /// A preemption after which all other tasks go first, even preempted ones.
-pub(crate) const LAST: Effect = Effect::Preempt { rank: Some(1_000_000) };
+pub(crate) const LAST: Effect = Effect::Preempt { rank: Some(LAST_RANK) };
+pub(crate) const LAST_RANK: u64 = 1_000_000;
 
 /// Returns a seed with which both simulators let each task run until it blocks. Its upper half marks it.
 #[cfg(feature = "cli")]
@@ -46,6 +47,20 @@ pub(crate) fn start_last(at: String) -> Vec<Injection> {
     let rule = Rule { at: Some(at), nth: Some(1), duration_ns: 1_000_000, ..Rule::default() };
     let at_start = Rule { point: Point::Start, ..rule.clone() };
     vec![Injection { rule: at_start, effect: Effect::Delay }, Injection { rule, effect: Effect::PauseTask }]
+}
+
+/// Returns the lines at which the tasks of `trace` start, and then those at which they synchronize, from the rarest.
+/// Each comes with whether it is a start.
+#[cfg(feature = "cli")]
+pub(crate) fn rare_lines(trace: &Trace) -> Vec<(String, bool)> {
+    let is_point = |event: &Event<'_>| event.kind() == Some(Kind::TaskBegin) || operation(*event).is_some();
+    let mut counts = std::collections::BTreeMap::new();
+    for (event, src) in trace.events().filter(is_point).filter_map(|event| Some((event, event.src()?))) {
+        counts.entry(src).or_insert((event.kind() != Some(Kind::TaskBegin), 0_u64)).1 += 1;
+    }
+    let mut lines = Vec::from_iter(counts);
+    lines.sort_by_key(|(_, rank)| *rank);
+    lines.into_iter().map(|(line, (is_later, _))| (line.to_owned(), !is_later)).collect()
 }
 
 /// Makes the tasks take turns at this many arrivals at `line`, by a rank that grows with each.

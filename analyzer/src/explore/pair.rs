@@ -22,7 +22,7 @@ use crate::vocabulary::Kind;
 const COMMUTING: [[&str; 2]; 4] = [["send", "receive"], ["close", "receive"], ["Done", "Wait"], ["Done", "Done"]];
 
 /// The watch rule of a run.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq)]
 pub(crate) struct Watch {
     /// The number of the operation that is held up, or 0.
     pub(crate) hold: u64,
@@ -178,6 +178,14 @@ impl Watched {
     }
 }
 
+/// Which operations of two tasks may affect each other.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Conflicts {
+    OnOneObject,
+    /// All of them. Tasks also meet in code that is not watched, as `cancel` and a `select` on its context do.
+    Anywhere,
+}
+
 /// A failing run and its twin.
 #[derive(Clone, Copy)]
 pub(crate) struct Runs<'w> {
@@ -185,12 +193,17 @@ pub(crate) struct Runs<'w> {
     passing: &'w Watched,
     /// The number of accesses with which both begin.
     common: usize,
+    scope: Conflicts,
 }
 
 impl<'w> Runs<'w> {
     pub(crate) fn new(failing: &'w Watched, passing: &'w Watched) -> Self {
         let common = failing.accesses.iter().zip(&passing.accesses).take_while(|(a, b)| a.key == b.key).count();
-        Runs { failing, passing, common }
+        Runs { failing, passing, common, scope: Conflicts::OnOneObject }
+    }
+
+    pub(crate) fn with(self, scope: Conflicts) -> Self {
+        Runs { scope, ..self }
     }
 
     /// Returns the accesses of the passing run from where the runs part.
@@ -200,7 +213,7 @@ impl<'w> Runs<'w> {
 
     /// Returns the accesses of the failing run that conflict with `second` and precede it, but do not in the passing run.
     pub(crate) fn overtakers(self, second: &Access) -> Vec<&'w Access> {
-        let Runs { failing, passing, common } = self;
+        let Runs { failing, passing, common, scope } = self;
         let Some(&in_passing) = passing.by_key.get(&second.key) else { return Vec::new() };
         let in_failing = failing.by_key.get(&second.key).copied();
         let end = [in_failing, failing.before_failure].into_iter().flatten().fold(failing.accesses.len(), usize::min);
@@ -211,7 +224,11 @@ impl<'w> Runs<'w> {
             };
             // An atomic that leaves its value as it is counts as a read, which can differ between the runs.
             let conflicts = || passing.get(first.key).into_iter().chain([*first]).any(|it| it.conflicts_with(second));
-            is_same_object && conflicts() && passing.by_key.get(&first.key).is_none_or(|index| *index > in_passing)
+            let matters = match scope {
+                Conflicts::OnOneObject => is_same_object && conflicts(),
+                Conflicts::Anywhere => first.task != second.task,
+            };
+            matters && passing.by_key.get(&first.key).is_none_or(|index| *index > in_passing)
         };
         failing.accesses[common.min(end)..end].iter().filter(overtakes).collect()
     }

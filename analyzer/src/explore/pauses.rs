@@ -110,7 +110,7 @@ impl Line {
 }
 
 /// A pause or a stall of the `nth` arrival. An async task can only be paused.
-fn at((line, is_async): &(String, bool), nth: u64, is_stall: bool, duration_ns: u64) -> Injection {
+pub(crate) fn at((line, is_async): &(String, bool), nth: u64, is_stall: bool, duration_ns: u64) -> Injection {
     let effect = if is_stall { Effect::Stall } else { Effect::Pause };
     let rule = Rule { at: Some(line.clone()), nth: Some(nth), duration_ns, ..Injection::census().rule };
     Injection { rule, effect: if *is_async { Effect::PauseTask } else { effect } }

@@ -113,8 +113,8 @@ pub(crate) mod suite {
     pub(crate) const EXPLAINING_SHARE: f64 = 0.3;
     /// The shrinking of one failure may take this share of the time.
     pub(crate) const SHRINK_SHARE: f64 = 0.125;
-    /// The same, if there is no other test that needs the time.
-    pub(crate) const ONLY_TEST_SHRINK_SHARE: f64 = 0.5;
+    /// A few tests divide this larger share among them.
+    pub(crate) const FEW_TESTS_SHRINK_SHARE: f64 = 0.5;
     /// A failure that is found near the end may be shrunk and replayed for this share of the time beyond it.
     pub(crate) const OVERTIME_SHARE: f64 = 0.08;
 }
@@ -131,6 +131,14 @@ pub(crate) mod experiment {
     pub(crate) const OTHER_SEEDS: u64 = 3;
     /// The tries to find values that pass, and a pair of orders. They nearly always suffice if one run in ten differs.
     pub(crate) const TRIES: u64 = 40;
+    /// The places at which a single hold is tried.
+    pub(crate) const SINGLE_HOLDS: usize = 12;
+    /// Such a hold outlasts the random delays of timers and of new threads.
+    pub(crate) const BRIEF_PAUSE_NS: u64 = 2_000_000;
+    /// Each kind of cause gets this many of its tries before any gets the rest.
+    pub(crate) const FIRST_TRIES: u64 = 6;
+    /// A pause prevents a failure if it repairs this many seeds, and none fails with it.
+    pub(crate) const REPAIRS: u32 = 6;
     /// The tries to replace a pause by preemptions. Only one that is shorter than a timer's lateness gets them.
     pub(crate) const TRIES_WITHOUT_PAUSE: u64 = 10;
     pub(crate) const SHORT_PAUSE_NS: u64 = 500_000;

@@ -14,6 +14,11 @@ use crate::engine::history::{Purpose, Shown};
 use crate::explore::tuning::suite as tuning;
 use crate::runner::target::{Meeting, TestId};
 
+/// Whether a plain run of `test` has been stopped for taking too long.
+fn is_slow(test: &Searched) -> bool {
+    test.history.has(Purpose::Plain, Shown::Nothing)
+}
+
 impl Suite<'_> {
     fn plain_budget(&self) -> Duration {
         self.options.time.mul_f64(tuning::PLAIN_SHARE * self.options.workers as f64)
@@ -31,7 +36,12 @@ impl Suite<'_> {
         let members = self.members(state, binary).into_iter();
         let simulated = members.filter(|(_, test, _)| test.real_time.is_none() && test.verdict().blame.is_none());
         let all = simulated.filter(|(_, test, _)| !test.situation.is_lab && test.failures.is_empty());
-        let quick = all.map(|(index, test, time)| (index, time + test.simulated_time)).filter(|it| it.1 <= longest);
+        let likely_time = |test: &Searched, time: Duration| match time + test.simulated_time {
+            sum if sum <= longest => Some(sum),
+            // A small suite has time to find out whether only the simulation is slow.
+            _ => (longest > tuning::QUICK.max(test.simulated_time) && !is_slow(test)).then_some(longest),
+        };
+        let quick = all.filter_map(|(index, test, time)| Some((index, likely_time(test, time)?)));
         quick.chain(self.stuck_tests(state, binary).map(|index| (index, longest))).collect()
     }
 
@@ -45,7 +55,7 @@ impl Suite<'_> {
                 && test.real_time.is_none()
                 && test.failures.is_empty()
                 && !test.id.is_scenario()
-                && !test.history.has(Purpose::Plain, Shown::Nothing)
+                && !is_slow(test)
         })
     }
 
@@ -93,8 +103,7 @@ impl Suite<'_> {
         job.plan = None;
         job.run.seed = None;
         job.run.is_plain = true;
-        let has_finished = |test: &Searched| test.runs() + test.batched() + test.plain_runs().0 > 0;
-        if tests.iter().all(|(index, _)| has_finished(&state.tests[*index])) {
+        if tests.iter().all(|(index, time)| *time < longest || state.tests[*index].plain_runs().0 > 0) {
             job.fail_after(tuning::hang_time(longest - left));
         } else {
             job.run.allowance.iter_mut().for_each(|allowance| allowance.each = longest);

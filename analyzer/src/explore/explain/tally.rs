@@ -38,7 +38,9 @@ impl Tally {
 
     pub(crate) fn shows_cause(&self) -> bool {
         let never_passes = self.fails_anyway > 0 && self.passes_anyway + self.repairs == 0;
-        !self.is_contradicted() && (self.breaks > BREAKS_PER_REPAIR * self.repairs || never_passes)
+        // If the test often fails by itself, any change breaks a seed or two.
+        let needed = if self.fails_anyway + self.repairs > 1 { BREAKS } else { 1 };
+        !self.is_contradicted() && (self.breaks >= needed + BREAKS_PER_REPAIR * self.repairs || never_passes)
     }
 
     /// Whether the test has passed more than once with the injection.

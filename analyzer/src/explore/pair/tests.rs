@@ -52,6 +52,8 @@ fn exactly_the_conflicts_that_change_places_are_printed() {
                 let sentence = format!(
                     "the thread started at a.go:1 runs `{call}` at {a} before another thread runs `{call}` at {b}"
                 );
+                let anywhere = runs.with(Conflicts::Anywhere).order([first.key, second.key], &trace, &|_| None);
+                prop_assert_eq!(anywhere.is_some(), swaps && a[..1] != b[..1]);
                 prop_assert_eq!(text, is_expected.then_some(sentence));
             }
         }

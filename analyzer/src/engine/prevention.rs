@@ -1,0 +1,85 @@
+//! Explains a failure that no injection brings about, by one that prevents it. The twin is then the run with that injection.
+
+use super::attempts::{Attempts, Probe, fails_alike, minimize};
+use super::experiment::{Values, reseeded};
+use super::schedules;
+use super::single::{self, Hold};
+use super::trial::{Setup, Trial};
+use crate::explore::explain::{Deciding, MAX_DECIDING};
+use crate::explore::order;
+use crate::explore::plan::Injection;
+use crate::explore::tuning::experiment as tuning;
+use crate::report::twin::Cause;
+use crate::runner::Error;
+
+impl Attempts<'_> {
+    pub(super) fn explain_by_what_passes(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
+        let mut plan = self.passing_order(best)?;
+        if plan.is_none() && !best.outcome.is_lab() {
+            self.reserve_a_third();
+            plan = self.passing_pause(best)?;
+        }
+        let Some(plan) = plan else { return Ok(None) };
+        let Some(twin) = self.keep_twin(&best.setup, &plan)? else { return Ok(None) };
+        let effects = self.find_effects(best, &plan)?;
+        let [trace] = &twin.outcome.traces[..] else { return Ok(None) };
+        let sources = schedules::sources(self.target.session().source_root());
+        Ok(Deciding { trace, fired: &twin.fired, limit: None, needs_clock: false, effects, sources: &sources }
+            .cause_of_pass())
+    }
+
+    /// Returns the preemptions without which the test always fails.
+    fn passing_order(&self, best: &mut Trial) -> Result<Option<Vec<Injection>>, Error> {
+        if !self.always(best, &best.setup.clone(), &[], Probe::FailsAlike)? {
+            return Ok(None);
+        }
+        let Some((setup, plan)) = self.find_passing_order(best)? else { return Ok(None) };
+        let passes = |plan: &[Injection]| {
+            if self.is_spent(best) { Ok(None) } else { Ok(Some(self.probe(best, &setup, plan)? == Probe::Passes)) }
+        };
+        let plan = minimize(plan, passes)?;
+        if plan.len() > MAX_DECIDING
+            || !self.always(best, &setup, &plan, Probe::Passes)?
+            || !self.replace(best, (&setup, &[]), fails_alike)?
+            || self.tally(best, [&plan, &[]], Values::Other)?.is_contradicted()
+        {
+            return Ok(None);
+        }
+        Ok(Some(plan))
+    }
+
+    /// Returns a setup that passes with preemptions, and those preemptions.
+    fn find_passing_order(&self, best: &mut Trial) -> Result<Option<(Setup, Vec<Injection>)>, Error> {
+        let mut found = None;
+        for number in 1..=tuning::TRIES {
+            if found.is_some() || self.is_spent(best) {
+                break;
+            }
+            let setup = reseeded(&best.setup, number);
+            self.replace(best, (&setup, &order::sample()), |trial, _| {
+                found = trial.has_passed().then(|| (setup.clone(), trial.by_arrival()));
+                false
+            })?;
+        }
+        Ok(found)
+    }
+
+    /// Returns a brief pause with which no seed fails. Two timers that are due together need that to get an order.
+    fn passing_pause(&self, best: &mut Trial) -> Result<Option<Vec<Injection>>, Error> {
+        let setup = best.setup.clone();
+        for plan in single::holds(best, Hold::Pause) {
+            let mut repairs = 0;
+            for other in [setup.clone()].into_iter().chain((1..=tuning::TRIES).map(|number| reseeded(&setup, number))) {
+                if self.probe(best, &other, &plan)? != Probe::Passes {
+                    break;
+                }
+                repairs += u32::from(self.probe(best, &other, &[])? == Probe::FailsAlike);
+                if repairs == tuning::REPAIRS {
+                    // A pause can also just change which task gets which random draw.
+                    return Ok((!self.tally(best, [&plan, &[]], Values::Other)?.is_contradicted()).then_some(plan));
+                }
+            }
+        }
+        Ok(None)
+    }
+}

@@ -1,0 +1,70 @@
+//! Replaces the injections of a failure by a single stronger one.
+//!
+//! Removing injections cannot do that: several short holds may add up to one long one. A single one also names the same
+//! cause under most seeds.
+
+use super::attempts::{Attempts, Probe};
+use super::trial::{Setup, Trial};
+use crate::explore::plan::{Effect, Injection, Point, Rule};
+use crate::explore::tuning::experiment as tuning;
+use crate::explore::{order, pauses};
+use crate::runner::Error;
+
+impl Attempts<'_> {
+    /// Tries each injection of `best` alone, with the length of all, or as a preemption that lets all others go first.
+    pub(super) fn strengthen_one(&self, best: &mut Trial) -> Result<(), Error> {
+        let (setup, mut all, duration_ns) = (best.setup.clone(), best.by_arrival(), best.paused_ns());
+        if all.len() < 2 || best.outcome.is_lab() {
+            return Ok(());
+        }
+        all.retain(|it| if duration_ns > 0 { it.rule.duration_ns > 0 } else { it.is_preemption() });
+        for mut injection in all.into_iter().take(tuning::SINGLE_HOLDS) {
+            match &mut injection.effect {
+                Effect::Preempt { rank } | Effect::PreemptTask { rank, .. } => *rank = Some(order::LAST_RANK),
+                _ => injection.rule.duration_ns = duration_ns,
+            }
+            if self.adopt(best, &setup, &[injection])? != Some(false) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Tries a hold at one line of `best` after another. Adopts the first that breaks all of these `passing` setups.
+    pub(super) fn hold_at_one_line(&self, best: &mut Trial, passing: &[Setup], hold: Hold) -> Result<bool, Error> {
+        let Some((last, others)) = passing.split_last() else { return Ok(false) };
+        'plans: for plan in holds(best, hold) {
+            for setup in others {
+                if self.probe(best, setup, &plan)? != Probe::FailsAlike {
+                    continue 'plans;
+                }
+            }
+            if self.adopt(best, last, &plan)? == Some(true) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Hold {
+    /// All tasks at the line let the others go first.
+    Preemption,
+    /// The first one is a little late. Unlike a preemption, that lets a timer go first.
+    Pause,
+}
+
+/// Returns a plan for each of the rarest lines of `trial`. In a lab, any of them would only change the later timeouts.
+pub(super) fn holds(trial: &Trial, hold: Hold) -> Vec<Vec<Injection>> {
+    let lines = trial.outcome.traces.first().filter(|_| !trial.outcome.is_lab()).map(order::rare_lines);
+    let plan = |(line, is_start)| match hold {
+        Hold::Preemption => order::at_every_point(&Rule { at: Some(line), ..Rule::default() }, order::LAST),
+        Hold::Pause if is_start => {
+            let rule = pauses::at(&(line, false), 1, false, tuning::BRIEF_PAUSE_NS).rule;
+            vec![Rule { point: Point::Start, ..rule }.into()]
+        }
+        Hold::Pause => vec![pauses::at(&(line, false), 1, false, tuning::BRIEF_PAUSE_NS)],
+    };
+    lines.into_iter().flatten().take(tuning::SINGLE_HOLDS).map(plan).collect()
+}
