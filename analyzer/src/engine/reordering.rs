@@ -14,6 +14,7 @@ use crate::runner::Error;
 /// How many operations of a task are compared with those of the other run.
 const MAX_CANDIDATES: usize = 300;
 const MAX_TASKS: usize = 6;
+const MAX_CASES: usize = 3;
 
 /// The keys of two operations, in the order that fails.
 type Pair = [u64; 2];
@@ -74,7 +75,12 @@ impl Attempts<'_> {
             }
             let event = best.outcome.traces.first().map(|trace| trace.event(best.fired[index].event));
             let task = event.and_then(|event| failing.task_of(event));
-            let mut late = event.map(|event| failing.held_with(event)).unwrap_or_default().into_iter();
+            let mut late = event.map(|event| failing.held_with(event)).unwrap_or_default();
+            // The task that is held up may only have to wake the one that must not be late.
+            if held.is_preemption() && !best.outcome.is_lab() && !late.contains(&failing.failed_task) {
+                late.extend(failing.failed_task.map(Some));
+            }
+            let mut late = late.into_iter();
             let is_async = matches!(held.effect, Effect::PreemptTask { .. } | Effect::PauseTask);
             if !is_async {
                 let rest = [&plan[..index], &plan[index + 1..]].concat();
@@ -120,21 +126,32 @@ impl Attempts<'_> {
         };
         let candidates = overtaken(Runs::new(failing, passing).with(scope), task);
         let mut latest = None;
-        leading(candidates.len(), |index| {
-            let run = fails(candidates[index].number, 0)?;
-            Ok(run.map(|run| latest = Some((candidates[index], run))).is_some())
+        let count = leading(candidates.len(), |index| {
+            Ok(fails(candidates[index].number, 0)?.map(|run| latest = Some(run)).is_some())
         })?;
-        let Some((second, held)) = latest else { return Ok(None) };
-        let overtakers = Runs::new(&held, passing).with(scope).overtakers(second);
-        let first = if duration_ns == 0 {
-            overtakers.get(leading(overtakers.len(), |it| Ok(fails(second.number, overtakers[it].number)?.is_none()))?)
-        } else {
-            // The pause is already as short as it can be. If it also works later, this operation does not matter.
-            let next = passing.accesses.iter().find(|it| it.task == second.task && it.number > second.number);
-            let works_later = next.map(|next| fails(next.number, 0)).transpose()?.flatten().is_some();
-            if works_later { None } else { overtakers.last() }
-        };
-        Ok(first.filter(|_| !self.is_spent(best)).map(|first| [first.key, second.key]))
+        // The last candidate may be another case of the `select` that matters.
+        let tries = if duration_ns == 0 && scope == Conflicts::OnOneObject { MAX_CASES } else { 1 };
+        let is_same_select = |it: &&&Access| it.number == candidates[count - 1].number || it.is_case();
+        let mut pair = None;
+        for second in candidates[..count].iter().rev().take(tries).take_while(is_same_select) {
+            let held = if latest.is_some() { latest.take() } else { fails(second.number, 0)? };
+            let Some(held) = held else { break };
+            let overtakers = Runs::new(&held, passing).with(scope).overtakers(second);
+            let first = if duration_ns == 0 {
+                let is_too_early = |index: usize| Ok(fails(second.number, overtakers[index].number)?.is_none());
+                overtakers.get(leading(overtakers.len(), is_too_early)?)
+            } else {
+                // The pause is already as short as it can be. If it also works later, this operation does not matter.
+                let next = passing.accesses.iter().find(|it| it.task == second.task && it.number > second.number);
+                let works_later = next.map(|next| fails(next.number, 0)).transpose()?.flatten().is_some();
+                if works_later { None } else { overtakers.last() }
+            };
+            pair = first.map(|first| [first.key, second.key]);
+            if pair.is_some() {
+                break;
+            }
+        }
+        Ok(pair.filter(|_| !self.is_spent(best)))
     }
 
     /// Runs `plan` under a watch rule. Returns what that has recorded, if the run fails alike or passes as expected.

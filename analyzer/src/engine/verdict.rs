@@ -38,6 +38,13 @@ pub(crate) struct Provocation {
 impl Provocation {
     /// Writes the preemptions and delays that a failure needs.
     pub(crate) fn write(&self, out: &mut dyn Write, indent: &str) -> io::Result<()> {
+        // In real time, a test may fail by itself during a run with delays.
+        let is_chance = self.reproduced.is_some_and(|(failed, all)| 3 * failed < 2 * all);
+        self.write_conditions(out, indent, !is_chance)
+    }
+
+    /// The same, if the caller knows whether they are a cause. Otherwise they may only have shifted later events.
+    pub(crate) fn write_conditions(&self, out: &mut dyn Write, indent: &str, are_cause: bool) -> io::Result<()> {
         if let Some(Story { steps, beyond_course }) = &self.story {
             let start = if steps.is_empty() { " the cluster starts" } else { "" };
             writeln!(out, "{indent}in this scenario of Peerscope's, which is no test of the course:{start}")?;
@@ -51,9 +58,7 @@ impl Provocation {
         } else if self.needed == 0 {
             writeln!(out, "{indent}fails with no delay at all")?;
         }
-        // In real time, a test may fail by itself during a run with delays.
-        let is_chance = self.reproduced.is_some_and(|(failed, all)| 3 * failed < 2 * all);
-        let opening = if is_chance { "in this run," } else { "fails when" };
+        let opening = if are_cause { "fails when" } else { "in this run," };
         for (index, delay) in self.delays.iter().enumerate() {
             writeln!(out, "{indent}{} {}", if index == 0 { opening } else { "       and" }, Escaped(delay))?;
         }

@@ -217,7 +217,9 @@ impl<'t> Deciding<'t> {
     /// A pause may delay a later timer of its own task, which another one then overtakes.
     fn timer_before_failure(&self, pause: Event<'_>) -> Option<String> {
         let end = self.trace.events_of(&[Kind::Log]).find(fairness::is_failure)?.ts();
-        let timer = self.timer_due_in(end.saturating_sub(TIMER_SLACK_NS).max(pause.ts())..=end)?;
+        let window = end.saturating_sub(TIMER_SLACK_NS).max(pause.ts())..=end;
+        let is_older = |it: &Timer| window.contains(&it.due_ns) && it.due_ns - it.length_ns <= pause.ts();
+        let timer = self.only_timer(is_older).or_else(|| self.timer_due_in(window.clone()))?;
         Some(format!("; the test fails just after {} fires", words_for(timer)))
     }
 

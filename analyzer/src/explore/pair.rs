@@ -64,6 +64,11 @@ impl Access {
         self.call.ends_with("drop") || self.call.ends_with("clone")
     }
 
+    /// Whether it is one case of Go's `select`.
+    pub(crate) fn is_case(&self) -> bool {
+        self.call == "select"
+    }
+
     fn conflicts_with(&self, other: &Access) -> bool {
         let is_pair = |[one, another]: &[&str; 2]| {
             (self.call == *one && other.call == *another) || (self.call == *another && other.call == *one)
@@ -90,7 +95,7 @@ pub(crate) struct Watched {
     /// The number of accesses before the first failed assertion or panic.
     before_failure: Option<usize>,
     /// The [`Access::task`] that has failed there.
-    failed_task: Option<u64>,
+    pub(crate) failed_task: Option<u64>,
 }
 
 /// Returns a key for the next occurrence of `what`.

@@ -117,7 +117,7 @@ impl Report<'_> {
             writeln!(out, "  and {} more (see --format json)", bug.0.len() - MAX_LINES)?;
         }
         if deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 || provocation.story.is_some() {
-            provocation.write(out, "  ")?;
+            provocation.write_conditions(out, "  ", is_proved || deciding.is_some() || provocation.story.is_some())?;
         }
         // A failed assertion with a known cause needs no story.
         let has_story = has_room && (is_proved || deciding.is_none());
