@@ -19,6 +19,18 @@ var stateParts = [][2]string{
 	{"match_index", "_ps.PartMatch"}, {"log_end", "_ps.PartEnd"},
 }
 
+// delegateOf returns the constructor whose result fn merely returns, or else fn.
+func delegateOf(p *Package, fn *labFunc) *labFunc {
+	if len(fn.Body.List) == 1 {
+		if only, ok := fn.Body.List[0].(*ast.ReturnStmt); ok && len(only.Results) == 1 {
+			if inner := findFunc(p, "", calledName(p, only.Results[0])); inner != nil && inner.bootsPeer() {
+				return inner
+			}
+		}
+	}
+	return fn
+}
+
 // raftConstructor returns Make, or else the function with its parameters that returns a Raft; an exported one if possible.
 // It returns nil if the package does not implement Raft.
 func raftConstructor(p *Package) (found *labFunc) {
@@ -29,7 +41,7 @@ func raftConstructor(p *Package) (found *labFunc) {
 		return nil
 	}
 	if found = findFunc(p, "", "Make"); found != nil {
-		return found
+		return delegateOf(p, found)
 	}
 	for _, fn := range labFuncs(p) {
 		results := fn.sig.Results()
@@ -501,5 +513,5 @@ func (_s *_psState) Entry(_i int) (int, int, interface{}) { rf := _s.rf; _ = rf;
 //go:norace
 func (_s *_psState) CopyLog() { rf := _s.rf; _ = rf; %s }
 `, m.raft.Name(), m.parts(func(*binding) bool { return true }), m.encoded(), m.keys["entry_index"] != nil,
-		conditional != nil && len(conditional.Body.List) > 1, m.countsStrictly(), m.storeForm(), cases, entry, copyLog)
+		conditional != nil && testerAsks(m.p) && len(conditional.Body.List) > 1, m.countsStrictly(), m.storeForm(), cases, entry, copyLog)
 }

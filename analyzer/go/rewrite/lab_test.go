@@ -384,6 +384,13 @@ func TestConstructorWithAnotherName(t *testing.T) {
 	expectEvents(t, events, 5, traceEvent{"kind": "apply", "entry_term": "1"})
 }
 
+func TestMakeThatDelegates(t *testing.T) {
+	events := runEditedLab(t, "	rf := &Raft{", `return build(peers, me, disk, applyCh) }
+		func build(peers []*labrpc.ClientEnd, me int, disk *Persister, applyCh chan ApplyMsg) *Raft { rf := &Raft{`)
+	expectEvents(t, events, 0, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 1, traceEvent{"kind": "role", "role": "leader"})
+}
+
 func TestLabEvents(t *testing.T) {
 	f := newFixture(t, "testdata/lab")
 	binary, run := buildLab(t, f)

@@ -14,15 +14,17 @@ import (
 type logLayout uint16
 
 const (
-	zeroBased       logLayout = 1 << iota // the first entry has index 0
-	initialDummy                          // a new log has one placeholder
-	offsetIsNext                          // the offset is the first index after the snapshot
-	snapshotSeen                          // snapshotDummy is known
-	snapshotDummy                         // a compacted log starts with a placeholder
-	relativeIndexes                       // commitIndex, nextIndex and matchIndex count from the snapshot
-	exclusiveCommit                       // commitIndex is the first index that is not committed
-	exclusiveMatch                        // matchIndex is the first index that is not acknowledged
-	negativeOffset                        // the offset is -1 until the first snapshot; other processes are not told
+	zeroBased         logLayout = 1 << iota // the first entry has index 0
+	initialDummy                            // a new log has one placeholder
+	offsetIsNext                            // the offset is the first index after the snapshot
+	snapshotSeen                            // snapshotDummy is known
+	snapshotDummy                           // a compacted log starts with a placeholder
+	relativeIndexes                         // commitIndex, nextIndex and matchIndex count from the snapshot
+	exclusiveCommit                         // commitIndex is the first index that is not committed
+	exclusiveMatch                          // matchIndex is the first index that is not acknowledged
+	negativeOffset                          // the offset is -1 until the first snapshot; other processes are not told
+	absoluteProgress                        // despite relativeIndexes, nextIndex and matchIndex count from the start
+	oneBasedSnapshots                       // despite zeroBased, InstallSnapshot carries the service's index
 )
 
 var (
@@ -88,6 +90,11 @@ func (l *logShadow) at(index int) *logEntry {
 
 func (l *logShadow) absolute(index int) int {
 	return index + layout.count(zeroBased) + l.base*layout.count(relativeIndexes)
+}
+
+// absoluteProgress is the same for nextIndex and matchIndex.
+func (l *logShadow) absoluteProgress(index int) int {
+	return l.absolute(index) - l.base*layout.count(absoluteProgress)
 }
 
 // commandDigest identifies a command by what survives gob encoding.
@@ -268,7 +275,10 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 		if dirty&PartCommit != 0 && t.handling == nil && isShifted(p.rawCommit-layout.count(zeroBased), p.readCommit(), base) {
 			layout |= relativeIndexes
 		}
-		p.moveBase(g, site, base)
+		if layout&relativeIndexes != 0 && p.role == RoleLeader && dirty&progressParts == 0 {
+			layout |= absoluteProgress
+		}
+		p.moveBase(g, site, base, base+length-skip)
 	}
 	same, length := 0, p.usedLength(base, skip, length)
 	for ; same < len(p.entries) && skip+same < length; same++ {
@@ -300,7 +310,7 @@ func isShifted(before, after, base int) bool {
 
 // moveBase records a snapshot. One that covers only committed entries is a compaction, wherever it came from.
 // That the service already has the snapshot says nothing about the entries that it replaces.
-func (p *labPeer) moveBase(g *G, site *Site, base int) {
+func (p *labPeer) moveBase(g *G, site *Site, base, last int) {
 	term := 0
 	if t := labTaskOf(g); t.handling != nil && (t.snapshot == 0 || t.snapshot == base) {
 		term = t.handling.snapshotTerm
@@ -317,6 +327,10 @@ func (p *labPeer) moveBase(g *G, site *Site, base int) {
 		p.entries, p.base = p.entries[base-p.base:], base
 		p.cover(g, site, base)
 		return
+	}
+	// After the snapshot's event, nothing would show that the lost entries had followed a matching one.
+	if entry != nil && entry.term == term && last < p.last() {
+		g.Emit(site, "log.truncate", "from", last+1)
 	}
 	fields := []interface{}{"last_index", base, "how", "installed"}
 	if term > 0 {

@@ -101,6 +101,8 @@ func (call *RPC) content(fields []interface{}, message reflect.Value) []interfac
 		case v.CanInt() && field.isIndex:
 			if field.number = int(v.Int()) + layout.count(zeroBased); field.name == "leader_commit" {
 				field.number -= layout.count(exclusiveCommit)
+			} else if layout&oneBasedSnapshots != 0 && strings.Contains(call.method, "Snap") {
+				field.number--
 			}
 		case v.CanInt():
 			field.number = int(v.Int())
@@ -190,6 +192,12 @@ func CallRPC(end interface{}, method string, args, reply interface{}) *RPC {
 		call.other = s.id
 	}
 	fields := call.fields("to", reflect.ValueOf(args))
+	// No peer can send a snapshot that is newer than its own.
+	if index, _ := intField(fields, "last_index"); call.isRaft && layout&(zeroBased|oneBasedSnapshots) == zeroBased &&
+		index == p.base+1 && strings.Contains(method, "Snap") {
+		layout |= oneBasedSnapshots
+		fields = call.fields("to", reflect.ValueOf(args))
+	}
 	if call.isRaft {
 		p.verifyRequest(g, call, fields)
 	}

@@ -275,7 +275,7 @@ func (p *labPeer) readMatch(i int) int {
 	if match > 0 {
 		match -= layout.count(exclusiveMatch)
 	}
-	return p.absolute(match)
+	return p.absoluteProgress(match)
 }
 
 func (p *labPeer) readVote() int {
@@ -408,7 +408,10 @@ func (p *labPeer) recordProgress(g *G, t *labTask, dirty Parts) {
 	p.elected = false
 	for position, old := range p.progress {
 		i := p.members[position]
-		now := [2]int{p.absolute(p.state.Read(PartNext, i)), p.readMatch(i)}
+		if all && layout&relativeIndexes != 0 && p.base > 0 && p.absolute(p.state.Read(PartNext, i))-p.base == p.last()+1 {
+			layout |= absoluteProgress
+		}
+		now := [2]int{p.absoluteProgress(p.state.Read(PartNext, i)), p.readMatch(i)}
 		replied := t.reply != nil && t.reply.other == i && !t.reply.isVote()
 		// A back-off that leaves nextIndex unchanged is recorded too: it explains a follower that never catches up.
 		backsOff := replied && dirty&progressParts == PartNext
@@ -423,7 +426,7 @@ func (p *labPeer) recordProgress(g *G, t *labTask, dirty Parts) {
 			fields = append(fields, "next", now[0])
 		}
 		// Some solutions start matchIndex at their snapshot or their first slot, which claims no acknowledgement.
-		isFloor := now[1] <= p.absolute(0) || now[1] <= p.commit && all || now[1] == p.base && (t.reply == nil || t.reply.isVote()) ||
+		isFloor := now[1] <= p.absoluteProgress(0) || now[1] <= p.commit && all || now[1] == p.base && (t.reply == nil || t.reply.isVote()) ||
 			now[1] == 1 && p.matchMayBeExclusive()
 		if p.has(PartMatch) && (all || now[1] != old[1]) && (now[1] == 0 || !isFloor) {
 			if fields = append(fields, "match", now[1]); dirty&PartMatch != 0 {

@@ -137,6 +137,7 @@ func (v Visit) LeaveStart(index, _ *int, isLeader *bool) {
 	case *index == appended:
 		*p.agreement() = true
 	case p.base > 0 && *index == appended-p.base: // Start has left out the snapshot, which is the solution's bug.
+	case *index > appended && *index <= p.last(): // Start has returned the index of a later call.
 	case skipsNoOps:
 		unverified |= partApply
 		mappingFailure = "applied entries are not recorded: " + why + ", so the service's indexes skip no-op entries"

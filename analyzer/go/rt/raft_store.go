@@ -139,7 +139,7 @@ func (p *labPeer) recordStoredSnapshot(g *G, t *labTask) {
 	if entry := p.at(base); entry != nil && t.handling != nil && entry.term == t.handling.snapshotTerm {
 		kept = p.entries[base-p.base:]
 	}
-	if p.moveBase(g, site, base); len(p.entries) < len(kept) {
+	if p.moveBase(g, site, base, p.last()); len(p.entries) < len(kept) {
 		p.entries = kept
 		g.Emit(site, "log.append", "first", base+1, "entries", p.describeEntries(base+1, p.last()), "restored", true)
 	}

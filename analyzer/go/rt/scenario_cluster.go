@@ -36,8 +36,9 @@ type labInterface struct {
 	makeChannel func() (interface{}, func() (interface{}, bool))
 }
 
-// OfferRaft is called while a package with a Raft is initialized.
-func OfferRaft[E, P, M, R any](makeRaft func([]*E, int, *P, chan M) R, makeNetwork, makeServer, makeService interface{}) {
+// OfferRaft is called while a package with a Raft is initialized. The channel only gives the type of its messages.
+func OfferRaft[M any](makeRaft interface{}, _ chan M, asks bool, makeNetwork, makeServer, makeService interface{}) {
+	testerAsks = asks
 	offerLab(makeRaft, makeNetwork, makeServer, makeService).makeChannel = makeApplyChannel[M]
 }
 
@@ -61,10 +62,14 @@ func makeApplyChannel[M any]() (interface{}, func() (interface{}, bool)) {
 // driverSite returns a site without a line, at which the search injects nothing.
 func driverSite(name string) *Site { return At(hashString("scenario "+name), "", name) }
 
+// invoke passes zero for the parameters that have no argument.
 func invoke(function reflect.Value, args ...interface{}) (result reflect.Value) {
 	values := make([]reflect.Value, len(args))
 	for i, arg := range args {
 		values[i] = reflect.ValueOf(arg)
+	}
+	for signature := function.Type(); len(values) < signature.NumIn() && !signature.IsVariadic(); {
+		values = push(values, reflect.Zero(signature.In(len(values))))
 	}
 	if results := function.Call(values); len(results) > 0 {
 		result = results[0]
@@ -99,6 +104,8 @@ type cluster struct {
 	network reflect.Value
 	members []*member
 	isCut   [5][5]bool // By sender and receiver.
+	starter *G         // The goroutine that is in Make, until the service of that peer has started.
+	service func()
 	agreement
 	store
 }
@@ -152,12 +159,23 @@ func (c *cluster) start(id int) {
 // startRaft returns the services that receive RPCs.
 func (c *cluster) startRaft(m *member, ends interface{}) []interface{} {
 	disk := m.diskOfType(c.makePeer.Type().In(2))
-	m.applied, _ = snapshotIndex(m.read("ReadSnapshot"))
+	saved := m.read("ReadSnapshot")
+	m.applied, _ = snapshotIndex(saved)
+	m.hasUnknownStart = m.applied == 0 && saved != ""
 	channel, receive := c.makeChannel()
+	c.starter, c.service = Current(), func() { c.serve(m, receive) }
 	m.raft = invoke(c.makePeer, ends, m.id, disk, channel).Interface().(labRaft)
 	m.owned = []interface{}{m.raft}
-	go Go(driverSite("service")).Run(func() { c.serve(m, receive) })
+	c.startService()
 	return m.owned
+}
+
+// startService follows Make, or precedes its first ApplyMsg. Some testers receive those while Make is still running.
+func (c *cluster) startService() {
+	if c.starter != nil {
+		c.starter = nil
+		go Go(driverSite("service")).Run(c.service)
+	}
 }
 
 func (m *member) diskOfType(pointer reflect.Type) interface{} {

@@ -20,6 +20,8 @@ type machine struct {
 	installed     int // The index of the latest snapshot that has arrived.
 	slowness      time.Duration
 	wantsSnapshot bool
+	// Its persister had a snapshot in a format of the solution's own, so its first entry shows where it continues.
+	hasUnknownStart bool
 }
 
 // agreement is what all services share.
@@ -29,6 +31,7 @@ type agreement struct {
 	log            []int      // The command that was first applied at each index, from index 1. A leader's no-op is 0.
 	promised       table[int] // By command, the index that Start has returned, until the command is first applied.
 	snapshotPeriod int
+	canRefuse      bool // CondInstallSnapshot is no stub.
 	hasFailed      bool
 	// By peer, the lines of its latest sends to the service.
 	commandSites, snapshotSites [5]*Site
@@ -58,11 +61,14 @@ func (a *agreement) fail(site *Site, format string, args ...interface{}) {
 func (c *cluster) noteSend(g *G, site *Site, value interface{}) {
 	defer labSend(g, site, value)
 	peer, message := labPeerOf(g), reflect.ValueOf(value)
+	if g == c.starter && message.Kind() == reflect.Struct && message.Type().Name() == "ApplyMsg" {
+		c.startService()
+	}
 	if peer == nil || peer.stopped || !labTaskOf(g).applying || message.Kind() != reflect.Struct || message.Type().Name() != "ApplyMsg" {
 		return
 	}
 	if hasSnapshot(message) {
-		c.snapshotSites[peer.server.id] = site
+		c.snapshotSites[peer.server.id], c.canRefuse = site, peer.Conditional
 	} else {
 		c.commandSites[peer.server.id], c.undelivered[peer.server.id] = site, 0
 		if peer.has(partApply) && !peer.Conditional && peer.base > peer.delivered {
@@ -96,11 +102,16 @@ func (c *cluster) serve(m *member, receive func() (interface{}, bool)) {
 func (c *cluster) apply(m *member, index int, value interface{}) {
 	command, _ := value.(int)
 	site, torn, promised := c.commandSites[m.id], c.tornWrites[m.id], c.promised.get(uint64(command))
+	if m.hasUnknownStart && 0 < index && index <= len(c.log)+1 {
+		m.applied, m.hasUnknownStart = index-1, false
+	}
 	switch {
-	case index == 0 && m.applied == 0:
+	case index == 0 && (m.applied == 0 || command == 0):
 		// The course's tester tolerates the placeholder at the start of a log.
 	case index > m.applied+1 && m.life > 0 && torn.snapshot == m.applied && torn.base == index-1:
 		c.fail(torn.site, "%s; after a restart, it applies index %d first", torn.describe(m.id), index)
+	case index > m.applied+1 && m.applied < m.highest && c.canRefuse:
+		c.fail(nil, "CondInstallSnapshot of peer %d accepts the snapshot of index %d after index %d", m.id, m.applied, m.highest)
 	case index > m.applied+1 && m.applied < m.highest:
 		c.fail(c.snapshotSites[m.id], "peer %d delivers the snapshot of index %d after index %d, and then applies index %d", m.id, m.applied, m.highest, index)
 	case index > m.applied+1 && index == c.undelivered[m.id]+1:
@@ -147,15 +158,18 @@ type asker interface {
 	CondInstallSnapshot(term, index int, snapshot []byte) bool
 }
 
+// testerAsks holds if the lab's own tester calls CondInstallSnapshot.
+var testerAsks bool
+
 func hasMethod(raft labRaft, name string) bool {
-	return reflect.ValueOf(raft).MethodByName(name).IsValid()
+	return raft != nil && reflect.ValueOf(raft).MethodByName(name).IsValid()
 }
 
 // hasCourseSnapshots is false if the solution has changed the signature of either method.
 func hasCourseSnapshots(raft labRaft) bool {
 	_, compacts := raft.(compactor)
 	_, asks := raft.(asker)
-	return compacts && asks == hasMethod(raft, "CondInstallSnapshot")
+	return compacts && (asks || !testerAsks)
 }
 
 // forbidsRepeats is true for the editions since 2023. Earlier testers may ignore an entry that they already have.
@@ -166,7 +180,7 @@ func forbidsRepeats(raft labRaft) bool {
 func (c *cluster) install(m *member, message reflect.Value) {
 	snapshot, index := message.FieldByName("Snapshot").Bytes(), int(indexField(message, "Snapshot").Int())
 	raft, asks := m.raft.(asker)
-	if asks && !raft.CondInstallSnapshot(int(message.FieldByName("SnapshotTerm").Int()), index, snapshot) {
+	if asks && testerAsks && !raft.CondInstallSnapshot(int(message.FieldByName("SnapshotTerm").Int()), index, snapshot) {
 		return
 	}
 	own, ok := snapshotIndex(string(snapshot))
@@ -183,7 +197,7 @@ func (c *cluster) install(m *member, message reflect.Value) {
 	if m.applied > m.highest {
 		m.highest = m.applied
 	}
-	m.applied, m.installed = index, index
+	m.applied, m.installed, m.hasUnknownStart = index, index, false
 }
 
 const maxSnapshotSize = 8

@@ -26,7 +26,8 @@ pub(super) fn unlink_warnings(trace: &Trace, all: &mut [Linked]) {
 }
 
 /// The checks of our drivers that imply a fix, by a phrase of their message. The first match decides.
-const FIXES: [(&str, &str); 5] = [
+const FIXES: [(&str, &str); 6] = [
+    ("CondInstallSnapshot", "make CondInstallSnapshot return false unless the snapshot ends after commitIndex"),
     (
         "Start has returned",
         "return the index of the new entry in the whole log, from the critical section that appends it",

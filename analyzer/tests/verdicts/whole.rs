@@ -131,6 +131,23 @@ fn an_interface_that_scenarios_cannot_use_is_no_failure_of_the_lab() {
     lab.expect(&format!("cd raft && sed -i s/CommandId/Position/g *.go && {search}"), 2, expected);
 }
 
+#[test]
+#[ignore = "needs Go"]
+fn scenarios_accept_what_the_tester_of_the_lab_accepts_and_check_the_index_of_start() {
+    let lab = lab();
+    lab.write(
+        "raft/unused.go",
+        "package raft\nfunc (rf *Raft) CondInstallSnapshot(int, int, []byte) bool { return false }\n",
+    );
+    let sends_in_make =
+        r"sed -i 's/^\treturn rf$/applyCh <- ApplyMsg{CommandValid: true}; &/' raft.go && ! git diff --quiet";
+    let search = "peerscope search --scenarios only --seed 1 -j 1 --for 60min -n 30 -- go test";
+    lab.expect(&format!("cd raft && {sends_in_make} && {search}"), 0, "^scenarios: 30 of");
+    let forgets_snapshot = "sed -i 's/return rf.lastIndex(), rf/return len(rf.log) - 1, rf/' raft.go";
+    let expected = "^fails in a scenario: Start has returned index\nnot failed verification";
+    lab.expect(&format!("cd raft && {forgets_snapshot} && {search}"), 1, expected);
+}
+
 /// Each bug, and what the report says about it.
 const BUGS: [(&str, &str); 7] = [
     ("relock", "self-deadlock"),

@@ -172,6 +172,9 @@ fn report(past: &Past<'_, '_>, claim: &Claim, minority: Minority) -> Finding {
             let handler = last_input(facts, change.id()).filter(|input| input.id() > led && input.src().is_some());
             handler.into_iter().for_each(|input| finding.witness(input.id(), format!("{leader} receives a request")));
             finding.witness(change.id(), describe::raft::change_text(trace, change.id()));
+            if !is_elected && change.src().is_some() {
+                finding.deed = change.id();
+            }
         }
     }
     let text = if is_elected {

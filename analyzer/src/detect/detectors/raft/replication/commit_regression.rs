@@ -8,6 +8,8 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::indexes;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
+use crate::facts::raft::exchanges::is_named;
+use crate::facts::raft::steps::last_input;
 use crate::facts::{Advance, Advanced, Facts, Mark};
 
 /// The declaration.
@@ -47,7 +49,11 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     let trace = facts.trace();
     let peer = Words(trace).peer(advance.peer);
     let title = format!("commitIndex of {peer} decreases from {} to {}", from.index, advance.to.index);
-    let fix = "update commitIndex only if the new value is higher (Figure 2, State; AppendEntries, step 5)";
+    let fix = if is_named(last_input(facts, advance.to.event).and_then(|request| request.field("method")), &["snap"]) {
+        "ignore a snapshot unless lastIncludedIndex > commitIndex (implied by Figure 13, step 6)"
+    } else {
+        "update commitIndex only if the new value is higher (Figure 2, State; AppendEntries, step 5)"
+    };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     let before = match trace.event(from.event).kind() {
         Some(Kind::Snapshot) => format!("{peer} installs a snapshot up to entry {}", from.index),

@@ -244,8 +244,8 @@ fn report(
         && copies.iter().any(|it| !disks.may_have(facts, advance, it))
     {
         finding.title += " persisted";
-        // The leader has counted correctly if a follower acknowledged what it had not saved.
-        let unsaved = copies.iter().find(|it| it.peer != advance.peer && !disks.may_have(facts, advance, it));
+        // The leader has counted correctly, so the write that is not saved is to blame.
+        let unsaved = copies.iter().find(|it| !disks.may_have(facts, advance, it));
         finding.deed = unsaved.map_or(finding.deed, |copy| copy.event);
         finding.fix =
             "persist the log after each change, before acknowledging the entries or counting the leader's own \

@@ -45,6 +45,8 @@ State and Leaders).",
     run,
 };
 
+const RESET: &str = "after each election, set matchIndex to 0 and nextIndex to the end of the log (Figure 2, State)";
+
 /// What a leader of one term knows of one follower.
 #[derive(Clone, Copy, Default)]
 struct Account {
@@ -305,6 +307,12 @@ fn report(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> F
         "use the values sent in the request: matchIndex = max(matchIndex, {end}) (Figure 2, State and Leaders)"
     );
     let mut finding = Finding::new(Class::Happened, nature, matched.event, title, fix);
+    if found.is_since_election
+        && trace.event(known.event).task().is_some()
+        && trace.next_in_line(known.event) == Some(matched.event)
+    {
+        finding.fix = RESET.into();
+    }
     finding.witness(known.event, before);
     finding.witness(matched.event, noting(matched));
     finding.peers = vec![leader, follower];
@@ -322,8 +330,7 @@ fn blame_election(facts: &Facts<'_>, finding: &mut Finding, found: Found, earlie
     let value = format!("matchIndex[{}]={}", words.peer(finding.peers[1]), earlier.index);
     finding.deed = found.known.event;
     finding.title = format!("{leader} becomes leader, and keeps {value} from an earlier term");
-    finding.fix =
-        "after each election, set matchIndex to 0 and nextIndex to the end of the log (Figure 2, State)".into();
+    finding.fix = RESET.into();
     finding.witnesses.pop();
     finding.witness(earlier.event, format!("{leader} sets {value}"));
     finding.witness(found.matched.event, format!("{leader} still has {value}"));
