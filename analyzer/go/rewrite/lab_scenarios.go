@@ -8,14 +8,13 @@ import (
 	"go/types"
 )
 
-// offerScenarios does nothing unless the constructor is the course's Make. It may have further parameters of basic
-// types, such as the id of a group, which are then zero.
+// offerScenarios does nothing unless the constructor is the course's Make.
 func offerScenarios(p *Package, constructor *labFunc) {
 	if public := findFunc(p, "", "Make"); public != nil {
 		constructor = public
 	}
 	params := constructor.sig.Params()
-	if params.Len() < 4 || constructor.sig.Results().Len() != 1 || !constructor.bootsPeer() {
+	if params.Len() != 4 || constructor.sig.Results().Len() != 1 || !constructor.bootsPeer() {
 		return
 	}
 	_, hasDisk := params.At(2).Type().(*types.Pointer)
@@ -23,13 +22,7 @@ func offerScenarios(p *Package, constructor *labFunc) {
 	if !hasDisk || !hasChannel || applied.Dir() != types.SendRecv || !hasMember(p, applied.Elem(), "CommandValid") {
 		return
 	}
-	for i := 4; i < params.Len(); i++ {
-		if _, isBasic := params.At(i).Type().Underlying().(*types.Basic); !isBasic {
-			return
-		}
-	}
-	channel := "(" + types.ExprString(constructor.Type.Params.List[3].Type) + ")(nil)"
-	offer(p, constructor, "OfferRaft", fmt.Sprintf("%s, %s, %t", constructor.Name.Name, channel, testerAsks(p)))
+	offer(p, constructor, "OfferRaft", fmt.Sprintf("%s, %t", constructor.Name.Name, testerAsks(p)))
 }
 
 // testerAsks reports whether the lab's tester calls CondInstallSnapshot. Otherwise that method is dead code.

@@ -516,6 +516,12 @@ func TestHelperBetweenTheTwoHalvesOfASnapshot(t *testing.T) {
 	expectEvents(t, events, 0, traceEvent{"kind": "log.truncate"})
 }
 
+func TestSnapshotIndexThatIsNotTheOffset(t *testing.T) {
+	events := runEditedLab(t, "rf.log = rf.log[len(rf.log)-1-*after:]", "index = 1")
+	expectEvents(t, events, 1, traceEvent{"topic": "coverage"})
+	expectEvents(t, events, 0, traceEvent{"kind": "snapshot"})
+}
+
 func TestOwnVoteBeforeItsTermWithoutALock(t *testing.T) {
 	events := runEditedLab(t, "rf.nextIndex[1] = 0", `rf.term++; rf.role = "follower"; rf.votedFor = 1; rf.persist()
 		rf.role = "candidate"; rf.votedFor = 0; rf.term++`)

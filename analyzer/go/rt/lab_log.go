@@ -265,6 +265,10 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 	length := p.extent.length
 	base := p.readBase(length, t.snapshot)
 	skip, oldLast := p.placeholders(base, length), p.last()
+	if dirty&PartLog == 0 && base > p.base && len(p.entries) > 0 && p.node == nil {
+		p.fail(g, site, indexParts, "snapshot_index", "the mapped field changes while the log stays as it is")
+		return
+	}
 	if !p.verifyBase(g, t, site, base, skip, length) {
 		return
 	}

@@ -243,6 +243,9 @@ func (p *labPeer) verifyRequest(g *G, call *RPC, fields []interface{}) {
 	} else if p.ready && !p.stopped && p.has(PartRole) && call.term == p.term {
 		p.verifyRole(g, call)
 	}
+	if offset, _ := intField(fields, "LastIncludedIndex"); replicates && offset > 0 && previous < offset {
+		p.fail(g, site, indexParts, "snapshot_index", "the indexes of "+call.method+" count from its LastIncludedIndex")
+	}
 	if !p.ready || p.hadEntries || !p.has(PartLog) || indexesAgree[0] {
 		return
 	}

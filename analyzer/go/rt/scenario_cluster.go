@@ -36,8 +36,8 @@ type labInterface struct {
 	makeChannel func() (interface{}, func() (interface{}, bool))
 }
 
-// OfferRaft is called while a package with a Raft is initialized. The channel only gives the type of its messages.
-func OfferRaft[M any](makeRaft interface{}, _ chan M, asks bool, makeNetwork, makeServer, makeService interface{}) {
+// OfferRaft is called while a package with a Raft is initialized.
+func OfferRaft[E, P, M, R any](makeRaft func([]*E, int, *P, chan M) R, asks bool, makeNetwork, makeServer, makeService interface{}) {
 	testerAsks = asks
 	offerLab(makeRaft, makeNetwork, makeServer, makeService).makeChannel = makeApplyChannel[M]
 }
@@ -62,14 +62,10 @@ func makeApplyChannel[M any]() (interface{}, func() (interface{}, bool)) {
 // driverSite returns a site without a line, at which the search injects nothing.
 func driverSite(name string) *Site { return At(hashString("scenario "+name), "", name) }
 
-// invoke passes zero for the parameters that have no argument.
 func invoke(function reflect.Value, args ...interface{}) (result reflect.Value) {
 	values := make([]reflect.Value, len(args))
 	for i, arg := range args {
 		values[i] = reflect.ValueOf(arg)
-	}
-	for signature := function.Type(); len(values) < signature.NumIn() && !signature.IsVariadic(); {
-		values = push(values, reflect.Zero(signature.In(len(values))))
 	}
 	if results := function.Call(values); len(results) > 0 {
 		result = results[0]

@@ -101,6 +101,9 @@ func (c *cluster) serve(m *member, receive func() (interface{}, bool)) {
 
 func (c *cluster) apply(m *member, index int, value interface{}) {
 	command, _ := value.(int)
+	if command < 0 {
+		command = 0 // A solution may choose any value for its no-ops.
+	}
 	site, torn, promised := c.commandSites[m.id], c.tornWrites[m.id], c.promised.get(uint64(command))
 	if m.hasUnknownStart && 0 < index && index <= len(c.log)+1 {
 		m.applied, m.hasUnknownStart = index-1, false
@@ -124,7 +127,7 @@ func (c *cluster) apply(m *member, index int, value interface{}) {
 			previous = "the snapshot of index"
 		}
 		c.fail(site, "peer %d applies index %d after %s %d", m.id, index, previous, m.applied)
-	case value != nil && (command < 1 || command > c.submitted):
+	case command > c.submitted:
 		c.fail(site, "peer %d applies %v at index %d, which was never passed to Start", m.id, value, index)
 	case index <= len(c.log) && c.log[index-1] != command:
 		c.fail(nil, "peer %d applies %s at index %d, where %s was applied before", m.id, commandName(command), index, commandName(c.log[index-1]))

@@ -52,6 +52,12 @@ pub(crate) const UNORDERED_TASKS: &str = "unordered_tasks";
 const OF_HANGS: &[&str] =
     &["lock-held-across-await", "deadlock-cycle", "lock-never-released", "lost-wakeup", "self-deadlock"];
 
+/// Whether the gap with this text casts doubt on what `detector` finds.
+pub(crate) fn distrusts(gap: &str, detector: &Detector) -> bool {
+    let is_spared = |part: &str| part.starts_with(" for the log") && WITHOUT_LOG.contains(&detector.name);
+    detector.matches("raft") && gap.strip_prefix(WRONG_MAPPING).is_some_and(|part| !is_spared(part))
+}
+
 /// Runs `check` without the detectors whose input is known to be wrong, and adds the recorded gaps.
 pub(super) fn complete(
     trace: &Trace,
@@ -63,13 +69,9 @@ pub(super) fn complete(
     gaps.retain(|gap| !(gap.why.starts_with(UNRECOGNIZED_RAFT) && trace.has_terms()));
     gaps.sort_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING) && !gap.why.starts_with(UNRECOGNIZED_RAFT));
     let mut options = options.clone();
-    let wrong: Vec<_> = gaps.iter().filter_map(|gap| gap.why.strip_prefix(WRONG_MAPPING)).collect();
-    let has_wrong_mapping = !wrong.is_empty();
-    if has_wrong_mapping {
-        let kept = if wrong.iter().all(|part| part.starts_with(" for the log")) { WITHOUT_LOG } else { &[] };
-        let skipped = DETECTORS.iter().filter(|detector| detector.matches("raft") && !kept.contains(&detector.name));
-        options.skip.extend(skipped.map(|detector| detector.name.to_owned()));
-    }
+    let has_wrong_mapping = gaps.iter().any(|gap| gap.why.starts_with(WRONG_MAPPING));
+    let skipped = DETECTORS.iter().filter(|detector| gaps.iter().any(|gap| distrusts(&gap.why, detector)));
+    options.skip.extend(skipped.map(|detector| detector.name.to_owned()));
     if trace.events_with_field(&[Kind::Fault], "point").next().is_some() {
         options.skip.extend(TIMING.iter().map(|name| (*name).to_owned()));
         let why = "liveness and slowness, in a run with injected delays".into();

@@ -148,6 +148,16 @@ fn scenarios_accept_what_the_tester_of_the_lab_accepts_and_check_the_index_of_st
     lab.expect(&format!("cd raft && {forgets_snapshot} && {search}"), 1, expected);
 }
 
+#[test]
+#[ignore = "needs Go"]
+fn a_mapping_that_fails_in_one_run_casts_doubt_on_the_findings_of_others() {
+    let lab = lab();
+    lab.write("peerscope.toml", "[go]\nsnapshot_index = 'none'\n");
+    let search = "LAB_BUG=truncate peerscope search --scenarios only --seed 1 -j 1 --for 60min -n 25 -- go test";
+    let expected = "^fails in a scenario, unless Peerscope has misread\nfailed verification";
+    lab.expect(&format!("cd raft && {search}"), 1, expected);
+}
+
 /// Each bug, and what the report says about it.
 const BUGS: [(&str, &str); 7] = [
     ("relock", "self-deadlock"),

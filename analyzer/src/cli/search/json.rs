@@ -65,13 +65,14 @@ fn counted(found: &Found) -> Value {
     all
 }
 
-fn failure(Kept { verdict, folder }: &Kept) -> Value {
+fn failure(Kept { verdict, folder, may_be_misread }: &Kept) -> Value {
     let (cause, title) = verdict.failure.as_ref().map(|(cause, title)| (cause, title)).unzip();
     let (detector, src) =
         cause.or(verdict.provocation.excused_cause.as_ref()).map(|it| it.finding()).unwrap_or_default();
     let [schedule, twin] = [folder.join(SCHEDULE), folder.join(PASSING).join(SCHEDULE)]
         .map(|file| file.is_file().then(|| file.to_string_lossy().into_owned()));
     json!({
+        "may_be_misread": may_be_misread,
         "detector": detector, "src": src, "title": title.or(verdict.provocation.excused.as_ref()),
         "delays": verdict.provocation.delays, "replay": verdict.replay, "folder": folder.to_string_lossy(),
         "schedule": schedule, "passing_schedule": twin, "story": verdict.provocation.story, "cause": verdict.deciding,

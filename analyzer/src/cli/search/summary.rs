@@ -10,6 +10,7 @@ use peerscope_analyzer::report::{FindingNote, duration};
 use crate::cli::args::launch::When;
 use crate::cli::results::Results;
 use crate::cli::{Exit, Failure};
+use crate::detect::registry;
 use crate::engine::Verdict;
 use crate::engine::campaign::Done;
 use crate::engine::judge::test::TestResult;
@@ -18,6 +19,7 @@ use crate::engine::suite::Suite;
 use crate::engine::suite::test::Searched;
 use crate::explore::shares::Share;
 use crate::explore::tuning::suite::{CATCH_UP, FEW_RUNS};
+use crate::report::instrumentation::distrusts;
 use crate::runner::launcher::Launcher;
 use crate::runner::shell;
 use crate::runner::supervisor::ns;
@@ -72,6 +74,8 @@ pub(super) struct Test {
 pub(super) struct Kept {
     pub(super) verdict: Verdict,
     pub(super) folder: PathBuf,
+    /// Whether its finding relies on a state mapping that has failed verification in another run.
+    pub(super) may_be_misread: bool,
 }
 
 /// The first run of a failure.
@@ -161,9 +165,11 @@ impl Summary {
                 let (results, verdict) = Results::of_search(done, launcher, values)?;
                 let options = [&["--schedule".into(), "failure.toml".into()], &session.options.repeated[..]].concat();
                 let replay_of_file = shell::command("test", &options, &session.command);
+                let detector = verdict.failure.as_ref().and_then(|(cause, _)| registry::find(cause.finding().0?));
+                let may_be_misread = detector.is_some_and(|it| summary.gaps.iter().any(|gap| distrusts(gap, it)));
                 failures.push(Found {
                     replay_of_file,
-                    run: Kept { verdict, folder },
+                    run: Kept { verdict, folder, may_be_misread },
                     results,
                     saved,
                     standing: Standing::New,
@@ -171,7 +177,7 @@ impl Summary {
                 });
             }
             summary.time_for_more += time_for_more(test, share);
-            let kept = |done: Done| Kept { verdict: done.verdict, folder: done.folder };
+            let kept = |done: Done| Kept { verdict: done.verdict, folder: done.folder, may_be_misread: false };
             summary.tests.push(Test {
                 id: test.id.clone(),
                 result: verdict.result,

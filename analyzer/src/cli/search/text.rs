@@ -308,6 +308,9 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
         _ => format!("flaky{label}"),
     };
     match &run.verdict.deciding {
+        _ if run.may_be_misread => {
+            format!("{frequency}, unless Peerscope has misread the state (see `not checked`): {}", run.verdict.cause())
+        }
         _ if run.verdict.is_proved() => format!("{frequency}: {}", run.verdict.cause()),
         Some(deciding) => clip(&deciding.headline(), 600).into(),
         None if is_own_check(test, run) => {

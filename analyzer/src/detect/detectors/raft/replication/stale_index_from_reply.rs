@@ -16,6 +16,7 @@ use crate::detect::detectors::raft::protocol;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::exchanges::{REPLICATION, is_named};
+use crate::facts::raft::steps::{Section, last_of_section};
 use crate::facts::{Facts, Mark, Rpc};
 use crate::model::{Event, EventId, PeerId};
 
@@ -158,7 +159,7 @@ fn is_harmless(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], matched: Mark
     // Some programs acknowledge entries in a request of their own.
     let has_arrived = entry(follower).is_some_and(|copy| {
         let is_same = entry(leader).map_or_else(|| is_committed(leader), |own| !own.differs(&copy));
-        is_same && facts.precedes(copy.event, matched.event)
+        is_same && !facts.precedes(matched.event, copy.event)
     });
     // The leader commits no such entry by counting, but it may stop sending it.
     let term = facts.trace().event(matched.event).term();
@@ -307,10 +308,8 @@ fn report(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], found: Found) -> F
         "use the values sent in the request: matchIndex = max(matchIndex, {end}) (Figure 2, State and Leaders)"
     );
     let mut finding = Finding::new(Class::Happened, nature, matched.event, title, fix);
-    if found.is_since_election
-        && trace.event(known.event).task().is_some()
-        && trace.next_in_line(known.event) == Some(matched.event)
-    {
+    let election = found.is_since_election.then(|| last_of_section(facts, known.event, &[Kind::Progress]));
+    if matches!(election, Some(Section::Closed(last)) if last >= matched.event) {
         finding.fix = RESET.into();
     }
     finding.witness(known.event, before);

@@ -117,7 +117,9 @@ pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
     let (end, _) = after.end()?;
     let report = |event, title| Deviation::new(Harm::Unsafe, event, title, log_and_commit(cx, step));
     let is_acknowledged = count.is_some() && step.accepted() == Some(true) && step.is_complete;
-    if end < last && is_acknowledged && cx.matches(step, input) == Some(true) {
+    // Some heartbeats carry a placeholder, which is in no log.
+    let is_placeholder = || last == prev + 1 && cx.leader_log(input).is_some_and(|log| log.slot(last) == Slot::Absent);
+    if end < last && is_acknowledged && !is_placeholder() && cx.matches(step, input) == Some(true) {
         let title = format!("{peer} acknowledges entries up to index {last}, but its log ends at index {end}");
         return Some(report(step.writes.log().unwrap_or(input.event), title));
     }

@@ -5,6 +5,7 @@ use peerscope_format::vocabulary::{Kind, LogAppend, Persist};
 
 use super::context::Context;
 use super::rules::{Deviation, Harm};
+use crate::course;
 use crate::describe::Words;
 use crate::describe::raft::{change_text, name, persisting, writing};
 use crate::detect::finding::Object;
@@ -280,7 +281,9 @@ pub(super) fn entry_without_leading(cx: &Context<'_, '_>, step: &Step<'_>) -> Op
 
 pub(super) fn leader_campaigns(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
     let change = step.writes.first_role.filter(|_| step.before.role == Some(RaftRole::Leader))?;
-    if step.after.campaigned != Some(change) {
+    // A scenario allows any number of elections.
+    let test = cx.facts.trace().event(change).test().map(|test| cx.facts.trace().tests().name(test));
+    if step.after.campaigned != Some(change) || test.is_some_and(|name| course::is_scenario(&name)) {
         return None;
     }
     let (old, term, scope) = (cx.term_at(step.before.elected?)?, step.after.term?, cx.scope(step.peer));
