@@ -4,6 +4,7 @@ package main
 
 import (
 	"go/ast"
+	"go/token"
 	"go/types"
 	"strings"
 )
@@ -169,4 +170,19 @@ func (m *stateMapping) inferLogEnd(fields []*binding) {
 	if end := m.keys["log_end"]; end != nil && m.p.Map["log_end"] == "" && strings.HasPrefix(strings.ToLower(end.leaf().Name()), "next") {
 		m.keys["log_end"] = &binding{end.expr + " - 1", types.Typ[types.Int], end.path}
 	}
+}
+
+// resetsCommit reports whether Snapshot assigns its first parameter to commitIndex.
+func (m *stateMapping) resetsCommit() (found bool) {
+	snapshot, commit := m.method("Snapshot"), m.keys["commit"]
+	if snapshot == nil || commit == nil || snapshot.sig.Params().Len() == 0 {
+		return false
+	}
+	eachNode(snapshot.Body, func(node ast.Node, _ ast.Stmt) {
+		if assign, ok := node.(*ast.AssignStmt); ok && assign.Tok == token.ASSIGN && m.overlaps(assign.Lhs[0], commit, false) {
+			value, _ := assign.Rhs[0].(*ast.Ident)
+			found = found || m.p.Info.Uses[value] == snapshot.sig.Params().At(0)
+		}
+	})
+	return found
 }

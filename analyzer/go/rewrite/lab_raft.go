@@ -499,7 +499,7 @@ type _psEntry struct{ term, index int; command interface{} }
 type _psState struct{ rf *%s; log []_psEntry }
 
 func (*_psState) Form() _ps.RaftForm {
-	_form := _ps.RaftForm{Mapped: %s, Encoded: %s, Indexed: %t, Conditional: %t, StrictMatch: %t, %s}
+	_form := _ps.RaftForm{Mapped: %s, Encoded: %s, Indexed: %t, Conditional: %t, StrictMatch: %t, ResetsCommit: %t, %s}
 	_form.Mapped |= _form.Stored
 	return _form
 }
@@ -513,5 +513,5 @@ func (_s *_psState) Entry(_i int) (int, int, interface{}) { rf := _s.rf; _ = rf;
 //go:norace
 func (_s *_psState) CopyLog() { rf := _s.rf; _ = rf; %s }
 `, m.raft.Name(), m.parts(func(*binding) bool { return true }), m.encoded(), m.keys["entry_index"] != nil,
-		conditional != nil && testerAsks(m.p) && len(conditional.Body.List) > 1, m.countsStrictly(), m.storeForm(), cases, entry, copyLog)
+		conditional != nil && testerAsks(m.p) && len(conditional.Body.List) > 1, m.countsStrictly(), m.resetsCommit(), m.storeForm(), cases, entry, copyLog)
 }

@@ -522,11 +522,24 @@ func TestSnapshotIndexThatIsNotTheOffset(t *testing.T) {
 	expectEvents(t, events, 0, traceEvent{"kind": "snapshot"})
 }
 
+func TestCommitThatIsResetToHalfIsNotRelative(t *testing.T) {
+	events := runEditedLab(t, "rf.log = rf.log[len(rf.log)-1-*after:]",
+		"rf.commitIndex = 6; rf.persist(); rf.log = rf.log[len(rf.log)-1-*after:]; rf.commitIndex = index")
+	expectEvents(t, events, 2, traceEvent{"kind": "commit", "index": "3"})
+}
+
 func TestOwnVoteBeforeItsTermWithoutALock(t *testing.T) {
 	events := runEditedLab(t, "rf.nextIndex[1] = 0", `rf.term++; rf.role = "follower"; rf.votedFor = 1; rf.persist()
 		rf.role = "candidate"; rf.votedFor = 0; rf.term++`)
-	expectEvents(t, events, 0, traceEvent{"kind": "vote", "for": "0", "term": "2"})
-	expectEvents(t, events, 1, traceEvent{"kind": "vote", "for": "0", "term": "3"})
+	order := ""
+	for _, event := range events {
+		if event["kind"] == "term" || event["kind"] == "vote" {
+			order += " " + event["kind"] + event["for"]
+		}
+	}
+	if !strings.Contains(order, "vote1 term vote0") {
+		t.Errorf("the own vote is not in the new term:%s", order)
+	}
 }
 
 func TestReplyIsDroppedUnderAnOuterLock(t *testing.T) {

@@ -53,10 +53,11 @@ type logShadow struct {
 	hadEntries bool
 	compaction *Site // a compaction that waits for commitIndex to reach it
 	baseTerm   int
-	delivered  int  // the latest index sent to the service, as an entry or as a snapshot
-	applied    int  // the latest index sent as an entry, which shows that the entry is committed
-	takesBack  bool // the peer has received from its own apply channel, so a send is no delivery
-	covered    int  // the service has, or will get, a snapshot up to here
+	delivered  int   // the latest index sent to the service, as an entry or as a snapshot
+	applied    int   // the latest index sent as an entry, which shows that the entry is committed
+	takesBack  bool  // the peer has received from its own apply channel, so a send is no delivery
+	covered    int   // the service has, or will get, a snapshot up to here
+	staleAt    *Site // where a handler accepted the current snapshot, if the service was already past it
 }
 
 // logExtent is the length of the solution's slice, and its own last index if it has one.
@@ -276,7 +277,7 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 		if dirty&PartLog != 0 && t.hasShortenedLog {
 			site = t.truncationSite
 		}
-		if dirty&PartCommit != 0 && t.handling == nil && isShifted(p.rawCommit-layout.count(zeroBased), p.readCommit(), base) {
+		if dirty&PartCommit != 0 && t.handling == nil && !p.ResetsCommit && isShifted(p.rawCommit-layout.count(zeroBased), p.readCommit(), base) {
 			layout |= relativeIndexes
 		}
 		if layout&relativeIndexes != 0 && p.role == RoleLeader && dirty&progressParts == 0 {
@@ -318,6 +319,9 @@ func (p *labPeer) moveBase(g *G, site *Site, base, last int) {
 	term := 0
 	if t := labTaskOf(g); t.handling != nil && (t.snapshot == 0 || t.snapshot == base) {
 		term = t.handling.snapshotTerm
+	}
+	if p.staleAt = nil; labTaskOf(g).handling != nil && base < p.delivered {
+		p.staleAt = site
 	}
 	// CondInstallSnapshot has no request, and some requests hide the term in a struct.
 	taken, key := &p.server.net.snapshotTerms, mix(hashString(p.server.group), uint64(base))
@@ -414,6 +418,9 @@ func labSend(g *G, site *Site, value interface{}) {
 		}
 	} else if isSnapshot && !p.Conditional {
 		if index < p.delivered && !p.takesBack {
+			if index == p.base && p.staleAt != nil && labTaskOf(g).handling == nil {
+				site = p.staleAt // An applier only forwards it.
+			}
 			g.Emit(site, "snapshot", "last_index", index, "how", "installed")
 			g.Emit(site, "commit", "index", p.commit, "restored", true)
 			p.covered = index

@@ -54,6 +54,7 @@ type RaftForm struct {
 	Indexed                             bool   // entries store their index
 	Conditional                         bool   // CondInstallSnapshot can refuse a snapshot that was delivered
 	StrictMatch                         bool   // the commit rule counts followers whose matchIndex is greater than the index
+	ResetsCommit                        bool   // Snapshot assigns its index to commitIndex, which therefore does not count from the snapshot
 }
 
 // RaftState reads a solution's state. The rewriter generates its implementation.
@@ -330,6 +331,9 @@ func (p *labPeer) recordRestoredElection(g *G) {
 		return
 	}
 	p.vote, p.voteTerm = p.readVote(), p.term
+	if p.vote == 0 && p.server.termWithoutVote == p.term {
+		p.vote = -1 // The field was never assigned, and another one says whether it counts.
+	}
 	if old := p.server.overwritten; p.vote == p.server.id && old.term == p.term {
 		p.vote, p.voteIsOverwritten = old.vote, old.vote != p.vote
 	}
@@ -498,6 +502,9 @@ func (p *labPeer) recordPersist(g *G, t *labTask, site *Site) {
 		} else if p.has(field.part) {
 			fields = append(fields, field.name, field.empty)
 		}
+	}
+	if p.server.termWithoutVote = 0; p.vote < 0 && t.dirty&PartVote == 0 {
+		p.server.termWithoutVote = p.term
 	}
 	g.Emit(site, "persist", fields...)
 }

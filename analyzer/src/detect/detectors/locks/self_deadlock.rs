@@ -69,7 +69,11 @@ fn evaluate(facts: &Facts<'_>, wait: &Wait) -> Option<Finding> {
         format!(", queued after {}, which waits to write", words.author(writer.begin))
     });
     let title = format!("{who} waits for {name}, which it already holds{behind}{}", but(doubt));
-    let fix = format!("acquire {name} only in the outermost function, and pass the guard or the data to its callees");
+    let fix = if trace.source(trace.event(acquire).source()).is_go() {
+        format!("release {name} before every return, and before calling a function that acquires it")
+    } else {
+        format!("acquire {name} only in the outermost function, and pass the guard or the data to its callees")
+    };
     let mut finding = Finding::new(class(doubt), Nature::Violation, wait.begin, title, fix);
     finding.witness(acquire, format!("{who} acquires {name}{}", if reads { " for reading" } else { "" }));
     if let Some(writer) = own.writer {

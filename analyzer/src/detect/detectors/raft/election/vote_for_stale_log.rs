@@ -17,6 +17,7 @@ use crate::detect::detectors::raft::elections::remembers_leader;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
+use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::refusals::Refusals;
 use crate::facts::{Ballot, Entry, Facts};
 use crate::model::{Event, EventId, PeerId};
@@ -97,9 +98,10 @@ fn claimed(facts: &Facts<'_>) -> FxHashMap<(PeerId, Term), Last> {
     let trace = facts.trace();
     let mut claimed: FxHashMap<(PeerId, Term), Last> = FxHashMap::default();
     let kinds = [Kind::RpcSend, Kind::RpcRecv, Kind::MsgSend, Kind::MsgRecv];
-    for event in
-        trace.events_with_field(&kinds, "last_index").filter(|event| facts.roles().leading_at(*event).is_none())
-    {
+    // A peer that has won may still build a request for a further vote.
+    let may_request_vote =
+        |event: &Event<'_>| facts.roles().leading_at(*event).is_none() || is_named(event.field("method"), &["vote"]);
+    for event in trace.events_with_field(&kinds, "last_index").filter(may_request_vote) {
         let (sender, term, last) = match event.body() {
             Body::RpcSend(body) => (event.peer(), body.msg_term, (body.last_term, body.last_index)),
             Body::MsgSend(body) => (event.peer(), body.msg_term, (body.last_term, body.last_index)),
@@ -252,6 +254,22 @@ mod tests {
                raft.rs:90 peer 1 appends entry 2 of term 2
                raft.rs:40 peer 0 starts an election in term 3: its log ends with entry 9 of term 1
                raft.rs:83 peer 1 votes for peer 0 in term 3",
+        );
+    }
+
+    #[test]
+    fn a_late_request_of_the_winner_has_its_newer_log() {
+        check_ended(
+            r#"
+            {"ts":1,"peer":1,"term":1,"kind":"log.append","first":1,"entries":[{"term":1}]}
+            {"ts":2,"peer":0,"term":2,"kind":"msg.send","msg":1,"method":"RequestVote","to":2,"last_index":0,"last_term":0}
+            {"ts":3,"peer":0,"term":2,"kind":"role","role":"leader"}
+            {"ts":4,"peer":0,"term":2,"kind":"log.append","first":1,"entries":[{"term":2}]}
+            {"ts":5,"peer":0,"term":2,"kind":"msg.send","msg":2,"method":"RequestVote","to":1,"last_index":1,"last_term":2}
+            {"ts":6,"peer":1,"term":2,"kind":"vote","for":0}
+
+            clean vote-for-stale-log
+            "#,
         );
     }
 

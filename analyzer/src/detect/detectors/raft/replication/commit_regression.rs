@@ -9,8 +9,10 @@ use crate::detect::detectors::raft::indexes;
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::exchanges::is_named;
+use crate::facts::raft::rounds::message::Arguments;
 use crate::facts::raft::steps::last_input;
 use crate::facts::{Advance, Advanced, Facts, Mark};
+use crate::words::names::rpc_of;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -19,7 +21,7 @@ pub const DETECTOR: Detector = Detector {
     explain: Explain {
         what_it_is: "\
 A peer lowers commitIndex within one incarnation. It must increase monotonically (Figure 2, State). It is volatile, \
-so it may start from 0 after a restart.",
+so it may start from 0 after a restart. A decrease that step 5 of AppendEntries allows is only a warning.",
         why_it_matters: "\
 The peer treats committed entries as uncommitted. It may let a leader overwrite them, or apply them twice when \
 commitIndex advances again.",
@@ -39,10 +41,24 @@ AppendEntries, step 5).",
 };
 
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
-    indexes::check(facts, &[Kind::Commit], report, |advance| {
-        let from = advance.from.filter(|from| advance.step == Advanced::Commit && advance.to.index < from.index)?;
-        Some((from, facts.precedes(from.event, advance.to.event)))
-    })
+    let [mut outcome, by_step_5] = [false, true].map(|wanted| {
+        indexes::check(facts, &[Kind::Commit], report, |advance| {
+            let from = advance.from.filter(|from| advance.step == Advanced::Commit && advance.to.index < from.index)?;
+            (follows_step_5(facts, from, advance.to) == wanted)
+                .then(|| (from, facts.precedes(from.event, advance.to.event)))
+        })
+    });
+    outcome.findings.extend(by_step_5.findings.into_iter().map(|finding| Finding { nature: Nature::Habit, ..finding }));
+    outcome
+}
+
+/// Step 5 of AppendEntries itself lowers the index if a request has a higher `leaderCommit`, but ends earlier.
+fn follows_step_5(facts: &Facts<'_>, from: Mark, to: Mark) -> bool {
+    let Some(input) = last_input(facts, to.event) else { return false };
+    let sent = rpc_of(input).and_then(|rpc| facts.rpcs().get(rpc).send).map(|send| facts.trace().event(send));
+    let request = sent.into_iter().chain([input]).fold(Arguments::default(), Arguments::with);
+    let end = request.prev.zip(request.count).map(|(prev, count)| prev.saturating_add(count));
+    request.leader_commit > Some(from.index) && end == Some(to.index)
 }
 
 fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
@@ -83,6 +99,23 @@ mod tests {
             clean commit-regression
             "#,
         );
+    }
+
+    #[test]
+    fn a_decrease_that_step_5_allows_is_a_warning() {
+        for (leader_commit, severity) in [(10, "warning"), (9, "error")] {
+            check_ended(&format!(
+                r#"
+                {{"ts":1,"peer":1,"term":2,"kind":"commit","index":9,"src":"raft.rs:9"}}
+                {{"ts":2,"peer":1,"term":2,"kind":"msg.recv","msg":1,"prev_index":6,"count":0,"leader_commit":{leader_commit}}}
+                {{"ts":3,"peer":1,"term":2,"kind":"commit","index":6,"src":"raft.rs:9"}}
+
+                {severity} commit-regression: commitIndex of peer 1 decreases from 9 to 6
+                  raft.rs:9 peer 1 commits up to index 9 in term 2
+                  raft.rs:9 peer 1 commits up to index 6 in term 2
+                "#
+            ));
+        }
     }
 
     #[test]

@@ -10,7 +10,9 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::histories::{Run, first_lost, runs};
+use crate::facts::raft::steps::last_input;
 use crate::facts::{Entry, Facts, Role};
+use crate::words::names::rpc_of;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -59,6 +61,9 @@ fn evaluate(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding
     let role = facts.roles().leading_at(facts.trace().event(run.first))?;
     let (before, after) = (facts.logs().before(run.peer, run.first)?, facts.logs().at(run.peer, run.last)?);
     let (had, has) = first_lost(&before, &after, run.from, u64::MAX)?;
+    if steps_down_for_same_request(facts, run, role) {
+        return None;
+    }
     // Trace order is not enough: the write must be causally ordered within the peer's time as leader.
     let leads = facts.precedes(role.begin, run.first) && role.end.is_none_or(|end| facts.precedes(run.first, end));
     if !leads {
@@ -66,6 +71,13 @@ fn evaluate(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding
         return None;
     }
     Some(report(facts, run, role, &had, has.as_ref()))
+}
+
+/// A handler may store a newer leader's entries first, and convert to follower afterwards.
+fn steps_down_for_same_request(facts: &Facts<'_>, run: &Run, role: &Role) -> bool {
+    let request = |event| last_input(facts, event).map(|input| input.id());
+    let end = role.end.filter(|end| facts.trace().event(*end).term() > role.term);
+    request(run.first).is_some_and(|first| end.and_then(request) == Some(first))
 }
 
 fn report(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&Entry>) -> Finding {
@@ -93,6 +105,7 @@ fn report(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&E
     finding.peers = vec![run.peer];
     finding.term = role.term;
     finding.acts = vec![Object::History(trace.peers().scope(run.peer))];
+    finding.suffers.extend(last_input(facts, run.first).and_then(rpc_of).map(|rpc| (Object::Rpc(rpc), run.first)));
     finding
 }
 
@@ -123,6 +136,17 @@ mod tests {
                raft.rs:90 peer 0 appends entry 3 of term 1
                raft.rs:65 peer 0 becomes leader in term 2
                raft.rs:70 peer 0 overwrites it with entry 3 of term 2",
+        );
+    }
+
+    #[test]
+    fn a_handler_may_step_down_after_it_has_truncated() {
+        leader(
+            r#"
+            {"ts":3,"peer":0,"term":2,"kind":"msg.recv","msg":1,"from":1,"msg_term":3}
+            {"ts":4,"peer":0,"term":2,"kind":"log.truncate","from":2}
+            {"ts":5,"peer":0,"term":3,"kind":"role","role":"follower"}"#,
+            "clean leader-rewrote-own-log",
         );
     }
 

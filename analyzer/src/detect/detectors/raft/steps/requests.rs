@@ -14,7 +14,7 @@ use crate::detect::finding::Object;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::Results;
 use crate::facts::raft::steps::{RaftRole, Sent, Step};
-use crate::facts::{Entry, Slot};
+use crate::facts::{Entry, Log, Slot};
 
 /// Shows where the sender got `entry`, and where it restored its snapshot if that is the entry.
 fn with_origin(cx: &Context<'_, '_>, deviation: Deviation, sent: &Sent<'_>, entry: &Entry) -> Deviation {
@@ -39,7 +39,13 @@ pub(super) fn sent_without_leading(cx: &Context<'_, '_>, step: &Step<'_>) -> Opt
     let scope = cx.scope(sent.peer);
     let (harm, affects) = match step.writes.log().or(step.writes.commit) {
         Some(_) => {
-            (Harm::Unsafe, vec![Object::History(scope), Object::Election(scope, term), Object::Progress(step.peer)])
+            // Only the term's real leader can have created the entries of that term.
+            let last_term = |log: Option<Log<'_>>| log?.reaches()?.term;
+            let loses_entries = last_term(cx.log_before(step)) == Some(term)
+                && last_term(cx.log_after(step)).is_some_and(|last| last < term);
+            let mut affects = vec![Object::History(scope), Object::Election(scope, term), Object::Progress(step.peer)];
+            affects.extend(input.rpc.map(Object::Rpc));
+            (if loses_entries { Harm::Proven } else { Harm::Unsafe }, affects)
         }
         None if step.before.role == Some(RaftRole::Leader) && step.writes.role.is_some() => {
             (Harm::Possible, vec![Object::Election(scope, term)])

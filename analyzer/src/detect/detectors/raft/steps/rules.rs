@@ -65,7 +65,7 @@ const fn safety(check: fn(&Context<'_, '_>, &Step<'_>) -> Option<Deviation>, fix
 
 pub(super) const RULES: &[Rule] = &[
     // A request must be right before its handler can be blamed.
-    rule(
+    safety(
         requests::sent_without_leading,
         "check the role and read currentTerm in the critical section that builds the request; send only as leader of that \
          term (Figure 2, Leaders)",

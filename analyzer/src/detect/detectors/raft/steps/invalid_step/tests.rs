@@ -328,6 +328,17 @@ fn a_deposed_leader_sends_its_new_term() {
 }
 
 #[test]
+fn a_follower_that_overwrites_the_leaders_entries_is_blamed_in_a_passing_test() {
+    let mut run = Run::new();
+    run.call(0, 2, request(2, (1, 1), 1, 0), &[append(2, &[2])], accepted(true));
+    run.call(1, 2, request(2, (1, 1), 1, 0), &[truncate(2), append(2, &[1])], accepted(true));
+    assert_eq!(
+        run.findings("pass"),
+        ["error: peer 1 sends a leader's request as follower, with term 2, which it never led"]
+    );
+}
+
+#[test]
 fn a_request_disagrees_with_its_senders_log() {
     check_quiet("error: peer 0 sends prevLogTerm=2 for index 1, but its own entry there has term 1", |run, bug| {
         let prev = if bug { (1, 2) } else { (2, 2) };
