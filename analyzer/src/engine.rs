@@ -15,6 +15,7 @@ mod fake;
 mod history;
 mod job;
 pub(crate) mod judge;
+mod leftovers;
 mod prevention;
 mod provoker;
 mod reordering;

@@ -36,6 +36,7 @@ pub(super) enum Probe {
     Unknown,
 }
 
+#[derive(Clone)]
 pub(super) struct Attempts<'a> {
     pub(super) judge: &'a Judge,
     /// The time for the work on one failure.

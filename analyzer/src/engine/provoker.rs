@@ -18,7 +18,7 @@ use super::trial::{Failed, Setup, Trial};
 use super::verdict::{Provocation, Verdict};
 use crate::explore::aim::Aim;
 use crate::explore::explain::MAX_DECIDING;
-use crate::explore::fairness::Baseline;
+use crate::explore::fairness::{Baseline, Doubt};
 use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
 use crate::explore::schedule;
@@ -223,6 +223,9 @@ impl Provoker {
         if trial.failed.is_some() && !trial.counts() && run.others.is_empty() {
             attempts.control(&mut trial)?;
         }
+        let is_new = trial.cause().is_some_and(|it| !lock(&self.examined).contains_key(&(it.clone(), true)));
+        let has_leftovers = is_new && trial.counts() && attempts.fails_by_leftovers(&mut trial)?;
+        trial.failed.iter_mut().filter(|_| has_leftovers).for_each(|it| it.doubt = Some(Doubt::Leftovers));
         let Some(cause) = trial.cause().cloned() else {
             let verdict = Verdict { provocation: note, ..Verdict::default() };
             return Ok(Executed { outcome: trial.outcome, verdict, took, setup: trial.setup });
@@ -234,6 +237,7 @@ impl Provoker {
             || self.accepted.iter().any(|aim| aim.is_same(detector, src));
         // After a time limit, every attempt would wait for it again.
         let is_repeatable = note.shrunk
+            && !has_leftovers
             && !(is_known && trial.counts() && run.others.is_empty())
             && !matches!(trial.outcome.end, End::TookTooLong(_));
         let was_excused = lock(&self.examined).contains_key(&(kind.0.clone(), false));

@@ -58,6 +58,8 @@ pub enum Doubt {
     OneThread,
     /// A lab's tester has checked a message of a killed peer against the peer that replaced it.
     KilledPeer,
+    /// An earlier run with the same simulated clock has left files behind.
+    Leftovers,
 }
 
 impl Doubt {
@@ -81,6 +83,7 @@ impl fmt::Display for Doubt {
             Doubt::Paused => write!(f, "it needs a pause that is longer than --pause"),
             Doubt::Shuffled => write!(f, "the command does not run the tests in this order"),
             Doubt::OneThread => write!(f, "the test assumes the order in which one thread runs its tasks"),
+            Doubt::Leftovers => write!(f, "it has met the files of an earlier run with the same simulated clock"),
             Doubt::KilledPeer => write!(f, "the tester has received the entry from a peer that it had already killed"),
         }
     }

@@ -227,13 +227,15 @@ impl Report<'_> {
             "fails only when shuffled",
             "fails only with reordered tasks",
             "fails by a race in the course's tester",
+            "fails only with the files of an earlier run",
             "fails only with delays",
         ];
         let label_of = |run: &Kept| match &run.verdict.provocation.doubt {
             _ if is_shuffled(run) => labels[0],
             Some(doubt) if *doubt == Doubt::OneThread.to_string() => labels[1],
             Some(doubt) if *doubt == Doubt::KilledPeer.to_string() => labels[2],
-            _ => labels[3],
+            Some(doubt) if *doubt == Doubt::Leftovers.to_string() => labels[3],
+            _ => labels[4],
         };
         for label in labels {
             let first = |test: &'_ Test| {

@@ -110,7 +110,11 @@ impl fmt::Display for Operation {
 
 impl fmt::Display for Order {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} before {}", self.first, self.second)
+        let Order { first, second } = self;
+        if (&first.call, &first.src, &first.caller) == (&second.call, &second.src, &second.caller) {
+            return write!(f, "{first} ahead of {}, which gets there first in the passing run", second.who);
+        }
+        write!(f, "{first} before {second}")
     }
 }
 
