@@ -528,6 +528,11 @@ func TestCommitThatIsResetToHalfIsNotRelative(t *testing.T) {
 	expectEvents(t, events, 2, traceEvent{"kind": "commit", "index": "3"})
 }
 
+func TestLeadersOwnMatchIndexTakesNoBlame(t *testing.T) {
+	events, at := runLab(t, "rf.nextIndex[1] = 0", "rf.mu.Lock(); rf.followers[1].match.Store(70)\nrf.followers[0].match.Store(9); rf.mu.Unlock()")
+	expectEvents(t, events, 1, traceEvent{"kind": "progress", "match": "70", "src": at("Store(70)")})
+}
+
 func TestOwnVoteBeforeItsTermWithoutALock(t *testing.T) {
 	events := runEditedLab(t, "rf.nextIndex[1] = 0", `rf.term++; rf.role = "follower"; rf.votedFor = 1; rf.persist()
 		rf.role = "candidate"; rf.votedFor = 0; rf.term++`)

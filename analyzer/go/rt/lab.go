@@ -94,6 +94,7 @@ type labTask struct {
 	storeArguments     [2]interface{}
 	replyWasPassed     bool // reply came through a channel
 	heldAtReply        int  // the number of locks held when reply arrived
+	replierMatch       int  // the matchIndex of the sender of reply, at the latest assignment
 }
 
 func labTaskOf(g *G) *labTask {

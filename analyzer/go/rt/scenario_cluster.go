@@ -91,6 +91,7 @@ type member struct {
 
 	isCrashing       bool // Its disk has not been copied yet.
 	writesUntilCrash int
+	hasWritten       bool
 	crashesOnPersist bool
 	stateBefore      string // What its disk held when its latest handler began.
 }

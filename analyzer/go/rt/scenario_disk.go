@@ -13,10 +13,14 @@ import (
 // tornWrite has left a log and a snapshot in a persister that do not belong together. That only matters once they are read.
 type tornWrite struct {
 	site           *Site
-	base, snapshot int // The index after which the log begins, and that of the snapshot.
+	base, snapshot int  // The index after which the log begins, and that of the snapshot.
+	isRestore      bool // The site is that of the restart, which has not read the snapshot.
 }
 
 func (w tornWrite) describe(peer int) string {
+	if w.isRestore {
+		return fmt.Sprintf("peer %d restarts with a snapshot up to index %d, and its first write erases it", peer, w.base)
+	}
 	snapshot := "no snapshot"
 	if w.snapshot > 0 {
 		snapshot = fmt.Sprint("the snapshot of index ", w.snapshot)
@@ -34,8 +38,13 @@ func (c *cluster) noteWrite(peer *labPeer, site *Site) {
 	if torn := &c.tornWrites[id]; !ok || !peer.has(PartLog) || index == peer.base {
 		*torn = tornWrite{}
 	} else if torn.base != peer.base || torn.snapshot != index {
-		*torn = tornWrite{site, peer.base, index}
+		*torn = tornWrite{site: site, base: peer.base, snapshot: index}
+		if index == 0 && peer.base == c.savedBases[id] && !m.hasWritten && c.keepsSnapshots && peer.restoreSite != nil {
+			torn.site, torn.isRestore = peer.site, true
+		}
 	}
+	c.keepsSnapshots = c.keepsSnapshots || index > 0 && index == c.savedBases[id]
+	c.savedBases[id], m.hasWritten = index, true
 	if m.writesUntilCrash--; m.writesUntilCrash == 0 && !m.isDown {
 		c.crash(m)
 	}

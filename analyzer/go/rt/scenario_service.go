@@ -36,8 +36,10 @@ type agreement struct {
 	// By peer, the lines of its latest sends to the service.
 	commandSites, snapshotSites [5]*Site
 	// By peer, the index of a snapshot that it had installed but not sent when it last sent a command, or 0.
-	undelivered [5]int
-	tornWrites  [5]tornWrite
+	undelivered    [5]int
+	tornWrites     [5]tornWrite
+	savedBases     [5]int // The index of the snapshot in each persister.
+	keepsSnapshots bool   // A write has kept the snapshot of the previous one.
 }
 
 // fail reports the first broken check, and ends the test there. The site is nil if no line is to blame.

@@ -26,7 +26,8 @@ pub(super) fn unlink_warnings(trace: &Trace, all: &mut [Linked]) {
 }
 
 /// The checks of our drivers that imply a fix, by a phrase of their message. The first match decides.
-const FIXES: [(&str, &str); 6] = [
+const FIXES: [(&str, &str); 7] = [
+    ("its first write erases it", "read the snapshot from the persister in Make, and pass it to every later write"),
     ("CondInstallSnapshot", "make CondInstallSnapshot return false unless the snapshot ends after commitIndex"),
     (
         "Start has returned",

@@ -26,12 +26,16 @@ use crate::text::duration;
 pub(super) const STACK_TOPIC: &str = "stack";
 
 /// The fixes for the Go panics whose message implies one.
-const PANIC_FIXES: [(&str, &str); 4] = [
+const PANIC_FIXES: [(&str, &str); 2] = [
     ("nlock of unlocked", "unlock exactly once on every path, counting deferred unlocks"),
     (
         "assignment to entry in nil map",
         "create the map with make before writing to it, also after decoding or copying its owner",
     ),
+];
+
+/// The same for panics that come from gob in a lab, but can have other causes elsewhere.
+const LAB_PANIC_FIXES: [(&str, &str); 2] = [
     ("type not registered for interface", "register this type with labgob.Register when the server starts"),
     (
         "interface conversion",
@@ -282,7 +286,11 @@ pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
         finding,
         frames.filter(|frame| !(failure.is_lab && frame.src().is_some_and(course::is_tester_file))).map(caller),
     );
-    if let Some((_, fix)) = PANIC_FIXES.iter().find(|(words, _)| failure.message.contains(words)) {
+    if let Some((_, fix)) = PANIC_FIXES
+        .iter()
+        .chain(LAB_PANIC_FIXES.iter().filter(|_| failure.is_lab))
+        .find(|(words, _)| failure.message.contains(words))
+    {
         finding.fix = (*fix).into();
     }
     if failure.message.contains("nlock of unlocked") {

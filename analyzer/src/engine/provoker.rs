@@ -236,10 +236,9 @@ impl Provoker {
         let is_known = self.effort.is_explained(&kind.0, run.test) && !trial.is_scenario()
             || self.accepted.iter().any(|aim| aim.is_same(detector, src));
         // After a time limit, every attempt would wait for it again.
-        let is_repeatable = note.shrunk
-            && !has_leftovers
-            && !(is_known && trial.counts() && run.others.is_empty())
-            && !matches!(trial.outcome.end, End::TookTooLong(_));
+        let is_duplicate = is_known && trial.counts() && run.others.is_empty();
+        let is_repeatable =
+            note.shrunk && !has_leftovers && !is_duplicate && !matches!(trial.outcome.end, End::TookTooLong(_));
         let was_excused = lock(&self.examined).contains_key(&(kind.0.clone(), false));
         let deciding = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
         if is_repeatable {

@@ -83,14 +83,7 @@ impl<'t> Suite<'t> {
             surveys: BTreeMap::new(),
             begun: 0,
         };
-        let mut total = options.time.mul_f64(tuning::EXPLAINING_SHARE).saturating_mul(options.workers as u32);
-        let count = tests.iter().filter(|id| !id.is_doc_tests()).count().max(1) as u32;
-        let mut each = options.time.mul_f64(tuning::SHRINK_SHARE);
-        let for_few = options.time.mul_f64(tuning::FEW_TESTS_SHRINK_SHARE);
-        if for_few / count > each && !tests.iter().any(TestId::is_scenario) {
-            (each, total) = (for_few / count, total.max(for_few));
-        }
-        let effort = Effort::new(each, total).into();
+        let effort = options.effort(&tests).into();
         tests.sort_by_cached_key(|id| {
             options.memory.of(id).map(|it| (it.failures.is_empty(), it.runs, it.cost)).unwrap_or((
                 true,

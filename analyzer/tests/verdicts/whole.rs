@@ -157,6 +157,14 @@ fn scenarios_accept_what_the_tester_of_the_lab_accepts_and_check_the_index_of_st
 
 #[test]
 #[ignore = "needs Go"]
+fn a_snapshot_that_make_does_not_read_is_blamed_on_make() {
+    let edit = "sed -i 's/snapshot: persister.ReadSnapshot(),//' raft.go";
+    let search = "peerscope search --scenarios only --seed 1 -j 1 --for 60min -n 40 -- go test";
+    lab().expect(&format!("cd raft && {edit} && {search}"), 1, "^fails in a scenario: .* its first write erases it");
+}
+
+#[test]
+#[ignore = "needs Go"]
 fn a_mapping_that_fails_in_one_run_casts_doubt_on_the_findings_of_others() {
     let lab = lab();
     lab.write("peerscope.toml", "[go]\nsnapshot_index = 'none'\n");

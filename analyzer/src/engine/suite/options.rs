@@ -5,8 +5,11 @@ use std::time::Duration;
 
 use super::focus::Focus;
 use super::memory::Memory;
+use crate::engine::effort::Effort;
 use crate::explore::aim::Aim;
 use crate::explore::network::Fault;
+use crate::explore::tuning::suite as tuning;
+use crate::runner::target::TestId;
 
 #[derive(Default)]
 pub(crate) struct Options {
@@ -34,4 +37,18 @@ pub(crate) struct Options {
     pub(crate) focus: Option<Focus>,
     /// Each run has a numbered directory in this one. Only those of failures are kept.
     pub(crate) directory: PathBuf,
+}
+
+impl Options {
+    /// Returns the time for explaining failures. The fewer the tests, the more each failure gets.
+    pub(super) fn effort(&self, tests: &[TestId]) -> Effort {
+        let mut total = self.time.mul_f64(tuning::EXPLAINING_SHARE).saturating_mul(self.workers as u32);
+        let count = tests.iter().filter(|id| !id.is_doc_tests()).count().max(1) as u32;
+        let mut each = self.time.mul_f64(tuning::SHRINK_SHARE);
+        let for_few = self.time.mul_f64(tuning::FEW_TESTS_SHRINK_SHARE);
+        if for_few / count > each && !tests.iter().any(TestId::is_scenario) {
+            (each, total) = (for_few / count, total.max(for_few));
+        }
+        Effort::new(each, total)
+    }
 }

@@ -7,13 +7,13 @@
 mod replay;
 mod step;
 
-use peerscope_format::vocabulary::{Kind, LockAcquire};
+use peerscope_format::vocabulary::{Kind, LockAcquire, RpcRecv};
 
 pub(crate) use self::replay::replay;
 pub(crate) use self::step::{Handled, RaftRole, Sent, State, Step};
 use super::exchanges::reply_content;
 use crate::facts::Facts;
-use crate::model::{Event, EventId, granted};
+use crate::model::{Event, EventId, RpcId, granted};
 
 /// The most events that one step can have.
 const LONGEST: usize = 1 << 12;
@@ -47,6 +47,11 @@ pub(crate) fn last_input<'t>(facts: &Facts<'t>, event: EventId) -> Option<Event<
     let earlier = trace.line_events(trace.event(event).line()?).before(event).iter().rev();
     let mut earlier = earlier.take(LONGEST).map(|at| trace.event(at));
     earlier.find(|event| matches!(event.kind(), Some(Kind::RpcRecv | Kind::MsgRecv)))
+}
+
+/// The RPC whose request is the [`last_input`].
+pub(crate) fn handled_rpc(facts: &Facts<'_>, event: EventId) -> Option<RpcId> {
+    facts.trace().tables().rpcs.get((), last_input(facts, event)?.typed::<RpcRecv<'_>>()?.rpc?)
 }
 
 /// How the critical section or handler around an event ends.

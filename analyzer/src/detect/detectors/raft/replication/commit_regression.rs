@@ -10,9 +10,8 @@ use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::rounds::message::Arguments;
-use crate::facts::raft::steps::last_input;
+use crate::facts::raft::steps::{handled_rpc, last_input};
 use crate::facts::{Advance, Advanced, Facts, Mark};
-use crate::words::names::rpc_of;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -55,7 +54,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 /// Step 5 of AppendEntries itself lowers the index if a request has a higher `leaderCommit`, but ends earlier.
 fn follows_step_5(facts: &Facts<'_>, from: Mark, to: Mark) -> bool {
     let Some(input) = last_input(facts, to.event) else { return false };
-    let sent = rpc_of(input).and_then(|rpc| facts.rpcs().get(rpc).send).map(|send| facts.trace().event(send));
+    let sent =
+        handled_rpc(facts, to.event).and_then(|rpc| facts.rpcs().get(rpc).send).map(|send| facts.trace().event(send));
     let request = sent.into_iter().chain([input]).fold(Arguments::default(), Arguments::with);
     let end = request.prev.zip(request.count).map(|(prev, count)| prev.saturating_add(count));
     request.leader_commit > Some(from.index) && end == Some(to.index)

@@ -14,9 +14,8 @@ use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::histories::{Run, ends_in_later_term, runs};
-use crate::facts::raft::steps::last_input;
+use crate::facts::raft::steps::{handled_rpc, last_input};
 use crate::facts::{Entry, Facts, Rewrite, Slot};
-use crate::words::names::rpc_of;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -122,7 +121,7 @@ fn report(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&En
     finding.peers = vec![run.peer];
     finding.term = Some(term);
     finding.acts = vec![Object::History(trace.peers().scope(run.peer))];
-    finding.suffers.extend(last_input(facts, run.first).and_then(rpc_of).map(|rpc| (Object::Rpc(rpc), run.first)));
+    finding.suffers.extend(handled_rpc(facts, run.first).map(|rpc| (Object::Rpc(rpc), run.first)));
     finding
 }
 

@@ -10,9 +10,8 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::histories::{Run, first_lost, runs};
-use crate::facts::raft::steps::last_input;
+use crate::facts::raft::steps::{handled_rpc, last_input};
 use crate::facts::{Entry, Facts, Role};
-use crate::words::names::rpc_of;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -105,7 +104,7 @@ fn report(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&E
     finding.peers = vec![run.peer];
     finding.term = role.term;
     finding.acts = vec![Object::History(trace.peers().scope(run.peer))];
-    finding.suffers.extend(last_input(facts, run.first).and_then(rpc_of).map(|rpc| (Object::Rpc(rpc), run.first)));
+    finding.suffers.extend(handled_rpc(facts, run.first).map(|rpc| (Object::Rpc(rpc), run.first)));
     finding
 }
 

@@ -1,0 +1,122 @@
+//! Tests of the runs that a search makes without simulation.
+
+use super::*;
+
+#[test]
+fn a_test_that_cannot_be_simulated_is_repeated_in_real_time() {
+    search(&[FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", passes) }], |tests, _| {
+        assert_eq!((tests[0].result(), tests[0].real_time.as_deref()), (TestResult::Passed, Some("it forks")));
+        assert!(tests[0].runs() > 100);
+    });
+}
+
+#[test]
+fn a_delay_in_real_time_is_a_cause_only_if_it_breaks_the_test_reliably() {
+    static RUNS: AtomicU64 = AtomicU64::new(0);
+    let tests = [
+        FakeTest::new("A", |now| now.delayed.contains(&3).then_some(10)),
+        FakeTest::new("B", |_| (RUNS.fetch_add(1, Relaxed) % 5 == 4).then_some(20)),
+    ];
+    search(&tests.map(|test| FakeTest { refusal: Some("it forks"), ..test }), |tests, _| {
+        assert_eq!(deciding(tests[0]).src.as_deref(), Some("a.go:3"));
+        assert!(tests[1].failures[0].verdict.deciding.is_none());
+    });
+}
+
+#[test]
+fn a_test_that_cannot_be_simulated_meets_the_others_in_real_time() {
+    let outside = FakeTest { refusal: Some("it starts a process"), ..FakeTest::new("A", passes) };
+    let victim = FakeTest { choices: "", ..FakeTest::new("B", |now| now.earlier.contains(&"A").then_some(10)) };
+    let mut target = Fake::new(&[outside, victim]);
+    target.meeting = Meeting::InOrder;
+    search_in(target, |tests, _| {
+        assert_eq!((tests[0].result(), tests[1].result()), (TestResult::Passed, TestResult::Flaky));
+        assert_eq!((deciding(tests[1]).kind, tests[1].failures[0].run.seed), (CauseKind::OtherTest, None));
+    });
+}
+
+#[test]
+fn a_rare_failure_beside_other_tests_in_real_time_is_flaky() {
+    static MEETINGS: AtomicU64 = AtomicU64::new(0);
+    let once = |now: &Circumstances| (!now.earlier.is_empty() && MEETINGS.fetch_add(1, Relaxed) == 50).then_some(10);
+    let tests = [FakeTest::new("A", passes), FakeTest::new("B", once)];
+    let mut target = Fake::new(&tests.map(|test| FakeTest { refusal: Some("it starts a process"), ..test }));
+    target.meeting = Meeting::AtOnce;
+    search_in(target, |tests, _| assert_eq!(results(tests), ["A passed", "B flaky"]));
+}
+
+#[test]
+fn a_failure_that_comes_from_the_way_we_run_a_test_does_not_count() {
+    let tests = [FakeTest::new("A", |now| now.is_alone.then_some(10)), FakeTest::new("B", |now| now.seed.map(|_| 20))];
+    search(&tests, |tests, _| {
+        assert_eq!(results(tests), ["A passed", "B undecided"]);
+        assert_eq!(tests[0].verdict().blame, Some(Blame::Isolation));
+        assert_eq!((tests[1].verdict().blame, tests[1].failures.len()), (Some(Blame::Simulator), 1));
+    });
+}
+
+#[test]
+fn a_slow_test_gets_more_seeds_before_the_simulation_is_blamed() {
+    let test = FakeTest { cost: TIME / 20, ..FakeTest::new("A", |now| now.seed.filter(|it| *it < 5).map(|_| 10)) };
+    search(&[test], |tests, _| assert_eq!(results(tests), ["A flaky"]));
+    search(&[FakeTest { cost: TIME / 8, ..FakeTest::new("A", |now| now.seed.map(|_| 10)) }], |tests, _| {
+        assert_eq!((results(tests), tests[0].failures.len()), (vec!["A undecided".into()], 1))
+    });
+}
+
+#[test]
+fn an_undecided_test_is_repeated_in_real_time() {
+    static REAL_RUNS: AtomicU64 = AtomicU64::new(0);
+    let rare = |now: &Circumstances| (now.seed.is_some() || REAL_RUNS.fetch_add(1, Relaxed) == 30).then_some(10);
+    let target = Fake::new(&[FakeTest::new("Rare", rare), FakeTest::new("Ours", |now| now.seed.map(|_| 20))]);
+    let directory = tempfile::tempdir().unwrap();
+    let options = Options { has_plain_runs: true, ..options(directory.path()) };
+    let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
+    suite.search(&|| {}).unwrap();
+    let state = suite.conclude();
+    assert_eq!(results(&[&state.tests[0], &state.tests[1]]), ["Rare flaky", "Ours undecided"]);
+    assert_eq!(state.tests[0].plain_runs(), (31, 1));
+}
+
+/// Returns the result of a search that has plain runs.
+fn result_with_plain_runs(test: FakeTest) -> TestResult {
+    let (target, directory) = (Fake::new(&[test]), tempfile::tempdir().unwrap());
+    let options = Options { has_plain_runs: true, ..options(directory.path()) };
+    let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
+    suite.search(&|| {}).unwrap();
+    suite.conclude().tests[0].result()
+}
+
+#[test]
+fn a_hang_in_real_time_is_a_failure() {
+    let hangs = FakeTest { real_cost: Some(100 * TIME), ..FakeTest::new("A", passes) };
+    assert_eq!(result_with_plain_runs(hangs), TestResult::Flaky);
+}
+
+#[test]
+fn a_test_that_is_slow_only_in_simulation_gets_plain_runs() {
+    let test = FakeTest::new("A", |now| now.seed.is_none().then_some(10));
+    assert_eq!(
+        result_with_plain_runs(FakeTest { cost: TIME / 6, real_cost: Some(TIME / 100), ..test }),
+        TestResult::Flaky
+    );
+}
+
+#[test]
+fn a_test_whose_simulation_never_ends_gets_plain_runs() {
+    let result = |real_cost, failure| {
+        result_with_plain_runs(FakeTest { cost: 100 * TIME, real_cost, ..FakeTest::new("A", failure) })
+    };
+    assert_eq!(result(Some(TIME / 1000), |_| Some(10)), TestResult::Fails);
+    assert_eq!(result(Some(TIME / 1000), passes), TestResult::Unfinished);
+    assert_eq!(result(None, passes), TestResult::Unfinished);
+}
+
+#[test]
+fn a_failure_under_our_slowdown_counts_only_if_real_time_confirms_it() {
+    let busy = FakeTest { cost: TIME.mul_f64(0.6), is_slowed: true, ..FakeTest::new("A", |_| Some(10)) };
+    search(std::slice::from_ref(&busy), |tests, _| {
+        assert!(results(tests) == ["A undecided"] && tests[0].failures.len() == 1)
+    });
+    search(&[FakeTest { cost: TIME / 1000, ..busy }], |tests, _| assert_eq!(results(tests), ["A fails"]));
+}
