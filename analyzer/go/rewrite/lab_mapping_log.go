@@ -180,7 +180,7 @@ func (m *stateMapping) resetsCommit() (found bool) {
 	}
 	eachNode(snapshot.Body, func(node ast.Node, _ ast.Stmt) {
 		if assign, ok := node.(*ast.AssignStmt); ok && assign.Tok == token.ASSIGN && m.overlaps(assign.Lhs[0], commit, false) {
-			value, _ := assign.Rhs[0].(*ast.Ident)
+			value, _ := m.withoutConversions(assign.Rhs[0]).(*ast.Ident)
 			found = found || m.p.Info.Uses[value] == snapshot.sig.Params().At(0)
 		}
 	})

@@ -524,7 +524,7 @@ func TestSnapshotIndexThatIsNotTheOffset(t *testing.T) {
 
 func TestCommitThatIsResetToHalfIsNotRelative(t *testing.T) {
 	events := runEditedLab(t, "rf.log = rf.log[len(rf.log)-1-*after:]",
-		"rf.commitIndex = 6; rf.persist(); rf.log = rf.log[len(rf.log)-1-*after:]; rf.commitIndex = index")
+		"rf.commitIndex = 6; rf.persist(); rf.log = rf.log[len(rf.log)-1-*after:]; rf.commitIndex = int(index)")
 	expectEvents(t, events, 2, traceEvent{"kind": "commit", "index": "3"})
 }
 
