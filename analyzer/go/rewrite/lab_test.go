@@ -533,6 +533,13 @@ func TestLeadersOwnMatchIndexTakesNoBlame(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"kind": "progress", "match": "70", "src": at("Store(70)")})
 }
 
+func TestRestoredZeroIsAVoteOnlyIfOneWasCast(t *testing.T) {
+	for vote, count := range map[string]int{"rf.votedFor = 0": 1, "": 0} {
+		events := runEditedLab(t, ", votedFor: -1", "", "rf.votedFor = *own", vote)
+		expectEvents(t, events, count, traceEvent{"kind": "vote", "for": "0", "restored": "true"})
+	}
+}
+
 func TestOwnVoteBeforeItsTermWithoutALock(t *testing.T) {
 	events := runEditedLab(t, "rf.nextIndex[1] = 0", `rf.term++; rf.role = "follower"; rf.votedFor = 1; rf.persist()
 		rf.role = "candidate"; rf.votedFor = 0; rf.term++`)

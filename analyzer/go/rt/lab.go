@@ -54,7 +54,7 @@ type labServer struct {
 	name             string   // outside the labs, its id as text
 	isNumbered       bool     // that id is its number
 	overwritten      castVote // the latest vote that a request for pre-votes has overwritten
-	termWithoutVote  int      // the term of the latest save, if the peer had not voted; otherwise 0
+	hasNeverVoted    bool     // the field for the vote still has its zero value
 }
 
 // labPeer is one incarnation.

@@ -311,6 +311,7 @@ func (p *labPeer) recordInitial(g *G) {
 		p.recordRestoredElection(g)
 	} else {
 		g.Emit(p.site, "term")
+		p.server.hasNeverVoted = p.node == nil && p.has(PartVote) && p.readVote() == 0
 	}
 	if p.has(PartLog & p.Stored) {
 		p.recordInitialStore(g)
@@ -332,7 +333,7 @@ func (p *labPeer) recordRestoredElection(g *G) {
 		return
 	}
 	p.vote, p.voteTerm = p.readVote(), p.term
-	if p.vote == 0 && p.server.termWithoutVote == p.term {
+	if p.vote == 0 && p.server.hasNeverVoted {
 		p.vote = -1 // The field was never assigned, and another one says whether it counts.
 	}
 	if old := p.server.overwritten; p.vote == p.server.id && old.term == p.term {
@@ -344,7 +345,7 @@ func (p *labPeer) recordRestoredElection(g *G) {
 func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {
 	term, role, vote, roleSite := p.state.Read(PartTerm, 0), p.role, p.vote, t.site(PartTerm)
 	if dirty&PartVote != 0 || p.voteIsOverwritten && term != p.term {
-		vote = p.readVote()
+		vote, p.server.hasNeverVoted = p.readVote(), false
 	}
 	if dirty&PartRole != 0 {
 		roleSite = t.site(PartRole)
@@ -462,9 +463,6 @@ func (p *labPeer) recordPersist(g *G, t *labTask, site *Site) {
 		} else if p.has(field.part) {
 			fields = append(fields, field.name, field.empty)
 		}
-	}
-	if p.server.termWithoutVote = 0; p.vote < 0 && t.dirty&PartVote == 0 {
-		p.server.termWithoutVote = p.term
 	}
 	g.Emit(site, "persist", fields...)
 }

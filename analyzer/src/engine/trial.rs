@@ -104,7 +104,8 @@ impl Trial {
     }
 
     pub(super) fn is_scenario(&self) -> bool {
-        self.setup.test.as_deref().is_some_and(course::is_scenario)
+        // The schedule of a single run does not name its test.
+        self.setup.test.as_deref().is_some_and(course::is_scenario) || self.plan.iter().any(Injection::is_step)
     }
 
     /// Returns what has led to its failure, if it is a scenario.
