@@ -4,8 +4,8 @@
 //! Some implementations advance the commit index one entry at a time, so only the last commit of a step is checked. If
 //! that entry is of the leader's own term, the older ones were rightly committed with it.
 
-use peerscope_format::vocabulary::Kind;
-use rustc_hash::FxHashMap;
+use peerscope_format::vocabulary::{Kind, Progress};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe;
 use crate::describe::Words;
@@ -137,6 +137,26 @@ fn may_have_learned(facts: &Facts<'_>, entry: &Entry, commit: EventId) -> bool {
         .any(|advance| facts.precedes(advance.to.event, commit))
 }
 
+/// Whether the same leader had counted a majority for the entry in the entry's own term.
+fn was_counted_in_its_term(facts: &Facts<'_>, entry: &Entry, commit: EventId) -> bool {
+    let trace = facts.trace();
+    let incarnation = trace.event(commit).incarnation();
+    let counted: FxHashSet<PeerId> = trace
+        .events_of(&[Kind::Progress])
+        .take_while(|it| it.id() < commit)
+        .filter(|it| it.peer() == Some(entry.peer) && it.incarnation() == incarnation && it.term() == entry.term)
+        .filter_map(|it| {
+            let body = it.typed::<Progress<'_>>()?;
+            trace.peer_of(it, body.of?).filter(|_| body.matched.is_some_and(|index| index.0 >= entry.index))
+        })
+        .chain([entry.peer])
+        .collect();
+    facts.configs().at(entry.peer, commit).is_some_and(|config| {
+        let mut sets = facts.configs().get(config).sets().iter();
+        sets.all(|voters| 2 * voters.iter().filter(|voter| counted.contains(voter)).count() > voters.len())
+    })
+}
+
 fn index_of(facts: &Facts<'_>, commit: EventId) -> Option<u64> {
     let body = facts.trace().event(commit).typed::<peerscope_format::vocabulary::Commit<'_>>()?;
     body.index.map(|index| index.0)
@@ -173,6 +193,9 @@ fn report(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, comm
     } else if may_have_learned(facts, entry, commit) {
         finding.title += "; this is safe only because another peer had committed the entry";
         finding.downgrade();
+    } else if was_counted_in_its_term(facts, entry, commit) {
+        finding.title += "; this is safe only because a majority had acknowledged the entry in that term";
+        finding.downgrade();
     }
     finding
 }
@@ -204,6 +227,21 @@ mod tests {
             "0,1,2",
             r#"{"ts":4,"peer":0,"term":4,"kind":"commit","index":2,"src":"raft.rs:95"}"#,
             "error commit-of-older-term-by-counting: peer 0, the leader of term 4, commits entry 2 of term 2 and none of its own term
+               raft.rs:90 peer 0 appends entry 2 of term 2
+               raft.rs:65 peer 0 becomes leader in term 4
+               raft.rs:95 peer 0 commits up to index 2 in term 4",
+        );
+    }
+
+    #[test]
+    fn a_commit_that_was_counted_in_the_term_of_its_entry_is_a_warning() {
+        commits(
+            "0,1,2",
+            r#"
+            {"ts":1,"peer":0,"term":2,"kind":"progress","of":1,"match":2}
+            {"ts":4,"peer":0,"term":4,"kind":"commit","index":2,"src":"raft.rs:95"}"#,
+            "warning commit-of-older-term-by-counting: peer 0, the leader of term 4, commits entry 2 of term 2 and none of its own term; \
+             this is safe only because a majority had acknowledged the entry in that term
                raft.rs:90 peer 0 appends entry 2 of term 2
                raft.rs:65 peer 0 becomes leader in term 4
                raft.rs:95 peer 0 commits up to index 2 in term 4",

@@ -123,6 +123,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
                 {
                     let mut finding = report(facts, [leader, follower], found);
                     if let Some(earlier) = earlier.filter(|it| found.is_left_over_from(*it)) {
+                        if is_reset_before_use(facts, event, follower) {
+                            continue;
+                        }
                         blame_election(facts, &mut finding, found, earlier);
                     }
                     if !found.falls && is_harmless(facts, [leader, follower], found.matched) {
@@ -165,6 +168,18 @@ fn is_harmless(facts: &Facts<'_>, [leader, follower]: [PeerId; 2], matched: Mark
     let term = facts.trace().event(matched.event).term();
     let is_old = is_committed(leader) || entry(leader).is_some_and(|own| own.term.is_some() && own.term < term);
     has_arrived || is_committed(follower) || is_old && facts.failures().is_empty()
+}
+
+/// A new leader may reset each follower's index in that follower's own task. That is soon enough if it commits nothing first.
+fn is_reset_before_use(facts: &Facts<'_>, shown: Event<'_>, follower: PeerId) -> bool {
+    let trace = facts.trace();
+    let later =
+        trace.events_of(&[Kind::Progress, Kind::Commit]).filter(|it| it.id() > shown.id() && it.peer() == shown.peer());
+    let next = later
+        .take_while(|it| it.term() == shown.term())
+        .map_while(|it| it.typed::<Progress<'_>>())
+        .find_map(|body| body.matched.filter(|_| body.of.and_then(|id| trace.peer_of(shown, id)) == Some(follower)));
+    next.is_some_and(|index| index.0 == 0)
 }
 
 /// A wrong index.
@@ -383,6 +398,18 @@ mod tests {
               raft.rs:60 peer 0 sets matchIndex[peer 1]=7
               raft.rs:30 peer 0 becomes leader; peer 1 has acknowledged nothing yet
               raft.rs:70 peer 0 still has matchIndex[peer 1]=7"#,
+        );
+    }
+
+    #[test]
+    fn an_index_may_be_reset_after_the_election() {
+        notes(
+            &[7],
+            r#""success":true"#,
+            r#"{"ts":10,"peer":0,"term":4,"kind":"role","role":"leader"}
+            {"ts":11,"peer":0,"term":4,"kind":"progress","of":1,"match":7}
+            {"ts":12,"peer":0,"term":4,"kind":"progress","of":1,"match":0}
+            clean stale-index-from-reply"#,
         );
     }
 
