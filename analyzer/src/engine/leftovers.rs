@@ -2,34 +2,61 @@
 //!
 //! A test may name its files after the time. Two real runs never share those, but two simulated ones can.
 
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
 use super::attempts::Attempts;
 use super::trial::Trial;
 use crate::explore::schedule::Date;
+use crate::parallel::lock;
 use crate::runner::Error;
 use crate::runner::target::Run;
 
 const WEEK: u64 = 7 * 24 * 3600;
-const WEEKS: u64 = 50;
+/// How far ahead the dates of a check are, at most. A near date is tried first, because a far one can break a test by itself.
+const WEEKS: [u64; 2] = [50, 2500];
 
-impl Attempts<'_> {
+/// The failures of one test that have come from old files.
+#[derive(Default)]
+pub(super) struct Leftovers {
+    /// Each is checked only once, because a check leaves more files.
+    messages: Mutex<BTreeSet<String>>,
+    checks: AtomicU64,
+}
+
+impl Leftovers {
     /// Whether the run of `best` passes on an unused date, and then fails when it is repeated on that date.
-    pub(super) fn fails_by_leftovers(&self, best: &mut Trial) -> Result<bool, Error> {
-        if !best.outcome.has_written || self.run.seed.is_none() || !best.cause().is_some_and(|it| it.is_assertion()) {
+    pub(super) fn explain(&self, attempts: &Attempts<'_>, best: &mut Trial) -> Result<bool, Error> {
+        let is_possible = best.outcome.has_written && attempts.run.seed.is_some();
+        let Some(failed) = best.failed.as_ref().filter(|it| is_possible && it.cause.is_assertion()) else {
             return Ok(false);
+        };
+        let message = failed.title.clone();
+        if lock(&self.messages).contains(&message) {
+            return Ok(true);
         }
         // An earlier search with the same seed has left its files too.
-        let weeks = 1 + (best.setup.seed ^ u64::from(std::process::id())) % WEEKS;
-        let date = Date::not_before(self.target.session().date(self.run).seconds() + weeks * WEEK);
-        let later = Attempts { run: &Run { date, ..*self.run }, ..self.clone() };
-        let (setup, plan) = (best.setup.clone(), best.plan.clone());
-        let mut passes = || {
-            let mut has_passed = None;
-            later.replace(best, (&setup, &plan), |trial, _| {
-                has_passed = Some(trial.has_passed());
-                false
-            })?;
-            Ok::<_, Error>(has_passed)
-        };
-        Ok(passes()? == Some(true) && passes()? == Some(false))
+        let unused = self.checks.fetch_add(1, Relaxed) + u64::from(std::process::id());
+        for weeks in WEEKS.map(|limit| 1 + unused % limit) {
+            if passes_later(attempts, best, weeks)? == Some(true) {
+                let fails_again = passes_later(attempts, best, weeks)? == Some(false);
+                lock(&self.messages).extend(fails_again.then_some(message));
+                return Ok(fails_again);
+            }
+        }
+        Ok(false)
     }
+}
+
+/// Repeats the run of `best` some weeks later. Returns `None` if no time is left for that.
+fn passes_later(attempts: &Attempts<'_>, best: &mut Trial, weeks: u64) -> Result<Option<bool>, Error> {
+    let date = Date::not_before(attempts.target.session().date(attempts.run).seconds() + weeks * WEEK);
+    let later = Attempts { run: &Run { date, ..*attempts.run }, ..attempts.clone() };
+    let (setup, plan, mut has_passed) = (best.setup.clone(), best.plan.clone(), None);
+    later.replace(best, (&setup, &plan), |trial, _| {
+        has_passed = Some(trial.has_passed());
+        false
+    })?;
+    Ok(has_passed)
 }

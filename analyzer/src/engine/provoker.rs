@@ -12,6 +12,7 @@ use super::causes::Cause;
 use super::effort::Effort;
 use super::judge::Policy;
 use super::judge::run::Judge;
+use super::leftovers::Leftovers;
 use super::schedules::{self, SCHEDULE};
 use super::story;
 use super::trial::{Failed, Setup, Trial};
@@ -47,6 +48,7 @@ pub(crate) struct Provoker {
     search: Mutex<Search>,
     /// Only the first failure of each cause is shrunk; once among those that count, and once among the others.
     examined: Mutex<BTreeMap<(Cause, bool), Examined>>,
+    leftovers: Leftovers,
     pub(super) judge: Judge,
     effort: Arc<Effort>,
     /// The accepted failures, which need no explanation.
@@ -95,6 +97,7 @@ impl Provoker {
         Provoker {
             search,
             examined: Mutex::default(),
+            leftovers: Leftovers::default(),
             judge: Judge::new(policy),
             effort,
             accepted: Vec::new(),
@@ -224,7 +227,7 @@ impl Provoker {
             attempts.control(&mut trial)?;
         }
         let is_new = trial.cause().is_some_and(|it| !lock(&self.examined).contains_key(&(it.clone(), true)));
-        let has_leftovers = is_new && trial.counts() && attempts.fails_by_leftovers(&mut trial)?;
+        let has_leftovers = is_new && trial.counts() && self.leftovers.explain(&attempts, &mut trial)?;
         trial.failed.iter_mut().filter(|_| has_leftovers).for_each(|it| it.doubt = Some(Doubt::Leftovers));
         let Some(cause) = trial.cause().cloned() else {
             let verdict = Verdict { provocation: note, ..Verdict::default() };

@@ -79,7 +79,7 @@ fn a_test_that_blocks_in_a_system_call_runs_in_real_time() {
 #[ignore = "needs Go"]
 fn a_file_that_is_named_after_our_clock_fails_no_later_run() {
     let expected = "^fails only with the files of an earlier run: TestStamped\n^1 passed";
-    Project::new(folder("stamped")).expect("peerscope search --seed 1 -n 40 --for 60min -- $TESTS", 0, expected);
+    Project::new(folder("stamped")).expect(&format!("peerscope search {LIMITS} -- $TESTS"), 0, expected);
 }
 
 #[test]
