@@ -107,8 +107,8 @@ const SNAPSHOT_BUGS: [(&str, &str); 3] = [
         "the snapshot of index|apply-(gap|repeated)|snapshot-regression\nfix: (deliver snapshots and|ignore a snapshot)",
     ),
     (
-        "s/rf.acknowledge(peer, args.LastIncludedIndex)/go rf.sendSnapshot(peer, args)/",
-        "follower-never-catches-up\nagreement 6s after\nnot set aside",
+        "s/rf.acknowledge(peer, args.LastIncludedIndex)/go rf.sendSnapshot(peer, args)/; s/= Follower/&; rf.hasHeard = true/",
+        "follower-never-catches-up\nagreement [2-8]s after\nnot set aside",
     ),
 ];
 

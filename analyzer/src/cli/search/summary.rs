@@ -262,6 +262,9 @@ fn shortfall(test: &Searched, share: &Share, is_interrupted: bool) -> Option<Str
     match (share.usual().filter(|_| test.verdict().runs > 0), share.too_short) {
         _ if test.obstacle.is_some() => test.obstacle.clone(),
         _ if let Some(blame) = test.verdict().blame => Some(blame.reason().into()),
+        _ if test.verdict().runs >= FEW_RUNS && test.result() == TestResult::Unfinished => {
+            Some("no simulated run has passed".into())
+        }
         _ if test.verdict().runs + share.earlier_runs >= FEW_RUNS
             || !test.has_choices
             || test.result() == TestResult::Skipped =>
