@@ -135,6 +135,9 @@ fn key<'t>(event: Event<'t>, at_ns: u64, numbers: &mut FxHashMap<(&'t str, Id<'t
     for (name, _, value) in fields.filter(|(name, ..)| is_compared(name)) {
         name.hash(&mut key);
         match (IDS.contains(&name).then(|| Id::from_value(value)).flatten(), value) {
+            // Rust's objects are known by their address. Which address is used again depends on the size of the schedule.
+            (Some(_), _)
+                if matches!(name, "lock" | "cond" | "chan" | "var") && !trace.source(event.source()).is_go() => {}
             (Some(id), _) => number(name, id).hash(&mut key),
             (None, ValueRef::U64(count)) => count.hash(&mut key),
             (None, ValueRef::Text(text)) => without_pointers(text).hash(&mut key),
@@ -153,6 +156,16 @@ fn without_pointers(text: &str) -> Cow<'_, str> {
 mod tests {
     use super::between;
     use crate::testing::trace_from_jsonl;
+
+    #[test]
+    fn a_lock_at_another_address_makes_no_difference() {
+        let run = |lock: u32, line: u32| {
+            let second = format!(r#"{{"ts":2,"task":1,"kind":"lock.acquire","lock":{lock},"src":"a.rs:{line}"}}"#);
+            trace_from_jsonl(&[r#"{"ts":1,"task":1,"kind":"lock.release","lock":1}"#, &second].join("\n"))
+        };
+        assert_eq!(between(&run(1, 5), &run(2, 5), None), None);
+        assert!(between(&run(1, 5), &run(1, 6), None).is_some());
+    }
 
     #[test]
     fn the_notes_of_a_search_make_no_difference() {
