@@ -235,16 +235,20 @@ mod tests {
 
     #[test]
     fn a_commit_that_was_counted_in_the_term_of_its_entry_is_a_warning() {
-        commits(
-            "0,1,2",
+        check_ended(
             r#"
-            {"ts":1,"peer":0,"term":2,"kind":"progress","of":1,"match":2}
-            {"ts":4,"peer":0,"term":4,"kind":"commit","index":2,"src":"raft.rs:95"}"#,
-            "warning commit-of-older-term-by-counting: peer 0, the leader of term 4, commits entry 2 of term 2 and none of its own term; \
-             this is safe only because a majority had acknowledged the entry in that term
-               raft.rs:90 peer 0 appends entry 2 of term 2
-               raft.rs:65 peer 0 becomes leader in term 4
-               raft.rs:95 peer 0 commits up to index 2 in term 4",
+            {"ts":1,"peer":0,"term":2,"kind":"peer.start","how":"restarted","members":[0,1,2]}
+            {"ts":1,"peer":0,"term":2,"kind":"log.append","first":1,"entries":[{"term":2},{"term":2}],"src":"raft.rs:90"}
+            {"ts":2,"peer":0,"term":2,"kind":"progress","of":1,"match":2}
+            {"ts":3,"peer":0,"term":4,"kind":"role","role":"leader","src":"raft.rs:65"}
+            {"ts":4,"peer":0,"term":4,"kind":"commit","index":2,"src":"raft.rs:95"}
+            {"ts":9,"peer":0,"term":4,"kind":"msg.send","msg":1,"to":1}
+
+            warning commit-of-older-term-by-counting: peer 0, the leader of term 4, commits entry 2 of term 2 and none of its own term; this is safe only because a majority had acknowledged the entry in that term
+              raft.rs:90 peer 0 appends entry 2 of term 2
+              raft.rs:65 peer 0 becomes leader in term 4
+              raft.rs:95 peer 0 commits up to index 2 in term 4
+            "#,
         );
     }
 
