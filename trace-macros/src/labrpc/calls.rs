@@ -4,7 +4,7 @@
 
 use std::cell::Cell;
 use std::fmt::{self, Debug};
-use std::panic::Location;
+use std::panic::{AssertUnwindSafe, Location};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -29,45 +29,56 @@ pub type Delays = Box<dyn Iterator<Item = Duration> + Send>;
 /// Gets the method of a message, and whether it is a reply.
 type DelaySource = Box<dyn Fn(&str, bool) -> Delays + Send + Sync>;
 
+/// The delays of one client, which its requests carry to the server.
+#[derive(Clone, Default)]
+struct Link(Arc<OnceLock<AssertUnwindSafe<DelaySource>>>);
+
+impl Link {
+    async fn travel(&self, method: &str, is_reply: bool) {
+        let Some(AssertUnwindSafe(source)) = self.0.get() else { return };
+        for time in source(method, is_reply) {
+            ::futures_timer::Delay::new(time).await;
+        }
+    }
+}
+
+impl Debug for Link {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Link").finish_non_exhaustive()
+    }
+}
+
 /// A client or a service, which belongs to the scope that created it.
+#[derive(Debug)]
 pub struct End {
     scope: Option<Arc<Scope>>,
     pub(super) server: OnceLock<String>,
-    delays: OnceLock<DelaySource>,
-}
-
-impl Debug for End {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("End").field("scope", &self.scope).field("server", &self.server).finish_non_exhaustive()
-    }
+    link: Link,
 }
 
 impl End {
     /// Creates an end in the current scope.
     pub fn new() -> Arc<Self> {
-        Arc::new(End { scope: scope::current(), server: OnceLock::new(), delays: OnceLock::new() })
+        Arc::new(End { scope: scope::current(), server: OnceLock::new(), link: Link::default() })
     }
 
     /// Makes the messages of this client late.
     pub fn set_delays(&self, source: DelaySource) {
-        self.delays.get_or_init(|| source);
+        self.link.0.get_or_init(|| AssertUnwindSafe(source));
     }
 
     /// Waits for as long as a message of this client is late.
     pub async fn travel(&self, method: &str, is_reply: bool) {
-        let Some(source) = self.delays.get() else { return };
-        for time in source(method, is_reply) {
-            ::futures_timer::Delay::new(time).await;
-        }
+        self.link.travel(method, is_reply).await;
     }
 
     /// Records a request, unless recording is off or the client has no server.
     #[track_caller]
-    pub fn send(self: &Arc<Self>, method: &str, request: &impl Debug, decode: Decode) -> Option<(Call, Delivery)> {
+    pub fn send(&self, method: &str, request: &impl Debug, decode: Decode) -> Option<(Call, Delivery)> {
         let to = self.server.get().filter(|_| is_recording())?.as_str().into();
         let _in = self.scope.clone().map(scope::enter);
         let (call, request) = transport::send(&camel_case(method), to, Fields::from_debug(request), Location::caller());
-        Some((call, Delivery { request, decode, client: self.clone() }))
+        Some((call, Delivery { request, decode, link: self.link.clone() }))
     }
 }
 
@@ -82,7 +93,7 @@ fn camel_case(method: &str) -> String {
 pub struct Delivery {
     request: Request,
     decode: Decode,
-    client: Arc<End>,
+    link: Link,
 }
 
 thread_local! {
@@ -103,12 +114,12 @@ pub fn handle<E: 'static>(
     line: &'static Location<'static>,
     handler: Handling<E>,
 ) -> Handling<E> {
-    let Some(Delivery { request, decode, client }) = ARRIVED.take() else { return handler };
+    let Some(Delivery { request, decode, link }) = ARRIVED.take() else { return handler };
     become_worker();
     let _in = service.scope.clone().map(scope::enter);
     let name = method.to_owned();
     let task = Box::pin(async move {
-        client.travel(&name, false).await;
+        link.travel(&name, false).await;
         for _ in (0..MAX_HOLD_MS).take_while(|_| request.is_early()) {
             ::futures_timer::Delay::new(Duration::from_millis(1)).await;
         }
