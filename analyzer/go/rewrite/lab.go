@@ -269,6 +269,11 @@ func instrumentNetwork(p *Package) {
 	for _, payload := range payloads {
 		call.file.Wrap(payload, "_ps.TagRequest(", ")")
 	}
+	eachNode(call.Body, func(node ast.Node, in ast.Stmt) {
+		if name := calledName(p, node); strings.HasSuffix(name, ".Decode") || strings.Contains(name, "Unmarshal") {
+			call.file.Insert(in.Pos(), "_ps.DecodesReply();")
+		}
+	})
 	dispatch.file.Wrap(handler.Args[0], fmt.Sprintf("_ps.HandleRPC(%s.args, ", strings.Join(dispatch.params(""), ", ")), ")")
 	dispatch.file.Insert(handler.End(), ";_ps.ReplyRPC()")
 }

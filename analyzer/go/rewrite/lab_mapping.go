@@ -15,7 +15,7 @@ import (
 
 var mappingKeys = []string{
 	"term", "role", "leader", "candidate", "vote", "log", "entry_term", "entry_command", "entry_index",
-	"snapshot_index", "commit", "next_index", "match_index", "log_end",
+	"snapshot_index", "commit", "next_index", "match_index", "log_end", "snapshot_term", "last_applied",
 }
 
 // binding is a Go expression over `rf` and `peer`, or over `entry` for the fields of a log entry.
@@ -431,6 +431,9 @@ func (m *stateMapping) infer() {
 	m.inferLogEnd(fields)
 	if m.isNode {
 		m.inferIdentity(fields)
+	} else {
+		m.bind("snapshot_term", outsideApplyMessages(fields), isCounter, `last(includ|snap)\w*term$`, `(includ|snap|compact|base|offset|first|start).*term$|term0$`)
+		m.bind("last_applied", fields, isCounter, `lastappl(y|ied|yed)(index|idx)?$`, `\.appl(y|ied)(index|idx)?$`)
 	}
 	m.inferProgress(fields)
 	for _, need := range [][2]string{

@@ -52,45 +52,9 @@ func (m *stateMapping) inferLog(fields []*binding) {
 	m.bind("snapshot_index", m.usedInCompaction(outsideApplyMessages(fields)), isCounter, `rf\.last(includ|snap)\w*(index|idx)$`, `(includ|snap|compact).*(index|idx)$`,
 		`(base|offset)(index|idx)?$`, `(first|start|head)(log)?(index|idx)$|index0$|logstart$|lastincluded?$|\.x$`)
 	m.bind("commit", fields, isCounter, `\.commit+(ed)?(index|idx|id)?$`, `commit\w*(index|idx)$|lastcommit`)
-	if !m.isNode && entryType != nil && m.isOpen("snapshot_index") && m.isOpen("entry_index") {
+	if !m.isNode && m.keys["log"] != nil && m.p.Map["snapshot_index"] == "" {
 		m.inferOffsetByUse(fields, fieldsOf(m.p.Types, &binding{expr: "entry", typ: entryType}))
 	}
-}
-
-// isOpen reports whether a key is neither inferred nor configured.
-func (m *stateMapping) isOpen(key string) bool { return m.keys[key] == nil && m.p.Map[key] == "" }
-
-// inferOffsetByUse finds where the log begins, whatever that field is called. Snapshot assigns that field, or
-// else reads it from the entries.
-func (m *stateMapping) inferOffsetByUse(fields, entry []*binding) {
-	snapshot, started, assigned := m.method("Snapshot"), m.usedBy(m.method("Start")), objectSet{}
-	if snapshot == nil {
-		return
-	}
-	m.reach(snapshot, map[*labFunc]bool{}, func(node ast.Node) {
-		for _, target := range m.targets(node) {
-			if field, ok := target.(*ast.SelectorExpr); ok {
-				assigned[m.p.Info.Uses[field.Sel]] = true
-			}
-		}
-	})
-	// Start needs it for the index that it returns.
-	if m.keys["snapshot_index"] = onlyIndex(started.filter(assigned.filter(fields))); m.isOpen("snapshot_index") {
-		m.keys["entry_index"] = onlyIndex(started.filter(m.usedBy(snapshot).filter(entry)))
-	}
-}
-
-// onlyIndex returns the one integer among some fields that is no other state of the Raft paper.
-func onlyIndex(fields []*binding) (found *binding) {
-	for _, b := range fields {
-		if isCounter(b.typ) && bestMatch([]*binding{b}, isCounter, `term|commit|appl`) == nil {
-			if found != nil {
-				return nil
-			}
-			found = b
-		}
-	}
-	return found
 }
 
 // usedInCompaction drops the fields that Snapshot does not use, if that compacts the log by itself.

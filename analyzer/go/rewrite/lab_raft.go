@@ -16,7 +16,8 @@ import (
 var stateParts = [][2]string{
 	{"term", "_ps.PartTerm"}, {"role", "_ps.PartRole"}, {"vote", "_ps.PartVote"}, {"log", "_ps.PartLog"},
 	{"snapshot_index", "_ps.PartOffset"}, {"commit", "_ps.PartCommit"}, {"next_index", "_ps.PartNext"},
-	{"match_index", "_ps.PartMatch"}, {"log_end", "_ps.PartEnd"},
+	{"match_index", "_ps.PartMatch"}, {"log_end", "_ps.PartEnd"}, {"snapshot_term", "_ps.PartSnapshotTerm"},
+	{"last_applied", "_ps.PartLastApplied"},
 }
 
 // delegateOf returns the constructor whose result fn merely returns, or else fn.

@@ -59,7 +59,7 @@ func TestMappingIsInferred(t *testing.T) {
 		func (rf *Raft) GetState() (int, bool) { return rf.term, rf.isLeader }`: "rf.term rf.isLeader true - - - - - - - - - - -",
 	} {
 		m, found := mappingOf(t, source, nil), []string{}
-		for i, key := range mappingKeys {
+		for i, key := range mappingKeys[:len(strings.Fields(want))] {
 			if found = append(found, "-"); m.keys[key] != nil {
 				found[i] = m.keys[key].expr
 			}
@@ -74,9 +74,10 @@ func TestMappingIsInferred(t *testing.T) {
 }
 
 func TestOffsetIsFoundByItsUse(t *testing.T) {
-	raft := strings.NewReplacer("lastIncludedIndex", "gone", "Term int;", "Serial, Term int;").Replace(plainRaft)
+	raft := strings.NewReplacer("votes", "gone", "Term int;", "Serial, Term int;").Replace(plainRaft)
 	for _, c := range []struct{ key, want, snapshot, start string }{
 		{"snapshot_index", "rf.gone", "rf.log, rf.gone, rf.choice, rf.commitIndex = rf.log[i-rf.gone:], i, 0, i", "rf.gone + rf.commitIndex"},
+		{"snapshot_index", "rf.gone", "rf.lastIncludedIndex = i; i -= rf.Start(); rf.log = rf.log[i:]", "rf.gone + 1"},
 		{"entry_index", "entry.Serial", "rf.log = rf.log[i-rf.log[0].Serial:]", "rf.log[0].Serial"},
 	} {
 		m := mappingOf(t, raft+"\nfunc (rf *Raft) Snapshot(i int) {"+c.snapshot+"}\nfunc (rf *Raft) Start() int { return "+c.start+"}", nil)

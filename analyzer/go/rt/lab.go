@@ -82,6 +82,7 @@ type labTask struct {
 	savedAt            *Site        // a write to disk that preceded the term of its vote
 	logSavedAt         *Site        // a write to disk of a log that is not recorded yet
 	clearedAt          *Site        // a write that cleared the vote, which a later one may have replaced
+	snapshotSite       *Site        // where this critical section has stored the term of a snapshot, or else cut the log
 	raisedTerm         bool         // in the current critical section
 	dirty              Parts
 	sites              [8]*Site // the latest assignment of each part
@@ -89,6 +90,7 @@ type labTask struct {
 	firstAppended      int      // a task that records an append can also see those of other tasks
 	appended, snapshot int      // the index of the entry or snapshot that the current call is about
 	applying, inClerk  bool
+	serviceStart       int // in a scenario, the index of the snapshot from which it restarts a service
 	modelSteps         int
 	service            *serviceTask
 	storeArguments     [2]interface{}

@@ -47,17 +47,19 @@ type logEntry struct {
 }
 
 type logShadow struct {
-	base       int        // the last index of the snapshot
-	entries    []logEntry // from base+1
-	extent     logExtent
-	hadEntries bool
-	compaction *Site // a compaction that waits for commitIndex to reach it
-	baseTerm   int
-	delivered  int   // the latest index sent to the service, as an entry or as a snapshot
-	applied    int   // the latest index sent as an entry, which shows that the entry is committed
-	takesBack  bool  // the peer has received from its own apply channel, so a send is no delivery
-	covered    int   // the service has, or will get, a snapshot up to here
-	staleAt    *Site // where a handler accepted the current snapshot, if the service was already past it
+	base        int        // the last index of the snapshot
+	entries     []logEntry // from base+1
+	extent      logExtent
+	hadEntries  bool
+	latestOffer int   // the index of the latest snapshot from the service or a leader
+	offered     []int // all those indexes, until the mapping is confirmed
+	compaction  *Site // a compaction that waits for commitIndex to reach it
+	baseTerm    int
+	delivered   int   // the latest index sent to the service, as an entry or as a snapshot
+	applied     int   // the latest index sent as an entry, which shows that the entry is committed
+	takesBack   bool  // the peer has received from its own apply channel, so a send is no delivery
+	covered     int   // the service has, or will get, a snapshot up to here
+	staleAt     table[*Site] // by index, where a snapshot was accepted or queued that the service may have passed
 }
 
 // logExtent is the length of the solution's slice, and its own last index if it has one.
@@ -248,8 +250,12 @@ func (p *labPeer) recordInitialLog(g *G, restored bool) {
 	if p.base, p.commit, p.covered, p.hadEntries = base, base, base, true; base > 0 {
 		p.delivered = base // No earlier entry can still be on its way to the service.
 		g.Emit(p.restoreSite, "snapshot", "last_index", base, "how", "installed", "restored", true)
+		p.checkSnapshotTerm(g, p.restoreSite, "restores")
 	}
 	g.Emit(p.restoreSite, "log.append", "first", base+1, "entries", p.extend(skip, p.usedLength(base, skip, length)), "restored", true)
+	if start := labTaskOf(g).serviceStart; p.has(PartLog) && start == base+1 && start <= p.last() {
+		p.cover(g, p.restoreSite, start) // A log may keep the last entry of its snapshot, besides a placeholder.
+	}
 	if p.rawCommit = p.absolute(p.readCommit()); p.has(PartCommit) && p.rawCommit > base {
 		p.commit = p.rawCommit
 		g.Emit(p.site, "commit", "index", p.commit, "restored", true)
@@ -264,7 +270,11 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 	}
 	p.extent = p.readExtent()
 	length := p.extent.length
-	base := p.readBase(length, t.snapshot)
+	expected := t.snapshot
+	if expected == 0 && len(p.offered) == 1 {
+		expected = p.latestOffer
+	}
+	base := p.readBase(length, expected)
 	skip, oldLast := p.placeholders(base, length), p.last()
 	if dirty&PartLog == 0 && base > p.base && len(p.entries) > 0 && p.node == nil {
 		p.fail(g, site, indexParts, "snapshot_index", "the mapped field changes while the log stays as it is")
@@ -284,6 +294,9 @@ func (p *labPeer) recordLog(g *G, t *labTask, dirty Parts) {
 			layout |= absoluteProgress
 		}
 		p.moveBase(g, site, base, base+length-skip)
+		if t.snapshotSite == nil {
+			t.snapshotSite = site
+		}
 	}
 	same, length := 0, p.usedLength(base, skip, length)
 	for ; same < len(p.entries) && skip+same < length; same++ {
@@ -320,13 +333,13 @@ func (p *labPeer) moveBase(g *G, site *Site, base, last int) {
 	if t := labTaskOf(g); t.handling != nil && (t.snapshot == 0 || t.snapshot == base) {
 		term = t.handling.snapshotTerm
 	}
-	if p.staleAt = nil; labTaskOf(g).handling != nil && base < p.delivered {
-		p.staleAt = site
+	if labTaskOf(g).handling != nil && base < p.delivered {
+		p.staleAt.put(uint64(base), site)
 	}
-	// CondInstallSnapshot has no request, and some requests hide the term in a struct.
-	taken, key := &p.server.net.snapshotTerms, mix(hashString(p.server.group), uint64(base))
-	if term <= 0 {
-		term = taken.get(key)
+	// CondInstallSnapshot has no request. A request may hide the term in a struct, or have a wrong one.
+	taken, key := &p.server.net.snapshotTerms, p.snapshotKey(base)
+	if known := taken.get(key); known > 0 {
+		term = known
 	}
 	entry := p.at(base)
 	if entry != nil && (base <= p.commit || base <= p.applied || !p.has(PartCommit) && (term <= 0 || term == entry.term)) {
@@ -348,6 +361,10 @@ func (p *labPeer) moveBase(g *G, site *Site, base, last int) {
 	p.entries, p.base, p.commit, p.covered, p.compaction, p.hadEntries = nil, base, base, base, nil, true
 }
 
+func (p *labPeer) snapshotKey(index int) uint64 {
+	return mix(hashString(p.server.group), uint64(index))
+}
+
 func (p *labPeer) recordCompaction(g *G) {
 	if p.compaction != nil && p.has(PartLog) && (p.base <= p.commit || !p.has(PartCommit)) {
 		g.Emit(p.compaction, "snapshot", "last_index", p.base, "last_term", p.baseTerm, "how", "taken")
@@ -367,6 +384,9 @@ func (p *labPeer) cover(g *G, site *Site, index int) {
 func (v Visit) Compacting(index int) Visit {
 	if unverified&partApply == 0 {
 		labTaskOf(v.g).snapshot = index
+		labMu.Lock()
+		defer labMu.Unlock()
+		v.peer.expectSnapshot(index)
 	}
 	return v
 }
@@ -394,6 +414,7 @@ func labSend(g *G, site *Site, value interface{}) {
 	}
 	flushState(g, false)
 	message := reflect.ValueOf(value)
+	p.noteQueuedSnapshot(labTaskOf(g), site, indirect(message))
 	if !labTaskOf(g).applying || !p.has(partApply) || message.Kind() != reflect.Struct {
 		return
 	}
@@ -408,6 +429,9 @@ func labSend(g *G, site *Site, value interface{}) {
 	labMu.Lock()
 	defer labMu.Unlock()
 	index, isCommand := validIndex(message, "Command")
+	if valid := message.FieldByName("CommandValid"); !isCommand && !indexesAgree[0] && layout&zeroBased != 0 && p.hadEntries && valid.Kind() == reflect.Bool && valid.Bool() {
+		p.fail(g, site, indexParts, "log", "the service gets the first entry with index 0")
+	}
 	isSnapshot := isCommand && hasSnapshotFlag(message)
 	if !isCommand {
 		index, isSnapshot = validIndex(message, "Snapshot")
@@ -418,8 +442,8 @@ func labSend(g *G, site *Site, value interface{}) {
 		}
 	} else if isSnapshot && !p.Conditional {
 		if index < p.delivered && !p.takesBack {
-			if index == p.base && p.staleAt != nil && labTaskOf(g).handling == nil {
-				site = p.staleAt // An applier only forwards it.
+			if origin := p.staleAt.get(uint64(index)); origin != nil && labTaskOf(g).handling == nil {
+				site = origin // An applier only forwards it.
 			}
 			g.Emit(site, "snapshot", "last_index", index, "how", "installed")
 			g.Emit(site, "commit", "index", p.commit, "restored", true)

@@ -29,7 +29,8 @@ type RPC struct {
 	visit        Visit
 	snapshotTerm int
 	accepted     bool
-	term, last   int // the request's term, and its last entry or -1
+	hasArrived   bool // the reply
+	term, last   int  // the request's term, and its last entry or -1
 	latency      time.Duration
 	seen         bool // a critical section has ended since the reply
 }
@@ -248,10 +249,20 @@ func NetForward(_ string, payload []byte) {
 	}
 }
 
+// DecodesReply precedes the write to the caller's reply. A caller that has timed out must not see a late one early.
+func DecodesReply() { labTaskOf(Current()).calling.awaitReply() }
+
+func (call *RPC) awaitReply() {
+	if onLeg != nil && call != nil && !call.hasArrived {
+		call.hasArrived = true
+		onLeg(replyTravels, call)
+	}
+}
+
 // Return records the fate of a call.
 func (call *RPC) Return(ok *bool) {
-	if onLeg != nil && *ok {
-		onLeg(replyTravels, call)
+	if *ok {
+		call.awaitReply()
 	}
 	g, net := lockNet()
 	defer labMu.Unlock()
@@ -321,6 +332,7 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 	call.term, _ = intField(fields, "msg_term")
 	g.Emit(call.site, "rpc.recv", fields...)
 	if p := labPeerOf(g); p != nil {
+		p.expectSnapshot(t.snapshot)
 		p.inferReceiver(g, call)
 	}
 	return in

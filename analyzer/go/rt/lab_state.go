@@ -28,6 +28,8 @@ const (
 	partApply
 	PartEnd // the last index, where the slice can be longer than the log
 	PartMembers
+	PartSnapshotTerm
+	PartLastApplied
 
 	electionParts = PartTerm | PartRole | PartVote
 	progressParts = PartNext | PartMatch
@@ -86,6 +88,7 @@ type raftShadow struct {
 	hasCampaigned              bool // in this term, if the role is inferred
 	pendingChecks              int
 	missedElections            int // requests that it sent as a leader that was not recorded
+	lastApplied                int // the solution's field, at its latest assignment
 	logShadow
 }
 
@@ -97,6 +100,9 @@ func labRelease(g *G, _ *Site, _ unsafe.Pointer) {
 	if t, ok := g.Lab.(*labTask); ok {
 		if t.dirty != 0 && g.Held() <= t.held {
 			flushState(g, true)
+		}
+		if t.snapshotSite != nil && g.Held() <= t.held {
+			finishSnapshot(g, t)
 		}
 		if g.Held() <= t.heldAtReply+1 && t.reply != nil {
 			t.reply.seen = true
@@ -163,6 +169,9 @@ func WroteState(site *Site, parts Parts) {
 			return
 		}
 	}
+	if parts = p.noteOrigin(g, site, parts); parts == 0 {
+		return
+	}
 	if parts&PartEnd != 0 {
 		parts = parts&^PartEnd | PartLog
 	}
@@ -183,7 +192,9 @@ func WroteState(site *Site, parts Parts) {
 	// An event loop without a lock may vote before it raises its term, for another candidate or for itself.
 	isGrant := parts == PartVote && p.has(PartVote) && t.handling == nil && p.readVote() >= 0 &&
 		(p.readVote() != p.server.id || p.vote >= 0 && p.voteTerm == p.term)
-	if t.held = g.Held(); t.held == 0 && parts&(PartLog|PartOffset) == 0 && !isGrant {
+	// It may also commit a snapshot before it replaces its log.
+	isInstall := parts == PartCommit && p.latestOffer > p.commit && p.readCommit() == p.latestOffer
+	if t.held = g.Held(); t.held == 0 && parts&(PartLog|PartOffset) == 0 && !isGrant && !isInstall {
 		flushState(g, false)
 	}
 }

@@ -16,6 +16,7 @@ var (
 	// From then on, a disagreement is the solution's bug and is left to the detectors.
 	indexesAgree                          [2]bool
 	voteAgrees, matchAgrees, commitAgrees bool
+	offsetAgrees                          bool // a log has been cut at the index of a snapshot
 	// Whether GetState or a request has confirmed a term above 0, and the value for a leader.
 	termAgrees, leaderAgrees bool
 	roleAgrees               [3]bool // a peer was recorded in that role
@@ -256,6 +257,25 @@ func (p *labPeer) verifyRequest(g *G, call *RPC, fields []interface{}) {
 	}
 }
 
+// expectSnapshot notes a snapshot from the service or a leader, which another goroutine may go on to handle.
+func (p *labPeer) expectSnapshot(index int) {
+	if p == nil || index <= 0 {
+		return
+	}
+	if p.latestOffer = index; !offsetAgrees && !p.wasOffered(index) {
+		p.offered = push(p.offered, index)
+	}
+}
+
+func (p *labPeer) wasOffered(index int) bool {
+	for _, offered := range p.offered {
+		if offered == index {
+			return true
+		}
+	}
+	return false
+}
+
 // verifyBase checks that the mapped snapshot index explains a change of the log.
 func (p *labPeer) verifyBase(g *G, t *labTask, site *Site, base, skip, length int) bool {
 	shrinks, why := base == p.base && length-skip < len(p.entries), ""
@@ -264,6 +284,8 @@ func (p *labPeer) verifyBase(g *G, t *labTask, site *Site, base, skip, length in
 		why = "the log's length does not fit a snapshot up to " + strconv.Itoa(base)
 	case p.Indexed && !p.has(PartOffset) && layout&initialDummy == 0 && base != p.base && (length == 0 || t.snapshot > 0 && base == t.snapshot+1):
 		why = "the log keeps no entry for its snapshot"
+	case !offsetAgrees && base > p.base && t.snapshot == 0 && p.offered != nil && !p.wasOffered(base):
+		why = "the log starts after " + strconv.Itoa(base) + ", where no snapshot ends"
 	case indexesAgree[1]:
 	case t.snapshot > p.base && base != t.snapshot && (shrinks || base != p.base):
 		why = "the log starts after " + strconv.Itoa(base) + " following a snapshot up to " + strconv.Itoa(t.snapshot)
@@ -274,6 +296,7 @@ func (p *labPeer) verifyBase(g *G, t *labTask, site *Site, base, skip, length in
 	if why != "" {
 		p.fail(g, site, indexParts, "snapshot_index", why)
 	}
+	offsetAgrees = offsetAgrees || base > p.base
 	return why == ""
 }
 

@@ -167,7 +167,11 @@ func (s *scenario) execute(step *planRule) bool {
 		}
 	case s.disturbNetwork(step, m.id):
 	case action == "snapshots" && canCompact:
-		recordStep(step, "from now on, each service takes a snapshot at one index in %d", step.amount)
+		if step.amount == 1 {
+			recordStep(step, "from now on, each service takes a snapshot at every index")
+		} else {
+			recordStep(step, "from now on, each service takes a snapshot at one index in %d", step.amount)
+		}
 		s.snapshotPeriod = int(step.amount)
 	case action == "restart":
 		return s.restartOne(step, m)

@@ -158,6 +158,7 @@ func (c *cluster) startRaft(m *member, ends interface{}) []interface{} {
 	disk := m.diskOfType(c.makePeer.Type().In(2))
 	saved := m.read("ReadSnapshot")
 	m.applied, _ = snapshotIndex(saved)
+	labTaskOf(Current()).serviceStart = m.applied
 	m.hasUnknownStart = m.applied == 0 && saved != ""
 	channel, receive := c.makeChannel()
 	c.starter, c.service = Current(), func() { c.serve(m, receive) }

@@ -419,7 +419,7 @@ func recordExit(site *Site, code int, why string) {
 
 // Exit replaces os.Exit.
 func (s *Site) Exit(code int) {
-	recordExit(s, code, "the test called os.Exit("+strconv.Itoa(code)+")")
+	recordExit(s, code, "the process called os.Exit("+strconv.Itoa(code)+")")
 	os.Exit(code)
 }
 

@@ -149,11 +149,15 @@ impl Story {
 
     /// Adds a step, unless it only lets time pass or continues the one before.
     fn add(&mut self, step: &str) {
+        let is_election = |step: &str| step.contains(" leads term ");
         let last = self.steps.last().map_or("", String::as_str);
         if let Some(((earlier, peers), (count, _))) = commands(last).zip(commands(step)).filter(|(a, b)| a.1 == b.1) {
             let joined = format!("{} commands go {peers}", earlier.saturating_add(count));
             self.steps.pop();
             self.steps.push(joined);
+        } else if self.steps.iter().rev().take(2).filter(|it| is_election(it)).count() == 2 && is_election(step) {
+            self.steps.pop();
+            self.steps.push(format!("after more elections, {step}"));
         } else if step != "no peer leads" && (step != last || step.contains("restarts")) {
             self.steps.push(step.into());
         }
@@ -170,6 +174,13 @@ fn commands(step: &str) -> Option<(u64, &str)> {
 
 #[cfg(all(test, feature = "cli"))]
 mod tests {
+    #[test]
+    fn many_elections_in_a_row_are_two_steps() {
+        let mut story = super::Story::default();
+        (1..=5).for_each(|term| story.add(&format!("peer 0 leads term {term}")));
+        assert_eq!(story.steps, ["peer 0 leads term 1", "after more elections, peer 0 leads term 5"]);
+    }
+
     #[test]
     fn commands_in_a_row_are_one_step() {
         let mut story = super::Story::default();

@@ -163,6 +163,36 @@ fn a_snapshot_that_make_does_not_read_is_blamed_on_make() {
     lab().expect(&format!("cd raft && {edit} && {search}"), 1, "^fails in a scenario: .* its first write erases it");
 }
 
+/// Edits of the sample's `snapshot.go` whose harm shows in other code, and what the report says about each.
+const BAD_WRITES: [(&str, &str); 2] = [
+    ("s/rf.entry(index).Term/0/", "^fails in a scenario: .* at snapshot.go\nstores term 0 for its snapshot"),
+    (
+        "s/rf.compact(index, rf.*/&; rf.lastApplied = index/",
+        "^fails in a scenario: apply-repeated at snapshot.go:17\nlowers lastApplied",
+    ),
+];
+
+#[test]
+#[ignore = "needs Go"]
+fn a_wrong_value_is_blamed_on_its_write() {
+    let lab = lab();
+    let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min -n 200 -- go test";
+    for (edit, expected) in BAD_WRITES {
+        let edit = format!("sed '{edit}' \"$SOURCE/raft/snapshot.go\" >snapshot.go");
+        lab.expect(&format!("cd raft && {edit} && {search}"), 1, expected);
+    }
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_late_reply_is_not_decoded_before_it_arrives() {
+    let lab = lab();
+    lab.write("raft/watched.go", include_str!("snapshots/watched.go"));
+    let edit = r#"sed -i 's/rf.peers\[peer\].Call("Raft.AppendEntries"/rf.watchedCall(peer/' replication.go"#;
+    let search = "peerscope search --scenarios only --seed 1 -j 1 --for 60min -n 20 -- go test";
+    lab.expect(&format!("cd raft && {edit} && ! git diff --quiet && {search}"), 0, "^scenarios: 20 of");
+}
+
 #[test]
 #[ignore = "needs Go"]
 fn a_mapping_that_fails_in_one_run_casts_doubt_on_the_findings_of_others() {

@@ -206,7 +206,8 @@ impl<C: Cluster> Driver<C> {
             "late-replies" if self.begin(step, Fault::LateReplies(amount), "from now on, some replies are late") => {}
             _ if self.delay_messages(step, peer) => {}
             "snapshots" => {
-                step.record(&format!("from now on, each service takes a snapshot at one index in {amount}"));
+                let when = if amount == 1 { "every index".into() } else { format!("one index in {amount}") };
+                step.record(&format!("from now on, each service takes a snapshot at {when}"));
                 self.shared.lock().snapshot_period = Some(amount);
             }
             "restart" => self.restart(step, peer),

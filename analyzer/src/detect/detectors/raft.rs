@@ -6,6 +6,7 @@ mod indexes;
 mod limits;
 pub(crate) mod liveness;
 pub(crate) mod message_replies;
+mod origins;
 pub(crate) mod protocol;
 pub(crate) mod replication;
 pub(crate) mod stalls;

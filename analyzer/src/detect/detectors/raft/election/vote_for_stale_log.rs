@@ -14,6 +14,7 @@ use crate::describe::Words;
 use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::detectors::raft::elections::remembers_leader;
+use crate::detect::detectors::raft::origins;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
@@ -221,6 +222,7 @@ fn report(facts: &Facts<'_>, ballot: &Ballot, own: &Entry, (last_term, last_inde
     finding.peers = vec![ballot.voter, ballot.candidate];
     finding.term = Some(ballot.term);
     finding.acts = vec![Object::History(trace.peers().scope(ballot.voter))];
+    origins::blame_snapshot_term(facts, &mut finding, ballot.event, own.index);
     finding
 }
 

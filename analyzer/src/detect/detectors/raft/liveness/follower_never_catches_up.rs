@@ -6,6 +6,7 @@ use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
+use crate::detect::detectors::raft::origins;
 use crate::detect::detectors::raft::stalls::{self, Streak};
 use crate::detect::finding::{Class, Finding, Object, Outcome};
 use crate::facts::raft::rounds::{Link, Reply, Request, Round, Sender, number};
@@ -369,6 +370,15 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
     finding.order_witnesses();
     finding.suffers = stalls::causes(facts, stall.leader, streak.first.returned);
     finding.suffers.push((Object::Progress(streak.last.to), streak.last.returned));
+    // The rejections may alternate between two indexes.
+    let own = finding.deed;
+    for round in recent().filter(|round| round.reply == Reply::Rejected).take(2) {
+        for read in [round.sent, round.replied] {
+            if let Some(index) = round.prev.get().filter(|_| finding.deed == own) {
+                origins::blame_snapshot_term(facts, &mut finding, read, index);
+            }
+        }
+    }
     finding
 }
 

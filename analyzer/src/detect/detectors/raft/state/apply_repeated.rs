@@ -8,7 +8,7 @@ use rustc_hash::FxHashMap;
 
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::detectors::raft::indexes;
+use crate::detect::detectors::raft::{indexes, origins};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::diagnose::finding::DELIVER_IN_ORDER;
@@ -93,6 +93,7 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
     finding.witness(from.event, before);
     finding.witness(advance.to.event, format!("{peer} applies entry {index}"));
     finding.suffers = vec![(Object::Progress(advance.peer), advance.to.event)];
+    origins::blame_rewind(facts, &mut finding, advance.to.event, index.saturating_sub(1));
     finding
 }
 

@@ -8,7 +8,7 @@ use peerscope_format::vocabulary::Kind;
 use crate::describe::Words;
 use crate::describe::raft::committing;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::detectors::raft::indexes;
+use crate::detect::detectors::raft::{indexes, origins};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::facts::{Advance, Advanced, Facts, Mark};
@@ -62,7 +62,10 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     };
     let had = if advance.step == Advanced::Compact { "its last snapshot reached" } else { "it had already reached" };
     let title = format!("{}, although {had} entry {}", recorded(advance.to.event, advance.to.index), from.index);
-    let fix = "ignore a snapshot unless lastIncludedIndex > commitIndex (implied by Figure 13, step 6)";
+    let mut fix = "ignore a snapshot unless lastIncludedIndex > commitIndex (implied by Figure 13, step 6)".to_owned();
+    if trace.event(from.event).kind() == Some(Kind::Snapshot) && trace.event(from.event).restored() {
+        fix += "; after a restart, commitIndex must begin at the snapshot's last index";
+    }
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
     finding.witness(from.event, recorded(from.event, from.index));
     finding.witness(advance.to.event, recorded(advance.to.event, advance.to.index));
@@ -74,6 +77,14 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
         finding.witness(commit.id(), format!("{peer} sets commitIndex to {}", advance.to.index));
     }
     finding.acts = vec![Object::Progress(advance.peer)];
+    // An applier only forwards the snapshot that another task has queued.
+    if next.is_some_and(|it| it.kind() == Some(Kind::Commit) && it.restored()) {
+        let mut moved = finding.clone();
+        origins::blame_rewind(facts, &mut moved, advance.to.event, advance.to.index);
+        if trace.event(moved.deed).task() != trace.event(advance.to.event).task() {
+            return moved;
+        }
+    }
     finding
 }
 

@@ -83,7 +83,7 @@ pub(super) fn match_rejected(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<De
         _ => "prevLogIndex=0 matches every log".into(),
     };
     let title = format!("{} rejects an AppendEntries request that matches its log: {reason}", cx.name(step.peer));
-    Some(Deviation::new(Harm::Stall, step.end(), title, [Object::Progress(step.peer)]))
+    Some(Deviation::new(Harm::Stall, step.end(), title, [Object::Progress(step.peer)]).misreading(prev))
 }
 
 pub(super) fn matching_entries_removed(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
@@ -175,7 +175,7 @@ pub(super) fn snapshot_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Optio
     if index != last {
         return Some(report(format!("{peer} installs a snapshot at index {index}, but lastIncludedIndex={last}")));
     }
-    let term = input.arguments.last_term?;
+    let term = event.field("last_term").or(input.arguments.last_term)?;
     let own = cx.log_before(step)?.slot(last).entry().filter(|own| own.term.is_some_and(|own| own != term))?;
     let kept = cx.log_after(step)?.slot(last.checked_add(1)?).entry().filter(|_| step.is_complete)?;
     let title = format!(

@@ -14,7 +14,7 @@ use super::rules::{Deviation, Harm, RULES};
 use super::{crashes, get_state, witnesses};
 use crate::course;
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
-use crate::detect::detectors::raft::{protocol, stalls};
+use crate::detect::detectors::raft::{origins, protocol, stalls};
 use crate::detect::finding::{Class, Finding, Nature, Outcome};
 use crate::detect::gaps;
 use crate::facts::Facts;
@@ -170,6 +170,9 @@ fn report(cx: &Context<'_, '_>, step: &Step<'_>, fix: &str, nature: Nature, devi
     (finding.peers, finding.term) = (vec![event.peer().unwrap_or(step.peer)], event.term());
     if deviation.harm != Harm::None {
         finding.acts = deviation.affects;
+    }
+    if let Some(index) = deviation.misread {
+        origins::blame_snapshot_term(cx.facts, &mut finding, deviation.event, index);
     }
     finding
 }

@@ -135,7 +135,7 @@ pub(super) fn wrong_previous_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Opt
     }
     let title =
         format!("{leader} sends prevLogTerm={sent_term} for index {prev}, but its own entry there has term {own}");
-    Some(with_origin(cx, Deviation::new(harm, sent.event, title, affects), sent, &entry))
+    Some(with_origin(cx, Deviation::new(harm, sent.event, title, affects), sent, &entry).misreading(prev))
 }
 
 pub(super) fn entries_not_in_log(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
@@ -225,6 +225,7 @@ pub(super) fn wrong_last_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<
     );
     let deviation =
         Deviation::new(harm, sent.event, title, affects).with(campaigned, change_text(cx.facts.trace(), campaigned));
+    let deviation = if own.1 == claimed.1 { deviation.misreading(own.1) } else { deviation };
     Some(log.reaches().into_iter().fold(deviation, |deviation, last| with_origin(cx, deviation, sent, &last)))
 }
 
@@ -238,7 +239,8 @@ pub(super) fn wrong_snapshot(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<De
         format!("{} sends lastIncludedTerm={term} for a snapshot that ends with {}", cx.name(sent.peer), name(&entry))
     };
     let affects = [Object::History(cx.scope(step.peer)), Object::Progress(step.peer)];
-    (own != term).then(|| with_origin(cx, Deviation::new(Harm::Possible, sent.event, title(), affects), sent, &entry))
+    let deviation = (own != term).then(|| Deviation::new(Harm::Possible, sent.event, title(), affects))?;
+    Some(with_origin(cx, deviation, sent, &entry).misreading(entry.index))
 }
 
 pub(super) fn reply_changed(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {

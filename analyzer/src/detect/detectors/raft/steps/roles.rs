@@ -48,7 +48,9 @@ pub(super) fn stale_request_accepted(cx: &Context<'_, '_>, step: &Step<'_>) -> O
 }
 
 pub(super) fn higher_term_not_adopted(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
-    entry_of_higher_term(cx, step).or_else(|| request_of_higher_term(cx, step))
+    entry_of_higher_term(cx, step)
+        .or_else(|| vote_of_higher_term(cx, step))
+        .or_else(|| request_of_higher_term(cx, step))
 }
 
 /// A peer stores an entry from the leader of a higher term. That shows the bug even if the request is not recorded.
@@ -76,6 +78,31 @@ fn entry_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviati
     let affects = [Object::History(scope), Object::Term(step.peer, own), Object::Progress(step.peer)];
     let deviation = stays.then(|| Deviation::new(Harm::Proven, handler.unwrap_or(first), title, affects))?;
     Some(with_change(cx, deviation, facts.roles().claim(leader, term)))
+}
+
+/// A peer stores its vote for a higher term under its old one. The votes of both terms are then miscounted.
+fn vote_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.handles(Request::Vote).filter(|_| step.accepted() == Some(true) && step.is_complete)?;
+    let (vote, candidate) = (step.writes.vote.unwrap_or(step.end()), input.sent?.peer);
+    let (term, own) = (input.arguments.term?, step.after.term?);
+    let ballots = cx.facts.ballots();
+    let is_second =
+        || step.writes.vote.is_some() && ballots.of(step.peer, own).iter().any(|it| it.candidate != candidate);
+    // After a pre-vote, a peer would have a vote in that term.
+    let has_voted = |peer: &_| ballots.of(*peer, term).iter().any(|it| it.candidate == candidate && *peer != candidate);
+    let is_counted = || cx.leads(candidate, term) && !cx.facts.cluster_of(step.peer).iter().any(has_voted);
+    let is_stored = ballots.of(step.peer, own).iter().any(|it| it.candidate == candidate);
+    if term <= own || !cx.is_go(vote) || !is_stored || !is_second() && !is_counted() {
+        return None;
+    }
+    let title = format!("{} grants its vote for term {term}, but stays in term {own}", cx.name(step.peer));
+    let affects = [
+        Object::Ballot(step.peer, own),
+        Object::Ballot(step.peer, term),
+        Object::Term(step.peer, own),
+        Object::Term(candidate, term),
+    ];
+    Some(Deviation::new(Harm::Proven, vote, title, affects))
 }
 
 fn request_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {

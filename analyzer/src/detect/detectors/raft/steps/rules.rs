@@ -34,11 +34,17 @@ pub(super) struct Deviation {
     pub(super) affects: Vec<Object>,
     /// Witnesses besides the step's own events.
     pub(super) witnesses: Vec<Witness>,
+    /// The index for which the peer has used a wrong term.
+    pub(super) misread: Option<u64>,
 }
 
 impl Deviation {
     pub(super) fn new(harm: Harm, event: EventId, title: String, affects: impl Into<Vec<Object>>) -> Self {
-        Deviation { harm, event, title, affects: affects.into(), witnesses: Vec::new() }
+        Deviation { harm, event, title, affects: affects.into(), witnesses: Vec::new(), misread: None }
+    }
+
+    pub(super) fn misreading(self, index: u64) -> Self {
+        Deviation { misread: Some(index), ..self }
     }
 
     pub(super) fn with(mut self, event: EventId, text: String) -> Self {

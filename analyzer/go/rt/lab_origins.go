@@ -1,0 +1,74 @@
+// Records writes that do their harm later, in correct code that reads the value, such as a lastApplied that moves back or
+// a wrong term for a snapshot. They are no findings, but the analyzer blames them for the findings that follow.
+
+package rt
+
+import (
+	"reflect"
+	"strconv"
+)
+
+// noteOrigin follows an assignment to parts. It returns those that remain to be recorded.
+func (p *labPeer) noteOrigin(g *G, site *Site, parts Parts) Parts {
+	if t := labTaskOf(g); parts&PartSnapshotTerm != 0 && t.snapshot > 0 {
+		t.snapshotSite = site
+	}
+	if parts&PartLastApplied != 0 {
+		p.recordRewind(g, site)
+	}
+	return parts &^ (PartSnapshotTerm | PartLastApplied)
+}
+
+func (p *labPeer) recordRewind(g *G, site *Site) {
+	labMu.Lock()
+	defer labMu.Unlock()
+	before := p.lastApplied
+	p.lastApplied = p.state.Read(PartLastApplied, 0) + layout.count(zeroBased)
+	if p.lastApplied < before && p.lastApplied >= 0 && !p.stopped && layout&relativeIndexes == 0 {
+		g.Emit(site, "log", "msg", "lowers lastApplied from "+strconv.Itoa(before)+" to "+strconv.Itoa(p.lastApplied),
+			"topic", "state", "last_applied", p.lastApplied)
+	}
+}
+
+// finishSnapshot is called at the end of a critical section that has stored a snapshot.
+func finishSnapshot(g *G, t *labTask) {
+	labMu.Lock()
+	defer labMu.Unlock()
+	if p := labPeerOf(g); p != nil {
+		defer p.recoverRead(g)
+		p.checkSnapshotTerm(g, t.snapshotSite, "stores")
+	}
+	t.snapshotSite = nil
+}
+
+// checkSnapshotTerm records that neither a field nor the log's placeholder has the term of the snapshot's last entry.
+func (p *labPeer) checkSnapshotTerm(g *G, site *Site, verb string) {
+	term := p.server.net.snapshotTerms.get(p.snapshotKey(p.base))
+	if term <= 0 || p.node != nil || p.stopped || !p.has(PartLog) {
+		return
+	}
+	stored := term
+	if layout&snapshotDummy != 0 && p.state.Read(PartLog, 0) > 0 {
+		if stored, _, _ = p.state.Entry(0); stored == term {
+			return
+		}
+	}
+	if p.has(PartSnapshotTerm) {
+		stored = p.state.Read(PartSnapshotTerm, 0)
+	}
+	if stored != term {
+		g.Emit(site, "log", "msg", verb+" term "+strconv.Itoa(stored)+" for its snapshot, which ends with entry "+strconv.Itoa(p.base)+" of term "+strconv.Itoa(term),
+			"topic", "state", "wrong_term_at", p.base, "stored_term", stored)
+	}
+}
+
+// noteQueuedSnapshot remembers where an old snapshot is put into a queue, from which another goroutine delivers it.
+func (p *labPeer) noteQueuedSnapshot(t *labTask, site *Site, message reflect.Value) {
+	if t.snapshot > 0 && !t.applying && message.Kind() == reflect.Struct {
+		labMu.Lock()
+		defer labMu.Unlock()
+		if index, isSnapshot := validIndex(message, "Snapshot"); isSnapshot && p.staleAt.get(uint64(index)) == nil {
+			p.staleAt.put(uint64(index), site)
+		}
+	}
+}

@@ -1,0 +1,53 @@
+//! Moves the blame for a finding from the code that reads a wrong value to the write that has stored it.
+//!
+//! The Go runtime records those writes as log events.
+
+use peerscope_format::vocabulary::Kind;
+
+use crate::describe::Words;
+use crate::detect::finding::Finding;
+use crate::facts::Facts;
+use crate::model::{Event, EventId};
+
+/// Blames the write that has given the peer of `read` a wrong term for `index`, the end of its snapshot.
+pub(super) fn blame_snapshot_term(facts: &Facts<'_>, finding: &mut Finding, read: EventId, index: u64) {
+    if let Some(write) = last_write(facts, "wrong_term_at", index, read) {
+        // A restart or an InstallSnapshot may only have copied it.
+        let trace = facts.trace();
+        let value = |it: &Event<'_>| {
+            let scope = it.peer().map(|peer| trace.peers().scope(peer));
+            (scope, it.field::<u64>("wrong_term_at"), it.field::<i64>("stored_term"))
+        };
+        let first = trace.events_with_field(&[Kind::Log], "wrong_term_at").find(|it| value(it) == value(&write));
+        let write = first.unwrap_or(write);
+        let fix = "read the term of the snapshot's last entry before trimming the log or changing its offset; store, \
+            persist and restore it with the snapshot's index (section 7)";
+        blame(facts, finding, write, fix);
+    }
+}
+
+/// Blames the write that has moved `lastApplied` back to `index`, before the peer of `read` continues from there.
+pub(super) fn blame_rewind(facts: &Facts<'_>, finding: &mut Finding, read: EventId, index: u64) {
+    if let Some(write) = last_write(facts, "last_applied", index, read) {
+        let fix = "never decrease lastApplied: the service already has those entries; ignore a snapshot that it has \
+            passed, and compare again after taking the lock (Figure 2, State)";
+        blame(facts, finding, write, fix);
+    }
+}
+
+fn last_write<'t>(facts: &Facts<'t>, field: &'static str, value: u64, read: EventId) -> Option<Event<'t>> {
+    let read = facts.trace().event(read);
+    let earlier = facts.trace().events_with_field(&[Kind::Log], field).take_while(|it| it.id() < read.id());
+    let own = earlier.filter(|it| (it.peer(), it.incarnation()) == (read.peer(), read.incarnation()));
+    own.filter(|it| it.topic() == Some("state") && it.field(field) == Some(value)).last()
+}
+
+fn blame(facts: &Facts<'_>, finding: &mut Finding, write: Event<'_>, fix: &str) {
+    let Some((peer, action)) = write.peer().zip(write.field::<&str>("msg")) else { return };
+    let text = format!("{} {action}", Words(facts.trace()).peer(peer));
+    finding.title = format!("{text}; then {}", finding.title);
+    finding.fix = fix.into();
+    finding.deed = write.id();
+    finding.witness(write.id(), text);
+    finding.order_witnesses();
+}
