@@ -19,6 +19,7 @@ const (
 	relayWrite   = "_ps.RelayWrite"
 	relayRequest = "_ps.RelayRequest"
 	relaySave    = "_ps.RelaySave"
+	relayLock    = "_ps.RelayLock"
 )
 
 // inputs is a set of the kinds of values that an expression depends on.
@@ -106,9 +107,11 @@ func (m *stateMapping) findRelays(fn *labFunc, path []ast.Node, requests map[rel
 		passes(call.Args[1])
 	} else if strings.HasPrefix(name, "Persister.Save") && !inClosure(path) {
 		accept(relaySave, 0)
+	} else if listed("Mutex.Lock RWMutex.Lock RWMutex.RLock", name) && !inClosure(path) && m.onlyLocks(fn) {
+		accept(relayLock, 0)
 	}
 	callee := m.p.Info.Uses[calleeIdent(call)]
-	for _, kind := range []string{relayWrite, relayRequest, relaySave} {
+	for _, kind := range []string{relayWrite, relayRequest, relaySave, relayLock} {
 		position, isRelay := requests[relay{callee, kind}]
 		if !isRelay {
 			continue
@@ -121,6 +124,15 @@ func (m *stateMapping) findRelays(fn *labFunc, path []ast.Node, requests map[rel
 			accept(kind, 0)
 		}
 	}
+}
+
+// onlyLocks recognizes a helper such as rf.lock("Start"). A function that has just forgotten to unlock is none.
+func (m *stateMapping) onlyLocks(fn *labFunc) bool {
+	unlocks := false
+	eachNode(fn.Body, func(node ast.Node, _ ast.Stmt) {
+		unlocks = unlocks || strings.HasSuffix(strings.ToLower(calledName(m.p, node)), "unlock")
+	})
+	return !unlocks && strings.Contains(strings.ToLower(fn.Name.Name), "lock")
 }
 
 func writtenValues(node ast.Node) []ast.Expr {

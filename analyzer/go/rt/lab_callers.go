@@ -12,6 +12,7 @@ const (
 	RelayWrite
 	RelayRequest
 	RelaySave
+	RelayLock
 )
 
 const (
@@ -20,10 +21,18 @@ const (
 	relayFrames = maxRelays + 7
 )
 
-var relays table[Relay] // by the hash of "file:line"
+var (
+	relays         table[Relay] // by the hash of "file:line"
+	hasLockWrapper bool
+)
 
 // DeclareRelay runs during package initialization.
 func DeclareRelay(src string, kind Relay) {
+	// A schedule may name the wrapper's own line, and count the arrivals from all its callers.
+	if kind == RelayLock && plan.names(src) {
+		return
+	}
+	hasLockWrapper = hasLockWrapper || kind == RelayLock
 	relays.put(hashString(src), relays.get(hashString(src))|kind)
 }
 
@@ -48,6 +57,9 @@ func decidedAt(site *Site, kind Relay) *Site {
 	var via []string
 	for _, frame := range callStack()[2:] {
 		caller := frameSite(frame).Src
+		if kind == RelayLock && caller == src {
+			continue // RLock adds a frame.
+		}
 		if len(via) == maxRelays || relays.get(hashString(src))&kind == 0 || relays.get(hashString(caller)) == 0 {
 			break
 		}
@@ -56,6 +68,7 @@ func decidedAt(site *Site, kind Relay) *Site {
 	decided = siteVia(chain, src, via)
 	rec.Lock()
 	defer rec.Unlock()
+	decided.Name, decided.handoff = site.Name, site.handoff
 	sitesByCallers.put(key, decided)
 	return decided
 }

@@ -55,10 +55,10 @@ type logShadow struct {
 	offered     []int // all those indexes, until the mapping is confirmed
 	compaction  *Site // a compaction that waits for commitIndex to reach it
 	baseTerm    int
-	delivered   int   // the latest index sent to the service, as an entry or as a snapshot
-	applied     int   // the latest index sent as an entry, which shows that the entry is committed
-	takesBack   bool  // the peer has received from its own apply channel, so a send is no delivery
-	covered     int   // the service has, or will get, a snapshot up to here
+	delivered   int          // the latest index sent to the service, as an entry or as a snapshot
+	applied     int          // the latest index sent as an entry, which shows that the entry is committed
+	takesBack   bool         // the peer has received from its own apply channel, so a send is no delivery
+	covered     int          // the service has, or will get, a snapshot up to here
 	staleAt     table[*Site] // by index, where a snapshot was accepted or queued that the service may have passed
 }
 

@@ -108,6 +108,9 @@ func (l TracedLock) operation(exclusive, shared string) operation {
 }
 
 func (l TracedLock) Lock() {
+	if hasLockWrapper {
+		l.site = decidedAt(l.site, RelayLock)
+	}
 	op := l.operation("Lock", "RLock")
 	l.site.approach(beforeLock, op)
 	point := l.site.reachWatched(op)

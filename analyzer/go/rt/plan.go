@@ -160,6 +160,16 @@ func (p *runPlan) isExempt(src string) bool {
 	return colon < 0
 }
 
+// names reports whether a rule is for this line alone.
+func (p *runPlan) names(src string) bool {
+	for i := 0; p != nil && i < len(p.rules); i++ {
+		if p.rules[i].at == src {
+			return true
+		}
+	}
+	return false
+}
+
 func (p *runPlan) rulesAt(s *Site) []*planRule {
 	site := p.sites.get(s.key)
 	if site == nil {

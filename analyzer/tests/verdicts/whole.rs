@@ -185,6 +185,18 @@ fn a_wrong_value_is_blamed_on_its_write() {
 
 #[test]
 #[ignore = "needs Go"]
+fn a_lock_that_a_helper_takes_is_shown_at_its_caller() {
+    let lab = lab();
+    lab.expect("sed -i 's/rf.mu.Lock()/rf.lock()/' raft/*.go", 0, "");
+    lab.write("raft/helper.go", "package raft\nfunc (rf *Raft) lock() { rf.mu.Lock() }\n");
+    let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min -n 20 -- go test";
+    let expected =
+        "^fails in a scenario: self-deadlock\nat helper.go:2, called from\nlock `rf.mu`\nnot deadlock at helper";
+    lab.expect(&format!("cd raft && LAB_BUG=relock {search}"), 1, expected);
+}
+
+#[test]
+#[ignore = "needs Go"]
 fn a_late_reply_is_not_decoded_before_it_arrives() {
     let lab = lab();
     lab.write("raft/watched.go", include_str!("snapshots/watched.go"));
