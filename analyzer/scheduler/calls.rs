@@ -18,7 +18,7 @@ pub(crate) const SIMULATED: &[usize] = &[
     TIMERFD_SETTIME, GETRANDOM, SCHED_GETAFFINITY, SCHED_SETAFFINITY, POLL, PPOLL, EPOLL_WAIT, EPOLL_PWAIT, EPOLL_PWAIT2,
     EPOLL_CTL, READ, READV, WRITE, WRITEV, SENDTO, RECVFROM, SENDMSG, RECVMSG, ACCEPT, ACCEPT4, SOCKET, BIND, CONNECT,
     LISTEN, SHUTDOWN, GETSOCKNAME, GETPEERNAME, SETSOCKOPT, GETSOCKOPT, CLOSE, DUP2, DUP3, OPEN, OPENAT, STATX, SENDFILE,
-    SPLICE, CLONE3, MKDIR, UNLINK, FSYNC, FDATASYNC,
+    SPLICE, CLONE3, MKDIR, UNLINK, FSYNC, FDATASYNC, SENDMMSG, RECVMMSG,
 ];
 
 /// The calls through which something outside the simulation could affect it.
@@ -27,7 +27,6 @@ pub(crate) const REFUSED: &[(Refusal, &[usize])] = &[
     (Refusal::Process, &[CLONE, FORK, VFORK, EXECVE, EXECVEAT, PIDFD_OPEN]),
     (Refusal::Signal, &[KILL, TKILL, TGKILL, ALARM, SETITIMER, TIMER_CREATE, PAUSE, SIGSUSPEND, SIGTIMEDWAIT, SIGNALFD]),
     (Refusal::IoUring, &[IO_URING_SETUP, IO_SETUP]),
-    (Refusal::SocketFeature, &[SENDMMSG, RECVMMSG]),
     (Refusal::Call, &[SELECT, PSELECT, INOTIFY_INIT, INOTIFY_INIT1, TIMERFD_GETTIME, FUTEX_WAITV]),
 ];
 
@@ -112,6 +111,7 @@ impl Baton {
                 READ | READV | WRITE | WRITEV | SENDTO | RECVFROM | SENDMSG | RECVMSG | ACCEPT4 => {
                     self.transfer(number, arguments)
                 }
+                SENDMMSG | RECVMMSG => self.transfer_batch(number, arguments),
                 ACCEPT => self.transfer(ACCEPT4, padded([a, b, c])),
                 SOCKET | BIND | CONNECT | LISTEN | SHUTDOWN | GETSOCKNAME | GETPEERNAME | SETSOCKOPT | GETSOCKOPT => {
                     self.point(None);

@@ -17,7 +17,7 @@ use crate::simulation::Simulation;
 
 const READABLE: i16 = 1;
 const WRITABLE: i16 = 4;
-const DONT_WAIT: usize = 0x40;
+pub(crate) const DONT_WAIT: usize = 0x40;
 const WAIT_FOR_ALL: usize = 0x100;
 
 /// `struct pollfd`.

@@ -5,6 +5,7 @@
 
 mod address;
 mod backlog;
+mod messages;
 mod transfer;
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -15,7 +16,7 @@ use self::backlog::{Backlog, Route};
 use crate::descriptors::without_blocking;
 use crate::files::{FileType, file_type};
 use crate::kernel::{self, Arguments, SOL_SOCKET, array, input, output};
-use crate::kernel::{EADDRINUSE, EAFNOSUPPORT, EAGAIN, ECONNREFUSED, ENOTCONN};
+use crate::kernel::{EADDRINUSE, EAFNOSUPPORT, EAGAIN, ECONNREFUSED, ENOPROTOOPT, ENOTCONN};
 use crate::protocol::{Kind, Refusal, access};
 use crate::simulation::Simulation;
 use crate::stack::Site;
@@ -34,6 +35,8 @@ const V6_ONLY: (usize, usize) = (41, 26);
 /// The options at the socket level that mean the same for a Unix socket: `SO_TYPE`, `SO_ERROR`, both timeouts, and
 /// `SO_ACCEPTCONN`. All others are only stored.
 const REAL_OPTIONS: [usize; 5] = [3, 4, 20, 21, 30];
+/// `UDP_SEGMENT` and `UDP_GRO`. Programs probe for them, because older kernels have neither.
+const OFFLOADS: [(usize, usize); 2] = [(17, 103), (17, 104)];
 /// The levels and options that join a multicast group.
 const MULTICAST: [(usize, usize); 3] = [(0, 35), (0, 39), (41, 20)];
 
@@ -291,6 +294,8 @@ impl Simulation {
         unsafe {
             if option.0 == SOL_SOCKET && REAL_OPTIONS.contains(&option.1) {
                 return kernel::call(number, arguments);
+            } else if OFFLOADS.contains(&option) {
+                return ENOPROTOOPT;
             }
             let new: &[u8] = if is_set { array(value, length as u32 as usize) } else { &[] };
             let resets_on_close = option == (SOL_SOCKET, LINGER) && new == [1, 0, 0, 0, 0, 0, 0, 0];

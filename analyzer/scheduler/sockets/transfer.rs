@@ -13,7 +13,7 @@ use crate::simulation::Simulation;
 
 const OUT_OF_BAND: usize = 1;
 const PEEK: usize = 2;
-const MAX_DATAGRAM: usize = 65_507;
+pub(super) const MAX_DATAGRAM: usize = 65_507;
 
 impl Simulation {
     /// # Safety
@@ -44,6 +44,7 @@ impl Simulation {
                 _ if socket.kind == STREAM => self.transfer_on_stream(&mut socket, number, arguments),
                 kernel::SENDTO => self.send_datagram(&mut socket, arguments),
                 kernel::WRITE => self.send_datagram(&mut socket, kernel::padded([descriptor, buffer, length])),
+                kernel::SENDMSG | kernel::RECVMSG => self.transfer_message(&mut socket, number, arguments),
                 kernel::RECVFROM => receive_datagram(&socket, arguments),
                 kernel::READ => receive_datagram(&socket, kernel::padded([descriptor, buffer, length])),
                 _ => self.refuse(Refusal::SocketFeature, number),
@@ -129,7 +130,7 @@ impl Simulation {
 
     /// # Safety
     /// The arguments must be valid for `sendto`.
-    unsafe fn send_datagram(&mut self, socket: &mut Socket, arguments: Arguments) -> isize {
+    pub(super) unsafe fn send_datagram(&mut self, socket: &mut Socket, arguments: Arguments) -> isize {
         let [descriptor, buffer, length, flags, address, address_length] = arguments;
         // SAFETY: the caller's promise.
         let Some(remote) = unsafe { self.local_address(address, address_length) }.or(socket.remote) else {
@@ -159,7 +160,7 @@ impl Simulation {
 
 /// # Safety
 /// The arguments must be valid for `recvfrom`.
-unsafe fn receive_datagram(socket: &Socket, arguments: Arguments) -> isize {
+pub(super) unsafe fn receive_datagram(socket: &Socket, arguments: Arguments) -> isize {
     let [descriptor, buffer, length, flags, address, address_length] = arguments;
     loop {
         let (mut name, mut size): (Name, u32) = (Default::default(), 26);

@@ -87,8 +87,8 @@ fn with_rules(rules: &[&str], seed: u64, test: &str) -> Done {
 
 #[test]
 fn the_system_behaves_as_the_kernel_does() {
-    shell("cargo test --test system", &[]).expect(0, &["23 passed"]);
-    let done = simulate("--verify", "--test system").expect(0, &["23 passed, 1 skipped in", "verified"]);
+    shell("cargo test --test system", &[]).expect(0, &["24 passed"]);
+    let done = simulate("--verify", "--test system").expect(0, &["24 passed, 1 skipped in", "verified"]);
     assert!(!done.text.contains("in real time"), "{}", done.text);
 }
 

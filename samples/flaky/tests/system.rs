@@ -195,6 +195,33 @@ fn many_datagrams_wait_for_their_receiver() {
 }
 
 #[test]
+#[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+fn datagrams_travel_in_batches() {
+    use std::os::fd::AsRawFd;
+    /// `struct mmsghdr`, in words. The last two are the flags and the length.
+    type Message = [usize; 8];
+    unsafe extern "C" {
+        fn sendmmsg(socket: i32, messages: *mut Message, count: u32, flags: i32) -> i32;
+        fn recvmmsg(socket: i32, messages: *mut Message, count: u32, flags: i32, timeout: usize) -> i32;
+    }
+    const TRUNCATED: usize = 0x20;
+    let [sender, receiver] = [(); 2].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
+    sender.connect(receiver.local_addr().unwrap()).unwrap();
+    let mut buffers = [[0_u8; 3]; 2];
+    let sent = ["ab", "cdef"].map(|text| [text.as_ptr() as usize, text.len()]);
+    let room = buffers.each_mut().map(|buffer| [buffer.as_mut_ptr() as usize, buffer.len()]);
+    let [mut outgoing, mut incoming] =
+        [&sent, &room].map(|parts| parts.each_ref().map(|part| [0, 0, part.as_ptr() as usize, 1, 0, 0, 0, 0]));
+    // SAFETY: each message points to one live buffer.
+    unsafe {
+        assert_eq!(sendmmsg(sender.as_raw_fd(), outgoing.as_mut_ptr(), 2, 0), 2);
+        assert_eq!(recvmmsg(receiver.as_raw_fd(), incoming.as_mut_ptr(), 2, 0, 0), 2);
+    }
+    assert_eq!(buffers, [*b"ab\0", *b"cde"]);
+    assert_eq!(incoming.map(|[.., flags, length]| (flags & TRUNCATED, length)), [(0, 2), (TRUNCATED, 3)]);
+}
+
+#[test]
 fn shutting_down_ends_only_the_own_side() {
     let (mut client, server) = connection();
     server.shutdown(Shutdown::Read).unwrap();
