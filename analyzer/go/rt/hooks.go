@@ -25,7 +25,7 @@ func init() {
 		runtime.PeerscopeHooks.File = onFile
 	}
 	if plan.watch != nil {
-		runtime.PeerscopeHooks.Timer = onTimer
+		runtime.PeerscopeHooks.Timer, runtime.PeerscopeHooks.Watch = onTimer, onWatched
 	}
 	// This precedes the program's initialization, which may read the clock too.
 	if r := plan.firstChoice(clockPhase); r != nil && r.salt/midnightSalt == 1 {
@@ -55,6 +55,21 @@ func onFile(isWrite bool, paths []string) {
 		site.recordWatched(point, op)
 	}
 }
+
+// onWatched takes no step, so that a run is the same with and without a watch rule.
+func onWatched(isWrite bool, object string) func() {
+	site, function := programCaller()
+	op := operation{call: function, object: hashString(object), isRead: !isWrite}
+	return watchedCall{site, site.reachWatched(op), op}.end
+}
+
+type watchedCall struct {
+	site  *Site
+	point uint64
+	op    operation
+}
+
+func (c watchedCall) end() { c.site.recordWatched(c.point, c.op) }
 
 func onTimer(length int64) {
 	if site, _ := programCaller(); site != nil && length > 0 {

@@ -35,6 +35,8 @@ var fileEdits = []edit{
 	atStart("os/stat.go", "Stat", "simUse(false, name)"),
 	atStart("os/dir.go", "ReadDir", "simUse(false, name)"),
 	atStart("os/file_posix.go", "(f *File) write", "f.simUse(true)"),
+	atStart("os/file_posix.go", "(f *File) read", "defer f.simObserve(false)()"),
+	atStart("os/file_posix.go", "(f *File) Close", "defer f.simObserve(true)()"),
 }
 
 const stampIfWritten = "defer func() { f.simStampIf(n > 0) }()"

@@ -14,6 +14,11 @@ func socketEdits(goos string) []edit {
 		divert("RawSyscall", "0, 0, 0"),
 		divert("Syscall6", "a4, a5, a6"),
 		// The resolver of the C library would use the kernel's sockets.
+		atStart("net/dial.go", "(d *Dialer) DialContext", "defer simObservePort(false, address)()"),
+		atStart("net/dial.go", "(lc *ListenConfig) Listen", "defer simObservePort(true, address)()"),
+		atStart("net/net.go", "(c *conn) Read", "defer c.simObserve(false)()"),
+		atStart("net/net.go", "(c *conn) Write", "defer c.simObserve(false)()"),
+		atStart("net/net.go", "(c *conn) Close", "defer c.simObserve(true)()"),
 		atStart("net/conf.go", "goDebugNetDNS", `if true { return "go", 0 }`),
 		replace("net/fd_unix.go", "func (fd *netFD) dup() (f *os.File, err error) {", `$0 runtime.PeerscopeRefuse("the program turns a socket into a file");`),
 	)

@@ -392,8 +392,7 @@ impl<'t> Suite<'t> {
         }
         test.repeat_early_failures();
         share.is_urgent = test.runs() > 0 && !test.steps.is_empty() || test.next_opinion().is_some();
-        share.is_exclusive |=
-            test.real_time.is_some() || matches!(test.steps.front(), Some(Step::Opinion(it)) if it.is_in_real_time());
+        share.is_exclusive |= test.real_time.is_some() || test.steps.front().is_some_and(|step| step.is_in_real_time());
         share.is_settled = test.is_settled(most_runs);
         share.has_failed = !test.failures.is_empty() && !test.fails_only_in_plain_runs();
     }

@@ -92,6 +92,8 @@ pub(crate) struct Watched {
     by_key: FxHashMap<u64, usize>,
     /// The [`Access::task`] for each ID in the trace.
     tasks: FxHashMap<u64, u64>,
+    /// By [`Access::task`], the number of the program's events up to its end.
+    ends: FxHashMap<u64, usize>,
     /// The number of accesses before the first failed assertion or panic.
     before_failure: Option<usize>,
     /// The [`Access::task`] that has failed there.
@@ -124,6 +126,8 @@ impl Watched {
             if event.kind() == Some(Kind::TaskSpawn) {
                 run.tasks
                     .extend(event.field("child").map(|it: u64| (it, occurrence(&mut counts, (task, event.src())))));
+            } else if event.kind() == Some(Kind::TaskEnd) {
+                run.ends.insert(task, position);
             } else if event.kind() == Some(Kind::Log) && fairness::is_failure(&event) {
                 run.before_failure.get_or_insert(run.accesses.len());
                 run.failed_task.get_or_insert(task);
@@ -233,7 +237,9 @@ impl<'w> Runs<'w> {
                 Conflicts::OnOneObject => is_same_object && conflicts(),
                 Conflicts::Anywhere => first.task != second.task,
             };
-            matters && passing.by_key.get(&first.key).is_none_or(|index| *index > in_passing)
+            // A task that has ended without its operation is not late. Something earlier has changed its path.
+            let is_pending = failing.ends.get(&second.task).is_none_or(|end| *end > first.position);
+            matters && is_pending && passing.by_key.get(&first.key).is_none_or(|index| *index > in_passing)
         };
         failing.accesses[common.min(end)..end].iter().filter(overtakes).collect()
     }

@@ -79,6 +79,8 @@ pub(crate) mod suite {
     pub(crate) const QUICK: Duration = Duration::from_millis(500);
     pub(crate) const PLAIN_RUNS: u64 = 1000;
     pub(crate) const FEWEST_PLAIN_RUNS: u32 = 2;
+    /// How many runs in real time follow one that could not be simulated, unlike the others of its test.
+    pub(crate) const REPEATS_AFTER_REFUSAL: usize = 50;
     /// A test whose first simulated run has had this share of the time gets plain runs meanwhile.
     pub(crate) const SHARE_BEFORE_PLAIN: f64 = 0.25;
     /// Returns the time after which a run in real time hangs. It outlasts the timeouts that tests commonly have.

@@ -77,6 +77,13 @@ fn a_test_that_blocks_in_a_system_call_runs_in_real_time() {
 
 #[test]
 #[ignore = "needs Go"]
+fn a_rare_path_that_cannot_be_simulated_is_searched_in_real_time() {
+    let search = "peerscope search --until-failure --seed 1 -j 1 --for 10min -- $TESTS";
+    Project::new(folder("fallback")).expect(search, 1, "the fallback is broken");
+}
+
+#[test]
+#[ignore = "needs Go"]
 fn a_file_that_is_named_after_our_clock_fails_no_later_run() {
     let expected = "^fails only with the files of an earlier run: TestStamped\n^1 passed";
     Project::new(folder("stamped")).expect(&format!("peerscope search {LIMITS} -- $TESTS"), 0, expected);

@@ -65,7 +65,7 @@ fn counted(found: &Found) -> Value {
     all
 }
 
-fn failure(Kept { verdict, folder, may_be_misread }: &Kept) -> Value {
+fn failure(Kept { verdict, folder, may_be_misread, .. }: &Kept) -> Value {
     let (cause, title) = verdict.failure.as_ref().map(|(cause, title)| (cause, title)).unzip();
     let (detector, src) =
         cause.or(verdict.provocation.excused_cause.as_ref()).map(|it| it.finding()).unwrap_or_default();

@@ -74,6 +74,7 @@ pub(super) struct Test {
 pub(super) struct Kept {
     pub(super) verdict: Verdict,
     pub(super) folder: PathBuf,
+    pub(super) is_simulated: bool,
     /// Whether its finding relies on a state mapping that has failed verification in another run.
     pub(super) may_be_misread: bool,
 }
@@ -162,6 +163,7 @@ impl Summary {
                 let Some((saved, folder)) = done.to_any_saved(session)?.zip(Some(done.folder.clone())) else {
                     continue;
                 };
+                let is_simulated = done.run.seed.is_some();
                 let (results, verdict) = Results::of_search(done, launcher, values)?;
                 let options = [&["--schedule".into(), "failure.toml".into()], &session.options.repeated[..]].concat();
                 let replay_of_file = shell::command("test", &options, &session.command);
@@ -169,7 +171,7 @@ impl Summary {
                 let may_be_misread = detector.is_some_and(|it| summary.gaps.iter().any(|gap| distrusts(gap, it)));
                 failures.push(Found {
                     replay_of_file,
-                    run: Kept { verdict, folder, may_be_misread },
+                    run: Kept { verdict, folder, is_simulated, may_be_misread },
                     results,
                     saved,
                     standing: Standing::New,
@@ -177,7 +179,12 @@ impl Summary {
                 });
             }
             summary.time_for_more += time_for_more(test, share);
-            let kept = |done: Done| Kept { verdict: done.verdict, folder: done.folder, may_be_misread: false };
+            let kept = |done: Done| Kept {
+                verdict: done.verdict,
+                folder: done.folder,
+                is_simulated: done.run.seed.is_some(),
+                may_be_misread: false,
+            };
             summary.tests.push(Test {
                 id: test.id.clone(),
                 result: verdict.result,

@@ -297,8 +297,7 @@ pub(super) fn total(summary: &Summary) -> String {
 
 /// The first line of a failure of `test`. It is not escaped.
 pub(super) fn headline(test: &Test, run: &Kept) -> String {
-    let is_plain = test.plain_runs.1 > 0 && run.verdict.replay.is_none();
-    let label = if test.real_time.is_some() || is_plain { " in real time" } else { "" };
+    let label = if run.is_simulated { "" } else { " in real time" };
     let simulated = if test.is_confirmed { "" } else { " simulated" };
     let frequency = match test.result {
         TestResult::Undecided => return format!("undecided: {}", test.shortfall.as_deref().unwrap_or_default()),

@@ -53,6 +53,10 @@ pub(crate) enum Step {
 }
 
 impl Step {
+    pub(super) fn is_in_real_time(self) -> bool {
+        self == Step::Repeat || matches!(self, Step::Opinion(opinion) if opinion.is_in_real_time())
+    }
+
     fn purpose(self) -> Purpose {
         match self {
             Step::First | Step::Search | Step::Suspected => Purpose::Sample,
@@ -309,12 +313,13 @@ impl Searched {
             self.early_failures = self.failures.len() + usize::from(has_failed);
         }
         if has_failed {
+            self.steps.retain(|next| (step, *next) != (Step::Repeat, Step::Repeat));
             // A failure with a replay takes the place of one from a plain run.
             let plain = self.failures.extract_if(.., |other| other.run.is_plain && done.run.seed.is_some());
             plain.for_each(|other| _ = fs::remove_dir_all(other.folder));
             // Of two runs that end at once, the one that was not shrunk ends first.
             match self.failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
-                Some(other) if done.verdict.improves_on(&other.verdict) => {
+                Some(other) if is_clearer(&done, other) => {
                     let _ = fs::remove_dir_all(mem::replace(other, done).folder);
                 }
                 Some(_) => return Some(done),
@@ -358,6 +363,11 @@ impl Searched {
         // Only a later scenario may reach the part of a lab that its driver cannot use.
         if step != Step::First && !(self.id.is_scenario() && cause.contains("--scenarios")) {
             self.history.add(step.purpose(), Shown::Nothing);
+            // Only real time can show how such a run ends. It may hang in the call that we do not simulate.
+            let is_quick = self.simulated_time < tuning::QUICK && !self.situation.is_lab;
+            if step == Step::Search && self.situation.repeats_in_real_time && is_quick {
+                self.steps.extend([Step::Repeat; tuning::REPEATS_AFTER_REFUSAL]);
+            }
             return false;
         }
         if self.id.is_scenario() {
@@ -377,6 +387,14 @@ impl Searched {
             return None;
         }
         inquiry::pending(&self.history, self.situation).first().copied()
+    }
+}
+
+/// Whether `done` shows a failure better than `other` does. A replay matters most.
+fn is_clearer(done: &Done, other: &Done) -> bool {
+    match [done, other].map(|it| it.run.seed.is_some()) {
+        [is_simulated, was_simulated] if is_simulated != was_simulated => is_simulated,
+        _ => done.verdict.improves_on(&other.verdict),
     }
 }
 

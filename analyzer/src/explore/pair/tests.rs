@@ -63,6 +63,19 @@ fn exactly_the_conflicts_that_change_places_are_printed() {
 }
 
 #[test]
+fn a_task_that_has_ended_without_its_operation_is_not_overtaken() {
+    let run = |rest: &[&str]| {
+        let begins = [r#""kind":"task.begin","task":1"#, r#""kind":"task.begin","task":2"#];
+        Watched::read(&trace_of(&[&begins, rest].concat()))
+    };
+    let close = r#""kind":"log","topic":"access","by":1,"number":2,"object":1,"call":"close","src":"a.go:1""#;
+    let send = r#""kind":"log","topic":"access","by":2,"number":1,"object":1,"call":"send","src":"a.go:2""#;
+    let (end, passing) = (r#""kind":"task.end","task":2"#, run(&[send, close]));
+    let overtakers = |failing| Runs::new(&run(failing), &passing).overtakers(&passing.accesses[0]).len();
+    assert_eq!([&[close, end], &[end, close]].map(|events| overtakers(events)), [1, 0]);
+}
+
+#[test]
 fn a_side_is_named_by_the_nearest_frame_that_differs() {
     let caller = |own: &str, other: &str| {
         let [own, other] = [own, other].map(|stack| Vec::from_iter(stack.split(' ').map(str::to_owned)));

@@ -24,3 +24,12 @@ func (f *File) simUse(isWrite bool) {
 		simUse(isWrite, f.name)
 	}
 }
+
+func (f *File) simObserve(isWrite bool) func() {
+	return runtime.PeerscopeWatch(isWrite, func() string {
+		if f == nil || f.file == nil || f.name == "" {
+			return ""
+		}
+		return simAbsolute(f.name)
+	})
+}

@@ -20,6 +20,8 @@ var PeerscopeHooks struct {
 	Gave   func(result any)
 	// File precedes an operation on these absolute paths, and may block.
 	File func(isWrite bool, paths []string)
+	// Watch precedes an operation on a socket or an open file, and may block. Its result follows that operation.
+	Watch func(isWrite bool, object string) func()
 	// Timer precedes the start of a timer.
 	Timer func(length int64)
 }
@@ -32,6 +34,16 @@ func simMayHook() bool {
 
 // PeerscopeMayYield is false in a finalizer, and while the caller is pinned to its processor.
 func PeerscopeMayYield() bool { return simMayHook() }
+
+// PeerscopeWatch calls that hook, unless the object has no name.
+func PeerscopeWatch(isWrite bool, object func() string) func() {
+	if PeerscopeHooks.Watch != nil && simMayHook() {
+		if name := object(); name != "" {
+			return PeerscopeHooks.Watch(isWrite, name)
+		}
+	}
+	return func() {}
+}
 
 // PeerscopeUseClock is called before a reading of the clock, and after a sleep.
 func PeerscopeUseClock(use PeerscopeClockUse) {
