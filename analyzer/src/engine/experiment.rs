@@ -3,6 +3,8 @@
 //! Shrinking has already reduced the injections. If none is left, the seed or the values of the base are to blame. The
 //! failure is then moved to a setup that passes, where it is an injection again.
 
+mod other_tests;
+
 use std::ops::RangeInclusive;
 use std::{fs, mem, slice};
 
@@ -19,7 +21,6 @@ use crate::explore::tuning::experiment as tuning;
 use crate::explore::{order, schedule};
 use crate::report::twin::{Cause, CauseKind, PASSING};
 use crate::runner::Error;
-use crate::runner::target::Meeting;
 
 /// The numbers of the other seeds that an experiment tries.
 type Tries = RangeInclusive<u64>;
@@ -56,6 +57,8 @@ impl Attempts<'_> {
 
     fn explain_injections(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
         self.strengthen_one(best)?;
+        let is_clock = |it: &Injection| matches!(it.effect, Effect::Choose { kind: Choice::Clock, .. });
+        let reads_clock = best.used_base().iter().any(is_clock);
         let mut near_miss = None;
         if best.delays() > 0 && best.fired.len() <= MAX_DECIDING {
             near_miss = self.find_margin(best)?;
@@ -97,9 +100,11 @@ impl Attempts<'_> {
         if holds_tasks && is_assertion && best.delays() == 0 && best.outcome.is_lab() && !effects.swaps_two_lines() {
             return Ok(None);
         }
-        let is_clock = |it: &Injection| matches!(it.effect, Effect::Choose { kind: Choice::Clock, .. });
         // The base has only the kinds of choice that the failure needs.
-        let needs_clock = is_few && setup.base.iter().any(is_clock) && best.counts() && !self.is_spent(best);
+        let needs_clock = is_few
+            && best.counts()
+            && !self.is_spent(best)
+            && (setup.base.iter().any(is_clock) || reads_clock && self.passes_at_other_phases(best)?);
         let is_short = (1..tuning::SHORT_PAUSE_NS).contains(&best.paused_ns());
         if is_short || holds_tasks && is_assertion || !is_few && is_one_window {
             let mut plan = match is_few {
@@ -162,47 +167,6 @@ impl Attempts<'_> {
             })?;
         }
         Ok(has_failed)
-    }
-
-    /// Reduces the tests that share a process with the one that failed. Returns a cause if it needs any of them.
-    pub(super) fn explain_by_others(&self, best: &mut Trial) -> Result<Option<Cause>, Error> {
-        let Setup { test, others, .. } = best.setup.clone();
-        let id = best.failed.as_ref().and_then(|failed| failed.test.as_ref());
-        let Some(victim) = best.outcome.tests.iter().find(|test| Some(&test.id) == id) else { return Ok(None) };
-        let (victim, plan) = (victim.name.clone(), best.plan.clone());
-        let others = Vec::from_iter(test.into_iter().chain(others).filter(|name| *name != victim));
-        (best.setup.test, best.setup.others) = (Some(victim), others.clone());
-        let is_at_once = self.target.meeting() == Meeting::AtOnce || best.outcome.has_parallel_tests();
-        let seeds = if is_at_once { tuning::SEEDS_AT_ONCE } else { 1 };
-        let fails_in = |best: &mut Trial, setup: Setup| {
-            for number in 0..seeds {
-                let setup = if number == 0 { setup.clone() } else { reseeded(&setup, number) };
-                match self.adopt(best, &setup, &plan)? {
-                    Some(false) => {}
-                    result => return Ok(result),
-                }
-            }
-            Ok(Some(false))
-        };
-        let alone = |best: &Trial| Setup { others: Vec::new(), shuffle: None, ..best.setup.clone() };
-        if fails_in(best, alone(best))? != Some(false) {
-            return Ok(None);
-        }
-        if best.setup.shuffle.is_some() && self.target.meeting() != Meeting::Shuffled {
-            fails_in(best, Setup { shuffle: None, ..best.setup.clone() })?;
-        }
-        minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }))?;
-        // The test may be flaky by itself, and the others only shift its timing. It then passes under most seeds.
-        let (mut recurs, setup) = (false, best.setup.clone());
-        for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
-            recurs = recurs || self.probe(best, &reseeded(&setup, seeds + number), &plan)? == Probe::FailsAlike;
-        }
-        // In real time, a rare failure beside other tests does not show that it needs them.
-        let recurs = recurs && (self.run.seed.is_some() || self.always(best, &setup, &plan, Probe::FailsAlike)?);
-        self.shrink(best)?;
-        self.reduce_base(best)?;
-        let has_twin = recurs && self.keep_twin(&alone(best), &[])?.is_some();
-        Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once)))
     }
 
     pub(super) fn probe(&self, best: &mut Trial, setup: &Setup, plan: &[Injection]) -> Result<Probe, Error> {
@@ -287,8 +251,12 @@ impl Attempts<'_> {
             }
             let fails = |plan: &[Injection]| Ok(Some(self.probe(best, &passing, plan)? == Probe::FailsAlike));
             let kinds = minimize(values, fails)?;
-            return Ok(self.always(best, &passing, &[], Probe::Passes)?
-                && self.always(best, &passing, &kinds, Probe::FailsAlike)?
+            // The seed chooses the time of day, so a few seeds may fail by themselves.
+            let others = reseeded(&passing, tuning::TRIES);
+            return Ok(self.always(best, &passing, &kinds, Probe::FailsAlike)?
+                && (self.always(best, &passing, &[], Probe::Passes)?
+                    || self.always(best, &others, &[], Probe::Passes)?
+                        && self.always(best, &others, &kinds, Probe::FailsAlike)?)
                 && self.adopt(best, &passing, &kinds)? == Some(true));
         }
         Ok(false)
@@ -397,6 +365,20 @@ impl Attempts<'_> {
             }
         }
         Ok(tally)
+    }
+
+    /// Whether the pauses of `best` only break it at the phase of the wall clock that its seed has chosen.
+    fn passes_at_other_phases(&self, best: &mut Trial) -> Result<bool, Error> {
+        let mut plan = best.by_arrival();
+        // At their margin, any change could let the test pass.
+        plan.iter_mut().for_each(|it| it.rule.duration_ns *= 2);
+        for phase in choices::far_from_turn() {
+            let setup = Setup { base: [&best.setup.base[..], &[phase]].concat(), ..best.setup.clone() };
+            if best.delays() == 0 || self.probe(best, &setup, &plan)? != Probe::Passes {
+                return Ok(false);
+            }
+        }
+        Ok(self.probe(best, &best.setup.clone(), &plan)? == Probe::FailsAlike)
     }
 
     /// Moves the clock from the turn of a day to that of an ordinary second, if the failure allows that.

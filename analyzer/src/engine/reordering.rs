@@ -77,8 +77,10 @@ impl Attempts<'_> {
             let task = event.and_then(|event| failing.task_of(event));
             let mut late = event.map(|event| failing.held_with(event)).unwrap_or_default();
             // The task that is held up may only have to wake the one that must not be late.
-            if held.is_preemption() && !best.outcome.is_lab() && !late.contains(&failing.failed_task) {
-                late.extend(failing.failed_task.map(Some));
+            if held.is_preemption() && !best.outcome.is_lab() {
+                for other in failing.failed_task.into_iter().chain(overtaken_tasks(runs)).map(Some) {
+                    late.extend(Some(other).filter(|other| !late.contains(other)));
+                }
             }
             let mut late = late.into_iter();
             let is_async = matches!(held.effect, Effect::PreemptTask { .. } | Effect::PauseTask);

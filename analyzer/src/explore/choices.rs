@@ -73,6 +73,13 @@ pub(crate) fn all(seed: u64) -> Vec<super::plan::Injection> {
     rules
 }
 
+/// Returns choices of the clock that begin the test well before the next second.
+#[cfg(feature = "cli")]
+pub(crate) fn far_from_turn() -> [super::plan::Injection; 3] {
+    [550, 750, 950]
+        .map(|ms| super::plan::Injection::everywhere(Effect::Choose { kind: Choice::Clock, salt: ms * 1_000_000 }))
+}
+
 /// Whether a choice of the clock with this salt begins the test just before the turn of a minute, an hour and a day.
 #[cfg(feature = "cli")]
 pub(crate) fn is_at_midnight(salt: u64) -> bool {

@@ -98,7 +98,7 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
     match last_step_of_test(trace, failure.event) {
         Some(last) => {
             finding.deed = last;
-            finding.witness(last, "the test gets no further than this");
+            finding.witness(last, "the test's last recorded step");
         }
         None => finding.witness(failure.event, "the test fails"),
     }

@@ -1,0 +1,70 @@
+//! Finds out whether a failure needs the other tests of its process, and which of them.
+
+use super::reseeded;
+use crate::engine::attempts::{Attempts, Probe, minimize};
+use crate::engine::trial::{Setup, Trial};
+use crate::explore::explain;
+use crate::explore::plan::Injection;
+use crate::explore::tuning::experiment as tuning;
+use crate::report::twin::Cause;
+use crate::runner::Error;
+use crate::runner::target::Meeting;
+
+impl Attempts<'_> {
+    /// Reduces the tests that share a process with the one that failed. Returns a cause if it needs any of them.
+    pub(in crate::engine) fn explain_by_others(&self, best: &mut Trial) -> Result<Option<Cause>, Error> {
+        let Setup { test, others, .. } = best.setup.clone();
+        let id = best.failed.as_ref().and_then(|failed| failed.test.as_ref());
+        let Some(victim) = best.outcome.tests.iter().find(|test| Some(&test.id) == id) else { return Ok(None) };
+        let (victim, plan) = (victim.name.clone(), best.plan.clone());
+        let others = Vec::from_iter(test.into_iter().chain(others).filter(|name| *name != victim));
+        (best.setup.test, best.setup.others) = (Some(victim), others.clone());
+        let is_at_once = self.target.meeting() == Meeting::AtOnce || best.outcome.has_parallel_tests();
+        let seeds = if is_at_once { tuning::SEEDS_AT_ONCE } else { 1 };
+        let fails_in = |best: &mut Trial, setup: Setup| {
+            for number in 0..seeds {
+                let setup = if number == 0 { setup.clone() } else { reseeded(&setup, number) };
+                match self.adopt(best, &setup, &plan)? {
+                    Some(false) => {}
+                    result => return Ok(result),
+                }
+            }
+            Ok(Some(false))
+        };
+        let alone = |best: &Trial| Setup { others: Vec::new(), shuffle: None, ..best.setup.clone() };
+        if fails_in(best, alone(best))? != Some(false) {
+            return Ok(None);
+        }
+        if best.setup.shuffle.is_some() && self.target.meeting() != Meeting::Shuffled {
+            fails_in(best, Setup { shuffle: None, ..best.setup.clone() })?;
+        }
+        minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }))?;
+        // The test may be flaky by itself, and the others only shift its timing. It then passes under most seeds.
+        let (mut recurs, setup) = (false, best.setup.clone());
+        for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
+            recurs = recurs || self.probe(best, &reseeded(&setup, seeds + number), &plan)? == Probe::FailsAlike;
+        }
+        let recurs = recurs || is_at_once && self.run.seed.is_some() && self.rarely_fails_together(best, &plan)?;
+        // In real time, a rare failure beside other tests does not show that it needs them.
+        let recurs = recurs && (self.run.seed.is_some() || self.always(best, &setup, &plan, Probe::FailsAlike)?);
+        self.shrink(best)?;
+        self.reduce_base(best)?;
+        let has_twin = recurs && self.keep_twin(&alone(best), &[])?.is_some();
+        Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once)))
+    }
+
+    /// Whether several more seeds fail beside the other tests, before any fails alone.
+    fn rarely_fails_together(&self, best: &mut Trial, plan: &[Injection]) -> Result<bool, Error> {
+        let (setup, mut count) = (best.setup.clone(), 0);
+        for together in (1..=tuning::RARE_SEEDS).map(|number| reseeded(&setup, tuning::TRIES + number)) {
+            let alone = Setup { others: Vec::new(), shuffle: None, ..together.clone() };
+            // These runs are limited only by their time.
+            self.runs.set(self.runs.get().saturating_sub(2).max(3));
+            if count == tuning::RECURRENCES || self.probe(best, &alone, plan)? != Probe::Passes {
+                break;
+            }
+            count += u32::from(self.probe(best, &together, plan)? == Probe::FailsAlike);
+        }
+        Ok(count == tuning::RECURRENCES)
+    }
+}
