@@ -337,6 +337,9 @@ func (m *stateMapping) roleValues() (values []*binding) {
 		})
 	}
 	var constants []*binding
+	if hasBasic(role.typ, types.IsBoolean) && strings.HasSuffix(strings.ToLower(role.expr), "leader") {
+		values = append(values, &binding{expr: "true", typ: role.typ})
+	}
 	for _, name := range m.p.Types.Scope().Names() {
 		c, ok := m.p.Types.Scope().Lookup(name).(*types.Const)
 		if ok && (types.AssignableTo(c.Type(), role.typ) || isCounter(role.typ) && isCounter(c.Type())) {

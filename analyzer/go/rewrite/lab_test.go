@@ -55,7 +55,7 @@ func TestMappingIsInferred(t *testing.T) {
 			"rf.lastIncludedIndex rf.commitIndex rf.to[peer].next rf.to[peer].match -",
 
 		`type Raft struct { term int; isLeader bool; log map[int]struct{ Term int; Command any } }
-		func (rf *Raft) win() { rf.isLeader = true }
+		func (rf *Raft) win(has bool) { rf.isLeader = has }
 		func (rf *Raft) GetState() (int, bool) { return rf.term, rf.isLeader }`: "rf.term rf.isLeader true - - - - - - - - - - -",
 	} {
 		m, found := mappingOf(t, source, nil), []string{}

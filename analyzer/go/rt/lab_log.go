@@ -333,7 +333,7 @@ func (p *labPeer) moveBase(g *G, site *Site, base, last int) {
 	if t := labTaskOf(g); t.handling != nil && (t.snapshot == 0 || t.snapshot == base) {
 		term = t.handling.snapshotTerm
 	}
-	if labTaskOf(g).handling != nil && base < p.delivered {
+	if labTaskOf(g).handling != nil && (base < p.delivered || base < p.commit) {
 		p.staleAt.put(uint64(base), site)
 	}
 	// CondInstallSnapshot has no request. A request may hide the term in a struct, or have a wrong one.

@@ -41,20 +41,29 @@ func finishSnapshot(g *G, t *labTask) {
 	t.snapshotSite = nil
 }
 
-// checkSnapshotTerm records that neither a field nor the log's placeholder has the term of the snapshot's last entry.
+// hasHadTerm holds whether the log's placeholder, and the field, has ever had the term of a snapshot. Many solutions have
+// both, and maintain only one.
+var hasHadTerm [2]bool
+
+// checkSnapshotTerm records that a peer has a wrong term for the last entry of its snapshot.
 func (p *labPeer) checkSnapshotTerm(g *G, site *Site, verb string) {
 	term := p.server.net.snapshotTerms.get(p.snapshotKey(p.base))
 	if term <= 0 || p.node != nil || p.stopped || !p.has(PartLog) {
 		return
 	}
-	stored := term
-	if layout&snapshotDummy != 0 && p.state.Read(PartLog, 0) > 0 {
-		if stored, _, _ = p.state.Entry(0); stored == term {
-			return
-		}
+	places := [2]bool{layout&snapshotDummy != 0 && p.state.Read(PartLog, 0) > 0, p.has(PartSnapshotTerm)}
+	values := [2]int{0, p.state.Read(PartSnapshotTerm, 0)}
+	if places[0] {
+		values[0], _, _ = p.state.Entry(0)
 	}
-	if p.has(PartSnapshotTerm) {
-		stored = p.state.Read(PartSnapshotTerm, 0)
+	for i, exists := range places {
+		hasHadTerm[i] = hasHadTerm[i] || exists && values[i] == term
+	}
+	stored := term
+	for i, exists := range places {
+		if exists && values[i] != term && (hasHadTerm[i] || !hasHadTerm[1-i]) {
+			stored = values[i]
+		}
 	}
 	if stored != term {
 		g.Emit(site, "log", "msg", verb+" term "+strconv.Itoa(stored)+" for its snapshot, which ends with entry "+strconv.Itoa(p.base)+" of term "+strconv.Itoa(term),

@@ -132,22 +132,30 @@ pub fn describe(trace: &Trace, fired: &Fired) -> String {
     described.unwrap_or_else(|| fired.exact.to_string())
 }
 
+fn runs_before(first: &str, second: &str) -> String {
+    if first == second {
+        format!("{first} runs before the same operation of the preempted task")
+    } else {
+        format!("{first} runs before {second}")
+    }
+}
+
 /// The operations of a Go dependency have no events. Only a note says which one came first.
 fn conflict_in_dependency(preemption: Event<'_>) -> Option<String> {
     let (src, mut notes) = (preemption.src()?, preemption.trace().events_saying(&[Kind::Log], "preempted"));
     let early = notes.find(|it| it.id() > preemption.id() && it.field("preempted") == Some(src))?;
     let (first, second) = (early.field::<&str>("call")?, early.field::<&str>("preempted_call")?);
-    Some(format!("`{first}` at {} runs before `{second}` at {src}", early.src()?))
+    Some(runs_before(&format!("`{first}` at {}", early.src()?), &format!("`{second}` at {src}")))
 }
 
 /// The Rust simulator notes which call has used the memory that a preempted one was about to use.
 fn conflict_in_memory(preemption: Event<'_>) -> Option<String> {
     if let Some((other, own)) = preemption.field::<&str>("overtaken_by").zip(preemption.field::<&str>("overtaken")) {
-        return Some(format!("{other} runs before {own}"));
+        return Some(runs_before(other, own));
     }
     let (call, src) = (preemption.field::<&str>("call")?, preemption.src()?);
     Some(match preemption.field::<&str>("overtaken_by") {
-        Some(other) => format!("{other} runs before `{call}` at {src}"),
+        Some(other) => runs_before(other, &format!("`{call}` at {src}")),
         None => format!("other tasks overtake `{call}` at {src}"),
     })
 }
@@ -165,13 +173,7 @@ fn overtaking(preemption: Event<'_>, rule: &Rule) -> Option<String> {
     let others: Vec<_> = meanwhile.filter(|it| it.test() == preemption.test() && object(*it).is_some()).collect();
     let conflict = |event: Event<'_>| {
         let other = others.iter().rfind(|other| object(**other) == object(event))?;
-        let first = words(*other)?;
-        let second = words(event)?;
-        Some(if first == second {
-            format!("{first} runs before the same operation of the preempted task")
-        } else {
-            format!("{first} runs before {second}")
-        })
+        Some(runs_before(&words(*other)?, &words(event)?))
     };
     // The preempted operation may be one that is not recorded, such as an atomic one.
     let is_recorded = own().next().is_some_and(|next| operation(next).is_some());

@@ -156,9 +156,6 @@ pub(crate) mod experiment {
     pub(crate) const LONG_PAUSE_FACTOR: u64 = 20;
     /// Tests that run at once get this many seeds to meet in the same way again.
     pub(crate) const SEEDS_AT_ONCE: u64 = 8;
-    /// A rare failure needs them if it recurs this often within so many seeds, and never without them.
-    pub(crate) const RECURRENCES: u32 = 4;
-    pub(crate) const RARE_SEEDS: u64 = 400;
 }
 
 /// The second opinions on a failed test.

@@ -170,12 +170,19 @@ fn a_snapshot_that_make_does_not_read_is_blamed_on_make() {
     lab().expect(&format!("cd raft && {edit} && {search}"), 1, "^fails in a scenario: .* its first write erases it");
 }
 
-/// Edits of the sample's `snapshot.go` whose harm shows in other code, and what the report says about each.
-const BAD_WRITES: [(&str, &str); 2] = [
-    ("s/rf.entry(index).Term/0/", "^fails in a scenario: .* at snapshot.go\nstores term 0 for its snapshot"),
+/// Edits of the sample's files whose harm shows in other code, and what the report says about each.
+const BAD_WRITES: [(&str, &str, &str); 4] = [
+    ("snapshot", "s/rf.entry(index).Term/0/", "stores term 0 for its snapshot"),
     (
+        "snapshot",
         "s/rf.compact(index, rf.*/&; rf.lastApplied = index/",
-        "^fails in a scenario: apply-repeated at snapshot.go:17\nlowers lastApplied",
+        "repeated at snapshot.go:17\nlowers lastApplied",
+    ),
+    ("election", "19d; 23s/ == rf.currentTerm/ >= rf.currentTerm/", "grants its vote for term .*, but stays in"),
+    (
+        "replication",
+        "33s/^/if args.PrevLogIndex < rf.lastIncludedIndex { reply.Success = true; return }; /",
+        "at replication.go:33\nacknowledges entries up to\nsets matchIndex",
     ),
 ];
 
@@ -184,9 +191,9 @@ const BAD_WRITES: [(&str, &str); 2] = [
 fn a_wrong_value_is_blamed_on_its_write() {
     let lab = lab();
     let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min -n 200 -- go test";
-    for (edit, expected) in BAD_WRITES {
-        let edit = format!("sed '{edit}' \"$SOURCE/raft/snapshot.go\" >snapshot.go");
-        lab.expect(&format!("cd raft && {edit} && {search}"), 1, expected);
+    for (file, edit, expected) in BAD_WRITES {
+        let script = format!("cd raft && git checkout -q . && sed -i '{edit}' {file}.go && {search}");
+        lab.expect(&script, 1, &format!("^fails in a scenario: .* at {file}.go\n{expected}"));
     }
 }
 

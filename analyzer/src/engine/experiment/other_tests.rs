@@ -4,7 +4,6 @@ use super::reseeded;
 use crate::engine::attempts::{Attempts, Probe, minimize};
 use crate::engine::trial::{Setup, Trial};
 use crate::explore::explain;
-use crate::explore::plan::Injection;
 use crate::explore::tuning::experiment as tuning;
 use crate::report::twin::Cause;
 use crate::runner::Error;
@@ -44,27 +43,11 @@ impl Attempts<'_> {
         for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
             recurs = recurs || self.probe(best, &reseeded(&setup, seeds + number), &plan)? == Probe::FailsAlike;
         }
-        let recurs = recurs || is_at_once && self.run.seed.is_some() && self.rarely_fails_together(best, &plan)?;
         // In real time, a rare failure beside other tests does not show that it needs them.
         let recurs = recurs && (self.run.seed.is_some() || self.always(best, &setup, &plan, Probe::FailsAlike)?);
         self.shrink(best)?;
         self.reduce_base(best)?;
         let has_twin = recurs && self.keep_twin(&alone(best), &[])?.is_some();
         Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once)))
-    }
-
-    /// Whether several more seeds fail beside the other tests, before any fails alone.
-    fn rarely_fails_together(&self, best: &mut Trial, plan: &[Injection]) -> Result<bool, Error> {
-        let (setup, mut count) = (best.setup.clone(), 0);
-        for together in (1..=tuning::RARE_SEEDS).map(|number| reseeded(&setup, tuning::TRIES + number)) {
-            let alone = Setup { others: Vec::new(), shuffle: None, ..together.clone() };
-            // These runs are limited only by their time.
-            self.runs.set(self.runs.get().saturating_sub(2).max(3));
-            if count == tuning::RECURRENCES || self.probe(best, &alone, plan)? != Probe::Passes {
-                break;
-            }
-            count += u32::from(self.probe(best, &together, plan)? == Probe::FailsAlike);
-        }
-        Ok(count == tuning::RECURRENCES)
     }
 }

@@ -298,7 +298,11 @@ fn blocked_at_exit(facts: &Facts<'_>, stuck: &Stuck, used: &Used) -> Option<Find
         }
     };
     let title = format!("{} until the program exits, although {who} ended", words.waiting(facts, &stuck.wait));
-    Some(report(facts, stuck, (last, format!("{} ends", words.author(last))), title, Class::Suspected))
+    let mut finding = report(facts, stuck, (last, format!("{} ends", words.author(last))), title, Class::Suspected);
+    if matches!(stuck.wait.on, WaitOn::Condition(..)) {
+        finding.fix = format!("check the condition before each wait, because an earlier notification is lost; {FIX}");
+    }
+    Some(finding)
 }
 
 fn report(facts: &Facts<'_>, stuck: &Stuck, end: (EventId, String), title: String, class: Class) -> Finding {

@@ -101,6 +101,7 @@ fn removed(facts: &Facts<'_>, run: &Run, committed: Mark, unsure: &mut Unsure) -
     };
     let fix = "truncate the log only from the first conflicting entry (Figure 2, AppendEntries, step 3), and \
         never at or below commitIndex";
+    let fix = super::confirmed_entry_lost::fix_in_snapshot(facts, run).unwrap_or(fix);
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
     finding.witness(had.event, writing(words, &had));
     finding.witness(committed.event, committing(facts, run.peer, committed));

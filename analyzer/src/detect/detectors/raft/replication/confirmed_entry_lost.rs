@@ -107,13 +107,10 @@ fn report(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&En
         None => (format!("removes {} from its log", name(had)), (run.first, format!("{peer} removes {}", name(had)))),
     };
     let title = format!("{peer} {key_event} while still in term {term}, whose leader sent the entry");
-    let fix = if is_named(last_input(facts, run.first).and_then(|request| request.field("method")), &["snap"]) {
-        "ignore a snapshot whose entries are already committed, and keep the entries that follow one which matches \
-         the log (Figure 13, step 6)"
-    } else {
+    let fix = fix_in_snapshot(facts, run).unwrap_or(
         "reject requests with term < currentTerm, and truncate the log only from the first entry whose \
-         term conflicts (Figure 2, AppendEntries, steps 1 and 3)"
-    };
+         term conflicts (Figure 2, AppendEntries, steps 1 and 3)",
+    );
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
     finding.witness(had.event, writing(words, had));
     finding.witness(changing.0, changing.1);
@@ -123,6 +120,16 @@ fn report(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&En
     finding.acts = vec![Object::History(trace.peers().scope(run.peer))];
     finding.suffers.extend(handled_rpc(facts, run.first).map(|rpc| (Object::Rpc(rpc), run.first)));
     finding
+}
+
+/// Returns the advice for entries that were lost to a snapshot, if they were.
+pub(super) fn fix_in_snapshot(facts: &Facts<'_>, run: &Run) -> Option<&'static str> {
+    let next = facts.trace().next_in_line(run.first).and_then(|event| facts.trace().event(event).kind());
+    let method = last_input(facts, run.first).and_then(|request| request.field("method"));
+    (next == Some(Kind::Snapshot) || is_named(method, &["snap"])).then_some(
+        "ignore a snapshot whose entries are already committed, and keep the entries that follow one which matches \
+         the log (Figure 13, step 6)",
+    )
 }
 
 #[cfg(test)]

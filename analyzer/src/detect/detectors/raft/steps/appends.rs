@@ -3,7 +3,7 @@
 //! Each rule compares one handled request with the peer's log and commit index before and after it, and returns the
 //! deviation from the Raft paper, if any.
 
-use peerscope_format::vocabulary::LogAppend;
+use peerscope_format::vocabulary::{Kind, LogAppend, Progress};
 
 use super::context::Context;
 use super::rules::{Deviation, Harm};
@@ -13,6 +13,7 @@ use crate::detect::finding::Object;
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::steps::{Handled, Step};
 use crate::facts::{Entry, Slot};
+use crate::model::EventId;
 
 /// An AppendEntries request that is not stale, with `prevLogIndex` and the index of its last entry.
 fn current<'s, 't>(step: &'s Step<'t>) -> Option<(&'s Handled<'t>, u64, u64)> {
@@ -105,6 +106,41 @@ pub(super) fn matching_entries_removed(cx: &Context<'_, '_>, step: &Step<'_>) ->
     Some(with_entry(cx, Deviation::new(Harm::Possible, truncate, title, log_and_commit(cx, step)), &removed))
 }
 
+pub(super) fn entries_not_stored(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let is_acknowledged = step.accepted() == Some(true) && step.is_complete && step.is_isolated;
+    let (input, prev, last) = current(step).filter(|(_, prev, last)| is_acknowledged && prev < last)?;
+    let (end, _) = cx.log_after(step)?.end().filter(|(end, _)| *end < last)?;
+    let (matches, leader) = (cx.matches(step, input), input.sent.map(|sent| sent.peer));
+    // A reply may say how far the log goes, and a request may carry a placeholder. The leader's use of it decides.
+    let belief = match_after_reply(cx, step, input).filter(|(_, index)| *index > end && *index <= last);
+    let is_known =
+        cx.is_go(input.event) && leader.is_some_and(|it| cx.facts.coverage().peer(it).writes(Kind::Progress));
+    let is_placeholder = || last == prev + 1 && cx.leader_log(input).is_some_and(|log| log.slot(last) == Slot::Absent);
+    if matches == Some(false) || belief.is_none() && (is_known || matches.is_none()) || is_placeholder() {
+        return None;
+    }
+    let peer = cx.name(step.peer);
+    let title = format!("{peer} acknowledges entries up to index {last}, but its log ends at index {end}");
+    let event = step.writes.log().unwrap_or(if is_known { step.end() } else { input.event });
+    let deviation = Deviation::new(Harm::Unsafe, event, title, log_and_commit(cx, step));
+    let Some((event, index)) = belief.filter(|_| is_known) else { return Some(deviation) };
+    let text = format!("{} sets matchIndex of {peer} to {index}", cx.name(leader?));
+    Some(Deviation { harm: Harm::Proven, ..deviation }.with(event, text))
+}
+
+/// Returns the `matchIndex` that the leader assigns to the peer of `step` when it gets the reply.
+fn match_after_reply(cx: &Context<'_, '_>, step: &Step<'_>, input: &Handled<'_>) -> Option<(EventId, u64)> {
+    let (trace, rpc) = (cx.facts.trace(), cx.facts.rpcs().get(input.rpc?));
+    let start = rpc.used.first().copied().or(rpc.return_);
+    let later = std::iter::successors(start, |event| trace.next_in_line(*event)).map(|event| trace.event(event));
+    later.take_while(|event| event.kind() != Some(Kind::RpcSend)).find_map(|event| {
+        let body = event
+            .typed::<Progress<'_>>()
+            .filter(|it| it.of.and_then(|id| trace.peer_of(event, id)) == Some(step.peer))?;
+        Some((event.id(), body.matched?.0))
+    })
+}
+
 pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
     let input = step.handles(Request::Append).filter(|input| input.arguments.term >= step.before.term)?;
     // Entries that travel as bytes have no count.
@@ -116,13 +152,6 @@ pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
     let (after, peer) = (cx.log_after(step)?, cx.name(step.peer));
     let (end, _) = after.end()?;
     let report = |event, title| Deviation::new(Harm::Unsafe, event, title, log_and_commit(cx, step));
-    let is_acknowledged = count.is_some() && step.accepted() == Some(true) && step.is_complete;
-    // Some heartbeats carry a placeholder, which is in no log.
-    let is_placeholder = || last == prev + 1 && cx.leader_log(input).is_some_and(|log| log.slot(last) == Slot::Absent);
-    if end < last && is_acknowledged && !is_placeholder() && cx.matches(step, input) == Some(true) {
-        let title = format!("{peer} acknowledges entries up to index {last}, but its log ends at index {end}");
-        return Some(report(step.writes.log().unwrap_or(input.event), title));
-    }
     let append = step.writes.append?;
     let body: LogAppend<'_> = cx.facts.trace().event(append).typed()?;
     let (first, count) = (body.first?.0, body.entries?.len() as u64);

@@ -116,6 +116,9 @@ fn request_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Devia
         // A peer may ignore candidates while it hears from a leader (section 6).
         Request::Vote if cx.stays_leaderless(step.peer, term) && step.accepted() == Some(false) => Harm::Stall,
         Request::Vote if step.accepted() != Some(true) => return None,
+        _ if step.writes.snapshot.is_some() && step.after.role == Some(RaftRole::Leader) && cx.is_go(step.end()) => {
+            Harm::Proven
+        }
         _ if step.accepted() == Some(false) && cx.keeps_term(step.peer, step.end()) => Harm::Stall,
         _ => Harm::Possible,
     };
@@ -123,7 +126,8 @@ fn request_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Devia
     let election = Object::Election(cx.scope(step.peer), term);
     let affects =
         [election, Object::Term(step.peer, own), Object::Ballot(step.peer, term), Object::Progress(step.peer)];
-    Some(Deviation::new(harm, step.end(), title, affects))
+    // As in `entry_of_higher_term`, the handler lacks a statement.
+    Some(Deviation::new(harm, if harm == Harm::Proven { input.event } else { step.end() }, title, affects))
 }
 
 pub(super) fn role_kept_in_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
@@ -224,17 +228,23 @@ pub(super) fn campaign_before_persist(cx: &Context<'_, '_>, step: &Step<'_>) -> 
         return None;
     }
     let life = trace.event(step.begin).incarnation();
-    let votes_again = cx.facts.ballots().of(step.peer, term).iter().any(|ballot| {
+    let second_vote = cx.facts.ballots().of(step.peer, term).iter().find(|ballot| {
         !ballot.restored && ballot.candidate != step.peer && trace.event(ballot.event).incarnation() > life
     });
-    let (harm, peer) = (if votes_again { Harm::Proven } else { Harm::None }, cx.name(step.peer));
+    // A leader that forgets its term goes on to follow the one that it has deposed.
+    let mut later =
+        cx.facts.changes().between(step.peer, step.begin, EventId(u32::MAX)).iter().map(|it| trace.event(*it));
+    let restart = cx.leads(step.peer, term).then(|| later.find(|it| it.incarnation() > life)).flatten();
+    let relapse = restart.filter(|it| it.restored() && it.term().is_some_and(|own| own < term));
+    let proof = second_vote.map(|ballot| ballot.event).or(relapse.map(|event| event.id()));
+    let (harm, peer) = (if proof.is_some() { Harm::Proven } else { Harm::None }, cx.name(step.peer));
     let title = format!("{peer} requests votes for term {term} before it has persisted its own vote");
     let mut deviation =
         Deviation::new(harm, step.begin, title, [Object::Ballot(step.peer, term), Object::Term(step.peer, term)]);
     if let Some(persist) = persist {
         deviation = deviation.with(persist.id(), format!("{peer} {}", persisting(trace, persist.id())));
     }
-    Some(with_change(cx, deviation, Some(campaigned)))
+    Some(with_change(cx, with_change(cx, deviation, proof), Some(campaigned)))
 }
 
 pub(super) fn candidate_ignores_leader(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {

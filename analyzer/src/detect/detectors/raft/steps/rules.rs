@@ -150,6 +150,11 @@ pub(super) const RULES: &[Rule] = &[
         "delete entries only from the first one that conflicts with a new entry: requests can arrive out of order \
          (Figure 2, AppendEntries, step 3)",
     ),
+    safety(
+        appends::entries_not_stored,
+        "reply true only once entry i of the request is at prevLogIndex + 1 + i; skip those that the snapshot covers, and \
+         store the rest (Figure 2, AppendEntries, steps 3 and 4)",
+    ),
     rule(
         appends::entries_misplaced,
         "store entry i of the request at prevLogIndex + 1 + i, unless it is already there; the leader must send a copy of \
