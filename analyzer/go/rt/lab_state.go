@@ -315,6 +315,10 @@ func (p *labPeer) recordInitial(g *G) {
 	p.term, p.vote = p.state.Read(PartTerm, 0), -1
 	p.scope.SetTerm(int64(p.term))
 	restored := p.scope.Inc > 0 || p.node != nil && p.term > 0
+	if !restored && p.term > 0 && p.has(PartRole) && p.state.Read(PartRole, 0) == RoleLeader {
+		p.fail(g, p.site, allParts, "role", "a new peer leads without an election")
+		return
+	}
 	if !restored || p.restoreSite == nil {
 		p.restoreSite = p.site
 	}

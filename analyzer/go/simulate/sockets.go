@@ -16,6 +16,7 @@ func socketEdits(goos string) []edit {
 		// The resolver of the C library would use the kernel's sockets.
 		atStart("net/dial.go", "(d *Dialer) DialContext", "defer simObservePort(false, address)()"),
 		atStart("net/dial.go", "(lc *ListenConfig) Listen", "defer simObservePort(true, address)()"),
+		atStart("net/tcpsock.go", "(l *TCPListener) Close", "if l.ok() { defer simObservePort(true, l.Addr().String())() }"),
 		atStart("net/net.go", "(c *conn) Read", "defer c.simObserve(false)()"),
 		atStart("net/net.go", "(c *conn) Write", "defer c.simObserve(false)()"),
 		atStart("net/net.go", "(c *conn) Close", "defer c.simObserve(true)()"),

@@ -59,6 +59,7 @@ pub(super) struct Test {
     pub(super) failed: u64,
     pub(super) set_aside: u64,
     pub(super) has_choices: bool,
+    pub(super) is_lab: bool,
     pub(super) real_time: Option<String>,
     /// Whether its failures are known not to come from the simulator.
     pub(super) is_confirmed: bool,
@@ -196,6 +197,7 @@ impl Summary {
                 failed: verdict.failed,
                 set_aside: test.set_aside(),
                 has_choices: test.has_choices,
+                is_lab: test.is_lab(),
                 real_time: test.real_time.clone(),
                 is_confirmed: verdict.is_confirmed,
                 shortfall: shortfall(test, share, summary.is_interrupted),

@@ -87,7 +87,7 @@ impl Report<'_> {
                     more => format!(" and {more} more"),
                 };
                 let mut line = headline(test, &found.run);
-                if !(found.run.verdict.is_proved()
+                if !(is_named_by_finding(test, &found.run)
                     || found.run.verdict.deciding.is_some()
                     || is_own_check(test, &found.run))
                 {
@@ -103,7 +103,7 @@ impl Report<'_> {
     fn write_bug(&self, out: &mut dyn Write, bug: &Bug<'_>, has_room: bool) -> io::Result<()> {
         let (test, Found { run, results, .. }) = bug.first();
         let Verdict { deciding, provocation, replay, .. } = &run.verdict;
-        let is_proved = run.verdict.is_proved();
+        let is_proved = is_named_by_finding(test, run);
         writeln!(out, "{}", Escaped(headline(test, run)))?;
         if is_proved && let Some(cause) = deciding {
             writeln!(out, "  {}: {}", cause.kind.label(), Escaped(clip(&cause.text, 600)))?;
@@ -124,7 +124,7 @@ impl Report<'_> {
         if !has_story && !title(run).is_empty() {
             writeln!(out, "  {}", title(run))?;
         }
-        let remedy = deciding.as_ref().map(|it| &it.remedy).filter(|remedy| !remedy.is_empty());
+        let remedy = deciding.as_ref().map(|it| &it.remedy).filter(|remedy| !remedy.is_empty() && !is_proved);
         remedy.iter().try_for_each(|remedy| writeln!(out, "  fix: {remedy}"))?;
         if has_story {
             results.write_story(out, &run.folder)?;
@@ -312,7 +312,7 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
         _ if run.may_be_misread => {
             format!("{frequency}, unless Peerscope has misread the state (see `not checked`): {}", run.verdict.cause())
         }
-        _ if run.verdict.is_proved() => format!("{frequency}: {}", run.verdict.cause()),
+        _ if is_named_by_finding(test, run) => format!("{frequency}: {}", run.verdict.cause()),
         Some(deciding) => clip(&deciding.headline(), 600).into(),
         None if is_own_check(test, run) => {
             let line = run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
@@ -322,6 +322,14 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
         None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
         None => frequency,
     }
+}
+
+/// Whether the line of its finding says more than its deciding choice. In a lab, a pause anywhere can lead to a panic.
+fn is_named_by_finding(test: &Test, run: &Kept) -> bool {
+    let (detector, line) = run.verdict.failure.as_ref().map(|(cause, _)| cause.finding()).unwrap_or_default();
+    let is_panic = detector == Some("task-panicked") && line.is_some_and(|line| !course::is_tester_file(line));
+    let is_pause = run.verdict.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::Pause && it.order.is_none());
+    run.verdict.is_proved() || test.is_lab && is_panic && is_pause
 }
 
 /// Whether the message of a failure is ours, and so states its cause.

@@ -200,6 +200,10 @@ impl Searched {
         Searched { relation, ..self }
     }
 
+    pub(crate) fn is_lab(&self) -> bool {
+        self.situation.is_lab
+    }
+
     pub(crate) fn result(&self) -> TestResult {
         self.verdict().result
     }

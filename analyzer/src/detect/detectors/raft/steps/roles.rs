@@ -10,7 +10,7 @@ use crate::describe::Words;
 use crate::describe::raft::{change_text, name, persisting, writing};
 use crate::detect::finding::Object;
 use crate::facts::raft::rounds::Request;
-use crate::facts::raft::steps::{RaftRole, Section, Step, last_input, last_of_section};
+use crate::facts::raft::steps::{RaftRole, Section, Step, last_of_section};
 use crate::facts::{Entry, Voted};
 use crate::model::EventId;
 
@@ -64,7 +64,15 @@ fn entry_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviati
     let changes = facts.changes().between(step.peer, entry.event, EventId(u32::MAX)).iter();
     let stays = match changes.copied().find(|change| cx.term_at(*change) > Some(own)) {
         Some(change) => {
-            cx.term_at(change) < Some(term) || last_input(facts, change).is_some_and(|input| input.id() > step.end())
+            let trace = facts.trace();
+            let earlier = trace
+                .event(change)
+                .line()
+                .into_iter()
+                .flat_map(|line| trace.line_events(line).before(change).iter().rev());
+            let mut since = earlier.take_while(|at| *at > step.end());
+            let is_input = |at| matches!(trace.event(at).kind(), Some(Kind::RpcRecv | Kind::MsgRecv | Kind::RpcReturn));
+            cx.term_at(change) < Some(term) || since.any(is_input)
         }
         None => {
             let is_closed = || matches!(last_of_section(facts, entry.event, &[]), Section::Closed(_));
@@ -116,9 +124,6 @@ fn request_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Devia
         // A peer may ignore candidates while it hears from a leader (section 6).
         Request::Vote if cx.stays_leaderless(step.peer, term) && step.accepted() == Some(false) => Harm::Stall,
         Request::Vote if step.accepted() != Some(true) => return None,
-        _ if step.writes.snapshot.is_some() && step.after.role == Some(RaftRole::Leader) && cx.is_go(step.end()) => {
-            Harm::Proven
-        }
         _ if step.accepted() == Some(false) && cx.keeps_term(step.peer, step.end()) => Harm::Stall,
         _ => Harm::Possible,
     };
@@ -126,8 +131,7 @@ fn request_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Devia
     let election = Object::Election(cx.scope(step.peer), term);
     let affects =
         [election, Object::Term(step.peer, own), Object::Ballot(step.peer, term), Object::Progress(step.peer)];
-    // As in `entry_of_higher_term`, the handler lacks a statement.
-    Some(Deviation::new(harm, if harm == Harm::Proven { input.event } else { step.end() }, title, affects))
+    Some(Deviation::new(harm, step.end(), title, affects))
 }
 
 pub(super) fn role_kept_in_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
