@@ -103,8 +103,11 @@ func (s *scenario) checkDriver() {
 		s.endDelays()
 	}
 	if blocked > recoveryTime {
+		// An event of the driver would end its wait in the trace.
+		g := Current()
 		rec.Lock()
-		s.driver.exitTest(nil, fmt.Sprintf("timed out: a peer has blocked the test for %v", recoveryTime))
+		g.test = s.driver.test
+		g.exitTest(nil, fmt.Sprintf("timed out: a peer has blocked the test for %v", recoveryTime))
 	}
 }
 

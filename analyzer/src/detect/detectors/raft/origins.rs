@@ -20,8 +20,8 @@ pub(super) fn blame_snapshot_term(facts: &Facts<'_>, finding: &mut Finding, read
         };
         let first = trace.events_with_field(&[Kind::Log], "wrong_term_at").find(|it| value(it) == value(&write));
         let write = first.unwrap_or(write);
-        let fix = "read the term of the snapshot's last entry before trimming the log or changing its offset; store, \
-            persist and restore it with the snapshot's index (section 7)";
+        let fix = "take the term from the snapshot's last entry, before trimming the log or changing its offset; \
+            store, persist and restore it with the snapshot's index (section 7)";
         blame(facts, finding, write, fix);
     }
 }

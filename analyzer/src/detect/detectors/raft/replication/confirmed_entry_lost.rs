@@ -77,6 +77,13 @@ fn evaluate(facts: &Facts<'_>, run: &Run, unsure: &mut Unsure) -> Option<Finding
     if has.is_some_and(|has| has.term > Some(term)) || ends_in_later_term(facts, run, term) {
         return None;
     }
+    // Other detectors report a peer that ignores a higher term, or that has made the entry up.
+    let request = handled_rpc(facts, run.first).and_then(|rpc| facts.rpcs().get(rpc).msg_term);
+    let is_go = facts.trace().source(facts.trace().event(run.first).source()).is_go();
+    let is_own = || facts.trace().sources().len() == 1 && facts.logs().copies(&had).all(|copy| copy.peer == run.peer);
+    if is_go && (request > Some(term) || is_own()) {
+        return None;
+    }
     if !facts.precedes(had.event, run.first) {
         unsure.unordered.push(run.peer);
         return None;

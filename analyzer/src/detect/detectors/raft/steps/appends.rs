@@ -159,7 +159,10 @@ pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
     let append = step.writes.log()?;
     if end > last && end > cx.log_before(step)?.end()?.0 {
         let title = format!("{peer} extends its log to index {end} for a request whose entries end at index {last}");
-        return Some(report(append, title));
+        let is_invented =
+            after.reaches().is_some_and(|it| cx.facts.logs().copies(&it).all(|copy| copy.peer == step.peer));
+        let is_proven = is_invented && cx.is_go(append) && cx.leader_log(input).is_some();
+        return Some(Deviation { harm: if is_proven { Harm::Proven } else { Harm::Unsafe }, ..report(append, title) });
     }
     let leader = cx.leader_log(input)?;
     // A follower compares only terms, and only after its snapshot. Any other difference comes from a bug elsewhere.

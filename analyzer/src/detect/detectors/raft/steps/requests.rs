@@ -45,7 +45,14 @@ pub(super) fn sent_without_leading(cx: &Context<'_, '_>, step: &Step<'_>) -> Opt
                 && last_term(cx.log_after(step)).is_some_and(|last| last < term);
             let mut affects = vec![Object::History(scope), Object::Election(scope, term), Object::Progress(step.peer)];
             affects.extend(input.rpc.map(Object::Rpc));
-            (if loses_entries { Harm::Proven } else { Harm::Unsafe }, affects)
+            (
+                if loses_entries || step.writes.truncate.is_some() && cx.leads(step.peer, term) {
+                    Harm::Proven
+                } else {
+                    Harm::Unsafe
+                },
+                affects,
+            )
         }
         None if step.before.role == Some(RaftRole::Leader) && step.writes.role.is_some() => {
             (Harm::Possible, vec![Object::Election(scope, term)])

@@ -155,10 +155,10 @@ pub(super) const RULES: &[Rule] = &[
         "reply true only once entry i of the request is at prevLogIndex + 1 + i; skip those that the snapshot covers, and \
          store the rest (Figure 2, AppendEntries, steps 3 and 4)",
     ),
-    rule(
+    safety(
         appends::entries_misplaced,
-        "store entry i of the request at prevLogIndex + 1 + i, unless it is already there; the leader must send a copy of \
-         its entries from prevLogIndex + 1 (Figure 2, AppendEntries, steps 3 and 4)",
+        "store entry i of the request at prevLogIndex + 1 + i, unless the log or the snapshot has it; the leader must \
+         send a copy of its entries from prevLogIndex + 1 (Figure 2, AppendEntries, steps 3 and 4)",
     ),
     rule(
         appends::commit_beyond_leader,
