@@ -34,6 +34,7 @@ use crate::runner::session::Session;
 use crate::runner::simulation::replay::Replay;
 use crate::runner::supervisor::End;
 use crate::runner::target::{Run, Target};
+use crate::vocabulary::Kind;
 
 /// A schedule with more arrivals than this has one entry for each line instead.
 const MAX_ARRIVALS: usize = 200;
@@ -300,8 +301,14 @@ impl Provoker {
         if self.judge.policy.measures_margins() {
             let is_simulated = attempts.run.seed.is_some();
             deciding = if is_simulated { attempts.explain(trial)? } else { attempts.explain_in_real_time(trial)? };
-            // A detector knows the fix for what it has proved, and a wider margin is not that.
-            deciding.iter_mut().filter(|_| !kind.0.is_assertion()).for_each(|it| it.remedy.clear());
+            // A detector knows the fix for what it has proved, unless a task merely waits for what a short sleep has missed.
+            let is_wait = matches!(kind.0.finding().0, Some("stuck-task" | "channel-without-partner"));
+            let is_sleep = |line: &String| {
+                trial.traces().any(|(trace, _)| trace.events_of(&[Kind::Sleep]).any(|it| it.src() == Some(line)))
+            };
+            let is_missed =
+                |cause: &twin::Cause| is_wait && !trial.outcome.is_lab() && cause.limit.as_ref().is_some_and(is_sleep);
+            deciding.iter_mut().filter(|it| !(kind.0.is_assertion() || is_missed(it))).for_each(|it| it.remedy.clear());
             let mut all = lock(&self.examined);
             let examined = all.entry((kind.0.clone(), trial.counts())).or_default();
             examined.times = examined.times.max(1);

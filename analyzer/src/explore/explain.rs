@@ -76,7 +76,7 @@ impl<'t> Deciding<'t> {
         let unawaited = || self.fired.iter().take(MAX_DECIDING).find(is_unawaited).filter(|_| self.fired.len() > 1);
         let first =
             slow.clone().max_by_key(|it| it.exact.rule.duration_ns).or_else(unawaited).or(self.fired.first())?;
-        let margin_ns = rounded(slow.map(|it| it.exact.rule.duration_ns).sum());
+        let margin_ns = rounded(slow.map(|it| self.length(it)).sum());
         let event = self.trace.event(first.event);
         let described = |(kind, text, remedy): (CauseKind, String, &str)| {
             let margin_ms = (kind != CauseKind::Clock && margin_ns > 0).then(|| margin_ns as f64 / 1e6);
@@ -141,8 +141,16 @@ impl<'t> Deciding<'t> {
         Some(cause)
     }
 
+    /// Returns how long a delay has lasted. Like any timer, it can end a little late.
+    fn length(&self, delay: &Fired) -> u64 {
+        let (start, planned) = (self.trace.event(delay.event).ts(), delay.exact.rule.duration_ns);
+        let next = self.trace.next_in_line(delay.event).map(|next| self.trace.event(next).ts().saturating_sub(start));
+        next.filter(|ns| planned > 0 && (planned..planned.saturating_add(TIMER_SLACK_NS)).contains(ns))
+            .unwrap_or(planned)
+    }
+
     fn lateness(&self, fired: &Fired) -> String {
-        let (event, time) = (self.trace.event(fired.event), duration::format(rounded(fired.exact.rule.duration_ns)));
+        let (event, time) = (self.trace.event(fired.event), duration::format(rounded(self.length(fired))));
         let (at, arrival) = (event.src().unwrap_or_default(), arrival(event));
         let what = match fired.exact.effect {
             Effect::Stall => format!("the whole process stalls for {time} at {at}"),
@@ -200,7 +208,9 @@ impl<'t> Deciding<'t> {
             true => "Other peers and goroutines go on during this delay. Handle what they can change meanwhile.",
             false => remedy,
         };
-        let order = self.effects.order.as_ref().map_or(String::new(), |order| format!("; then {order}"));
+        // If a reading of the clock decides, it does not matter what else has happened meanwhile.
+        let order = self.effects.order.as_ref().filter(|_| !matches!(self.limit, Some(Doubt::Deadline(_))));
+        let order = order.map_or(String::new(), |order| format!("; then {order}"));
         (CauseKind::Pause, format!("fails if {}{limit}{order}", self.lateness(fired)), remedy)
     }
 
@@ -430,74 +440,4 @@ fn rounded(ns: u64) -> u64 {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::explore::{plan, trace_of};
-
-    fn cause(events: &[&str], limit: Option<&Doubt>) -> Cause {
-        let mut trace = trace_of(&[&[r#""kind":"test.begin","task":1,"name":"T""#], events].concat());
-        trace.assume("language", &"go".into());
-        let fired = plan::fired(&trace);
-        Deciding {
-            trace: &trace,
-            fired: &fired,
-            limit,
-            needs_clock: false,
-            effects: Effects::default(),
-            sources: &|_| None,
-        }
-        .cause()
-        .unwrap()
-    }
-
-    #[test]
-    fn a_pause_names_its_margin_and_the_sleep() {
-        let sleep = r#""kind":"sleep","task":1,"for":3000000,"src":"a_test.go:11""#;
-        let pause =
-            r#""kind":"fault","task":2,"what":"pause","point":"lock","for":3240000,"rule":0,"nth":1,"src":"a.go:13""#;
-        let cause = cause(&[sleep, pause], Some(&Doubt::Slept("a_test.go:11".into())));
-        assert_eq!((cause.kind, cause.margin_ms), (CauseKind::Pause, Some(3.3)));
-        assert_eq!(
-            cause.text,
-            "fails if the goroutine at a.go:13 is 3.3 ms late; the test sleeps 3 ms at a_test.go:11"
-        );
-    }
-
-    #[test]
-    fn an_order_without_a_shared_object_names_only_the_task_that_is_held_up() {
-        let events = [
-            r#""kind":"task.begin","task":2,"src":"a.go:12""#,
-            r#""kind":"fault","task":1,"what":"preempt","before":"sync","rank":1,"rule":0,"nth":1,"src":"a_test.go:9""#,
-            r#""kind":"chan.send","task":2,"chan":1,"src":"a.go:14""#,
-            r#""kind":"log","task":1,"msg":"canceled","src":"a_test.go:10""#,
-        ];
-        let text = "fails if the test is held up at a_test.go:9 while other tasks go on";
-        assert_eq!(cause(&events, None).text, text);
-    }
-
-    #[test]
-    fn a_pause_that_crashes_the_program_is_its_race_unless_the_test_has_relied_on_time() {
-        let pause = r#""kind":"fault","task":2,"what":"pause","point":"lock","for":9,"rule":0,"nth":1,"src":"a.go:13""#;
-        let is_race = |src: &str, limit: &str| {
-            let panic = format!(r#""kind":"log","task":3,"topic":"panic","msg":"closed","src":"{src}""#);
-            cause(&[pause, &panic], Some(&Doubt::Slept(limit.into()))).is_race_in_program
-        };
-        assert!(
-            is_race("a.go:20", "a.go:5") && !is_race("a.go:20", "a_test.go:5") && !is_race("a_test.go:9", "a.go:5")
-        );
-    }
-
-    #[test]
-    fn a_worker_that_is_late_for_its_next_job_does_not_race() {
-        let is_race = |start: &str, point: &str, next: &str| {
-            let begin = format!(r#""kind":"task.begin","task":2,"src":"{start}""#);
-            let late =
-                format!(r#""kind":"fault","task":2,"what":"preempt","before":"{point}","rule":0,"src":"a.go:14""#);
-            let next = format!(r#""kind":"{next}","task":2,"chan":1,"lock":1,"src":"a.go:14""#);
-            let test = r#""kind":"chan.sent","task":1,"chan":1,"src":"a.go:30""#;
-            cause(&[&begin, &late, test, &next], None).is_race_in_program
-        };
-        assert!(!is_race("a.go:12", "channel", "chan.received"));
-        assert!(is_race("a.go:12", "lock", "lock.acquire") && is_race("a_test.go:5", "channel", "chan.received"));
-    }
-}
+mod tests;

@@ -105,10 +105,7 @@ impl Report<'_> {
         let Verdict { deciding, provocation, replay, .. } = &run.verdict;
         let is_proved = is_named_by_finding(test, run);
         writeln!(out, "{}", Escaped(headline(test, run)))?;
-        if is_proved
-            && !is_hang_by_pause(test, run)
-            && let Some(cause) = deciding
-        {
+        if is_proved && let Some(cause) = deciding {
             writeln!(out, "  {}: {}", cause.kind.label(), Escaped(clip(&cause.text, 600)))?;
         }
         for (index, (test, found)) in bug.0.iter().take(MAX_LINES).enumerate() {
@@ -315,10 +312,6 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
         _ if run.may_be_misread => {
             format!("{frequency}, unless Peerscope has misread the state (see `not checked`): {}", run.verdict.cause())
         }
-        // The line of a hang is only where a task waits.
-        Some(deciding) if is_hang_by_pause(test, run) => {
-            format!("{frequency}: {}; {}", run.verdict.cause(), clip(&deciding.text, 300))
-        }
         _ if is_named_by_finding(test, run) => format!("{frequency}: {}", run.verdict.cause()),
         Some(deciding) => clip(&deciding.headline(), 600).into(),
         None if is_own_check(test, run) => {
@@ -336,14 +329,8 @@ fn is_named_by_finding(test: &Test, run: &Kept) -> bool {
     let (detector, line) = run.verdict.failure.as_ref().map(|(cause, _)| cause.finding()).unwrap_or_default();
     let is_panic = detector == Some("task-panicked") && line.is_some_and(|line| !course::is_tester_file(line));
     let is_pause = run.verdict.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::Pause && it.order.is_none());
-    run.verdict.is_proved() || test.is_lab && is_panic && is_pause
-}
-
-/// Whether a task waits forever because a sleep or a timeout was too short.
-fn is_hang_by_pause(test: &Test, run: &Kept) -> bool {
-    let detector = run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().0);
-    let has_limit = run.verdict.deciding.as_ref().is_some_and(|it| it.limit.is_some());
-    has_limit && !test.is_lab && matches!(detector, Some("stuck-task" | "channel-without-partner"))
+    let has_own_fix = run.verdict.deciding.as_ref().is_some_and(|it| !it.remedy.is_empty());
+    run.verdict.is_proved() && !has_own_fix || test.is_lab && is_panic && is_pause
 }
 
 /// Whether the message of a failure is ours, and so states its cause.

@@ -197,8 +197,12 @@ func (s *PeerscopeSocket) find(to PeerscopeAddress) *PeerscopeSocket {
 	return nil
 }
 
-func (s *PeerscopeSocket) isAddressInUse() bool {
+// isAddressInUse may ignore the sockets that are about to listen, as Linux does with the SO_REUSEADDR that Go sets.
+func (s *PeerscopeSocket) isAddressInUse(ignoresIdle bool) bool {
 	for other := simSockets.bound; other != nil; other = other.nextBound {
+		if other == s || ignoresIdle && !other.IsUnix && !other.IsDatagram && !other.isListening && !other.isConnected {
+			continue
+		}
 		// The file system has already refused a path that exists.
 		if s.isLike(other) && s.Local.File == [2]uint64{} && (other.covers(s.Local) || s.covers(other.Local)) && !(s.ReusesPort && other.ReusesPort) {
 			return true
@@ -209,7 +213,7 @@ func (s *PeerscopeSocket) isAddressInUse() bool {
 
 // choosePort depends only on the goroutine's own steps, so a test gets the same ports alone as in its suite.
 func (s *PeerscopeSocket) choosePort() {
-	for attempt := getg().sim.steps; s.Local.Port == 0 || s.isAddressInUse(); attempt++ {
+	for attempt := getg().sim.steps; s.Local.Port == 0 || s.isAddressInUse(false); attempt++ {
 		s.Local.Port = simFirstPort + int(simMix(attempt)%simPorts)
 	}
 }
@@ -221,7 +225,7 @@ func (s *PeerscopeSocket) Bind(to PeerscopeAddress) (errno int) {
 	}
 	if s.Local = to; !s.IsUnix && to.Port == 0 {
 		s.choosePort()
-	} else if s.isAddressInUse() {
+	} else if s.isAddressInUse(true) {
 		s.Local = PeerscopeAddress{}
 		return simEADDRINUSE
 	}
@@ -232,11 +236,15 @@ func (s *PeerscopeSocket) Bind(to PeerscopeAddress) (errno int) {
 	return 0
 }
 
-func (s *PeerscopeSocket) Listen() {
+func (s *PeerscopeSocket) Listen() (errno int) {
 	PeerscopeStep()
+	if !s.IsUnix && !s.IsDatagram && s.isAddressInUse(true) {
+		return simEADDRINUSE
+	}
 	s.isListening, s.Origin = true, make([]uintptr, 32)
 	s.Origin = s.Origin[:Callers(2, s.Origin)]
 	s.report(PeerscopeListens)
+	return 0
 }
 
 // takeLocalAddress gives a socket that was not bound the address from which it reaches another.

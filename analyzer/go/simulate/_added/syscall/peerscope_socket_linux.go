@@ -89,7 +89,7 @@ func (c *simCall) execute(trap, a1 uintptr) (n, errno int) {
 	case SYS_CLOSE:
 		s.Close()
 	case SYS_LISTEN:
-		s.Listen()
+		errno = s.Listen()
 	case SYS_SHUTDOWN:
 		errno = s.Shutdown(size[0] != SHUT_WR, size[0] != SHUT_RD)
 	case SYS_BIND:
