@@ -46,8 +46,22 @@ impl Attempts<'_> {
         // In real time, a rare failure beside other tests does not show that it needs them.
         let recurs = recurs && (self.run.seed.is_some() || self.always(best, &setup, &plan, Probe::FailsAlike)?);
         self.shrink(best)?;
+        let recurs = recurs || is_at_once && self.recurs_when_aimed(best, &alone(best))?;
         self.reduce_base(best)?;
         let has_twin = recurs && self.keep_twin(&alone(best), &[])?.is_some();
         Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once)))
+    }
+
+    /// Whether the few injections that are left break another seed too, but none in which the test is `alone`.
+    fn recurs_when_aimed(&self, best: &mut Trial, alone: &Setup) -> Result<bool, Error> {
+        let (setup, plan) = (best.setup.clone(), best.by_arrival());
+        for number in (1..=tuning::TRIES).take_while(|_| self.run.seed.is_some() && !plan.is_empty()) {
+            if self.probe(best, &reseeded(alone, number), &plan)? != Probe::Passes {
+                break;
+            } else if self.probe(best, &reseeded(&setup, number), &plan)? == Probe::FailsAlike {
+                return self.always(best, &reseeded(alone, number), &plan, Probe::Passes);
+            }
+        }
+        Ok(false)
     }
 }
