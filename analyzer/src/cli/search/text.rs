@@ -117,7 +117,11 @@ impl Report<'_> {
             writeln!(out, "  and {} more (see --format json)", bug.0.len() - MAX_LINES)?;
         }
         if deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 || provocation.story.is_some() {
-            provocation.write_conditions(out, "  ", is_proved || deciding.is_some() || provocation.story.is_some())?;
+            provocation.write_conditions(
+                out,
+                "  ",
+                run.verdict.is_proved() || deciding.is_some() || provocation.story.is_some(),
+            )?;
         }
         // A failed assertion with a known cause needs no story.
         let has_story = has_room && (is_proved || deciding.is_none());
@@ -328,9 +332,9 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
 fn is_named_by_finding(test: &Test, run: &Kept) -> bool {
     let (detector, line) = run.verdict.failure.as_ref().map(|(cause, _)| cause.finding()).unwrap_or_default();
     let is_panic = detector == Some("task-panicked") && line.is_some_and(|line| !course::is_tester_file(line));
-    let is_pause = run.verdict.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::Pause && it.order.is_none());
+    let is_vague = run.verdict.deciding.as_ref().is_none_or(|it| it.kind == CauseKind::Pause && it.order.is_none());
     let has_own_fix = run.verdict.deciding.as_ref().is_some_and(|it| !it.remedy.is_empty());
-    run.verdict.is_proved() && !has_own_fix || test.is_lab && is_panic && is_pause
+    run.verdict.is_proved() && !has_own_fix || test.is_lab && !test.id.is_scenario() && is_panic && is_vague
 }
 
 /// Whether the message of a failure is ours, and so states its cause.
