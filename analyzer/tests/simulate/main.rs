@@ -130,7 +130,7 @@ fn a_race_is_found_described_and_replayed() {
 fn a_search_finds_races_of_atomics_and_of_locks() {
     let line = marked("tests/failures.rs", "rare_lost_update");
     simulate("--provoke", "--test failures rare_lost_update")
-        .expect(1, &[&format!("at {line} runs before `"), "verified"]);
+        .expect(1, &[&format!("at {line} runs before "), "verified"]);
     simulate("--provoke -j 2", "--test failures rare_lost_update").expect(1, &["verified"]);
     let line = marked("tests/failures.rs", "rare_lock_order");
     let cause = format!("root cause: deadlock-cycle at {line}");

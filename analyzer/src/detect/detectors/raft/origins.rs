@@ -7,6 +7,9 @@ use peerscope_format::vocabulary::Kind;
 use crate::describe::Words;
 use crate::detect::finding::Finding;
 use crate::facts::Facts;
+use crate::facts::raft::exchanges::is_named;
+use crate::facts::raft::histories::Run;
+use crate::facts::raft::steps::last_input;
 use crate::model::{Event, EventId};
 
 /// Blames the write that has given the peer of `read` a wrong term for `index`, the end of its snapshot.
@@ -33,6 +36,16 @@ pub(super) fn blame_rewind(facts: &Facts<'_>, finding: &mut Finding, read: Event
             passed, and compare again after taking the lock (Figure 2, State)";
         blame(facts, finding, write, fix);
     }
+}
+
+/// Returns the advice for entries that were lost to a snapshot, if they were.
+pub(super) fn fix_in_snapshot(facts: &Facts<'_>, run: &Run) -> Option<&'static str> {
+    let next = facts.trace().next_in_line(run.first).and_then(|event| facts.trace().event(event).kind());
+    let method = last_input(facts, run.first).and_then(|request| request.field("method"));
+    (next == Some(Kind::Snapshot) || is_named(method, &["snap"])).then_some(
+        "ignore a snapshot whose entries are already committed, and keep the entries that follow one which matches \
+         the log (Figure 13, step 6)",
+    )
 }
 
 fn last_write<'t>(facts: &Facts<'t>, field: &'static str, value: u64, read: EventId) -> Option<Event<'t>> {

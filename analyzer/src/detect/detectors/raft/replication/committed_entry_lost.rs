@@ -13,6 +13,7 @@ use rustc_hash::FxHashMap;
 use crate::describe::Words;
 use crate::describe::raft::{committing, name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::origins::fix_in_snapshot;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::facts::raft::histories::{Commitment, Commitments, Run, committed_log, first_lost, runs};
@@ -101,7 +102,7 @@ fn removed(facts: &Facts<'_>, run: &Run, committed: Mark, unsure: &mut Unsure) -
     };
     let fix = "truncate the log only from the first conflicting entry (Figure 2, AppendEntries, step 3), and \
         never at or below commitIndex";
-    let fix = super::confirmed_entry_lost::fix_in_snapshot(facts, run).unwrap_or(fix);
+    let fix = fix_in_snapshot(facts, run).unwrap_or(fix);
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
     finding.witness(had.event, writing(words, &had));
     finding.witness(committed.event, committing(facts, run.peer, committed));

@@ -10,11 +10,11 @@ use peerscope_format::vocabulary::Kind;
 use crate::describe::Words;
 use crate::describe::raft::{name, writing};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::origins::fix_in_snapshot;
 use crate::detect::detectors::raft::protocol::{self, Unsure};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
-use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::histories::{Run, ends_in_later_term, runs};
-use crate::facts::raft::steps::{handled_rpc, last_input};
+use crate::facts::raft::steps::handled_rpc;
 use crate::facts::{Entry, Facts, Rewrite, Slot};
 
 /// The declaration.
@@ -132,16 +132,6 @@ fn report(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&En
     finding.acts = vec![Object::History(trace.peers().scope(run.peer))];
     finding.suffers.extend(handled_rpc(facts, run.first).map(|rpc| (Object::Rpc(rpc), run.first)));
     finding
-}
-
-/// Returns the advice for entries that were lost to a snapshot, if they were.
-pub(super) fn fix_in_snapshot(facts: &Facts<'_>, run: &Run) -> Option<&'static str> {
-    let next = facts.trace().next_in_line(run.first).and_then(|event| facts.trace().event(event).kind());
-    let method = last_input(facts, run.first).and_then(|request| request.field("method"));
-    (next == Some(Kind::Snapshot) || is_named(method, &["snap"])).then_some(
-        "ignore a snapshot whose entries are already committed, and keep the entries that follow one which matches \
-         the log (Figure 13, step 6)",
-    )
 }
 
 #[cfg(test)]
