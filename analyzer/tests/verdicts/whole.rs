@@ -172,7 +172,7 @@ fn a_snapshot_that_make_does_not_read_is_blamed_on_make() {
 
 /// Edits of the sample's files whose harm shows in other code, and what the report says about each.
 const BAD_WRITES: [(&str, &str, &str); 4] = [
-    ("snapshot", "s/rf.entry(index).Term/0/", "stores term 0 for its snapshot"),
+    ("snapshot", "s/{{Term: term}}/{{}}/", "stores term 0 for its snapshot"),
     (
         "snapshot",
         "s/rf.compact(index, rf.*/&; rf.lastApplied = index/",

@@ -4,19 +4,21 @@ package a
 import (
 	"net"
 	"testing"
-	"time"
 )
 
 func TestDial(t *testing.T) {
 	const address = "127.0.0.1:17523"
-	listeners := make(chan net.Listener)
+	listeners, errors := make(chan net.Listener, 1), make(chan error)
 	go func() {
 		listener, _ := net.Listen("tcp", address)
 		listeners <- listener
 	}()
-	_, err := net.DialTimeout("tcp", address, time.Minute)
-	(<-listeners).Close()
-	if err != nil {
-		t.Fatal(err)
+	go func() {
+		_, err := net.Dial("tcp", address)
+		errors <- err
+	}()
+	if err := <-errors; err != nil {
+		t.Error(err)
 	}
+	(<-listeners).Close()
 }
