@@ -253,6 +253,8 @@ impl<'t> Deciding<'t> {
         let acquisitions = || trace.events_of(&[Kind::LockAcquire]);
         let Some(again) = acquisitions().find(|it| it.id().0 == *next && it.src() == Some(src)) else { return false };
         let is_same = |it: Event<'_>| it.task() == again.task() && it.field::<u64>("lock") == again.field("lock");
+        // In a loop, the order may name a later turn than the one that this run's failure follows from.
+        let again = acquisitions().find(|it| it.id() > pause.id() && is_same(*it)).unwrap_or(again);
         let failure = trace.events_of(&[Kind::Log]).find(fairness::is_failure);
         !is_test_task(again)
             && [&first.src, src].iter().all(|line| !is_test_code(line, self.sources))
