@@ -16,6 +16,7 @@ use crate::protocol::{Kind, Refusal};
 
 #[link(name = "c")]
 extern "C" {
+    static mut environ: *const *const c_char;
     fn __errno_location() -> *mut c_int;
     fn __sysconf(name: c_int) -> c_long;
     fn dlsym(handle: isize, name: *const c_char) -> *mut c_void;
@@ -121,6 +122,46 @@ unsafe extern "C" fn posix_spawnp(a: usize, b: usize, c: usize, d: usize, e: usi
     }
     // SAFETY: the C function requires the same of its arguments.
     unsafe { original(c"posix_spawnp", &ORIGINAL, [a, b, c, d, e, f]) }
+}
+
+/// # Safety
+/// `name` must be null or a string.
+unsafe fn use_variable(name: *const c_char, is_write: bool) {
+    if let Some(mut baton) = (!name.is_null()).then(Baton::take).flatten() {
+        // SAFETY: the caller's promise.
+        baton.use_variable(unsafe { CStr::from_ptr(name) }, is_write);
+    }
+}
+
+/// An allocator may call it while it starts, and looking up the original may allocate.
+#[no_mangle]
+unsafe extern "C" fn getenv(name: *const c_char) -> *const c_char {
+    // SAFETY: the C function requires a string, and that no other thread changes the environment.
+    unsafe {
+        use_variable(name, false);
+        let value = (!environ.is_null()).then(|| crate::start::find(environ, CStr::from_ptr(name).to_bytes()));
+        value.flatten().map_or(core::ptr::null(), CStr::as_ptr)
+    }
+}
+
+#[no_mangle]
+unsafe extern "C" fn setenv(name: *const c_char, value: usize, overwrites: usize) -> c_int {
+    static ORIGINAL: AtomicUsize = AtomicUsize::new(0);
+    // SAFETY: the C function requires the same of its arguments.
+    unsafe {
+        use_variable(name, true);
+        original(c"setenv", &ORIGINAL, [name as usize, value, overwrites])
+    }
+}
+
+#[no_mangle]
+unsafe extern "C" fn unsetenv(name: *const c_char) -> c_int {
+    static ORIGINAL: AtomicUsize = AtomicUsize::new(0);
+    // SAFETY: the C function requires the same of its arguments.
+    unsafe {
+        use_variable(name, true);
+        original(c"unsetenv", &ORIGINAL, [name as usize])
+    }
 }
 
 /// What a new thread needs before it has the baton.

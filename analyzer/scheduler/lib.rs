@@ -30,6 +30,7 @@ mod calls;
 mod choices;
 mod clock;
 mod descriptors;
+mod environment;
 mod exports;
 mod files;
 mod futex;

@@ -35,7 +35,7 @@ pub(crate) const MAX_RECORDS: usize = 2_000_000;
 pub(crate) const MAX_WATCHED: u64 = 100_000;
 /// The most tests that can share a process.
 pub(crate) const MAX_TESTS: usize = 1 << 15;
-pub(crate) const HEADER_WORDS: usize = 16;
+pub(crate) const HEADER_WORDS: usize = 17;
 pub(crate) const RECORD_WORDS: usize = 8;
 pub(crate) const LOG_BYTES: usize = 8 * (HEADER_WORDS + MAX_RECORDS * RECORD_WORDS);
 
@@ -51,6 +51,8 @@ pub(crate) enum Header {
     Processor,
     /// How long a deadlock must last, in ns.
     Stall,
+    /// The offset in the executable of the lock with which `std` guards the environment, or 0.
+    EnvironmentLock,
     /// The scheduler writes the rest.
     Records,
     /// Grows for as long as the scheduler is in control.
@@ -357,6 +359,8 @@ pub(crate) struct Place {
     pub(crate) is_drop: bool,
     /// Whether it handles an event of the `log` or `tracing` crate.
     pub(crate) is_logging: bool,
+    /// Whether it is in a function of `std::env`.
+    pub(crate) is_in_std_env: bool,
 }
 
 impl Place {
@@ -371,6 +375,7 @@ impl Place {
             is_tracked: self.is_tracked || outer.is_tracked,
             is_drop: self.is_drop || outer.is_drop,
             is_logging: self.is_logging || outer.is_logging,
+            is_in_std_env: self.is_in_std_env || outer.is_in_std_env,
             ..outer
         }
     }
@@ -380,7 +385,7 @@ impl Place {
         let flags =
             flags | (self.purpose as u64) << 4 | u64::from(self.is_tokio_seed) << 6 | u64::from(self.is_in_test) << 7;
         let flags = flags | u64::from(self.is_await) << 32 | u64::from(self.is_drop) << 33;
-        let flags = flags | u64::from(self.is_logging) << 34;
+        let flags = flags | u64::from(self.is_logging) << 34 | u64::from(self.is_in_std_env) << 35;
         [self.line, u64::from(self.column) << 16 | (self.operation as u64) << 8 | flags]
     }
 
@@ -398,6 +403,7 @@ impl Place {
             is_await: rest >> 32 & 1 != 0,
             is_drop: rest >> 33 & 1 != 0,
             is_logging: rest >> 34 & 1 != 0,
+            is_in_std_env: rest >> 35 & 1 != 0,
             is_quiet: rest & 1 != 0,
             is_tracked: rest & 2 != 0,
         }

@@ -9,6 +9,7 @@ use core::ops::Range;
 use crate::baton::Turn;
 use crate::clock::Clock;
 use crate::descriptors::Descriptors;
+use crate::environment::Changed;
 use crate::files::Files;
 use crate::kernel;
 use crate::locks::{Call, Hold, Holds};
@@ -108,6 +109,7 @@ pub(crate) struct Simulation {
     pub(crate) descriptors: Descriptors,
     pub(crate) clock: Clock,
     pub(crate) files: Files,
+    pub(crate) changed_variables: Changed,
     pub(crate) sockets: Sockets,
     pub(crate) holds: Holds,
     wakers: Wakers,
@@ -145,6 +147,7 @@ impl Simulation {
             descriptors: Descriptors::default(),
             clock: Clock::new(seed, date),
             files,
+            changed_variables: Changed::new(),
             sockets: Sockets::default(),
             holds: Holds::default(),
             wakers: Wakers::default(),

@@ -42,6 +42,11 @@ impl Places {
         Places { base, code, known: BTreeMap::new(), recent: vec![Default::default(); RECENT] }
     }
 
+    /// Returns the address of an offset in the executable.
+    pub(crate) fn address(&self, offset: usize) -> usize {
+        self.base + offset
+    }
+
     /// Asks the `peerscope` command about the address at `offset`, or for 0 about all that it knows.
     pub(crate) fn ask(&mut self, offset: u32) {
         // SAFETY: the buffer is valid for its length.

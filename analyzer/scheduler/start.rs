@@ -62,14 +62,14 @@ unsafe extern "C" fn start(count: c_int, arguments: usize, mut environment: *con
 /// The value of an environment variable.
 ///
 /// # Safety
-/// `environment` must be an array of strings that ends with a null pointer, and must never be freed.
-unsafe fn find(environment: *const *const c_char, name: &str) -> Option<&'static CStr> {
+/// `environment` must be an array of strings that ends with a null pointer, and must outlive any use of the result.
+pub(crate) unsafe fn find(environment: *const *const c_char, name: impl AsRef<[u8]>) -> Option<&'static CStr> {
     // SAFETY: the caller's promise.
     unsafe {
         let entries = (0..).map(|index| *environment.add(index)).take_while(|entry| !entry.is_null());
         let mut entries = entries.map(|entry| CStr::from_ptr(entry).to_bytes_with_nul());
         entries
-            .find_map(|entry| CStr::from_bytes_with_nul(entry.strip_prefix(name.as_bytes())?.strip_prefix(b"=")?).ok())
+            .find_map(|entry| CStr::from_bytes_with_nul(entry.strip_prefix(name.as_ref())?.strip_prefix(b"=")?).ok())
     }
 }
 

@@ -25,7 +25,10 @@ func init() {
 		runtime.PeerscopeHooks.File = onFile
 	}
 	if plan.watch != nil {
-		runtime.PeerscopeHooks.Timer, runtime.PeerscopeHooks.Watch = onTimer, onWatched
+		runtime.PeerscopeHooks.Timer = onTimer
+	}
+	if plan.watch != nil || len(plan.rules)+len(plan.pauses) > 0 {
+		runtime.PeerscopeHooks.Watch = onWatched
 	}
 	// This precedes the program's initialization, which may read the clock too.
 	if r := plan.firstChoice(clockPhase); r != nil && r.salt/midnightSalt == 1 {
@@ -56,10 +59,14 @@ func onFile(isWrite bool, paths []string) {
 	}
 }
 
-// onWatched takes no step, so that a run is the same with and without a watch rule.
+// onWatched makes an operation a point. It takes no step, so only a pause or a preemption lets another goroutine in.
 func onWatched(isWrite bool, object string) func() {
 	site, function := programCaller()
 	op := operation{call: function, object: hashString(object), isRead: !isWrite}
+	if site != nil && knownTask() != nil && !isLab {
+		site.interrupt(beforeSync, atPoint)
+		site.offerTurn(beforeSync, op)
+	}
 	return watchedCall{site, site.reachWatched(op), op}.end
 }
 

@@ -1,4 +1,5 @@
-// Edits that make package os take the modification times of files from the virtual clock, and report operations on them.
+// Edits that make package os take the modification times of files from the virtual clock, and report operations on them
+// and on environment variables.
 
 package simulate
 
@@ -37,6 +38,11 @@ var fileEdits = []edit{
 	atStart("os/file_posix.go", "(f *File) write", "f.simUse(true)"),
 	atStart("os/file_posix.go", "(f *File) read", "defer f.simObserve(false)()"),
 	atStart("os/file_posix.go", "(f *File) Close", "defer f.simObserve(true)()"),
+
+	atStart("os/env.go", "Getenv", "defer simObserveVariable(false, key)()"),
+	atStart("os/env.go", "LookupEnv", "defer simObserveVariable(false, key)()"),
+	atStart("os/env.go", "Setenv", "defer simObserveVariable(true, key)()"),
+	atStart("os/env.go", "Unsetenv", "defer simObserveVariable(true, key)()"),
 }
 
 const stampIfWritten = "defer func() { f.simStampIf(n > 0) }()"

@@ -379,16 +379,17 @@ pub(crate) fn fails_during(trace: &Trace, preemption: &Fired) -> bool {
     preemption.event < failure.id() && trace.next_in_line(preemption.event).is_none_or(|next| next > failure.id())
 }
 
-/// The cause of a failure that needs these other tests in its process.
-pub(crate) fn other_tests(others: &[String], are_at_once: bool) -> Cause {
+/// The cause of a failure that needs these other tests in its process. `order` is that of their race, if it is known.
+pub(crate) fn other_tests(others: &[String], are_at_once: bool, order: Option<Order>) -> Cause {
     let names = others.iter().take(3).map(String::as_str).collect::<Vec<_>>().join(" and ");
     let more = if others.len() > 3 { format!(" and {} more", others.len() - 3) } else { String::new() };
     let (how, remedy) = match are_at_once {
         true => ("beside", "Give each test its own state, or make the tests that share it hold one lock."),
         false => ("with", "Give each test its own state, or restore what a test changes when it ends."),
     };
-    let text = format!("fails in one process {how} {names}{more}, and passes alone");
-    Cause::new(CauseKind::OtherTest, None, None, text, remedy)
+    let race = order.as_ref().map(|order| format!("; {order}")).unwrap_or_default();
+    let text = format!("fails in one process {how} {names}{more}, and passes alone{race}");
+    Cause { order, ..Cause::new(CauseKind::OtherTest, None, None, text, remedy) }
 }
 
 fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {

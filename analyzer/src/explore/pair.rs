@@ -11,6 +11,7 @@ use std::hash::{BuildHasher, Hash};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::fairness;
+use super::plan::test_name;
 use super::source::Sources;
 use super::test_code::is_test_code;
 use crate::model::{Event, Trace};
@@ -298,7 +299,10 @@ pub(super) fn who(event: Event<'_>) -> String {
     let life = event.task().map(|task| event.trace().lifetime(task));
     let mut starts = life.into_iter().flat_map(|life| [life.begin, life.spawn]).flatten();
     match starts.find_map(|start| event.trace().event(start).src()) {
-        _ if is_test_task(event) => "the test".into(),
+        _ if is_test_task(event) => match test_name(event).filter(|_| event.trace().tests().len() > 1) {
+            Some(name) => format!("test `{name}`"),
+            None => "the test".into(),
+        },
         Some(start) => format!("the {} started at {start}", noun(event)),
         None => format!("a {}", noun(event)),
     }

@@ -1,17 +1,19 @@
 //! Finds out whether a failure needs the other tests of its process, and which of them.
 
+use std::fs;
+
 use super::reseeded;
 use crate::engine::attempts::{Attempts, Probe, minimize};
 use crate::engine::trial::{Setup, Trial};
 use crate::explore::explain;
 use crate::explore::tuning::experiment as tuning;
-use crate::report::twin::Cause;
+use crate::report::twin::{Cause, PASSING};
 use crate::runner::Error;
 use crate::runner::target::Meeting;
 
 impl Attempts<'_> {
     /// Reduces the tests that share a process with the one that failed. Returns a cause if it needs any of them.
-    pub(in crate::engine) fn explain_by_others(&self, best: &mut Trial) -> Result<Option<Cause>, Error> {
+    pub(in crate::engine) fn explain_by_others(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
         let Setup { test, others, .. } = best.setup.clone();
         let id = best.failed.as_ref().and_then(|failed| failed.test.as_ref());
         let Some(victim) = best.outcome.tests.iter().find(|test| Some(&test.id) == id) else { return Ok(None) };
@@ -47,9 +49,17 @@ impl Attempts<'_> {
         let recurs = recurs && (self.run.seed.is_some() || self.always(best, &setup, &plan, Probe::FailsAlike)?);
         self.shrink(best)?;
         let recurs = recurs || is_at_once && self.recurs_when_aimed(best, &alone(best))?;
+        // Tests that run at once race like any other tasks.
+        if recurs && is_at_once && self.run.seed.is_some() && best.counts() {
+            let race = self.explain(best)?.and_then(|cause| cause.order);
+            if race.is_some() {
+                return Ok(Some(explain::other_tests(&best.setup.others, true, race)));
+            }
+            let _ = fs::remove_dir_all(self.folder.join(PASSING));
+        }
         self.reduce_base(best)?;
         let has_twin = recurs && self.keep_twin(&alone(best), &[])?.is_some();
-        Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once)))
+        Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once, None)))
     }
 
     /// Whether the few injections that are left break another seed too, but none in which the test is `alone`.

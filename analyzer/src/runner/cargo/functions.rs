@@ -87,7 +87,8 @@ pub(super) fn classify(path: &str) -> Place {
     let is_tokio_seed = owner == "tokio" && path.contains("::rand::");
     let (is_tracked, is_logging) = (owner == "peerscope", matches!(owner, "log" | "tracing_core"));
     let is_drop = path.starts_with("core::ptr::drop_");
-    Place { operation, waker, purpose, is_quiet, is_tokio_seed, is_tracked, is_drop, is_logging, ..Place::default() }
+    let others = Place { is_in_std_env: path.starts_with("std::env::"), ..Place::default() };
+    Place { operation, waker, purpose, is_quiet, is_tokio_seed, is_tracked, is_drop, is_logging, ..others }
 }
 
 #[cfg(test)]

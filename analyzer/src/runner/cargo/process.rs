@@ -154,6 +154,7 @@ impl<'s> Process<'s> {
         header[Header::HasHarness as usize] = unit.has_harness.into();
         header[Header::Processor as usize] = processor.into();
         header[Header::Stall as usize] = ns(stall);
+        header[Header::EnvironmentLock as usize] = suite.binaries[unit.binary].symbols.environment_lock();
         let mut log = private::file_options().read(true).truncate(true).open(process.directory.join(LOG))?;
         let names = Vec::from_iter(process.tests().into_iter().map(protocol::hash));
         log.write_all(&[bytes(&header), bytes(&names)].concat()).and_then(|()| log.set_len(LOG_BYTES as u64))?;

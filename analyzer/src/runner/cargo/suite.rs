@@ -351,9 +351,8 @@ fn test_threads(commands: [&[OsString]; 2], variables: &[(OsString, OsString)]) 
 /// Whether a binary has Rust's test harness. Any other might run its tests when asked to list them.
 fn has_harness(binary: &Path) -> bool {
     // Link-time optimization inlines these functions, and keeps the module `test::formatters`.
-    ["test_main_static", "test_main_env_args", "4test10formatters"]
-        .iter()
-        .any(|name| super::symbols::has_function(binary, name))
+    let names = ["test_main_static", "test_main_env_args", "4test10formatters"];
+    super::symbols::find_symbol(binary, |symbol| names.iter().any(|name| symbol.contains(name))).is_some()
 }
 
 /// The name of a binary without Cargo's hash.

@@ -1,8 +1,9 @@
 //! Reads a binary's debug information: which return addresses are in the user's code, and what that code calls.
 
+use std::ffi::CStr;
 use std::path::{Path, PathBuf};
 use std::slice;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use addr2line::Loader;
 use rustc_hash::FxHashMap;
@@ -65,6 +66,7 @@ pub(crate) struct Symbols {
     real_root: PathBuf,
     cache: Mutex<Cache>,
     source: Mutex<Source>,
+    environment_lock: OnceLock<u64>,
 }
 
 impl Symbols {
@@ -76,11 +78,19 @@ impl Symbols {
             real_root: root.canonicalize().unwrap_or(root.into()),
             cache: Mutex::default(),
             source: Mutex::default(),
+            environment_lock: OnceLock::new(),
         }
     }
 
     fn cache(&self) -> MutexGuard<'_, Cache> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the address of the lock with which `std` guards the environment, or 0.
+    pub(super) fn environment_lock(&self) -> u64 {
+        // In both manglings, each part of a path follows its length.
+        let is_lock = |name: &str| name.contains("8ENV_LOCK") && name.contains("3std3sys");
+        *self.environment_lock.get_or_init(|| find_symbol(&self.binary, is_lock).unwrap_or(0))
     }
 
     /// Frees the debug information. The answers so far are kept.
@@ -198,13 +208,14 @@ fn library_line(file: &str, line: u32) -> Option<Arc<str>> {
     (!is_std && !file.contains("/lib/rustlib/src/")).then(|| format!("{file}:{line}").into())
 }
 
-/// Whether the symbol table of a binary has a function whose name contains `name`.
-pub(super) fn has_function(binary: &Path, name: &str) -> bool {
-    use object::Object;
-    let Ok(file) = std::fs::File::open(binary).map(object::ReadCache::new) else { return false };
-    let Ok(elf) = object::read::elf::ElfFile64::<object::Endianness, _>::parse(&file) else { return false };
-    let table = elf.section_by_name(".strtab").and_then(|section| object::ObjectSection::data(&section).ok());
-    table.is_some_and(|table| {
-        table.split(|byte| *byte == 0).any(|symbol| String::from_utf8_lossy(symbol).contains(name))
-    })
+/// Returns the address of the first symbol of a binary whose mangled name `is_wanted` selects.
+pub(super) fn find_symbol(binary: &Path, is_wanted: impl Fn(&str) -> bool) -> Option<u64> {
+    use object::{Object, ObjectSection};
+    let file = object::ReadCache::new(std::fs::File::open(binary).ok()?);
+    let elf = object::read::elf::ElfFile64::<object::Endianness, _>::parse(&file).ok()?;
+    // Reading the names one by one would take a system call for each.
+    let names = elf.section_by_name(".strtab")?.data().ok()?;
+    let name = |start: u32| CStr::from_bytes_until_nul(names.get(start as usize..)?).ok()?.to_str().ok();
+    let mut symbols = elf.elf_symbol_table().iter();
+    Some(symbols.find(|it| name(it.st_name.get(elf.endian())).is_some_and(&is_wanted))?.st_value.get(elf.endian()))
 }

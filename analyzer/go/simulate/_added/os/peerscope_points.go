@@ -1,4 +1,4 @@
-// Reports each operation on a file to the recorder, which may let other goroutines go first.
+// Reports each operation on a file or an environment variable to the recorder, which may let other goroutines go first.
 
 package os
 
@@ -32,4 +32,8 @@ func (f *File) simObserve(isWrite bool) func() {
 		}
 		return simAbsolute(f.name)
 	})
+}
+
+func simObserveVariable(isWrite bool, name string) func() {
+	return runtime.PeerscopeWatch(isWrite, func() string { return "$" + name })
 }

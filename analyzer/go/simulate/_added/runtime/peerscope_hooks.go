@@ -20,7 +20,7 @@ var PeerscopeHooks struct {
 	Gave   func(result any)
 	// File precedes an operation on these absolute paths, and may block.
 	File func(isWrite bool, paths []string)
-	// Watch precedes an operation on a socket or an open file, and may block. Its result follows that operation.
+	// Watch precedes a use of a socket, an open file or an environment variable, and may block. Its result follows that operation.
 	Watch func(isWrite bool, object string) func()
 	// Timer precedes the start of a timer.
 	Timer func(length int64)
