@@ -18,6 +18,8 @@ const STUBBORN_SALT: u64 = 1 << 62;
 const STUBBORN_ARRIVALS: u64 = 64;
 /// A line's readings of the clock are reported up to this number, and then at powers of two.
 const REPORTED_READINGS: u64 = 64;
+/// The same for its arrivals, if a census has a watch rule.
+const WATCHED_ARRIVALS: u64 = 256;
 
 /// A kind of place where a thread can be held up, in the order of [`POINTS`] and then [`crate::protocol::PLACES`].
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -330,7 +332,8 @@ impl Plan {
             return Pause::default();
         }
         let nth = self.count(class, arrival);
-        let is_reported = nth.is_power_of_two() && self.select(Class::Census, arrival, nth).is_some();
+        let is_wanted = nth.is_power_of_two() || self.watch.is_some() && nth <= WATCHED_ARRIVALS;
+        let is_reported = is_wanted && self.select(Class::Census, arrival, nth).is_some();
         let injection = self.select(class, arrival, nth).map(|rule| rule.inject(nth, rule.duration));
         Pause { reported: is_reported.then_some(nth), injection }
     }

@@ -5,6 +5,9 @@ package rt
 
 import "time"
 
+// watchedArrivals is how many arrivals of each line a census reports under a watch rule.
+const watchedArrivals = 256
+
 // place is a kind of arrival that only pauses and stalls have.
 type place string
 
@@ -37,7 +40,7 @@ func (s *Site) interrupt(at point, where place) {
 	line := countArrival(string(pauses), s, v.scope, plan.pauses)
 	nth := line.count
 	rule, hasCensus := plan.pauseFor(line, s, v.scope)
-	isReported := hasCensus && nth&(nth-1) == 0
+	isReported := hasCensus && (nth&(nth-1) == 0 || plan.watch != nil && nth <= watchedArrivals)
 	// A bubble of testing/synctest has its own clock, which a busy machine does not move.
 	if rule == nil && !isReported || hasFakeClock() {
 		return

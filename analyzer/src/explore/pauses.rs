@@ -5,13 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_format::vocabulary::Kind;
-
 use serde::{Deserialize, Serialize};
 
 use super::order;
 use super::plan::{Effect, Injection, Rule};
 use super::steering::Random;
+use super::window::{self, Arrival};
 use crate::model::Trace;
 
 /// With more untried lines than this, a run pauses at several of them.
@@ -54,9 +53,8 @@ impl Pauses {
     }
 
     pub(super) fn learn(&mut self, trace: &Trace) {
-        for event in trace.events_saying(&[Kind::Log], "nth").filter(|event| event.topic() == Some("arrival")) {
-            let Some((src, nth)) = event.src().zip(event.field::<u64>("nth")) else { continue };
-            let line = self.0.entry((src.to_owned(), event.field("async") == Some(true))).or_default();
+        for (Arrival { place, nth }, event) in window::arrivals(trace) {
+            let line = self.0.entry(place).or_default();
             line.arrivals = line.arrivals.max(nth);
             line.uses_clock |= matches!(event.field("place"), Some("clock" | "wake"));
         }

@@ -1,0 +1,83 @@
+//! Lists the places to which a deciding pause could move.
+//!
+//! A pause has the same effect anywhere between the start of a wait and the operation that is waited for. Chance decides
+//! at which of those lines a search finds it. The last one is the same for all seeds, and is the operation that is late.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use peerscope_format::vocabulary::Kind;
+
+use super::fairness;
+use super::plan::delay_events;
+use crate::model::{Event, Trace};
+
+/// One visit of a task to a line at which it can pause.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Arrival {
+    /// The line, and whether the task is async.
+    pub(crate) place: (String, bool),
+    pub(crate) nth: u64,
+}
+
+/// Returns the arrivals that a census has recorded in `trace`, each with its event.
+pub(super) fn arrivals(trace: &Trace) -> impl Iterator<Item = (Arrival, Event<'_>)> {
+    let notes = trace.events_saying(&[Kind::Log], "nth").filter(|event| event.topic() == Some("arrival"));
+    notes.filter_map(|event| {
+        let place = (event.src()?.to_owned(), event.field("async") == Some(true));
+        Some((Arrival { place, nth: event.field("nth")? }, event))
+    })
+}
+
+/// What the only delay of a failing run has held up.
+pub(crate) struct Window {
+    /// The arrivals that have happened in spite of it.
+    on_time: BTreeSet<Arrival>,
+    failure_ns: u64,
+}
+
+impl Window {
+    /// `failing` must have all its arrivals.
+    pub(crate) fn of(failing: &Trace) -> Option<Window> {
+        let delay = delay_events(failing).next()?;
+        let is_own = |event: Event<'_>| event.task() == delay.task() && event.ts() >= delay.ts();
+        let early = arrivals(failing).filter(|(_, event)| event.ts() < fairness::end_of(delay) && !is_own(*event));
+        let failure = failing.events_of(&[Kind::Log]).find(fairness::is_failure);
+        Some(Window { on_time: early.map(|it| it.0).collect(), failure_ns: failure.map_or(u64::MAX, Event::ts) })
+    }
+
+    /// Returns those arrivals of a run without the delay, from the last. A line has at most its first and its last one.
+    pub(crate) fn places(&self, passing: &Trace) -> Vec<Arrival> {
+        let early = arrivals(passing).filter(|(_, event)| event.ts() <= self.failure_ns).map(|it| it.0);
+        let mut held = Vec::from_iter(early.filter(|arrival| !self.on_time.contains(arrival)));
+        let mut ends = BTreeMap::new();
+        for Arrival { place, nth } in &held {
+            ends.entry(place.clone()).or_insert([*nth; 2])[1] = *nth;
+        }
+        held.retain(|arrival| ends[&arrival.place].contains(&arrival.nth));
+        held.reverse();
+        held
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explore::trace_of;
+
+    fn arrival(task: u32, line: u32, nth: u32) -> String {
+        format!(r#""kind":"log","task":{task},"topic":"arrival","nth":{nth},"src":"a.go:{line}""#)
+    }
+
+    #[test]
+    fn a_pause_can_move_to_what_it_holds_up_before_the_failure() {
+        // Events are 10 ns apart, so this pause ends after the next one.
+        let pause = r#""kind":"fault","task":2,"what":"pause","point":"lock","for":15,"rule":0,"src":"a.go:2""#;
+        let (other, failure) = (r#""kind":"log","task":1"#, r#""kind":"log","task":1,"topic":"panic""#);
+        let failing = trace_of(&[&arrival(2, 1, 1), pause, &arrival(1, 9, 1), other, other, other, failure]);
+        let passing = [(2, 1, 1), (2, 2, 1), (1, 9, 1), (2, 3, 1), (2, 3, 2), (2, 3, 3), (3, 4, 1), (1, 10, 1)];
+        let passing = passing.map(|(task, line, nth)| arrival(task, line, nth));
+        let places = Window::of(&failing).unwrap().places(&trace_of(&passing.each_ref().map(String::as_str)));
+        let places = Vec::from_iter(places.iter().map(|it| (&*it.place.0, it.nth)));
+        assert_eq!(places, [("a.go:4", 1), ("a.go:3", 3), ("a.go:3", 1), ("a.go:2", 1)]);
+    }
+}
