@@ -58,9 +58,8 @@ pub(crate) fn is_lab(trace: &Trace) -> bool {
     let is_marked = |source: &Source| source.header.meta("lab") == Some(&true.into());
     // The MapReduce lab has neither `labrpc` nor peers.
     let is_map_reduce = |src| parts(src).next() == Some("mr_test.go");
-    // Recognize a trace without the mark by its source files.
-    let is_provided =
-        |src| is_tester_file(src) && parts(src).all(|it| it == "test_test.go" || !it.ends_with("_test.go"));
+    // Recognize a trace without the mark by its source files. Many other programs have a `config.go`.
+    let is_provided = |src| parts(src).any(|part| part == "test_test.go" || FOLDERS.contains(&part));
     trace.sources().iter().any(is_marked)
         || trace.events_of(&[Kind::TestBegin]).filter_map(|event| event.src()).any(is_map_reduce)
         || !trace.peers().is_empty() && trace.events().filter_map(|event| event.src()).any(is_provided)
@@ -112,6 +111,8 @@ mod tests {
         assert!(is_lab(r#""language":"go""#, "test_test.go:1"));
         assert!(is_lab(r#""language":"go""#, "mr/mr_test.go:1"));
         assert!(!is_lab(r#""language":"go""#, "node_test.go:1"));
+        assert!(is_lab(r#""language":"go""#, "../tester1/config.go:1"));
+        assert!(!is_lab(r#""language":"go""#, "config/config.go:1"));
         assert!(!is_lab("", "test_test.go:1"));
     }
 }
