@@ -19,7 +19,7 @@ const STUBBORN_ARRIVALS: u64 = 64;
 /// A line's readings of the clock are reported up to this number, and then at powers of two.
 const REPORTED_READINGS: u64 = 64;
 /// The same for its arrivals, if a census has a watch rule.
-const WATCHED_ARRIVALS: u64 = 256;
+const WATCHED_ARRIVALS: u64 = 10_000;
 
 /// A kind of place where a thread can be held up, in the order of [`POINTS`] and then [`crate::protocol::PLACES`].
 #[derive(Clone, Copy, PartialEq, Eq)]

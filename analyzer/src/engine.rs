@@ -16,6 +16,7 @@ mod history;
 mod job;
 pub(crate) mod judge;
 mod leftovers;
+mod margin;
 mod prevention;
 mod provoker;
 mod reordering;
@@ -31,7 +32,6 @@ pub(crate) mod suite;
 mod tests;
 mod trial;
 mod verdict;
-mod window;
 
 pub(crate) use self::provoker::Provoker;
 pub(crate) use self::verdict::{Provocation, Verdict};

@@ -6,7 +6,7 @@ package rt
 import "time"
 
 // watchedArrivals is how many arrivals of each line a census reports under a watch rule.
-const watchedArrivals = 256
+const watchedArrivals = 10_000
 
 // place is a kind of arrival that only pauses and stalls have.
 type place string

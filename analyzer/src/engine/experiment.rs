@@ -15,7 +15,7 @@ use super::trial::{Setup, Trial};
 use crate::explore::choices::{self, Choice};
 use crate::explore::explain::tally::Tally;
 use crate::explore::explain::{self, Deciding, Effects, MAX_DECIDING};
-use crate::explore::margin::{self, NearMiss};
+use crate::explore::margin;
 use crate::explore::plan::{Effect, Injection, Rule};
 use crate::explore::tuning::experiment as tuning;
 use crate::explore::{order, schedule};
@@ -23,7 +23,7 @@ use crate::report::twin::{Cause, CauseKind, PASSING};
 use crate::runner::Error;
 
 /// The numbers of the other seeds that an experiment tries.
-type Tries = RangeInclusive<u64>;
+pub(super) type Tries = RangeInclusive<u64>;
 
 /// Whether another seed keeps the random draws. With the same ones, an injection may only change which task gets which.
 /// With others, it may lack a value that its failure needs, so those runs can only speak against it.
@@ -122,8 +122,8 @@ impl Attempts<'_> {
             }
         }
         let sources = schedules::sources(self.target.session().source_root());
-        let ([trace], Some(failed)) = (&best.outcome.traces[..], &best.failed) else { return Ok(None) };
-        let limit = near_miss.map_or(failed.limit.clone(), |it| it.limit(trace, failed.limit.as_ref()));
+        let limit = self.find_limit(best, near_miss.as_ref())?;
+        let [trace] = &best.outcome.traces[..] else { return Ok(None) };
         let mut cause =
             Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, effects, sources: &sources }
                 .cause();
@@ -150,8 +150,8 @@ impl Attempts<'_> {
         }
         let sources = schedules::sources(self.target.session().source_root());
         let ([trace], Some(failed)) = (&best.outcome.traces[..], &best.failed) else { return Ok(None) };
-        // Clocks decide many things differently in each run, so only a sleep during the delay is named.
-        let limit = failed.limit.as_ref().filter(|it| margin::is_slept_through(trace, it));
+        // Clocks decide many things differently in each run, so only a sleep that ends during the delay is named.
+        let limit = failed.limit.as_ref().filter(|it| margin::ends_during_delay(trace, it));
         let effects = Effects::default();
         Ok(Deciding { trace, fired: &best.fired, limit, needs_clock: false, effects, sources: &sources }.cause())
     }
@@ -266,7 +266,7 @@ impl Attempts<'_> {
     }
 
     /// Looks for a seed that passes by itself, and fails with preemptions. A calm one stands in for each that fails.
-    fn blame_order(&self, best: &mut Trial, setup: &Setup, tries: Tries) -> Result<bool, Error> {
+    pub(super) fn blame_order(&self, best: &mut Trial, setup: &Setup, tries: Tries) -> Result<bool, Error> {
         let (mut has_passed, first) = (false, *tries.start());
         for number in tries {
             let usual = reseeded(setup, number);
@@ -287,50 +287,6 @@ impl Attempts<'_> {
             }
         }
         Ok(false)
-    }
-
-    /// Shortens the delays and pauses as far as the failure allows. If it needs no time at all, preemptions replace them.
-    /// Returns the last run that passed with shorter ones.
-    fn find_margin(&self, best: &mut Trial) -> Result<Option<NearMiss>, Error> {
-        let (setup, exact, whole) = (best.setup.clone(), best.by_arrival(), best.paused_ns());
-        let as_preemption = |it: &Injection| match it.takes_time() {
-            true => order::at_every_point(&Rule { at: it.rule.at.clone(), ..Rule::default() }, order::LAST),
-            false => vec![it.clone()],
-        };
-        if self.adopt(best, &setup, &Vec::from_iter(exact.iter().flat_map(as_preemption)))? == Some(true) {
-            return self.minimize(best).map(|()| None);
-        }
-        let scaled = |ns: u64| {
-            let scale = |own: u64| (u128::from(own) * u128::from(ns) / u128::from(whole)) as u64;
-            let mut plan = exact.clone();
-            plan.iter_mut()
-                .filter(|it| it.rule.duration_ns > 0)
-                .for_each(|it| it.rule.duration_ns = scale(it.rule.duration_ns).max(1));
-            plan
-        };
-        let (limit, mut passes, mut fails) = (self.judge.policy.pause_ns(), 0, whole);
-        let mut passing = None;
-        while !self.is_spent(best) {
-            let precision = if best.counts() { tuning::PRECISION } else { tuning::PRECISION_IN_DOUBT };
-            // The first question is whether the failure counts. Short margins are the most common.
-            let ns = match passes {
-                _ if passes < limit && limit < fails => limit,
-                _ if fails - passes <= (fails / precision).max(tuning::MIN_PRECISION_NS) => break,
-                0 => fails / 4,
-                _ => passes.midpoint(fails),
-            };
-            let is_alike = self.replace(best, (&setup, &scaled(ns)), |trial, best| {
-                passing = trial.has_passed().then(|| (ns, trial.baseline())).or(passing.take());
-                fails_alike(trial, best)
-            })?;
-            *(if is_alike { &mut fails } else { &mut passes }) = ns;
-        }
-        if (1..tuning::SHORT_PAUSE_NS).contains(&fails)
-            && self.blame_order(best, &setup, 1..=tuning::TRIES_WITHOUT_PAUSE)?
-        {
-            return self.minimize(best).map(|()| None);
-        }
-        Ok(passing.map(|(ns, baseline)| NearMiss { baseline, shorter_ns: fails - ns }))
     }
 
     /// Whether `plan` also decides the result under other seeds. Steps and timers have random delays, so any injection can

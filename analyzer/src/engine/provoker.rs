@@ -333,8 +333,10 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
     let injected = || plan.iter().filter(|it| !it.is_step());
     note.story = trial.story();
     note.needed = injected().count();
+    // A search names an order only if it has compared two runs. In a lab that is seldom possible.
+    let names_orders = is_exact && (!attempts.judge.policy.measures_margins() || trial.outcome.is_lab());
     note.delays =
-        if is_exact { trial.describe(SHOWN) } else { injected().take(SHOWN).map(Injection::to_string).collect() };
+        if names_orders { trial.describe(SHOWN) } else { injected().take(SHOWN).map(Injection::to_string).collect() };
     note.delays.dedup();
     if trial.is_scenario() && note.needed > SHOWN {
         note.delays = story::summary(&trial.lines_besides_steps());

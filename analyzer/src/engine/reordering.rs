@@ -20,7 +20,7 @@ const MAX_CASES: usize = 3;
 type Pair = [u64; 2];
 
 /// Returns how many of the first `count` indexes pass `test`, assuming that those come first. Index 0 is tried first.
-fn leading(count: usize, mut test: impl FnMut(usize) -> Result<bool, Error>) -> Result<usize, Error> {
+pub(super) fn leading(count: usize, mut test: impl FnMut(usize) -> Result<bool, Error>) -> Result<usize, Error> {
     let mut open = 0..count;
     while !open.is_empty() {
         let index = if open.start == 0 { 0 } else { open.start.midpoint(open.end) };
@@ -95,7 +95,10 @@ impl Attempts<'_> {
                 let is_open = order.is_none() && indirect.is_none() && held.is_preemption() && !best.outcome.is_lab();
                 if let Some(passing) = passing.filter(|_| is_open) {
                     let pair = self.bisect(best, (&failing, passing, Conflicts::Anywhere), &rest, task, 0)?;
-                    let found = pair.zip(best.outcome.traces.first());
+                    // All other tasks go on too. An unrecorded operation of the one that fails is the likeliest to matter.
+                    let is_bystander =
+                        |pair: &Pair| failing.failed_task.is_some() && !failing.involves_failed_task(passing, *pair);
+                    let found = pair.filter(|pair| !is_bystander(pair)).zip(best.outcome.traces.first());
                     indirect =
                         found.and_then(|(pair, trace)| runs.with(Conflicts::Anywhere).order(pair, trace, &sources));
                 }
@@ -122,6 +125,7 @@ impl Attempts<'_> {
         task: Option<u64>,
         duration_ns: u64,
     ) -> Result<Option<Pair>, Error> {
+        let is_lab = best.outcome.is_lab();
         let mut fails = |hold, until| match self.is_spent(best) {
             true => Ok(None),
             false => self.watch(best, plan, Watch { hold, until, duration_ns }, true),
@@ -146,7 +150,9 @@ impl Attempts<'_> {
                 // The pause is already as short as it can be. If it also works later, this operation does not matter.
                 let next = passing.accesses.iter().find(|it| it.task == second.task && it.number > second.number);
                 let works_later = next.map(|next| fails(next.number, 0)).transpose()?.flatten().is_some();
-                if works_later { None } else { overtakers.last() }
+                // Nor does one that a much shorter pause would let go first. A lab's margins are seldom measured.
+                let needs_pause = |first: &&&Access| is_lab || first.ts >= second.ts + duration_ns / 2;
+                overtakers.last().filter(needs_pause).filter(|_| !works_later)
             };
             pair = first.map(|first| [first.key, second.key]);
             if pair.is_some() {

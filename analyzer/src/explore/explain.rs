@@ -2,24 +2,25 @@
 //!
 //! An experiment has found that choice. The words add only what the events of the failing run and of its twin state.
 
+mod limit;
 pub(crate) mod tally;
 
 use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
 
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
 
+use self::limit::Limit;
 use super::choices::{self, Choice};
 use super::fairness::{self, Doubt};
+use super::network::Fault;
 use super::pair::{Timer, is_test_task, noun, who};
 use super::plan::{Effect, Fired};
 use super::source::Sources;
 use super::test_code::is_test_code;
 use crate::course;
 use crate::facts::Facts;
-use crate::facts::trace::failures::is_failed_assertion;
 use crate::model::{Event, EventId, Trace};
 use crate::report::twin::{Cause, CauseKind, Operation, Order};
 use crate::text::duration;
@@ -85,10 +86,7 @@ impl<'t> Deciding<'t> {
         let mut cause = match first.exact.effect {
             Effect::Choose { kind, .. } => described(value(kind, event)),
             Effect::Preempt { .. } | Effect::PreemptTask { .. } => self.order(first),
-            Effect::Network(_) => {
-                let remedy = "Handle partial reads and late messages, or wait for the message instead of for a time.";
-                described((CauseKind::Network, format!("fails if {}", first.exact), remedy))
-            }
+            Effect::Network(_) => described(self.network(first)),
             _ if self.needs_clock => described(value(Choice::Clock, event)),
             _ => {
                 let mut cause = described(self.pause(first));
@@ -128,7 +126,7 @@ impl<'t> Deciding<'t> {
         if cause.order.is_none() && first.exact.takes_time() {
             let window = event.ts().saturating_sub(TIMER_SLACK_NS)..=fairness::end_of(event);
             let timer = self.only_timer(|it| window.contains(&it.due_ns) && Some(&*it.src) != event.src());
-            let effect = timer.map(|timer| format!(", so that {} fires first", words_for(timer))).unwrap_or_default();
+            let effect = timer.map(|timer| format!(", so that {timer} fires first")).unwrap_or_default();
             cause.text = format!("fails in some runs, but in none where {}{effect}", self.lateness(first));
             cause.is_race_in_program = false;
         } else if cause.order.is_none() {
@@ -163,84 +161,33 @@ impl<'t> Deciding<'t> {
 
     fn pause(&self, fired: &Fired) -> (CauseKind, String, &'static str) {
         let event = self.trace.event(fired.event);
-        let (at, is_lab) = (event.src().unwrap_or_default(), course::is_lab(self.trace));
-        let may_be_timer = match self.limit {
-            Some(Doubt::Timeout(line) | Doubt::Slept(line)) => !self.is_sleep(line),
-            Some(Doubt::Deadline(_)) => false,
-            _ => !is_lab,
-        };
-        let (limit, remedy) = match self.limit {
-            // The tester's network always has some timer that expires during a pause.
-            Some(Doubt::Timeout(line)) if is_lab && course::is_tester_file(line) => (String::new(), RECHECK),
-            _ if may_be_timer
-                && let Some(timer) = self.winner(event)
-                && !(is_lab && course::is_tester_file(&timer.src)) =>
-            {
-                (
-                    format!("; {} then fires first", words_for(timer)),
-                    "Handle the case that this timer expires first, or make it much longer.",
-                )
-            }
-            Some(Doubt::Slept(line)) if line != at => (
-                format!("; {} {} at {line}", self.owner(line), self.sleep(line)),
-                match self.is_sleep(line) {
-                    true => "Wait for the event itself, or poll for it with a generous deadline, instead of sleeping.",
-                    false => "Handle the case that this timer expires first, or make it much longer.",
-                },
-            ),
-            Some(Doubt::Timeout(line)) => (
-                format!("; a timeout of {} then expires at {line}", self.owner(line)),
-                "Make the timeout much longer. It costs no time when the test passes.",
-            ),
-            Some(Doubt::Deadline(line)) => (
-                format!("; {} then uses the time at {line}", self.owner(line)),
-                "Inject a fake clock, or leave a much wider margin between the two times.",
-            ),
-            _ => (
-                self.timer_before_failure(event).filter(|_| !is_lab).unwrap_or_default(),
-                "Do not rely on how fast a task runs: wait for the event, or inject a fake clock.",
-            ),
-        };
+        let limit = self.exceeded(event);
         // A lab must be correct at any speed, and its tests are not the student's to change.
-        let remedy = match is_lab {
+        let remedy = match (course::is_lab(self.trace), &limit) {
             _ if self.is_between_locks(event) => RECHECK,
-            true if event.field("point") == Some("lock") => RECHECK,
-            true => "Other peers and goroutines go on during this delay. Handle what they can change meanwhile.",
-            false => remedy,
+            (true, _) if event.field("point") == Some("lock") => RECHECK,
+            (true, _) => "Other peers and goroutines go on during this delay. Handle what they can change meanwhile.",
+            (false, Some(limit)) => limit.remedy(),
+            (false, None) => limit::ANY_SPEED,
         };
         // If a reading of the clock decides, it does not matter what else has happened meanwhile.
-        let order = self.effects.order.as_ref().filter(|_| !matches!(self.limit, Some(Doubt::Deadline(_))));
+        let is_reading = matches!(limit, Some(Limit::Reading(_) | Limit::OwnReading));
+        let order = self.effects.order.as_ref().filter(|_| !is_reading);
         let order = order.map_or(String::new(), |order| format!("; then {order}"));
+        let limit = limit.as_ref().map(Limit::to_string).unwrap_or_default();
         (CauseKind::Pause, format!("fails if {}{limit}{order}", self.lateness(fired)), remedy)
     }
 
-    fn is_sleep(&self, line: &str) -> bool {
-        self.trace.events_of(&[Kind::Sleep]).any(|sleep| sleep.src() == Some(line))
-    }
-
-    /// Returns the timer that is due just before the end of `pause`, if only one line has started such a timer.
-    fn winner(&self, pause: Event<'_>) -> Option<&Timer> {
-        let end = fairness::end_of(pause);
-        self.timer_due_in(end.saturating_sub((end - pause.ts()) / 10 + TIMER_SLACK_NS)..=end)
-    }
-
-    /// A pause may delay a later timer of its own task, which another one then overtakes.
-    fn timer_before_failure(&self, pause: Event<'_>) -> Option<String> {
-        let end = self.trace.events_of(&[Kind::Log]).find(fairness::is_failure)?.ts();
-        let window = end.saturating_sub(TIMER_SLACK_NS).max(pause.ts())..=end;
-        let is_older = |it: &Timer| window.contains(&it.due_ns) && it.due_ns - it.length_ns <= pause.ts();
-        let timer = self.only_timer(is_older).or_else(|| self.timer_due_in(window.clone()))?;
-        Some(format!("; the test fails just after {} fires", words_for(timer)))
-    }
-
-    fn timer_due_in(&self, window: RangeInclusive<u64>) -> Option<&Timer> {
-        self.only_timer(|timer| window.contains(&timer.due_ns))
-    }
-
-    fn only_timer(&self, is_wanted: impl Fn(&Timer) -> bool) -> Option<&Timer> {
-        let mut timers = self.effects.timers.iter().filter(|timer| is_wanted(timer));
-        let first = timers.next()?;
-        timers.all(|other| other.src == first.src).then_some(first)
+    fn network(&self, fired: &Fired) -> (CauseKind, String, &'static str) {
+        let limit = (fired.exact.rule.duration_ns > 0).then(|| self.exceeded(self.trace.event(fired.event))).flatten();
+        let remedy = match (&limit, fired.exact.effect) {
+            (Some(limit), _) => limit.remedy(),
+            (None, Effect::Network(Fault::Split)) => "One read can return a part of a message. Read until it is whole.",
+            (None, Effect::Network(Fault::Late)) => "Wait for the message itself, and not for a time.",
+            _ => "A real network does this too. Retry, or make the receiver tolerate it.",
+        };
+        let limit = limit.as_ref().map(Limit::to_string).unwrap_or_default();
+        (CauseKind::Network, format!("fails if {}{limit}", fired.exact), remedy)
     }
 
     /// Whether the overtaken operation takes a lock of the program that its task had before the `pause`, and the failure
@@ -271,17 +218,6 @@ impl<'t> Deciding<'t> {
                 Some(Doubt::Slept(line) | Doubt::Timeout(line) | Doubt::Deadline(line)) => is_in_program(line),
                 limit => limit != Some(&Doubt::TestDelayed),
             }
-    }
-
-    fn owner(&self, line: &str) -> &'static str {
-        if is_test_code(line, self.sources) { "the test" } else { "the program" }
-    }
-
-    fn sleep(&self, line: &str) -> String {
-        let sleep = self.trace.events_of(&[Kind::Sleep]).filter(|it| it.src() == Some(line)).last();
-        sleep
-            .and_then(|it| it.field("for"))
-            .map_or("waits for a time".into(), |ns| format!("sleeps {}", duration::format(ns)))
     }
 
     fn order(&self, fired: &Fired) -> Cause {
@@ -328,9 +264,7 @@ impl<'t> Deciding<'t> {
 
     fn is_of_test(&self, operation: &Operation) -> bool {
         let is_own = |begin: Event<'_>| self.trace.task_of(begin, Id::Number(operation.task)) == begin.task();
-        // A subtest has a goroutine of its own.
-        let assertion = self.trace.events_of(&[Kind::Log]).find(|log| is_failed_assertion(*log));
-        self.trace.events_of(&[Kind::TestBegin]).chain(assertion).any(is_own)
+        self.trace.events_of(&[Kind::TestBegin, Kind::TaskBegin]).any(|begin| is_own(begin) && is_test_task(begin))
     }
 
     /// Describes a preemption whose effect is not among the recorded operations.
@@ -427,10 +361,6 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
             (CauseKind::Clock, text, "Read the clock once, allow for a difference, or inject a fake clock.")
         }
     }
-}
-
-fn words_for(timer: &Timer) -> String {
-    format!("the timer of {} at {}", duration::format(rounded(timer.length_ns)), timer.src)
 }
 
 fn arrival(event: Event<'_>) -> String {

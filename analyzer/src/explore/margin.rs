@@ -25,8 +25,8 @@ pub(crate) struct NearMiss {
 }
 
 impl NearMiss {
-    /// The limit that decides the failure in `trace`. `suspected` is the one that a run without pauses suggests.
-    pub(crate) fn limit(&self, trace: &Trace, suspected: Option<&Doubt>) -> Option<Doubt> {
+    /// The limit that decides the failure in `trace`.
+    pub(crate) fn limit(&self, trace: &Trace) -> Option<Doubt> {
         let failure = trace.events_of(&[Kind::Log]).find(fairness::is_failure);
         let delays = Vec::from_iter(delay_events(trace).filter(|it| failure.is_none_or(|last| it.id() < last.id())));
         let test = test_name(*delays.first()?);
@@ -48,12 +48,7 @@ impl NearMiss {
             let (line, is_comparison) = clocks.decisions.changed(passing, &spans, end).filter(|it| !it.0.is_empty())?;
             Some(if is_comparison { Doubt::Deadline } else { Doubt::Timeout }(line.into()))
         };
-        // Nothing records that a sleep ended too early for the work after the pause, or a comparison of times in Rust.
-        let is_unrecorded = |limit: &&Doubt| match limit {
-            Doubt::Slept(_) => is_slept_through(trace, limit),
-            other => matches!(other, Doubt::Deadline(_)) && !trace.source(delays[0].source()).is_go(),
-        };
-        overtaking.or_else(changed).or_else(|| suspected.filter(is_unrecorded).cloned())
+        overtaking.or_else(changed).or_else(|| delayed_reading(*delays.last()?))
     }
 
     /// The only line at which one of the `waits` ends in the last stretch of a pause, and so after the shorter pause.
@@ -63,6 +58,14 @@ impl NearMiss {
         let lines = BTreeSet::from_iter(waits.iter().filter(|(_, ts)| is_late(ts)).map(|it| it.0).filter(is_rare));
         lines.first().copied().filter(|_| lines.len() == 1)
     }
+}
+
+/// Rust records no comparison of times. A pause at the end of its window shows the reading of the clock that decides.
+fn delayed_reading(pause: Event<'_>) -> Option<Doubt> {
+    let readings = pause.trace().events_saying(&[Kind::Log], "read").filter(|it| it.topic() == Some("clock"));
+    let next = readings.into_iter().find(|it| it.id() > pause.id() && it.task() == pause.task())?;
+    let line = pause.src().filter(|line| next.src() == Some(line) && pause.field("place") == Some("clock"))?;
+    Some(Doubt::Deadline(line.into()))
 }
 
 /// The lines that have given up waiting during a pause, if the test has failed only after that pause.
@@ -86,19 +89,14 @@ pub(crate) fn outlasted(trace: &Trace) -> Vec<String> {
     ended.chain(readings.filter_map(Event::src)).map(str::to_owned).collect()
 }
 
-/// Whether `limit` is a sleep that is in progress during a delay of another task, before the failure.
-pub(crate) fn is_slept_through(trace: &Trace, limit: &Doubt) -> bool {
+/// Whether `limit` is a sleep that ends during a delay of another task.
+pub(crate) fn ends_during_delay(trace: &Trace, limit: &Doubt) -> bool {
     let Doubt::Slept(line) = limit else { return false };
-    let failure = trace.events_of(&[Kind::Log]).find(fairness::is_failure);
-    let delays = Vec::from_iter(delay_events(trace).filter(|it| failure.is_none_or(|last| it.id() < last.id())));
     let wake_ups = clocks::read(trace).into_values().flat_map(|clocks| clocks.wake_ups).map(|id| trace.event(id));
-    wake_ups.filter(|it| it.src() == Some(line)).any(|sleep| delays.iter().any(|delay| lasts_through(sleep, *delay)))
-}
-
-/// Whether the wait that ends with `wake_up` is another task's, and is in progress during `delay`.
-fn lasts_through(wake_up: Event<'_>, delay: Event<'_>) -> bool {
-    let begin = wake_up.trace().previous_in_line(wake_up.id()).map(|id| wake_up.trace().event(id).ts());
-    wake_up.task() != delay.task() && wake_up.ts() > delay.ts() && begin < Some(fairness::end_of(delay))
+    wake_ups.filter(|it| it.src() == Some(line)).any(|wake_up| {
+        delay_events(trace)
+            .any(|it| it.task() != wake_up.task() && (it.ts()..fairness::end_of(it)).contains(&wake_up.ts()))
+    })
 }
 
 #[cfg(test)]
@@ -111,8 +109,7 @@ mod tests {
     const EARLY: &str = r#""kind":"sleep.end","task":3,"src":"a.go:5""#;
 
     fn limit(last: &str, shorter_ns: u64) -> Option<Doubt> {
-        let suspected = Doubt::Timeout("a.go:99".into());
-        NearMiss { shorter_ns, ..NearMiss::default() }.limit(&trace_of(&[PAUSE, EARLY, last]), Some(&suspected))
+        NearMiss { shorter_ns, ..NearMiss::default() }.limit(&trace_of(&[PAUSE, EARLY, last]))
     }
 
     #[test]
@@ -124,6 +121,21 @@ mod tests {
         let reading = r#""kind":"log","task":2,"topic":"clock","read":true,"src":"a.rs:7""#;
         assert_eq!(outlasted(&trace_of(&[PAUSE, OTHER, OTHER, reading, FAILURE])), ["a.rs:7"]);
         assert!(outlasted(&trace_of(&[PAUSE, EARLY, FAILURE])).is_empty(), "the test has not waited");
+    }
+
+    #[test]
+    fn a_sleep_that_outlasts_a_delay_is_not_its_limit() {
+        let (limit, other) = (Doubt::Slept("a.go:5".into()), r#""kind":"log","task":1"#);
+        assert!(ends_during_delay(&trace_of(&[PAUSE, EARLY]), &limit));
+        assert!(!ends_during_delay(&trace_of(&[PAUSE, other, other, EARLY]), &limit));
+    }
+
+    #[test]
+    fn a_reading_of_the_clock_is_the_limit_only_if_the_pause_is_just_before_it() {
+        let reading = |line| format!(r#""kind":"log","task":2,"topic":"clock","read":true,"src":"a.go:{line}""#);
+        let limit =
+            |line| NearMiss::default().limit(&trace_of(&[&format!(r#"{PAUSE},"place":"clock""#), &reading(line)]));
+        assert_eq!([1, 2].map(limit), [Some(Doubt::Deadline("a.go:1".into())), None]);
     }
 
     #[test]

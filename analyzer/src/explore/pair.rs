@@ -22,6 +22,8 @@ use crate::vocabulary::Kind;
 /// Calls of Go's channels and wait groups that have the same effect in either order, because one waits for the other.
 const COMMUTING: [[&str; 2]; 4] = [["send", "receive"], ["close", "receive"], ["Done", "Wait"], ["Done", "Done"]];
 
+const THE_TEST: &str = "the test";
+
 /// The watch rule of a run.
 #[derive(Clone, Copy, Default, PartialEq)]
 pub(crate) struct Watch {
@@ -49,6 +51,7 @@ pub(crate) struct Access {
     pub(crate) task: u64,
     /// As a [`Watch`] counts.
     pub(crate) number: u64,
+    pub(crate) ts: u64,
     object: u64,
     call: String,
     /// The user's lines, from the innermost. There is at least one.
@@ -160,6 +163,7 @@ impl Watched {
             key: occurrence(counts, (task, call, &stack, note.field::<u64>("path"))),
             task,
             number,
+            ts: note.ts(),
             object,
             call: call.into(),
             stack,
@@ -181,6 +185,11 @@ impl Watched {
         let own = self.task_of(event);
         let other = self.failed_task.filter(|task| is_async(event) && Some(*task) != own);
         other.map(Some).into_iter().chain([own]).collect()
+    }
+
+    /// Whether one of the operations with these keys is by the task that has failed.
+    pub(crate) fn involves_failed_task(&self, passing: &Watched, keys: [u64; 2]) -> bool {
+        keys.iter().filter_map(|key| self.get(*key).or(passing.get(*key))).any(|it| Some(it.task) == self.failed_task)
     }
 
     fn get(&self, key: u64) -> Option<&Access> {
@@ -275,7 +284,9 @@ impl<'w> Runs<'w> {
             })
         };
         let mut order = Order { first: describe(first, second)?, second: describe(second, first)? };
-        if order.first.who == order.second.who {
+        if order.first.who == THE_TEST && order.second.who == THE_TEST {
+            order.second.who = "another subtest".into();
+        } else if order.first.who == order.second.who {
             order.second.who = format!(
                 "another {}",
                 noun(trace.events().find(|event| id_of_task(*event) == Some(order.second.task))?)
@@ -301,15 +312,20 @@ pub(super) fn who(event: Event<'_>) -> String {
     match starts.find_map(|start| event.trace().event(start).src()) {
         _ if is_test_task(event) => match test_name(event).filter(|_| event.trace().tests().len() > 1) {
             Some(name) => format!("test `{name}`"),
-            None => "the test".into(),
+            None => THE_TEST.into(),
         },
         Some(start) => format!("the {} started at {start}", noun(event)),
         None => format!("a {}", noun(event)),
     }
 }
 
+/// Whether the task of `event` is that of a test, or of a subtest in Go.
 pub(super) fn is_test_task(event: Event<'_>) -> bool {
-    event.field("own") == Some(true) || event.trace().events_of(&[Kind::TestBegin]).any(|it| it.task() == event.task())
+    let trace = event.trace();
+    let is_subtest = |(task, test)| trace.tasks().name(task).starts_with(&format!("{test}/"));
+    event.field("own") == Some(true)
+        || event.task().zip(test_name(event)).is_some_and(is_subtest)
+        || trace.events_of(&[Kind::TestBegin]).any(|it| it.task() == event.task())
 }
 
 pub(super) fn noun(event: Event<'_>) -> &'static str {

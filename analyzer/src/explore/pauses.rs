@@ -62,16 +62,17 @@ impl Pauses {
 
     /// The pauses of the next run. There are none if the census has found no line.
     pub(super) fn plan(&mut self, random: &mut Random, duration_ns: u64) -> Vec<Injection> {
-        let weight = |line: &Line| if line.uses_clock { 3.0 } else { 1.0 } / f64::from(1 + line.tries).powi(3);
+        let rounds = |line: &Line| line.tries / line.first_arrivals();
+        let weight = |line: &Line| if line.uses_clock { 3.0 } else { 1.0 } / f64::from(1 + rounds(line)).powi(3);
         let mut weights = Vec::from_iter(self.0.values().map(weight));
         let untried = self.0.values().filter(|line| line.tries == 0).count();
         let mut plan = Vec::new();
         for _ in 0..if untried > MANY_LINES { MOST_AT_ONCE } else { 1 } {
             let Some(index) = random.weighted(&weights) else { break };
             let Some((place, line)) = self.0.iter_mut().nth(index) else { break };
-            // Only the first arrival is certain to exist in every run.
-            let nth = if line.tries == 0 { 1 } else { line.any_arrival(random) };
-            plan.push(at(place, nth, line.tries > 0 && random.below(4) == 0, duration_ns));
+            let is_first_round = rounds(line) == 0;
+            let nth = if is_first_round { u64::from(line.tries) + 1 } else { line.any_arrival(random) };
+            plan.push(at(place, nth, !is_first_round && random.below(4) == 0, duration_ns));
             (weights[index], line.tries) = (0.0, line.tries + 1);
         }
         plan
@@ -102,6 +103,12 @@ impl Pauses {
 }
 
 impl Line {
+    /// How many arrivals are tried in turn. One call that sets a deadline uses the clock several times, and only a pause
+    /// between those lets the deadline pass.
+    fn first_arrivals(&self) -> u32 {
+        if self.uses_clock && self.arrivals > 1 { 3 } else { 1 }
+    }
+
     fn any_arrival(&self, random: &mut Random) -> u64 {
         1 + random.below((2 * self.arrivals).max(2) - 1)
     }
@@ -119,6 +126,14 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+
+    #[test]
+    fn the_first_uses_of_the_clock_at_a_line_are_tried_in_turn() {
+        let mut pauses = Pauses::default();
+        let arrival = r#""kind":"log","task":2,"topic":"arrival","nth":8,"place":"clock","src":"a.go:1""#;
+        pauses.learn(&crate::explore::trace_of(&[arrival]));
+        assert_eq!([1, 2, 3].map(|seed| pauses.plan(&mut Random(seed), 5)[0].rule.nth), [1, 2, 3].map(Some));
+    }
 
     #[test]
     fn every_arrival_that_the_census_allows_is_tried() {

@@ -9,7 +9,7 @@ use peerscope_format::vocabulary::Kind;
 
 use super::fairness;
 use super::plan::delay_events;
-use crate::model::{Event, Trace};
+use crate::model::{Event, TaskId, Trace};
 
 /// One visit of a task to a line at which it can pause.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,24 +39,34 @@ impl Window {
     /// `failing` must have all its arrivals.
     pub(crate) fn of(failing: &Trace) -> Option<Window> {
         let delay = delay_events(failing).next()?;
-        let is_own = |event: Event<'_>| event.task() == delay.task() && event.ts() >= delay.ts();
+        let own =
+            arrivals(failing).take_while(|(_, it)| it.id() < delay.id()).filter(|(_, it)| it.task() == delay.task());
+        let own = own.last().map(|(_, event)| event.id());
+        let is_own = |event: Event<'_>| Some(event.id()) == own;
         let early = arrivals(failing).filter(|(_, event)| event.ts() < fairness::end_of(delay) && !is_own(*event));
         let failure = failing.events_of(&[Kind::Log]).find(fairness::is_failure);
         Some(Window { on_time: early.map(|it| it.0).collect(), failure_ns: failure.map_or(u64::MAX, Event::ts) })
     }
 
-    /// Returns those arrivals of a run without the delay, from the last. A line has at most its first and its last one.
-    pub(crate) fn places(&self, passing: &Trace) -> Vec<Arrival> {
-        let early = arrivals(passing).filter(|(_, event)| event.ts() <= self.failure_ns).map(|it| it.0);
-        let mut held = Vec::from_iter(early.filter(|arrival| !self.on_time.contains(arrival)));
-        let mut ends = BTreeMap::new();
-        for Arrival { place, nth } in &held {
-            ends.entry(place.clone()).or_insert([*nth; 2])[1] = *nth;
-        }
-        held.retain(|arrival| ends[&arrival.place].contains(&arrival.nth));
-        held.reverse();
-        held
+    /// Returns those arrivals in the order of a run without the delay, each with its task.
+    pub(crate) fn held(&self, passing: &Trace) -> Vec<Held> {
+        let is_held = |(it, event): &(Arrival, Event<'_>)| event.ts() <= self.failure_ns && !self.on_time.contains(it);
+        arrivals(passing).filter(is_held).map(|(arrival, event)| Held { arrival, task: event.task() }).collect()
     }
+}
+
+pub(crate) struct Held {
+    pub(crate) arrival: Arrival,
+    pub(crate) task: Option<TaskId>,
+}
+
+/// Returns the positions of the first and the last arrival at each line, from the latest.
+pub(crate) fn samples(all: &[Held]) -> impl Iterator<Item = usize> + use<> {
+    let mut ends = BTreeMap::new();
+    for (index, held) in all.iter().enumerate() {
+        ends.entry(&held.arrival.place).or_insert([index; 2])[1] = index;
+    }
+    BTreeSet::from_iter(ends.into_values().flatten()).into_iter().rev()
 }
 
 #[cfg(test)]
@@ -73,11 +83,12 @@ mod tests {
         // Events are 10 ns apart, so this pause ends after the next one.
         let pause = r#""kind":"fault","task":2,"what":"pause","point":"lock","for":15,"rule":0,"src":"a.go:2""#;
         let (other, failure) = (r#""kind":"log","task":1"#, r#""kind":"log","task":1,"topic":"panic""#);
-        let failing = trace_of(&[&arrival(2, 1, 1), pause, &arrival(1, 9, 1), other, other, other, failure]);
+        let failing =
+            trace_of(&[&arrival(2, 1, 1), &arrival(2, 2, 1), pause, &arrival(1, 9, 1), other, other, failure]);
         let passing = [(2, 1, 1), (2, 2, 1), (1, 9, 1), (2, 3, 1), (2, 3, 2), (2, 3, 3), (3, 4, 1), (1, 10, 1)];
         let passing = passing.map(|(task, line, nth)| arrival(task, line, nth));
-        let places = Window::of(&failing).unwrap().places(&trace_of(&passing.each_ref().map(String::as_str)));
-        let places = Vec::from_iter(places.iter().map(|it| (&*it.place.0, it.nth)));
+        let held = Window::of(&failing).unwrap().held(&trace_of(&passing.each_ref().map(String::as_str)));
+        let places = Vec::from_iter(samples(&held).map(|index| &held[index].arrival).map(|it| (&*it.place.0, it.nth)));
         assert_eq!(places, [("a.go:4", 1), ("a.go:3", 3), ("a.go:3", 1), ("a.go:2", 1)]);
     }
 }

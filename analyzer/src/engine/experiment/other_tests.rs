@@ -6,7 +6,9 @@ use super::reseeded;
 use crate::engine::attempts::{Attempts, Probe, minimize};
 use crate::engine::trial::{Setup, Trial};
 use crate::explore::explain;
+use crate::explore::plan::Injection;
 use crate::explore::tuning::experiment as tuning;
+use crate::explore::tuning::suite::TESTS_AT_ONCE;
 use crate::report::twin::{Cause, PASSING};
 use crate::runner::Error;
 use crate::runner::target::Meeting;
@@ -39,7 +41,10 @@ impl Attempts<'_> {
         if best.setup.shuffle.is_some() && self.target.meeting() != Meeting::Shuffled {
             fails_in(best, Setup { shuffle: None, ..best.setup.clone() })?;
         }
-        minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }))?;
+        if !(is_at_once && self.narrow_to_one_other(best, &others, &plan)?) {
+            minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }))?;
+        }
+        self.reserve_a_third();
         // The test may be flaky by itself, and the others only shift its timing. It then passes under most seeds.
         let (mut recurs, setup) = (false, best.setup.clone());
         for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
@@ -60,6 +65,21 @@ impl Attempts<'_> {
         self.reduce_base(best)?;
         let has_twin = recurs && self.keep_twin(&alone(best), &[])?.is_some();
         Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once, None)))
+    }
+
+    /// Looks for one of the `others` that is enough. They take turns, so that a slow one cannot use up the time.
+    fn narrow_to_one_other(&self, best: &mut Trial, others: &[String], plan: &[Injection]) -> Result<bool, Error> {
+        let setup = best.setup.clone();
+        let is_worthwhile = (2..=TESTS_AT_ONCE).contains(&others.len());
+        for number in (0..tuning::SEEDS_AT_ONCE).filter(|_| is_worthwhile) {
+            for other in others {
+                let pair = Setup { others: vec![other.clone()], ..setup.clone() };
+                if self.adopt(best, &if number == 0 { pair } else { reseeded(&pair, number) }, plan)? == Some(true) {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 
     /// Whether the few injections that are left break another seed too, but none in which the test is `alone`.

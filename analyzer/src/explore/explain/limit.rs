@@ -1,0 +1,134 @@
+//! The limit of time that a deciding delay has exceeded, in words, and the remedy that fits it.
+
+use std::fmt;
+use std::ops::RangeInclusive;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::{Deciding, TIMER_SLACK_NS, rounded};
+use crate::course;
+use crate::explore::fairness::{self, Doubt};
+use crate::explore::pair::Timer;
+use crate::explore::test_code::is_test_code;
+use crate::model::Event;
+use crate::text::duration;
+
+/// The remedy that fits any delay.
+pub(super) const ANY_SPEED: &str = "Do not rely on how fast a task runs: wait for the event, or inject a fake clock.";
+
+pub(super) enum Limit<'a> {
+    /// A sleep ends too early.
+    Sleep { line: Line<'a>, length_ns: Option<u64> },
+    /// This timer fires during the delay.
+    Timer(&'a Timer),
+    /// This timer fires after the delay, and the test then fails at once.
+    TimerBeforeFailure(&'a Timer),
+    /// A wait ends by a timer that no line of the user's has started.
+    Timeout(Line<'a>),
+    /// The time is used in a comparison or a computation.
+    Reading(Line<'a>),
+    /// The same, at the line of the delay itself.
+    OwnReading,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Line<'a> {
+    at: &'a str,
+    /// "the test" or "the program".
+    owner: &'static str,
+}
+
+impl Limit<'_> {
+    pub(super) fn remedy(&self) -> &'static str {
+        match self {
+            Limit::Sleep { .. } => {
+                "Wait for the event itself, or poll for it with a generous deadline, instead of sleeping."
+            }
+            Limit::Timer(_) | Limit::Timeout(_) => "Make that time much longer, or handle the case that it ends first.",
+            Limit::TimerBeforeFailure(_) => ANY_SPEED,
+            Limit::Reading(_) | Limit::OwnReading => "Inject a fake clock, or allow for much more time to pass.",
+        }
+    }
+}
+
+/// The part of a sentence that follows the delay.
+impl fmt::Display for Limit<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Limit::Sleep { line: Line { at, owner }, length_ns: Some(ns) } => {
+                write!(f, "; {owner} sleeps {} at {at}", duration::format(*ns))
+            }
+            Limit::Sleep { line: Line { at, owner }, length_ns: None } => write!(f, "; {owner} sleeps at {at}"),
+            Limit::Timer(timer) => write!(f, "; {timer} then fires first"),
+            Limit::TimerBeforeFailure(timer) => write!(f, "; the test fails just after {timer} fires"),
+            Limit::Timeout(Line { at, owner }) => write!(f, "; a timer of {owner} then ends the wait at {at}"),
+            Limit::Reading(Line { at, owner }) => write!(f, "; {owner} then uses the time at {at}"),
+            Limit::OwnReading => write!(f, ", where it reads the clock"),
+        }
+    }
+}
+
+impl fmt::Display for Timer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the timer of {} at {}", duration::format(rounded(self.length_ns)), self.src)
+    }
+}
+
+impl Deciding<'_> {
+    /// Returns the limit that `delay` has exceeded, if the experiments or the timers show it.
+    pub(super) fn exceeded(&self, delay: Event<'_>) -> Option<Limit<'_>> {
+        let is_lab = course::is_lab(self.trace);
+        // The tester's network always has some timer that expires during a delay.
+        let is_telling = |at: &str| !(is_lab && course::is_tester_file(at));
+        let line = |at| Line { at, owner: if is_test_code(at, self.sources) { "the test" } else { "the program" } };
+        let sleep = |at: &str| self.trace.events_of(&[Kind::Sleep]).filter(|it| it.src() == Some(at)).last();
+        match self.limit {
+            Some(Doubt::Deadline(at)) if delay.src() == Some(at) && delay.field("place") == Some("clock") => {
+                Some(Limit::OwnReading)
+            }
+            Some(Doubt::Deadline(at)) => Some(Limit::Reading(line(at))),
+            Some(Doubt::Timeout(at)) if !is_telling(at) => None,
+            Some(Doubt::Slept(at) | Doubt::Timeout(at)) => match sleep(at) {
+                Some(_) if delay.src() == Some(at) => None,
+                Some(sleep) => Some(Limit::Sleep { line: line(at), length_ns: sleep.field("for") }),
+                None => {
+                    let timer = self.timer_of(at).or_else(|| self.winner(delay).filter(|it| is_telling(&it.src)));
+                    Some(timer.map_or(Limit::Timeout(line(at)), Limit::Timer))
+                }
+            },
+            _ if is_lab => None,
+            _ => self.winner(delay).map(Limit::Timer).or_else(|| self.before_failure(delay)),
+        }
+    }
+
+    /// Returns the timer that this line starts, if all of those have one length.
+    fn timer_of(&self, at: &str) -> Option<&Timer> {
+        let mut timers = self.effects.timers.iter().filter(|timer| timer.src == at);
+        let first = timers.next()?;
+        timers.all(|other| rounded(other.length_ns) == rounded(first.length_ns)).then_some(first)
+    }
+
+    /// Returns the timer that is due just before the end of `delay`, if only one line has started such a timer.
+    fn winner(&self, delay: Event<'_>) -> Option<&Timer> {
+        let end = fairness::end_of(delay);
+        self.timer_due_in(end.saturating_sub((end - delay.ts()) / 10 + TIMER_SLACK_NS)..=end)
+    }
+
+    /// A delay may postpone a later timer of its own task, which another one then overtakes.
+    fn before_failure(&self, delay: Event<'_>) -> Option<Limit<'_>> {
+        let end = self.trace.events_of(&[Kind::Log]).find(fairness::is_failure)?.ts();
+        let window = end.saturating_sub(TIMER_SLACK_NS).max(delay.ts())..=end;
+        let is_older = |it: &Timer| window.contains(&it.due_ns) && it.due_ns - it.length_ns <= delay.ts();
+        self.only_timer(is_older).or_else(|| self.timer_due_in(window.clone())).map(Limit::TimerBeforeFailure)
+    }
+
+    fn timer_due_in(&self, window: RangeInclusive<u64>) -> Option<&Timer> {
+        self.only_timer(|timer| window.contains(&timer.due_ns))
+    }
+
+    pub(super) fn only_timer(&self, is_wanted: impl Fn(&Timer) -> bool) -> Option<&Timer> {
+        let mut timers = self.effects.timers.iter().filter(|timer| is_wanted(timer));
+        let first = timers.next()?;
+        timers.all(|other| other.src == first.src).then_some(first)
+    }
+}
