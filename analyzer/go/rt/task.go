@@ -237,6 +237,10 @@ func (g *G) finish(returned *bool) {
 			panic(g.crash(site, recover()))
 		}
 	}
+	if *returned {
+		// A test that counts goroutines depends on when this one ends.
+		g.site.watch(operation{call: "return", object: goroutinesObject})
+	}
 	rec.Lock()
 	g.site.stackSize = stackSize()
 	g.detach()

@@ -8,6 +8,9 @@ import "time"
 // maxWatched limits the number of operations that are recorded.
 const maxWatched = 100_000
 
+// goroutinesObject stands for the set of all goroutines. Package simulate reports runtime.NumGoroutine under this name.
+var goroutinesObject = hashString("goroutines")
+
 // watching needs no lock, because a simulation runs one goroutine at a time.
 var watching struct {
 	points    uint64

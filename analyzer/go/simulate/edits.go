@@ -37,6 +37,7 @@ var schedulerEdits = []edit{
 	{file: "runtime/runtime2.go", anchor: `(?s)(\ntype g struct \{.*?\n)\}`, replacement: "${1}sim simG }"},
 	replace(proc, "if procresize(procs) != nil {", "procs = 1; $0"),
 	atStart("runtime/debug.go", "GOMAXPROCS", "if true { return simSetProcs(n) }"),
+	atStart("runtime/debug.go", "NumGoroutine", `defer PeerscopeWatch(false, func() string { return "goroutines" })()`),
 	atStart("runtime/debug.go", "NumCPU", "if true { return simCPUs }"),
 	atStart("runtime/debug.go", "SetDefaultGOMAXPROCS", "if true { return }").from(25),
 	atStart(proc, "sysmon", "simMonitor()"),

@@ -84,7 +84,9 @@ impl Attempts<'_> {
                 if !fails_at(&held[index].arrival)? {
                     continue;
                 }
-                // The window can end in the middle of a loop.
+                // The window can end in the middle of a loop, or in another task. Unrelated tasks can hide that end.
+                let index =
+                    index + leading(held.len() - index - 1, |later| fails_at(&held[index + later + 1].arrival))?;
                 let own = Vec::from_iter(held[index..].iter().filter(|it| it.task == held[index].task));
                 let last = &own[leading(own.len() - 1, |later| fails_at(&own[later + 1].arrival))?].arrival;
                 if last.nth > 1 {

@@ -166,6 +166,15 @@ impl Decisions {
         expired.flat_map(|((src, _), times)| times.iter().map(|at| (&**src, *at)))
     }
 
+    /// Whether a wait at `src` that has expired here has nearly done so in `other`, which is `ahead_ns` faster. That is
+    /// assumed if `other` does not show when its waits there have ended.
+    #[cfg(feature = "cli")]
+    pub(super) fn is_close(&self, other: &Decisions, src: &str, ahead_ns: u64) -> bool {
+        let in_time = other.times(src, Outcome::InTime);
+        let is_close = |expiry: &u64| in_time.iter().any(|end| end.abs_diff(*expiry) <= ahead_ns + JITTER_NS);
+        in_time.is_empty() || self.times(src, Outcome::Expired).iter().any(is_close)
+    }
+
     fn task_at(&self, src: &str, at: u64) -> Option<&String> {
         self.expired_for.get(src)?.get(&at)
     }

@@ -46,6 +46,8 @@ impl NearMiss {
             let (end, none) = (failure.map_or(u64::MAX, |it| since_start(it.ts())), Decisions::default());
             let passing = self.baseline.0.get(&test).unwrap_or(&none);
             let (line, is_comparison) = clocks.decisions.changed(passing, &spans, end).filter(|it| !it.0.is_empty())?;
+            // A wait that otherwise ends long before its timeout is only for something that no longer happens.
+            (is_comparison || clocks.decisions.is_close(passing, line, self.shorter_ns)).then_some(())?;
             Some(if is_comparison { Doubt::Deadline } else { Doubt::Timeout }(line.into()))
         };
         overtaking.or_else(changed).or_else(|| delayed_reading(*delays.last()?))
@@ -121,6 +123,24 @@ mod tests {
         let reading = r#""kind":"log","task":2,"topic":"clock","read":true,"src":"a.rs:7""#;
         assert_eq!(outlasted(&trace_of(&[PAUSE, OTHER, OTHER, reading, FAILURE])), ["a.rs:7"]);
         assert!(outlasted(&trace_of(&[PAUSE, EARLY, FAILURE])).is_empty(), "the test has not waited");
+    }
+
+    #[test]
+    fn a_timeout_is_no_limit_if_the_near_miss_is_far_from_it() {
+        let wait = |outcome: &str, end_ms: u64| {
+            crate::testing::trace_from_jsonl(&format!(
+                r#"{{"ts":0,{PAUSE}}}
+                {{"ts":1,"task":1,"kind":"timer.set","select":1,"src":"a.go:8"}}
+                {{"ts":2,"task":1,"kind":"chan.recv","chan":1,"select":1,"src":"a.go:7"}}
+                {{"ts":{end_ms}000000,"task":1,"select":1,{outcome}}}"#
+            ))
+        };
+        let limit = |end_ms| {
+            let mut near_miss = NearMiss::default();
+            near_miss.baseline.add(&wait(r#""kind":"chan.received","chan":1,"seq":1,"src":"a.go:7""#, end_ms));
+            near_miss.limit(&wait(r#""kind":"timer.fire","src":"a.go:8""#, 100))
+        };
+        assert_eq!([99, 5].map(limit), [Some(Doubt::Timeout("a.go:8".into())), None]);
     }
 
     #[test]

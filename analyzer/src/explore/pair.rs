@@ -19,8 +19,9 @@ use crate::report::twin::{Operation, Order};
 use crate::value::Id;
 use crate::vocabulary::Kind;
 
-/// Calls of Go's channels and wait groups that have the same effect in either order, because one waits for the other.
-const COMMUTING: [[&str; 2]; 4] = [["send", "receive"], ["close", "receive"], ["Done", "Wait"], ["Done", "Done"]];
+/// Operations of Go that have the same effect in either order, mostly because one waits for the other.
+const COMMUTING: [[&str; 2]; 5] =
+    [["send", "receive"], ["close", "receive"], ["Done", "Wait"], ["Done", "Done"], [Operation::END; 2]];
 
 const THE_TEST: &str = "the test";
 

@@ -10,6 +10,7 @@ use crate::course;
 use crate::explore::fairness::{self, Doubt};
 use crate::explore::pair::Timer;
 use crate::explore::test_code::is_test_code;
+use crate::explore::tuning::experiment::SHORT_PAUSE_NS;
 use crate::model::Event;
 use crate::text::duration;
 
@@ -111,7 +112,9 @@ impl Deciding<'_> {
     /// Returns the timer that is due just before the end of `delay`, if only one line has started such a timer.
     fn winner(&self, delay: Event<'_>) -> Option<&Timer> {
         let end = fairness::end_of(delay);
-        self.timer_due_in(end.saturating_sub((end - delay.ts()) / 10 + TIMER_SLACK_NS)..=end)
+        let start = end.saturating_sub((end - delay.ts()) / 10 + TIMER_SLACK_NS).max(delay.ts());
+        // The delay ends by a timer too, and so a little late.
+        self.timer_due_in(start..=end.saturating_add(SHORT_PAUSE_NS))
     }
 
     /// A delay may postpone a later timer of its own task, which another one then overtakes.

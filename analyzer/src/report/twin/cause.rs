@@ -100,9 +100,17 @@ pub(crate) struct Operation {
     pub(crate) is_in_passing_run: bool,
 }
 
+impl Operation {
+    /// The `call` for the end of a goroutine. Its `src` is the line that started it.
+    pub(crate) const END: &str = "return";
+}
+
 /// "the test runs `Load` at door.go:21 (from door_test.go:10)"
 impl fmt::Display for Operation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.call == Operation::END {
+            return write!(f, "{} ends", self.who);
+        }
         write!(f, "{} runs `{}` at {}", self.who, self.call, self.src)?;
         self.caller.iter().try_for_each(|caller| write!(f, " (from {caller})"))
     }
