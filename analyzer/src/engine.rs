@@ -32,6 +32,7 @@ pub(crate) mod suite;
 mod tests;
 mod trial;
 mod verdict;
+mod window;
 
 pub(crate) use self::provoker::Provoker;
 pub(crate) use self::verdict::{Provocation, Verdict};

@@ -62,9 +62,9 @@ impl Attempts<'_> {
         let mut near_miss = None;
         if best.delays() > 0 && best.fired.len() <= MAX_DECIDING {
             near_miss = self.find_margin(best)?;
-            if best.counts() && self.move_to_end_of_window(best)? {
-                near_miss = self.find_margin(best)?;
-            }
+        }
+        if self.move_to_end_of_window(best)? && best.delays() > 0 {
+            near_miss = self.find_margin(best)?;
         }
         // A sum of many random draws, for example, has no single one that decides.
         let is_one_kind = best.plan.iter().all(|it| it.is_choice() && it.effect == best.plan[0].effect);

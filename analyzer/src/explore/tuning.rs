@@ -135,8 +135,8 @@ pub(crate) mod experiment {
     pub(crate) const TRIES: u64 = 40;
     /// The places at which a single hold is tried.
     pub(crate) const SINGLE_HOLDS: usize = 12;
-    /// The places to which a pause may move. Each costs a run.
-    pub(crate) const PLACES_OF_PAUSE: usize = 60;
+    /// The places to which a deciding hold may move. Each costs a run.
+    pub(crate) const PLACES_OF_HOLD: usize = 60;
     /// A single hold outlasts the random delays of timers and of new threads.
     pub(crate) const BRIEF_PAUSE_NS: u64 = 2_000_000;
     /// Each kind of cause gets this many of its tries before any gets the rest.

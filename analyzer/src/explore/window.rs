@@ -1,6 +1,6 @@
-//! Lists the places to which a deciding pause could move.
+//! Lists the places to which a deciding hold could move.
 //!
-//! A pause has the same effect anywhere between the start of a wait and the operation that is waited for. Chance decides
+//! A hold has the same effect anywhere between the start of a wait and the operation that is waited for. Chance decides
 //! at which of those lines a search finds it. The last one is the same for all seeds, and is the operation that is late.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use peerscope_format::vocabulary::Kind;
 
 use super::fairness;
-use super::plan::delay_events;
 use crate::model::{Event, TaskId, Trace};
 
 /// One visit of a task to a line at which it can pause.
@@ -28,7 +27,7 @@ pub(super) fn arrivals(trace: &Trace) -> impl Iterator<Item = (Arrival, Event<'_
     })
 }
 
-/// What the only delay of a failing run has held up.
+/// What the only hold of a failing run has held up.
 pub(crate) struct Window {
     /// The arrivals that have happened in spite of it.
     on_time: BTreeSet<Arrival>,
@@ -38,17 +37,21 @@ pub(crate) struct Window {
 impl Window {
     /// `failing` must have all its arrivals.
     pub(crate) fn of(failing: &Trace) -> Option<Window> {
-        let delay = delay_events(failing).next()?;
+        let hold = failing.events_saying(&[Kind::Fault], "rule").next()?;
+        let end = match hold.field::<u64>("for") {
+            Some(_) => fairness::end_of(hold),
+            None => failing.next_in_line(hold.id()).map_or(u64::MAX, |next| failing.event(next).ts()),
+        };
         let own =
-            arrivals(failing).take_while(|(_, it)| it.id() < delay.id()).filter(|(_, it)| it.task() == delay.task());
+            arrivals(failing).take_while(|(_, it)| it.id() < hold.id()).filter(|(_, it)| it.task() == hold.task());
         let own = own.last().map(|(_, event)| event.id());
         let is_own = |event: Event<'_>| Some(event.id()) == own;
-        let early = arrivals(failing).filter(|(_, event)| event.ts() < fairness::end_of(delay) && !is_own(*event));
+        let early = arrivals(failing).filter(|(_, event)| event.ts() < end && !is_own(*event));
         let failure = failing.events_of(&[Kind::Log]).find(fairness::is_failure);
         Some(Window { on_time: early.map(|it| it.0).collect(), failure_ns: failure.map_or(u64::MAX, Event::ts) })
     }
 
-    /// Returns those arrivals in the order of a run without the delay, each with its task.
+    /// Returns those arrivals in the order of a run without the hold, each with its task.
     pub(crate) fn held(&self, passing: &Trace) -> Vec<Held> {
         let is_held = |(it, event): &(Arrival, Event<'_>)| event.ts() <= self.failure_ns && !self.on_time.contains(it);
         arrivals(passing).filter(is_held).map(|(arrival, event)| Held { arrival, task: event.task() }).collect()
