@@ -68,8 +68,7 @@ pub(crate) unsafe fn find(environment: *const *const c_char, name: impl AsRef<[u
     unsafe {
         let entries = (0..).map(|index| *environment.add(index)).take_while(|entry| !entry.is_null());
         let mut entries = entries.map(|entry| CStr::from_ptr(entry).to_bytes_with_nul());
-        entries
-            .find_map(|entry| CStr::from_bytes_with_nul(entry.strip_prefix(name.as_ref())?.strip_prefix(b"=")?).ok())
+        entries.find_map(|entry| CStr::from_bytes_with_nul(entry.strip_prefix(name.as_ref())?.strip_prefix(b"=")?).ok())
     }
 }
 
