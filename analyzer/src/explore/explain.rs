@@ -227,7 +227,7 @@ impl<'t> Deciding<'t> {
         let order = self.effects.order.clone();
         let lines = match &order {
             Some(order) => vec![&*order.first.src, &order.second.src],
-            None => Vec::from_iter(late.src()),
+            None => Vec::from_iter(self.effects.indirect.as_ref().map(|it| &*it.second.src).or(late.src())),
         };
         let in_test = lines.iter().filter(|line| is_test_code(line, self.sources)).count();
         let assertion = self.assertion_without(late);

@@ -74,11 +74,15 @@ pub(crate) mod suite {
     pub(crate) const TOGETHER_SHARE: f64 = 0.03;
 
     /// Plain runs in real time get this share of the time. Each takes about this long at most, unless there
-    /// is time for [`FEWEST_PLAIN_RUNS`] of every test. A binary gets this many.
-    pub(crate) const PLAIN_SHARE: f64 = 0.1;
+    /// is time for [`FEWEST_PLAIN_RUNS`] of every test. Once no test needs simulated runs, the share is halved, and a
+    /// binary gets at most this many.
+    pub(crate) const PLAIN_SHARE: f64 = 0.2;
     pub(crate) const QUICK: Duration = Duration::from_millis(500);
     pub(crate) const PLAIN_RUNS: u64 = 1000;
     pub(crate) const FEWEST_PLAIN_RUNS: u32 = 2;
+    /// They get this share if every test is too slow for [`STARVED_RUNS`] simulated runs, about one round of all stages.
+    pub(crate) const STARVED_PLAIN_SHARE: f64 = 0.5;
+    pub(crate) const STARVED_RUNS: u32 = 30;
     /// How many runs in real time follow one that could not be simulated, unlike the others of its test.
     pub(crate) const REPEATS_AFTER_REFUSAL: usize = 50;
     /// A test whose first simulated run has had this share of the time gets plain runs meanwhile.

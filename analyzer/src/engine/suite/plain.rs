@@ -11,6 +11,7 @@ use super::test::{Role, Searched, Step};
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job};
 use crate::engine::history::{Purpose, Shown};
+use crate::explore::shares::Share;
 use crate::explore::tuning::suite as tuning;
 use crate::runner::target::{Meeting, TestId};
 
@@ -19,15 +20,32 @@ fn is_slow(test: &Searched) -> bool {
     test.history.has(Purpose::Plain, Shown::Nothing)
 }
 
+/// Whether the search goes on anyway. Otherwise the user waits only for the plain runs.
+fn is_searching(state: &State) -> bool {
+    state.tests.iter().zip(&state.shares.tests).any(|(test, share)| test.role == Role::Test && !share.is_settled)
+}
+
 impl Suite<'_> {
-    fn plain_budget(&self) -> Duration {
-        self.options.time.mul_f64(tuning::PLAIN_SHARE * self.options.workers as f64)
+    /// Returns the share of the time for plain runs. It grows with the tests that are too slow for many simulated runs.
+    fn plain_share(&self, state: &State) -> f64 {
+        let all = state.tests.iter().zip(&state.shares.tests).filter(|(test, _)| test.role == Role::Test);
+        let is_starved = |(test, share): &(&Searched, &Share)| {
+            let is_simulated = test.real_time.is_none() && !test.situation.is_lab;
+            is_simulated && share.usual() > Some(self.options.time / tuning::STARVED_RUNS)
+        };
+        let starved = all.clone().filter(is_starved).count() as f64 / all.count().max(1) as f64;
+        let least = if is_searching(state) { tuning::PLAIN_SHARE } else { tuning::PLAIN_SHARE / 2.0 };
+        least.max(tuning::STARVED_PLAIN_SHARE * starved)
+    }
+
+    fn plain_budget(&self, state: &State) -> Duration {
+        self.options.time.mul_f64(self.plain_share(state) * self.options.workers as f64)
     }
 
     /// Returns the longest time that a plain run should take.
     fn longest_plain_run(&self, state: &State) -> Duration {
         let count = state.tests.iter().filter(|test| test.role == Role::Test && !test.is_subtest()).count() as u32;
-        tuning::QUICK.max(self.plain_budget() / tuning::FEWEST_PLAIN_RUNS / count.max(1))
+        tuning::QUICK.max(self.plain_budget(state) / tuning::FEWEST_PLAIN_RUNS / count.max(1))
     }
 
     /// Returns the tests of a binary that pass and are quick, each with its index and its likely time.
@@ -72,7 +90,8 @@ impl Suite<'_> {
         }
         let count = state.tests.iter().filter(|test| test.id.binary == id.binary).count();
         state.tests.push(Searched::of_binary(id.clone(), Role::Plain, self.provoker(&id)));
-        state.shares.add(count as f64 * tuning::PLAIN_SHARE, Some(tuning::QUICK / 10));
+        let share = self.plain_share(state);
+        state.shares.add(count as f64 * share / (1.0 - share), Some(tuning::QUICK / 10));
         state.shares.tests[state.tests.len() - 1].is_exclusive = true;
     }
 
@@ -81,11 +100,11 @@ impl Suite<'_> {
         let entry = &state.tests[index];
         let entries = state.tests.iter().zip(&state.shares.tests).filter(|(test, _)| test.role == Role::Plain);
         let spent: Duration = entries.map(|(_, share)| share.spent).sum();
-        let budget = self.plain_budget();
+        let budget = self.plain_budget(state);
         // A build does not count as time of the search, but the user still waits for it.
         let is_too_late_to_build =
             entry.position == 1 && !spent.is_zero() && self.target.session().time_of_builds() > budget * 2;
-        if spent > budget || is_too_late_to_build || entry.position > tuning::PLAIN_RUNS {
+        if spent > budget || is_too_late_to_build || entry.position > tuning::PLAIN_RUNS && !is_searching(state) {
             return;
         }
         let mut tests = self.quick_tests(state, entry.id.binary);

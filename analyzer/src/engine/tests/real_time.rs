@@ -120,3 +120,10 @@ fn a_failure_under_our_slowdown_counts_only_if_real_time_confirms_it() {
     });
     search(&[FakeTest { cost: TIME / 1000, ..busy }], |tests, _| assert_eq!(results(tests), ["A fails"]));
 }
+
+#[test]
+fn a_test_that_is_slow_to_simulate_has_time_for_a_long_plain_run() {
+    let test = FakeTest::new("A", |now| now.seed.is_none().then_some(10));
+    let test = FakeTest { cost: TIME / 12, real_cost: Some(TIME / 6), ..test };
+    assert_eq!(result_with_plain_runs(test), TestResult::Flaky);
+}

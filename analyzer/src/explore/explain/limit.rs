@@ -24,8 +24,8 @@ pub(super) enum Limit<'a> {
     Timer(&'a Timer),
     /// This timer fires after the delay, and the test then fails at once.
     TimerBeforeFailure(&'a Timer),
-    /// A wait ends by a timer that no line of the user's has started.
-    Timeout(Line<'a>),
+    /// The wait at this line ends by a timer that may be a library's.
+    Timeout(&'a str),
     /// The time is used in a comparison or a computation.
     Reading(Line<'a>),
     /// The same, at the line of the delay itself.
@@ -45,8 +45,8 @@ impl Limit<'_> {
             Limit::Sleep { .. } => {
                 "Wait for the event itself, or poll for it with a generous deadline, instead of sleeping."
             }
-            Limit::Timer(_) | Limit::Timeout(_) => "Make that time much longer, or handle the case that it ends first.",
-            Limit::TimerBeforeFailure(_) => ANY_SPEED,
+            Limit::Timer(_) => "Make that time much longer, or handle the case that it ends first.",
+            Limit::TimerBeforeFailure(_) | Limit::Timeout(_) => ANY_SPEED,
             Limit::Reading(_) | Limit::OwnReading => "Inject a fake clock, or allow for much more time to pass.",
         }
     }
@@ -62,7 +62,7 @@ impl fmt::Display for Limit<'_> {
             Limit::Sleep { line: Line { at, owner }, length_ns: None } => write!(f, "; {owner} sleeps at {at}"),
             Limit::Timer(timer) => write!(f, "; {timer} then fires first"),
             Limit::TimerBeforeFailure(timer) => write!(f, "; the test fails just after {timer} fires"),
-            Limit::Timeout(Line { at, owner }) => write!(f, "; a timer of {owner} then ends the wait at {at}"),
+            Limit::Timeout(at) => write!(f, "; a timer then ends the wait at {at}"),
             Limit::Reading(Line { at, owner }) => write!(f, "; {owner} then uses the time at {at}"),
             Limit::OwnReading => write!(f, ", where it reads the clock"),
         }
@@ -94,7 +94,7 @@ impl Deciding<'_> {
                 Some(sleep) => Some(Limit::Sleep { line: line(at), length_ns: sleep.field("for") }),
                 None => {
                     let timer = self.timer_of(at).or_else(|| self.winner(delay).filter(|it| is_telling(&it.src)));
-                    Some(timer.map_or(Limit::Timeout(line(at)), Limit::Timer))
+                    Some(timer.map_or(Limit::Timeout(at), Limit::Timer))
                 }
             },
             _ if is_lab => None,

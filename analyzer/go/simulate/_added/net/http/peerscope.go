@@ -6,6 +6,7 @@ package http
 import (
 	"context"
 	"reflect"
+	"runtime"
 	"time"
 	_ "unsafe" // For go:linkname.
 )
@@ -41,6 +42,9 @@ func (pc *persistConn) peerscopeSend(req *Request) any {
 	if reflect.TypeOf(pc.conn).String() == "*httputil.dumpConn" {
 		return nil // DumpRequestOut only pretends to send.
 	}
+	// The caller can be late between getting a connection and using it. That may be a type of the user's, so it is not asked
+	// for its address.
+	runtime.PeerscopeWatch(false, func() string { return "HTTP connection" })()
 	return peerscope().SendHTTP(req.Context(), pc.peerscope, req.Method, req.URL.Path, req.URL.RawQuery, pc.t.ResponseHeaderTimeout)
 }
 
