@@ -24,6 +24,7 @@ fn places_are_read_back() {
             is_await: random.next() & 1 == 0,
             is_drop: random.next() & 1 == 0,
             is_logging: random.next() & 1 == 0,
+            is_in_std_env: random.next() & 1 == 0,
             is_quiet: random.next() & 1 == 0,
             is_tracked: random.next() & 1 == 0,
         };
@@ -68,6 +69,7 @@ fn a_stack_has_the_outer_line_and_the_outermost_operation() {
         is_await: false,
         is_drop: true,
         is_logging: true,
+        is_in_std_env: true,
         is_quiet: true,
         is_tracked: true,
     };
