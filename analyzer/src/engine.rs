@@ -16,7 +16,6 @@ mod history;
 mod job;
 pub(crate) mod judge;
 mod leftovers;
-mod margin;
 mod prevention;
 mod provoker;
 mod reordering;
@@ -32,7 +31,6 @@ pub(crate) mod suite;
 mod tests;
 mod trial;
 mod verdict;
-mod window;
 
 pub(crate) use self::provoker::Provoker;
 pub(crate) use self::verdict::{Provocation, Verdict};

@@ -5,7 +5,7 @@
 //!
 //! In the search of a suite, `shares` decides which test runs next, by its cost and by the `novelty` of its runs. Those runs
 //! also have the `pauses` of a busy machine, and rules for all their [`choices`]. `explain` describes the one that decides,
-//! `margin` finds the limit of time that a pause has exceeded, and `window` the last line at which it does.
+//! and `margin` finds the limit of time that a pause has exceeded.
 //!
 //! When a run fails, [`fairness`] decides whether our own delays may be to blame. [`shrink`] then reduces the plan, and
 //! [`schedule`] stores it.
@@ -45,8 +45,6 @@ mod test_code;
 mod tokens;
 #[cfg(feature = "cli")]
 pub(crate) mod tuning;
-#[cfg(feature = "cli")]
-pub(crate) mod window;
 
 #[cfg(feature = "cli")]
 pub(crate) use self::source::code_at;

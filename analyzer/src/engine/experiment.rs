@@ -3,7 +3,9 @@
 //! Shrinking has already reduced the injections. If none is left, the seed or the values of the base are to blame. The
 //! failure is then moved to a setup that passes, where it is an injection again.
 
+mod limits;
 mod other_tests;
+mod window;
 
 use std::ops::RangeInclusive;
 use std::{fs, mem, slice};
@@ -23,7 +25,7 @@ use crate::report::twin::{Cause, CauseKind, PASSING};
 use crate::runner::Error;
 
 /// The numbers of the other seeds that an experiment tries.
-pub(super) type Tries = RangeInclusive<u64>;
+type Tries = RangeInclusive<u64>;
 
 /// Whether another seed keeps the random draws. With the same ones, an injection may only change which task gets which.
 /// With others, it may lack a value that its failure needs, so those runs can only speak against it.
@@ -266,7 +268,7 @@ impl Attempts<'_> {
     }
 
     /// Looks for a seed that passes by itself, and fails with preemptions. A calm one stands in for each that fails.
-    pub(super) fn blame_order(&self, best: &mut Trial, setup: &Setup, tries: Tries) -> Result<bool, Error> {
+    fn blame_order(&self, best: &mut Trial, setup: &Setup, tries: Tries) -> Result<bool, Error> {
         let (mut has_passed, first) = (false, *tries.start());
         for number in tries {
             let usual = reseeded(setup, number);

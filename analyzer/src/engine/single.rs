@@ -3,8 +3,12 @@
 //! Removing injections cannot do that: several short holds may add up to one long one. A single one also names the same
 //! cause under most seeds.
 
+use std::slice;
+
 use super::attempts::{Attempts, Probe};
+use super::experiment::reseeded;
 use super::trial::{Setup, Trial};
+use crate::explore::explain::MAX_DECIDING;
 use crate::explore::plan::{Effect, Injection, Point, Rule};
 use crate::explore::tuning::experiment as tuning;
 use crate::explore::{order, pauses};
@@ -18,13 +22,24 @@ impl Attempts<'_> {
             return Ok(());
         }
         all.retain(|it| if duration_ns > 0 { it.rule.duration_ns > 0 } else { it.is_preemption() });
-        for mut injection in all.into_iter().take(tuning::SINGLE_HOLDS) {
+        all.truncate(tuning::SINGLE_HOLDS);
+        for injection in &mut all {
             match &mut injection.effect {
                 Effect::Preempt { rank } | Effect::PreemptTask { rank, .. } => *rank = Some(order::LAST_RANK),
                 _ => injection.rule.duration_ns = duration_ns,
             }
-            if self.adopt(best, &setup, &[injection])? != Some(false) {
-                break;
+        }
+        // The others may only arrange an order that another seed has by itself.
+        let is_worthwhile = best.counts() && best.fired.len() <= MAX_DECIDING;
+        let others = (1..=tuning::SEEDS_FOR_SINGLE_HOLD).filter(|_| is_worthwhile).map(|it| reseeded(&setup, it));
+        for (index, setup) in [setup.clone()].into_iter().chain(others).enumerate() {
+            if index > 0 && self.probe(best, &setup, &[])? != Probe::Passes {
+                continue;
+            }
+            for injection in &all {
+                if self.adopt(best, &setup, slice::from_ref(injection))? != Some(false) {
+                    return Ok(());
+                }
             }
         }
         Ok(())

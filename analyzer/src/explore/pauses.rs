@@ -3,14 +3,16 @@
 //! A *census* is a rule that only reports the lines at which a pause is possible. Later runs pause a few of those, each
 //! for the longest time that a test must survive. If a shorter pause breaks the test, that one nearly always does too.
 
+pub(crate) mod window;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use self::window::Arrival;
 use super::order;
 use super::plan::{Effect, Injection, Rule};
 use super::steering::Random;
-use super::window::{self, Arrival};
 use crate::model::Trace;
 
 /// With more untried lines than this, a run pauses at several of them.

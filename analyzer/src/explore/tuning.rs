@@ -139,6 +139,8 @@ pub(crate) mod experiment {
     pub(crate) const TRIES: u64 = 40;
     /// The places at which a single hold is tried.
     pub(crate) const SINGLE_HOLDS: usize = 12;
+    /// The other seeds under which each of a few injections is tried alone.
+    pub(crate) const SEEDS_FOR_SINGLE_HOLD: u64 = 12;
     /// The places to which a deciding hold may move. Each costs a run.
     pub(crate) const PLACES_OF_HOLD: usize = 60;
     /// A single hold outlasts the random delays of timers and of new threads.

@@ -50,12 +50,15 @@ impl Attempts<'_> {
         for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
             recurs = recurs || self.probe(best, &reseeded(&setup, seeds + number), &plan)? == Probe::FailsAlike;
         }
+        let is_simulated = self.run.seed.is_some();
+        recurs = recurs || is_at_once && is_simulated && self.recurs_rarely(best, &alone(best), &plan)?;
+        self.reserve_a_third();
         // In real time, a rare failure beside other tests does not show that it needs them.
-        let recurs = recurs && (self.run.seed.is_some() || self.always(best, &setup, &plan, Probe::FailsAlike)?);
+        let recurs = recurs && (is_simulated || self.always(best, &setup, &plan, Probe::FailsAlike)?);
         self.shrink(best)?;
         let recurs = recurs || is_at_once && self.recurs_when_aimed(best, &alone(best))?;
         // Tests that run at once race like any other tasks.
-        if recurs && is_at_once && self.run.seed.is_some() && best.counts() {
+        if recurs && is_at_once && is_simulated && best.counts() {
             let race = self.explain(best)?.and_then(|cause| cause.order);
             if race.is_some() {
                 return Ok(Some(explain::other_tests(&best.setup.others, true, race)));
@@ -80,6 +83,18 @@ impl Attempts<'_> {
             }
         }
         Ok(false)
+    }
+
+    /// Whether `plan` breaks the test under one of many other seeds, but under none of as many in which it is `alone`.
+    fn recurs_rarely(&self, best: &mut Trial, alone: &Setup, plan: &[Injection]) -> Result<bool, Error> {
+        let (setup, mut has_recurred) = (best.setup.clone(), false);
+        for number in (1..=tuning::TRIES * 2).map(|it| it + tuning::SEEDS_AT_ONCE * 2) {
+            if self.probe(best, &reseeded(alone, number), plan)? != Probe::Passes {
+                return Ok(false);
+            }
+            has_recurred = has_recurred || self.probe(best, &reseeded(&setup, number), plan)? == Probe::FailsAlike;
+        }
+        Ok(has_recurred)
     }
 
     /// Whether the few injections that are left break another seed too, but none in which the test is `alone`.

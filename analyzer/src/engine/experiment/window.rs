@@ -2,13 +2,13 @@
 
 use std::slice;
 
-use super::attempts::Attempts;
-use super::reordering::leading;
-use super::trial::{Setup, Trial};
+use crate::engine::attempts::Attempts;
+use crate::engine::reordering::leading;
+use crate::engine::trial::{Setup, Trial};
 use crate::explore::pair::Watch;
+use crate::explore::pauses::window::{self, Arrival, Held, Window};
 use crate::explore::plan::{Effect, Injection};
 use crate::explore::tuning::experiment as tuning;
-use crate::explore::window::{self, Arrival, Held, Window};
 use crate::explore::{order, pauses};
 use crate::model::Trace;
 use crate::runner::Error;

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use peerscope_format::vocabulary::Kind;
 
-use super::fairness;
+use crate::explore::fairness;
 use crate::model::{Event, TaskId, Trace};
 
 /// One visit of a task to a line at which it can pause.

@@ -1,7 +1,7 @@
 //! Measures the deciding delays of a failure: how long they must be, and which limit of time they exceed.
 
-use super::attempts::{Attempts, Probe, fails_alike};
-use super::trial::Trial;
+use crate::engine::attempts::{Attempts, Probe, fails_alike};
+use crate::engine::trial::Trial;
 use crate::explore::fairness::Doubt;
 use crate::explore::margin::NearMiss;
 use crate::explore::plan::{Injection, Rule};
