@@ -79,9 +79,10 @@ fn a_timeout_is_a_separate_case() {
             recv(from_votes) -> _ => unreachable!("nothing was sent"),
             default(Duration::from_millis(1)) => (),
         }
+        // A select that finds its timer expired records no wait, so this one must outlast a pause of the thread.
         select! {
             recv(from_votes) -> _ => unreachable!("nothing was sent"),
-            recv(after(Duration::from_millis(1))) -> _ => (),
+            recv(after(Duration::from_millis(300))) -> _ => (),
         }
     });
     let told: Vec<_> = trace.lines().iter().map(|line| without_times(line)).collect();
