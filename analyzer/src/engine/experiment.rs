@@ -13,7 +13,7 @@ use std::{fs, mem, slice};
 use super::attempts::{Attempts, Probe, fails_alike, minimize};
 use super::schedules;
 use super::single::Hold;
-use super::trial::{Setup, Trial};
+use super::trial::{Setup, Trial, reseeded};
 use crate::explore::choices::{self, Choice};
 use crate::explore::explain::tally::Tally;
 use crate::explore::explain::{self, Deciding, Effects, MAX_DECIDING};
@@ -33,11 +33,6 @@ type Tries = RangeInclusive<u64>;
 pub(super) enum Values {
     Same,
     Other,
-}
-
-/// `setup` with another seed. The seeds of a search are consecutive, so these are far from them.
-pub(super) fn reseeded(setup: &Setup, number: u64) -> Setup {
-    Setup { seed: (setup.seed % 1_000_000_007 + 7_777_777 * number) % 1_000_000_007, ..setup.clone() }
 }
 
 impl Attempts<'_> {

@@ -1,10 +1,10 @@
 //! Explains a failure that no injection brings about, by one that prevents it. The twin is then the run with that injection.
 
 use super::attempts::{Attempts, Probe, fails_alike, minimize};
-use super::experiment::{Values, reseeded};
+use super::experiment::Values;
 use super::schedules;
 use super::single::{self, Hold};
-use super::trial::{Setup, Trial};
+use super::trial::{Setup, Trial, reseeded};
 use crate::explore::explain::{Deciding, MAX_DECIDING};
 use crate::explore::order;
 use crate::explore::plan::Injection;

@@ -6,8 +6,7 @@
 use std::slice;
 
 use super::attempts::{Attempts, Probe};
-use super::experiment::reseeded;
-use super::trial::{Setup, Trial};
+use super::trial::{Setup, Trial, reseeded};
 use crate::explore::explain::MAX_DECIDING;
 use crate::explore::plan::{Effect, Injection, Point, Rule};
 use crate::explore::tuning::experiment as tuning;

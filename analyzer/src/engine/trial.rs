@@ -41,6 +41,11 @@ pub(super) struct Setup {
     pub(super) watch: Option<Watch>,
 }
 
+/// `setup` with another seed. The seeds of a search are consecutive, so these are far from them.
+pub(super) fn reseeded(setup: &Setup, number: u64) -> Setup {
+    Setup { seed: (setup.seed % 1_000_000_007 + 7_777_777 * number) % 1_000_000_007, ..setup.clone() }
+}
+
 pub(super) struct Trial {
     pub(super) setup: Setup,
     pub(super) place: Place,

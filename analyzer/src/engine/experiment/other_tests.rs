@@ -2,9 +2,8 @@
 
 use std::fs;
 
-use super::reseeded;
 use crate::engine::attempts::{Attempts, Probe, minimize};
-use crate::engine::trial::{Setup, Trial};
+use crate::engine::trial::{Setup, Trial, reseeded};
 use crate::explore::explain;
 use crate::explore::plan::Injection;
 use crate::explore::tuning::experiment as tuning;
