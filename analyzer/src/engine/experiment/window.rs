@@ -1,4 +1,4 @@
-//! Moves a deciding hold to the last place at which it breaks the test, so that all seeds name the same line.
+//! Moves a deciding hold to the last place at which it breaks the test, so that different seeds tend to name one line.
 
 use std::slice;
 

@@ -1,7 +1,7 @@
 //! Lists the places to which a deciding hold could move.
 //!
 //! A hold has the same effect anywhere between the start of a wait and the operation that is waited for. Chance decides
-//! at which of those lines a search finds it. The last one is the same for all seeds, and is the operation that is late.
+//! at which of those lines a search finds it. The last one is the operation that is late, and depends less on the seed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
