@@ -91,7 +91,7 @@ func (in *instrumenter) simulate(node ast.Node) {
 		}
 	case *ast.FuncDecl:
 		if n.Doc != nil && strings.Contains(in.Text(n.Doc), "//export ") && n.Body != nil {
-			in.Append(fmt.Sprintf("func init() { _ps.Refuse(%q) }", "C code can call "+n.Name.Name+" ("+in.Src0(n.Pos())+") from its own threads"))
+			in.Append(fmt.Sprintf("func init() { _ps.ExportsToC(%q) }", "C code can call "+n.Name.Name+" ("+in.Src0(n.Pos())+") from its own threads"))
 		}
 	case *ast.CallExpr:
 		if f, ok := in.callee(n).(*types.Func); ok {

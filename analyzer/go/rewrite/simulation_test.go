@@ -130,6 +130,22 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
+func TestOnlyThreadsOfCKeepAProgramWithExportsOutOfSimulation(t *testing.T) {
+	if !build.Default.CgoEnabled || runtime.GOOS != "linux" {
+		t.Skip("this needs cgo on Linux")
+	}
+	run := simulatedBinaryOf(t, "testdata/exported")
+	for test, want := range map[string]string{
+		"Own":    `^PASS\n$`,
+		"Joined": `cannot simulate: C code calls Go from a thread of its own\n(.*\n)*\tblamed TestJoinedThread\n$`,
+		"Late":   `cannot simulate: C code can call callback .*\n(.*\n)*\tblamed TestLateThread\n$`,
+	} {
+		if out, _ := run("PEERSCOPE_SEED=1", "-test.run="+test); !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("%s: expected %s, got:\n%s", test, want, out)
+		}
+	}
+}
+
 func TestSimulationHasNoRealTimeLimit(t *testing.T) {
 	env, _, err := prepare("testdata/simulated", ".", t.TempDir(), "../rt", options{simulated: true})
 	if err != nil {

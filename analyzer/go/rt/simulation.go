@@ -40,6 +40,9 @@ func (g *G) Calling(function interface{}) *G {
 // Refuse ends a run that cannot be simulated.
 func Refuse(cause string) { runtime.PeerscopeRefuse(cause) }
 
+// ExportsToC is called by a package that exports a function to C.
+func ExportsToC(cause string) { runtime.PeerscopeExpectCallbacks(cause) }
+
 // joinDaemon ties the running goroutine, and those that it starts, to the life of a daemon.
 func joinDaemon(d *daemon) {
 	if d != nil {

@@ -89,6 +89,7 @@ func outsideEdits(goos, goarch string) []edit {
 	return []edit{
 		refuse("exec_unix.go", "forkExec", "starts a child process"),
 		refuse(kill, "Kill", "sends a signal"),
+		atStart("runtime/cgocall.go", "cgocallbackg", "simEnterFromC()"),
 		atStart("runtime/cpuprof.go", "SetCPUProfileRate", `PeerscopeRefuse("the program records a CPU profile")`),
 		atStart("runtime/trace.go", "StartTrace", `PeerscopeRefuse("the program records an execution trace")`),
 	}

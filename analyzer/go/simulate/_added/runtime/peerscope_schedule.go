@@ -205,6 +205,9 @@ func simPick(pp *p) (gp *g, again bool) {
 		gp = simPop(&sim.due)
 		sim.tests[gp.sim.test].runnable--
 	}
+	if gp == nil {
+		simRefuseThreadsOfC()
+	}
 	if gp == nil && timer != 0 {
 		faketime, sim.byTimer = max(faketime, timer), true
 		sim.turns++
