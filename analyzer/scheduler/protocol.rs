@@ -153,7 +153,8 @@ numbered! {
 pub(crate) mod access {
     pub(crate) const READS: u64 = 1;
     pub(crate) const FAILED: u64 = 2;
-    pub(crate) const FLAG_BITS: u32 = 2;
+    pub(crate) const UNLOCKS: u64 = 4;
+    pub(crate) const FLAG_BITS: u32 = 3;
 }
 
 /// The bits that an injection adds to the number of its point.

@@ -38,19 +38,23 @@ impl Baton {
 }
 
 impl Simulation {
-    /// Records an atomic operation. Of a lock, only acquisitions and attempts have an order that says anything.
+    /// Records an atomic operation. Of a lock, only acquisitions, attempts and releases have an order that says anything.
     pub(crate) fn record_atomic(&mut self, point: u64, address: usize, is_write: bool) {
         let operation = self.me().site.place.operation;
         let holds = self.holds.of(address);
-        let is_read = match operation {
-            Operation::Read if is_write && holds.iter().all(|hold| hold.is_shared) => true,
-            Operation::Lock if is_write && holds.is_empty() => false,
-            Operation::TryLock | Operation::TryRead => !is_write,
+        let flags = match operation {
+            Operation::Read if is_write && holds.iter().all(|hold| hold.is_shared) => access::READS,
+            Operation::Lock if is_write && holds.is_empty() => 0,
+            Operation::TryLock | Operation::TryRead if is_write => 0,
+            Operation::TryLock | Operation::TryRead if holds.is_empty() => access::READS,
+            Operation::TryLock | Operation::TryRead => access::READS | access::FAILED,
             Operation::Lock | Operation::Read => return,
+            _ if is_write && holds.iter().any(|hold| hold.thread == self.running) => access::UNLOCKS,
             _ if !holds.is_empty() => return,
-            _ => !is_write,
+            _ if is_write => 0,
+            _ => access::READS,
         };
-        self.record_watched(point, address as u64, if is_read { access::READS } else { 0 });
+        self.record_watched(point, address as u64, flags);
     }
 
     /// `flags` are those of [`access`].

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"unsafe"
 )
 
 func init() {
@@ -25,7 +26,7 @@ func init() {
 		runtime.PeerscopeHooks.File = onFile
 	}
 	if plan.watch != nil {
-		runtime.PeerscopeHooks.Timer = onTimer
+		runtime.PeerscopeHooks.Timer, runtime.PeerscopeHooks.Observe = onTimer, onObserved
 	}
 	if plan.watch != nil || len(plan.rules)+len(plan.pauses) > 0 {
 		runtime.PeerscopeHooks.Watch = onWatched
@@ -77,6 +78,17 @@ type watchedCall struct {
 }
 
 func (c watchedCall) end() { c.site.recordWatched(c.point, c.op) }
+
+func onObserved(call string, isWrite bool, object unsafe.Pointer) {
+	site, function := programCaller()
+	// A function such as context.WithCancel.func1 has no name that the user knows.
+	if call == "" || !strings.HasPrefix(function, "context.") {
+		call = function
+	}
+	op := operationOn(object, call)
+	op.isRead = !isWrite
+	site.watch(op)
+}
 
 func onTimer(length int64) {
 	if site, _ := programCaller(); site != nil && length > 0 {

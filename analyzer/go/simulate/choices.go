@@ -29,6 +29,16 @@ var choiceEdits = []edit{
 	atStart("os/types_unix.go", "(fs *fileStat) ModTime", "simChooseClock()"),
 }
 
+// objectEdits report the operations on objects whose locks and channels are inside the standard library.
+var objectEdits = []edit{
+	atStart("context/context.go", "(c *cancelCtx) cancel", `c.simObserve("cancel", true)`),
+	atStart("context/context.go", "(c *cancelCtx) Err", `c.simObserve("Err", false)`),
+	atStart("io/pipe.go", "(p *pipe) read", "p.simObserve(false)"),
+	atStart("io/pipe.go", "(p *pipe) write", "p.simObserve(false)"),
+	atStart("io/pipe.go", "(p *pipe) closeRead", "p.simObserve(true)"),
+	atStart("io/pipe.go", "(p *pipe) closeWrite", "p.simObserve(true)"),
+}
+
 // reportingResults edits the top-level functions that return a single number.
 func reportingResults(file string) edit {
 	return edit{file: file, anchor: `(?m)^(func (?:Int|Uint|Float)\w*\(.*\{ return )(globalRand.*) \}$`, replacement: "${1}simGave($2) }"}

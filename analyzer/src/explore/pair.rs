@@ -20,9 +20,16 @@ use crate::value::Id;
 use crate::vocabulary::Kind;
 
 /// Operations of Go that have the same effect in either order, mostly because one waits for the other.
-const COMMUTING: [[&str; 2]; 5] =
-    [["send", "receive"], ["close", "receive"], ["Done", "Wait"], ["Done", "Done"], [Operation::END; 2]];
+const COMMUTING: [[&str; 2]; 6] = [
+    ["send", "receive"],
+    ["close", "receive"],
+    ["cancel", "receive"],
+    ["Done", "Wait"],
+    ["Done", "Done"],
+    [Operation::END; 2],
+];
 
+const UNLOCK: &str = "unlock";
 const THE_TEST: &str = "the test";
 
 /// The watch rule of a run.
@@ -64,9 +71,9 @@ pub(crate) struct Access {
 }
 
 impl Access {
-    /// Whether it probably only counts references.
+    /// Whether it probably only counts references, or releases a lock.
     pub(crate) fn is_bookkeeping(&self) -> bool {
-        self.call.ends_with("drop") || self.call.ends_with("clone")
+        self.call.ends_with("drop") || self.call == UNLOCK || self.call.ends_with("clone")
     }
 
     /// Whether it is one case of Go's `select`.
@@ -78,7 +85,11 @@ impl Access {
         let is_pair = |[one, another]: &[&str; 2]| {
             (self.call == *one && other.call == *another) || (self.call == *another && other.call == *one)
         };
-        self.task != other.task && !(self.is_read && other.is_read) && !COMMUTING.iter().any(is_pair)
+        // Whoever waits for a lock gets it after its release anyway. Only an attempt can come too early.
+        let is_awaited = |release: &Access, next: &Access| release.call == UNLOCK && !next.call.contains("try_");
+        self.task != other.task
+            && !(self.is_read && other.is_read)
+            && !(COMMUTING.iter().any(is_pair) || is_awaited(self, other) || is_awaited(other, self))
     }
 }
 
@@ -255,7 +266,7 @@ impl<'w> Runs<'w> {
         failing.accesses[common.min(end)..end].iter().filter(overtakes).collect()
     }
 
-    /// Returns a pair in which the use of a file or socket succeeds in one order, and fails in the other.
+    /// Returns a pair in which the use of a file, a socket or a lock succeeds in one order, and fails in the other.
     pub(crate) fn with_other_result(self) -> Option<(&'w Access, &'w Access)> {
         const MAX_TRIES: usize = 100;
         let differs = |it: &&Access| self.failing.get(it.key).is_some_and(|other| other.has_failed != it.has_failed);

@@ -2,6 +2,8 @@
 
 package runtime
 
+import "unsafe"
+
 // PeerscopeClockUse is a way in which a goroutine depends on the clock.
 type PeerscopeClockUse uint8
 
@@ -22,6 +24,8 @@ var PeerscopeHooks struct {
 	File func(isWrite bool, paths []string)
 	// Watch precedes a use of a socket, an open file or an environment variable, and may block. Its result follows that operation.
 	Watch func(isWrite bool, object string) func()
+	// Observe precedes an operation that is no point, and may block. An empty call stands for the program's own.
+	Observe func(call string, isWrite bool, object unsafe.Pointer)
 	// Timer precedes the start of a timer.
 	Timer func(length int64)
 }
@@ -43,6 +47,13 @@ func PeerscopeWatch(isWrite bool, object func() string) func() {
 		}
 	}
 	return func() {}
+}
+
+// PeerscopeObserve calls that hook for a pointer or a channel.
+func PeerscopeObserve(call string, isWrite bool, object any) {
+	if PeerscopeHooks.Observe != nil && simMayHook() {
+		PeerscopeHooks.Observe(call, isWrite, efaceOf(&object).data)
+	}
 }
 
 // PeerscopeUseClock is called before a reading of the clock, and after a sleep.

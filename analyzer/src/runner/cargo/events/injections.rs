@@ -128,11 +128,12 @@ impl Translator<'_> {
         let outer = self.symbols.src(Origin { caller: (callers >> 32) as u32, ..origin });
         let callers = Vec::from_iter(outer.into_iter().chain(self.symbols.test_src(callers as u32)));
         let task = self.task();
+        let call = if details & access::UNLOCKS != 0 { Some("unlock".into()) } else { self.callee(origin) };
         self.watch([
             ("by", some(task)),
             ("number", some(u64::from(details as u32 >> access::FLAG_BITS))),
             ("object", some(object)),
-            ("call", self.callee(origin).map(Value::from)),
+            ("call", call.map(Value::from)),
             ("callers", some(callers.join("\t"))),
             ("path", some(details >> 32)),
             ("reads", some(details & access::READS != 0)),
