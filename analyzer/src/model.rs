@@ -371,6 +371,21 @@ impl Trace {
         self.line_events(self.event(event).line()?).before(event).last()
     }
 
+    /// Like [`Trace::next_in_line`], but skips what a search has noted or injected.
+    pub(crate) fn next_step(&self, event: EventId) -> Option<EventId> {
+        self.step(event, Trace::next_in_line)
+    }
+
+    /// Like [`Trace::previous_in_line`], but skips what a search has noted or injected.
+    pub(crate) fn previous_step(&self, event: EventId) -> Option<EventId> {
+        self.step(event, Trace::previous_in_line)
+    }
+
+    fn step(&self, event: EventId, neighbor: fn(&Trace, EventId) -> Option<EventId>) -> Option<EventId> {
+        std::iter::successors(neighbor(self, event), |id| neighbor(self, *id))
+            .find(|id| !self.event(*id).is_of_search())
+    }
+
     /// Resolves a peer id from a field of `event`, such as `to` or `for`, within the event's test and cluster.
     pub fn peer_of(&self, event: Event<'_>, id: Id<'_>) -> Option<PeerId> {
         self.tables.peers.get(PeerScope { test: event.test(), cluster: event.cluster() }, id)

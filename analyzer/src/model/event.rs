@@ -171,6 +171,15 @@ impl<'t> Event<'t> {
         self.kind() == Some(Kind::Log) && matches!(self.topic(), Some("choice" | "arrival" | "overtake" | "access"))
     }
 
+    /// Whether only a run with a plan has this event: a note, an injection, or a use of the clock.
+    pub(crate) fn is_of_search(self) -> bool {
+        match self.kind() {
+            Some(Kind::Fault) => self.field::<u64>("rule").is_some(),
+            Some(Kind::Log) => self.is_search_note() || self.topic() == Some("clock"),
+            _ => false,
+        }
+    }
+
     /// Whether a Go program printed this. The notes of the Go runtime have topics of their own.
     pub(crate) fn is_printed(self) -> bool {
         self.kind() == Some(Kind::Log) && matches!(self.record().common(Common::Topic), None | Some("test"))

@@ -77,7 +77,7 @@ fn is_panic(event: Event<'_>) -> bool {
 
 /// Whether the task that recorded `event` continued afterwards, instead of panicking.
 pub(crate) fn goes_on(trace: &Trace, event: EventId) -> bool {
-    let next = trace.next_in_line(event).map(|next| trace.event(next));
+    let next = trace.next_step(event).map(|next| trace.event(next));
     next.is_some_and(|next| match next.body() {
         Body::TaskEnd(body) => body.how.is_none_or(|how| how == "ok"),
         Body::ProcessEnd(body) => body.how.is_none_or(|how| how == "exit 0"),
@@ -124,7 +124,7 @@ pub(crate) fn survivors(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Option<E
     for event in trace.events_of(&[Kind::TaskJoined]) {
         let child = event.typed::<TaskJoined<'_>>().and_then(|body| trace.task_of(event, body.child?));
         let Some(place) = child.and_then(|child| place_of.get(&child)) else { continue };
-        let next = trace.next_in_line(event.id()).map(|next| trace.event(next));
+        let next = trace.next_step(event.id()).map(|next| trace.event(next));
         // A task did not continue if the panic ended it too, or ended the program.
         let went_on = next.is_some_and(|next| match next.body() {
             _ if is_panic(next) => {

@@ -146,7 +146,7 @@ struct Refusal {
 }
 
 fn refusal(trace: &Trace, closes: &Closes, panic: &Panic<'_>) -> Option<Refusal> {
-    let event = trace.event(trace.previous_in_line(panic.key_event())?);
+    let event = trace.event(trace.previous_step(panic.key_event())?);
     let channel = channel(event)?;
     let close = closes.by_channel.get(&channel).and_then(|closes| closes.first()).copied();
     let sends = match event.body() {
@@ -240,7 +240,7 @@ fn races(facts: &Facts<'_>, closes: &Closes) -> Vec<Finding> {
         };
         let is_race = |task: TaskId, send: EventId| {
             // The trace orders a receive after the sender's previous event. Without such an event, the order is unknown.
-            trace.previous_in_line(send).is_some_and(|known| ![known, send].iter().any(precedes_close))
+            trace.previous_step(send).is_some_and(|known| ![known, send].iter().any(precedes_close))
                 && trace.event(close).task() != Some(task)
                 && !facts.order().before(close, send)
                 && !tolerant.contains(&trace.event(send).source())

@@ -64,7 +64,7 @@ fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     // recorded.
     let trace = facts.trace();
     let refills = |add: &Change| {
-        let before = trace.previous_in_line(add.event).map(|before| trace.event(before).kind());
+        let before = trace.previous_step(add.event).map(|before| trace.event(before).kind());
         group.initial.is_none() && before == Some(Some(Kind::GroupDone))
     };
     let to_empty = to_empty.filter(|add| !refills(add));

@@ -67,7 +67,7 @@ fn evaluate(facts: &Facts<'_>, id: GroupId, group: &Group) -> Option<Finding> {
     finish(facts, &mut finding);
     finding.count += below.count();
     // If the negative counter causes a panic, that is the task's next event.
-    finding.acts = facts.trace().next_in_line(first.event).map(Object::Panic).into_iter().collect();
+    finding.acts = facts.trace().next_step(first.event).map(Object::Panic).into_iter().collect();
     Some(finding)
 }
 

@@ -131,7 +131,7 @@ fn ended_without_done(facts: &Facts<'_>, group: &Group) -> Vec<(TaskId, EventId)
     let done = group.changes.iter().filter(|change| change.by < 0);
     let done: FxHashSet<_> = done.filter_map(|change| trace.event(change.event).task()).collect();
     let spawned = group.changes.iter().filter(|change| change.by > 0).filter_map(|add| {
-        let spawn = trace.event(trace.next_in_line(add.event)?);
+        let spawn = trace.event(trace.next_step(add.event)?);
         let Body::TaskSpawn(body) = spawn.body() else { return None };
         trace.task_of(spawn, body.child?)
     });

@@ -92,7 +92,7 @@ fn report_all(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Finding> {
     let causes: Vec<Option<(Object, EventId)>> = panics
         .iter()
         .map(|panic| {
-            let before = trace.previous_in_line(panic.said?)?;
+            let before = trace.previous_step(panic.said?)?;
             let event = trace.event(before);
             let (cause, object) = match event.body() {
                 Body::LockAcquire(body) if body.outcome == Some("poisoned") => {
@@ -311,10 +311,11 @@ mod tests {
                main.rs:5 task 2 panics: boom
                main.rs:9 task 1 joins it and continues",
         );
-        // The end of the program may be recorded with or without a task.
-        for whose in [r#""task":1,"#, ""] {
+        // The end of the program may be recorded with or without a task. The notes of a search change nothing.
+        let note = r#"{"ts":2,"task":1,"kind":"log","topic":"arrival","nth":1}"#;
+        for (whose, note) in [(r#""task":1,"#, ""), ("", ""), ("", note)] {
             joined(
-                &format!("{unwraps}\n{{\"ts\":4,{whose}\"kind\":\"process.end\",\"how\":\"exit 101\"}}"),
+                &format!("{note}\n{unwraps}\n{{\"ts\":4,{whose}\"kind\":\"process.end\",\"how\":\"exit 101\"}}"),
                 "error task-panicked: task 2 panicked: boom
                    main.rs:5 task 2 panics: boom
                  error task-panicked: task 1 panicked: called unwrap on Any
