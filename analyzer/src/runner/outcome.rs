@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use peerscope_format::filter::PANIC_TOPIC;
+
 use super::captured::Tail;
 use super::go::packages::Packages;
 use super::go::races;
@@ -15,8 +17,9 @@ use super::run::Run;
 use super::simulation::refusal;
 use super::supervisor::End;
 use super::transcript::Transcript;
-use crate::detect::finding::Severity;
-use crate::model::{TestId, Trace};
+use crate::detect::finding::{Severity, TEST_FAILED};
+use crate::facts::trace::failures::is_failed_assertion;
+use crate::model::{Event, TestId, Trace};
 use crate::report::escape::quoted;
 use crate::report::verdicts::{self, Verdict};
 use crate::report::{self, Options, Report};
@@ -258,7 +261,7 @@ impl Checker {
                 *tests.entry(trace.tests().name(test.id).into_owned()).or_insert(true) &= !partial.contains(&test.id);
             }
         }
-        if group.role == Role::ChildOfPassed {
+        if group.role == Role::ChildOfPassed || group.role == Role::ChildOfFailed && has_only_exited(&trace, &report) {
             outcome.notes.extend(set_aside(&group.files, &report, place.path()));
             outcome.races.retain(|race| !group.files.contains(race));
             return Ok(());
@@ -336,6 +339,15 @@ fn partly_recorded(trace: &Trace) -> BTreeSet<TestId> {
         end.test().inspect(|test| _ = open.remove(&(*test, end.source())));
     }
     open.into_iter().map(|(test, _)| test).collect()
+}
+
+/// Whether a child has no error apart from ending its test with an exit, as a test that acts as a helper program does.
+fn has_only_exited(trace: &Trace, report: &Report) -> bool {
+    let is_exit = |end: Event<'_>| end.field::<&str>("how").is_some_and(|how| how.starts_with("exit "));
+    let is_failure = |log: Event<'_>| log.topic() == Some(PANIC_TOPIC) || is_failed_assertion(log);
+    report.findings.iter().all(|it| it.severity != Severity::Error || it.detector == TEST_FAILED)
+        && trace.events_of(&[Kind::ProcessEnd]).any(is_exit)
+        && !trace.events_of(&[Kind::Log]).any(is_failure)
 }
 
 /// Moves the files of a passed test's children out of the run. Returns a note if they have errors beyond how they ended.

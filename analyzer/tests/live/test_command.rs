@@ -227,6 +227,28 @@ fn a_child_process_belongs_to_the_test_that_was_running_at_its_start() {
 }
 
 #[test]
+fn a_helper_process_that_only_exits_has_not_failed() {
+    let stage = Stage::new();
+    write_trace(&stage, "parent.jsonl", &[("TestA", "fail", &[])]);
+    let assertion = json!({"ts": 2, "test": "TestHelper", "kind": "log", "topic": "test", "level": "error"});
+    for (logs, is_reported) in [(None, false), (Some(assertion), true)] {
+        let begin = [
+            json!({"peerscope": 1, "meta": {"parent": 1}}),
+            json!({"ts": 1, "test": "TestHelper", "kind": "test.begin", "name": "TestHelper"}),
+        ];
+        let end = [
+            json!({"ts": 3, "test": "TestHelper", "kind": "test.end", "name": "TestHelper", "verdict": "fail"}),
+            json!({"ts": 4, "kind": "process.end", "how": "exit 1"}),
+        ];
+        let lines = begin.into_iter().chain(logs).chain(end).map(|line| format!("{line}\n"));
+        fs::write(stage.path("child.jsonl"), String::from_iter(lines)).unwrap();
+        let script = "record parent.jsonl 1; record child.jsonl 2; exit 1";
+        let text = expect(&mut with_go(&stage, "test go test", script), 1, &["1 failed"]);
+        assert_eq!(text.contains("test `TestHelper` failed"), is_reported, "{text}");
+    }
+}
+
+#[test]
 fn equal_results_of_a_repeated_test_take_one_line() {
     let stage = Stage::new();
     let mut lines = vec![json!({"peerscope": 1, "unit": "ns"}).to_string()];
