@@ -65,6 +65,7 @@ func onWatched(isWrite bool, object string) func() {
 	site, function := programCaller()
 	op := operation{call: function, object: hashString(object), isRead: !isWrite}
 	if site != nil && knownTask() != nil && !isLab {
+		hasCountedGoroutines = hasCountedGoroutines || op.object == goroutinesObject
 		site.interrupt(beforeSync, atPoint)
 		site.offerTurn(beforeSync, op)
 	}

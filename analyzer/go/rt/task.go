@@ -239,7 +239,11 @@ func (g *G) finish(returned *bool) {
 	}
 	if *returned {
 		// A test that counts goroutines depends on when this one ends.
-		g.site.watch(operation{call: "return", object: goroutinesObject})
+		end := operation{call: "return", object: goroutinesObject}
+		if hasCountedGoroutines {
+			g.site.offerTurn(beforeSync, end)
+		}
+		g.site.watch(end)
 	}
 	rec.Lock()
 	g.site.stackSize = stackSize()

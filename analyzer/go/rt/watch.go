@@ -11,6 +11,9 @@ const maxWatched = 100_000
 // goroutinesObject stands for the set of all goroutines. Package simulate reports runtime.NumGoroutine under this name.
 var goroutinesObject = hashString("goroutines")
 
+// hasCountedGoroutines makes the end of a goroutine a point. A hold there can otherwise only shift other goroutines.
+var hasCountedGoroutines bool
+
 // watching needs no lock, because a simulation runs one goroutine at a time.
 var watching struct {
 	points    uint64

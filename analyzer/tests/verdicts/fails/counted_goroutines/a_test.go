@@ -8,7 +8,7 @@ import (
 func TestNoLeak(t *testing.T) {
 	before, done := runtime.NumGoroutine(), make(chan bool)
 	go func() {
-		done <- true
+		// Nothing follows this, except the end of the goroutine.
 		close(done)
 	}()
 	<-done
