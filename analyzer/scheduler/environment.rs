@@ -1,4 +1,4 @@
-//! Makes the uses of environment variables points, because tests in one process share those.
+//! Makes the uses of environment variables and of the working directory points, because tests in one process share those.
 //!
 //! They take no step, so only a plan lets another thread go first. Reading a variable is a point only once the program
 //! has changed it.
@@ -46,6 +46,20 @@ impl Baton {
         }
         if let Some(point) = watched {
             self.record_watched(point, variable, if is_write { 0 } else { access::READS });
+        }
+    }
+
+    /// Precedes a call that reads or changes the working directory.
+    pub(crate) fn use_working_directory(&mut self, is_write: bool) {
+        let site = self.look();
+        if !site.place.is_in_std_env || site.place.is_quiet || self.arrival_at(&site).is_none() {
+            return;
+        }
+        self.locate(None);
+        self.inject(&site, Point::Sync);
+        if let Some(point) = self.reach_watched() {
+            // No variable has this name.
+            self.record_watched(point, hash("="), if is_write { 0 } else { access::READS });
         }
     }
 

@@ -98,17 +98,17 @@ extern "C" fn sysconf(name: c_int) -> c_long {
 /// Calls the C library's function of this name. The caller must not hold the baton.
 ///
 /// # Safety
-/// The arguments must be valid for it.
-unsafe fn original<const N: usize>(name: &CStr, cache: &AtomicUsize, arguments: [usize; N]) -> c_int {
-    type Function = extern "C" fn(usize, usize, usize, usize, usize, usize) -> c_int;
+/// The arguments and the type of the result must be valid for it.
+unsafe fn original<const N: usize, R>(name: &CStr, cache: &AtomicUsize, arguments: [usize; N]) -> R {
+    type Function<R> = extern "C" fn(usize, usize, usize, usize, usize, usize) -> R;
     const NEXT_LIBRARY: isize = -1;
-    // SAFETY: the function exists, takes up to six integers or pointers, and returns an integer.
+    // SAFETY: the function exists, and takes up to six integers or pointers.
     unsafe {
         if cache.load(Relaxed) == 0 {
             cache.store(dlsym(NEXT_LIBRARY, name.as_ptr()) as usize, Relaxed);
         }
         let [a, b, c, d, e, f] = padded(arguments);
-        core::mem::transmute::<usize, Function>(cache.load(Relaxed))(a, b, c, d, e, f)
+        core::mem::transmute::<usize, Function<R>>(cache.load(Relaxed))(a, b, c, d, e, f)
     }
 }
 
@@ -162,6 +162,22 @@ unsafe extern "C" fn unsetenv(name: *const c_char) -> c_int {
         use_variable(name, true);
         original(c"unsetenv", &ORIGINAL, [name as usize])
     }
+}
+
+#[no_mangle]
+unsafe extern "C" fn getcwd(buffer: usize, size: usize) -> *mut c_char {
+    static ORIGINAL: AtomicUsize = AtomicUsize::new(0);
+    Baton::take().into_iter().for_each(|mut baton| baton.use_working_directory(false));
+    // SAFETY: the C function requires the same of its arguments.
+    unsafe { original(c"getcwd", &ORIGINAL, [buffer, size]) }
+}
+
+#[no_mangle]
+unsafe extern "C" fn chdir(path: usize) -> c_int {
+    static ORIGINAL: AtomicUsize = AtomicUsize::new(0);
+    Baton::take().into_iter().for_each(|mut baton| baton.use_working_directory(true));
+    // SAFETY: the C function requires the same of its argument.
+    unsafe { original(c"chdir", &ORIGINAL, [path]) }
 }
 
 /// What a new thread needs before it has the baton.
