@@ -45,6 +45,8 @@ pub(super) struct FakeTest {
     pub(super) cost: Duration,
     /// The cost of a run in real time, if it differs.
     pub(super) real_cost: Option<Duration>,
+    /// Whether it never ends in simulated runs with this seed.
+    pub(super) hangs: fn(u64) -> bool,
     pub(super) choices: &'static str,
     pub(super) refusal: Option<&'static str>,
     pub(super) is_slowed: bool,
@@ -59,6 +61,7 @@ impl FakeTest {
             name,
             cost: Duration::from_millis(50),
             real_cost: None,
+            hangs: |_| false,
             choices: "order",
             refusal: None,
             is_slowed: false,
@@ -218,8 +221,12 @@ impl Target for Fake {
         } else if let Some(cause) = selected.iter().find_map(|test| test.refusal).filter(|_| run.seed.is_some()) {
             return Err(Error::Refused(cause.into()));
         }
-        let cost =
-            selected.iter().map(|it| it.real_cost.filter(|_| run.seed.is_none()).unwrap_or(it.cost)).sum::<Duration>();
+        let cost = |test: &&FakeTest| match run.seed {
+            Some(seed) if (test.hangs)(seed) => Duration::from_secs(3600),
+            Some(_) => test.cost,
+            None => test.real_cost.unwrap_or(test.cost),
+        };
+        let cost = selected.iter().map(cost).sum::<Duration>();
         if !subtests.is_empty() && run.subtests == Subtests::RunAndList {
             fs::write(place.path().join(crate::runner::go::subtests::FILE), "").unwrap();
         }

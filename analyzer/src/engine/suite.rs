@@ -314,7 +314,7 @@ impl<'t> Suite<'t> {
                 done.outcome.traces.clear();
                 let discarded = test.count(step, done);
                 self.split(state, index, parts);
-                (ending, discarded)
+                (if step == Step::Overlong { Ending::Other } else { ending }, discarded)
             }
         }
     }
@@ -334,7 +334,12 @@ impl<'t> Suite<'t> {
         match step {
             Step::List | Step::Together | Step::Batch | Step::Survey | Step::Plain => return Ending::Other,
             Step::First => test.steps.push_front(Step::First),
-            _ if !is_over && test.runs() > 0 => test.history.add(Purpose::Sample, Shown::Nothing),
+            _ if !is_over && test.runs() > 0 => {
+                test.history.add(Purpose::Sample, Shown::Nothing);
+                if step == Step::Search && self.options.has_plain_runs {
+                    test.suspect_hang(done);
+                }
+            }
             _ => {}
         }
         if !done.outcome.subtests.is_empty() && !is_over && test.list_subtests() {
@@ -426,7 +431,8 @@ impl Strategy for Suite<'_> {
                 scenarios::finished_part(&state.tests, &state.tests[turn.test].id).unwrap_or(generate::Part::Elections);
             plan.injections.extend(generate::steps(plan.seed, part));
         }
-        let is_timed = step == Step::Repeat && state.tests[turn.test].runs() > 0 && job.plan.is_some();
+        let is_timed =
+            matches!(step, Step::Repeat | Step::Overlong) && state.tests[turn.test].runs() > 0 && job.plan.is_some();
         if let Some(usual) = state.shares.tests[turn.test].usual().filter(|_| is_timed) {
             job.fail_after(tuning::hang_time(usual));
         }

@@ -63,7 +63,8 @@ pub(crate) mod suite {
     /// More subtests than this are a table of cases, and stay together.
     pub(crate) const MAX_SUBTESTS: usize = 300;
 
-    /// The tests of a binary run together at most this often: more often if they are threads, whose order varies too.
+    /// The tests of a binary run together this often. If they are threads, whose order varies too, they go on for as long
+    /// as any test is searched.
     pub(crate) const RUNS_IN_ORDER: u64 = 30;
     pub(crate) const RUNS_AT_ONCE: u64 = 300;
     /// For each of them that cannot be simulated, those runs get this weight, and no limit.

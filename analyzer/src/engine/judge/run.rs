@@ -133,8 +133,9 @@ impl Judge {
             });
             certain.append(report);
         }
-        // Injections also cost real time.
-        if matches!(end, End::TookTooLong(_)) && !trial.fired.is_empty() {
+        // Injections also cost real time. A limit of the search's own allows for that, but not for delays.
+        let is_users_limit = session.options.time_limit.is_some();
+        if matches!(end, End::TookTooLong(_)) && (trial.delays() > 0 || is_users_limit && !trial.fired.is_empty()) {
             limits.push((Doubt::TimeLimit, end.to_string()));
         }
         // Code that is not recorded has ended the process. It may be a watchdog, or a check for leaked tasks.

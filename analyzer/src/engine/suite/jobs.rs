@@ -34,6 +34,7 @@ impl Suite<'_> {
                 (test.failures[index].run.seed.unwrap_or(first), test.failures[index].origin.clone())
             }
             Step::Suspected => test.suspected.take().unwrap_or((first, Vec::new())),
+            Step::Overlong => test.overlong.clone().unwrap_or((first, Vec::new())),
             Step::First => {
                 // A census reports the lines that the test reaches.
                 let census = (test.relation == Relation::Unknown).then(Injection::census);

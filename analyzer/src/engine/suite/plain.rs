@@ -21,7 +21,7 @@ fn is_slow(test: &Searched) -> bool {
 }
 
 /// Whether the search goes on anyway. Otherwise the user waits only for the plain runs.
-fn is_searching(state: &State) -> bool {
+pub(super) fn is_searching(state: &State) -> bool {
     state.tests.iter().zip(&state.shares.tests).any(|(test, share)| test.role == Role::Test && !share.is_settled)
 }
 

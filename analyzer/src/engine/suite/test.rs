@@ -42,6 +42,8 @@ pub(crate) enum Step {
     Survey,
     /// Repeats alone what has failed in a batch.
     Suspected,
+    /// Repeats a run that was set aside although nothing had delayed it, for long enough to show a hang.
+    Overlong,
     /// Lists the subtests of a test that has not got through them.
     List,
     /// A second opinion on a test that has only failed.
@@ -59,7 +61,7 @@ impl Step {
 
     fn purpose(self) -> Purpose {
         match self {
-            Step::First | Step::Search | Step::Suspected => Purpose::Sample,
+            Step::First | Step::Search | Step::Suspected | Step::Overlong => Purpose::Sample,
             Step::Batch | Step::Survey => Purpose::Batch,
             Step::Repeat => Purpose::RealTime,
             Step::Plain => Purpose::Plain,
@@ -93,6 +95,8 @@ pub(crate) struct Searched {
     pub(super) suspected: Option<(u64, Vec<Injection>)>,
     /// Whether such a failure has not happened alone.
     pub(super) needs_own_process: bool,
+    /// The seed and the plan of its [`Step::Overlong`]. It gets only one.
+    pub(super) overlong: Option<(u64, Vec<Injection>)>,
     /// The first run of each failure that counts, and of each that our delays may have caused.
     pub(crate) failures: Vec<Done>,
     pub(crate) excused: Vec<Done>,
@@ -136,6 +140,7 @@ impl Searched {
             situation: Situation::default(),
             suspected: None,
             needs_own_process: false,
+            overlong: None,
             failures: Vec::new(),
             excused: Vec::new(),
             simulated_time: Duration::ZERO,
@@ -346,6 +351,15 @@ impl Searched {
             let is_proved = |done: &Done| self.situation.is_lab && shown_in(done) == Shown::Proof;
             let is_open = |done: &Done| done.verdict.deciding.is_none() && !is_proved(done);
             self.steps.extend(early.filter(|index| is_open(&self.failures[*index])).map(Step::Again));
+        }
+    }
+
+    /// Plans to see whether a run that was set aside hangs. A delay can make a run slow, and so can a lab's faults.
+    pub(super) fn suspect_hang(&mut self, done: &Done) {
+        let is_undelayed = !done.origin.iter().any(Injection::takes_time) && !self.situation.is_lab;
+        if let Some(seed) = done.run.seed.filter(|_| is_undelayed && self.overlong.is_none()) {
+            self.overlong = Some((seed, done.origin.clone()));
+            self.steps.push_back(Step::Overlong);
         }
     }
 

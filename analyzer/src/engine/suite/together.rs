@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use rustc_hash::FxBuildHasher;
 
+use super::plain::is_searching;
 use super::test::{Role, Searched, Step};
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job, Plan};
 use crate::engine::judge::test::TestResult;
-use crate::explore::choices;
 use crate::explore::tuning::suite as tuning;
+use crate::explore::{choices, order};
 use crate::runner::target::{Meeting, TestId};
 use crate::runner::transcript;
 
@@ -75,6 +76,8 @@ impl Suite<'_> {
         let injections = match (is_real, is_at_once) {
             (true, _) => Vec::new(),
             (false, true) => group.provoker.plan(position, seed),
+            // A goroutine that is preempted can outlive its test, and disturb a later one.
+            (false, false) if position % 4 == 3 => [order::sample(), choices::all(seed)].concat(),
             (false, false) => choices::all(seed),
         };
         job.plan = Some(Plan { provoker: group.provoker.clone(), seed, injections });
@@ -96,6 +99,10 @@ impl Suite<'_> {
         let (count, real) = (members.len(), members.iter().filter(|(_, test, _)| test.real_time.is_some()).count());
         let is_at_once = self.is_at_once(group);
         let mut most = if is_at_once { tuning::RUNS_AT_ONCE } else { tuning::RUNS_IN_ORDER };
+        // A race between tests shows in no other run, so it keeps its share for as long as the search goes on.
+        if is_at_once && is_searching(state) {
+            most = u64::MAX;
+        }
         let share = &mut state.shares.tests[index];
         // In real time, tests meet only by chance, and a run together tries all that one alone does.
         if real > 0 && is_at_once {

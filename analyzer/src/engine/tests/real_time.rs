@@ -94,6 +94,13 @@ fn a_hang_in_real_time_is_a_failure() {
 }
 
 #[test]
+fn a_simulated_run_that_never_ends_is_a_failure_unless_it_was_delayed() {
+    let result = |hangs| result_with_plain_runs(FakeTest { hangs, ..FakeTest::new("A", passes) });
+    // The second seed has a census and preemptions, and the third a pause.
+    assert_eq!((result(|seed| seed == 2), result(|seed| seed == 3)), (TestResult::Flaky, TestResult::Passed));
+}
+
+#[test]
 fn a_test_that_is_slow_only_in_simulation_gets_plain_runs() {
     let test = FakeTest::new("A", |now| now.seed.is_none().then_some(10));
     assert_eq!(

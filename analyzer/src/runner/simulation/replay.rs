@@ -65,10 +65,7 @@ impl Replay {
             || outcome.reports.iter().any(|report| !hangs::blocked_since(report, 0).is_empty());
         for (option, time) in [
             ("--stall", (has_hang && stall != DEFAULT_STALL).then_some(stall)),
-            (
-                "--time-limit",
-                target.session().options.time_limit.filter(|_| matches!(outcome.end, End::TookTooLong(_))),
-            ),
+            ("--time-limit", if let End::TookTooLong(limit) = outcome.end { Some(limit) } else { None }),
         ] {
             own.extend(time.into_iter().flat_map(|time| [option.into(), format!("{time:?}").into()]));
         }
