@@ -8,9 +8,9 @@ use crate::model::Event;
 
 #[cfg(feature = "cli")]
 const MIDNIGHT_SALT: u64 = 1_000_000_000_000;
-/// One in this many runs begins before midnight.
+/// Of eight runs, one begins just before midnight, and two just before an ordinary second.
 #[cfg(feature = "cli")]
-const MIDNIGHT_RUNS: u64 = 8;
+const TURNS: [u64; 3] = [MIDNIGHT_SALT, 0, 0];
 
 /// A kind of value that a simulation chooses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -64,10 +64,10 @@ pub(crate) fn all(seed: u64) -> Vec<super::plan::Injection> {
         super::plan::Injection::everywhere(Effect::Choose { kind, salt: random.below(1 << 32) })
     };
     let mut rules = Vec::from(Choice::ALL.map(choose));
-    if random.below(MIDNIGHT_RUNS) == 0 {
+    if let Some(turn) = TURNS.get(random.below(8) as usize) {
         // Tests take from microseconds to seconds.
         let scale = 10_u64.pow(4 + random.below(6) as u32);
-        let salt = MIDNIGHT_SALT + random.below(scale);
+        let salt = turn + random.below(scale);
         rules[Choice::Clock as usize].effect = Effect::Choose { kind: Choice::Clock, salt };
     }
     rules

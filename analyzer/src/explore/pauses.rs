@@ -80,6 +80,18 @@ impl Pauses {
         plan
     }
 
+    /// The pauses of a run that looks for longer margins. There are few of those, so each takes several lines.
+    pub(super) fn plan_long(&self, random: &mut Random, duration_ns: u64) -> Vec<Injection> {
+        let lines = Vec::from_iter(&self.0);
+        let mut weights = Vec::from_iter(lines.iter().map(|(_, line)| if line.uses_clock { 10.0 } else { 1.0 }));
+        let pause = |_| {
+            let index = random.weighted(&weights)?;
+            weights[index] = 0.0;
+            Some(at(lines[index].0, lines[index].1.any_arrival(random), false, duration_ns))
+        };
+        (0..lines.len().div_ceil(MANY_LINES).min(MOST_AT_ONCE)).filter_map(pause).collect()
+    }
+
     /// How many of the lines `is_wanted` selects.
     pub(super) fn count(&self, is_wanted: impl Fn(&str) -> bool) -> usize {
         self.0.keys().filter(|(at, _)| is_wanted(at)).count()

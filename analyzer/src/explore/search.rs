@@ -178,7 +178,9 @@ impl Search {
     fn injections(&mut self, turn: Turn, random: &mut Random, seed: u64, pause_ns: u64) -> Vec<Injection> {
         let pauses = match turn {
             #[cfg(feature = "cli")]
-            Turn::Pause | Turn::LongPause | Turn::OrderAndPause if pause_ns > 0 => self.pauses.plan(random, pause_ns),
+            Turn::Pause | Turn::OrderAndPause if pause_ns > 0 => self.pauses.plan(random, pause_ns),
+            #[cfg(feature = "cli")]
+            Turn::LongPause if pause_ns > 0 => self.pauses.plan_long(random, pause_ns),
             _ => Vec::new(),
         };
         match turn {
