@@ -10,6 +10,7 @@ use super::judge::run::Judge;
 use super::rerun;
 use super::schedules;
 use super::trial::{Setup, Trial};
+use crate::explore::explain::MAX_DECIDING;
 use crate::explore::fairness::Baseline;
 use crate::explore::pair::Watch;
 use crate::explore::plan::{self, Injection};
@@ -199,6 +200,11 @@ impl Attempts<'_> {
         let (preemptions, delays): (Vec<_>, Vec<_>) = best.by_line().into_iter().partition(Injection::is_preemption);
         if !preemptions.is_empty() && !delays.is_empty() && self.adopt(best, &setup, &preemptions)? == Some(false) {
             self.adopt(best, &setup, &delays)?;
+        }
+        // Removing many preemptions takes hundreds of runs. Most failures only need one of the longest.
+        let is_explained = self.judge.policy.measures_margins() && self.run.seed.is_some();
+        if is_explained && best.fired.len() > MAX_DECIDING && best.delays() == 0 {
+            self.strengthen_one(best)?;
         }
         self.minimize(best)
     }

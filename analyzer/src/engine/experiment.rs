@@ -18,7 +18,7 @@ use crate::explore::choices::{self, Choice};
 use crate::explore::explain::tally::Tally;
 use crate::explore::explain::{self, Deciding, Effects, MAX_DECIDING};
 use crate::explore::margin;
-use crate::explore::plan::{Effect, Injection, Rule};
+use crate::explore::plan::{self, Effect, Injection, Rule};
 use crate::explore::tuning::experiment as tuning;
 use crate::explore::{order, schedule};
 use crate::report::twin::{Cause, CauseKind, PASSING};
@@ -33,6 +33,14 @@ type Tries = RangeInclusive<u64>;
 pub(super) enum Values {
     Same,
     Other,
+}
+
+/// What else shows how an injection breaks a test. The less there is, the more seeds it must break.
+#[derive(Clone, Copy)]
+enum Support {
+    Experiment,
+    Trace,
+    None,
 }
 
 impl Attempts<'_> {
@@ -100,11 +108,7 @@ impl Attempts<'_> {
         if holds_tasks && is_assertion && best.delays() == 0 && best.outcome.is_lab() && !effects.swaps_two_lines() {
             return Ok(None);
         }
-        // The base has only the kinds of choice that the failure needs.
-        let needs_clock = is_few
-            && best.counts()
-            && !self.is_spent(best)
-            && (setup.base.iter().any(is_clock) || reads_clock && self.passes_at_other_phases(best)?);
+        let needs_clock = is_few && best.counts() && reads_clock && self.needs_phase_of_clock(best)?;
         let is_short = (1..tuning::SHORT_PAUSE_NS).contains(&best.paused_ns());
         if is_short || holds_tasks && is_assertion || !is_few && is_one_window {
             let mut plan = match is_few {
@@ -113,8 +117,12 @@ impl Attempts<'_> {
             };
             // Random delays of the same size would hide a short pause.
             plan.iter_mut().filter(|_| is_short).for_each(|it| it.rule.duration_ns *= tuning::LONG_PAUSE_FACTOR);
-            let is_likely = !is_short && (effects.is_confirmed || best.delays() > 0);
-            if !self.decides_elsewhere(best, &plan, is_likely)? {
+            let support = match effects.is_confirmed || effects.is_necessary || best.delays() > 0 {
+                true if !is_short => Support::Experiment,
+                false if is_few && effects.order.is_none() => Support::None,
+                _ => Support::Trace,
+            };
+            if !self.decides_elsewhere(best, &plan, support)? {
                 return Ok(None);
             }
         }
@@ -146,7 +154,9 @@ impl Attempts<'_> {
             return Ok(None);
         }
         let sources = schedules::sources(self.target.session().source_root());
-        let ([trace], Some(failed)) = (&best.outcome.traces[..], &best.failed) else { return Ok(None) };
+        // The other traces are those of child processes.
+        let own = best.outcome.traces.first().filter(|trace| !plan::fired(trace).is_empty());
+        let (Some(trace), Some(failed)) = (own, &best.failed) else { return Ok(None) };
         // Clocks decide many things differently in each run, so only a sleep that ends during the delay is named.
         let limit = failed.limit.as_ref().filter(|it| margin::ends_during_delay(trace, it));
         let effects = Effects::default();
@@ -287,12 +297,16 @@ impl Attempts<'_> {
     }
 
     /// Whether `plan` also decides the result under other seeds. Steps and timers have random delays, so any injection can
-    /// break one seed merely by shifting all later events. `is_likely` says that another experiment supports it.
-    fn decides_elsewhere(&mut self, best: &mut Trial, plan: &[Injection], is_likely: bool) -> Result<bool, Error> {
+    /// break one seed merely by shifting all later events.
+    fn decides_elsewhere(&mut self, best: &mut Trial, plan: &[Injection], support: Support) -> Result<bool, Error> {
         self.reserve_a_third();
         let runs = [&[], plan];
-        Ok((is_likely || self.tally(best, runs, Values::Same)?.shows_cause())
-            && !self.tally(best, runs, Values::Other)?.is_contradicted())
+        let breaks_seeds = match support {
+            Support::Experiment => true,
+            Support::Trace => self.tally(best, runs, Values::Same)?.shows_cause(),
+            Support::None => self.tally(best, runs, Values::Same)?.shows_strong_cause(),
+        };
+        Ok(breaks_seeds && !self.tally(best, runs, Values::Other)?.is_contradicted())
     }
 
     /// Compares a plan that has passed with one that has failed, under other seeds.
@@ -323,18 +337,25 @@ impl Attempts<'_> {
         Ok(tally)
     }
 
-    /// Whether the pauses of `best` only break it at the phase of the wall clock that its seed has chosen.
-    fn passes_at_other_phases(&self, best: &mut Trial) -> Result<bool, Error> {
-        let mut plan = best.by_arrival();
+    /// Whether the pauses of `best` only break it at its phase of the wall clock.
+    fn needs_phase_of_clock(&self, best: &mut Trial) -> Result<bool, Error> {
+        let (setup, mut plan) = (best.setup.clone(), best.by_arrival());
         // At their margin, any change could let the test pass.
         plan.iter_mut().for_each(|it| it.rule.duration_ns *= 2);
         for phase in choices::far_from_turn() {
-            let setup = Setup { base: [&best.setup.base[..], &[phase]].concat(), ..best.setup.clone() };
-            if best.delays() == 0 || self.probe(best, &setup, &plan)? != Probe::Passes {
+            let other = Setup { base: [&[phase], &setup.base[..]].concat(), ..setup.clone() };
+            if best.delays() == 0 || self.probe(best, &other, &plan)? != Probe::Passes {
                 return Ok(false);
             }
         }
-        Ok(self.probe(best, &best.setup.clone(), &plan)? == Probe::FailsAlike)
+        // Another time also changes what the program derives from it, which can repair one seed by chance.
+        let is_clock = |it: &Injection| matches!(it.effect, Effect::Choose { kind: Choice::Clock, .. });
+        let mut failures = 0;
+        for number in 1..=tuning::OTHER_SEEDS {
+            let other = if setup.base.iter().any(is_clock) { reseeded(&setup, number) } else { setup.clone() };
+            failures += u64::from(self.probe(best, &other, &plan)? == Probe::FailsAlike);
+        }
+        Ok(2 * failures > tuning::OTHER_SEEDS)
     }
 
     /// Moves the clock from the turn of a day to that of an ordinary second, if the failure allows that.
@@ -378,6 +399,7 @@ impl Attempts<'_> {
     /// Runs `setup` with `plan`. If it passes, its traces and its schedule stay beside those of the failure.
     pub(super) fn keep_twin(&self, setup: &Setup, plan: &[Injection]) -> Result<Option<Trial>, Error> {
         let folder = self.folder.join(PASSING);
+        let _ = fs::remove_dir_all(&folder);
         match self.execute_in(&folder, setup, plan) {
             Ok(twin) if twin.has_passed() => {
                 schedules::save(

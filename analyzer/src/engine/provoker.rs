@@ -27,7 +27,7 @@ use crate::explore::search::{Means, Search};
 use crate::explore::steering::Strategy;
 use crate::explore::tuning::experiment as tuning;
 use crate::parallel::lock;
-use crate::report::twin;
+use crate::report::twin::{self, Precision};
 use crate::runner::Error;
 use crate::runner::outcome::Outcome;
 use crate::runner::session::Session;
@@ -64,9 +64,9 @@ pub(crate) struct Provoker {
 #[derive(Default)]
 struct Examined {
     times: u32,
-    /// Whether its cause is still unknown.
+    /// Whether its cause is still unknown, or not exact.
     is_open: bool,
-    /// The same, if there was no time to find it. A run with few injections needs less.
+    /// Whether there was no time to find its cause. A run with few injections needs less.
     was_too_large: bool,
     /// A run with pauses of up to this length improves on its margin.
     shorter_ns: Option<u64>,
@@ -227,8 +227,12 @@ impl Provoker {
         if trial.failed.is_some() && !trial.counts() && run.others.is_empty() {
             attempts.control(&mut trial)?;
         }
-        let is_new = trial.cause().is_some_and(|it| !lock(&self.examined).contains_key(&(it.clone(), true)));
-        let has_leftovers = is_new && trial.counts() && self.leftovers.explain(&attempts, &mut trial)?;
+        let is_new =
+            |trial: &Trial| trial.cause().is_some_and(|it| !lock(&self.examined).contains_key(&(it.clone(), true)));
+        if is_new(&trial) && !trial.counts() && run.others.is_empty() {
+            attempts.isolate_delay(&mut trial)?;
+        }
+        let has_leftovers = is_new(&trial) && trial.counts() && self.leftovers.explain(&attempts, &mut trial)?;
         trial.failed.iter_mut().filter(|_| has_leftovers).for_each(|it| it.doubt = Some(Doubt::Leftovers));
         let Some(cause) = trial.cause().cloned() else {
             let verdict = Verdict { provocation: note, ..Verdict::default() };
@@ -316,7 +320,8 @@ impl Provoker {
             // In real time, only a run with a delay can have a cause.
             let is_spent = attempts.is_spent(trial) || !is_simulated;
             let has_margin = deciding.as_ref().is_some_and(|it| it.margin_ms.is_some());
-            examined.is_open = may_repeat && deciding.is_none() && !is_spent;
+            let is_rough = |cause: &twin::Cause| cause.precision > Precision::Exact && !trial.outcome.is_lab();
+            examined.is_open = may_repeat && deciding.as_ref().is_none_or(is_rough) && !is_spent;
             examined.was_too_large = may_repeat && deciding.is_none() && is_spent;
             examined.shorter_ns =
                 (may_repeat && has_margin && !is_spent).then(|| tuning::shorter_pause_ns(trial.paused_ns()));

@@ -19,6 +19,21 @@ const MAX_CASES: usize = 3;
 /// The keys of two operations, in the order that fails.
 type Pair = [u64; 2];
 
+/// A pair that a bisection has found.
+#[derive(Clone, Copy)]
+enum Swap {
+    /// Its order alone decides the result.
+    Sufficient(Pair),
+    /// The first task must also get further before the second one continues.
+    Necessary(Pair),
+}
+
+impl Swap {
+    fn sufficient(self) -> Option<Pair> {
+        if let Swap::Sufficient(pair) = self { Some(pair) } else { None }
+    }
+}
+
 /// Returns how many of the first `count` indexes pass `test`, assuming that those come first. Index 0 is tried first.
 pub(super) fn leading(count: usize, mut test: impl FnMut(usize) -> Result<bool, Error>) -> Result<usize, Error> {
     let mut open = 0..count;
@@ -59,15 +74,15 @@ impl Attempts<'_> {
         let describe = |pair: Option<Pair>, best: &Trial| runs.order(pair?, best.outcome.traces.first()?, &sources);
 
         let mut order = describe(runs.with_other_result().map(|(first, second)| [first.key, second.key]), best);
-        let (mut likely, mut indirect) = (None, None);
+        let (mut likely, mut necessary, mut indirect) = (None, None, None);
+        let mut may_end_early = false;
         let longer_ns = 2 * twin_plan.iter().map(|it| it.rule.duration_ns).sum::<u64>();
         // Without an injection, nothing says which task is late.
         let mut late = if plan.is_empty() { overtaken_tasks(runs) } else { Vec::new() }.into_iter();
         while let Some(task) = late.next().filter(|_| order.is_none()) {
-            order = describe(
-                self.bisect(best, (&failing, &twin, Conflicts::OnOneObject), twin_plan, Some(task), longer_ns)?,
-                best,
-            );
+            let swap =
+                self.bisect(best, (&failing, &twin, Conflicts::OnOneObject), twin_plan, Some(task), longer_ns)?;
+            order = describe(swap.and_then(Swap::sufficient), best);
         }
         for (index, held) in plan.iter().enumerate().rev() {
             if order.is_some() {
@@ -90,11 +105,27 @@ impl Attempts<'_> {
                 let passing = own_twin.as_ref().or(rest.is_empty().then_some(&twin));
                 while let Some((passing, task)) = passing.zip(late.next()).filter(|_| order.is_none()) {
                     let compared = (&failing, passing, Conflicts::OnOneObject);
-                    order = describe(self.bisect(best, compared, &rest, task, held.rule.duration_ns)?, best);
+                    let swap = self.bisect(best, compared, &rest, task, held.rule.duration_ns)?;
+                    if let Some(Swap::Necessary(pair)) = swap {
+                        necessary = necessary.or(describe(Some(pair), best));
+                    }
+                    let pair = swap.and_then(Swap::sufficient);
+                    order = describe(pair, best);
+                    // The other injections may be needed to reach these operations. The twin then gets them too.
+                    if order.is_none() && !best.outcome.is_lab() {
+                        let found = pair.zip(best.outcome.traces.first());
+                        order =
+                            found.and_then(|(pair, trace)| Runs::new(&failing, passing).order(pair, trace, &sources));
+                        if order.is_some() && self.keep_twin(&best.setup, &rest)?.is_none() {
+                            order = self.keep_twin(&best.setup, twin_plan).map(|_| None)?;
+                        }
+                    }
                 }
-                let is_open = order.is_none() && indirect.is_none() && held.is_preemption() && !best.outcome.is_lab();
-                if let Some(passing) = passing.filter(|_| is_open) {
-                    let pair = self.bisect(best, (&failing, passing, Conflicts::Anywhere), &rest, task, 0)?;
+                let is_open = order.is_none() && necessary.is_none() && indirect.is_none();
+                if let Some(passing) = passing.filter(|_| is_open && held.is_preemption() && !best.outcome.is_lab()) {
+                    let swap = self.bisect(best, (&failing, passing, Conflicts::Anywhere), &rest, task, 0)?;
+                    let pair = swap.and_then(Swap::sufficient);
+                    may_end_early |= pair.is_some();
                     // All other tasks go on too. An unrecorded operation of the one that fails is the likeliest to matter.
                     let is_bystander =
                         |pair: &Pair| failing.failed_task.is_some() && !failing.involves_failed_task(passing, *pair);
@@ -113,10 +144,12 @@ impl Attempts<'_> {
             }
         }
         let timers = if plan.is_empty() { twin.timers } else { failing.timers };
-        Ok(Effects { is_confirmed: order.is_some(), order: order.or(likely), indirect, timers })
+        let (is_confirmed, is_necessary) = (order.is_some(), necessary.is_some());
+        let (order, indirect) = (order.or(likely), necessary.or(indirect));
+        Ok(Effects { order, is_confirmed, indirect, is_necessary, may_end_early, timers })
     }
 
-    /// Holds up `task` in the `passing` run, which has `plan`. Returns the pair whose order alone decides the result.
+    /// Holds up `task` in the `passing` run, which has `plan`. Returns the pair whose order decides the result.
     fn bisect(
         &self,
         best: &mut Trial,
@@ -124,7 +157,7 @@ impl Attempts<'_> {
         plan: &[Injection],
         task: Option<u64>,
         duration_ns: u64,
-    ) -> Result<Option<Pair>, Error> {
+    ) -> Result<Option<Swap>, Error> {
         let is_lab = best.outcome.is_lab();
         let mut fails = |hold, until| match self.is_spent(best) {
             true => Ok(None),
@@ -138,28 +171,30 @@ impl Attempts<'_> {
         // The last candidate may be another case of the `select` that matters.
         let tries = if duration_ns == 0 && scope == Conflicts::OnOneObject { MAX_CASES } else { 1 };
         let is_same_select = |it: &&&Access| it.number == candidates[count - 1].number || it.is_case();
-        let mut pair = None;
+        let mut swap = None;
         for second in candidates[..count].iter().rev().take(tries).take_while(is_same_select) {
             let held = if latest.is_some() { latest.take() } else { fails(second.number, 0)? };
             let Some(held) = held else { break };
             let overtakers = Runs::new(&held, passing).with(scope).overtakers(second);
-            let first = if duration_ns == 0 {
+            if duration_ns == 0 {
                 let is_too_early = |index: usize| Ok(fails(second.number, overtakers[index].number)?.is_none());
-                overtakers.get(leading(overtakers.len(), is_too_early)?)
-            } else {
-                // The pause is already as short as it can be. If it also works later, this operation does not matter.
-                let next = passing.accesses.iter().find(|it| it.task == second.task && it.number > second.number);
-                let works_later = next.map(|next| fails(next.number, 0)).transpose()?.flatten().is_some();
-                // Nor does one that a much shorter pause would let go first. A lab's margins are seldom measured.
-                let needs_pause = |first: &&&Access| is_lab || first.ts >= second.ts + duration_ns / 2;
-                overtakers.last().filter(needs_pause).filter(|_| !works_later)
-            };
-            pair = first.map(|first| [first.key, second.key]);
-            if pair.is_some() {
-                break;
+                if let Some(first) = overtakers.get(leading(overtakers.len(), is_too_early)?) {
+                    swap = Some(Swap::Sufficient([first.key, second.key]));
+                    break;
+                } else if is_lab || swap.is_some() || scope == Conflicts::Anywhere {
+                    continue;
+                }
             }
+            // If the hold also works later, this operation does not matter.
+            let next = passing.accesses.iter().find(|it| it.task == second.task && it.number > second.number);
+            let works_later = next.map(|next| fails(next.number, 0)).transpose()?.flatten().is_some();
+            // A pause is already as short as it can be, so neither does one that a much shorter pause would let go first.
+            // A lab's margins are seldom measured.
+            let needs_hold = |first: &&&Access| duration_ns == 0 || is_lab || first.ts >= second.ts + duration_ns / 2;
+            let pair = overtakers.last().filter(needs_hold).filter(|_| !works_later).map(|it| [it.key, second.key]);
+            swap = pair.map(if duration_ns == 0 { Swap::Necessary } else { Swap::Sufficient });
         }
-        Ok(pair.filter(|_| !self.is_spent(best)))
+        Ok(swap.filter(|_| !self.is_spent(best)))
     }
 
     /// Runs `plan` under a watch rule. Returns what that has recorded, if the run fails alike or passes as expected.

@@ -16,7 +16,7 @@ use crate::runner::Error;
 impl Attempts<'_> {
     /// Tries each injection of `best` alone, with the length of all, or as a preemption that lets all others go first.
     pub(super) fn strengthen_one(&self, best: &mut Trial) -> Result<(), Error> {
-        let (setup, mut all, duration_ns) = (best.setup.clone(), best.by_arrival(), best.paused_ns());
+        let (setup, mut all, duration_ns) = (best.setup.clone(), best.longest_first(), best.paused_ns());
         if all.len() < 2 || best.outcome.is_lab() {
             return Ok(());
         }
@@ -39,6 +39,21 @@ impl Attempts<'_> {
                 if self.adopt(best, &setup, slice::from_ref(injection))? != Some(false) {
                     return Ok(());
                 }
+            }
+        }
+        Ok(())
+    }
+
+    /// Tries each delay of a failure alone, if it may only be their sum that makes it too long to count.
+    pub(super) fn isolate_delay(&self, best: &mut Trial) -> Result<(), Error> {
+        let (setup, longest_ns) = (best.setup.clone(), self.judge.policy.pause_ns());
+        let (delays, others): (Vec<_>, Vec<_>) = best.by_arrival().into_iter().partition(Injection::takes_time);
+        if !(2..=MAX_DECIDING).contains(&delays.len()) || self.run.seed.is_none() || best.outcome.is_lab() {
+            return Ok(());
+        }
+        for delay in delays.into_iter().filter(|it| (1..=longest_ns).contains(&it.rule.duration_ns)) {
+            if self.replace(best, (&setup, &[&others[..], &[delay]].concat()), |trial, _| trial.counts())? {
+                break;
             }
         }
         Ok(())

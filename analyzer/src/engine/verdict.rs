@@ -8,7 +8,7 @@ use super::causes::Cause;
 use crate::explore::aim::Aim;
 use crate::explore::scenario::Story;
 use crate::report::escape::{Escaped, clip};
-use crate::report::twin;
+use crate::report::twin::{self, Precision};
 use crate::runner::simulation::replay::Replay;
 
 /// What the preemptions and delays of a run did.
@@ -120,10 +120,13 @@ impl Verdict {
 
     /// Whether it explains a failure better than `other` does.
     pub(crate) fn improves_on(&self, other: &Verdict) -> bool {
-        let margin = |verdict: &Verdict| verdict.deciding.as_ref().map_or(f64::MAX, |it| it.margin_ms.unwrap_or(0.0));
+        let rank = |verdict: &Verdict| match &verdict.deciding {
+            Some(cause) => (cause.margin_ms.unwrap_or(0.0), cause.precision),
+            None => (f64::MAX, Precision::Vague),
+        };
         // A scenario is only shrunk again if it is already shorter.
         self.provocation.shrunk
-            && (self.provocation.story.is_some() || margin(self) < margin(other) || !other.provocation.shrunk)
+            && (self.provocation.story.is_some() || rank(self) < rank(other) || !other.provocation.shrunk)
     }
 
     /// Whether the run had this known failure.

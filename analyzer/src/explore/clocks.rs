@@ -175,6 +175,14 @@ impl Decisions {
         in_time.is_empty() || self.times(src, Outcome::Expired).iter().any(is_close)
     }
 
+    /// Whether a comparison at `src` has had a result here whose opposite it has had in `other`. If not, it has merely
+    /// been made more often.
+    #[cfg(feature = "cli")]
+    pub(super) fn has_flipped(&self, other: &Decisions, src: &str) -> bool {
+        let has = |run: &Decisions, result| !run.times(src, Outcome::Compared(result)).is_empty();
+        [false, true].into_iter().any(|result| has(self, result) && has(other, !result))
+    }
+
     fn task_at(&self, src: &str, at: u64) -> Option<&String> {
         self.expired_for.get(src)?.get(&at)
     }

@@ -22,7 +22,7 @@ use super::test_code::is_test_code;
 use crate::course;
 use crate::facts::Facts;
 use crate::model::{Event, EventId, Trace};
-use crate::report::twin::{Cause, CauseKind, Operation, Order};
+use crate::report::twin::{Cause, CauseKind, Operation, Order, Precision};
 use crate::text::duration;
 
 /// More injections than these are no cause that a reader could act on, unless they are all values of one kind.
@@ -41,8 +41,12 @@ pub(crate) struct Effects {
     pub(crate) order: Option<Order>,
     /// Whether an experiment has shown that this order decides the result.
     pub(crate) is_confirmed: bool,
-    /// An order that decides the result, although its operations are on different objects.
+    /// An order that only decides the result together with what its first task does next.
     pub(crate) indirect: Option<Order>,
+    /// Whether that one is of operations on one object, which the failure needs in this order.
+    pub(crate) is_necessary: bool,
+    /// Whether the test also fails if the hold ends before that failure.
+    pub(crate) may_end_early: bool,
     /// Those of the run with the injections.
     pub(crate) timers: Vec<Timer>,
 }
@@ -109,6 +113,9 @@ impl<'t> Deciding<'t> {
             cause.text = format!("many such choices at {lines}{more} decide the result together");
         } else if self.fired.len() > 1 {
             cause.text += &format!(" (one of {} choices that it needs)", self.fired.len());
+        }
+        if self.fired.len() > 1 && !first.exact.is_choice() {
+            cause.precision = cause.precision.max(Precision::Partial);
         }
         let any_is = |field| self.fired.iter().any(|it| self.trace.event(it.event).field(field) == Some(true));
         if any_is("local") {
@@ -247,17 +254,22 @@ impl<'t> Deciding<'t> {
                 (order.to_string(), "Both lines are in the program. Order them there, or make both orders correct.")
             }
             (Some(order), _) => (order.to_string(), EITHER),
-            (None, Some(assertion)) if is_held(assertion) => {
-                let (at, held) = (assertion.src().unwrap_or_default(), late.src().unwrap_or_default());
-                (format!("the test checks at {at} while {} is still at {held}", who(late)), UNAWAITED)
-            }
             (None, _) if let Some(Order { first, second }) = &self.effects.indirect => {
                 (format!("{first} and goes on, before {second}"), EITHER)
+            }
+            (None, Some(assertion)) if is_held(assertion) && !self.effects.may_end_early => {
+                let (at, held) = (assertion.src().unwrap_or_default(), late.src().unwrap_or_default());
+                (format!("the test checks at {at} while {} is still at {held}", who(late)), UNAWAITED)
             }
             (None, _) => (format!("fails if {}", self.held(late)), EITHER),
         };
         let mut cause = Cause::new(CauseKind::Order, lines.last().map(|line| (*line).to_owned()), None, text, remedy);
         cause.is_race_in_program = assertion.is_none() && !self.is_idle_worker(late) && in_test == 0;
+        cause.precision = match (&order, &self.effects.indirect) {
+            (Some(_), _) => Precision::Exact,
+            (None, Some(_)) => Precision::Partial,
+            (None, None) => Precision::Vague,
+        };
         cause.order = order;
         cause
     }

@@ -46,9 +46,11 @@ impl NearMiss {
             let (end, none) = (failure.map_or(u64::MAX, |it| since_start(it.ts())), Decisions::default());
             let passing = self.baseline.0.get(&test).unwrap_or(&none);
             let (line, is_comparison) = clocks.decisions.changed(passing, &spans, end).filter(|it| !it.0.is_empty())?;
+            if is_comparison {
+                return clocks.decisions.has_flipped(passing, line).then(|| Doubt::Deadline(line.into()));
+            }
             // A wait that otherwise ends long before its timeout is only for something that no longer happens.
-            (is_comparison || clocks.decisions.is_close(passing, line, self.shorter_ns)).then_some(())?;
-            Some(if is_comparison { Doubt::Deadline } else { Doubt::Timeout }(line.into()))
+            clocks.decisions.is_close(passing, line, self.shorter_ns).then(|| Doubt::Timeout(line.into()))
         };
         overtaking.or_else(changed).or_else(|| delayed_reading(*delays.last()?))
     }
@@ -141,6 +143,17 @@ mod tests {
             near_miss.limit(&wait(r#""kind":"timer.fire","src":"a.go:8""#, 100))
         };
         assert_eq!([99, 5].map(limit), [Some(Doubt::Timeout("a.go:8".into())), None]);
+    }
+
+    #[test]
+    fn a_comparison_is_no_limit_if_it_is_only_made_more_often() {
+        let compared = |result| format!(r#""kind":"log","task":2,"topic":"clock","compared":{result},"src":"a.go:4""#);
+        let limit = |last| {
+            let mut near_miss = NearMiss::default();
+            near_miss.baseline.add(&trace_of(&[&compared(false), PAUSE]));
+            near_miss.limit(&trace_of(&[&compared(false), PAUSE, &compared(last)]))
+        };
+        assert_eq!([true, false].map(limit), [Some(Doubt::Deadline("a.go:4".into())), None]);
     }
 
     #[test]

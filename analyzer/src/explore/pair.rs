@@ -213,7 +213,7 @@ impl Watched {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Conflicts {
     OnOneObject,
-    /// All of them. Tasks also meet in code that is not watched, as `cancel` and a `select` on its context do.
+    /// Also all on different objects, because tasks can meet in code that is not watched.
     Anywhere,
 }
 
@@ -257,7 +257,7 @@ impl<'w> Runs<'w> {
             let conflicts = || passing.get(first.key).into_iter().chain([*first]).any(|it| it.conflicts_with(second));
             let matters = match scope {
                 Conflicts::OnOneObject => is_same_object && conflicts(),
-                Conflicts::Anywhere => first.task != second.task,
+                Conflicts::Anywhere => first.task != second.task && (!is_same_object || conflicts()),
             };
             // A task that has ended without its operation is not late. Something earlier has changed its path.
             let is_pending = failing.ends.get(&second.task).is_none_or(|end| *end > first.position);

@@ -12,7 +12,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 pub use self::cause::{Cause, CauseKind};
-pub(crate) use self::cause::{Operation, Order};
+pub(crate) use self::cause::{Operation, Order, Precision};
 pub use self::comparison::Comparison;
 use super::escape::clip;
 use super::style::{Ink, Pen};

@@ -14,6 +14,7 @@ use crate::engine::Verdict;
 use crate::engine::judge::test::TestResult;
 use crate::explore::fairness::Doubt;
 use crate::explore::tuning::suite::FEW_RUNS;
+use crate::runner::captured::OUTPUT;
 
 /// Further failures get their first lines and their replay, which prints the rest.
 const MAX_STORIES: usize = 5;
@@ -133,6 +134,9 @@ impl Report<'_> {
         if has_story {
             results.write_story(out, &run.folder)?;
         }
+        // A framework such as Ginkgo prints its message itself, so the trace lacks that.
+        let output = Some(run.folder.join(OUTPUT)).filter(|path| deciding.is_none() && !is_proved && path.is_file());
+        output.iter().try_for_each(|path| writeln!(out, "  output: {}", quoted(path)))?;
         replay.iter().try_for_each(|replay| replay.write(out, "  "))?;
         writeln!(out, "  next: peerscope view {}\n", quoted(&run.folder))
     }
@@ -236,6 +240,7 @@ impl Report<'_> {
         ];
         let label_of = |run: &Kept| match &run.verdict.provocation.doubt {
             _ if is_shuffled(run) => labels[0],
+            Some(doubt) if *doubt == Doubt::Shuffled.to_string() => labels[0],
             Some(doubt) if *doubt == Doubt::OneThread.to_string() => labels[1],
             Some(doubt) if *doubt == Doubt::KilledPeer.to_string() => labels[2],
             Some(doubt) if *doubt == Doubt::Leftovers.to_string() => labels[3],
@@ -243,8 +248,9 @@ impl Report<'_> {
         };
         for label in labels {
             let first = |test: &'_ Test| {
-                let run =
-                    test.excused.iter().find(|run| label_of(run) == label).filter(|_| test.failures.is_empty())?;
+                // The one that needs the shortest delay is the likeliest to happen.
+                let all = test.excused.iter().filter(|run| label_of(run) == label && test.failures.is_empty());
+                let run = all.min_by_key(|run| (run.verdict.deciding.is_none(), run.verdict.paused_ns))?;
                 let why = run.verdict.deciding.as_ref().map(|it| Escaped(clip(&it.text, 300)).to_string());
                 Some(why.map_or_else(|| with_replay(test, run), |why| format!("{}: {why}", self.name(test))))
             };

@@ -17,7 +17,11 @@ impl Attempts<'_> {
     pub(in crate::engine) fn explain_by_others(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
         let Setup { test, others, .. } = best.setup.clone();
         let id = best.failed.as_ref().and_then(|failed| failed.test.as_ref());
-        let Some(victim) = best.outcome.tests.iter().find(|test| Some(&test.id) == id) else { return Ok(None) };
+        // The report of a data race names no test.
+        let victim = best.outcome.tests.iter().find(|test| Some(&test.id) == id);
+        let Some(victim) = victim.or_else(|| best.outcome.failed_tests(self.target.session().checks()).next()) else {
+            return Ok(None);
+        };
         let (victim, plan) = (victim.name.clone(), best.plan.clone());
         let others = Vec::from_iter(test.into_iter().chain(others).filter(|name| *name != victim));
         (best.setup.test, best.setup.others) = (Some(victim), others.clone());

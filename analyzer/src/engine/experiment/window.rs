@@ -2,7 +2,7 @@
 
 use std::slice;
 
-use crate::engine::attempts::Attempts;
+use crate::engine::attempts::{Attempts, fails_alike};
 use crate::engine::reordering::leading;
 use crate::engine::trial::{Setup, Trial};
 use crate::explore::pair::Watch;
@@ -15,15 +15,9 @@ use crate::runner::Error;
 
 impl Attempts<'_> {
     /// Moves the only injection of `best`, and returns whether it has found a place. A delay is then a little longer.
-    ///
-    /// A preempted thread stays where it is, because a watch rule can try each of its operations.
     pub(super) fn move_to_end_of_window(&self, best: &mut Trial) -> Result<bool, Error> {
         let [own] = &best.by_arrival()[..] else { return Ok(false) };
-        let is_movable = match own.effect {
-            Effect::Network(_) => false,
-            Effect::PreemptTask { .. } => true,
-            _ => own.rule.duration_ns > 0,
-        };
+        let is_movable = own.is_preemption() || own.rule.duration_ns > 0 && !matches!(own.effect, Effect::Network(_));
         // In a lab, a delay elsewhere is another fault.
         if !is_movable || !best.counts() || best.outcome.is_lab() {
             return Ok(false);
@@ -36,16 +30,23 @@ impl Attempts<'_> {
         if let Effect::PreemptTask { with_test, .. } = own.effect {
             held.retain(|it| it.arrival.place.1);
             let effect = Effect::PreemptTask { rank: Some(order::LAST_RANK), with_test };
-            return attempts
-                .move_to_last(best, &held, |it| Injection { effect, ..pauses::at(&it.place, it.nth, false, 0) });
+            let hold = |it: &Arrival| vec![Injection { effect, ..pauses::at(&it.place, it.nth, false, 0) }];
+            return attempts.move_to_last(best, &held, hold);
+        } else if own.is_preemption() {
+            held.retain(|it| !it.arrival.place.1);
+            let hold = |it: &Arrival| order::at_every_point(&pauses::at(&it.place, it.nth, false, 0).rule, order::LAST);
+            return attempts.move_to_last(best, &held, hold);
         }
         let (margin_ns, longest_ns) = (own.rule.duration_ns, self.judge.policy.pause_ns());
-        let length_ns = margin_ns + margin_ns / tuning::PRECISION + tuning::MIN_PRECISION_NS;
-        let length_ns = if margin_ns <= longest_ns { length_ns.min(longest_ns) } else { length_ns };
-        let pause = |is_stall| move |it: &Arrival| pauses::at(&it.place, it.nth, is_stall, length_ns);
-        // A pause of one task says more than a stall of all.
-        Ok(attempts.move_to_last(best, &held, pause(false))?
-            || own.effect == Effect::Stall && attempts.move_to_last(best, &held, pause(true))?)
+        let within_limit = |ns: u64| if margin_ns <= longest_ns { ns.min(longest_ns) } else { ns };
+        let length_ns = within_limit(margin_ns + margin_ns / tuning::PRECISION + tuning::MIN_PRECISION_NS);
+        let pause = |is_stall, ns| move |it: &Arrival| vec![pauses::at(&it.place, it.nth, is_stall, ns)];
+        if own.effect != Effect::Stall {
+            return attempts.move_to_last(best, &held, pause(false, length_ns));
+        }
+        // A pause of one task says more than a stall of all. It must also outlast what the others do after the stall.
+        Ok(attempts.move_to_last(best, &held, pause(false, within_limit(length_ns + tuning::BRIEF_PAUSE_NS)))?
+            || attempts.move_to_last(best, &held, pause(true, length_ns))?)
     }
 
     /// Adopts the `hold` at the last of the `held` arrivals at which it breaks the test.
@@ -53,10 +54,12 @@ impl Attempts<'_> {
         &self,
         best: &mut Trial,
         held: &[Held],
-        hold: impl Fn(&Arrival) -> Injection,
+        hold: impl Fn(&Arrival) -> Vec<Injection>,
     ) -> Result<bool, Error> {
         let setup = best.setup.clone();
-        let mut fails_at = |arrival: &Arrival| Ok(self.adopt(best, &setup, &[hold(arrival)])? == Some(true));
+        let is_single = |trial: &Trial, best: &Trial| fails_alike(trial, best) && trial.fired.len() == 1;
+        let mut fails_at =
+            |arrival: &Arrival| Ok(!self.is_spent(best) && self.replace(best, (&setup, &hold(arrival)), is_single)?);
         for first in window::samples(held).take(tuning::PLACES_OF_HOLD) {
             if !fails_at(&held[first].arrival)? {
                 continue;

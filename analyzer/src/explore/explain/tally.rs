@@ -43,6 +43,12 @@ impl Tally {
         !self.is_contradicted() && (self.breaks >= needed + BREAKS_PER_REPAIR * self.repairs || never_passes)
     }
 
+    /// Whether it also breaks a third of the seeds that pass by themselves. A hold that only brings two tasks closer
+    /// together breaks fewer.
+    pub(crate) fn shows_strong_cause(&self) -> bool {
+        self.shows_cause() && 2 * self.breaks >= self.passes_anyway
+    }
+
     /// Whether the test has passed more than once with the injection.
     pub(crate) fn often_passes(&self) -> bool {
         self.passes_anyway + self.repairs > 1
@@ -84,6 +90,12 @@ mod tests {
     fn an_injection_that_leaves_the_rate_of_failures_as_it_is_is_seldom_a_cause() {
         assert!(accepted([50, 50]) < 15);
         assert_eq!(accepted([0, 0]), 0);
+    }
+
+    #[test]
+    fn a_cause_that_breaks_few_seeds_is_not_strong() {
+        let is_strong = |passes| Tally { breaks: 4, passes_anyway: passes, ..Tally::default() }.shows_strong_cause();
+        assert_eq!([8, 9].map(is_strong), [true, false]);
     }
 
     #[test]

@@ -72,11 +72,24 @@ pub struct Cause {
     /// Whether two operations of the program race, so that no change to the test can be a fix.
     #[serde(skip)]
     pub(crate) is_race_in_program: bool,
+    #[serde(skip)]
+    pub(crate) precision: Precision,
     /// The line of the sleep or timeout that the pause outlasts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) limit: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) order: Option<Order>,
+}
+
+/// How closely a cause describes its failure, from the best.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Precision {
+    #[default]
+    Exact,
+    /// It leaves out other choices or operations that the failure needs.
+    Partial,
+    /// It names only a line at which a task is held up, which may merely shift other tasks.
+    Vague,
 }
 
 /// Two operations on one object, in the order of the failing run. In the passing run, `second` comes first.
@@ -150,6 +163,7 @@ impl Cause {
             text: text.into(),
             remedy: remedy.into(),
             is_race_in_program: false,
+            precision: Precision::Exact,
             limit: None,
             order: None,
         }
