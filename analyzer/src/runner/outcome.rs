@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use peerscope_format::filter::PANIC_TOPIC;
+use peerscope_format::value::Value;
 
 use super::captured::Tail;
 use super::go::packages::Packages;
@@ -100,6 +101,16 @@ impl Outcome {
             let kinds = Vec::from_iter(trace.events_of(&[Kind::TestBegin, Kind::TestEnd]).filter_map(|it| it.kind()));
             kinds.windows(2).any(|pair| pair == [Kind::TestBegin; 2])
         })
+    }
+
+    /// The kinds of choice that the seed has made, if the simulator has recorded them.
+    pub(crate) fn choices(&self) -> Option<BTreeSet<&str>> {
+        let mut all = BTreeSet::new();
+        for source in self.traces.iter().flat_map(|trace| trace.sources()) {
+            let Value::Text(kinds) = source.header.meta("choices")? else { return None };
+            all.extend(kinds.split_whitespace());
+        }
+        (!self.traces.is_empty()).then_some(all)
     }
 
     /// A run that has recorded nothing.

@@ -49,7 +49,8 @@ impl Attempts<'_> {
         }
         self.reserve_a_third();
         // The test may be flaky by itself, and the others only shift its timing. It then passes under most seeds.
-        let (mut recurs, setup) = (false, best.setup.clone());
+        let (mut recurs, setup) =
+            (self.run.seed.is_some() && self.cannot_vary(best, &alone(best))?, best.setup.clone());
         for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
             recurs = recurs || self.probe(best, &reseeded(&setup, seeds + number), &plan)? == Probe::FailsAlike;
         }
@@ -71,6 +72,16 @@ impl Attempts<'_> {
         self.reduce_base(best)?;
         let has_twin = recurs && self.keep_twin(&alone(best), &[])?.is_some();
         Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once, None)))
+    }
+
+    /// Whether `setup` passes without making any choice, and so with every seed.
+    fn cannot_vary(&self, best: &mut Trial, setup: &Setup) -> Result<bool, Error> {
+        let mut is_fixed = false;
+        self.replace(best, (setup, &[]), |trial, _| {
+            is_fixed = trial.has_passed() && trial.outcome.choices().is_some_and(|kinds| kinds.is_empty());
+            false
+        })?;
+        Ok(is_fixed)
     }
 
     /// Looks for one of the `others` that is enough. They take turns, so that a slow one cannot use up the time.

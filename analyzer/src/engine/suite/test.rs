@@ -1,11 +1,9 @@
 //! What the search of a suite knows about one test, and what it tries next with it.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, mem};
-
-use peerscope_format::value::Value;
 
 use super::focus::Relation;
 use crate::detect::finding::{Class, Severity};
@@ -274,7 +272,7 @@ impl Searched {
         if step == Step::First {
             self.situation.is_lab = outcome.is_lab();
             self.simulated_time = Duration::from_nanos(outcome.simulated_ns);
-            self.has_choices = choices(outcome).is_none_or(|choices| !choices.is_empty());
+            self.has_choices = outcome.choices().is_none_or(|choices| !choices.is_empty());
             // The names of subtests can differ from run to run.
             self.is_replaced = outcome.matches_nothing()
                 || self.is_subtest() && outcome.subtests.is_empty() && !done.verdict.has_failed();
@@ -299,7 +297,7 @@ impl Searched {
 
             None => outcome.tests.iter().map(|test| &test.name).chain(left_out).cloned().collect(),
             Some(name) if is_sequential(outcome, name) => Vec::new(),
-            Some(_) if choices(outcome).is_some_and(|choices| !choices.contains("order")) => Vec::new(),
+            Some(_) if outcome.choices().is_some_and(|choices| !choices.contains("order")) => Vec::new(),
             Some(_) => outcome.subtests.clone(),
         }
     }
@@ -452,14 +450,4 @@ pub(super) fn leave_failures_to_subtests(tests: &mut [Searched]) {
 pub(super) fn is_sequential(outcome: &Outcome, name: &str) -> bool {
     let key = format!("sequential.{name}");
     outcome.traces.iter().flat_map(|trace| trace.sources()).any(|source| source.header.meta(&key).is_some())
-}
-
-/// The kinds of choice that the seed has made in a run, if the simulator has recorded them.
-fn choices(outcome: &Outcome) -> Option<BTreeSet<&str>> {
-    let mut all = BTreeSet::new();
-    for source in outcome.traces.iter().flat_map(|trace| trace.sources()) {
-        let Value::Text(kinds) = source.header.meta("choices")? else { return None };
-        all.extend(kinds.split_whitespace());
-    }
-    (!outcome.traces.is_empty()).then_some(all)
 }

@@ -46,14 +46,16 @@ fn exactly_the_conflicts_that_change_places_are_printed() {
             for (second, b) in watched[1].accesses.iter().zip(&passing) {
                 let conflicts = a[..1] != b[..1] && first.call == second.call && !(first.is_read && second.is_read);
                 let swaps = place(&failing, a) < place(&failing, b) && place(&passing, b) < place(&passing, a);
-                let is_expected = conflicts && swaps && (failing.contains(b) || passing.contains(a));
+                let is_comparable = failing.contains(b) || passing.contains(a);
+                let is_expected = conflicts && swaps && is_comparable;
+                let commutes = first.call == second.call && !conflicts && is_comparable;
                 let text = runs.order([first.key, second.key], &trace, &|_| None).map(|order| order.to_string());
                 let call = &first.call;
                 let sentence = format!(
                     "the thread started at a.go:1 runs `{call}` at {a} before another thread runs `{call}` at {b}"
                 );
                 let anywhere = runs.with(Conflicts::Anywhere).order([first.key, second.key], &trace, &|_| None);
-                prop_assert_eq!(anywhere.is_some(), swaps && a[..1] != b[..1]);
+                prop_assert_eq!(anywhere.is_some(), swaps && a[..1] != b[..1] && !commutes);
                 prop_assert_eq!(text, is_expected.then_some(sentence));
             }
         }
