@@ -5,6 +5,7 @@ pub(crate) mod focus;
 mod jobs;
 pub(crate) mod memory;
 mod options;
+mod outliers;
 mod plain;
 mod race;
 mod scenarios;
@@ -26,7 +27,7 @@ use self::survey::Surveys;
 use self::test::{Role, Searched, Step};
 use super::campaign::{Campaign, Done, Next, Strategy};
 use super::effort::Effort;
-use super::history::{Opinion, Purpose, Shown};
+use super::history::{Opinion, Purpose};
 use super::judge::Policy;
 use super::judge::inquiry::Situation;
 use super::judge::test::Blame;
@@ -327,25 +328,6 @@ impl<'t> Suite<'t> {
         if test.verdict().blame == Some(Blame::Isolation) {
             self.rejoin(state, index);
         }
-    }
-
-    fn set_aside(&self, test: &mut Searched, step: Step, done: &Done) -> Ending {
-        let is_over = self.is_over();
-        match step {
-            Step::List | Step::Together | Step::Batch | Step::Survey | Step::Plain => return Ending::Other,
-            Step::First => test.steps.push_front(Step::First),
-            _ if !is_over && test.runs() > 0 => {
-                test.history.add(Purpose::Sample, Shown::Nothing);
-                if step == Step::Search && self.options.has_plain_runs {
-                    test.suspect_hang(done);
-                }
-            }
-            _ => {}
-        }
-        if !done.outcome.subtests.is_empty() && !is_over && test.list_subtests() {
-            return Ending::Other;
-        }
-        Ending::SetAside
     }
 
     /// Searches these subtests of the test at `index` by themselves, or these tests of a whole command.

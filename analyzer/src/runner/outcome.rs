@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::value::Value;
 
 use super::captured::Tail;
@@ -19,8 +18,7 @@ use super::simulation::refusal;
 use super::supervisor::End;
 use super::transcript::Transcript;
 use crate::detect::finding::{Severity, TEST_FAILED};
-use crate::facts::trace::failures::is_failed_assertion;
-use crate::model::{Event, TestId, Trace};
+use crate::model::{TestId, Trace};
 use crate::report::escape::quoted;
 use crate::report::verdicts::{self, Verdict};
 use crate::report::{self, Options, Report};
@@ -354,11 +352,11 @@ fn partly_recorded(trace: &Trace) -> BTreeSet<TestId> {
 
 /// Whether a child has no error apart from ending its test with an exit, as a test that acts as a helper program does.
 fn has_only_exited(trace: &Trace, report: &Report) -> bool {
-    let is_exit = |end: Event<'_>| end.field::<&str>("how").is_some_and(|how| how.starts_with("exit "));
-    let is_failure = |log: Event<'_>| log.topic() == Some(PANIC_TOPIC) || is_failed_assertion(log);
-    report.findings.iter().all(|it| it.severity != Severity::Error || it.detector == TEST_FAILED)
-        && trace.events_of(&[Kind::ProcessEnd]).any(is_exit)
-        && !trace.events_of(&[Kind::Log]).any(is_failure)
+    let mut failed = trace.events_of(&[Kind::TestEnd]).filter(|end| end.field("verdict") == Some("fail")).peekable();
+    // The recorder gives this reason only if the test has not failed before.
+    failed.peek().is_some()
+        && failed.all(|end| end.field::<&str>("why").is_some_and(|why| why.starts_with("the process called os.Exit(")))
+        && report.findings.iter().all(|it| it.severity != Severity::Error || it.detector == TEST_FAILED)
 }
 
 /// Moves the files of a passed test's children out of the run. Returns a note if they have errors beyond how they ended.

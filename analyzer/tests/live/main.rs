@@ -4,6 +4,7 @@
 #![cfg(unix)]
 
 mod agreement;
+mod children;
 mod common;
 mod follow;
 mod interrupted;

@@ -29,12 +29,12 @@ pub(crate) fn expect(command: &mut Command, status: i32, parts: &[&str]) -> Stri
 }
 
 /// Writes a trace of tests, each given by its name, its verdict and the peers that lead term 1.
-fn write_trace(stage: &Stage, file: &str, tests: &[(&str, &str, &[u32])]) {
+pub(crate) fn write_trace(stage: &Stage, file: &str, tests: &[(&str, &str, &[u32])]) {
     write_process(stage, file, json!({}), tests);
 }
 
 /// The same with `meta` in the header.
-fn write_process(stage: &Stage, file: &str, meta: serde_json::Value, tests: &[(&str, &str, &[u32])]) {
+pub(crate) fn write_process(stage: &Stage, file: &str, meta: serde_json::Value, tests: &[(&str, &str, &[u32])]) {
     let mut events = vec![json!({"kind": "log", "topic": "coverage", "level": "warn", "msg": "cgo.go uses cgo"})];
     for (test, verdict, leaders) in tests {
         let leads = |peer| json!({"test": test, "peer": peer, "term": 1, "kind": "role", "role": "leader"});
@@ -189,62 +189,6 @@ fn rust_tests_need_not_all_use_the_crate() {
         let script = format!("record a.jsonl 1; {output}");
         expect(&mut with_go(&stage, args, &script), 0, &["not checked: 1 test (b) without events"]);
         expect(&mut with_go(&stage, args, output), 2, &["2 tests (a, b): Rust tests must use the peerscope crate"]);
-    }
-}
-
-#[test]
-fn a_child_process_counts_only_if_it_is_a_daemon_or_its_test_failed() {
-    let stage = Stage::new();
-    for (verdict, is_daemon, status, part) in [
-        ("pass", false, 0, "a child process of a test that passed"),
-        ("pass", true, 1, "two-leaders-in-term"),
-        ("fail", false, 1, "two-leaders-in-term"),
-    ] {
-        write_trace(&stage, "parent.jsonl", &[("TestA", verdict, &[])]);
-        let meta = json!({"parent": 1, "parent_test": "TestA", "daemon": is_daemon});
-        write_process(&stage, "child.jsonl", meta, &[("TestHelper", "pass", &[0, 1])]);
-        let script = "record parent.jsonl 1; record child.jsonl 2";
-        let text = expect(&mut with_go(&stage, "test go test", script), status, &[part]);
-        assert_eq!(text.contains("FAIL  TestHelper"), is_daemon, "{text}");
-        let text = expect(&mut with_go(&stage, "soak -n 1 go test", script), status, &[]);
-        assert!(!text.contains("subdirectories"), "{text}");
-    }
-    expect(&mut stage.peerscope(&["check", "cache/test-runs/1"]), 0, &[]);
-}
-
-#[test]
-fn a_child_process_belongs_to_the_test_that_was_running_at_its_start() {
-    let stage = Stage::new();
-    write_trace(&stage, "parent.jsonl", &[("TestA", "pass", &[]), ("TestB", "fail", &[])]);
-    write_process(&stage, "child.jsonl", json!({"parent": 1}), &[("TestHelper", "fail", &[])]);
-    let child = fs::read_to_string(stage.path("child.jsonl")).unwrap();
-    for (start, is_reported) in [(1500, false), (3500, true)] {
-        fs::write(stage.path("child.jsonl"), child.replace("_start\":5", &format!("_start\":{start}"))).unwrap();
-        let script = "record parent.jsonl 1; record child.jsonl 2; exit 1";
-        let text = expect(&mut with_go(&stage, "test go test", script), 1, &["1 passed, 1 failed"]);
-        assert_eq!(text.contains("test `TestHelper` failed"), is_reported, "{text}");
-    }
-}
-
-#[test]
-fn a_helper_process_that_only_exits_has_not_failed() {
-    let stage = Stage::new();
-    write_trace(&stage, "parent.jsonl", &[("TestA", "fail", &[])]);
-    let assertion = json!({"ts": 2, "test": "TestHelper", "kind": "log", "topic": "test", "level": "error"});
-    for (logs, is_reported) in [(None, false), (Some(assertion), true)] {
-        let begin = [
-            json!({"peerscope": 1, "meta": {"parent": 1}}),
-            json!({"ts": 1, "test": "TestHelper", "kind": "test.begin", "name": "TestHelper"}),
-        ];
-        let end = [
-            json!({"ts": 3, "test": "TestHelper", "kind": "test.end", "name": "TestHelper", "verdict": "fail"}),
-            json!({"ts": 4, "kind": "process.end", "how": "exit 1"}),
-        ];
-        let lines = begin.into_iter().chain(logs).chain(end).map(|line| format!("{line}\n"));
-        fs::write(stage.path("child.jsonl"), String::from_iter(lines)).unwrap();
-        let script = "record parent.jsonl 1; record child.jsonl 2; exit 1";
-        let text = expect(&mut with_go(&stage, "test go test", script), 1, &["1 failed"]);
-        assert_eq!(text.contains("test `TestHelper` failed"), is_reported, "{text}");
     }
 }
 

@@ -352,15 +352,6 @@ impl Searched {
         }
     }
 
-    /// Plans to see whether a run that was set aside hangs. A delay can make a run slow, and so can a lab's faults.
-    pub(super) fn suspect_hang(&mut self, done: &Done) {
-        let is_undelayed = !done.origin.iter().any(Injection::takes_time) && !self.situation.is_lab;
-        if let Some(seed) = done.run.seed.filter(|_| is_undelayed && self.overlong.is_none()) {
-            self.overlong = Some((seed, done.origin.clone()));
-            self.steps.push_back(Step::Overlong);
-        }
-    }
-
     pub(super) fn is_subtest(&self) -> bool {
         self.id.name.as_ref().is_some_and(|name| name.contains('/'))
     }

@@ -1,3 +1,5 @@
+//! A thread replies before it releases its lock.
+
 #[test]
 fn the_lock_is_free_after_the_reply() {
     let state = std::sync::Arc::new(std::sync::Mutex::new(0));
