@@ -85,7 +85,7 @@ impl Access {
         let is_pair = |[one, another]: &[&str; 2]| {
             (self.call == *one && other.call == *another) || (self.call == *another && other.call == *one)
         };
-        // Whoever waits for a lock gets it after its release anyway. Only an attempt can come too early.
+        // A task that waits for a lock gets it after its release anyway. Only an attempt can come too early.
         let is_awaited = |release: &Access, next: &Access| release.call == UNLOCK && !next.call.contains("try_");
         self.task != other.task
             && !(self.is_read && other.is_read)
