@@ -201,7 +201,7 @@ impl Attempts<'_> {
         if !preemptions.is_empty() && !delays.is_empty() && self.adopt(best, &setup, &preemptions)? == Some(false) {
             self.adopt(best, &setup, &delays)?;
         }
-        // Removing many preemptions takes hundreds of runs. Most failures only need one of the longest.
+        // One of the longest preemptions may be enough, which saves the runs that remove the others.
         let is_explained = self.judge.policy.measures_margins() && self.run.seed.is_some();
         if is_explained && best.fired.len() > MAX_DECIDING && best.delays() == 0 {
             self.strengthen_one(best)?;
