@@ -188,7 +188,7 @@ impl Attempts<'_> {
             // If the hold also works later, this operation does not matter.
             let next = passing.accesses.iter().find(|it| it.task == second.task && it.number > second.number);
             let works_later = next.map(|next| fails(next.number, 0)).transpose()?.flatten().is_some();
-            // A pause is already as short as it can be, so neither does one that a much shorter pause would let go first.
+            // The pause is already at its margin. An operation early in it also goes first in a run that passes.
             // A lab's margins are seldom measured.
             let needs_hold = |first: &&&Access| duration_ns == 0 || is_lab || first.ts >= second.ts + duration_ns / 2;
             let pair = overtakers.last().filter(needs_hold).filter(|_| !works_later).map(|it| [it.key, second.key]);

@@ -175,8 +175,8 @@ impl Decisions {
         in_time.is_empty() || self.times(src, Outcome::Expired).iter().any(is_close)
     }
 
-    /// Whether a comparison at `src` has had a result here whose opposite it has had in `other`. If not, it has merely
-    /// been made more often.
+    /// Whether a comparison at `src` was true in one of the two runs, and false in the other. If not, it was merely
+    /// made more often.
     #[cfg(feature = "cli")]
     pub(super) fn has_flipped(&self, other: &Decisions, src: &str) -> bool {
         let has = |run: &Decisions, result| !run.times(src, Outcome::Compared(result)).is_empty();
