@@ -47,7 +47,7 @@ mod tokens;
 pub(crate) mod tuning;
 
 #[cfg(feature = "cli")]
-pub(crate) use self::source::code_at;
+pub(crate) use self::source::{Sources, code_at};
 #[cfg(feature = "cli")]
 pub(crate) use self::test_code::{TestCode, is_test_code};
 

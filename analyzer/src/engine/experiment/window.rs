@@ -3,7 +3,7 @@
 use std::slice;
 
 use crate::engine::attempts::{Attempts, fails_alike};
-use crate::engine::reordering::leading;
+use crate::engine::reordering::bisection::leading;
 use crate::engine::trial::{Setup, Trial};
 use crate::explore::pair::Watch;
 use crate::explore::pauses::window::{self, Arrival, Held, Window};

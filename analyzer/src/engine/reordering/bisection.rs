@@ -1,0 +1,145 @@
+//! Finds the pair of operations that decides a result, by bisection.
+//!
+//! A task is held up later and later, for as long as the test still fails. That gives the operation which must not be
+//! late. It is then released earlier and earlier, which gives the operation that must not overtake it.
+
+use crate::engine::attempts::Attempts;
+use crate::engine::trial::{Setup, Trial};
+use crate::explore::pair::{Access, Conflicts, Runs, Watch, Watched};
+use crate::explore::plan::Injection;
+use crate::runner::Error;
+
+/// How many operations of a task are compared with those of the other run.
+const MAX_CANDIDATES: usize = 300;
+const MAX_TASKS: usize = 6;
+const MAX_CASES: usize = 3;
+
+/// The keys of two operations, in the order that fails.
+pub(super) type Pair = [u64; 2];
+
+/// A pair that a bisection has found.
+#[derive(Clone, Copy)]
+pub(super) enum Swap {
+    /// Its order alone decides the result.
+    Sufficient(Pair),
+    /// The first task must also get further before the second one continues.
+    Necessary(Pair),
+}
+
+impl Swap {
+    pub(super) fn sufficient(self) -> Option<Pair> {
+        if let Swap::Sufficient(pair) = self { Some(pair) } else { None }
+    }
+}
+
+/// Returns how many of the first `count` indexes pass `test`, assuming that those come first. Index 0 is tried first.
+pub(in crate::engine) fn leading(
+    count: usize,
+    mut test: impl FnMut(usize) -> Result<bool, Error>,
+) -> Result<usize, Error> {
+    let mut open = 0..count;
+    while !open.is_empty() {
+        let index = if open.start == 0 { 0 } else { open.start.midpoint(open.end) };
+        if test(index)? { open.start = index + 1 } else { open.end = index }
+    }
+    Ok(open.start)
+}
+
+/// Returns the operations of `task` that are overtaken in the failing run. By default it is the first task with one.
+pub(super) fn overtaken<'w>(runs: Runs<'w>, task: Option<u64>) -> Vec<&'w Access> {
+    let is_overtaken = |access: &&Access| !runs.overtakers(access).is_empty();
+    let all = runs.after_parting().iter();
+    let task = task.or_else(|| Some(all.clone().take(MAX_CANDIDATES).find(is_overtaken)?.task));
+    all.filter(|access| Some(access.task) == task).take(MAX_CANDIDATES).filter(is_overtaken).collect()
+}
+
+/// Returns the first few tasks with an operation that is overtaken in the failing run.
+pub(super) fn overtaken_tasks(runs: Runs<'_>) -> Vec<u64> {
+    let mut tasks = Vec::new();
+    for access in runs.after_parting().iter().take(MAX_CANDIDATES) {
+        if tasks.len() < MAX_TASKS && !tasks.contains(&access.task) && !runs.overtakers(access).is_empty() {
+            tasks.push(access.task);
+        }
+    }
+    tasks
+}
+
+impl Attempts<'_> {
+    /// Holds up `task` in the `passing` run, which has `plan`. Returns the pair whose order decides the result.
+    pub(super) fn bisect(
+        &self,
+        best: &mut Trial,
+        (failing, passing, scope): (&Watched, &Watched, Conflicts),
+        plan: &[Injection],
+        task: Option<u64>,
+        duration_ns: u64,
+    ) -> Result<Option<Swap>, Error> {
+        let is_lab = best.outcome.is_lab();
+        let mut fails = |hold, until| match self.is_spent(best) {
+            true => Ok(None),
+            false => self.watch(best, plan, Watch { hold, until, duration_ns }, true),
+        };
+        let candidates = overtaken(Runs::new(failing, passing).with(scope), task);
+        let mut latest = None;
+        let count = leading(candidates.len(), |index| {
+            Ok(fails(candidates[index].number, 0)?.map(|run| latest = Some(run)).is_some())
+        })?;
+        // The last candidate may be another case of the `select` that matters.
+        let tries = if duration_ns == 0 && scope == Conflicts::OnOneObject { MAX_CASES } else { 1 };
+        let is_same_select = |it: &&&Access| it.number == candidates[count - 1].number || it.is_case();
+        let mut swap = None;
+        for second in candidates[..count].iter().rev().take(tries).take_while(is_same_select) {
+            let held = if latest.is_some() { latest.take() } else { fails(second.number, 0)? };
+            let Some(held) = held else { break };
+            let overtakers = Runs::new(&held, passing).with(scope).overtakers(second);
+            if duration_ns == 0 {
+                let is_too_early = |index: usize| Ok(fails(second.number, overtakers[index].number)?.is_none());
+                if let Some(first) = overtakers.get(leading(overtakers.len(), is_too_early)?) {
+                    swap = Some(Swap::Sufficient([first.key, second.key]));
+                    break;
+                } else if is_lab || swap.is_some() || scope == Conflicts::Anywhere {
+                    continue;
+                }
+            }
+            // If the hold also works later, this operation does not matter.
+            let next = passing.accesses.iter().find(|it| it.task == second.task && it.number > second.number);
+            let works_later = next.map(|next| fails(next.number, 0)).transpose()?.flatten().is_some();
+            // The pause is already at its margin. An operation early in it also goes first in a run that passes.
+            // A lab's margins are seldom measured.
+            let needs_hold = |first: &&&Access| duration_ns == 0 || is_lab || first.ts >= second.ts + duration_ns / 2;
+            let pair = overtakers.last().filter(needs_hold).filter(|_| !works_later).map(|it| [it.key, second.key]);
+            swap = pair.map(if duration_ns == 0 { Swap::Necessary } else { Swap::Sufficient });
+        }
+        Ok(swap.filter(|_| !self.is_spent(best)))
+    }
+
+    /// Runs `plan` under a watch rule. Returns what that has recorded, if the run fails alike or passes as expected.
+    pub(super) fn watch(
+        &self,
+        best: &mut Trial,
+        plan: &[Injection],
+        watch: Watch,
+        fails: bool,
+    ) -> Result<Option<Watched>, Error> {
+        let setup = Setup { watch: Some(watch), ..best.setup.clone() };
+        let mut watched = None;
+        self.replace(best, (&setup, plan), |trial, best| {
+            let is_expected = if fails { trial.cause() == best.cause() } else { trial.has_passed() };
+            if let ([trace], true) = (&trial.outcome.traces[..], is_expected) {
+                watched = Some(Watched::read(trace));
+            }
+            false
+        })?;
+        Ok(watched)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn bisection_finds_every_boundary() {
+        for (count, boundary) in (0..20).flat_map(|count| (0..=count).map(move |boundary| (count, boundary))) {
+            assert_eq!(super::leading(count, |index| Ok(index < boundary)).ok(), Some(boundary));
+        }
+    }
+}
