@@ -119,10 +119,14 @@ impl Lanes {
     }
 }
 
-/// Returns "the test", "task 3" or "ticker (3)". Go's recorder adds a line to each name, which is left out.
+/// Returns "the test", "task 3" or "ticker (3)". Go's recorder adds a line to each name, which is left out. Beside
+/// other tests or subtests, a test is called by its name.
 pub(super) fn task_name(trace: &Trace, task: TaskId) -> String {
-    if trace.events_of(&[Kind::TestBegin]).any(|begin| begin.task() == Some(task)) {
-        return "the test".into();
+    if let Some(begin) = trace.events_of(&[Kind::TestBegin]).find(|begin| begin.task() == Some(task)) {
+        let Some(test) = begin.test().map(|test| trace.tests().name(test)) else { return "the test".into() };
+        let prefix = format!("{test}/");
+        let has_subtests = trace.tasks().ids().any(|other| trace.tasks().name(other).starts_with(&prefix));
+        return if has_subtests || trace.tests().len() > 1 { names::name(&test) } else { "the test".into() };
     }
     match names::short_task(trace, task).split_once('@') {
         Some((function, _)) => format!("{function} ({})", names::name(&trace.tasks().id(task).to_string())),

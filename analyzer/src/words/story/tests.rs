@@ -63,6 +63,21 @@ fn an_order_has_its_pause_both_operations_and_the_passing_order() {
 }
 
 #[test]
+fn a_test_with_subtests_is_called_by_its_name() {
+    let heading = |other: &str| {
+        let events = format!(
+            r#"
+            {{"ts":1,"test":"T","task":1,"kind":"test.begin","name":"T"}}
+            {{"ts":2,"test":"T","task":1,"kind":"task.spawn","child":2,"name":"{other}"}}
+            {{"ts":3,"test":"T","task":1,"kind":"test.end","verdict":"fail","why":"got 0"}}
+            "#
+        );
+        story(&events, "test-failed", None).0.headings.swap_remove(0).0
+    };
+    assert_eq!(["worker", "T/empty"].map(heading), ["the test", "T"]);
+}
+
+#[test]
 fn a_history_has_a_bar_with_the_values_of_each_operation() {
     let events = r#"
         {"ts":1,"peer":0,"kind":"peer.start"}

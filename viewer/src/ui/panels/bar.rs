@@ -301,8 +301,10 @@ fn failure(trace: &Trace, ends: &[EventId]) -> (String, String) {
         Body::TestEnd(body) => body.why,
         _ => None,
     });
+    // Assertion libraries lay out their messages in indented lines.
+    let why = why.map(|why| Vec::from_iter(why.split_whitespace()).join(" "));
     let several = if ends.len() > 1 { format!("{} tests failed", ends.len()) } else { "test failed".into() };
-    let of_length = |most: usize| match why {
+    let of_length = |most: usize| match &why {
         Some(why) => format!("{several}: {}", clip(&escape(why), most)),
         None => several.clone(),
     };
