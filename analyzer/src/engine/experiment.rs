@@ -340,8 +340,10 @@ impl Attempts<'_> {
     /// Whether the pauses of `best` only break it at its phase of the wall clock.
     fn needs_phase_of_clock(&self, best: &mut Trial) -> Result<bool, Error> {
         let (setup, mut plan) = (best.setup.clone(), best.by_arrival());
-        // At their margin, any change could let the test pass.
-        plan.iter_mut().for_each(|it| it.rule.duration_ns *= 2);
+        // At their margin, any change could let the test pass. Beyond the user's limit, a failure would not count.
+        let longest_ns = self.judge.policy.pause_ns();
+        let longer = |ns: u64| (2 * ns).min(longest_ns.max(ns));
+        plan.iter_mut().for_each(|it| it.rule.duration_ns = longer(it.rule.duration_ns));
         for phase in choices::far_from_turn() {
             let other = Setup { base: [&[phase], &setup.base[..]].concat(), ..setup.clone() };
             if best.delays() == 0 || self.probe(best, &other, &plan)? != Probe::Passes {

@@ -35,6 +35,8 @@ pub(super) struct Circumstances {
     /// How long it was paused at line 4, and what it drew at each line.
     pub(super) paused: Duration,
     pub(super) drawn: BTreeMap<u32, u64>,
+    /// The milliseconds from its start to the turn of a second. It reads the clock only if its choices say so.
+    pub(super) until_second_ms: u64,
     /// The tests that ran before it in its process.
     pub(super) earlier: Vec<&'static str>,
 }
@@ -84,9 +86,10 @@ impl FakeTest {
             without_race: run.without_race,
             paused,
             drawn,
+            until_second_ms: draw(run.seed) % 1000,
             earlier,
         };
-        let mut events = Vec::new();
+        let mut events = Vec::<Value>::new();
         for line in LINES {
             let src = format!("a.go:{line}");
             for (index, rule) in plan.lines().skip(1).enumerate() {
@@ -102,6 +105,13 @@ impl FakeTest {
                     (event["kind"], event["topic"]) = (json!("log"), json!("choice"));
                     (event["choice"], event["salt"]) = (json!("random"), json!(number("salt")));
                     events.push(event);
+                } else if field("kind") == Some("clock") && self.choices.contains("clock") && line == 1 {
+                    if !events.iter().any(|it| it["choice"] == "clock") {
+                        now.until_second_ms = number("salt") / 1_000_000 % 1000;
+                        (event["kind"], event["topic"]) = (json!("log"), json!("choice"));
+                        (event["choice"], event["salt"]) = (json!("clock"), json!(number("salt")));
+                        events.push(event);
+                    }
                 } else if field("effect") == Some("pause") && line == 4 && number("for") == 0 {
                     events.push(json!({"kind": "log", "topic": "arrival", "task": 2, "src": src, "nth": 1}));
                 } else if field("effect") == Some("pause") && line == 4 {

@@ -169,6 +169,11 @@ impl Provoker {
         self.search().plan_in_turns(position, seed, self.judge.policy.pause_ns(), shorter_ns)
     }
 
+    /// Whether another run with this failure would be examined for a better cause.
+    pub(super) fn wants_again(&self, cause: &Cause) -> bool {
+        lock(&self.examined).get(&(cause.clone(), true)).is_some_and(|it| it.is_open)
+    }
+
     /// Whether the failure of `trial` is to be shrunk now.
     fn claim(&self, kind: &(Cause, bool), trial: &Trial) -> bool {
         let mut all = lock(&self.examined);
@@ -295,6 +300,12 @@ impl Provoker {
             deciding = attempts.explain_by_others(trial)?;
         }
         if !trial.setup.others.is_empty() {
+            // Tests that run one after another fail in the same way each time.
+            let may_differ = attempts.run.seed.is_some() && attempts.are_at_once(trial) && trial.counts();
+            let is_rough = deciding.as_ref().is_none_or(|cause| cause.precision > Precision::Exact);
+            if let Some(examined) = lock(&self.examined).get_mut(kind) {
+                examined.is_open = may_differ && is_rough && examined.times < tuning::EXAMINATIONS;
+            }
             return Ok(deciding);
         }
         attempts.shrink(trial)?;

@@ -1,5 +1,6 @@
 //! Search, shrinking and comparison, on a fake target with one worker.
 
+mod causes;
 mod real_time;
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

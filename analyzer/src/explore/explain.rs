@@ -335,7 +335,13 @@ pub(crate) fn other_tests(others: &[String], are_at_once: bool, order: Option<Or
     };
     let race = order.as_ref().map(|order| format!("; {order}")).unwrap_or_default();
     let text = format!("fails in one process {how} {names}{more}, and passes alone{race}");
-    Cause { order, ..Cause::new(CauseKind::OtherTest, None, None, text, remedy) }
+    // Several tests are seldom needed. More often, there was no time to find the one that is.
+    let precision = match (others.len(), &order) {
+        (2.., _) => Precision::Vague,
+        (_, None) if are_at_once => Precision::Partial,
+        _ => Precision::Exact,
+    };
+    Cause { order, precision, ..Cause::new(CauseKind::OtherTest, None, None, text, remedy) }
 }
 
 fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {

@@ -25,12 +25,12 @@ impl Attempts<'_> {
         let (victim, plan) = (victim.name.clone(), best.plan.clone());
         let others = Vec::from_iter(test.into_iter().chain(others).filter(|name| *name != victim));
         (best.setup.test, best.setup.others) = (Some(victim), others.clone());
-        let is_at_once = self.target.meeting() == Meeting::AtOnce || best.outcome.has_parallel_tests();
+        let is_at_once = self.are_at_once(best);
         let seeds = if is_at_once { tuning::SEEDS_AT_ONCE } else { 1 };
-        let fails_in = |best: &mut Trial, setup: Setup| {
+        let fails_in = |best: &mut Trial, setup: Setup, plan: &[Injection]| {
             for number in 0..seeds {
                 let setup = if number == 0 { setup.clone() } else { reseeded(&setup, number) };
-                match self.adopt(best, &setup, &plan)? {
+                match self.adopt(best, &setup, plan)? {
                     Some(false) => {}
                     result => return Ok(result),
                 }
@@ -38,14 +38,20 @@ impl Attempts<'_> {
             Ok(Some(false))
         };
         let alone = |best: &Trial| Setup { others: Vec::new(), shuffle: None, ..best.setup.clone() };
-        if fails_in(best, alone(best))? != Some(false) {
+        if fails_in(best, alone(best), &plan)? != Some(false) {
             return Ok(None);
         }
         if best.setup.shuffle.is_some() && self.target.meeting() != Meeting::Shuffled {
-            fails_in(best, Setup { shuffle: None, ..best.setup.clone() })?;
+            fails_in(best, Setup { shuffle: None, ..best.setup.clone() }, &plan)?;
         }
-        if !(is_at_once && self.narrow_to_one_other(best, &others, &plan)?) {
-            minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }))?;
+        // A few aimed preemptions break far more seeds than the random ones do, which makes each trial below cheaper.
+        let is_simulated = self.run.seed.is_some();
+        if is_at_once && is_simulated {
+            self.shrink(best)?;
+        }
+        let aimed = if best.fired.is_empty() { plan.clone() } else { best.plan.clone() };
+        if !(is_at_once && self.narrow_to_one_other(best, &others, &aimed)?) {
+            minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }, &aimed))?;
         }
         self.reserve_a_third();
         // The test may be flaky by itself, and the others only shift its timing. It then passes under most seeds.
@@ -54,7 +60,6 @@ impl Attempts<'_> {
         for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
             recurs = recurs || self.probe(best, &reseeded(&setup, seeds + number), &plan)? == Probe::FailsAlike;
         }
-        let is_simulated = self.run.seed.is_some();
         recurs = recurs || is_at_once && is_simulated && self.recurs_rarely(best, &alone(best), &plan)?;
         self.reserve_a_third();
         // In real time, a rare failure beside other tests does not show that it needs them.
@@ -72,6 +77,11 @@ impl Attempts<'_> {
         self.reduce_base(best)?;
         let has_twin = recurs && self.keep_twin(&alone(best), &[])?.is_some();
         Ok(has_twin.then(|| explain::other_tests(&best.setup.others, is_at_once, None)))
+    }
+
+    /// Whether the tests of `trial` run at the same time.
+    pub(in crate::engine) fn are_at_once(&self, trial: &Trial) -> bool {
+        self.target.meeting() == Meeting::AtOnce || trial.outcome.has_parallel_tests()
     }
 
     /// Whether `setup` passes without making any choice, and so with every seed.

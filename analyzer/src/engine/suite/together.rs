@@ -15,20 +15,37 @@ use crate::explore::{choices, order};
 use crate::runner::target::{Meeting, TestId};
 use crate::runner::transcript;
 
+/// A test, with its index and the time that it takes.
+type Member<'s> = (usize, &'s Searched, Duration);
+
+/// Returns the tests of a binary that can share a process, and that pass in the search or are `also` wanted.
+fn members(state: &State, binary: Option<usize>, also: impl Fn(&Searched) -> bool) -> Vec<Member<'_>> {
+    let is_member = |test: &Searched| {
+        let is_own = test.id.binary == binary
+            && test.role == Role::Test
+            && test.id.name.is_some()
+            && !test.is_subtest()
+            && !test.id.is_scenario();
+        let passes = test.failures.is_empty() && test.result() == TestResult::Passed;
+        is_own && test.obstacle.is_none() && (passes || test.fails_only_in_plain_runs() || also(test))
+    };
+    let members = state.tests.iter().zip(&state.shares.tests).enumerate().filter(|(_, (test, _))| is_member(test));
+    members.filter_map(|(index, (test, share))| Some((index, test, share.usual()?))).collect()
+}
+
+/// Returns the members of a `group`. A test that has failed only among the others stays until that is explained.
+fn members_of<'s>(state: &'s State, group: &Searched) -> Vec<Member<'s>> {
+    let is_open = |done: &Done| {
+        let failure = done.verdict.failure.as_ref().filter(|_| !done.others.is_empty());
+        failure.is_some_and(|(cause, _)| group.provoker.wants_again(cause))
+    };
+    members(state, group.id.binary, |test| !test.failures.is_empty() && test.failures.iter().all(is_open))
+}
+
 impl Suite<'_> {
-    /// The tests of a binary that pass in the search, each with its index and the time that it takes.
-    pub(super) fn members<'s>(&self, state: &'s State, binary: Option<usize>) -> Vec<(usize, &'s Searched, Duration)> {
-        let is_member = |test: &Searched| {
-            let is_own = test.id.binary == binary
-                && test.role == Role::Test
-                && test.id.name.is_some()
-                && !test.is_subtest()
-                && !test.id.is_scenario();
-            let passes = test.failures.is_empty() && test.result() == TestResult::Passed;
-            is_own && test.obstacle.is_none() && (passes || test.fails_only_in_plain_runs())
-        };
-        let members = state.tests.iter().zip(&state.shares.tests).enumerate().filter(|(_, (test, _))| is_member(test));
-        members.filter_map(|(index, (test, share))| Some((index, test, share.usual()?))).collect()
+    /// The tests of a binary that pass in the search.
+    pub(super) fn members<'s>(&self, state: &'s State, binary: Option<usize>) -> Vec<Member<'s>> {
+        members(state, binary, |_| false)
     }
 
     /// Adds the entries for the binary of the test at `index`, once two of its tests have passed.
@@ -55,7 +72,7 @@ impl Suite<'_> {
         let meeting = self.target.meeting();
         let is_at_once = self.is_at_once(group);
         let (position, seed) = (group.position, self.options.seed.wrapping_add(group.position));
-        let mut members = self.members(state, group.id.binary);
+        let mut members = members_of(state, group);
         // A test that cannot be simulated meets the others in real time, in half of the runs.
         let simulated = members.iter().filter(|(_, test, _)| test.real_time.is_none()).count();
         let is_real = simulated < members.len() && (simulated < 2 || position % 4 > 1);
@@ -95,7 +112,7 @@ impl Suite<'_> {
     /// Passes on to the shares what the group at `index` needs.
     pub(super) fn update_group(&self, state: &mut State, index: usize) {
         let group = &state.tests[index];
-        let members = self.members(state, group.id.binary);
+        let members = members_of(state, group);
         let (count, real) = (members.len(), members.iter().filter(|(_, test, _)| test.real_time.is_some()).count());
         let is_at_once = self.is_at_once(group);
         let mut most = if is_at_once { tuning::RUNS_AT_ONCE } else { tuning::RUNS_IN_ORDER };
