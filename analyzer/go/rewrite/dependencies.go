@@ -95,7 +95,7 @@ type pointedPackage struct {
 func (r *rewriter) addPointsTo(dependencies []*listing) error {
 	// A dependency may import a package of the project. It must then see the same types as its other imports do.
 	l := *r.loader
-	l.local = map[string]*listing{runtimePath: r.local[runtimePath]}
+	l.local, l.dependents = map[string]*listing{runtimePath: r.local[runtimePath]}, nil
 	view, self := l.newView(map[string][]byte{}, nil), executableStamp()
 	for _, pkg := range dependencies {
 		sum, isWorthwhile := sha256.New(), false

@@ -106,6 +106,27 @@ func TestMutexesOfGoDeadlockAreRecorded(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"kind": "lock.release", "mode": "shared"})
 }
 
+func TestADependencyMayUseTheTypesOfTheProject(t *testing.T) {
+	root := writeSources(t, t.TempDir(), map[string]string{
+		"lib/go.mod":      "module example.com/lib\ngo 1.21\n",
+		"lib/lib.go":      "package lib\nimport \"example.com/lib/inner\"\nvar Register = inner.Register\n",
+		"lib/inner/a.go":  "package inner\nimport \"app/server\"\nfunc Register(s *server.Server) { s.Names++ }\n",
+		"app/go.mod":      "module app\ngo 1.21\nrequire example.com/lib v1.0.0\nreplace example.com/lib => ../lib\n",
+		"app/server/a.go": "package server\nimport \"sync\"\ntype Server struct { sync.Mutex; Names int }\n",
+		"app/main.go": `package main
+			import ("app/server"; "example.com/lib")
+			func main() {
+				var s server.Server
+				s.Lock()
+				lib.Register(&s)
+				s.Unlock()
+				println(s.Names)
+			}`,
+	})
+	events := newFixture(t, filepath.Join(root, "app")).sameOutput()
+	expectEvents(t, events, 1, traceEvent{"kind": "lock.acquire"})
+}
+
 // downloadLibrary puts a module without a go.mod into a new module cache, from a proxy that is a directory.
 func downloadLibrary(t *testing.T, root string) {
 	const version = "proxy/example.com/lib/@v/v1.0.0"

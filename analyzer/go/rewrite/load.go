@@ -18,6 +18,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -106,7 +107,7 @@ func (p *project) listPackages() ([]*listing, error) {
 	return packages, err
 }
 
-// loader reads the user's packages and the runtime from source, and all others from export data.
+// loader reads the user's packages, their dependents and the runtime from source, and all others from export data.
 type loader struct {
 	*project
 	fset         *token.FileSet
@@ -114,6 +115,7 @@ type loader struct {
 	packages     []*listing
 	dependencies []*listing
 	local        map[string]*listing // By import path and by directory.
+	dependents   map[string]*listing // The dependencies that import a local package, directly or not.
 	compiled     types.Importer
 	cgoTypes     map[*listing]*ast.File
 }
@@ -138,15 +140,21 @@ func newLoader(p *project) (*loader, error) {
 			imports = append(imports, "runtime/cgo", "syscall")
 		}
 	}
-	args, exports := []string{"-export", "-deps", "-json=ImportPath,Export,Dir,GoFiles,CgoFiles,Module", "--"}, map[string]string{"C": ""}
+	args, exports := []string{"-export", "-deps", "-json=ImportPath,Export,Dir,GoFiles,CgoFiles,Imports,Module", "--"}, map[string]string{"C": ""}
 	for _, path := range imports {
 		if _, seen := exports[path]; !seen && l.local[path] == nil && !build.IsLocalImport(path) {
 			args, exports[path] = append(args, path), ""
 		}
 	}
 	l.dependencies, err = goList(p.home(), args...)
+	l.dependents = map[string]*listing{}
+	usesLocalTypes := func(path string) bool { return l.local[path] != nil || l.dependents[path] != nil }
+	// The list has each package after those that it imports.
 	for _, pkg := range l.dependencies {
 		exports[pkg.ImportPath] = pkg.Export
+		if l.local[pkg.ImportPath] == nil && slices.ContainsFunc(pkg.Imports, usesLocalTypes) {
+			l.dependents[pkg.ImportPath] = pkg
+		}
 	}
 	l.compiled = importer.ForCompiler(l.fset, "gc", func(path string) (io.ReadCloser, error) {
 		if exports[path] == "" {
@@ -185,6 +193,10 @@ func (v *view) Import(path string) (*types.Package, error) { return v.ImportFrom
 
 func (v *view) ImportFrom(path, dir string, _ types.ImportMode) (*types.Package, error) {
 	pkg := v.resolve(path, dir)
+	if pkg == nil {
+		// Its export data would bring a second copy of the local types.
+		pkg = v.dependents[path]
+	}
 	if pkg == nil {
 		return v.compiled.Import(path)
 	}
