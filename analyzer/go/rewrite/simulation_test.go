@@ -121,7 +121,7 @@ func TestSimulation(t *testing.T) {
 		"^TestSocket": `cannot simulate: the program opens a socket that .*\n(.*\n)*.*simulated_test.go:\d+\n(.*\n)*\tblamed TestSocket\n$`,
 		"Year|Child":  `cannot simulate: the program starts a child process\n(.*\n)*\tdirectory .*\n\tblamed TestChild\n\tfinished TestWorksForAYear\n$`,
 		"Parallel":    `cannot simulate: (.*\n)*\tdirectory .*\n\tblamed TestParallelSocket\n$`,
-		"Inotify":     `cannot simulate: the program watches files with inotify`,
+		"Inotify":     `^PASS\n$`,
 		"Deadlock":    `all goroutines are asleep`,
 	} {
 		if out, _ := run("PEERSCOPE_SEED=1", "-test.run="+tests); !regexp.MustCompile(want).MatchString(out) {

@@ -55,6 +55,9 @@ func (f *File) simStampIf(isWritten bool) {
 
 // simWatch returns a function that stamps the files and directories that have been created or modified since.
 func simWatch(paths ...string) func() {
+	if simWouldNotify() {
+		return func() {}
+	}
 	before := make([]FileInfo, len(paths))
 	for i, path := range paths {
 		before[i], _ = statNolog(path)
@@ -70,6 +73,11 @@ func simWatch(paths ...string) func() {
 		}
 	}
 }
+
+// simWouldNotify reports whether the program could see a stamp as a change to a file.
+//
+//go:norace
+func simWouldNotify() bool { return runtime.PeerscopeWatchesFiles }
 
 func simWatchIn(root string, paths ...string) func() {
 	for i, path := range paths {

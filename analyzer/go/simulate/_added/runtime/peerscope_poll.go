@@ -8,6 +8,10 @@ const simSocketLatency = 10_000
 // simRealPolled counts the real descriptors in the poller, such as pipes. Without any, no goroutine waits for the kernel.
 var simRealPolled int
 
+// PeerscopeWatchesFiles is set once the program uses inotify. The kernel queues each event within the call that causes
+// it, so such a descriptor behaves like a pipe.
+var PeerscopeWatchesFiles bool
+
 func simPollOpen(fd uintptr, pd *pollDesc) (errno int) {
 	if s := PeerscopeSocketOf(fd); s != nil {
 		s.pd = pd

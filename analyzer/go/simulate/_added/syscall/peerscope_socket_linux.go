@@ -34,12 +34,15 @@ func simPointers(trap uintptr) int {
 }
 
 // simIsSocketCall lets netlink through, with which package net lists the machine's interfaces. It also catches the
-// call that starts to watch a file, which is refused, and those that wait for the disk.
+// calls that wait for the disk, and notes the one that starts to watch a file.
 //
 //go:nosplit
 //go:norace
 func simIsSocketCall(trap, a1 uintptr) bool {
-	return trap == SYS_SOCKET && a1 != AF_NETLINK || trap == SYS_INOTIFY_ADD_WATCH || trap == SYS_FSYNC || trap == SYS_FDATASYNC ||
+	if trap == SYS_INOTIFY_ADD_WATCH {
+		runtime.PeerscopeWatchesFiles = true
+	}
+	return trap == SYS_SOCKET && a1 != AF_NETLINK || trap == SYS_FSYNC || trap == SYS_FDATASYNC ||
 		a1 >= runtime.PeerscopeFirstSocket && a1 <= runtime.PeerscopeLastSocket && simPointers(trap) >= 0
 }
 
@@ -73,10 +76,6 @@ func simSocketCall(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Er
 func (c *simCall) execute(trap, a1 uintptr) (n, errno int) {
 	if trap == SYS_SOCKET {
 		return simNewSocket(a1, c.numbers[0], c.numbers[1])
-	}
-	if trap == SYS_INOTIFY_ADD_WATCH {
-		// Its events come in real time, and include our own changes to modification times.
-		simRefuse("the program watches files with inotify")
 	}
 	if trap == SYS_FSYNC || trap == SYS_FDATASYNC {
 		return 0, simSync(a1)
