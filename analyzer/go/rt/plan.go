@@ -126,7 +126,11 @@ func parsePlan(text string) (*runPlan, error) {
 	return p, nil
 }
 
-func (r *planRule) appliesToTest(scope *Scope) bool { return r.test == "" || r.test == scope.Test }
+// appliesToTest ignores the number of a test's run. A package and its external tests may also have tests of one name.
+func (r *planRule) appliesToTest(scope *Scope) bool {
+	rest, hasName := strings.CutPrefix(scope.Test, r.test)
+	return r.test == "" || hasName && (rest == "" || rest[0] == '#')
+}
 
 // takeQuota counts a use of the rule in a test, unless it has reached its limit.
 func (p *runPlan) takeQuota(r *planRule, scope *Scope) bool {
