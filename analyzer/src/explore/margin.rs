@@ -10,6 +10,7 @@ use peerscope_format::vocabulary::Kind;
 
 use super::clocks::{self, Decisions};
 use super::fairness::{self, Baseline, Doubt};
+use super::pair::is_test_task;
 use super::plan::{delay_events, test_name};
 use crate::model::{Event, Trace};
 
@@ -93,11 +94,11 @@ pub(crate) fn outlasted(trace: &Trace) -> Vec<String> {
     ended.chain(readings.filter_map(Event::src)).map(str::to_owned).collect()
 }
 
-/// Whether `limit` is a sleep that ends during a delay of another task.
+/// Whether `limit` is a sleep of the test that ends during a delay of another task. Those of other tasks may only poll.
 pub(crate) fn ends_during_delay(trace: &Trace, limit: &Doubt) -> bool {
     let Doubt::Slept(line) = limit else { return false };
     let wake_ups = clocks::read(trace).into_values().flat_map(|clocks| clocks.wake_ups).map(|id| trace.event(id));
-    wake_ups.filter(|it| it.src() == Some(line)).any(|wake_up| {
+    wake_ups.filter(|it| it.src() == Some(line) && is_test_task(*it)).any(|wake_up| {
         delay_events(trace)
             .any(|it| it.task() != wake_up.task() && (it.ts()..fairness::end_of(it)).contains(&wake_up.ts()))
     })
@@ -157,10 +158,12 @@ mod tests {
     }
 
     #[test]
-    fn a_sleep_that_outlasts_a_delay_is_not_its_limit() {
+    fn the_limit_of_a_delay_is_a_sleep_of_the_test_that_ends_during_it() {
         let (limit, other) = (Doubt::Slept("a.go:5".into()), r#""kind":"log","task":1"#);
-        assert!(ends_during_delay(&trace_of(&[PAUSE, EARLY]), &limit));
-        assert!(!ends_during_delay(&trace_of(&[PAUSE, other, other, EARLY]), &limit));
+        let test = r#""kind":"test.begin","task":3"#;
+        assert!(ends_during_delay(&trace_of(&[test, PAUSE, EARLY]), &limit));
+        assert!(!ends_during_delay(&trace_of(&[test, PAUSE, other, other, EARLY]), &limit));
+        assert!(!ends_during_delay(&trace_of(&[other, PAUSE, EARLY]), &limit));
     }
 
     #[test]
