@@ -104,7 +104,8 @@ impl<'s> PairSearch<'s> {
         let held = &plan[index];
         let event = self.best.outcome.traces.first().map(|trace| trace.event(self.best.fired[index].event));
         let task = event.and_then(|event| self.failing.task_of(event));
-        let mut late = event.map(|event| self.failing.held_with(event)).unwrap_or_default();
+        let own = event.map(|event| self.failing.held_with(event)).unwrap_or_default();
+        let mut late = own.clone();
         let may_be_indirect = held.is_preemption() && !self.best.outcome.is_lab();
         // The task that is held up may only have to wake the one that must not be late.
         if may_be_indirect {
@@ -120,7 +121,7 @@ impl<'s> PairSearch<'s> {
             if needs_own_twin { self.attempts.watch(self.best, &rest, Watch::default(), false)? } else { None };
         if let Some(passing) = own_twin.as_ref().or((!is_async && rest.is_empty()).then_some(self.twin)) {
             for task in late {
-                self.try_one_object((passing, &rest), task, held.rule.duration_ns)?;
+                self.try_one_object((passing, &rest), task, held.rule.duration_ns, own.contains(&task))?;
             }
             if may_be_indirect {
                 self.try_any_objects((passing, &rest), task)?;
@@ -132,12 +133,25 @@ impl<'s> PairSearch<'s> {
         Ok(())
     }
 
-    fn try_one_object(&mut self, (passing, rest): Passing<'_>, task: Option<u64>, hold_ns: u64) -> Result<(), Error> {
+    /// Holds up `task` in the passing run. It `is_held` if the failing run has an injection for it too.
+    fn try_one_object(
+        &mut self,
+        (passing, rest): Passing<'_>,
+        task: Option<u64>,
+        hold_ns: u64,
+        is_held: bool,
+    ) -> Result<(), Error> {
         if self.found.confirmed.is_some() {
             return Ok(());
         }
         let attempts = self.attempts;
         let swap = attempts.bisect(self.best, (self.failing, passing, Conflicts::OnOneObject), rest, task, hold_ns)?;
+        // A hold of another task can be a second way to break the test, which the failing run does not depend on.
+        if let Some(Swap::Sufficient(pair) | Swap::Necessary(pair)) = swap.filter(|_| !is_held)
+            && attempts.fails_in_other_order(self.best, self.failing, pair)?
+        {
+            return Ok(());
+        }
         if let (Some(Swap::Necessary(pair)), None) = (swap, &self.found.necessary) {
             self.found.necessary = self.describe(self.runs(), Some(pair));
         }

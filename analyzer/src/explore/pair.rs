@@ -204,7 +204,7 @@ impl Watched {
         keys.iter().filter_map(|key| self.get(*key).or(passing.get(*key))).any(|it| Some(it.task) == self.failed_task)
     }
 
-    fn get(&self, key: u64) -> Option<&Access> {
+    pub(crate) fn get(&self, key: u64) -> Option<&Access> {
         self.by_key.get(&key).map(|index| &self.accesses[*index])
     }
 }

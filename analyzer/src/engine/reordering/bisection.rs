@@ -113,6 +113,22 @@ impl Attempts<'_> {
         Ok(swap.filter(|_| !self.is_spent(best)))
     }
 
+    /// Whether the `failing` run also fails if its first operation of this pair waits for the second one.
+    pub(super) fn fails_in_other_order(
+        &self,
+        best: &mut Trial,
+        failing: &Watched,
+        [first, second]: Pair,
+    ) -> Result<bool, Error> {
+        let (plan, Some(hold)) = (best.by_arrival(), failing.get(first).map(|it| it.number)) else { return Ok(false) };
+        let longest = self.watch_if(best, &plan, Watch { hold, ..Watch::default() }, |_, _| true)?;
+        let Some(until) = longest.and_then(|run| Some(run.get(second)?.number)) else { return Ok(false) };
+        let swapped = self.watch(best, &plan, Watch { hold, until, duration_ns: 0 }, true)?;
+        // An operation is recorded when it is performed.
+        let position = |run: &Watched, key| run.accesses.iter().position(|it| it.key == key).unwrap_or(usize::MAX);
+        Ok(swapped.is_some_and(|run| position(&run, second) < position(&run, first)))
+    }
+
     /// Runs `plan` under a watch rule. Returns what that has recorded, if the run fails alike or passes as expected.
     pub(super) fn watch(
         &self,
@@ -121,11 +137,25 @@ impl Attempts<'_> {
         watch: Watch,
         fails: bool,
     ) -> Result<Option<Watched>, Error> {
+        self.watch_if(
+            best,
+            plan,
+            watch,
+            |trial, best| if fails { trial.cause() == best.cause() } else { trial.has_passed() },
+        )
+    }
+
+    fn watch_if(
+        &self,
+        best: &mut Trial,
+        plan: &[Injection],
+        watch: Watch,
+        is_expected: impl Fn(&Trial, &Trial) -> bool,
+    ) -> Result<Option<Watched>, Error> {
         let setup = Setup { watch: Some(watch), ..best.setup.clone() };
         let mut watched = None;
         self.replace(best, (&setup, plan), |trial, best| {
-            let is_expected = if fails { trial.cause() == best.cause() } else { trial.has_passed() };
-            if let ([trace], true) = (&trial.outcome.traces[..], is_expected) {
+            if let ([trace], true) = (&trial.outcome.traces[..], is_expected(trial, best)) {
                 watched = Some(Watched::read(trace));
             }
             false
