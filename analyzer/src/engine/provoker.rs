@@ -303,9 +303,10 @@ impl Provoker {
             // Tests that run one after another fail in the same way each time.
             let may_differ = attempts.run.seed.is_some() && attempts.are_at_once(trial) && trial.counts();
             let is_rough = deciding.as_ref().is_none_or(|cause| cause.precision > Precision::Exact);
-            if let Some(examined) = lock(&self.examined).get_mut(kind) {
-                examined.is_open = may_differ && is_rough && examined.times < tuning::EXAMINATIONS;
-            }
+            let mut all = lock(&self.examined);
+            let examined = all.entry((kind.0.clone(), trial.counts())).or_default();
+            examined.times = examined.times.max(1);
+            examined.is_open = may_differ && is_rough && examined.times < tuning::EXAMINATIONS;
             return Ok(deciding);
         }
         attempts.shrink(trial)?;

@@ -49,9 +49,9 @@ impl Attempts<'_> {
         if is_at_once && is_simulated {
             self.shrink(best)?;
         }
-        let aimed = if best.fired.is_empty() { plan.clone() } else { best.plan.clone() };
-        if !(is_at_once && self.narrow_to_one_other(best, &others, &aimed)?) {
-            minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }, &aimed))?;
+        let plan = if best.fired.is_empty() { plan } else { best.plan.clone() };
+        if !(is_at_once && self.narrow_to_one_other(best, &others, &plan)?) {
+            minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }, &plan))?;
         }
         self.reserve_a_third();
         // The test may be flaky by itself, and the others only shift its timing. It then passes under most seeds.
