@@ -203,7 +203,11 @@ impl Attempts<'_> {
         }
         // One of the longest preemptions may be enough, which saves the runs that remove the others.
         let is_explained = self.judge.policy.measures_margins() && self.run.seed.is_some();
-        if is_explained && best.fired.len() > MAX_DECIDING && best.delays() == 0 {
+        let has_many = |best: &Trial| is_explained && best.fired.len() > MAX_DECIDING && best.delays() == 0;
+        if has_many(best) {
+            self.hold_near_failure(best)?;
+        }
+        if has_many(best) {
             self.strengthen_one(best)?;
         }
         self.minimize(best)

@@ -8,6 +8,7 @@ use std::slice;
 use super::attempts::{Attempts, Probe};
 use super::trial::{Setup, Trial, reseeded};
 use crate::explore::explain::MAX_DECIDING;
+use crate::explore::order::suspects;
 use crate::explore::plan::{Effect, Injection, Point, Rule};
 use crate::explore::tuning::experiment as tuning;
 use crate::explore::{order, pauses};
@@ -39,6 +40,23 @@ impl Attempts<'_> {
                 if self.adopt(best, &setup, slice::from_ref(injection))? != Some(false) {
                     return Ok(());
                 }
+            }
+        }
+        Ok(())
+    }
+
+    /// Tries to replace the many preemptions of `best` by those at one line that is close to its failure. Without the
+    /// others, the number of an arrival in a large program means nothing.
+    pub(super) fn hold_near_failure(&self, best: &mut Trial) -> Result<(), Error> {
+        let setup = best.setup.clone();
+        let lines = match &best.outcome.traces[..] {
+            [trace] if !best.outcome.is_lab() => suspects::near_failure(trace, &best.fired),
+            _ => Vec::new(),
+        };
+        for line in lines.into_iter().take(tuning::SINGLE_HOLDS) {
+            let plan = order::at_every_point(&Rule { at: Some(line), ..Rule::default() }, order::LAST);
+            if self.adopt(best, &setup, &plan)? != Some(false) {
+                break;
             }
         }
         Ok(())

@@ -4,6 +4,9 @@
 //! rank when its task reaches it, and the one with the lowest rank runs next. A task is then overtaken by `k` operations
 //! in a row with probability 1/(k+1), where a uniform choice of task gives 1/2^k.
 
+#[cfg(feature = "cli")]
+pub(crate) mod suspects;
+
 use peerscope_format::vocabulary::Kind;
 
 use super::plan::{Effect, Fired, Injection, Point, Rule};
