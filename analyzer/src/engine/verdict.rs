@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::causes::Cause;
 use crate::explore::aim::Aim;
 use crate::explore::scenario::Story;
+use crate::explore::tuning::experiment as tuning;
 use crate::report::escape::{Escaped, clip};
-use crate::report::twin::{self, Precision};
+use crate::report::twin;
 use crate::runner::simulation::replay::Replay;
 
 /// What the preemptions and delays of a run did.
@@ -120,13 +121,12 @@ impl Verdict {
 
     /// Whether it explains a failure better than `other` does.
     pub(crate) fn improves_on(&self, other: &Verdict) -> bool {
-        let rank = |verdict: &Verdict| match &verdict.deciding {
-            Some(cause) => (cause.margin_ms.unwrap_or(0.0), cause.precision),
-            None => (f64::MAX, Precision::Vague),
+        let is_better = match (&self.deciding, &other.deciding) {
+            (Some(own), Some(other)) => is_better(own, other),
+            (own, _) => own.is_some(),
         };
         // A scenario is only shrunk again if it is already shorter.
-        self.provocation.shrunk
-            && (self.provocation.story.is_some() || rank(self) < rank(other) || !other.provocation.shrunk)
+        self.provocation.shrunk && (self.provocation.story.is_some() || is_better || !other.provocation.shrunk)
     }
 
     /// Whether the run had this known failure.
@@ -135,5 +135,35 @@ impl Verdict {
             .as_ref()
             .map(|(cause, _)| cause.finding())
             .is_some_and(|(detector, src)| aim.is_same(detector, src))
+    }
+}
+
+/// Prefers the cause that needs a clearly shorter pause. Two measurements of one margin differ a little.
+fn is_better(own: &twin::Cause, other: &twin::Cause) -> bool {
+    let [own_ns, other_ns] = [own, other].map(|it| (it.margin_ms.unwrap_or(0.0) * 1e6) as u64);
+    if own_ns != other_ns && own_ns.min(other_ns) <= tuning::shorter_pause_ns(own_ns.max(other_ns)) {
+        return own_ns < other_ns;
+    }
+    (own.precision, own_ns) < (other.precision, other_ns)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::twin::Precision::{Exact, Partial};
+
+    #[test]
+    fn precision_decides_between_similar_margins() {
+        let is_better = |causes: [(Option<f64>, twin::Precision); 2]| {
+            let [own, other] = causes.map(|(margin_ms, precision)| twin::Cause {
+                precision,
+                ..twin::Cause::new(twin::CauseKind::Pause, None, margin_ms, String::new(), "")
+            });
+            is_better(&own, &other)
+        };
+        assert!(is_better([(Some(5.4), Exact), (Some(5.1), Partial)]));
+        assert!(is_better([(Some(1.0), Partial), (Some(5.1), Exact)]));
+        assert!(is_better([(None, Partial), (Some(5.1), Exact)]));
+        assert!(!is_better([(None, Partial), (None, Exact)]));
     }
 }
