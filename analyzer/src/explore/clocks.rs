@@ -166,13 +166,16 @@ impl Decisions {
         expired.flat_map(|((src, _), times)| times.iter().map(|at| (&**src, *at)))
     }
 
-    /// Whether a wait at `src` that has expired here has nearly done so in `other`, which is `ahead_ns` faster. That is
-    /// assumed if `other` does not show when its waits there have ended.
+    /// Whether a wait at `src` that has expired here has nearly done so in `other`, which is `ahead_ns` faster. If `other`
+    /// does not show when its waits there have ended, this one must have expired in one of the `delays`.
     #[cfg(feature = "cli")]
-    pub(super) fn is_close(&self, other: &Decisions, src: &str, ahead_ns: u64) -> bool {
+    pub(super) fn is_close(&self, other: &Decisions, src: &str, ahead_ns: u64, delays: &[Range<u64>]) -> bool {
         let in_time = other.times(src, Outcome::InTime);
-        let is_close = |expiry: &u64| in_time.iter().any(|end| end.abs_diff(*expiry) <= ahead_ns + JITTER_NS);
-        in_time.is_empty() || self.times(src, Outcome::Expired).iter().any(is_close)
+        let is_close = |expiry: &u64| match in_time {
+            [] => delays.iter().any(|it| (it.start..it.end.saturating_add(JITTER_NS)).contains(expiry)),
+            _ => in_time.iter().any(|end| end.abs_diff(*expiry) <= ahead_ns + JITTER_NS),
+        };
+        self.times(src, Outcome::Expired).iter().any(is_close)
     }
 
     /// Whether a comparison at `src` was true in one of the two runs, and false in the other. If not, it was merely

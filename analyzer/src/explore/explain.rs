@@ -14,6 +14,7 @@ use peerscope_format::vocabulary::Kind;
 use self::limit::Limit;
 use super::choices::{self, Choice};
 use super::fairness::{self, Doubt};
+use super::margin::{self, TIMER_SLACK_NS};
 use super::network::Fault;
 use super::pair::{Timer, is_test_task, noun, who};
 use super::plan::{Effect, Fired};
@@ -32,8 +33,6 @@ const UNAWAITED: &str =
     "The test assumes that this task is done. Make it wait, unless the program promises to do that.";
 
 const RECHECK: &str = "The state can change while a task waits there. Check it again after acquiring the lock.";
-/// A timer can fire this late.
-const TIMER_SLACK_NS: u64 = 2_000_000;
 
 /// What a comparison with the twin has shown about the deciding injections.
 #[derive(Default)]
@@ -148,10 +147,8 @@ impl<'t> Deciding<'t> {
 
     /// Returns how long a delay has lasted. Like any timer, it can end a little late.
     fn length(&self, delay: &Fired) -> u64 {
-        let (start, planned) = (self.trace.event(delay.event).ts(), delay.exact.rule.duration_ns);
-        let next = self.trace.next_in_line(delay.event).map(|next| self.trace.event(next).ts().saturating_sub(start));
-        next.filter(|ns| planned > 0 && (planned..planned.saturating_add(TIMER_SLACK_NS)).contains(ns))
-            .unwrap_or(planned)
+        let event = self.trace.event(delay.event);
+        if delay.exact.rule.duration_ns == 0 { 0 } else { margin::real_end(event) - event.ts() }
     }
 
     fn lateness(&self, fired: &Fired) -> String {

@@ -14,6 +14,8 @@ use super::pair::is_test_task;
 use super::plan::{delay_events, test_name};
 use crate::model::{Event, Trace};
 
+/// A timer can fire this late.
+pub(super) const TIMER_SLACK_NS: u64 = 2_000_000;
 /// A line that wakes a task more often than this has a ticker, which can fall into any stretch of time.
 const MAX_WAKE_UPS: usize = 5;
 
@@ -39,7 +41,11 @@ impl NearMiss {
         let sleeps = wake_ups.iter().filter_map(|it| Some((it.src()?, since_start(it.ts()))));
         // A timer inside a library may have no line.
         let waits = BTreeSet::from_iter(sleeps.chain(clocks.decisions.expiries()).filter(|it| !it.0.is_empty()));
-        let overtaking = self.overtaking(&waits, &spans).map(|line| {
+        // Like any timer, a pause can end a little late.
+        let stretch = |delay: &Event<'_>| {
+            since_start(fairness::end_of(*delay)).saturating_sub(self.shorter_ns)..since_start(real_end(*delay))
+        };
+        let overtaking = only_line_in(&waits, &Vec::from_iter(delays.iter().map(stretch))).map(|line| {
             let is_timeout = clocks.decisions.expiries().any(|(other, _)| other == line);
             (if is_timeout { Doubt::Timeout } else { Doubt::Slept })(line.into())
         });
@@ -51,18 +57,25 @@ impl NearMiss {
                 return clocks.decisions.has_flipped(passing, line).then(|| Doubt::Deadline(line.into()));
             }
             // A wait that otherwise ends long before its timeout is only for something that no longer happens.
-            clocks.decisions.is_close(passing, line, self.shorter_ns).then(|| Doubt::Timeout(line.into()))
+            clocks.decisions.is_close(passing, line, self.shorter_ns, &spans).then(|| Doubt::Timeout(line.into()))
         };
         overtaking.or_else(changed).or_else(|| delayed_reading(*delays.last()?))
     }
+}
 
-    /// The only line at which one of the `waits` ends in the last stretch of a pause, and so after the shorter pause.
-    fn overtaking<'l>(&self, waits: &BTreeSet<(&'l str, u64)>, pauses: &[Range<u64>]) -> Option<&'l str> {
-        let is_late = |ts: &u64| pauses.iter().any(|it| (it.end.saturating_sub(self.shorter_ns)..it.end).contains(ts));
-        let is_rare = |line: &&str| waits.range((*line, 0)..=(*line, u64::MAX)).nth(MAX_WAKE_UPS).is_none();
-        let lines = BTreeSet::from_iter(waits.iter().filter(|(_, ts)| is_late(ts)).map(|it| it.0).filter(is_rare));
-        lines.first().copied().filter(|_| lines.len() == 1)
-    }
+/// Returns when the task of `delay` has gone on, or else when it was planned to.
+pub(super) fn real_end(delay: Event<'_>) -> u64 {
+    let (trace, planned) = (delay.trace(), fairness::end_of(delay));
+    let next = trace.next_in_line(delay.id()).map(|next| trace.event(next).ts());
+    next.filter(|ts| (planned..planned.saturating_add(TIMER_SLACK_NS)).contains(ts)).unwrap_or(planned)
+}
+
+/// The only line at which one of the `waits` ends in the last stretch of a pause, and so after the shorter pause.
+fn only_line_in<'l>(waits: &BTreeSet<(&'l str, u64)>, stretches: &[Range<u64>]) -> Option<&'l str> {
+    let is_late = |ts: &u64| stretches.iter().any(|it| it.contains(ts));
+    let is_rare = |line: &&str| waits.range((*line, 0)..=(*line, u64::MAX)).nth(MAX_WAKE_UPS).is_none();
+    let lines = BTreeSet::from_iter(waits.iter().filter(|(_, ts)| is_late(ts)).map(|it| it.0).filter(is_rare));
+    lines.first().copied().filter(|_| lines.len() == 1)
 }
 
 /// Rust records no comparison of times. A pause at the end of its window shows the reading of the clock that decides.
@@ -126,6 +139,20 @@ mod tests {
         let reading = r#""kind":"log","task":2,"topic":"clock","read":true,"src":"a.rs:7""#;
         assert_eq!(outlasted(&trace_of(&[PAUSE, OTHER, OTHER, reading, FAILURE])), ["a.rs:7"]);
         assert!(outlasted(&trace_of(&[PAUSE, EARLY, FAILURE])).is_empty(), "the test has not waited");
+    }
+
+    #[test]
+    fn a_ticker_that_fires_only_because_the_test_hangs_is_no_limit() {
+        let limit = |timeout: &str| {
+            let trace = crate::testing::trace_from_jsonl(&format!(
+                r#"{{"ts":0,"kind":"fault","task":2,"what":"pause","point":"lock","for":5000000,"rule":0,"src":"a.go:1"}}
+                {{"ts":5200000,"task":3,"kind":"chan.received","chan":1,{timeout}"src":"a.go:3","seq":1}}
+                {{"ts":5400000,"task":2,"kind":"lock.acquire","lock":1,"src":"a.go:1"}}
+                {{"ts":20000000,"task":4,"kind":"timer.fire","src":"a.go:4"}}"#
+            ));
+            NearMiss { shorter_ns: 100_000, ..NearMiss::default() }.limit(&trace)
+        };
+        assert_eq!([r#""outcome":"timeout","#, ""].map(limit), [Some(Doubt::Timeout("a.go:3".into())), None]);
     }
 
     #[test]

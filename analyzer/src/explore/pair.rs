@@ -100,6 +100,14 @@ pub(crate) struct Timer {
     pub(crate) due_ns: u64,
 }
 
+impl Timer {
+    /// Returns the one that `event` starts, if that has a length in this field.
+    fn started(event: Event<'_>, field: &str) -> Option<Timer> {
+        let length_ns = event.field(field).filter(|ns| *ns > 0)?;
+        Some(Timer { src: event.src()?.into(), length_ns, due_ns: event.ts().saturating_add(length_ns) })
+    }
+}
+
 /// What a watch rule has recorded.
 #[derive(Default)]
 pub(crate) struct Watched {
@@ -137,6 +145,9 @@ impl Watched {
                 continue;
             }
             position += 1;
+            if event.kind() == Some(Kind::TimerSet) && event.field::<u64>("select").is_none() {
+                run.timers.extend(Timer::started(event, "after"));
+            }
             let Some(id) = id_of_task(event) else { continue };
             let task = *run.tasks.entry(id).or_insert_with(|| occurrence(&mut counts, event.src()));
             if event.kind() == Some(Kind::TaskSpawn) {
@@ -155,9 +166,7 @@ impl Watched {
 
     fn add_note(&mut self, note: Event<'_>, position: usize, counts: &mut FxHashMap<u64, u64>) -> Option<()> {
         let src = note.src()?;
-        if let Some(length_ns) = note.field("length") {
-            self.timers.push(Timer { src: src.into(), length_ns, due_ns: note.ts().saturating_add(length_ns) });
-        }
+        self.timers.extend(Timer::started(note, "length"));
         let number = note.field("number")?;
         let task = *self.tasks.get(&note.field("by")?)?;
         let call: &str = note.field("call")?;

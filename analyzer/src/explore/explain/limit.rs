@@ -26,6 +26,8 @@ pub(super) enum Limit<'a> {
     TimerBeforeFailure(&'a Timer),
     /// The wait at this line ends by a timer that may be a library's.
     Timeout(&'a str),
+    /// A wait that was not recorded ends by a timer, and its task then reaches this line.
+    HiddenWait(&'a str),
     /// The time is used in a comparison or a computation.
     Reading(Line<'a>),
     /// The same, at the line of the delay itself.
@@ -46,7 +48,7 @@ impl Limit<'_> {
                 "Wait for the event itself, or poll for it with a generous deadline, instead of sleeping."
             }
             Limit::Timer(_) => "Make that time much longer, or handle the case that it ends first.",
-            Limit::TimerBeforeFailure(_) | Limit::Timeout(_) => ANY_SPEED,
+            Limit::TimerBeforeFailure(_) | Limit::Timeout(_) | Limit::HiddenWait(_) => ANY_SPEED,
             Limit::Reading(_) | Limit::OwnReading => "Inject a fake clock, or allow for much more time to pass.",
         }
     }
@@ -63,6 +65,7 @@ impl fmt::Display for Limit<'_> {
             Limit::Timer(timer) => write!(f, "; {timer} then fires first"),
             Limit::TimerBeforeFailure(timer) => write!(f, "; the test fails just after {timer} fires"),
             Limit::Timeout(at) => write!(f, "; a timer then ends the wait at {at}"),
+            Limit::HiddenWait(at) => write!(f, "; a timer meanwhile wakes a task, which goes on at {at}"),
             Limit::Reading(Line { at, owner }) => write!(f, "; {owner} then uses the time at {at}"),
             Limit::OwnReading => write!(f, ", where it reads the clock"),
         }
@@ -94,12 +97,23 @@ impl Deciding<'_> {
                 Some(sleep) => Some(Limit::Sleep { line: line(at), length_ns: sleep.field("for") }),
                 None => {
                     let timer = self.timer_of(at).or_else(|| self.winner(delay).filter(|it| is_telling(&it.src)));
-                    Some(timer.map_or(Limit::Timeout(at), Limit::Timer))
+                    let unnamed = if self.can_wait_at(at) { Limit::Timeout(at) } else { Limit::HiddenWait(at) };
+                    Some(timer.map_or(unnamed, Limit::Timer))
                 }
             },
             _ if is_lab => None,
             _ => self.winner(delay).map(Limit::Timer).or_else(|| self.before_failure(delay)),
         }
+    }
+
+    /// Whether this line has an operation that a timer can end. An unrecorded wait is only known by the event after it.
+    fn can_wait_at(&self, at: &str) -> bool {
+        let waits = |event: Event<'_>| {
+            matches!(event.kind(), Some(Kind::TimerSet | Kind::TimerFire | Kind::ChanReceived))
+                || event.field("outcome") == Some("timeout")
+                || event.field::<u64>("deadline").is_some()
+        };
+        self.trace.events().filter(|event| event.src() == Some(at)).any(waits)
     }
 
     /// Returns the timer that this line starts, if all of those have one length.

@@ -30,6 +30,17 @@ fn a_pause_names_its_margin_and_the_sleep() {
 }
 
 #[test]
+fn only_a_line_that_waits_is_called_a_wait() {
+    let pause = r#""kind":"fault","task":2,"what":"pause","point":"lock","for":5,"rule":0,"nth":1,"src":"a.go:13""#;
+    let limit = |kind: &str| {
+        let event = format!(r#""kind":"{kind}","task":1,"src":"a.go:7""#);
+        cause(&[pause, &event], Some(&Doubt::Timeout("a.go:7".into()))).text.split_once("; ").unwrap().1.to_owned()
+    };
+    assert_eq!(limit("timer.fire"), "a timer then ends the wait at a.go:7");
+    assert_eq!(limit("lock.acquire"), "a timer meanwhile wakes a task, which goes on at a.go:7");
+}
+
+#[test]
 fn an_order_without_a_shared_object_names_only_the_task_that_is_held_up() {
     let events = [
         r#""kind":"task.begin","task":2,"src":"a.go:12""#,
