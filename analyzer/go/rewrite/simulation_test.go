@@ -122,6 +122,7 @@ func TestSimulation(t *testing.T) {
 		"Year|Child":  `cannot simulate: the program starts a child process\n(.*\n)*\tdirectory .*\n\tblamed TestChild\n\tfinished TestWorksForAYear\n$`,
 		"Parallel":    `cannot simulate: (.*\n)*\tdirectory .*\n\tblamed TestParallelSocket\n$`,
 		"Inotify":     `^PASS\n$`,
+		"Nanosleep":   `cannot simulate: the program waits in the system call`,
 		"Deadlock":    `all goroutines are asleep`,
 	} {
 		if out, _ := run("PEERSCOPE_SEED=1", "-test.run="+tests); !regexp.MustCompile(want).MatchString(out) {

@@ -36,3 +36,5 @@ func TestInotify(t *testing.T) {
 		t.Errorf("got the events %v after %v", masks, time.Since(start))
 	}
 }
+
+func TestNanosleep(t *testing.T) { syscall.Nanosleep(&syscall.Timespec{Nsec: 1000}, nil) }

@@ -34,7 +34,7 @@ func simPointers(trap uintptr) int {
 }
 
 // simIsSocketCall lets netlink through, with which package net lists the machine's interfaces. It also catches the
-// calls that wait for the disk, and notes the one that starts to watch a file.
+// calls that wait for the disk or for real time, and notes the one that starts to watch a file.
 //
 //go:nosplit
 //go:norace
@@ -42,8 +42,17 @@ func simIsSocketCall(trap, a1 uintptr) bool {
 	if trap == SYS_INOTIFY_ADD_WATCH {
 		runtime.PeerscopeWatchesFiles = true
 	}
-	return trap == SYS_SOCKET && a1 != AF_NETLINK || trap == SYS_FSYNC || trap == SYS_FDATASYNC ||
+	return trap == SYS_SOCKET && a1 != AF_NETLINK || trap == SYS_FSYNC || trap == SYS_FDATASYNC || simSleeps(trap) ||
 		a1 >= runtime.PeerscopeFirstSocket && a1 <= runtime.PeerscopeLastSocket && simPointers(trap) >= 0
+}
+
+// simSleeps reports whether a call is used to let real time pass, during which the virtual clock would stand still.
+//
+//go:nosplit
+//go:norace
+func simSleeps(trap uintptr) bool {
+	const selectOnAmd64 = 23
+	return trap == SYS_NANOSLEEP || trap == SYS_CLOCK_NANOSLEEP || trap == SYS_PSELECT6 || runtime.GOARCH == "amd64" && trap == selectOnAmd64
 }
 
 // simCall has the arguments after the descriptor, as numbers and, where they are, as pointers.
@@ -76,6 +85,9 @@ func simSocketCall(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Er
 func (c *simCall) execute(trap, a1 uintptr) (n, errno int) {
 	if trap == SYS_SOCKET {
 		return simNewSocket(a1, c.numbers[0], c.numbers[1])
+	}
+	if simSleeps(trap) {
+		simRefuse("the program waits in the system call select or nanosleep")
 	}
 	if trap == SYS_FSYNC || trap == SYS_FDATASYNC {
 		return 0, simSync(a1)
