@@ -65,7 +65,9 @@ impl Attempts<'_> {
     /// Tries each delay of a failure alone, if it may only be their sum that makes it too long to count.
     pub(super) fn isolate_delay(&self, best: &mut Trial) -> Result<(), Error> {
         let (setup, longest_ns) = (best.setup.clone(), self.judge.policy.pause_ns());
-        let (delays, others): (Vec<_>, Vec<_>) = best.by_arrival().into_iter().partition(Injection::takes_time);
+        let delays = Vec::from_iter(best.by_arrival().into_iter().filter(Injection::takes_time));
+        // A run can have thousands of preemptions, and a rule for each would make it slow.
+        let others = Vec::from_iter(best.plan.iter().filter(|it| !it.takes_time()).cloned());
         if !(2..=MAX_DECIDING).contains(&delays.len()) || self.run.seed.is_none() || best.outcome.is_lab() {
             return Ok(());
         }
