@@ -147,6 +147,7 @@ type timerCallback struct {
 	test   *TestRun
 	daemon *daemon
 	body   func()
+	timer  uint64 // Its address, if the plan has a watch rule.
 }
 
 func (c *timerCallback) run() {
@@ -159,15 +160,28 @@ func (c *timerCallback) run() {
 	g.Scope, g.test, g.daemon = c.scope, c.test, c.daemon
 	unstartedTasks++
 	rec.Unlock()
-	g.Run(c.body)
+	if c.timer == 0 {
+		g.Run(c.body)
+		return
+	}
+	g.Run(func() {
+		c.site.watch(operation{call: "fire", object: c.timer})
+		c.body()
+	})
 }
 
 func (s *Site) AfterFunc(d time.Duration, body func()) *time.Timer {
 	step()
 	s.interrupt(beforeSync, beforeClock)
 	g := Current()
-	t := time.AfterFunc(d, (&timerCallback{s, g.Scope, g.test, g.daemon, body}).run)
+	callback := &timerCallback{s, g.Scope, g.test, g.daemon, body, 0}
+	t := time.AfterFunc(d, callback.run)
 	s.setTimer(unsafe.Pointer(t), d, 0, true)
+	if plan != nil && plan.watch != nil {
+		op := operationOn(unsafe.Pointer(t), "AfterFunc")
+		callback.timer = op.object
+		s.watch(op)
+	}
 	return t
 }
 
@@ -199,12 +213,14 @@ func (t TracedTimer) address() unsafe.Pointer {
 func (t TracedTimer) Reset(d time.Duration) bool {
 	step()
 	t.site.interrupt(beforeSync, beforeClock)
+	t.site.watch(operationOn(t.address(), "Reset"))
 	t.site.setTimer(t.address(), d, 0, t.timer.C == nil)
 	return t.timer.Reset(d)
 }
 
 func (t TracedTimer) Stop() bool {
 	step()
+	t.site.watch(operationOn(t.address(), "Stop"))
 	t.site.stopTimer(t.address())
 	return t.timer.Stop()
 }

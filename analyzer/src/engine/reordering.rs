@@ -32,9 +32,12 @@ impl Attempts<'_> {
         for index in (0..plan.len()).rev() {
             search.try_injection(&plan, index)?;
         }
-        let Found { confirmed, likely, necessary, indirect, may_end_early } = search.found;
+        let Found { confirmed, dispensable, likely, necessary, indirect, may_end_early } = search.found;
+        let is_dispensable = confirmed.is_none() && dispensable.is_some();
+        let confirmed = confirmed.or(dispensable);
         Ok(Effects {
             is_confirmed: confirmed.is_some(),
+            is_dispensable,
             is_necessary: necessary.is_some(),
             order: confirmed.or(likely),
             indirect: necessary.or(indirect),
@@ -49,6 +52,8 @@ impl Attempts<'_> {
 struct Found {
     /// It alone decides the result. That ends the search.
     confirmed: Option<Order>,
+    /// It breaks the passing run, but the other order does not repair the failing one.
+    dispensable: Option<Order>,
     /// It is the first conflict of a task that no experiment could hold up.
     likely: Option<Order>,
     /// The failure needs it, but its first task must also get further.
@@ -146,10 +151,16 @@ impl<'s> PairSearch<'s> {
         }
         let attempts = self.attempts;
         let swap = attempts.bisect(self.best, (self.failing, passing, Conflicts::OnOneObject), rest, task, hold_ns)?;
-        // A hold of another task can be a second way to break the test, which the failing run does not depend on.
-        if let Some(Swap::Sufficient(pair) | Swap::Necessary(pair)) = swap.filter(|_| !is_held)
+        // This hold can be a second way to break the test, which the failing run does not depend on. Or several tasks
+        // have overtaken the one that is held there, and each is enough.
+        if let Some(Swap::Sufficient(pair) | Swap::Necessary(pair)) = swap
+            && hold_ns == 0
+            && !self.best.outcome.is_lab()
             && attempts.fails_in_other_order(self.best, self.failing, pair)?
         {
+            if is_held && self.found.dispensable.is_none() {
+                self.found.dispensable = self.describe(self.runs(), swap.and_then(Swap::sufficient));
+            }
             return Ok(());
         }
         if let (Some(Swap::Necessary(pair)), None) = (swap, &self.found.necessary) {
@@ -171,7 +182,9 @@ impl<'s> PairSearch<'s> {
     }
 
     fn try_any_objects(&mut self, (passing, rest): Passing<'_>, task: Option<u64>) -> Result<(), Error> {
-        let Found { confirmed: None, necessary: None, indirect: None, .. } = self.found else { return Ok(()) };
+        let Found { confirmed: None, dispensable: None, necessary: None, indirect: None, .. } = self.found else {
+            return Ok(());
+        };
         let failing = self.failing;
         let swap = self.attempts.bisect(self.best, (failing, passing, Conflicts::Anywhere), rest, task, 0)?;
         let pair = swap.and_then(Swap::sufficient);

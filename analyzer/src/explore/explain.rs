@@ -40,6 +40,8 @@ pub(crate) struct Effects {
     pub(crate) order: Option<Order>,
     /// Whether an experiment has shown that this order decides the result.
     pub(crate) is_confirmed: bool,
+    /// Whether the failure also happens without it, so that another run may show a better one.
+    pub(crate) is_dispensable: bool,
     /// An order that only decides the result together with what its first task does next.
     pub(crate) indirect: Option<Order>,
     /// Whether that one is of operations on one object, which the failure needs in this order.
@@ -263,8 +265,8 @@ impl<'t> Deciding<'t> {
         let mut cause = Cause::new(CauseKind::Order, lines.last().map(|line| (*line).to_owned()), None, text, remedy);
         cause.is_race_in_program = assertion.is_none() && !self.is_idle_worker(late) && in_test == 0;
         cause.precision = match (&order, &self.effects.indirect) {
-            (Some(_), _) => Precision::Exact,
-            (None, Some(_)) => Precision::Partial,
+            (Some(_), _) if !self.effects.is_dispensable => Precision::Exact,
+            (Some(_), _) | (None, Some(_)) => Precision::Partial,
             (None, None) => Precision::Vague,
         };
         cause.order = order;

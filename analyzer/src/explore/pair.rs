@@ -76,6 +76,11 @@ impl Access {
         self.call.ends_with("drop") || self.call == UNLOCK || self.call.ends_with("clone")
     }
 
+    /// Whether a hold postpones it. A timer has already fired when its callback is held up.
+    pub(crate) fn can_wait(&self) -> bool {
+        self.call != Operation::FIRE
+    }
+
     /// Whether it is one case of Go's `select`.
     pub(crate) fn is_case(&self) -> bool {
         self.call == "select"
@@ -257,10 +262,14 @@ impl<'w> Runs<'w> {
         let Some(&in_passing) = passing.by_key.get(&second.key) else { return Vec::new() };
         let in_failing = failing.by_key.get(&second.key).copied();
         let end = [in_failing, failing.before_failure].into_iter().flatten().fold(failing.accesses.len(), usize::min);
+        let object = passing.accesses[in_passing].object;
+        // A timer fires only in one run, and is stopped only in the other. An earlier operation then identifies it.
+        let earlier = || passing.accesses[..common].iter().rposition(|it| it.object == object);
+        let own_object = in_failing.or_else(earlier).map(|index| failing.accesses[index].object);
         let overtakes = |first: &&Access| {
-            let is_same_object = match in_failing {
-                Some(index) => failing.accesses[index].object == first.object,
-                None => passing.get(first.key).is_some_and(|it| it.object == passing.accesses[in_passing].object),
+            let is_same_object = match passing.get(first.key).filter(|_| in_failing.is_none()) {
+                Some(first) => first.object == object,
+                None => own_object == Some(first.object),
             };
             // An atomic that leaves its value as it is counts as a read, which can differ between the runs.
             let conflicts = || passing.get(first.key).into_iter().chain([*first]).any(|it| it.conflicts_with(second));

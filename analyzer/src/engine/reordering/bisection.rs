@@ -3,6 +3,8 @@
 //! A task is held up later and later, for as long as the test still fails. That gives the operation which must not be
 //! late. It is then released earlier and earlier, which gives the operation that must not overtake it.
 
+use std::cell::Cell;
+
 use crate::engine::attempts::Attempts;
 use crate::engine::trial::{Setup, Trial};
 use crate::explore::pair::{Access, Conflicts, Runs, Watch, Watched};
@@ -120,9 +122,19 @@ impl Attempts<'_> {
         failing: &Watched,
         [first, second]: Pair,
     ) -> Result<bool, Error> {
-        let (plan, Some(hold)) = (best.by_arrival(), failing.get(first).map(|it| it.number)) else { return Ok(false) };
-        let longest = self.watch_if(best, &plan, Watch { hold, ..Watch::default() }, |_, _| true)?;
-        let Some(until) = longest.and_then(|run| Some(run.get(second)?.number)) else { return Ok(false) };
+        let Some(hold) = failing.get(first).filter(|it| it.can_wait()).map(|it| it.number) else { return Ok(false) };
+        let plan = best.by_arrival();
+        let longest = Watch { hold, ..Watch::default() };
+        let has_failed = Cell::new(false);
+        let note_result = |trial: &Trial, best: &Trial| {
+            has_failed.set(trial.cause() == best.cause());
+            true
+        };
+        let Some(longest) = self.watch_if(best, &plan, longest, note_result)? else { return Ok(false) };
+        // A crash can end the run before either operation.
+        let Some(until) = longest.get(second).map(|it| it.number) else {
+            return Ok(has_failed.get() && longest.get(first).is_none());
+        };
         let swapped = self.watch(best, &plan, Watch { hold, until, duration_ns: 0 }, true)?;
         // An operation is recorded when it is performed.
         let position = |run: &Watched, key| run.accesses.iter().position(|it| it.key == key).unwrap_or(usize::MAX);

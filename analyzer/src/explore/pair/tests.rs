@@ -46,7 +46,9 @@ fn exactly_the_conflicts_that_change_places_are_printed() {
             for (second, b) in watched[1].accesses.iter().zip(&passing) {
                 let conflicts = a[..1] != b[..1] && first.call == second.call && !(first.is_read && second.is_read);
                 let swaps = place(&failing, a) < place(&failing, b) && place(&passing, b) < place(&passing, a);
-                let is_comparable = failing.contains(b) || passing.contains(a);
+                let common = failing.iter().zip(&passing).take_while(|(one, other)| one == other).count();
+                let was_used = watched[1].accesses[..common].iter().any(|it| it.call == second.call);
+                let is_comparable = failing.contains(b) || passing.contains(a) || was_used;
                 let is_expected = conflicts && swaps && is_comparable;
                 let commutes = first.call == second.call && !conflicts && is_comparable;
                 let text = runs.order([first.key, second.key], &trace, &|_| None).map(|order| order.to_string());

@@ -116,6 +116,8 @@ pub(crate) struct Operation {
 impl Operation {
     /// The `call` for the end of a goroutine. Its `src` is the line that started it.
     pub(crate) const END: &str = "return";
+    /// The call of a timer's callback.
+    pub(crate) const FIRE: &str = "fire";
 }
 
 /// "the test runs `Load` at door.go:21 (from door_test.go:10)"
@@ -123,6 +125,8 @@ impl fmt::Display for Operation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.call == Operation::END {
             return write!(f, "{} ends", self.who);
+        } else if self.call == Operation::FIRE {
+            return write!(f, "the timer at {} fires", self.src);
         }
         write!(f, "{} runs `{}` at {}", self.who, self.call, self.src)?;
         self.caller.iter().try_for_each(|caller| write!(f, " (from {caller})"))
