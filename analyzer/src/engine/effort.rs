@@ -34,12 +34,37 @@ impl Effort {
         let mut left = lock(&self.left);
         *left = left.saturating_sub(time);
         if let Some(cause) = cause.filter(|it| !it.is_assertion()) {
-            lock(&self.proved).entry(cause.clone()).or_insert(test.map(str::to_owned));
+            let mut proved = lock(&self.proved);
+            if proved.get(cause).is_none_or(|first| is_part_of(test, first.as_deref())) {
+                proved.insert(cause.clone(), test.map(str::to_owned));
+            }
         }
     }
 
-    /// Whether another test has already shown this bug.
+    /// Whether another test has already shown this bug. Its parent does not count: a report leaves the failure to a subtest.
     pub(super) fn is_explained(&self, cause: &Cause, test: Option<&str>) -> bool {
-        lock(&self.proved).get(cause).is_some_and(|first| first.as_deref() != test)
+        lock(&self.proved).get(cause).is_some_and(|first| !is_part_of(test, first.as_deref()))
+    }
+}
+
+/// Whether `test` is `whole`, or one of its subtests.
+fn is_part_of(test: Option<&str>, whole: Option<&str>) -> bool {
+    let rest = test.zip(whole).and_then(|(test, whole)| test.strip_prefix(whole));
+    test == whole || rest.is_some_and(|rest| rest.starts_with('/'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proved_bug_is_explained_again_only_in_the_first_subtest_that_shows_it() {
+        let effort = Effort::new(LONGEST, LONGEST);
+        let cause = Cause::Found { detector: "stuck-task".into(), src: None };
+        let explained = |tests: [&str; 3]| tests.map(|test| effort.is_explained(&cause, Some(test)));
+        effort.add(Duration::ZERO, Some(&cause), Some("T"));
+        assert_eq!(explained(["T", "T/a", "TU"]), [false, false, true]);
+        effort.add(Duration::ZERO, Some(&cause), Some("T/a"));
+        assert_eq!(explained(["T", "T/a", "T/b"]), [true, false, true]);
     }
 }
