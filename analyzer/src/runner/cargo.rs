@@ -3,6 +3,7 @@
 //! Each test gets a process of its own, so it runs alone as it does in its suite, and a hang or a refusal affects no
 //! other. `docs/design/rust-simulator.md` explains the design.
 
+mod build_directory;
 pub(crate) mod command;
 mod events;
 mod functions;

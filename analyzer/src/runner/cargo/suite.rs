@@ -7,12 +7,12 @@ use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use std::sync::Arc;
-use std::{env, fs, io};
+use std::{env, fs};
 
 use super::symbols::Symbols;
 use super::toolchain::{self, TARGET, Toolchain};
 use super::workspace::Workspace;
-use super::{command, nextest, unused};
+use super::{build_directory, command, nextest, unused};
 use crate::report::verdicts::Verdict;
 use crate::runner::build_graph::BuildGraph;
 use crate::runner::captured::{OUTPUT, Tail};
@@ -114,11 +114,13 @@ impl Suite {
         };
         let graph = workspace.build_graph();
         let mut unused = unused::packages(&workspace, &command);
-        let target = own_directory.last().map_or(workspace.target_directory, PathBuf::from);
+        let target = own_directory.last().map_or(workspace.target_directory.clone(), PathBuf::from);
         // Cargo would take the builds of two versions of one package in one directory for each other.
         let is_copy = cache::directory(cache::COPIES)?.canonicalize().is_ok_and(|it| workspace.root.starts_with(it));
         let target = if is_copy { workspace.root.join("target") } else { target };
-        let directory = build_directory(&target, &toolchain).map_err(Error::at(&target))?;
+        let flags = cache::key((&toolchain.directory, toolchain.has_atomics));
+        let members = workspace.packages.iter().map(|it| (&*it.name, &*it.manifest_path));
+        let directory = build_directory::prepare(&target, flags, members).map_err(Error::at(&target))?;
         let words = command.clone();
         let call = move |calls: &Path, unused: &[String]| {
             let mut cargo = Command::new(&words[0]);
@@ -326,18 +328,6 @@ fn run_captured(cargo: &mut Command, directory: &Path) -> Result<ExitStatus, Err
     let output = private::create(&directory.join(OUTPUT)).map_err(Error::at(directory))?;
     cargo.stdin(Stdio::null()).stdout(output.try_clone().map_err(Error::at(directory))?).stderr(output);
     cargo.status().map_err(Error::at(cargo.get_program().as_ref()))
-}
-
-/// A directory beside the user's own builds. Cargo does not know the wrapper's flags, so it is emptied when they change.
-fn build_directory(target: &Path, toolchain: &Toolchain) -> io::Result<PathBuf> {
-    let directory = std::path::absolute(target.join("peerscope-simulate"))?;
-    let (stamp, flags) = (directory.join("flags"), cache::key((&toolchain.directory, toolchain.has_atomics)));
-    if fs::read_to_string(&stamp).ok().as_ref() != Some(&flags) {
-        let _ = fs::remove_dir_all(directory.join(TARGET));
-        fs::create_dir_all(&directory)?;
-        fs::write(stamp, flags)?;
-    }
-    Ok(directory)
 }
 
 /// The option is that of the harness or of nextest. Cargo's configuration can set the variable.

@@ -24,7 +24,7 @@ pub(super) struct Workspace {
 pub(super) struct Package {
     pub(super) name: String,
     #[serde(default)]
-    manifest_path: PathBuf,
+    pub(super) manifest_path: PathBuf,
     pub(super) dependencies: Vec<Dependency>,
     pub(super) targets: Vec<Target>,
 }
