@@ -4,19 +4,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use serde::{Deserialize, Serialize};
-
 use super::toolchain::TARGET;
 
-/// What the builds in a directory were made with.
-#[derive(Default, Deserialize, Serialize)]
-struct Stamp {
-    /// Stands for the flags of our wrapper.
-    flags: String,
-    /// The manifest of each package. After a project has moved, the debug information of its builds names files that
-    /// are no longer its own, so a run would have no lines to inject at. Several projects can share the directory.
-    manifests: BTreeMap<String, String>,
-}
+/// The flags of our wrapper with which a directory was built, and the manifest of each package in it. Several projects
+/// can share the directory.
+type Stamp = (String, BTreeMap<String, String>);
 
 /// Returns the directory in `target` for a workspace with these `members`, each with its manifest.
 pub(super) fn prepare<'m>(
@@ -27,15 +19,16 @@ pub(super) fn prepare<'m>(
     let directory = std::path::absolute(target.join("peerscope-simulate"))?;
     let path = directory.join("flags");
     let old_text = fs::read(&path).unwrap_or_default();
-    let mut stamp: Stamp = serde_json::from_slice(&old_text).unwrap_or_default();
+    let (old_flags, mut manifests): Stamp = serde_json::from_slice(&old_text).unwrap_or_default();
     let own = BTreeMap::from_iter(members.map(|(name, manifest)| (name.into(), manifest.display().to_string())));
-    let has_moved = own.iter().any(|(name, manifest)| stamp.manifests.get(name).is_some_and(|old| old != manifest));
-    if stamp.flags != flags || has_moved {
+    // The debug information of a moved project names files outside it, so a run would have no lines to inject at.
+    let has_moved = own.iter().any(|(name, manifest)| manifests.get(name).is_some_and(|old| old != manifest));
+    if old_flags != flags || has_moved {
         let _ = fs::remove_dir_all(directory.join(TARGET));
-        stamp = Stamp { flags, ..Stamp::default() };
+        manifests.clear();
     }
-    stamp.manifests.extend(own);
-    let text = serde_json::to_vec(&stamp)?;
+    manifests.extend(own);
+    let text = serde_json::to_vec(&(flags, manifests))?;
     if text != old_text {
         fs::create_dir_all(&directory)?;
         // Another command must not read half of it, and empty the directory during our build.
