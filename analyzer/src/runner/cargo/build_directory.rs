@@ -1,4 +1,4 @@
-//! The directory of simulated builds, beside the user's own. It is emptied when something changes that Cargo ignores.
+//! The directory of simulated builds, beside the user's own. A build is discarded if something changes that Cargo ignores.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -20,10 +20,11 @@ pub(super) fn prepare<'m>(
     let path = directory.join("flags");
     let old_text = fs::read(&path).unwrap_or_default();
     let (old_flags, mut manifests): Stamp = serde_json::from_slice(&old_text).unwrap_or_default();
-    let own = BTreeMap::from_iter(members.map(|(name, manifest)| (name.into(), manifest.display().to_string())));
+    let own = BTreeMap::from_iter(members.map(|(name, manifest)| (name.to_owned(), manifest.display().to_string())));
     // The debug information of a moved project names files outside it, so a run would have no lines to inject at.
-    let has_moved = own.iter().any(|(name, manifest)| manifests.get(name).is_some_and(|old| old != manifest));
-    if old_flags != flags || has_moved {
+    let has_moved = |name: &str| own.get(name).zip(manifests.get(name)).is_some_and(|(new, old)| new != old);
+    let is_any_moved = own.keys().any(|name| has_moved(name));
+    if old_flags != flags || is_any_moved && forget_packages(&directory.join(TARGET), has_moved).is_err() {
         let _ = fs::remove_dir_all(directory.join(TARGET));
         manifests.clear();
     }
@@ -39,18 +40,37 @@ pub(super) fn prepare<'m>(
     Ok(directory)
 }
 
+/// Makes Cargo build some packages again, in every profile. Another project may be using the other builds right now.
+fn forget_packages(builds: &Path, is_wanted: impl Fn(&str) -> bool) -> io::Result<()> {
+    let mut has_known_layout = false;
+    for units in fs::read_dir(builds)?.flatten().flat_map(|profile| fs::read_dir(profile.path().join(".fingerprint"))) {
+        has_known_layout = true;
+        for unit in units.flatten() {
+            if unit.file_name().to_string_lossy().rsplit_once('-').is_some_and(|(package, _)| is_wanted(package)) {
+                fs::remove_dir_all(unit.path())?;
+            }
+        }
+    }
+    if has_known_layout { Ok(()) } else { Err(io::ErrorKind::NotFound.into()) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn builds_are_kept_until_the_flags_change_or_a_package_moves() {
+    fn a_build_is_kept_until_the_flags_change_or_its_package_moves() {
         let target = tempfile::tempdir().unwrap();
-        let is_kept = |(flags, name, manifest): (&str, &str, &str)| {
+        let kept = |(flags, name, manifest): (&str, &str, &str)| {
             let directory = prepare(target.path(), flags.into(), [(name, Path::new(manifest))].into_iter()).unwrap();
-            fs::create_dir(directory.join(TARGET)).is_err()
+            ["a", "a-b"].map(|package| {
+                let unit = directory.join(TARGET).join(format!("debug/.fingerprint/{package}-12ab"));
+                let is_kept = unit.exists();
+                fs::create_dir_all(unit).unwrap();
+                is_kept
+            })
         };
-        let builds = [("1", "a", "/a"), ("1", "b", "/b"), ("1", "a", "/a"), ("1", "a", "/new"), ("2", "a", "/new")];
-        assert_eq!(builds.map(is_kept), [false, true, true, false, false]);
+        let builds = [("1", "a", "/a"), ("1", "a-b", "/b"), ("1", "a", "/a"), ("1", "a", "/new"), ("2", "a", "/new")];
+        assert_eq!(builds.map(kept), [[false; 2], [true; 2], [true; 2], [false, true], [false; 2]]);
     }
 }
