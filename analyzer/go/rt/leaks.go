@@ -115,6 +115,21 @@ func settle() {
 	isSettling = false
 }
 
+// holdUp runs wait, which is an injected pause, delay or preemption. The goroutine may be nil.
+func (g *G) holdUp(wait func()) {
+	wasSettling := isSettling
+	wait()
+	if g != nil && isSettling && !wasSettling {
+		g.resumedAt = now()
+	}
+}
+
+// racesWithExit reports whether an injection has just held the goroutine until after the last test. A slightly shorter
+// one would let it run before an untraced process exits, so its panic counts.
+func (g *G) racesWithExit() bool {
+	return g.resumedAt != 0 && now()-g.resumedAt < uint64(2*time.Millisecond)
+}
+
 func mayRunBefore(deadline uint64) bool {
 	rec.Lock()
 	defer rec.Unlock()

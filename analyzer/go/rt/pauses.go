@@ -3,8 +3,6 @@
 
 package rt
 
-import "time"
-
 // watchedArrivals is how many arrivals of each line a census reports under a watch rule.
 const watchedArrivals = 10_000
 
@@ -62,7 +60,7 @@ func (s *Site) interrupt(at point, where place) {
 	if rule.effect == stalls {
 		stall(rule.duration)
 	} else {
-		time.Sleep(time.Duration(rule.duration))
+		v.task.sleepFor(rule)
 	}
 }
 

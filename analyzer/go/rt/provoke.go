@@ -58,7 +58,11 @@ func (s *Site) provoke(at point) {
 		isTest = true
 	}
 	g.Emit(s, "fault", "what", "delay", "detail", detail, "point", string(at), "for", rule.duration, "rule", rule.index, "nth", nth, "own", isTest)
-	time.Sleep(time.Duration(rule.duration))
+	g.sleepFor(rule)
+}
+
+func (g *G) sleepFor(rule *planRule) {
+	g.holdUp(func() { time.Sleep(time.Duration(rule.duration)) })
 }
 
 // rankFor returns the rank of a preemption, given the random number of its arrival.
@@ -93,12 +97,12 @@ func (s *Site) offerTurn(at point, op operation) {
 	g := Current()
 	if rule.at == "" {
 		g.Emit(s, "fault", fields...)
-		preempt(rank)
+		g.holdUp(func() { preempt(rank) })
 		return
 	}
 	if caller := s.testCaller(); caller != nil {
 		fields = push(push(fields, "caller"), caller)
 	}
 	g.Emit(s, "fault", fields...)
-	s.preemptAndWatch(rank, op)
+	g.holdUp(func() { s.preemptAndWatch(rank, op) })
 }

@@ -41,6 +41,7 @@ type G struct {
 	lastShared uint64 // The object of its latest operation that is not recorded.
 	changedAt  int    // Its position in changedTasks plus one, or 0.
 	wakeAt     uint64 // When a sleep or a timer ends its wait, or 0.
+	resumedAt  uint64 // When it went on after an injection that outlasted the tests, or 0.
 
 	isProven, isDaemon bool // It is known to be blocked forever; it may wait forever.
 	waitsOnPurpose     bool // It is in `select {}`.
@@ -230,7 +231,7 @@ func (g *G) run(body func()) {
 
 func (g *G) finish(returned *bool) {
 	if !*returned {
-		if site := panicSite(); site != nil && isSettling {
+		if site := panicSite(); site != nil && isSettling && !g.racesWithExit() {
 			// An untraced process would have exited by now.
 			g.Emit(site, "log", "msg", "panicked after the tests had ended: "+fmt.Sprint(recover()), "level", "warn")
 		} else if site != nil {

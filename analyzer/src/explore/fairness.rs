@@ -255,10 +255,13 @@ fn reports_wait(finding: &FindingNote) -> bool {
         || matches!(family, "locks" | "signaling") && !CERTAIN.contains(&finding.detector)
 }
 
-/// Whether a failure is the test's own verdict, and not a crash of the program. In Rust, both are panics.
+/// Whether a failure is the test's own verdict, and not a crash of the program. In Rust, both are panics. A panic after
+/// the last test is its verdict on a task that was late.
 fn is_assertion(failure: Event<'_>) -> bool {
     let trace = failure.trace();
+    let is_over = |end: Event<'_>| end.id() < failure.id() && end.field("verdict") == Some("pass");
     failure.topic() != Some(PANIC_TOPIC)
+        || trace.events_of(&[Kind::TestEnd]).last().is_some_and(is_over)
         || !trace.source(failure.source()).is_go()
             && !trace
                 .events_of(&[Kind::TaskSpawn])
