@@ -11,6 +11,9 @@ import (
 
 var failureMessage = regexp.MustCompile(`(?m)^(func \(c \*common\) (Error|Fatal)f?\(.*\n(?:.*\n)?\tc\.log\()(fmt\.Sprint\w+\([^()]*\))`)
 
+// Fail and FailNow have no message.
+var bareFailure = regexp.MustCompile(`(?m)^func \(c \*common\) Fail\(\) \{`)
+
 const failureHook = `
 //go:linkname peerscopeOnFailure peerscope.onFailure
 var peerscopeOnFailure func(message string, isFatal bool)
@@ -39,6 +42,7 @@ func hookFailures(goroot string, files map[string][]byte) {
 	path, source := testingSource(goroot, files)
 	if failureMessage.Match(source) {
 		source = failureMessage.ReplaceAll(source, []byte(`${1}peerscopeFailure("$2", $3)`))
+		source = bareFailure.ReplaceAll(source, []byte(`$0 peerscopeFailure("Fail", "");`))
 		files[path] = append(packageClause.ReplaceAll(source, []byte(`$0; import _ "unsafe"`)), failureHook...)
 	}
 }

@@ -30,6 +30,26 @@ func TestItself(t *testing.T) { t.Helper(); t.Error("itself") }
 	}
 }
 
+func TestFailuresWithoutAMessageHaveTheirLine(t *testing.T) {
+	f := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
+		"go.mod": "module m\ngo 1.21\n",
+		"m_test.go": `package m
+import "testing"
+func TestFail(t *testing.T) {
+	t.Fail() }
+func TestFailNow(t *testing.T) { t.Run("a", func(t *testing.T) { t.Log("no leader")
+	t.FailNow() }) }
+func TestBoth(t *testing.T) { t.Error("first")
+	t.FailNow() }
+`,
+	}))
+	_, events := f.trace("test")
+	for why, line := range map[string]string{"it called Fail": "4", "it called FailNow, after logging: no leader": "6", "first": "7"} {
+		expectEvents(t, events, 1, traceEvent{"kind": "test.end", "why": why, "src": "m_test.go:" + line})
+	}
+	expectEvents(t, events, 3, traceEvent{"topic": "test", "level": "error"})
+}
+
 func TestFailuresOfUntracedLibrariesHaveTheirMessageAndTheUsersLine(t *testing.T) {
 	f := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
 		"go.mod":             "module m\ngo 1.21\nrequire lib.test/check v1.0.0\n",

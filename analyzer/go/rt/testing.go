@@ -262,7 +262,7 @@ func messageSite(innermost *Site) *Site {
 	return site
 }
 
-// onFailure is called by the overlay of package testing for each message of Error and Fatal.
+// onFailure is called by the overlay of package testing for each message of Error and Fatal, and without a message for Fail.
 //
 //go:linkname onFailure peerscope.onFailure
 var onFailure func(message string, isFatal bool)
@@ -271,6 +271,10 @@ func init() { onFailure = noteUntracedFailure }
 
 // noteUntracedFailure records a failure that a library reports, at the user's line that led to it.
 func noteUntracedFailure(message string, isFatal bool) {
+	if message == "" {
+		noteBareFailure()
+		return
+	}
 	for _, frame := range callStack() {
 		if strings.HasPrefix(frame.Function, "testing.") {
 			continue
@@ -285,6 +289,27 @@ func noteUntracedFailure(message string, isFatal bool) {
 	} else {
 		t.note("error", withoutLocations(message))
 	}
+}
+
+// noteBareFailure records a call of Fail or FailNow, unless it only follows a failure with a message.
+func noteBareFailure() {
+	g := Current()
+	rec.Lock()
+	isFirst, logged := g.test != nil && !g.test.ended && g.test.why == "", g.lastLogged
+	rec.Unlock()
+	if !isFirst || messageSite(nil) == nil {
+		return
+	}
+	if logged != "" {
+		logged = ", after logging: " + logged
+	}
+	for _, frame := range callStack() {
+		if frame.Function == "testing.(*common).FailNow" {
+			TracedTest{}.fatal("it called FailNow" + logged)
+			return
+		}
+	}
+	TracedTest{}.note("error", "it called Fail"+logged)
 }
 
 // withoutLocations removes the stack and the test's name from a message of testify.
@@ -310,6 +335,7 @@ func (t TracedTest) note(level, text string) string {
 	if level == "error" {
 		g.noteFailure(site, text)
 	}
+	g.lastLogged = text
 	return text
 }
 
