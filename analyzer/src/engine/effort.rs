@@ -1,6 +1,6 @@
 //! Limits the time that a search spends on explaining failures, so that its other tests get theirs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::time::Duration;
 
@@ -17,11 +17,13 @@ pub(super) struct Effort {
     left: Mutex<Duration>,
     /// The bugs that a detector has proved, each with the test in which it was examined.
     proved: Mutex<BTreeMap<Cause, Option<String>>>,
+    /// The failures of subtests that do not count, each with the parent of its subtest.
+    excused: Mutex<BTreeSet<(Cause, String)>>,
 }
 
 impl Effort {
     pub(super) fn new(each: Duration, total: Duration) -> Effort {
-        Effort { each: each.min(LONGEST), left: total.into(), proved: Mutex::default() }
+        Effort { each: each.min(LONGEST), left: total.into(), proved: Mutex::default(), excused: Mutex::default() }
     }
 
     /// Returns the time for the next failure.
@@ -39,6 +41,12 @@ impl Effort {
                 proved.insert(cause.clone(), test.map(str::to_owned));
             }
         }
+    }
+
+    /// Notes a failure of `test` that does not count. Returns whether it is new among the subtests of one parent.
+    pub(super) fn add_excused(&self, cause: &Cause, test: Option<&str>) -> bool {
+        let parent = test.and_then(|test| test.split_once('/')).map(|(parent, _)| parent);
+        parent.is_none_or(|parent| lock(&self.excused).insert((cause.clone(), parent.to_owned())))
     }
 
     /// Whether another test has already shown this bug. Its parent does not count: a report leaves the failure to a subtest.

@@ -244,7 +244,7 @@ impl Provoker {
             return Ok(Executed { outcome: trial.outcome, verdict, took, setup: trial.setup });
         };
         let kind = (cause, trial.counts());
-        note.shrunk = self.claim(&kind, &trial);
+        note.shrunk = self.claim(&kind, &trial) && (kind.1 || self.effort.add_excused(&kind.0, run.test));
         let (detector, src) = kind.0.finding();
         let is_known = self.effort.is_explained(&kind.0, run.test) && !trial.is_scenario()
             || self.accepted.iter().any(|aim| aim.is_same(detector, src));

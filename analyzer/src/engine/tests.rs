@@ -3,6 +3,8 @@
 mod causes;
 mod real_time;
 
+use std::collections::BTreeSet;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
@@ -142,6 +144,27 @@ fn a_test_without_choices_runs_once() {
 fn a_few_runs_reach_the_delays() {
     let slow = FakeTest { cost: TIME / 12, ..FakeTest::new("A", |now| (!now.delayed.is_empty()).then_some(10)) };
     search(&[slow], |tests, _| assert_eq!(tests[0].failures.len() + tests[0].excused.len(), 1));
+}
+
+#[test]
+fn subtests_with_the_same_code_get_different_seeds() {
+    static SEEDS: Mutex<Vec<u64>> = Mutex::new(Vec::new());
+    let note = |now: &Circumstances| {
+        SEEDS.lock().unwrap().extend(now.seed.filter(|seed| now.is_alone && *seed != 1));
+        None
+    };
+    search(&[FakeTest::new("T/a", note), FakeTest::new("T/b", note)], |_, _| {
+        let seeds = SEEDS.lock().unwrap();
+        assert!(seeds.len() > 100 && BTreeSet::from_iter(seeds.iter()).len() == seeds.len(), "{seeds:?}");
+    });
+}
+
+#[test]
+fn subtests_list_a_failure_that_does_not_count_once() {
+    let slow = |now: &Circumstances| (now.paused > Duration::from_millis(500)).then_some(10);
+    search(&["T/a", "T/b", "T/c"].map(|name| FakeTest::new(name, slow)), |tests, _| {
+        assert_eq!(tests.iter().filter(|test| test.is_subtest() && !test.excused.is_empty()).count(), 1);
+    });
 }
 
 #[test]

@@ -40,8 +40,8 @@ enum Key<'s> {
     Cycle(BTreeSet<Option<&'s str>>),
     /// The file and the name of a deciding choice.
     Choice(String, String),
-    /// Without a line, two tests need not fail for the same reason.
-    Test(&'s TestId, String),
+    /// A failure of one test, or of its subtests. Without a line, two tests need not fail for the same reason.
+    Test(TestId, String),
 }
 
 pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
@@ -56,7 +56,9 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
         let delivery = finding.filter(|it| it.fix == DELIVER_IN_ORDER).map(|_| Key::Delivery(&test.id.package));
         let cycle = finding.filter(|it| matches!(it.detector, "deadlock-cycle" | "data-race") && it.src().is_some());
         let cycle = cycle.map(|it| Key::Cycle(it.witnesses.iter().map(|witness| witness.src.as_deref()).collect()));
-        [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), delivery, cycle].into_iter().flatten()
+        // A search of the whole test would also keep one failure for each assertion.
+        let whole = test.id.parent().filter(|it| it.name.is_some()).map(|it| Key::Test(it, verdict.cause()));
+        [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), delivery, cycle, whole].into_iter().flatten()
     });
     let mut bugs = BTreeMap::<_, Vec<_>>::new();
     for (first, failure) in first_of_groups(keys).into_iter().zip(&failures) {
@@ -94,7 +96,7 @@ fn rank(verdict: &Verdict) -> impl Ord + use<> {
     )
 }
 
-fn key<'s>(test: &'s TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'s> {
+fn key(test: &TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'static> {
     let line = verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
     match choice(verdict, sources) {
         Some((file, name)) => Key::Choice(file, name),
@@ -105,7 +107,7 @@ fn key<'s>(test: &'s TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'s>
             if is_rule { Key::RuleAt(line.into()) } else { Key::Finding(line.into()) }
         }
         None if line.is_some() => Key::Finding(verdict.cause()),
-        None => Key::Test(test, verdict.cause()),
+        None => Key::Test(test.clone(), verdict.cause()),
     }
 }
 

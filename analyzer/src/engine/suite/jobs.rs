@@ -1,6 +1,9 @@
 //! Turns the next step of a test into a run, with its seed, plan and limits.
 
+use std::hash::BuildHasher;
 use std::time::Duration;
+
+use rustc_hash::FxBuildHasher;
 
 use super::Suite;
 use super::focus::Relation;
@@ -12,13 +15,18 @@ use crate::explore::plan::Injection;
 use crate::explore::tuning::suite as tuning;
 use crate::runner::target::{Allowance, Run, Subtests};
 
+/// Returns where the seeds of `test` begin. Subtests often run the same code, and would otherwise all have the same runs.
+fn own_seeds(test: &Searched) -> u64 {
+    if test.is_subtest() { FxBuildHasher.hash_one(&test.id.name) % 1_000_000 } else { 0 }
+}
+
 impl Suite<'_> {
     pub(super) fn job(&self, test: &mut Searched, step: Step, limit: Duration, number: usize) -> Job {
         let first = self.options.seed;
         let (seed, injections) = match step {
             Step::Search => {
                 test.position += 1;
-                let seed = first.wrapping_add(test.position);
+                let seed = first.wrapping_add(own_seeds(test) + test.position);
                 match test.id.is_scenario() {
                     true => (seed, test.provoker.search().plan_for_scenario(test.position, seed)),
                     false => (seed, test.provoker.plan(test.position, seed)),

@@ -352,7 +352,7 @@ impl Searched {
         }
     }
 
-    pub(super) fn is_subtest(&self) -> bool {
+    pub(in crate::engine) fn is_subtest(&self) -> bool {
         self.id.name.as_ref().is_some_and(|name| name.contains('/'))
     }
 
