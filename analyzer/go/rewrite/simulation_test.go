@@ -131,6 +131,27 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
+func TestPanicInGoroutineOfDependencyIsRecordedUnlessTheTestsAreLongOver(t *testing.T) {
+	run := simulatedBinaryOf(t, writeSources(t, t.TempDir(), map[string]string{
+		"go.mod":                       "module m\ngo 1.21\nrequire lib.test/pool v1.0.0\n",
+		"vendor/modules.txt":           "# lib.test/pool v1.0.0\n## explicit\nlib.test/pool\n",
+		"vendor/lib.test/pool/pool.go": "package pool\nfunc Go(job func()) { go job() }",
+		"m_test.go": `package m
+import ("testing"; "time"; "lib.test/pool")
+func job() { time.Sleep(time.Second); panic("boom") }
+func TestWaits(t *testing.T) { pool.Go(job); time.Sleep(time.Minute) }
+func TestLeaves(t *testing.T) { pool.Go(job); go time.Sleep(1500 * time.Millisecond) }
+`,
+	}))
+	_, events := run("PEERSCOPE_SEED=1", "-test.run=Waits")
+	expectEvents(t, events, 1, traceEvent{"kind": "test.end", "why": "boom", "src": "m_test.go:3"})
+	out, events := run("PEERSCOPE_SEED=1", "-test.run=Leaves")
+	expectEvents(t, events, 1, traceEvent{"msg": "panicked after the tests had ended: boom"})
+	if out != "PASS\n" {
+		t.Error(out)
+	}
+}
+
 func TestOnlyThreadsOfCKeepAProgramWithExportsOutOfSimulation(t *testing.T) {
 	if !build.Default.CgoEnabled || runtime.GOOS != "linux" {
 		t.Skip("this needs cgo on Linux")

@@ -5,6 +5,7 @@
 package rt
 
 import (
+	"fmt"
 	"strconv"
 	"time"
 	"unsafe"
@@ -124,10 +125,14 @@ func (g *G) holdUp(wait func()) {
 	}
 }
 
-// racesWithExit reports whether an injection has just held the goroutine until after the last test. A slightly shorter
-// one would let it run before an untraced process exits, so its panic counts.
-func (g *G) racesWithExit() bool {
-	return g.resumedAt != 0 && now()-g.resumedAt < uint64(2*time.Millisecond)
+// isTooLateToCrash reports whether an untraced process would have exited by now. That is not so if an injection has just
+// held the goroutine until after the last test, because a slightly shorter one would let it run before the exit.
+func (g *G) isTooLateToCrash() bool {
+	return isSettling && (g.resumedAt == 0 || now()-g.resumedAt > uint64(2*time.Millisecond))
+}
+
+func (g *G) noteLatePanic(site *Site, value interface{}) {
+	g.Emit(site, "log", "msg", "panicked after the tests had ended: "+fmt.Sprint(value), "level", "warn")
 }
 
 func mayRunBefore(deadline uint64) bool {

@@ -22,7 +22,21 @@ func excuse(duration uint64)                { runtime.PeerscopeExcuse(int64(dura
 func simulatedTest() uint8                  { return runtime.PeerscopeTest() }
 func setPhase(beforeSecond, draw uint64)    { runtime.PeerscopeSetPhase(int64(beforeSecond), draw) }
 
-func init() { runtime.PeerscopeOnTimeout = noteTimeout }
+func init() { runtime.PeerscopeOnTimeout, runtime.PeerscopeOnPanic = noteTimeout, noteUncaughtPanic }
+
+// noteUncaughtPanic records a panic of the user's code in a goroutine that uninstrumented code has started.
+func noteUncaughtPanic(value interface{}) {
+	site := panicSite()
+	if site == nil || site == &unknownSite || !rec.open || rec.isLocked() {
+		return
+	}
+	if g := Current(); g.isTooLateToCrash() {
+		g.noteLatePanic(site, value)
+		select {}
+	} else if g.daemon == nil {
+		g.crash(site, value)
+	}
+}
 
 // GiveEachTestADay is called by a lab's package labrpc while it is initialized.
 func GiveEachTestADay() { runtime.PeerscopeGiveEachTestADay() }

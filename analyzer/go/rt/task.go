@@ -232,9 +232,8 @@ func (g *G) run(body func()) {
 
 func (g *G) finish(returned *bool) {
 	if !*returned {
-		if site := panicSite(); site != nil && isSettling && !g.racesWithExit() {
-			// An untraced process would have exited by now.
-			g.Emit(site, "log", "msg", "panicked after the tests had ended: "+fmt.Sprint(recover()), "level", "warn")
+		if site := panicSite(); site != nil && g.isTooLateToCrash() {
+			g.noteLatePanic(site, recover())
 		} else if site != nil {
 			panic(g.crash(site, recover()))
 		}

@@ -29,6 +29,7 @@ var testingEdits = []edit{
 }
 
 var stackEdits = []edit{
+	atStart("runtime/panic.go", "preprintpanics", "if PeerscopeOnPanic != nil { PeerscopeOnPanic(p.arg) }"),
 	atStart("runtime/traceback.go", "showfuncinfo", "if simHidesFrame(sf) { return false }"),
 	replace("runtime/traceback.go", "if tracebackWithRuntime(false) == 0 ", "$0&& !simPrintEntry(gp) "),
 }

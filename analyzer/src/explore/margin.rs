@@ -45,7 +45,13 @@ impl NearMiss {
         let stretch = |delay: &Event<'_>| {
             since_start(fairness::end_of(*delay)).saturating_sub(self.shorter_ns)..since_start(real_end(*delay))
         };
-        let overtaking = only_line_in(&waits, &Vec::from_iter(delays.iter().map(stretch))).map(|line| {
+        let stretches = Vec::from_iter(delays.iter().map(stretch));
+        // Several timers can be due at once. The one that wakes the failing task is then the likeliest to matter.
+        let of_failing_task = || {
+            let own = wake_ups.iter().filter(|it| it.task() == failure.and_then(Event::task));
+            only_line_in(&own.filter_map(|it| Some((it.src()?, since_start(it.ts())))).collect(), &stretches)
+        };
+        let overtaking = only_line_in(&waits, &stretches).or_else(of_failing_task).map(|line| {
             let is_timeout = clocks.decisions.expiries().any(|(other, _)| other == line);
             (if is_timeout { Doubt::Timeout } else { Doubt::Slept })(line.into())
         });
@@ -209,5 +215,9 @@ mod tests {
         assert_eq!(limit(timeout, 6), Some(Doubt::Timeout("a_test.go:8".into())));
         assert_eq!(limit(sleep, 2), None, "it ends during the shorter pause too");
         assert_eq!(limit(sleep, 20), None, "either of two sleeps may decide");
+        let failure = r#""kind":"log","task":1,"topic":"panic","src":"a_test.go:9""#;
+        let near_miss = NearMiss { shorter_ns: 20, ..NearMiss::default() };
+        let limit = near_miss.limit(&trace_of(&[PAUSE, EARLY, sleep, failure]));
+        assert_eq!(limit, Some(Doubt::Slept("a_test.go:7".into())), "that of the failing task is preferred");
     }
 }

@@ -66,6 +66,45 @@ fn exactly_the_conflicts_that_change_places_are_printed() {
     result.unwrap();
 }
 
+/// Runs a test that starts one timer for each element of `fires`, and then stops them. A stopped timer does not fire.
+fn execute_timers(fires: &[bool], offset: u64) -> Trace {
+    let mut events = vec![r#""kind":"task.begin","task":1"#.to_owned()];
+    let access = |number: usize, by: u64, call: &str, timer: usize| {
+        let object = offset + timer as u64;
+        format!(
+            r#""kind":"log","topic":"access","by":{by},"number":{number},"object":{object},"call":"{call}","src":"{call}.go:{timer}""#
+        )
+    };
+    (0..fires.len()).for_each(|timer| events.push(access(events.len(), 1, "AfterFunc", timer)));
+    for (timer, has_fired) in fires.iter().enumerate() {
+        let task = offset + timer as u64;
+        if *has_fired {
+            events.push(format!(r#""kind":"task.begin","task":{task},"src":"AfterFunc.go:{timer}""#));
+            events.push(access(events.len(), task, Operation::FIRE, timer));
+        }
+        events.push(access(events.len(), 1, "Stop", timer));
+    }
+    trace_of(&Vec::from_iter(events.iter().map(String::as_str)))
+}
+
+#[test]
+fn a_timer_is_printed_exactly_if_it_fires_before_its_own_stop_only_in_the_failing_run() {
+    let result = TestRunner::deterministic().run(&vec(any::<[bool; 2]>(), 1..5), |timers| {
+        let [trace, twin] =
+            [0, 1].map(|run| execute_timers(&Vec::from_iter(timers.iter().map(|it| it[run])), 10 << run));
+        let watched = [&trace, &twin].map(Watched::read);
+        let runs = Runs::new(&watched[0], &watched[1]);
+        let pairs = watched[0].accesses.iter().flat_map(|a| watched[1].accesses.iter().map(|b| [a.key, b.key]));
+        let orders = pairs.filter_map(|pair| runs.order(pair, &trace, &|_| None));
+        let printed = orders.filter(|order| order.first.call == Operation::FIRE).map(|it| [it.first.src, it.second.src]);
+        let early = (0..timers.len()).filter(|timer| timers[*timer] == [true, false]);
+        let expected = early.map(|timer| [Operation::FIRE, "Stop"].map(|call| format!("{call}.go:{timer}")));
+        prop_assert_eq!(Vec::from_iter(printed), Vec::from_iter(expected));
+        Ok(())
+    });
+    result.unwrap();
+}
+
 #[test]
 fn a_task_that_has_ended_without_its_operation_is_not_overtaken() {
     let run = |rest: &[&str]| {

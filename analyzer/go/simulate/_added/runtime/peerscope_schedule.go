@@ -96,6 +96,9 @@ func PeerscopeExcuse(duration int64) { sim.excused += duration }
 // PeerscopeOnTimeout is set by the recorder. It is called when that deadline has passed.
 var PeerscopeOnTimeout func()
 
+// PeerscopeOnPanic is set by the recorder. A goroutine calls it when nothing has recovered from its panic.
+var PeerscopeOnPanic func(value any)
+
 // simSkippedByTicker returns for how long a ticker that is firing skips its ticks. A goroutine that it wakes is that
 // late anyway, and the clock would otherwise stop at each of them, even if the period is 1 ns.
 func simSkippedByTicker(period int64) int64 {
