@@ -142,6 +142,8 @@ pub(crate) struct Watch {
     pub(crate) hold: u64,
     pub(crate) until: u64,
     pub(crate) duration: u64,
+    /// The line whose timers are longer by that duration, or 0.
+    pub(crate) line: u64,
     /// The number of operations so far, and of their records.
     pub(crate) points: u64,
     pub(crate) records: usize,
@@ -207,8 +209,8 @@ impl Plan {
                 }
             }
             if effect == Some("watch") {
-                plan.watch =
-                    Some(Watch { hold: rule.nth, until: rule.limit, duration: rule.duration, ..Watch::default() });
+                let Rule { nth: hold, limit: until, duration, line, .. } = rule;
+                plan.watch = Some(Watch { hold, until, duration, line, ..Watch::default() });
             }
             rule.is_stall = effect == Some("stall");
             rule.with_test = effect == Some("preempt-any-task");

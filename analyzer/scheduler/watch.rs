@@ -1,5 +1,6 @@
 //! Executes the plan's watch rule, with which the search compares a failing run with its twin. It records every operation
 //! on a shared object. It can also hold up the thread at one of them, until another thread has performed a later one.
+//! A rule with a line instead makes the timers of that line longer.
 
 #![forbid(unsafe_code)]
 
@@ -67,12 +68,15 @@ impl Simulation {
         self.push_watched(self.principal(), origin, Kind::Access, values);
     }
 
-    /// Records that the user's code starts a timer of this many ns.
-    pub(crate) fn record_timer(&mut self, length: u64) {
-        if self.plan.watch.is_some_and(|watch| watch.records < MAX_WATCHED as usize) {
-            let origin = self.look().origin;
-            self.push_watched(self.principal(), origin, Kind::Timer, [length, 0, 0]);
+    /// Records that the user's code starts a timer of this many ns. Returns the time that the rule adds to it.
+    pub(crate) fn record_timer(&mut self, length: u64) -> u64 {
+        let Some(watch) = self.plan.watch else { return 0 };
+        let site = self.look();
+        let extra = if watch.line != 0 && watch.line == site.place.line { watch.duration } else { 0 };
+        if watch.records < MAX_WATCHED as usize {
+            self.push_watched(self.principal(), site.origin, Kind::Timer, [length.saturating_add(extra), 0, 0]);
         }
+        extra
     }
 
     fn push_watched(&mut self, who: (u32, u32), origin: Origin, kind: Kind, values: [u64; 3]) {

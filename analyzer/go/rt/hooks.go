@@ -91,10 +91,16 @@ func onObserved(call string, isWrite bool, object unsafe.Pointer) {
 	site.watch(op)
 }
 
-func onTimer(length int64) {
-	if site, _ := programCaller(); site != nil && length > 0 {
-		visitor{nil, currentVisitor().scope}.note(site, "log", "level", "trace", "topic", "access", "length", uint64(length))
+// onTimer records a timer, and returns the time that the watch rule adds to the timers of its line.
+func onTimer(length int64) (extra int64) {
+	site, _ := programCaller()
+	if site != nil && site.Src == plan.watch.at {
+		extra = int64(plan.watch.duration)
 	}
+	if site != nil && length > 0 {
+		visitor{nil, currentVisitor().scope}.note(site, "log", "level", "trace", "topic", "access", "length", uint64(length)+uint64(extra))
+	}
+	return extra
 }
 
 func onClock(use runtime.PeerscopeClockUse) {

@@ -1,5 +1,6 @@
 // Executes the plan's watch rule, with which the search compares a failing run with its twin. It records every operation
 // on a shared object. It can also hold up the task at one of them, until another task has performed a later one.
+// A rule with a line instead makes the timers of that line longer.
 
 package rt
 

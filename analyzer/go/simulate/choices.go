@@ -24,13 +24,14 @@ var choiceEdits = []edit{
 	atStart("time/time.go", "Now", "simReadWall()"),
 	atStart("time/time.go", "Since", "simReadInterval()"),
 	atStart("time/time.go", "Until", "simReadInterval()"),
-	atStart("time/sleep.go", "when", "simStartTimer(d)"), // Every timer and ticker calls it.
+	atStart("time/sleep.go", "when", "d = simStartTimer(d)"), // Every timer and ticker calls it.
 	atStart("runtime/time.go", "timeSleep", "PeerscopeChoose(PeerscopeClock); defer simWoke()"),
 	atStart("os/types_unix.go", "(fs *fileStat) ModTime", "simChooseClock()"),
 }
 
 // objectEdits report the operations on objects whose locks and channels are inside the standard library.
 var objectEdits = []edit{
+	atStart("context/context.go", "WithDeadlineCause", "d = simDeadline(d)"),
 	atStart("context/context.go", "(c *cancelCtx) cancel", `c.simObserve("cancel", true)`),
 	atStart("context/context.go", "(c *cancelCtx) Err", `c.simObserve("Err", false)`),
 	atStart("io/pipe.go", "(p *pipe) read", "p.simObserve(false)"),

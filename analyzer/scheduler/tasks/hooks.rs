@@ -119,6 +119,6 @@ extern "C" fn peerscope_task_begin_job(id: u64) {
 }
 
 #[no_mangle]
-extern "C" fn peerscope_task_start_timer(length: u64) {
-    with(|baton| baton.record_timer(length));
+extern "C" fn peerscope_task_start_timer(length: u64) -> u64 {
+    with(|baton| baton.record_timer(length))
 }

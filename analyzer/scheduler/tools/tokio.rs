@@ -96,12 +96,12 @@ const OPTIONAL: &[Edit] = &[
     edit(
         &["time/sleep.rs"],
         &["pub fn sleep(duration: Duration) -> Sleep {"],
-        "$0 crate::peerscope::start_timer(duration);",
+        "$0 let duration = crate::peerscope::start_timer(duration);",
     ),
     edit(
         &["time/timeout.rs"],
         &["Instant::now().checked_add(duration)"],
-        "Instant::now().checked_add({ crate::peerscope::start_timer(duration); duration })",
+        "Instant::now().checked_add(crate::peerscope::start_timer(duration))",
     ),
     // From 1.46 to 1.48, this waker is that of `util/wake.rs`.
     edit(

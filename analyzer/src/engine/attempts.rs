@@ -68,7 +68,7 @@ impl Attempts<'_> {
         work: impl FnOnce(&Run<'_>) -> Result<R, Error>,
     ) -> Result<R, Error> {
         let mut text = plan::encode_all(setup.seed, &[plan, &setup.base].concat());
-        text.extend(setup.watch.map(Watch::encode));
+        text.extend(setup.watch.as_ref().map(Watch::encode));
         let plan = schedules::install_text(self.folder, &text)?;
         let mut variables = [self.run.variables, &[plan]].concat();
         // Under madsim nothing is delayed, and the seed chooses the interleaving. Its default changes only once a second.

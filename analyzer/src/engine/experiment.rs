@@ -17,6 +17,7 @@ use super::trial::{Setup, Trial, reseeded};
 use crate::explore::choices::{self, Choice};
 use crate::explore::explain::tally::Tally;
 use crate::explore::explain::{self, Deciding, Effects, MAX_DECIDING};
+use crate::explore::fairness::Doubt;
 use crate::explore::margin;
 use crate::explore::plan::{self, Effect, Injection, Rule};
 use crate::explore::tuning::experiment as tuning;
@@ -102,7 +103,7 @@ impl Attempts<'_> {
             self.assess(best);
         }
         let holds_tasks = is_few && best.counts() && !best.fired.iter().any(|it| it.exact.is_choice());
-        let effects = if holds_tasks { self.find_effects(best, &[])? } else { Effects::default() };
+        let mut effects = if holds_tasks { self.find_effects(best, &[])? } else { Effects::default() };
         // In a lab, any preemption changes the later random timeouts, and another seed often fails by itself.
         let is_assertion = best.cause().is_some_and(|cause| cause.is_assertion());
         if holds_tasks && is_assertion && best.delays() == 0 && best.outcome.is_lab() && !effects.swaps_two_lines() {
@@ -117,7 +118,9 @@ impl Attempts<'_> {
             };
             // Random delays of the same size would hide a short pause.
             plan.iter_mut().filter(|_| is_short).for_each(|it| it.rule.duration_ns *= tuning::LONG_PAUSE_FACTOR);
-            let support = match effects.is_confirmed || effects.is_necessary || best.delays() > 0 {
+            // Two tasks that change places at one line may only arrange what the other injections need.
+            let is_proved = if best.fired.len() > 1 { effects.swaps_two_lines() } else { effects.is_confirmed };
+            let support = match is_proved || effects.is_necessary || best.delays() > 0 {
                 true if !is_short => Support::Experiment,
                 false if is_few && effects.order.is_none() => Support::None,
                 _ => Support::Trace,
@@ -127,7 +130,9 @@ impl Attempts<'_> {
             }
         }
         let sources = schedules::sources(self.target.session().source_root());
-        let limit = self.find_limit(best, near_miss.as_ref())?;
+        let mut limit = self.find_limit(best, near_miss.as_ref())?;
+        let innocent = self.rule_out_timers(best, &mut effects.timers, (limit.as_ref(), near_miss.as_ref()))?;
+        limit.take_if(|it| matches!(it, Doubt::Timeout(line) if innocent.contains(line)));
         let [trace] = &best.outcome.traces[..] else { return Ok(None) };
         let mut cause =
             Deciding { trace, fired: &best.fired, limit: limit.as_ref(), needs_clock, effects, sources: &sources }

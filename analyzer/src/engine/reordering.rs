@@ -164,7 +164,8 @@ impl<'s> PairSearch<'s> {
             return Ok(());
         }
         if let (Some(Swap::Necessary(pair)), None) = (swap, &self.found.necessary) {
-            self.found.necessary = self.describe(self.runs(), Some(pair));
+            // With both sides at one line, it would only say where the task is held up.
+            self.found.necessary = self.describe(self.runs(), Some(pair)).filter(Order::has_two_lines);
         }
         let pair = swap.and_then(Swap::sufficient);
         self.found.confirmed = self.describe(self.runs(), pair);
@@ -190,8 +191,13 @@ impl<'s> PairSearch<'s> {
         let pair = swap.and_then(Swap::sufficient);
         self.found.may_end_early |= pair.is_some();
         // All other tasks go on too. An unrecorded operation of the one that fails is the likeliest to matter.
-        let pair = pair.filter(|pair| failing.failed_task.is_none() || failing.involves_failed_task(passing, *pair));
-        self.found.indirect = self.describe(self.runs().with(Conflicts::Anywhere), pair);
+        let Some(pair) = pair else { return Ok(()) };
+        if failing.failed_task.is_none()
+            || failing.involves_failed_task(passing, pair)
+            || self.attempts.passes_in_other_order(self.best, failing, pair)?
+        {
+            self.found.indirect = self.describe(self.runs().with(Conflicts::Anywhere), Some(pair));
+        }
         Ok(())
     }
 

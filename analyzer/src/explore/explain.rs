@@ -12,6 +12,7 @@ use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
 
 use self::limit::Limit;
+pub(crate) use self::limit::suspected_timers;
 use super::choices::{self, Choice};
 use super::fairness::{self, Doubt};
 use super::margin::{self, TIMER_SLACK_NS};
@@ -55,8 +56,7 @@ pub(crate) struct Effects {
 impl Effects {
     /// Whether the order is confirmed, and its two sides can be told apart.
     pub(crate) fn swaps_two_lines(&self) -> bool {
-        let differs = |it: &Order| it.first.src != it.second.src || it.first.caller != it.second.caller;
-        self.is_confirmed && self.order.as_ref().is_some_and(differs)
+        self.is_confirmed && self.order.as_ref().is_some_and(Order::has_two_lines)
     }
 }
 

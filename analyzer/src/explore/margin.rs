@@ -84,6 +84,13 @@ fn only_line_in<'l>(waits: &BTreeSet<(&'l str, u64)>, stretches: &[Range<u64>]) 
     lines.first().copied().filter(|_| lines.len() == 1)
 }
 
+/// Whether tasks that do not fail sleep at this `line` again and again. Such a sleep stands for work, or sets a pace.
+pub(crate) fn is_routine_of_others(trace: &Trace, line: &str) -> bool {
+    let failed = trace.events_of(&[Kind::Log]).find(fairness::is_failure).and_then(Event::task);
+    let is_of_other = |sleep: &Event<'_>| sleep.src() == Some(line) && sleep.task() != failed;
+    failed.is_some() && trace.events_of(&[Kind::Sleep]).filter(is_of_other).nth(MAX_WAKE_UPS).is_some()
+}
+
 /// Rust records no comparison of times. A pause at the end of its window shows the reading of the clock that decides.
 fn delayed_reading(pause: Event<'_>) -> Option<Doubt> {
     let readings = pause.trace().events_saying(&[Kind::Log], "read").filter(|it| it.topic() == Some("clock"));

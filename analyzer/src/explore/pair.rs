@@ -30,10 +30,9 @@ const COMMUTING: [[&str; 2]; 6] = [
 ];
 
 const UNLOCK: &str = "unlock";
-const THE_TEST: &str = "the test";
 
 /// The watch rule of a run.
-#[derive(Clone, Copy, Default, PartialEq)]
+#[derive(Clone, Default, PartialEq)]
 pub(crate) struct Watch {
     /// The number of the operation that is held up, or 0.
     pub(crate) hold: u64,
@@ -41,12 +40,16 @@ pub(crate) struct Watch {
     pub(crate) until: u64,
     /// The length of that hold, or 0 for a preemption.
     pub(crate) duration_ns: u64,
+    /// Instead of a hold, the timers that this line starts are longer by that length.
+    pub(crate) timers_at: Option<String>,
 }
 
 impl Watch {
     /// Returns its line in a plan.
-    pub(crate) fn encode(self) -> String {
-        format!("point=sync\tfor={}\teffect=watch\tnth={}\tlimit={}\n", self.duration_ns, self.hold, self.until)
+    pub(crate) fn encode(&self) -> String {
+        let Watch { hold, until, duration_ns, timers_at } = self;
+        let at = timers_at.as_ref().map(|line| format!("\tat={line}")).unwrap_or_default();
+        format!("point=sync\tfor={duration_ns}\teffect=watch\tnth={hold}\tlimit={until}{at}\n")
     }
 }
 
@@ -218,6 +221,11 @@ impl Watched {
         keys.iter().filter_map(|key| self.get(*key).or(passing.get(*key))).any(|it| Some(it.task) == self.failed_task)
     }
 
+    /// Returns when the operation with this key is performed. One that never is comes last.
+    pub(crate) fn position(&self, key: u64) -> usize {
+        self.by_key.get(&key).copied().unwrap_or(usize::MAX)
+    }
+
     pub(crate) fn get(&self, key: u64) -> Option<&Access> {
         self.by_key.get(&key).map(|index| &self.accesses[*index])
     }
@@ -314,7 +322,7 @@ impl<'w> Runs<'w> {
             })
         };
         let mut order = Order { first: describe(first, second)?, second: describe(second, first)? };
-        if order.first.who == THE_TEST && order.second.who == THE_TEST {
+        if order.first.who == Operation::THE_TEST && order.second.who == Operation::THE_TEST {
             order.second.who = "another subtest".into();
         } else if order.first.who == order.second.who {
             order.second.who = format!(
@@ -342,7 +350,7 @@ pub(super) fn who(event: Event<'_>) -> String {
     match starts.find_map(|start| event.trace().event(start).src()) {
         _ if is_test_task(event) => match test_name(event).filter(|_| event.trace().tests().len() > 1) {
             Some(name) => format!("test `{name}`"),
-            None => THE_TEST.into(),
+            None => Operation::THE_TEST.into(),
         },
         Some(start) => format!("the {} started at {start}", noun(event)),
         None => format!("a {}", noun(event)),

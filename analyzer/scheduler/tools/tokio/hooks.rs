@@ -12,7 +12,7 @@ extern "C" {
     fn peerscope_task_enter(id: u64, flavor: Flavor, first: usize, second: usize) -> bool;
     fn peerscope_task_spawn_job(id: u64);
     fn peerscope_task_begin_job(id: u64);
-    fn peerscope_task_start_timer(length: u64);
+    fn peerscope_task_start_timer(length: u64) -> u64;
     fn peerscope_task_cancel(id: u64);
     fn peerscope_task_leave(outcome: Polled);
     fn peerscope_task_needs_waker(id: u64) -> bool;
@@ -180,8 +180,10 @@ impl Drop for Timers {
     }
 }
 
-pub(crate) fn start_timer(length: std::time::Duration) {
-    unsafe { peerscope_task_start_timer(length.as_nanos() as u64) }
+/// Returns the length that the timer should have.
+pub(crate) fn start_timer(length: std::time::Duration) -> std::time::Duration {
+    let extra = unsafe { peerscope_task_start_timer(length.as_nanos() as u64) };
+    length.saturating_add(std::time::Duration::from_nanos(extra))
 }
 
 pub(crate) fn pause_clock() {

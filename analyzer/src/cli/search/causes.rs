@@ -8,7 +8,7 @@ use crate::diagnose::finding::{DELIVER_IN_ORDER, TEST_FAILED};
 use crate::engine::{Verdict, schedules};
 use crate::explore::schedule::Sources;
 use crate::explore::{code_at, is_test_code};
-use crate::report::twin::CauseKind;
+use crate::report::twin::{CauseKind, Operation};
 use crate::runner::target::TestId;
 
 /// The failures that have one cause. There is at least one, and the clearest comes first.
@@ -40,6 +40,8 @@ enum Key<'s> {
     Cycle(BTreeSet<Option<&'s str>>),
     /// The file and the name of a deciding choice.
     Choice(String, String),
+    /// In one test, the line or the task that is late. Each assertion that depends on it can fail.
+    Late(&'s TestId, &'s str),
     /// A failure of one test, or of its subtests. Without a line, two tests need not fail for the same reason.
     Test(TestId, String),
 }
@@ -58,7 +60,8 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
         let cycle = cycle.map(|it| Key::Cycle(it.witnesses.iter().map(|witness| witness.src.as_deref()).collect()));
         // A search of the whole test would also keep one failure for each assertion.
         let whole = test.id.parent().filter(|it| it.name.is_some()).map(|it| Key::Test(it, verdict.cause()));
-        [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), delivery, cycle, whole].into_iter().flatten()
+        let own = [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), delivery, cycle, whole];
+        own.into_iter().flatten().chain(late(&test.id, verdict))
     });
     let mut bugs = BTreeMap::<_, Vec<_>>::new();
     for (first, failure) in first_of_groups(keys).into_iter().zip(&failures) {
@@ -109,6 +112,13 @@ fn key(test: &TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'static> {
         None if line.is_some() => Key::Finding(verdict.cause()),
         None => Key::Test(test.clone(), verdict.cause()),
     }
+}
+
+fn late<'s>(test: &'s TestId, verdict: &'s Verdict) -> impl Iterator<Item = Key<'s>> {
+    let cause = verdict.deciding.as_ref().filter(|_| !verdict.is_proved());
+    let order = cause.and_then(|it| it.order.as_ref()).filter(|order| order.first.who == Operation::THE_TEST);
+    let task = order.map(|order| &*order.second.who);
+    cause.and_then(|it| it.src.as_deref()).into_iter().chain(task).map(move |late| Key::Late(test, late))
 }
 
 /// One missing check in a handler breaks the same rule at each line that follows it.

@@ -134,8 +134,10 @@ impl Report<'_> {
         if has_story {
             results.write_story(out, &run.folder)?;
         }
-        // A framework such as Ginkgo prints its message itself, so the trace lacks that.
-        let output = Some(run.folder.join(OUTPUT)).filter(|path| deciding.is_none() && !is_proved && path.is_file());
+        // A framework such as Ginkgo, or a panic hook, prints its message itself, so the trace lacks that.
+        let has_line = run.verdict.failure.as_ref().is_some_and(|(cause, _)| cause.finding().1.is_some());
+        let needs_output = !is_proved && (deciding.is_none() || !has_line);
+        let output = Some(run.folder.join(OUTPUT)).filter(|path| needs_output && path.is_file());
         output.iter().try_for_each(|path| writeln!(out, "  output: {}", quoted(path)))?;
         replay.iter().try_for_each(|replay| replay.write(out, "  "))?;
         writeln!(out, "  next: peerscope view {}\n", quoted(&run.folder))

@@ -3,10 +3,11 @@
 use crate::engine::attempts::{Attempts, Probe, fails_alike};
 use crate::engine::trial::Trial;
 use crate::explore::fairness::Doubt;
-use crate::explore::margin::NearMiss;
+use crate::explore::margin::{self, NearMiss};
+use crate::explore::pair::{Timer, Watch};
 use crate::explore::plan::{Injection, Rule};
 use crate::explore::tuning::experiment as tuning;
-use crate::explore::{order, pauses};
+use crate::explore::{explain, order, pauses};
 use crate::runner::Error;
 
 impl Attempts<'_> {
@@ -54,6 +55,31 @@ impl Attempts<'_> {
         Ok(passing.map(|(ns, baseline)| NearMiss { baseline, shorter_ns: fails - ns }))
     }
 
+    /// Removes the `timers` that are due at the decisive moment by chance: the test also fails if they are a little
+    /// longer. Returns their lines.
+    pub(super) fn rule_out_timers(
+        &self,
+        best: &mut Trial,
+        timers: &mut Vec<Timer>,
+        (limit, near_miss): (Option<&Doubt>, Option<&NearMiss>),
+    ) -> Result<Vec<String>, Error> {
+        let Some(trace) = best.outcome.traces.first().filter(|_| !best.outcome.is_lab()) else { return Ok(Vec::new()) };
+        let mut innocent = Vec::new();
+        // A shorter pause passes, so a timer that decides must only gain the difference.
+        let duration_ns = 2 * near_miss.map_or(best.paused_ns(), |it| it.shorter_ns) + tuning::SHORT_PAUSE_NS;
+        for line in explain::suspected_timers(trace, &best.fired, timers, limit) {
+            let longest = |all: &[Timer]| all.iter().filter(|it| it.src == line).map(|it| it.length_ns).max();
+            let watch = Watch { duration_ns, timers_at: Some(line.clone()), ..Watch::default() };
+            let failing = self.watch(best, &best.by_arrival(), watch, true)?;
+            // The simulator cannot change the timers of every library.
+            if failing.is_some_and(|run| longest(&run.timers) >= longest(timers).map(|ns| ns + duration_ns / 2)) {
+                timers.retain(|it| it.src != line);
+                innocent.push(line);
+            }
+        }
+        Ok(innocent)
+    }
+
     /// Returns the limit of time that the delays of `best` exceed.
     pub(super) fn find_limit(&self, best: &mut Trial, near_miss: Option<&NearMiss>) -> Result<Option<Doubt>, Error> {
         let shown = near_miss.zip(best.outcome.traces.first()).and_then(|(it, trace)| it.limit(trace));
@@ -62,6 +88,9 @@ impl Attempts<'_> {
         let Some(Doubt::Slept(line)) = suspected else {
             return Ok(if near_miss.is_some() { shown } else { suspected });
         };
+        if best.outcome.traces.first().is_some_and(|trace| margin::is_routine_of_others(trace, &line)) {
+            return Ok(None);
+        }
         let mut longer = pauses::at(&(line.clone(), false), 1, false, 2 * best.paused_ns());
         longer.rule.nth = None;
         let plan = [best.by_arrival(), vec![longer]].concat();

@@ -79,7 +79,7 @@ impl Attempts<'_> {
         let is_lab = best.outcome.is_lab();
         let mut fails = |hold, until| match self.is_spent(best) {
             true => Ok(None),
-            false => self.watch(best, plan, Watch { hold, until, duration_ns }, true),
+            false => self.watch(best, plan, Watch { hold, until, duration_ns, timers_at: None }, true),
         };
         let candidates = overtaken(Runs::new(failing, passing).with(scope), task);
         let mut latest = None;
@@ -135,14 +135,24 @@ impl Attempts<'_> {
         let Some(until) = longest.get(second).map(|it| it.number) else {
             return Ok(has_failed.get() && longest.get(first).is_none());
         };
-        let swapped = self.watch(best, &plan, Watch { hold, until, duration_ns: 0 }, true)?;
-        // An operation is recorded when it is performed.
-        let position = |run: &Watched, key| run.accesses.iter().position(|it| it.key == key).unwrap_or(usize::MAX);
-        Ok(swapped.is_some_and(|run| position(&run, second) < position(&run, first)))
+        let swapped = self.watch(best, &plan, Watch { hold, until, ..Watch::default() }, true)?;
+        Ok(swapped.is_some_and(|run| run.position(second) < run.position(first)))
+    }
+
+    /// Whether the `failing` run passes if its first operation of this pair waits for the second one.
+    pub(super) fn passes_in_other_order(
+        &self,
+        best: &mut Trial,
+        failing: &Watched,
+        [first, second]: Pair,
+    ) -> Result<bool, Error> {
+        let Some(hold) = failing.get(first).filter(|it| it.can_wait()).map(|it| it.number) else { return Ok(false) };
+        let swapped = self.watch(best, &best.by_arrival(), Watch { hold, ..Watch::default() }, false)?;
+        Ok(swapped.is_some_and(|run| run.position(second) < run.position(first)))
     }
 
     /// Runs `plan` under a watch rule. Returns what that has recorded, if the run fails alike or passes as expected.
-    pub(super) fn watch(
+    pub(in crate::engine) fn watch(
         &self,
         best: &mut Trial,
         plan: &[Injection],

@@ -1,17 +1,19 @@
 //! The limit of time that a deciding delay has exceeded, in words, and the remedy that fits it.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::RangeInclusive;
 
 use peerscope_format::vocabulary::Kind;
 
-use super::{Deciding, TIMER_SLACK_NS, rounded};
+use super::{Deciding, MAX_DECIDING, TIMER_SLACK_NS, rounded};
 use crate::course;
 use crate::explore::fairness::{self, Doubt};
 use crate::explore::pair::Timer;
+use crate::explore::plan::Fired;
 use crate::explore::test_code::is_test_code;
 use crate::explore::tuning::experiment::SHORT_PAUSE_NS;
-use crate::model::Event;
+use crate::model::{Event, Trace};
 use crate::text::duration;
 
 /// The remedy that fits any delay.
@@ -78,6 +80,31 @@ impl fmt::Display for Timer {
     }
 }
 
+/// Returns the last stretch of `delay`. It ends by a timer too, and so a little late.
+fn end_of_delay(delay: Event<'_>) -> RangeInclusive<u64> {
+    let end = fairness::end_of(delay);
+    let start = end.saturating_sub((end - delay.ts()) / 10 + TIMER_SLACK_NS).max(delay.ts());
+    start..=end.saturating_add(SHORT_PAUSE_NS)
+}
+
+fn just_before_failure(delay: Event<'_>) -> Option<RangeInclusive<u64>> {
+    let end = delay.trace().events_of(&[Kind::Log]).find(fairness::is_failure)?.ts();
+    Some(end.saturating_sub(TIMER_SLACK_NS).max(delay.ts())..=end)
+}
+
+/// Returns a few lines whose `timers` a cause could name as the limit of these injections.
+pub(crate) fn suspected_timers(trace: &Trace, fired: &[Fired], timers: &[Timer], limit: Option<&Doubt>) -> Vec<String> {
+    let longest = fired.iter().filter(|it| it.exact.takes_time()).max_by_key(|it| it.exact.rule.duration_ns);
+    let Some(delay) = longest.map(|it| trace.event(it.event)) else { return Vec::new() };
+    let is_suspected = |timer: &&Timer| {
+        matches!(limit, Some(Doubt::Timeout(line)) if *line == timer.src)
+            || end_of_delay(delay).contains(&timer.due_ns)
+            || just_before_failure(delay).is_some_and(|window| window.contains(&timer.due_ns))
+    };
+    let lines = BTreeSet::from_iter(timers.iter().filter(is_suspected).map(|timer| timer.src.clone()));
+    lines.into_iter().take(MAX_DECIDING).collect()
+}
+
 impl Deciding<'_> {
     /// Returns the limit that `delay` has exceeded, if the experiments or the timers show it.
     pub(super) fn exceeded(&self, delay: Event<'_>) -> Option<Limit<'_>> {
@@ -125,16 +152,12 @@ impl Deciding<'_> {
 
     /// Returns the timer that is due just before the end of `delay`, if only one line has started such a timer.
     fn winner(&self, delay: Event<'_>) -> Option<&Timer> {
-        let end = fairness::end_of(delay);
-        let start = end.saturating_sub((end - delay.ts()) / 10 + TIMER_SLACK_NS).max(delay.ts());
-        // The delay ends by a timer too, and so a little late.
-        self.timer_due_in(start..=end.saturating_add(SHORT_PAUSE_NS))
+        self.timer_due_in(end_of_delay(delay))
     }
 
     /// A delay may postpone a later timer of its own task, which another one then overtakes.
     fn before_failure(&self, delay: Event<'_>) -> Option<Limit<'_>> {
-        let end = self.trace.events_of(&[Kind::Log]).find(fairness::is_failure)?.ts();
-        let window = end.saturating_sub(TIMER_SLACK_NS).max(delay.ts())..=end;
+        let window = just_before_failure(delay)?;
         let is_older = |it: &Timer| window.contains(&it.due_ns) && it.due_ns - it.length_ns <= delay.ts();
         self.only_timer(is_older).or_else(|| self.timer_due_in(window.clone())).map(Limit::TimerBeforeFailure)
     }

@@ -114,6 +114,8 @@ pub(crate) struct Operation {
 }
 
 impl Operation {
+    /// The `who` of a test that runs alone.
+    pub(crate) const THE_TEST: &str = "the test";
     /// The `call` for the end of a goroutine. Its `src` is the line that started it.
     pub(crate) const END: &str = "return";
     /// The call of a timer's callback.
@@ -130,6 +132,14 @@ impl fmt::Display for Operation {
         }
         write!(f, "{} runs `{}` at {}", self.who, self.call, self.src)?;
         self.caller.iter().try_for_each(|caller| write!(f, " (from {caller})"))
+    }
+}
+
+impl Order {
+    /// Whether its two sides can be told apart by their lines.
+    #[cfg(feature = "cli")]
+    pub(crate) fn has_two_lines(&self) -> bool {
+        self.first.src != self.second.src || self.first.caller != self.second.caller
     }
 }
 

@@ -26,8 +26,8 @@ var PeerscopeHooks struct {
 	Watch func(isWrite bool, object string) func()
 	// Observe precedes an operation that is no point, and may block. An empty call stands for the program's own.
 	Observe func(call string, isWrite bool, object unsafe.Pointer)
-	// Timer precedes the start of a timer.
-	Timer func(length int64)
+	// Timer precedes the start of a timer. It returns how much longer that should be.
+	Timer func(length int64) int64
 }
 
 // simMayHook reports whether the caller has the turn, and holds none of the runtime's locks.
@@ -81,11 +81,12 @@ func PeerscopeWork(duration int64) {
 	}
 }
 
-// PeerscopeStartTimer is called with the length of each timer.
-func PeerscopeStartTimer(length int64) {
+// PeerscopeStartTimer is called with the length of each timer, or with 0 for a deadline. It returns the time to add.
+func PeerscopeStartTimer(length int64) int64 {
 	if PeerscopeHooks.Timer != nil && simMayHook() {
-		PeerscopeHooks.Timer(length)
+		return PeerscopeHooks.Timer(length)
 	}
+	return 0
 }
 
 // PeerscopeTest identifies the test that the caller descends from. Numbers are reused after 256 tests.

@@ -14,7 +14,7 @@ func simReadInterval() {
 	runtime.PeerscopeUseClock(runtime.PeerscopeReadsInterval)
 }
 
-func simStartTimer(length Duration) {
+func simStartTimer(length Duration) Duration {
 	simReadInterval()
-	runtime.PeerscopeStartTimer(int64(length))
+	return max(length, length+Duration(runtime.PeerscopeStartTimer(int64(length))))
 }
