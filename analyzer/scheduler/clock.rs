@@ -39,12 +39,15 @@ pub(crate) struct Clock {
     date: u64,
     wall_start: u64,
     pub(crate) has_chosen_phase: bool,
+    /// The step of the latest reading of the processor's counter, and how many such readings have come in a row.
+    counted: (u64, u64),
     alarms: BTreeMap<i32, Alarm>,
 }
 
 impl Clock {
     pub(crate) fn new(seed: u64, date: u64) -> Clock {
-        Clock { date, wall_start: date + mix(seed, 3) % DAY, has_chosen_phase: false, alarms: BTreeMap::new() }
+        let wall_start = date + mix(seed, 3) % DAY;
+        Clock { date, wall_start, has_chosen_phase: false, counted: (0, 0), alarms: BTreeMap::new() }
     }
 
     /// Moves a real time to before the start of the wall clock. The order of times stays the same.
@@ -152,6 +155,21 @@ impl Baton {
             THREAD_CPU => self.me().steps * STEP,
             _ => now + self.clock.start(clock),
         }
+    }
+
+    /// The virtual time for a reading of the processor's counter. Its trap has too little stack for a switch of threads.
+    pub(crate) fn time_of_counter(&mut self) -> u64 {
+        const SPINNING: u64 = 256;
+        const SPIN_STEP: u64 = 20_000;
+        self.note_choice(Choice::Clock);
+        self.queue.advance(1, true);
+        let (now, (step, count)) = (self.queue.now, self.clock.counted);
+        self.clock.counted = (self.steps, if self.steps <= step + 1 { count + 1 } else { 0 });
+        // Libraries calibrate the counter by spinning for many milliseconds, and each trap is slow.
+        if self.clock.counted.1 > SPINNING {
+            self.queue.work(SPIN_STEP);
+        }
+        now
     }
 
     /// `clock_nanosleep`.

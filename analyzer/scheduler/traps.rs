@@ -12,7 +12,6 @@ use crate::baton::Baton;
 use crate::calls::{REFUSED, SIMULATED, dispatch};
 use crate::files::CHANGING;
 use crate::kernel::{self, Arguments, CLONE, PRCTL, SIGACTION, SIGPROCMASK, input, load, output, store};
-use crate::protocol::Choice;
 
 const SIGSEGV: usize = 11;
 const SIGSYS: usize = 31;
@@ -152,8 +151,5 @@ fn read_counter() -> u64 {
         trap_counter(true);
         return ticks;
     };
-    // This stack is too small for a switch of threads.
-    baton.note_choice(Choice::Clock);
-    baton.queue.advance(1, true);
-    arch::ticks(baton.queue.now)
+    arch::ticks(baton.time_of_counter())
 }

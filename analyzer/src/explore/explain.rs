@@ -138,7 +138,7 @@ impl<'t> Deciding<'t> {
             cause.text = format!("fails in some runs, but in none where {}{effect}", self.lateness(first));
             cause.is_race_in_program = false;
         } else if cause.order.is_none() {
-            cause.text = format!("usually fails, but passes if {}", self.held(event));
+            cause.text = format!("can fail by itself, but passes if {}", self.held(event));
         } else if !first.exact.takes_time() {
             cause = self.cause()?;
         }

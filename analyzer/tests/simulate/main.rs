@@ -95,7 +95,7 @@ fn the_system_behaves_as_the_kernel_does() {
 #[test]
 fn slow_tests_take_no_time() {
     simulate("", "--test time --test own_harness")
-        .expect(0, &["ok    a_day_passes (1 d", "ok    own_harness (1 h", "6 passed"]);
+        .expect(0, &["ok    a_day_passes (1 d", "ok    own_harness (1 h", "7 passed"]);
 }
 
 #[test]

@@ -82,3 +82,16 @@ fn a_reply_comes_late_enough() {
         sender.send(*state.lock().unwrap()).unwrap();
     });
 }
+
+#[test]
+fn the_counter_is_calibrated_with_few_readings() {
+    // SAFETY: it only reads a register.
+    let read = || (Instant::now(), unsafe { std::arch::x86_64::_rdtsc() });
+    let rate = || {
+        let (begin, first) = read();
+        let mut readings = std::iter::repeat_with(read).take(1000);
+        let (end, last) = readings.find(|(now, _)| *now - begin > Duration::from_millis(10)).unwrap();
+        (last - first) as f64 / (end - begin).as_secs_f64()
+    };
+    assert!((rate() / rate() - 1.0).abs() < 1e-5);
+}
