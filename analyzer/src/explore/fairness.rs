@@ -29,6 +29,9 @@ const WAITING: &[&str] = &["leaked-task", "pool-exhausted", "stuck-task", "unans
 const CERTAIN: &[&str] =
     &["channel-misuse", "deadlock-cycle", "lock-never-released", "self-deadlock", "wait-group-misuse"];
 
+/// The name that Go's recorder gives to a goroutine whose start it has not seen.
+const ADOPTED_GOROUTINE: &str = "goroutine of uninstrumented code";
+
 /// The time that a delayed server gets to take its snapshots. The exact value is a judgement.
 const CATCH_UP_NS: u64 = 2_000_000_000;
 
@@ -255,17 +258,21 @@ fn reports_wait(finding: &FindingNote) -> bool {
         || matches!(family, "locks" | "signaling") && !CERTAIN.contains(&finding.detector)
 }
 
-/// Whether a failure is the test's own verdict, and not a crash of the program. In Rust, both are panics. A panic after
-/// the last test is its verdict on a task that was late.
+/// Whether a failure is the test's own verdict, and not a crash of the program. In Rust, both are panics.
+///
+/// A panic after the last test is its verdict on a task that was late. One in a goroutine of uninstrumented code may be
+/// that of a watchdog.
 fn is_assertion(failure: Event<'_>) -> bool {
     let trace = failure.trace();
     let is_over = |end: Event<'_>| end.id() < failure.id() && end.field("verdict") == Some("pass");
+    let is_child = |spawn: Event<'_>| spawn.field("child").and_then(|it| trace.task_of(spawn, it)) == failure.task();
+    let is_of_program = match trace.source(failure.source()).is_go() {
+        true => failure.task().is_none_or(|task| trace.tasks().name(task) != ADOPTED_GOROUTINE),
+        false => trace.events_of(&[Kind::TaskSpawn]).any(is_child),
+    };
     failure.topic() != Some(PANIC_TOPIC)
+        || !is_of_program
         || trace.events_of(&[Kind::TestEnd]).last().is_some_and(is_over)
-        || !trace.source(failure.source()).is_go()
-            && !trace
-                .events_of(&[Kind::TaskSpawn])
-                .any(|spawn| spawn.field("child").and_then(|child| trace.task_of(spawn, child)) == failure.task())
 }
 
 pub(super) fn end_of(delay: Event<'_>) -> u64 {

@@ -96,7 +96,8 @@ fn a_timer_is_printed_exactly_if_it_fires_before_its_own_stop_only_in_the_failin
         let runs = Runs::new(&watched[0], &watched[1]);
         let pairs = watched[0].accesses.iter().flat_map(|a| watched[1].accesses.iter().map(|b| [a.key, b.key]));
         let orders = pairs.filter_map(|pair| runs.order(pair, &trace, &|_| None));
-        let printed = orders.filter(|order| order.first.call == Operation::FIRE).map(|it| [it.first.src, it.second.src]);
+        let printed =
+            orders.filter(|order| order.first.call == Operation::FIRE).map(|it| [it.first.src, it.second.src]);
         let early = (0..timers.len()).filter(|timer| timers[*timer] == [true, false]);
         let expected = early.map(|timer| [Operation::FIRE, "Stop"].map(|call| format!("{call}.go:{timer}")));
         prop_assert_eq!(Vec::from_iter(printed), Vec::from_iter(expected));
