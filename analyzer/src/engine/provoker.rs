@@ -234,7 +234,7 @@ impl Provoker {
         }
         let is_new =
             |trial: &Trial| trial.cause().is_some_and(|it| !lock(&self.examined).contains_key(&(it.clone(), true)));
-        if is_new(&trial) && !trial.counts() && run.others.is_empty() {
+        if is_new(&trial) && !trial.counts() {
             attempts.isolate_delay(&mut trial)?;
         }
         let has_leftovers = is_new(&trial) && trial.counts() && self.leftovers.explain(&attempts, &mut trial)?;

@@ -68,7 +68,9 @@ impl Attempts<'_> {
         let delays = Vec::from_iter(best.by_arrival().into_iter().filter(Injection::takes_time));
         // A run can have thousands of preemptions, and a rule for each would make it slow.
         let others = Vec::from_iter(best.plan.iter().filter(|it| !it.takes_time()).cloned());
-        if !(2..=MAX_DECIDING).contains(&delays.len()) || self.run.seed.is_none() || best.outcome.is_lab() {
+        // Among several tests, each of them gets the pauses of a line.
+        let most = if setup.others.is_empty() { MAX_DECIDING } else { tuning::SINGLE_HOLDS };
+        if !(2..=most).contains(&delays.len()) || self.run.seed.is_none() || best.outcome.is_lab() {
             return Ok(());
         }
         for delay in delays.into_iter().filter(|it| (1..=longest_ns).contains(&it.rule.duration_ns)) {

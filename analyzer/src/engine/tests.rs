@@ -147,6 +147,14 @@ fn a_few_runs_reach_the_delays() {
 }
 
 #[test]
+fn two_slow_tests_meet() {
+    let tests = [FakeTest::new("A", passes), FakeTest::new("B", |now| now.earlier.contains(&"A").then_some(10))];
+    let mut target = Fake::new(&tests.map(|test| FakeTest { cost: TIME / 30, ..test }));
+    target.meeting = Meeting::InOrder;
+    search_in(target, |tests, _| assert_eq!(results(tests), ["A passed", "B flaky"]));
+}
+
+#[test]
 fn subtests_with_the_same_code_get_different_seeds() {
     static SEEDS: Mutex<Vec<u64>> = Mutex::new(Vec::new());
     let note = |now: &Circumstances| {

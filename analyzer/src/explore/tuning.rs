@@ -73,6 +73,8 @@ pub(crate) mod suite {
     pub(crate) const TESTS_IN_ORDER: usize = 200;
     pub(crate) const TESTS_AT_ONCE: usize = 8;
     pub(crate) const TOGETHER_SHARE: f64 = 0.03;
+    /// Two of them may take this share.
+    pub(crate) const PAIR_SHARE: f64 = 0.1;
 
     /// Plain runs in real time get this share of the time. Each takes about this long at most, unless there
     /// is time for [`FEWEST_PLAIN_RUNS`] of every test. Once no test needs simulated runs, the share is halved, and a

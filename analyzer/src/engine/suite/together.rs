@@ -79,7 +79,10 @@ impl Suite<'_> {
         members.retain(|(_, test, _)| is_real || test.real_time.is_none());
         members.iter_mut().filter(|_| is_real).for_each(|(_, test, time)| *time += test.simulated_time);
         members.sort_by_key(|(index, ..)| FxBuildHasher.hash_one((FxBuildHasher.hash_one(seed), index)));
-        let mut left = self.options.time.mul_f64(tuning::TOGETHER_SHARE);
+        // Two slow tests must meet too.
+        let pair = members.iter().take(2).map(|(.., time)| *time).sum::<Duration>();
+        let [usual, most] = [tuning::TOGETHER_SHARE, tuning::PAIR_SHARE].map(|share| self.options.time.mul_f64(share));
+        let mut left = pair.clamp(usual, most);
         members.retain(|(.., time)| left.checked_sub(*time).map(|rest| left = rest).is_some());
         // Go's parallel tests follow its other ones, whose order needs some runs too.
         let is_at_once = is_at_once && (meeting == Meeting::AtOnce || position % 5 != 0);
