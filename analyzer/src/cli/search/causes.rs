@@ -36,12 +36,13 @@ enum Key<'s> {
     RuleAt(String),
     /// The Raft of this package delivers snapshots and entries out of order.
     Delivery(&'s str),
-    /// The lines of a deadlock or a data race, which any of its tasks can complete.
+    /// The lines of a deadlock, a hang or a data race, which any of its tasks can complete.
     Cycle(BTreeSet<Option<&'s str>>),
     /// The file and the name of a deciding choice.
     Choice(String, String),
-    /// In one test, the line or the task that is late. Each assertion that depends on it can fail.
-    Late(&'s TestId, &'s str),
+    /// In one test: the line that is late, its limit of time, or the task that the test races with. Each assertion that
+    /// depends on that can fail.
+    Decides(&'s TestId, &'s str),
     /// A failure of one test, or of its subtests. Without a line, two tests need not fail for the same reason.
     Test(TestId, String),
 }
@@ -56,12 +57,13 @@ pub(super) fn of(summary: &Summary) -> Vec<Bug<'_>> {
         let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause));
         let finding = finding.map(|(report, index)| &report.findings[index]);
         let delivery = finding.filter(|it| it.fix == DELIVER_IN_ORDER).map(|_| Key::Delivery(&test.id.package));
-        let cycle = finding.filter(|it| matches!(it.detector, "deadlock-cycle" | "data-race") && it.src().is_some());
+        let is_cycle = |detector| matches!(detector, "deadlock-cycle" | "stuck-task" | "data-race");
+        let cycle = finding.filter(|it| is_cycle(it.detector) && it.src().is_some());
         let cycle = cycle.map(|it| Key::Cycle(it.witnesses.iter().map(|witness| witness.src.as_deref()).collect()));
         // A search of the whole test would also keep one failure for each assertion.
         let whole = test.id.parent().filter(|it| it.name.is_some()).map(|it| Key::Test(it, verdict.cause()));
         let own = [Some(key(&test.id, verdict, &sources)), rule(verdict, &sources), delivery, cycle, whole];
-        own.into_iter().flatten().chain(late(&test.id, verdict))
+        own.into_iter().flatten().chain(deciding(&test.id, verdict))
     });
     let mut bugs = BTreeMap::<_, Vec<_>>::new();
     for (first, failure) in first_of_groups(keys).into_iter().zip(&failures) {
@@ -114,11 +116,15 @@ fn key(test: &TestId, verdict: &Verdict, sources: Sources<'_>) -> Key<'static> {
     }
 }
 
-fn late<'s>(test: &'s TestId, verdict: &'s Verdict) -> impl Iterator<Item = Key<'s>> {
+fn deciding<'s>(test: &'s TestId, verdict: &'s Verdict) -> impl Iterator<Item = Key<'s>> {
     let cause = verdict.deciding.as_ref().filter(|_| !verdict.is_proved());
-    let order = cause.and_then(|it| it.order.as_ref()).filter(|order| order.first.who == Operation::THE_TEST);
-    let task = order.map(|order| &*order.second.who);
-    cause.and_then(|it| it.src.as_deref()).into_iter().chain(task).map(move |late| Key::Late(test, late))
+    let order = cause.and_then(|it| it.order.as_ref()).map(|it| [&*it.first.who, &it.second.who]);
+    let task = order.and_then(|tasks| match tasks {
+        [Operation::THE_TEST, other] | [other, Operation::THE_TEST] => Some(other),
+        _ => None,
+    });
+    let lines = cause.into_iter().flat_map(|it| [&it.src, &it.limit]).filter_map(Option::as_deref);
+    lines.chain(task).map(move |name| Key::Decides(test, name))
 }
 
 /// One missing check in a handler breaks the same rule at each line that follows it.
