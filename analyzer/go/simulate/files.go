@@ -4,6 +4,7 @@
 package simulate
 
 var fileEdits = []edit{
+	atStart("os/file_unix.go", "tempDir", `if simDefaultTemp != "" && Getenv("TMPDIR") == "" { return simDefaultTemp }`),
 	atStart("os/file_posix.go", "(f *File) write", stampIfWritten),
 	atStart("os/file_posix.go", "(f *File) pwrite", stampIfWritten),
 	atStart("os/file.go", "(f *File) ReadFrom", stampIfWritten),

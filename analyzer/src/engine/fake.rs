@@ -32,6 +32,7 @@ pub(super) struct Circumstances {
     pub(super) delayed: BTreeSet<u32>,
     pub(super) is_alone: bool,
     pub(super) without_race: bool,
+    pub(super) keeps_tmpdir: bool,
     /// How long it was paused at line 4, and what it drew at each line.
     pub(super) paused: Duration,
     pub(super) drawn: BTreeMap<u32, u64>,
@@ -84,6 +85,7 @@ impl FakeTest {
             delayed,
             is_alone,
             without_race: run.without_race,
+            keeps_tmpdir: run.keeps_tmpdir,
             paused,
             drawn,
             until_second_ms: draw(run.seed) % 1000,

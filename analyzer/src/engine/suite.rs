@@ -69,6 +69,8 @@ pub(crate) struct State {
     pub(crate) gaps: BTreeSet<String>,
     /// The number of runs so far, which names their directories.
     begun: usize,
+    /// Whether a test has failed in its first plain run, which our own `TMPDIR` may have caused.
+    plain_runs_keep_tmpdir: bool,
     /// By binary.
     surveys: BTreeMap<Option<usize>, Surveys>,
 }
@@ -83,6 +85,7 @@ impl<'t> Suite<'t> {
             gaps: BTreeSet::new(),
             surveys: BTreeMap::new(),
             begun: 0,
+            plain_runs_keep_tmpdir: false,
         };
         let effort = options.effort(&tests).into();
         tests.sort_by_cached_key(|id| {

@@ -17,6 +17,8 @@ pub(crate) struct Run<'a> {
     pub(crate) date: Option<Date>,
     /// Runs Go code as the user's command builds it, without a trace. Only its exit status is known then.
     pub(crate) is_plain: bool,
+    /// Leaves `TMPDIR` as the user has it, because a test can depend on that.
+    pub(crate) keeps_tmpdir: bool,
     /// Leaves the `-race` out of `go test`.
     pub(crate) without_race: bool,
     /// Restricts the command to this test or Go subtest, if its arguments allow that.

@@ -11,6 +11,9 @@ use std::{env, fs, io, thread};
 use super::private;
 use super::run::Run;
 
+/// Has a simulated Go program use the run's `TMPDIR` without seeing that variable, which the user has not set.
+const HIDE_TMPDIR: &str = "PEERSCOPE_HIDE_TMPDIR";
+
 #[derive(Default)]
 pub(super) struct Scratch {
     directories: Vec<PathBuf>,
@@ -32,12 +35,16 @@ impl Scratch {
             command.env(variable, &directory);
             Some(directory)
         });
-        Scratch { directories: directories.collect(), locks: None }
+        let scratch = Scratch { directories: directories.collect(), locks: None };
+        if env::var_os("TMPDIR").is_none() {
+            command.env(HIDE_TMPDIR, "1");
+        }
+        scratch
     }
 
     /// The same. A search keeps no such files, because it has thousands of runs.
     pub(super) fn of_run(command: &mut Command, run: &Run<'_>) -> Scratch {
-        let scratch = Scratch::apply(command);
+        let scratch = if run.keeps_tmpdir { Scratch::default() } else { Scratch::apply(command) };
         if run.allowance.is_some() || run.is_provoked() { scratch.disposable() } else { scratch }
     }
 

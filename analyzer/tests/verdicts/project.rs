@@ -55,7 +55,7 @@ impl Project {
         shell.args(["-c", &format!("exec 2>&1; {commit}; {line}")]).current_dir(&self.copy);
         shell.env("PATH", format!("{}:{}", binaries.display(), std::env::var("PATH").unwrap()));
         shell.env("SOURCE", &self.source).env("NO_COLOR", "1");
-        shell.env_remove("CARGO_TARGET_DIR").env_remove("CARGO_PROFILE_DEV_DEBUG");
+        shell.env_remove("TMPDIR").env_remove("CARGO_TARGET_DIR").env_remove("CARGO_PROFILE_DEV_DEBUG");
         // Each language shares the builds of its other tests.
         if is_rust(&self.source) {
             shell.env("PEERSCOPE_CACHE", Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulate/the cache"));

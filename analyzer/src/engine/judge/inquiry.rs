@@ -81,7 +81,7 @@ impl Opinion {
             Opinion::OtherSeed => other,
             Opinion::Plain | Opinion::InRealTime => None,
         };
-        Run { seed, variables: &[], is_plain: self == Opinion::Plain, ..*failed }
+        Run { seed, variables: &[], is_plain: self == Opinion::Plain, keeps_tmpdir: seed.is_none(), ..*failed }
     }
 
     /// Returns what the `outcome` of that run shows about `test`.

@@ -122,6 +122,7 @@ impl Suite<'_> {
         job.plan = None;
         job.run.seed = None;
         job.run.is_plain = true;
+        job.run.keeps_tmpdir = state.plain_runs_keep_tmpdir;
         if tests.iter().all(|(index, time)| *time < longest || state.tests[*index].plain_runs().0 > 0) {
             job.fail_after(tuning::hang_time(longest - left));
         } else {
@@ -147,7 +148,18 @@ impl Suite<'_> {
         let Some(test) = self.victim(state, &mut done).filter(|test| test.failures.is_empty()) else {
             return Some(done);
         };
+        let gap = format!(
+            "a plain run of {}, which failed with a temporary directory of its own; later ones use yours",
+            test.id
+        );
+        if test.plain_runs().0 == 0 && !done.run.keeps_tmpdir {
+            state.plain_runs_keep_tmpdir = true;
+            state.gaps.insert(gap);
+            return Some(done);
+        }
         test.is_replaced = false;
-        test.count(Step::Plain, done)
+        let discarded = test.count(Step::Plain, done);
+        state.gaps.remove(&gap);
+        discarded
     }
 }

@@ -88,6 +88,14 @@ fn result_with_plain_runs(test: FakeTest) -> TestResult {
 }
 
 #[test]
+fn a_failure_that_needs_our_temporary_directory_does_not_count() {
+    let plain_only = FakeTest::new("A", |now| (now.seed.is_none() && !now.keeps_tmpdir).then_some(10));
+    assert_eq!(result_with_plain_runs(plain_only), TestResult::Passed);
+    let always = FakeTest::new("A", |now| (!now.keeps_tmpdir).then_some(10));
+    assert_eq!(result_with_plain_runs(always), TestResult::Undecided);
+}
+
+#[test]
 fn a_hang_in_real_time_is_a_failure() {
     let hangs = FakeTest { real_cost: Some(100 * TIME), ..FakeTest::new("A", passes) };
     assert_eq!(result_with_plain_runs(hangs), TestResult::Flaky);

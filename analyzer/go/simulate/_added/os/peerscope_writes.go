@@ -9,10 +9,17 @@ import (
 
 const simWriteFlags = O_WRONLY | O_RDWR | O_CREATE | O_TRUNC
 
+// simDefaultTemp takes the place of /tmp if only Peerscope has set TMPDIR. Some programs behave differently with that variable.
+var simDefaultTemp string
+
 // The default, /tmp, is shared. So is any directory to which the program sets the variable later.
 func init() {
 	if directory, _ := syscall.Getenv("TMPDIR"); directory != "" {
 		simOwnPath(directory)
+		if _, isHidden := syscall.Getenv("PEERSCOPE_HIDE_TMPDIR"); isHidden {
+			simDefaultTemp = directory
+			syscall.Unsetenv("TMPDIR")
+		}
 	}
 }
 
