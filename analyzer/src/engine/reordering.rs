@@ -191,13 +191,8 @@ impl<'s> PairSearch<'s> {
         let pair = swap.and_then(Swap::sufficient);
         self.found.may_end_early |= pair.is_some();
         // All other tasks go on too. An unrecorded operation of the one that fails is the likeliest to matter.
-        let Some(pair) = pair else { return Ok(()) };
-        if failing.failed_task.is_none()
-            || failing.involves_failed_task(passing, pair)
-            || self.attempts.passes_in_other_order(self.best, failing, pair)?
-        {
-            self.found.indirect = self.describe(self.runs().with(Conflicts::Anywhere), Some(pair));
-        }
+        let pair = pair.filter(|pair| failing.failed_task.is_none() || failing.involves_failed_task(passing, *pair));
+        self.found.indirect = self.describe(self.runs().with(Conflicts::Anywhere), pair);
         Ok(())
     }
 

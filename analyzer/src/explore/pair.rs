@@ -221,11 +221,6 @@ impl Watched {
         keys.iter().filter_map(|key| self.get(*key).or(passing.get(*key))).any(|it| Some(it.task) == self.failed_task)
     }
 
-    /// Returns when the operation with this key is performed. One that never is comes last.
-    pub(crate) fn position(&self, key: u64) -> usize {
-        self.by_key.get(&key).copied().unwrap_or(usize::MAX)
-    }
-
     pub(crate) fn get(&self, key: u64) -> Option<&Access> {
         self.by_key.get(&key).map(|index| &self.accesses[*index])
     }

@@ -11,7 +11,7 @@ use std::{env, fs, io, thread};
 use super::private;
 use super::run::Run;
 
-/// Has a simulated Go program use the run's `TMPDIR` without seeing that variable, which the user has not set.
+/// The run's directory, if the user has not set `TMPDIR`. A simulated Go program then uses it without seeing that variable.
 const HIDE_TMPDIR: &str = "PEERSCOPE_HIDE_TMPDIR";
 
 #[derive(Default)]
@@ -35,11 +35,9 @@ impl Scratch {
             command.env(variable, &directory);
             Some(directory)
         });
-        let scratch = Scratch { directories: directories.collect(), locks: None };
-        if env::var_os("TMPDIR").is_none() {
-            command.env(HIDE_TMPDIR, "1");
-        }
-        scratch
+        let directories = Vec::from_iter(directories);
+        command.envs(directories.first().filter(|_| env::var_os("TMPDIR").is_none()).map(|own| (HIDE_TMPDIR, own)));
+        Scratch { directories, locks: None }
     }
 
     /// The same. A search keeps no such files, because it has thousands of runs.

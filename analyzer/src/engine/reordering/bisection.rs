@@ -136,19 +136,9 @@ impl Attempts<'_> {
             return Ok(has_failed.get() && longest.get(first).is_none());
         };
         let swapped = self.watch(best, &plan, Watch { hold, until, ..Watch::default() }, true)?;
-        Ok(swapped.is_some_and(|run| run.position(second) < run.position(first)))
-    }
-
-    /// Whether the `failing` run passes if its first operation of this pair waits for the second one.
-    pub(super) fn passes_in_other_order(
-        &self,
-        best: &mut Trial,
-        failing: &Watched,
-        [first, second]: Pair,
-    ) -> Result<bool, Error> {
-        let Some(hold) = failing.get(first).filter(|it| it.can_wait()).map(|it| it.number) else { return Ok(false) };
-        let swapped = self.watch(best, &best.by_arrival(), Watch { hold, ..Watch::default() }, false)?;
-        Ok(swapped.is_some_and(|run| run.position(second) < run.position(first)))
+        // An operation is recorded when it is performed.
+        let position = |run: &Watched, key| run.accesses.iter().position(|it| it.key == key).unwrap_or(usize::MAX);
+        Ok(swapped.is_some_and(|run| position(&run, second) < position(&run, first)))
     }
 
     /// Runs `plan` under a watch rule. Returns what that has recorded, if the run fails alike or passes as expected.

@@ -16,7 +16,7 @@ var simDefaultTemp string
 func init() {
 	if directory, _ := syscall.Getenv("TMPDIR"); directory != "" {
 		simOwnPath(directory)
-		if _, isHidden := syscall.Getenv("PEERSCOPE_HIDE_TMPDIR"); isHidden {
+		if hidden, _ := syscall.Getenv("PEERSCOPE_HIDE_TMPDIR"); hidden == directory {
 			simDefaultTemp = directory
 			syscall.Unsetenv("TMPDIR")
 		}
