@@ -13,6 +13,7 @@ use crate::engine::campaign::{Done, Job};
 use crate::engine::history::{Purpose, Shown};
 use crate::explore::shares::Share;
 use crate::explore::tuning::suite as tuning;
+use crate::runner::supervisor::End;
 use crate::runner::target::{Meeting, TestId};
 
 /// Whether a plain run of `test` has been stopped for taking too long.
@@ -40,6 +41,11 @@ impl Suite<'_> {
 
     fn plain_budget(&self, state: &State) -> Duration {
         self.options.time.mul_f64(self.plain_share(state) * self.options.workers as f64)
+    }
+
+    fn plain_time(&self, state: &State) -> Duration {
+        let entries = state.tests.iter().zip(&state.shares.tests).filter(|(test, _)| test.role == Role::Plain);
+        entries.map(|(_, share)| share.spent).sum()
     }
 
     /// Returns the longest time that a plain run should take.
@@ -98,9 +104,7 @@ impl Suite<'_> {
     /// Makes `job` a plain run of some tests of the entry at `index`. It gets none if that entry has had its share.
     pub(super) fn fill_plain(&self, state: &mut State, index: usize, job: &mut Job) {
         let entry = &state.tests[index];
-        let entries = state.tests.iter().zip(&state.shares.tests).filter(|(test, _)| test.role == Role::Plain);
-        let spent: Duration = entries.map(|(_, share)| share.spent).sum();
-        let budget = self.plain_budget(state);
+        let (spent, budget) = (self.plain_time(state), self.plain_budget(state));
         // A build does not count as time of the search, but the user still waits for it.
         let is_too_late_to_build =
             entry.position == 1 && !spent.is_zero() && self.target.session().time_of_builds() > budget * 2;
@@ -145,6 +149,10 @@ impl Suite<'_> {
             state.tests.iter_mut().filter(has_run).for_each(|test| test.history.add(Purpose::Plain, Shown::Pass));
             return Some(done);
         }
+        let may_retry = !done.run.keeps_tmpdir
+            && matches!(done.outcome.end, End::Status(_))
+            && self.plain_time(state) + 2 * done.took < self.plain_budget(state)
+            && self.target.now() + self.options.time / 2 < self.end();
         let Some(test) = self.victim(state, &mut done).filter(|test| test.failures.is_empty()) else {
             return Some(done);
         };
@@ -152,7 +160,7 @@ impl Suite<'_> {
             "a plain run of {}, which failed with a temporary directory of its own; later ones use yours",
             test.id
         );
-        if test.plain_runs().0 == 0 && !done.run.keeps_tmpdir {
+        if test.plain_runs().0 == 0 && may_retry {
             state.plain_runs_keep_tmpdir = true;
             state.gaps.insert(gap);
             return Some(done);
