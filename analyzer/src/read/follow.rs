@@ -126,7 +126,8 @@ impl Follow {
     }
 
     fn begin(&mut self, path: PathBuf) -> Result<(), Error> {
-        if self.files.contains_key(&path) || self.refused.contains(&path) {
+        // A new file gets its header at any moment, so that is checked first. Afterward, an error is final.
+        if self.files.contains_key(&path) || self.refused.contains(&path) || begins_later(&path) {
             return Ok(());
         }
         let Ok(file) = File::open(&path) else { return Ok(()) };
@@ -135,8 +136,6 @@ impl Follow {
                 self.order.push(path.clone());
                 self.files.insert(path, Followed { tail, has_ended: false });
             }
-            // Its writer has just created it.
-            Err(_) if begins_later(&path) => {}
             Err(error) if self.path == path => {
                 let hint = "only native traces (.pscope) can be followed";
                 return Err(Error { path, detail: format!("cannot be followed: {error}; {hint}") });
@@ -147,12 +146,12 @@ impl Follow {
     }
 }
 
-/// Whether the file is still empty, or has zeros in place of its magic number.
+/// Whether the file cannot be read yet, is still empty, or has zeros in place of its magic number.
 fn begins_later(path: &Path) -> bool {
     use std::io::Read;
     let mut begin = [0; MARK.len()];
     let read = File::open(path).and_then(|mut file| file.read(&mut begin));
-    read.is_ok_and(|read| begin[..read].iter().all(|byte| *byte == 0))
+    read.ok().is_none_or(|read| begin[..read].iter().all(|byte| *byte == 0))
 }
 
 /// Remembers the names of tasks and peers between calls, because only a few events carry them.
