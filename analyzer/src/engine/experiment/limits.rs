@@ -65,8 +65,8 @@ impl Attempts<'_> {
     ) -> Result<Vec<String>, Error> {
         let Some(trace) = best.outcome.traces.first().filter(|_| !best.outcome.is_lab()) else { return Ok(Vec::new()) };
         let mut innocent = Vec::new();
-        // A shorter pause passes, so a timer that decides must only gain the difference.
-        let duration_ns = 2 * near_miss.map_or(best.paused_ns(), |it| it.shorter_ns) + tuning::SHORT_PAUSE_NS;
+        // A shorter pause passes, so a timer that decides must only gain the difference. Tokio rounds it to milliseconds.
+        let duration_ns = 2 * near_miss.map_or(best.paused_ns(), |it| it.shorter_ns) + tuning::BRIEF_PAUSE_NS;
         for line in explain::suspected_timers(trace, &best.fired, timers, limit) {
             let longest = |all: &[Timer]| all.iter().filter(|it| it.src == line).map(|it| it.length_ns).max();
             let watch = Watch { duration_ns, timers_at: Some(line.clone()), ..Watch::default() };
