@@ -121,7 +121,9 @@ impl Shares {
     ///
     /// With a `guess` of how long it takes, it gets no first run ahead of the others.
     pub(crate) fn add(&mut self, weight: f64, guess: Option<Duration>) {
-        let active = self.tests.iter().filter(|it| !it.is_settled && it.finished > 0);
+        // A first run in progress has not been charged yet.
+        let is_waiting = |it: &Share| it.running == 0 && it.too_short.is_none();
+        let active = self.tests.iter().filter(|it| !it.is_settled && (it.finished > 0 || is_waiting(it)));
         let served = active.map(|it| it.served).min_by(f64::total_cmp).unwrap_or(0.0);
         let (finished, finished_in) = (guess.is_some().into(), guess.unwrap_or_default());
         self.tests.push(Share { weight, served, finished, finished_in, ..Share::default() });
@@ -295,6 +297,20 @@ mod tests {
         tests[0].0 = 30_000 * MS;
         let runs = finished(&tests);
         assert!(runs[0] == 1 && runs[1..].iter().all(|runs| *runs > 20), "{runs:?}");
+    }
+
+    #[test]
+    fn a_slow_first_run_does_not_hold_back_a_test_that_is_added_after_it() {
+        let mut shares = Shares::new(60_000 * MS, 1);
+        (0..2).for_each(|_| shares.add(1.0, None));
+        let run = |shares: &mut Shares, time| {
+            let Some(Grant::Start(turn)) = shares.next(60_000 * MS) else { panic!("nothing to run") };
+            shares.end(turn, Ending::New, time, time);
+        };
+        run(&mut shares, 5000 * MS);
+        shares.add(1.0, Some(MS));
+        (0..100).for_each(|_| run(&mut shares, MS));
+        assert!(shares.tests[2].finished > 40, "{shares:?}");
     }
 
     #[test]
