@@ -45,6 +45,8 @@ pub use format::Format;
 pub use output::Summary;
 #[doc(hidden)]
 pub use print::rust_tests::parse_panic;
+#[doc(hidden)]
+pub use reader::strip_escapes;
 pub use reader::{MAX_LINE, Reader};
 pub use rules::{Rule, RuleBudget, RuleError};
 

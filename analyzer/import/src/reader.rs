@@ -82,7 +82,7 @@ impl<R: BufRead> Read for Reader<R> {
 }
 
 /// Removes ANSI control sequences, such as colors.
-pub(crate) fn strip_escapes(text: &str) -> Cow<'_, str> {
+pub fn strip_escapes(text: &str) -> Cow<'_, str> {
     let Some((plain, rest)) = text.split_once("\x1b[") else { return text.into() };
     let mut plain = plain.to_owned();
     for part in rest.split("\x1b[") {

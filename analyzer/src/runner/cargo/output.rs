@@ -5,6 +5,8 @@ mod results;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use peerscope_import::strip_escapes;
+
 use self::results::{Results, is_from_harness, split_report};
 use crate::report::escape::clip;
 use crate::runner::captured;
@@ -12,8 +14,12 @@ use crate::runner::captured;
 /// A loop can panic millions of times, and an assertion can print a huge value.
 const MAX_PANICS: usize = 100;
 const MAX_MESSAGE: usize = 2000;
+const MAX_MESSAGE_LINES: usize = 20;
 
-#[derive(Debug, PartialEq)]
+/// How the panic hooks of color-eyre and color-backtrace begin. They do not name the thread.
+const COLORED_PANIC: &str = "The application panicked (crashed).";
+
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Panic {
     /// "file:line".
     pub(super) src: Option<String>,
@@ -21,6 +27,20 @@ pub(super) struct Panic {
 }
 
 impl Panic {
+    /// Reads the `lines` that follow [`COLORED_PANIC`].
+    fn colored(lines: &mut impl Iterator<Item = String>) -> Panic {
+        let (mut message, mut src) = (Vec::new(), None);
+        for line in lines.take(MAX_MESSAGE_LINES) {
+            let line = strip_escapes(&line);
+            if let Some(location) = line.strip_prefix("Location: ") {
+                src = location.contains(':').then(|| location.to_owned());
+                break;
+            }
+            message.push(line.trim_start_matches("Message: ").to_owned());
+        }
+        Panic { src, message: clip(message.join("\n").trim(), MAX_MESSAGE).to_string() }
+    }
+
     /// Whether it reports the panic of another thread, as after a `join` or a scope. `Any` is such a panic's payload.
     pub(super) fn passes_on_another(&self) -> bool {
         ["Any { .. }", "panicked", "Panic(", "PoisonError", ".join()"].iter().any(|words| self.message.contains(words))
@@ -49,8 +69,13 @@ impl Output {
 
     fn of(lines: impl Iterator<Item = String>, own_threads: &[&str]) -> Output {
         let (mut output, mut lines) = (Output::default(), lines.peekable());
+        let mut unnamed = Vec::new();
         while let Some(line) = lines.next() {
-            output.results.add_line(&line, |test| output.last_panics.contains_key(test));
+            if let Some(test) = output.results.add_line(&line, |test| output.last_panics.contains_key(test)) {
+                // Of several panics, any may be this test's.
+                let own = Some(std::mem::take(&mut unnamed)).filter(|all| all.len() == 1).and_then(|mut all| all.pop());
+                output.last_panics.extend(own.map(|panic| (test.to_owned(), panic)));
+            }
             // The harness has begun a line with the test's name.
             let line = split_report(&line).map_or(&*line, |(_, rest)| rest);
             if let Some((thread, src, start)) = peerscope_import::parse_panic(line) {
@@ -58,11 +83,15 @@ impl Output {
                     let is_note = ["note: ", "stack backtrace:"].iter().any(|it| line.starts_with(it));
                     !line.is_empty() && !is_note && !is_from_harness(line)
                 };
-                let rest = std::iter::from_fn(|| lines.next_if(is_message)).take(20);
+                let rest = std::iter::from_fn(|| lines.next_if(is_message)).take(MAX_MESSAGE_LINES);
                 let message = Vec::from_iter([start.to_owned()].into_iter().chain(rest)).join("\n");
                 let panic = || Panic { src: src.clone(), message: clip(message.trim(), MAX_MESSAGE).to_string() };
                 output.last_panics.extend(own_threads.contains(&thread).then(|| (thread.to_string(), panic())));
                 output.panics.extend((output.panics.len() < MAX_PANICS).then(panic));
+            } else if strip_escapes(line) == COLORED_PANIC {
+                let panic = Panic::colored(&mut lines);
+                unnamed.extend((unnamed.len() < MAX_PANICS).then(|| panic.clone()));
+                output.panics.extend((output.panics.len() < MAX_PANICS).then_some(panic));
             } else if let Some(why) = line.strip_prefix("peerscope: ").filter(|why| why.contains("the scheduler")) {
                 output.scheduler_error.get_or_insert(why.into());
             } else if ["Error: ", "note: test did not panic", "note: panic did not", "fatal runtime error"]
@@ -105,6 +134,17 @@ mod tests {
             let unexpected = (lines > 8).then_some("test did not panic");
             assert_eq!(tests.map(|test| output.results.error(test)), [None, Some("Error: Closed"), None, unexpected]);
         }
+    }
+
+    #[test]
+    fn a_colored_panic_belongs_to_the_next_failed_test_unless_there_are_several() {
+        let panic =
+            |line| format!("\x1b[31m{COLORED_PANIC}\x1b[0m\nMessage:  \x1b[36mfull\x1b[0m\nLocation: a.rs:{line}\n");
+        let [one, two, three, four] = [1, 2, 3, 4].map(panic);
+        let text = format!("{one}test a - should panic ... ok\n{two}test b ... FAILED\n{three}{four}test c ... FAILED");
+        let output = Output::of(text.lines().map(String::from), &["a", "b", "c"]);
+        assert_eq!(output.last_panics["b"], Panic { src: Some("a.rs:2".into()), message: "full".into() });
+        assert_eq!((output.panics.len(), output.last_panics.get("c")), (4, None));
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! Turns the lines that a logger of the `log` or `tracing` crate prints into events.
 
+use peerscope_import::strip_escapes;
+
 use super::{Translator, some};
 use crate::runner::simulation::compare::PRINTED_TOPIC;
 
@@ -7,19 +9,14 @@ impl Translator<'_> {
     pub(super) fn print(&mut self, length: usize) {
         let mut bytes = std::mem::take(&mut self.text);
         bytes.truncate(length);
-        let text = without_colours(&String::from_utf8_lossy(&bytes));
+        let text = String::from_utf8_lossy(&bytes);
+        let text = strip_escapes(&text);
         let (level, text) = split_level(text.trim());
         if !text.is_empty() {
             let message = text.replace('{', "{{").replace('}', "}}");
             self.emit("log", [("msg", some(message)), ("level", some(level)), ("topic", some(PRINTED_TOPIC))]);
         }
     }
-}
-
-fn without_colours(text: &str) -> String {
-    let mut parts = text.split('\x1b');
-    let first = parts.next().unwrap_or_default();
-    [first].into_iter().chain(parts.map(|part| part.split_once('m').map_or("", |(_, rest)| rest))).collect()
 }
 
 /// The level in a line's prefix, and what follows it. The event has its own time.
@@ -43,7 +40,7 @@ mod tests {
 
     #[test]
     fn the_level_is_taken_from_the_prefix() {
-        let line = without_colours("\x1b[2m2026-01-01T00:00:00Z\x1b[0m \x1b[33m WARN\x1b[0m pool: no ERROR yet");
+        let line = strip_escapes("\x1b[2m2026-01-01T00:00:00Z\x1b[0m \x1b[33m WARN\x1b[0m pool: no ERROR yet");
         assert_eq!(split_level(&line), ("warn".into(), "pool: no ERROR yet"));
         assert_eq!(split_level(r#"{"level":"DEBUG"}"#), ("debug".into(), r#"{"level":"DEBUG"}"#));
         assert_eq!(split_level("[ERROR pool] full [3] "), ("error".into(), "full [3] "));

@@ -33,15 +33,17 @@ pub(in crate::runner::cargo) struct Results {
 }
 
 impl Results {
-    /// `has_panicked` says whether the thread of a test has panicked so far.
-    pub(super) fn add_line(&mut self, line: &str, has_panicked: impl Fn(&str) -> bool) {
+    /// `has_panicked` says whether the thread of a test has panicked so far. Returns the test that this line reports,
+    /// if it has failed or has panicked as it should.
+    pub(super) fn add_line(&mut self, line: &str, has_panicked: impl Fn(&str) -> bool) -> Option<&str> {
         // A test can leave an unfinished line before the harness's.
         let report = line.match_indices("test ").find_map(|(at, _)| split_report(&line[at..]));
         let section = line.strip_prefix("---- ").and_then(|rest| rest.strip_suffix(" stdout ----"));
         if let Some(name) = report.map(|(name, _)| name).or(section) {
             (self.current, self.should_panic) = (name.into(), line.contains(" - should panic ... "));
         }
-        match report.map_or(line, |(_, rest)| rest) {
+        let result = report.map_or(line, |(_, rest)| rest);
+        match result {
             "ok" => _ = self.reported.insert(self.current.clone(), false),
             "FAILED" => {
                 self.reported.insert(self.current.clone(), true);
@@ -56,6 +58,7 @@ impl Results {
             _ => {}
         }
         self.is_complete |= line.starts_with("test result: ");
+        (result == if self.should_panic { "ok" } else { "FAILED" }).then_some(&self.current)
     }
 
     /// Adds a reason for a failure, from the latest line.
