@@ -33,6 +33,8 @@ pub(crate) const MAX_DECIDING: usize = 4;
 const UNAWAITED: &str =
     "The test assumes that this task is done. Make it wait, unless the program promises to do that.";
 
+const SORT: &str = "Sort the entries, or compare them without regard to order.";
+
 const RECHECK: &str = "The state can change while a task waits there. Check it again after acquiring the lock.";
 
 /// What a comparison with the twin has shown about the deciding injections.
@@ -360,7 +362,13 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
             ),
             "Make the `select!` biased, or do not rely on the order of a hash map.",
         ),
-        Choice::MapOrder => (CauseKind::MapOrder, text, "Sort the entries, or compare them without regard to order."),
+        // In Rust, a thread's first map draws the keys of all its maps.
+        Choice::MapOrder if !event.trace().source(event.source()).is_go() => (
+            CauseKind::MapOrder,
+            format!("the order of a hash map or set decides the result: the one at {at}, or a later one of its thread"),
+            SORT,
+        ),
+        Choice::MapOrder => (CauseKind::MapOrder, text, SORT),
         Choice::Select => (
             CauseKind::Select,
             text,
