@@ -11,6 +11,7 @@ mod race;
 mod scenarios;
 mod survey;
 pub(crate) mod test;
+mod tmpdir;
 mod together;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -69,8 +70,6 @@ pub(crate) struct State {
     pub(crate) gaps: BTreeSet<String>,
     /// The number of runs so far, which names their directories.
     begun: usize,
-    /// Whether a test has failed in its first plain run, which our own `TMPDIR` may have caused.
-    plain_runs_keep_tmpdir: bool,
     /// By binary.
     surveys: BTreeMap<Option<usize>, Surveys>,
 }
@@ -85,7 +84,6 @@ impl<'t> Suite<'t> {
             gaps: BTreeSet::new(),
             surveys: BTreeMap::new(),
             begun: 0,
-            plain_runs_keep_tmpdir: false,
         };
         let effort = options.effort(&tests).into();
         tests.sort_by_cached_key(|id| {
@@ -161,7 +159,7 @@ impl<'t> Suite<'t> {
         let State { tests, gaps, .. } = &mut *state;
         gaps.extend(self.options.separates_race.then(|| race::merge(tests)).flatten());
         test::leave_failures_to_subtests(tests);
-        gaps.extend(tests.iter().filter_map(batch::gap));
+        gaps.extend(tests.iter().flat_map(|test| [batch::gap(test), tmpdir::gap(test)]).flatten());
         let ours = tests.iter().filter(|test| test.id.is_scenario());
         gaps.extend(ours.filter_map(|test| scenarios::gap(scenarios::finished_part(tests, &test.id))));
         state
@@ -253,7 +251,7 @@ impl<'t> Suite<'t> {
                 (Ending::Other, Some(done))
             }
             Step::Plain if done.outcome.end == End::Interrupted && done.run.time_limit.is_none() => {
-                self.give_up_plain(state, &done);
+                self.give_up_plain(state, index, &done);
                 (Ending::Other, Some(done))
             }
             Step::Together if done.outcome.end == End::Interrupted && !self.is_over() => {
@@ -280,6 +278,7 @@ impl<'t> Suite<'t> {
                 self.split(state, index, done.outcome.subtests.clone());
                 (Ending::Other, Some(done))
             }
+            Step::Repeat if test.runs() == 0 && self.suspects_tmpdir(test, &done) => (Ending::Other, Some(done)),
             // Other runs may have used the same files, because nothing was known of this test.
             Step::First if done.verdict.has_failed() && done.outcome.has_written && !was_exclusive => {
                 test.provoker = self.provoker(&test.id);
@@ -367,7 +366,7 @@ impl<'t> Suite<'t> {
     fn update(&self, state: &mut State, index: usize) {
         match state.tests[index].role {
             Role::Group => return self.update_group(state, index),
-            Role::Batch | Role::Plain => return,
+            Role::Batch | Role::Plain | Role::Whole => return,
             Role::Test | Role::Race => {}
         }
         let test = &state.tests[index];

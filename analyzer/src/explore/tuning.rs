@@ -83,6 +83,8 @@ pub(crate) mod suite {
     pub(crate) const QUICK: Duration = Duration::from_millis(500);
     pub(crate) const PLAIN_RUNS: u64 = 1000;
     pub(crate) const FEWEST_PLAIN_RUNS: u32 = 2;
+    /// A binary runs as a whole if there is time for this many such runs of each.
+    pub(crate) const FEWEST_WHOLE_RUNS: u32 = 3;
     /// They get this share if every test is too slow for [`STARVED_RUNS`] simulated runs, about one round of all stages.
     pub(crate) const STARVED_PLAIN_SHARE: f64 = 0.5;
     pub(crate) const STARVED_RUNS: u32 = 30;

@@ -356,7 +356,9 @@ pub(super) fn counts(test: &Test, found: &Found) -> String {
     let has_others = found.saved.failure().is_some_and(|failure| !failure.others.is_empty());
     let mut text = match (test.failed, test.runs) {
         _ if !found.saved.is_simulated && test.real_time.is_none() && test.plain_runs.1 > 0 => {
-            format!("{} of {} failed, which has no replay", test.plain_runs.1, plural(test.plain_runs.0, "plain run"))
+            let (all, among) =
+                (plural(test.plain_runs.0, "plain run"), if has_others { " among other tests" } else { "" });
+            format!("{} of {all} failed{among}, which has no replay", test.plain_runs.1)
         }
         (0, _) if has_others => format!("failed among other tests, but not in its own {runs}"),
         (0, _) => format!("failed in a replay or an experiment, but not in its own {runs}"),

@@ -63,6 +63,7 @@ impl Suite<'_> {
                 _ => None,
             },
             binary: test.id.binary,
+            keeps_tmpdir: step == Step::Repeat && test.keeps_tmpdir,
             without_race: self.options.separates_race && test.role != Role::Race,
             shuffle: failure.and_then(|it| it.shuffle),
             allowance: Some(Allowance { each, until: self.stop() }),

@@ -1,4 +1,4 @@
-//! Repeats the quick tests of a binary in real time, as the user's command runs them.
+//! Repeats the tests of a binary in real time, as the user's command runs them.
 //!
 //! A failure that depends on something which the simulator does not model then lacks its cause, but is still found.
 
@@ -8,12 +8,12 @@ use std::time::Duration;
 use rustc_hash::FxBuildHasher;
 
 use super::test::{Role, Searched, Step};
+use super::together::Member;
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job};
 use crate::engine::history::{Purpose, Shown};
 use crate::explore::shares::Share;
 use crate::explore::tuning::suite as tuning;
-use crate::runner::supervisor::End;
 use crate::runner::target::{Meeting, TestId};
 
 /// Whether a plain run of `test` has been stopped for taking too long.
@@ -44,7 +44,7 @@ impl Suite<'_> {
     }
 
     fn plain_time(&self, state: &State) -> Duration {
-        let entries = state.tests.iter().zip(&state.shares.tests).filter(|(test, _)| test.role == Role::Plain);
+        let entries = state.tests.iter().zip(&state.shares.tests).filter(|(test, _)| test.role.is_plain());
         entries.map(|(_, share)| share.spent).sum()
     }
 
@@ -54,12 +54,22 @@ impl Suite<'_> {
         tuning::QUICK.max(self.plain_budget(state) / tuning::FEWEST_PLAIN_RUNS / count.max(1))
     }
 
-    /// Returns the tests of a binary that pass and are quick, each with its index and its likely time.
-    fn quick_tests(&self, state: &State, binary: Option<usize>) -> Vec<(usize, Duration)> {
-        let longest = self.longest_plain_run(state);
+    /// The same for a run of a whole binary.
+    fn longest_whole_run(&self, state: &State) -> Duration {
+        let binaries = state.tests.iter().filter(|test| test.role == Role::Plain).count() as u32;
+        self.plain_budget(state) / tuning::FEWEST_WHOLE_RUNS / binaries.max(1)
+    }
+
+    /// Returns the tests of a binary that pass in simulation.
+    fn passing_tests<'s>(&self, state: &'s State, binary: Option<usize>) -> impl Iterator<Item = Member<'s>> + use<'s> {
         let members = self.members(state, binary).into_iter();
         let simulated = members.filter(|(_, test, _)| test.real_time.is_none() && test.verdict().blame.is_none());
-        let all = simulated.filter(|(_, test, _)| !test.situation.is_lab && test.failures.is_empty());
+        simulated.filter(|(_, test, _)| !test.situation.is_lab && test.failures.is_empty())
+    }
+
+    /// Returns the tests of a binary that pass and are quick, each with its index and its likely time.
+    fn quick_tests(&self, state: &State, binary: Option<usize>) -> Vec<(usize, Duration)> {
+        let (longest, all) = (self.longest_plain_run(state), self.passing_tests(state, binary));
         let likely_time = |test: &Searched, time: Duration| match time + test.simulated_time {
             sum if sum <= longest => Some(sum),
             // A small suite has time to find out whether only the simulation is slow.
@@ -94,11 +104,29 @@ impl Suite<'_> {
         {
             return;
         }
+        self.add_plain_entry(state, id, Role::Plain);
+    }
+
+    fn add_plain_entry(&self, state: &mut State, id: TestId, role: Role) {
         let count = state.tests.iter().filter(|test| test.id.binary == id.binary).count();
-        state.tests.push(Searched::of_binary(id.clone(), Role::Plain, self.provoker(&id)));
+        state.tests.push(Searched::of_binary(id.clone(), role, self.provoker(&id)));
         let share = self.plain_share(state);
         state.shares.add(count as f64 * share / (1.0 - share), Some(tuning::QUICK / 10));
         state.shares.tests[state.tests.len() - 1].is_exclusive = true;
+    }
+
+    /// Adds an entry for the whole binary of the one at `index`, if the `selected` quick tests are not all of it.
+    ///
+    /// A simulation says little about how long a test computes, so only a run can show whether they all fit in the time.
+    fn add_whole(&self, state: &mut State, index: usize, selected: usize) {
+        let id = state.tests[index].id.clone();
+        if self.target.meeting() != Meeting::Never
+            && !state.tests.iter().any(|test| test.role == Role::Whole && test.id == id)
+            && self.passing_tests(state, id.binary).count() > selected.max(1)
+            && self.longest_whole_run(state) > tuning::QUICK
+        {
+            self.add_plain_entry(state, id, Role::Whole);
+        }
     }
 
     /// Makes `job` a plain run of some tests of the entry at `index`. It gets none if that entry has had its share.
@@ -111,13 +139,21 @@ impl Suite<'_> {
         if spent > budget || is_too_late_to_build || entry.position > tuning::PLAIN_RUNS && !is_searching(state) {
             return;
         }
-        let mut tests = self.quick_tests(state, entry.id.binary);
+        let is_whole = entry.role == Role::Whole;
+        let (mut tests, longest) = if is_whole {
+            let sleeps =
+                self.passing_tests(state, entry.id.binary).map(|(index, test, _)| (index, test.simulated_time));
+            (sleeps.collect(), self.longest_whole_run(state))
+        } else {
+            (self.quick_tests(state, entry.id.binary), self.longest_plain_run(state))
+        };
         tests.sort_by_key(|(index, _)| {
             (state.tests[*index].plain_runs().0, FxBuildHasher.hash_one((entry.position, index)))
         });
         tests.truncate(if self.target.meeting() == Meeting::Never { 1 } else { tuning::TESTS_IN_ORDER });
-        let longest = self.longest_plain_run(state);
-        let mut left = longest;
+        // Half of a whole run is for computing.
+        let planned = if is_whole { longest / 2 } else { longest };
+        let mut left = planned;
         tests.retain(|(_, time)| left.checked_sub(*time).map(|rest| left = rest).is_some());
         tests.sort();
         let mut names = tests.iter().filter_map(|(index, _)| state.tests[*index].id.name.clone());
@@ -126,16 +162,26 @@ impl Suite<'_> {
         job.plan = None;
         job.run.seed = None;
         job.run.is_plain = true;
-        job.run.keeps_tmpdir = state.plain_runs_keep_tmpdir;
-        if tests.iter().all(|(index, time)| *time < longest || state.tests[*index].plain_runs().0 > 0) {
-            job.fail_after(tuning::hang_time(longest - left));
+        job.run.keeps_tmpdir = tests.iter().any(|(index, _)| state.tests[*index].keeps_tmpdir);
+        if !is_whole && tests.iter().all(|(index, time)| *time < longest || state.tests[*index].plain_runs().0 > 0) {
+            job.fail_after(tuning::hang_time(planned - left));
         } else {
             job.run.allowance.iter_mut().for_each(|allowance| allowance.each = longest);
         }
+        if !is_whole {
+            self.add_whole(state, index, tests.len());
+        }
     }
 
-    /// Notes that a test is slow in real time too.
-    pub(super) fn give_up_plain(&self, state: &mut State, done: &Done) {
+    /// Notes that a test is slow in real time too, or the whole binary if the entry at `index` is for that.
+    pub(super) fn give_up_plain(&self, state: &mut State, index: usize, done: &Done) {
+        if state.tests[index].role == Role::Whole {
+            state.shares.tests[index].is_settled = true;
+            let entry = &state.tests[index];
+            let gap = format!("a plain run of all tests of {}, which took longer than the others", entry.id.package);
+            state.gaps.extend((entry.position > 1 && !self.is_over()).then_some(gap));
+            return;
+        }
         let own = state.tests.iter_mut().filter(|test| test.id.binary == done.run.binary && test.id.name == done.test);
         own.for_each(|test| test.history.add(Purpose::Plain, Shown::Nothing));
     }
@@ -149,25 +195,14 @@ impl Suite<'_> {
             state.tests.iter_mut().filter(has_run).for_each(|test| test.history.add(Purpose::Plain, Shown::Pass));
             return Some(done);
         }
-        let may_retry = !done.run.keeps_tmpdir
-            && matches!(done.outcome.end, End::Status(_))
-            && self.plain_time(state) + 2 * done.took < self.plain_budget(state)
-            && self.target.now() + self.options.time / 2 < self.end();
+        let may_retry = self.plain_time(state) + 2 * done.took < self.plain_budget(state);
         let Some(test) = self.victim(state, &mut done).filter(|test| test.failures.is_empty()) else {
             return Some(done);
         };
-        let gap = format!(
-            "a plain run of {}, which failed with a temporary directory of its own; later ones use yours",
-            test.id
-        );
-        if test.plain_runs().0 == 0 && may_retry {
-            state.plain_runs_keep_tmpdir = true;
-            state.gaps.insert(gap);
+        test.is_replaced = false;
+        if test.plain_runs().0 == 0 && may_retry && self.suspects_tmpdir(test, &done) {
             return Some(done);
         }
-        test.is_replaced = false;
-        let discarded = test.count(Step::Plain, done);
-        state.gaps.remove(&gap);
-        discarded
+        test.count(Step::Plain, done)
     }
 }

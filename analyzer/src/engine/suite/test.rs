@@ -80,8 +80,16 @@ pub(super) enum Role {
     Batch,
     /// The quick tests of a binary, in real time.
     Plain,
+    /// The same for all its tests, which can be slow to simulate.
+    Whole,
     /// A test with the race detector, if its other runs lack that.
     Race,
+}
+
+impl Role {
+    pub(super) fn is_plain(self) -> bool {
+        matches!(self, Role::Plain | Role::Whole)
+    }
 }
 
 pub(crate) struct Searched {
@@ -93,6 +101,8 @@ pub(crate) struct Searched {
     pub(super) suspected: Option<(u64, Vec<Injection>)>,
     /// Whether such a failure has not happened alone.
     pub(super) needs_own_process: bool,
+    /// Whether its runs in real time use the user's `TMPDIR`.
+    pub(super) keeps_tmpdir: bool,
     /// The seed and the plan of its [`Step::Overlong`]. It gets only one.
     pub(super) overlong: Option<(u64, Vec<Injection>)>,
     /// The first run of each failure that counts, and of each that our delays may have caused.
@@ -138,6 +148,7 @@ impl Searched {
             situation: Situation::default(),
             suspected: None,
             needs_own_process: false,
+            keeps_tmpdir: false,
             overlong: None,
             failures: Vec::new(),
             excused: Vec::new(),
@@ -252,7 +263,7 @@ impl Searched {
             self.position += 1;
             return match self.role {
                 Role::Group => Step::Together,
-                Role::Plain => Step::Plain,
+                Role::Plain | Role::Whole => Step::Plain,
                 _ => Step::Batch,
             };
         }

@@ -16,7 +16,7 @@ use crate::runner::target::{Meeting, TestId};
 use crate::runner::transcript;
 
 /// A test, with its index and the time that it takes.
-type Member<'s> = (usize, &'s Searched, Duration);
+pub(super) type Member<'s> = (usize, &'s Searched, Duration);
 
 /// Returns the tests of a binary that can share a process, and that pass in the search or are `also` wanted.
 fn members(state: &State, binary: Option<usize>, also: impl Fn(&Searched) -> bool) -> Vec<Member<'_>> {
@@ -53,7 +53,7 @@ impl Suite<'_> {
         let id = TestId { name: None, ..state.tests[index].id.clone() };
         if self.target.meeting() == Meeting::Never
             || id.binary.is_none()
-            || state.tests.iter().any(|it| it.id == id && it.role != Role::Plain)
+            || state.tests.iter().any(|it| it.id == id && !it.role.is_plain())
         {
             return;
         }
@@ -92,6 +92,7 @@ impl Suite<'_> {
         (job.test, job.others) = (names.next(), names.collect());
         let is_shuffled = meeting == Meeting::Shuffled || !is_at_once && position % 2 == 0;
         job.run.seed = (!is_real).then_some(seed);
+        job.run.keeps_tmpdir = is_real && members.iter().any(|(_, test, _)| test.keeps_tmpdir);
         job.run.shuffle = (is_shuffled && self.target.session().is_go()).then_some(seed >> 1);
         let injections = match (is_real, is_at_once) {
             (true, _) => Vec::new(),

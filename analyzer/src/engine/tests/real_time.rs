@@ -92,7 +92,26 @@ fn a_failure_that_needs_our_temporary_directory_does_not_count() {
     let plain_only = FakeTest::new("A", |now| (now.seed.is_none() && !now.keeps_tmpdir).then_some(10));
     assert_eq!(result_with_plain_runs(plain_only), TestResult::Passed);
     let always = FakeTest::new("A", |now| (!now.keeps_tmpdir).then_some(10));
-    assert_eq!(result_with_plain_runs(always), TestResult::Undecided);
+    assert_eq!(result_with_plain_runs(always.clone()), TestResult::Undecided);
+    assert_eq!(result_with_plain_runs(FakeTest { refusal: Some("it forks"), ..always }), TestResult::Passed);
+    let broken = FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", |_| Some(10)) };
+    assert_eq!(result_with_plain_runs(broken), TestResult::Fails);
+}
+
+#[test]
+fn a_plain_run_has_all_tests_if_they_are_slow_only_in_simulation() {
+    const NAMES: [&str; 20] =
+        ["A", "B", "C", "D", "E", "F", "G", "H", "I", "J", "K", "L", "M", "N", "O", "P", "Q", "R", "S", "T"];
+    let after_all = |now: &Circumstances| (now.seed.is_none() && now.earlier.len() == NAMES.len()).then_some(10);
+    let others = NAMES.map(|name| FakeTest { cost: TIME / 200, ..FakeTest::new(name, passes) });
+    let tests = others.into_iter().chain([FakeTest::new("Z", after_all)]);
+    let mut target = Fake::new(&Vec::from_iter(tests.map(|test| FakeTest { real_cost: Some(TIME / 2000), ..test })));
+    target.meeting = Meeting::InOrder;
+    let directory = tempfile::tempdir().unwrap();
+    let options = Options { has_plain_runs: true, ..options(directory.path()) };
+    let suite = Suite::new(&target, target.tests().unwrap(), &[], options);
+    suite.search(&|| {}).unwrap();
+    assert_eq!(suite.conclude().tests[NAMES.len()].result(), TestResult::Flaky);
 }
 
 #[test]
