@@ -146,6 +146,22 @@ func programCaller() (_ *Site, function string) {
 	return library.site(), function
 }
 
+// libraryLine returns the innermost line outside the standard library, if it is a dependency's and not src.
+//
+//go:noinline
+func libraryLine(src string) string {
+	for frame, depth := framePointer(), 0; frame != nil && depth < maxCallDepth; frame, depth = frame.caller, depth+1 {
+		for _, f := range framesAt(frame.returnTo) {
+			if f.origin == fromLibrary && f.src != src {
+				return f.src
+			} else if f.origin >= fromLibrary {
+				return ""
+			}
+		}
+	}
+	return ""
+}
+
 // innermostTestLine returns the innermost line of a test file on the stack, if any.
 //
 //go:noinline

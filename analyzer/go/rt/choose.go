@@ -39,6 +39,8 @@ type choice struct {
 	site *Site
 	nth  uint64
 	call string
+
+	library string // The line of a dependency that makes it on behalf of the site.
 }
 
 // choose counts an arrival. It returns the choice, and whether that is to be recorded.
@@ -71,7 +73,7 @@ func (c choice) record(phrase string) {
 
 func (c choice) recordLocked(phrase string) {
 	c.by.noteLocked(c.site, "log", "msg", optional(phrase), "level", "trace", "topic", "choice", "choice", string(c.rule.kind),
-		"call", c.call, "salt", c.rule.salt, "rule", c.rule.index, "nth", c.nth)
+		"call", c.call, "salt", c.rule.salt, "rule", c.rule.index, "nth", c.nth, "library", optional(c.library))
 }
 
 // recordChoice is called with the recorder's lock when a select has taken a case. The default's index is -1.

@@ -143,6 +143,9 @@ func onChoice(simulated runtime.PeerscopeChoice, call string) (value uint64, isM
 	if c.rule == nil {
 		return 0, false
 	}
+	if isRecorded {
+		c.library = libraryLine(site.Src)
+	}
 	switch c.call = call; {
 	case !isRecorded:
 	case call == "range", kind == randomValue && reportsResult(call):

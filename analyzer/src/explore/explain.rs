@@ -353,7 +353,8 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
         None => kind.subject().into(),
     };
     let result = event.field::<&str>("msg").filter(|text| !text.is_empty()).unwrap_or("decides the result");
-    let text = format!("{subject} at {at} {result}{arrival}");
+    let place = event.field::<&str>("library").map_or(at.into(), |line| format!("{line} (from {at})"));
+    let text = format!("{subject} at {place} {result}{arrival}");
     match kind {
         Choice::MapOrder if event.field("call") == Some("tokio's random seed") => (
             CauseKind::Random,
