@@ -131,7 +131,8 @@ fn key<'t>(event: Event<'t>, at_ns: u64, numbers: &mut FxHashMap<(&'t str, Id<'t
     // Messages can hold anything, such as the name of a temporary file. A global object's `seq` spans all tests.
     let fields = event.record().fields().filter(|_| event.kind() != Some(Kind::Log));
     // Only a rule for one line records the callers of a preemption.
-    let is_compared = |name: &str| !matches!(name, "seq" | "why" | "rule" | "caller" | "overtaken_caller");
+    // A Unix socket usually has a temporary name.
+    let is_compared = |name: &str| !matches!(name, "seq" | "why" | "rule" | "caller" | "overtaken_caller" | "listener");
     for (name, _, value) in fields.filter(|(name, ..)| is_compared(name)) {
         name.hash(&mut key);
         match (IDS.contains(&name).then(|| Id::from_value(value)).flatten(), value) {
