@@ -28,7 +28,7 @@ impl RustTarget {
             let output = private::create(&place.path().join(OUTPUT))?;
             let mut command = cargo(calls.path(), builds_all);
             command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
-            let _scratch = Scratch::apply(&mut command).disposable();
+            let _scratch = Scratch::of_run(&mut command, run);
             let job = Job::background(command, &self.session.signals)?;
             let begin = Instant::now();
             let stopped = wait(&job, || (self.session.is_interrupted() || begin.elapsed() > limit).then(|| job.kill()));
