@@ -37,6 +37,23 @@ pub(super) enum Probe {
     Unknown,
 }
 
+/// A simulated run that need not be repeated.
+#[derive(Clone)]
+pub(super) struct Probed {
+    pub(super) setup: Setup,
+    pub(super) plan: Vec<Injection>,
+    pub(super) ignores_seed: bool,
+    pub(super) result: Probe,
+}
+
+impl Probed {
+    pub(super) fn stands_for(&self, setup: &Setup, plan: &[Injection]) -> bool {
+        (self.ignores_seed || self.setup.seed == setup.seed)
+            && self.setup.equals_but_for_seed(setup)
+            && self.plan == plan
+    }
+}
+
 #[derive(Clone)]
 pub(super) struct Attempts<'a> {
     pub(super) judge: &'a Judge,
@@ -50,8 +67,7 @@ pub(super) struct Attempts<'a> {
     /// When the work on a failure began, and how many executions it has had.
     pub(super) begin: Duration,
     pub(super) runs: Cell<usize>,
-    /// How simulated runs without injections have ended.
-    pub(super) probed: RefCell<Vec<(Setup, Probe)>>,
+    pub(super) probed: RefCell<Vec<Probed>>,
 }
 
 impl Attempts<'_> {

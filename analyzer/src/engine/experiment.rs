@@ -10,7 +10,7 @@ mod window;
 use std::ops::RangeInclusive;
 use std::{fs, mem, slice};
 
-use super::attempts::{Attempts, Probe, fails_alike, minimize};
+use super::attempts::{Attempts, Probe, Probed, fails_alike, minimize};
 use super::schedules;
 use super::single::Hold;
 use super::trial::{Setup, Trial, reseeded};
@@ -185,12 +185,12 @@ impl Attempts<'_> {
     }
 
     pub(super) fn probe(&self, best: &mut Trial, setup: &Setup, plan: &[Injection]) -> Result<Probe, Error> {
-        // Several experiments ask how the same seeds do by themselves.
-        let key = (plan.is_empty() && self.run.seed.is_some()).then(|| setup.clone());
-        if let Some((_, known)) = self.probed.borrow().iter().find(|(other, _)| Some(other) == key.as_ref()) {
-            return Ok(*known);
+        if best.ignores_seed() && best.plan == plan && best.setup.equals_but_for_seed(setup) {
+            return Ok(Probe::FailsAlike);
+        } else if let Some(known) = self.probed.borrow().iter().find(|it| it.stands_for(setup, plan)) {
+            return Ok(known.result);
         }
-        let mut result = Probe::Unknown;
+        let (mut result, mut ignores_seed) = (Probe::Unknown, false);
         if !self.is_spent(best) {
             self.replace(best, (setup, plan), |trial, best| {
                 if trial.has_passed() {
@@ -198,10 +198,14 @@ impl Attempts<'_> {
                 } else if fails_alike(trial, best) {
                     result = Probe::FailsAlike;
                 }
+                ignores_seed = trial.ignores_seed();
                 false
             })?;
         }
-        self.probed.borrow_mut().extend(key.filter(|_| result != Probe::Unknown).map(|setup| (setup, result)));
+        // Several experiments ask how the same seeds do by themselves.
+        if result != Probe::Unknown && self.run.seed.is_some() && (ignores_seed || plan.is_empty()) {
+            self.probed.borrow_mut().push(Probed { setup: setup.clone(), plan: plan.to_vec(), ignores_seed, result });
+        }
         Ok(result)
     }
 

@@ -42,6 +42,12 @@ pub(super) struct Setup {
     pub(super) watch: Option<Watch>,
 }
 
+impl Setup {
+    pub(super) fn equals_but_for_seed(&self, other: &Setup) -> bool {
+        Setup { seed: other.seed, ..self.clone() } == *other
+    }
+}
+
 /// `setup` with another seed. The seeds of a search are consecutive, so these are far from them.
 pub(super) fn reseeded(setup: &Setup, number: u64) -> Setup {
     Setup { seed: (setup.seed % 1_000_000_007 + 7_777_777 * number) % 1_000_000_007, ..setup.clone() }
@@ -78,6 +84,16 @@ impl Trial {
             .filter(|it| self.chosen.contains(&it.effect) || is_midnight(it.effect))
             .cloned()
             .collect()
+    }
+
+    /// Whether the rules of its base have made all its choices, so that it is the same run with any seed.
+    pub(super) fn ignores_seed(&self) -> bool {
+        // The seed also decides how much time passes.
+        let is_made_by_base = |name: &&str| {
+            let kind = Choice::from_name(name).filter(|kind| *kind != Choice::Clock);
+            self.setup.base.iter().any(|it| matches!(it.effect, Effect::Choose { kind: own, .. } if Some(own) == kind))
+        };
+        self.outcome.choices().is_some_and(|names| names.iter().all(is_made_by_base))
     }
 
     /// The length of all its delays and pauses.

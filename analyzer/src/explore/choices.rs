@@ -46,7 +46,7 @@ impl Choice {
         Choice::ALL[self as usize].2
     }
 
-    pub(super) fn from_name(name: &str) -> Option<Choice> {
+    pub(crate) fn from_name(name: &str) -> Option<Choice> {
         Choice::ALL.iter().find(|it| it.1 == name).map(|it| it.0)
     }
 }

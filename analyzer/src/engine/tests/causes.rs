@@ -25,6 +25,15 @@ fn a_pause_is_blamed_on_the_clock_only_if_it_needs_one_phase() {
 }
 
 #[test]
+fn a_slow_test_without_other_choices_needs_no_other_seeds() {
+    let test = FakeTest::new("A", |now| (now.drawn[&3] % 2 == 0).then_some(10));
+    let tests = [FakeTest { choices: "random", cost: TIME / 16, ..test }];
+    for seed in [1, 1_000, 2_000] {
+        assert_eq!(cause_from(seed, &tests, Meeting::Never).kind, CauseKind::Random, "seed {seed}");
+    }
+}
+
+#[test]
 fn a_failure_among_several_tests_is_examined_again_until_one_is_left() {
     let victim = |now: &Circumstances| match now.seed? {
         4 => (now.earlier.len() == 3).then_some(10),
