@@ -105,6 +105,11 @@ impl<'t> Deciding<'t> {
                 cause
             }
         };
+        if first.exact.rule.duration_ns > 0
+            && let Some(Limit::Timer(timer)) = self.exceeded(event)
+        {
+            cause.timer = Some(timer.src.clone());
+        }
         if self.fired.len() > MAX_DECIDING && first.exact.is_preemption() {
             let (noun, at) = (noun(event), event.src().unwrap_or_default());
             cause.text = format!("fails if a {noun} that reaches {at} is often held up there while others go on");

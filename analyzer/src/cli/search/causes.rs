@@ -123,7 +123,7 @@ fn deciding<'s>(test: &'s TestId, verdict: &'s Verdict) -> impl Iterator<Item = 
         [Operation::THE_TEST, other] | [other, Operation::THE_TEST] => Some(other),
         _ => None,
     });
-    let lines = cause.into_iter().flat_map(|it| [&it.src, &it.limit]).filter_map(Option::as_deref);
+    let lines = cause.into_iter().flat_map(|it| [&it.src, &it.limit, &it.timer]).filter_map(Option::as_deref);
     lines.chain(task).map(move |name| Key::Decides(test, name))
 }
 

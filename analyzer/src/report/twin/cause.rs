@@ -77,6 +77,9 @@ pub struct Cause {
     /// The line of the sleep or timeout that the pause outlasts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) limit: Option<String>,
+    /// The line of the timer that `text` names.
+    #[serde(skip)]
+    pub(crate) timer: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) order: Option<Order>,
 }
@@ -179,6 +182,7 @@ impl Cause {
             is_race_in_program: false,
             precision: Precision::Exact,
             limit: None,
+            timer: None,
             order: None,
         }
     }
