@@ -122,6 +122,10 @@ impl Attempts<'_> {
         self.target.now() > last.min(begin + time)
     }
 
+    pub(super) fn is_out_of_time(&self) -> bool {
+        self.is_late(self.begin, self.limit)
+    }
+
     /// Whether the failure of `best` has had all the time and runs that it deserves.
     pub(super) fn is_spent(&self, best: &Trial) -> bool {
         let most = self.limit;

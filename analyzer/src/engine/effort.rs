@@ -7,8 +7,8 @@ use std::time::Duration;
 use super::causes::Cause;
 use crate::parallel::lock;
 
-/// After this long, a user is better served by a schedule that is not the smallest.
-const LONGEST: Duration = Duration::from_secs(30);
+/// After this long, a user is better served by a schedule that is not the smallest. A cause is worth more time.
+pub(super) const LONGEST: Duration = Duration::from_secs(30);
 /// Once the total is spent, a failure gets this fraction of the usual time. That still explains one of a short test.
 const REDUCTION: u32 = 6;
 
@@ -23,7 +23,7 @@ pub(super) struct Effort {
 
 impl Effort {
     pub(super) fn new(each: Duration, total: Duration) -> Effort {
-        Effort { each: each.min(LONGEST), left: total.into(), proved: Mutex::default(), excused: Mutex::default() }
+        Effort { each, left: total.into(), proved: Mutex::default(), excused: Mutex::default() }
     }
 
     /// Returns the time for the next failure.

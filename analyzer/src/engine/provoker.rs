@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::attempts::Attempts;
 use super::causes::Cause;
-use super::effort::Effort;
+use super::effort::{self, Effort};
 use super::judge::Policy;
 use super::judge::run::Judge;
 use super::leftovers::Leftovers;
@@ -94,7 +94,7 @@ impl Provoker {
     ) -> Provoker {
         let means = if session.options.simulate { means } else { Means::Delays };
         let search = Mutex::new(Search::new(means, strategy).with_faults(faults));
-        let effort = Effort::new(Duration::MAX, Duration::MAX).into();
+        let effort = Effort::new(effort::LONGEST, Duration::MAX).into();
         Provoker {
             search,
             examined: Mutex::default(),
@@ -131,7 +131,7 @@ impl Provoker {
 
     /// Shortens the shrinking of each failure to this time.
     pub(crate) fn shrinking_for(self, time: Duration) -> Provoker {
-        Provoker { effort: Effort::new(time, Duration::MAX).into(), ..self }
+        Provoker { effort: Effort::new(time.min(effort::LONGEST), Duration::MAX).into(), ..self }
     }
 
     /// Shares the time for explanations with other tests, and spends none on the `accepted` failures.
@@ -201,7 +201,7 @@ impl Provoker {
         let (baseline, begin, runs) = (Baseline::default(), target.now(), Cell::default());
         let mut attempts = Attempts {
             judge: &self.judge,
-            limit: self.effort.limit(),
+            limit: self.effort.limit().min(effort::LONGEST),
             target,
             folder,
             run,
@@ -255,6 +255,7 @@ impl Provoker {
         let was_excused = lock(&self.examined).contains_key(&(kind.0.clone(), false));
         let deciding = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
         if is_repeatable {
+            note.lacked_time = attempts.is_out_of_time() && run.seed.is_some();
             self.effort.add(target.now() - attempts.begin, trial.counts().then_some(&kind.0), run.test);
         }
         // Only the experiments have shown that it does not count, so the next run like it needs them too.
@@ -292,6 +293,9 @@ impl Provoker {
             attempts.shrink_scenario(trial)?;
             lock(&self.examined).entry(kind.clone()).or_default().story_length = trial.story_length();
             return Ok(None);
+        }
+        if self.judge.policy.measures_margins() && kind.0.is_assertion() && !trial.outcome.is_lab() {
+            attempts.limit = self.effort.limit();
         }
         let mut deciding = None;
         if trial.setup.others.is_empty() {

@@ -32,6 +32,9 @@ pub(crate) struct Provocation {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) story: Option<Story>,
     pub(crate) shrunk: bool,
+    /// Whether the time ran out during the experiments.
+    #[serde(skip)]
+    pub(crate) lacked_time: bool,
     /// In real time: in how many of how many runs the schedule caused the failure again.
     pub(crate) reproduced: Option<(usize, usize)>,
 }

@@ -126,6 +126,8 @@ pub(crate) mod suite {
     pub(crate) const SHRINK_SHARE: f64 = 0.125;
     /// A few tests divide this larger share among them.
     pub(crate) const FEW_TESTS_SHRINK_SHARE: f64 = 0.5;
+    /// All their failures together may take this share. Further runs of a test that has failed seldom say more.
+    pub(crate) const FEW_TESTS_EXPLAINING_SHARE: f64 = 0.85;
     /// A failure that is found near the end may be shrunk and replayed for this share of the time beyond it.
     pub(crate) const OVERTIME_SHARE: f64 = 0.08;
 }

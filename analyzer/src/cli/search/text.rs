@@ -124,6 +124,12 @@ impl Report<'_> {
                 run.verdict.is_proved() || deciding.is_some() || provocation.story.is_some(),
             )?;
         }
+        if provocation.lacked_time && deciding.is_none() && !run.verdict.is_proved() && provocation.story.is_none() {
+            writeln!(
+                out,
+                "  The time ran out before the cause was found. Search this test alone, with a longer --for."
+            )?;
+        }
         // A failed assertion with a known cause needs no story.
         let has_story = has_room && (is_proved || deciding.is_none());
         if !has_story && !title(run).is_empty() {

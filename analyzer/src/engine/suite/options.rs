@@ -47,7 +47,7 @@ impl Options {
         let mut each = self.time.mul_f64(tuning::SHRINK_SHARE);
         let for_few = self.time.mul_f64(tuning::FEW_TESTS_SHRINK_SHARE);
         if for_few / count > each && !tests.iter().any(TestId::is_scenario) {
-            (each, total) = (for_few / count, total.max(for_few));
+            (each, total) = (for_few / count, total.max(self.time.mul_f64(tuning::FEW_TESTS_EXPLAINING_SHARE)));
         }
         Effort::new(each, total)
     }
