@@ -1,6 +1,7 @@
 //! Narrows the effect of a deciding preemption or pause to the two operations that it swaps.
 
 pub(super) mod bisection;
+mod other_seeds;
 
 use self::bisection::{Pair, Swap, overtaken, overtaken_tasks};
 use super::attempts::Attempts;
@@ -169,6 +170,17 @@ impl<'s> PairSearch<'s> {
         }
         let pair = swap.and_then(Swap::sufficient);
         self.found.confirmed = self.describe(self.runs(), pair);
+        // A `select` can still take another case.
+        let is_case = |key| passing.get(key).or(self.failing.get(key)).is_some_and(Access::is_case);
+        if let Some(pair) = pair.filter(|pair| self.found.confirmed.is_some() && !pair.iter().copied().any(is_case))
+            && hold_ns == 0
+            && rest.is_empty()
+            && !self.best.outcome.is_lab()
+            && attempts.passes_elsewhere(self.best, pair)?
+        {
+            self.found.confirmed = None;
+            return Ok(());
+        }
         // The other injections may be needed to reach these operations. The twin then gets them too.
         if self.found.confirmed.is_none()
             && !self.best.outcome.is_lab()

@@ -89,6 +89,11 @@ impl Access {
         self.call == "select"
     }
 
+    /// Whether a dependency performs it without a line of the user's on the stack.
+    fn is_foreign(&self) -> bool {
+        matches!(&self.stack[..], [src] if src.contains('@') || src.split('/').any(|part| part == "vendor"))
+    }
+
     fn conflicts_with(&self, other: &Access) -> bool {
         let is_pair = |[one, another]: &[&str; 2]| {
             (self.call == *one && other.call == *another) || (self.call == *another && other.call == *one)
@@ -221,6 +226,11 @@ impl Watched {
         keys.iter().filter_map(|key| self.get(*key).or(passing.get(*key))).any(|it| Some(it.task) == self.failed_task)
     }
 
+    /// Whether it has the operation with the key `first`, and the other one later or never.
+    pub(crate) fn has_before(&self, first: u64, other: u64) -> bool {
+        self.by_key.get(&first).is_some_and(|first| self.by_key.get(&other).is_none_or(|other| first < other))
+    }
+
     pub(crate) fn get(&self, key: u64) -> Option<&Access> {
         self.by_key.get(&key).map(|index| &self.accesses[*index])
     }
@@ -302,6 +312,10 @@ impl<'w> Runs<'w> {
     pub(crate) fn order(self, [first, second]: [u64; 2], trace: &Trace, sources: Sources<'_>) -> Option<Order> {
         let second = self.passing.get(second)?;
         let first = self.overtakers(second).into_iter().find(|access| access.key == first)?;
+        // The tasks of a busy library swap places after any hold, and the user could not act on such a pair.
+        if first.is_foreign() && second.is_foreign() {
+            return None;
+        }
         let describe = |own: &Access, other: &Access| {
             let task = *self.failing.tasks.iter().find(|(_, task)| **task == own.task)?.0;
             let mut events = trace.events().filter(|event| !event.is_search_note());

@@ -144,6 +144,9 @@ pub(crate) mod experiment {
     pub(crate) const OTHER_SEEDS: u64 = 3;
     /// The tries to find values that pass, and a pair of orders. They nearly always suffice if one run in ten differs.
     pub(crate) const TRIES: u64 = 40;
+    /// The order of a pair is forced on up to this many other seeds. It is no cause if this many more pass than fail.
+    pub(crate) const SEEDS_FOR_PAIR: u64 = 8;
+    pub(crate) const LEAD_OF_RESULT: i32 = 2;
     /// The places at which a single hold is tried.
     pub(crate) const SINGLE_HOLDS: usize = 12;
     /// The other seeds under which each of a few injections is tried alone.

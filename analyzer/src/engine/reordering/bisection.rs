@@ -3,8 +3,6 @@
 //! A task is held up later and later, for as long as the test still fails. That gives the operation which must not be
 //! late. It is then released earlier and earlier, which gives the operation that must not overtake it.
 
-use std::cell::Cell;
-
 use crate::engine::attempts::Attempts;
 use crate::engine::trial::{Setup, Trial};
 use crate::explore::pair::{Access, Conflicts, Runs, Watch, Watched};
@@ -97,7 +95,11 @@ impl Attempts<'_> {
             if duration_ns == 0 {
                 let is_too_early = |index: usize| Ok(fails(second.number, overtakers[index].number)?.is_none());
                 if let Some(first) = overtakers.get(leading(overtakers.len(), is_too_early)?) {
-                    swap = Some(Swap::Sufficient([first.key, second.key]));
+                    // It may only be the next use of that object after the operation that matters.
+                    let may_be_later = scope == Conflicts::OnOneObject && !is_lab && first.number > second.number + 1;
+                    let sooner = may_be_later.then(|| fails(second.number, first.number - 1)).transpose()?.flatten();
+                    let is_chance = sooner.is_some_and(|run| run.has_before(second.key, first.key));
+                    swap = (!is_chance).then_some(Swap::Sufficient([first.key, second.key]));
                     break;
                 } else if is_lab || swap.is_some() || scope == Conflicts::Anywhere {
                     continue;
@@ -125,20 +127,20 @@ impl Attempts<'_> {
         let Some(hold) = failing.get(first).filter(|it| it.can_wait()).map(|it| it.number) else { return Ok(false) };
         let plan = best.by_arrival();
         let longest = Watch { hold, ..Watch::default() };
-        let has_failed = Cell::new(false);
+        let mut has_failed = false;
         let note_result = |trial: &Trial, best: &Trial| {
-            has_failed.set(trial.cause() == best.cause());
+            has_failed = trial.cause() == best.cause();
             true
         };
-        let Some(longest) = self.watch_if(best, &plan, longest, note_result)? else { return Ok(false) };
+        let Some(longest) = self.watch_if(best, (&best.setup.clone(), &plan), longest, note_result)? else {
+            return Ok(false);
+        };
         // A crash can end the run before either operation.
         let Some(until) = longest.get(second).map(|it| it.number) else {
-            return Ok(has_failed.get() && longest.get(first).is_none());
+            return Ok(has_failed && longest.get(first).is_none());
         };
         let swapped = self.watch(best, &plan, Watch { hold, until, ..Watch::default() }, true)?;
-        // An operation is recorded when it is performed.
-        let position = |run: &Watched, key| run.accesses.iter().position(|it| it.key == key).unwrap_or(usize::MAX);
-        Ok(swapped.is_some_and(|run| position(&run, second) < position(&run, first)))
+        Ok(swapped.is_some_and(|run| run.has_before(second, first)))
     }
 
     /// Runs `plan` under a watch rule. Returns what that has recorded, if the run fails alike or passes as expected.
@@ -149,22 +151,19 @@ impl Attempts<'_> {
         watch: Watch,
         fails: bool,
     ) -> Result<Option<Watched>, Error> {
-        self.watch_if(
-            best,
-            plan,
-            watch,
-            |trial, best| if fails { trial.cause() == best.cause() } else { trial.has_passed() },
-        )
+        self.watch_if(best, (&best.setup.clone(), plan), watch, |trial, best| {
+            if fails { trial.cause() == best.cause() } else { trial.has_passed() }
+        })
     }
 
-    fn watch_if(
+    pub(super) fn watch_if(
         &self,
         best: &mut Trial,
-        plan: &[Injection],
+        (setup, plan): (&Setup, &[Injection]),
         watch: Watch,
-        is_expected: impl Fn(&Trial, &Trial) -> bool,
+        is_expected: impl FnOnce(&Trial, &Trial) -> bool,
     ) -> Result<Option<Watched>, Error> {
-        let setup = Setup { watch: Some(watch), ..best.setup.clone() };
+        let setup = Setup { watch: Some(watch), ..setup.clone() };
         let mut watched = None;
         self.replace(best, (&setup, plan), |trial, best| {
             if let ([trace], true) = (&trial.outcome.traces[..], is_expected(trial, best)) {
