@@ -56,6 +56,11 @@ fn is_hidden(path: &CStr) -> bool {
     matches!(path.to_bytes(), b"/proc/self/cgroup" | b"/proc/self/task")
 }
 
+/// Whether proptest saves a failing input here. Every later run would then fail, whatever its choices.
+fn is_read_only(path: &CStr) -> bool {
+    path.to_bytes().split(|byte| *byte == b'/').any(|name| name.ends_with(b"proptest-regressions"))
+}
+
 fn real_time() -> u64 {
     let mut time: Timespec = [0; 2];
     // SAFETY: the buffer is a `timespec`.
@@ -183,6 +188,9 @@ impl Simulation {
                 _ => &[(HERE, a)],
             };
             let paths = paths.iter().filter(|(_, path)| *path != 0).map(|(at, path)| (*at, CStr::from_ptr(*path as _)));
+            if paths.clone().any(|(_, path)| is_read_only(path)) {
+                return EROFS;
+            }
             let before = Vec::from_iter(paths.clone().map(|(directory, path)| inode_at(directory, path)));
             let result = kernel::call(number, arguments);
             // `create_dir_all` tries this before it checks.

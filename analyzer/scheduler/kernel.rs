@@ -18,6 +18,7 @@ constants! { usize:
 constants! { isize:
     ENOENT = -2, EINTR = -4, EAGAIN = -11, EINVAL = -22, EPIPE = -32, ENOSYS = -38, EDESTADDRREQ = -89, EMSGSIZE = -90,
     ENOPROTOOPT = -92, EAFNOSUPPORT = -97, EADDRINUSE = -98, ENOTCONN = -107, ETIMEDOUT = -110, ECONNREFUSED = -111, EEXIST = -17,
+    EROFS = -30,
 }
 
 constants! { usize: FUTEX_WAIT = 0, FUTEX_WAKE = 1, FUTEX_PRIVATE = 128, SOL_SOCKET = 1 }
