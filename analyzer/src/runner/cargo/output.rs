@@ -53,6 +53,8 @@ pub(super) struct Output {
     pub(super) panics: Vec<Panic>,
     /// The last one on the own thread of each test, by the thread's name.
     pub(super) last_panics: BTreeMap<String, Panic>,
+    /// Those of other threads that do not pass on another panic.
+    origins: Vec<Panic>,
     pub(super) results: Results,
     /// Another reason that the harness or the runtime gives for a failure.
     pub(super) error: Option<String>,
@@ -65,6 +67,11 @@ impl Output {
     /// `threads` are the names of the tests' own threads.
     pub(super) fn read(directory: &Path, threads: &[&str]) -> Output {
         Output::of(captured::lines(directory).map(|line| line.text), threads)
+    }
+
+    /// Returns the panic that `panic` passes on, if only one is possible, or else `panic` itself.
+    pub(super) fn origin<'o>(&'o self, panic: &'o Panic) -> &'o Panic {
+        if let ([only], true) = (&self.origins[..], panic.passes_on_another()) { only } else { panic }
     }
 
     fn of(lines: impl Iterator<Item = String>, own_threads: &[&str]) -> Output {
@@ -87,6 +94,8 @@ impl Output {
                 let message = Vec::from_iter([start.to_owned()].into_iter().chain(rest)).join("\n");
                 let panic = || Panic { src: src.clone(), message: clip(message.trim(), MAX_MESSAGE).to_string() };
                 output.last_panics.extend(own_threads.contains(&thread).then(|| (thread.to_string(), panic())));
+                let is_origin = !own_threads.contains(&thread) && !panic().passes_on_another();
+                output.origins.extend((is_origin && output.origins.len() < MAX_PANICS).then(panic));
                 output.panics.extend((output.panics.len() < MAX_PANICS).then(panic));
             } else if strip_escapes(line) == COLORED_PANIC {
                 let panic = Panic::colored(&mut lines);
@@ -145,6 +154,18 @@ mod tests {
         let output = Output::of(text.lines().map(String::from), &["a", "b", "c"]);
         assert_eq!(output.last_panics["b"], Panic { src: Some("a.rs:2".into()), message: "full".into() });
         assert_eq!((output.panics.len(), output.last_panics.get("c")), (4, None));
+    }
+
+    #[test]
+    fn a_panic_that_is_passed_on_leads_to_its_only_possible_origin() {
+        let panic = |thread, line, message| format!("thread '{thread}' panicked at a.rs:{line}:5:\n{message}\n\n");
+        let (own, first, second) =
+            (panic("a", 1, "task 3 panicked"), panic("pool", 2, "empty"), panic("pool", 3, "full"));
+        let lines = [first.clone() + &own, first + &second + &own].map(|text| {
+            let output = Output::of(text.lines().map(String::from), &["a"]);
+            output.origin(&output.last_panics["a"]).src.clone().unwrap()
+        });
+        assert_eq!(lines, ["a.rs:2", "a.rs:1"]);
     }
 
     #[test]

@@ -49,7 +49,7 @@ fn of_several(tests: &[&str], log: &Log, end: End, output: &Output, symbols: &Sy
         let is_reported = log.records.is_empty() && output.results.has_failed(name).is_some();
         let has_ended =
             is_reported || log.records.iter().rev().any(|it| it.kind == Kind::End && Some(it.thread) == leader);
-        let panic = output.last_panics.get(*name);
+        let panic = output.last_panics.get(*name).map(|it| decisive(it, log, output));
         match crash.take_if(|_| if log.records.is_empty() { !is_reported } else { index == last }) {
             Some(failure) => Verdict::Failed(failure),
             None if leader.is_none() && !is_reported || has_crashed && !has_ended => Verdict::Aborted,
@@ -65,7 +65,13 @@ fn of_several(tests: &[&str], log: &Log, end: End, output: &Output, symbols: &Sy
 
 /// Why the only test of a process has failed. One that is blocked has no reason, because its waits are the better report.
 fn failure(log: &Log, end: End, output: &Output, thread: &str, symbols: &Symbols) -> Option<Failure> {
-    describe(log, end, output.error.as_deref(), output.last_panics.get(thread).or(output.panics.last()), symbols)
+    let panic = output.last_panics.get(thread).or(output.panics.last());
+    describe(log, end, output.error.as_deref(), panic.map(|it| decisive(it, log, output)), symbols)
+}
+
+/// In real time, only the output can lead to the panic that a test has passed on. A simulation has an event for each.
+fn decisive<'o>(own: &'o Panic, log: &Log, output: &'o Output) -> &'o Panic {
+    if log.records.is_empty() { output.origin(own) } else { own }
 }
 
 fn reason(error: Option<&str>, panic: Option<&Panic>) -> Option<Failure> {
