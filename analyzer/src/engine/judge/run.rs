@@ -98,7 +98,11 @@ impl Judge {
         let saved = self.saved.iter().filter(|aim| aim.is_same(detector, src));
         let pause_ns = saved.map(|aim| aim.saved_pause_ns(trial.setup.seed)).fold(self.policy.pause_ns(), u64::max);
         let is_short = pause_ns > 0 && trial.paused_ns() <= pause_ns;
-        if is_short && trial.fired.iter().all(is_timed) && limit.is_about_speed() {
+        // A simulation adds the delays to the test's own `-timeout`, so a test that reaches it hangs.
+        let Outcome { simulated_ns, end, .. } = trial.outcome;
+        let is_virtual = simulated_ns > 0 && !matches!(end, End::TookTooLong(_)) && !trial.outcome.is_lab();
+        let is_hang = *limit == Doubt::TimeLimit && is_virtual;
+        if is_short && trial.fired.iter().all(is_timed) && (limit.is_about_speed() || is_hang) {
             return true;
         }
         // A change that only adds a wait has narrowed its failure, however long the wait is.
