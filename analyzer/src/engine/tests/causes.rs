@@ -34,6 +34,20 @@ fn a_slow_test_without_other_choices_needs_no_other_seeds() {
 }
 
 #[test]
+fn a_slow_test_gets_its_cause_in_a_longer_search() {
+    let test = FakeTest::new("A", |now| (now.seed == Some(2) || now.preempted.contains(&7)).then_some(10));
+    let target = Fake::new(&[FakeTest { cost: TIME / 8, ..test }]);
+    let results = [TIME, 20 * TIME].map(|time| {
+        let directory = tempfile::tempdir().unwrap();
+        let suite = Suite::new(&target, target.tests().unwrap(), &[], Options { time, ..options(directory.path()) });
+        suite.search(&|| {}).unwrap();
+        let verdict = &suite.conclude().tests[0].failures[0].verdict;
+        (verdict.provocation.lacked_time, verdict.deciding.is_some())
+    });
+    assert_eq!(results, [(true, false), (false, true)]);
+}
+
+#[test]
 fn a_failure_among_several_tests_is_examined_again_until_one_is_left() {
     let victim = |now: &Circumstances| match now.seed? {
         4 => (now.earlier.len() == 3).then_some(10),

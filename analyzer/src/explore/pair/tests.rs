@@ -66,6 +66,31 @@ fn exactly_the_conflicts_that_change_places_are_printed() {
     result.unwrap();
 }
 
+#[test]
+fn a_pair_needs_a_line_of_the_users() {
+    let is_named = |callers: &str| {
+        let access = |task| {
+            format!(
+                r#""kind":"log","topic":"access","by":{task},"number":1,"object":1,"call":"Lock","src":"vendor/a/a.go:{task}","callers":"{callers}""#
+            )
+        };
+        let run = |[one, other]: [u64; 2]| {
+            trace_of(&[
+                r#""kind":"task.begin","task":1"#,
+                r#""kind":"task.begin","task":2"#,
+                &access(one),
+                &access(other),
+            ])
+        };
+        let (trace, twin) = (run([1, 2]), run([2, 1]));
+        let [failing, passing] = [&trace, &twin].map(Watched::read);
+        Runs::new(&failing, &passing)
+            .order([0, 1].map(|index| failing.accesses[index].key), &trace, &|_| None)
+            .is_some()
+    };
+    assert_eq!(["", "main.go:3"].map(is_named), [false, true]);
+}
+
 /// Runs a test that starts one timer for each element of `fires`, and then stops them. A stopped timer does not fire.
 fn execute_timers(fires: &[bool], offset: u64) -> Trace {
     let mut events = vec![r#""kind":"task.begin","task":1"#.to_owned()];
