@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
 
+use super::effort;
 use super::judge::run::Judge;
 use super::rerun;
 use super::schedules;
@@ -118,7 +119,8 @@ impl Attempts<'_> {
     /// Whether work that may take this `time` from `begin` must end.
     fn is_late(&self, begin: Duration, time: Duration) -> bool {
         // The twin and the replay need some time too.
-        let last = self.run.allowance.map_or(Duration::MAX, |it| it.until.saturating_sub(self.limit / 3));
+        let last =
+            self.run.allowance.map_or(Duration::MAX, |it| it.until.saturating_sub(self.limit.min(effort::LONGEST) / 3));
         self.target.now() > last.min(begin + time)
     }
 

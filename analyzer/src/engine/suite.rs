@@ -157,6 +157,7 @@ impl<'t> Suite<'t> {
     pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
         let mut state = self.state();
         let State { tests, gaps, .. } = &mut *state;
+        tests.iter_mut().for_each(Searched::count_waiting_failure);
         gaps.extend(self.options.separates_race.then(|| race::merge(tests)).flatten());
         test::leave_failures_to_subtests(tests);
         gaps.extend(tests.iter().flat_map(|test| [batch::gap(test), tmpdir::gap(test)]).flatten());
@@ -278,7 +279,6 @@ impl<'t> Suite<'t> {
                 self.split(state, index, done.outcome.subtests.clone());
                 (Ending::Other, Some(done))
             }
-            Step::Repeat if test.runs() == 0 && self.suspects_tmpdir(test, &done) => (Ending::Other, Some(done)),
             // Other runs may have used the same files, because nothing was known of this test.
             Step::First if done.verdict.has_failed() && done.outcome.has_written && !was_exclusive => {
                 test.provoker = self.provoker(&test.id);
@@ -315,7 +315,10 @@ impl<'t> Suite<'t> {
                     *start = Some(start.map_or(done.took, |other| other.min(done.took)));
                 }
                 done.outcome.traces.clear();
-                let discarded = test.count(step, done);
+                let discarded = match step {
+                    Step::Repeat => test.count_in_real_time(step, done, test.runs() == 0),
+                    _ => test.count(step, done),
+                };
                 self.split(state, index, parts);
                 (if step == Step::Overlong { Ending::Other } else { ending }, discarded)
             }

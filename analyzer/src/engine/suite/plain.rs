@@ -192,17 +192,16 @@ impl Suite<'_> {
         let binary = done.run.binary;
         let has_run = |test: &&mut Searched| test.id.binary == binary && names.contains(&test.id.to_string());
         if !done.verdict.has_failed() {
-            state.tests.iter_mut().filter(has_run).for_each(|test| test.history.add(Purpose::Plain, Shown::Pass));
+            for test in state.tests.iter_mut().filter(has_run) {
+                test.history.add(Purpose::Plain, Shown::Pass);
+                test.count_waiting_failure();
+            }
             return Some(done);
         }
-        let may_retry = self.plain_time(state) + 2 * done.took < self.plain_budget(state);
         let Some(test) = self.victim(state, &mut done).filter(|test| test.failures.is_empty()) else {
             return Some(done);
         };
         test.is_replaced = false;
-        if test.plain_runs().0 == 0 && may_retry && self.suspects_tmpdir(test, &done) {
-            return Some(done);
-        }
-        test.count(Step::Plain, done)
+        test.count_in_real_time(Step::Plain, done, test.plain_runs().0 == 0)
     }
 }

@@ -103,6 +103,8 @@ pub(crate) struct Searched {
     pub(super) needs_own_process: bool,
     /// Whether its runs in real time use the user's `TMPDIR`.
     pub(super) keeps_tmpdir: bool,
+    /// Its first run in real time, if that has failed and has not been counted yet.
+    pub(super) waiting_failure: Option<(Step, Done)>,
     /// The seed and the plan of its [`Step::Overlong`]. It gets only one.
     pub(super) overlong: Option<(u64, Vec<Injection>)>,
     /// The first run of each failure that counts, and of each that our delays may have caused.
@@ -149,6 +151,7 @@ impl Searched {
             suspected: None,
             needs_own_process: false,
             keeps_tmpdir: false,
+            waiting_failure: None,
             overlong: None,
             failures: Vec::new(),
             excused: Vec::new(),

@@ -99,6 +99,16 @@ fn a_failure_that_needs_our_temporary_directory_does_not_count() {
 }
 
 #[test]
+fn a_failure_of_only_the_first_run_in_real_time_counts() {
+    static RUNS: AtomicU64 = AtomicU64::new(0);
+    let test = FakeTest::new("A", |now| (now.seed.is_none() && RUNS.fetch_add(1, Relaxed) == 0).then_some(10));
+    for refusal in [None, Some("it forks")] {
+        RUNS.store(0, Relaxed);
+        assert_eq!(result_with_plain_runs(FakeTest { refusal, ..test.clone() }), TestResult::Flaky);
+    }
+}
+
+#[test]
 fn a_plain_run_has_all_tests_if_they_are_slow_only_in_simulation() {
     const NAMES: [&str; 20] =
         ["A", "B", "C", "D", "E", "F", "G", "H", "I", "J", "K", "L", "M", "N", "O", "P", "Q", "R", "S", "T"];
