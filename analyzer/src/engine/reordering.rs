@@ -165,8 +165,9 @@ impl<'s> PairSearch<'s> {
             return Ok(());
         }
         if let (Some(Swap::Necessary(pair)), None) = (swap, &self.found.necessary) {
+            let pair = Some(pair).filter(|pair| self.failing.goes_on(*pair));
             // With both sides at one line, it would only say where the task is held up.
-            self.found.necessary = self.describe(self.runs(), Some(pair)).filter(Order::has_two_lines);
+            self.found.necessary = self.describe(self.runs(), pair).filter(Order::has_two_lines);
         }
         let pair = swap.and_then(Swap::sufficient);
         self.found.confirmed = self.describe(self.runs(), pair);
@@ -204,7 +205,8 @@ impl<'s> PairSearch<'s> {
         self.found.may_end_early |= pair.is_some();
         // All other tasks go on too. An unrecorded operation of the one that fails is the likeliest to matter.
         let pair = pair.filter(|pair| failing.failed_task.is_none() || failing.involves_failed_task(passing, *pair));
-        self.found.indirect = self.describe(self.runs().with(Conflicts::Anywhere), pair);
+        self.found.indirect =
+            self.describe(self.runs().with(Conflicts::Anywhere), pair.filter(|pair| failing.goes_on(*pair)));
         Ok(())
     }
 

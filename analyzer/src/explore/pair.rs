@@ -226,6 +226,18 @@ impl Watched {
         keys.iter().filter_map(|key| self.get(*key).or(passing.get(*key))).any(|it| Some(it.task) == self.failed_task)
     }
 
+    /// Whether the task of the `first` operation gets beyond it before the `second` one. It may wait there instead.
+    pub(crate) fn goes_on(&self, [first, second]: [u64; 2]) -> bool {
+        let Some(&start) = self.by_key.get(&first) else { return false };
+        let (own, end) = (&self.accesses[start], self.by_key.get(&second).copied().unwrap_or(self.accesses.len()));
+        // Each case of a `select` is an operation.
+        let is_same_select = |it: &Access| own.is_case() && it.is_case();
+        let position = self.accesses.get(end).map_or(usize::MAX, |it| it.position);
+        self.accesses.iter().take(end).skip(start + 1).any(|it| it.task == own.task && !is_same_select(it))
+            || self.ends.get(&own.task).is_some_and(|ended| *ended <= position)
+            || self.failed_task == Some(own.task) && self.before_failure.is_some_and(|count| count <= end)
+    }
+
     /// Whether it has the operation with the key `first`, and the other one later or never.
     pub(crate) fn has_before(&self, first: u64, other: u64) -> bool {
         self.by_key.get(&first).is_some_and(|first| self.by_key.get(&other).is_none_or(|other| first < other))

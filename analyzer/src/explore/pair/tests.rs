@@ -91,6 +91,23 @@ fn a_pair_needs_a_line_of_the_users() {
     assert_eq!(["", "main.go:3"].map(is_named), [false, true]);
 }
 
+#[test]
+fn a_task_that_waits_in_a_select_does_not_go_on() {
+    let goes_on = |calls: &[(u64, &str)]| {
+        let access = |(line, (task, call)): (usize, &(u64, &str))| {
+            format!(
+                r#""kind":"log","topic":"access","by":{task},"number":1,"object":1,"call":"{call}","src":"a.go:{line}""#
+            )
+        };
+        let begins = [1, 2, 3].map(|task| format!(r#""kind":"task.begin","task":{task}"#));
+        let events = Vec::from_iter(begins.into_iter().chain(calls.iter().enumerate().map(access)));
+        let run = Watched::read(&trace_of(&Vec::from_iter(events.iter().map(String::as_str))));
+        run.goes_on([0, calls.len() - 1].map(|index| run.accesses[index].key))
+    };
+    assert!(!goes_on(&[(1, "select"), (1, "select"), (3, "Lock"), (2, "close")]));
+    assert!(goes_on(&[(1, "select"), (1, "Lock"), (2, "close")]));
+}
+
 /// Runs a test that starts one timer for each element of `fires`, and then stops them. A stopped timer does not fire.
 fn execute_timers(fires: &[bool], offset: u64) -> Trace {
     let mut events = vec![r#""kind":"task.begin","task":1"#.to_owned()];
