@@ -8,7 +8,6 @@ use std::time::Duration;
 use rustc_hash::FxBuildHasher;
 
 use super::test::{Role, Searched, Step};
-use super::together::Member;
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job};
 use crate::engine::history::{Purpose, Shown};
@@ -60,8 +59,12 @@ impl Suite<'_> {
         self.plain_budget(state) / tuning::FEWEST_WHOLE_RUNS / binaries.max(1)
     }
 
-    /// Returns the tests of a binary that pass in simulation.
-    fn passing_tests<'s>(&self, state: &'s State, binary: Option<usize>) -> impl Iterator<Item = Member<'s>> + use<'s> {
+    /// Returns the tests of a binary that pass in simulation, each with its index and its time there.
+    fn passing_tests<'s>(
+        &self,
+        state: &'s State,
+        binary: Option<usize>,
+    ) -> impl Iterator<Item = (usize, &'s Searched, Duration)> + use<'s> {
         let members = self.members(state, binary).into_iter();
         let simulated = members.filter(|(_, test, _)| test.real_time.is_none() && test.verdict().blame.is_none());
         simulated.filter(|(_, test, _)| !test.situation.is_lab && test.failures.is_empty())

@@ -16,7 +16,7 @@ use crate::runner::target::{Meeting, TestId};
 use crate::runner::transcript;
 
 /// A test, with its index and the time that it takes.
-pub(super) type Member<'s> = (usize, &'s Searched, Duration);
+type Member<'s> = (usize, &'s Searched, Duration);
 
 /// Returns the tests of a binary that can share a process, and that pass in the search or are `also` wanted.
 fn members(state: &State, binary: Option<usize>, also: impl Fn(&Searched) -> bool) -> Vec<Member<'_>> {
