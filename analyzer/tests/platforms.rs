@@ -302,6 +302,37 @@ fn run_has_a_handler_for_sigchld() {
     expect(stage.supervise("run", "any"), 0, "1 passed");
 }
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn supervision_works_with_the_system_calls_of_macos() {
+    let Some(stage) = Stage::new(|role| match role {
+        "parent" => drop(program("hang").status()),
+        "hang" => deadlock(),
+        _ => {
+            let suspend = "kill -s STOP $PPID; sleep 0.3; kill -s CONT $PPID";
+            assert!(Command::new("sh").args(["-c", suspend]).status().unwrap().success());
+            dprintf!("resumed");
+        }
+    }) else {
+        return;
+    };
+    let mut compiler = Command::new("cc");
+    compiler
+        .args([concat!(env!("CARGO_MANIFEST_DIR"), "/tests/platforms/as_macos.c"), "-o"])
+        .arg(stage.path("as-macos"));
+    expect(compiler, 0, "");
+    let as_macos = |args, role| {
+        let (mut outer, inner) = (Command::new(stage.path("as-macos")), stage.supervise(args, role));
+        outer.arg(inner.get_program()).args(inner.get_args()).current_dir(stage.0.path());
+        outer.envs(inner.get_envs().map(|(name, value)| (name, value.unwrap())));
+        outer
+    };
+    expect(as_macos("test -v", "suspended"), 0, "test result: ok");
+    expect(as_macos("run", "suspended"), 0, "1 process recorded");
+    expect(as_macos("test --stall 200ms -o traces", "parent"), 1, "error [self-deadlock");
+    eventually(|| stage.alive("traces") == [false]);
+}
+
 #[cfg(windows)]
 #[test]
 fn ctrl_break_is_not_recorded_as_a_normal_exit() {

@@ -186,8 +186,12 @@ impl Job {
     /// Waits until the command has exited. It is not reaped, so its ID cannot be reused yet.
     pub(crate) fn wait(&self) {
         let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
-        // `finish` reports any error.
-        let _ = rustix::io::retry_on_intr(|| process::waitid(WaitId::Pid(self.0), options));
+        // macOS also reports a stopped child, for as long as it is stopped. `finish` reports any error.
+        while let Ok(Some(status)) = rustix::io::retry_on_intr(|| process::waitid(WaitId::Pid(self.0), options))
+            && status.stopped()
+        {
+            std::thread::sleep(Duration::from_millis(20));
+        }
     }
 
     /// Kills all processes of a background job. Must not be called after [`Job::finish`].
