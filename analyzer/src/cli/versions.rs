@@ -4,12 +4,13 @@
 //! otherwise in a copy. Git is used only through commands that write nothing to the repository.
 
 mod copy;
+mod entered;
 
 use std::ffi::{OsStr, OsString};
+use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::{env, fs};
 
 use peerscope_analyzer::explore::change::{self, Change};
 
@@ -19,6 +20,7 @@ use crate::engine::saved::relative;
 use crate::runner::cache;
 
 pub(super) use self::copy::Files;
+pub(super) use self::entered::Entered;
 
 const MAX_PATCH: u64 = 64 << 20;
 const WORKING_TREE: &str = "the working tree";
@@ -170,53 +172,12 @@ impl Versions {
     }
 
     /// Makes the version with these `files` the working directory of this process, until the result is dropped.
-    pub(super) fn enter(&self, role: &str, files: &Files) -> Result<Entered<'_>, Failure> {
-        let mut entered = Entered { versions: self, copy: None, gopath: env::var_os("GOPATH") };
-        if files.iter().any(|(path, content)| *content != fs::read(self.root.join(path)).ok()) {
-            let copy = ProjectCopy::update(&self.root, role, files)?;
-            let directory = copy::mirrored(&copy.base, &self.here);
-            env::set_current_dir(&directory).map_err(Failure::at(&directory))?;
-            // Without modules, Go finds the project's other packages through GOPATH.
-            if !directory.ancestors().any(|directory| directory.join("go.mod").is_file()) {
-                let mirror =
-                    |all| env::join_paths(env::split_paths(all).map(|it| copy::mirrored(&copy.base, &it))).ok();
-                set_gopath(entered.gopath.as_ref().and_then(mirror).as_deref());
-            }
-            entered.copy = Some(copy);
+    pub(super) fn enter(&self, role: &str, files: &Files, command: &[OsString]) -> Result<Entered<'_>, Failure> {
+        if files.iter().all(|(path, content)| *content == fs::read(self.root.join(path)).ok()) {
+            return Ok(Entered::working_tree(&self.here));
         }
-        Ok(entered)
+        Entered::copy(ProjectCopy::update(&self.root, role, files)?, &self.here, command)
     }
-}
-
-/// A version in whose directory this process is.
-pub(super) struct Entered<'v> {
-    versions: &'v Versions,
-    copy: Option<ProjectCopy>,
-    gopath: Option<OsString>,
-}
-
-impl Entered<'_> {
-    /// Translates the directory that a command builds to the working tree. It is an error if that is outside the version.
-    pub(super) fn original(&self, directory: &Path) -> Result<PathBuf, Failure> {
-        let Some(copy) = &self.copy else { return Ok(directory.to_owned()) };
-        let inside = directory.strip_prefix(&copy.base).map(|rest| Path::new("/").join(rest));
-        inside.map_err(|_| {
-            let advice = "run Peerscope in the project, and use no absolute path in the command";
-            Failure::Input(format!("the command builds {} in both versions; {advice}", directory.display()))
-        })
-    }
-}
-
-impl Drop for Entered<'_> {
-    fn drop(&mut self) {
-        let _ = env::set_current_dir(&self.versions.here);
-        set_gopath(self.gopath.as_deref());
-    }
-}
-
-fn set_gopath(value: Option<&OsStr>) {
-    // SAFETY: versions are entered and left only between searches, when the process has no other thread.
-    value.inspect(|value| unsafe { env::set_var("GOPATH", value) });
 }
 
 /// Applies a patch whose paths start at `directory`, or at one of its parents in the copy.

@@ -93,7 +93,7 @@ pub(super) fn program_name(command: &[OsString]) -> &str {
 
 /// Where a command builds Go code, and with which `go`.
 pub(crate) struct Project {
-    directory: PathBuf,
+    pub(crate) directory: PathBuf,
     go: PathBuf,
     /// The flags of the command that the rewriter needs to see the same files.
     flags: Vec<String>,

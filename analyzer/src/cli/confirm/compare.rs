@@ -216,7 +216,7 @@ impl Setup {
         let mut failure = Failure::Input(format!("the {role} version does not build; fix the errors above"));
         let mut messages = None;
         for form in forms {
-            let entered = versions.enter(role, form)?;
+            let entered = versions.enter(role, form, &self.command)?;
             let (stall, time_limit, repeated) = (self.stall, Some(self.time_limit), self.repeated.clone());
             let options = Options {
                 stall,

@@ -10,6 +10,7 @@ use crate::runner::launcher::Launcher;
 pub(super) fn mark(
     summary: &mut Summary,
     (versions, comparison): (&Versions, &Comparison),
+    command: &[std::ffi::OsString],
     build: impl FnOnce() -> Result<Launcher, Failure>,
 ) -> Result<(), Failure> {
     let (revision, change) = (&versions.names[0], versions.change(&versions.old, summary.root()));
@@ -27,7 +28,7 @@ pub(super) fn mark(
     }
     let back = change.reversed();
     progress::STDERR.note(&format!("building {revision}, to see whether it has these failures too"));
-    let _entered = versions.enter("old", &versions.old)?;
+    let _entered = versions.enter("old", &versions.old, command)?;
     // The command may name a package that the change has added.
     let Ok(mut old) = build() else {
         summary

@@ -57,7 +57,7 @@ impl Part<'_> {
         let Some(mut summary) = summary? else { return Ok(None) };
         if let Some(versions) = &versions {
             let comparison = self.comparison()?;
-            baseline::mark(&mut summary, (versions, &comparison), || self.build())?;
+            baseline::mark(&mut summary, (versions, &comparison), &self.command, || self.build())?;
             let _ = fs::remove_dir_all(&comparison.directory);
         }
         self.save(summary).map(Some)

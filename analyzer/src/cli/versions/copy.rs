@@ -17,6 +17,8 @@ const MAX_FILE: u64 = 16 << 20;
 const MAX_FILES: usize = 200_000;
 /// How many copies the cache holds. Each may have its own build of a Rust project.
 const KEPT: usize = 8;
+/// Cargo does not look for a workspace above a directory with this name, because `cargo package` builds its copies there.
+const CARGO_BOUNDARY: &str = "target/package";
 
 /// Files by their paths in the project. `None` is a file that does not exist.
 pub(in crate::cli) type Files = BTreeMap<PathBuf, Option<Vec<u8>>>;
@@ -38,10 +40,10 @@ pub(super) struct ProjectCopy {
 impl ProjectCopy {
     /// Brings the copy with this `role` up to date with the directory `original`, apart from the `replaced` files.
     pub(super) fn update(original: &Path, role: &str, replaced: &Files) -> Result<ProjectCopy, Failure> {
-        let base = cache::directory(&format!("{}/{}", cache::COPIES, cache::key((original, role))))?;
-        let base = base.canonicalize().map_err(Failure::at(&base))?;
-        let copy = ProjectCopy { root: mirrored(&base, original), _lock: cache::lock(&base)?, base };
-        cache::remove_oldest_beside(&copy.base, KEPT);
+        let own = cache::directory(&format!("{}/{}", cache::COPIES, cache::key((original, role, CARGO_BOUNDARY))))?;
+        let base = own.canonicalize().map_err(Failure::at(&own))?.join(CARGO_BOUNDARY);
+        let copy = ProjectCopy { root: mirrored(&base, original), _lock: cache::lock(&own)?, base };
+        cache::remove_oldest_beside(&own, KEPT);
         let failed = |error| Failure::Input(format!("cannot copy {} to the cache: {error}", original.display()));
         copy.link_neighbors(original).and_then(|()| copy.write(original, replaced)).map_err(failed)?;
         Ok(copy)
@@ -125,7 +127,8 @@ impl ProjectCopy {
                 let (name, whole, metadata) = (entry.file_name(), entry.path(), entry.metadata()?);
                 let is_build = name == "target" && whole.with_file_name("Cargo.toml").is_file()
                     || whole.join("CACHEDIR.TAG").is_file();
-                if name == ".git" || is_build || Some(&*whole) == self.base.parent() {
+                let holds_copies = name == cache::COPIES && self.base.starts_with(&whole);
+                if name == ".git" || is_build || holds_copies {
                     continue;
                 }
                 let kind = match metadata.file_type() {
