@@ -2,7 +2,8 @@
 # The environment and the step runner of .ci/run and .ci/long. Source it from the root of the clone.
 
 . .ci/install.sh
-export CARGO_TARGET_DIR="${PEERSCOPE_CI_TARGET:-$cache/target}"
+# The packages outside the workspace share its builds.
+export CARGO_TARGET_DIR="${PEERSCOPE_CI_TARGET:-$PWD/target}"
 export CARGO_TERM_COLOR=never CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
 
 # Every build that a step starts by itself is also linted.

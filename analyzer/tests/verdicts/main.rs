@@ -52,6 +52,7 @@ fn check_all(in_rust: bool) {
 
 fn check(project: &Project, status: i32) {
     let expected = fs::read_to_string(project.source.join("expected.txt")).unwrap();
+    check_default_mode(project, status);
     project.expect(&format!("peerscope search {LIMITS} --save -- $TESTS"), status, &expected);
     if status == 1 {
         project.expect("peerscope test --simulate --values never -- $TESTS", 1, "^saved failure .* happened again");
@@ -65,6 +66,13 @@ fn check(project: &Project, status: i32) {
         project.expect(&format!("peerscope search {LIMITS} -- $TESTS"), 0, "^1 with known failures;");
         project.expect("peerscope test --simulate --seed 1 -- $TESTS", 0, "in real time");
     }
+}
+
+/// Without `-n`, a search also has batches, surveys and runs in real time. Its verdict must be the same.
+fn check_default_mode(project: &Project, status: i32) {
+    let limit = if status == 1 { "--for 10min --until-failure" } else { "--for 5s" };
+    let total = ["^[0-9]+ passed;", "^[0-9]+ (flaky|failing)[,;]", "^[0-9]+ undecided[,;]"][status as usize];
+    project.expect(&format!("peerscope search --seed 1 -j 1 {limit} -- $TESTS"), status, total);
 }
 
 fn check_patches(project: &Project) {
