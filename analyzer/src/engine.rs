@@ -11,7 +11,7 @@ pub(crate) mod comparison;
 mod effort;
 mod experiment;
 #[cfg(test)]
-mod fake;
+pub(crate) mod fake;
 mod history;
 mod job;
 pub(crate) mod judge;

@@ -298,6 +298,18 @@ fn every_module_has_a_doc_comment() {
 }
 
 #[test]
+fn the_judge_takes_only_values() {
+    let judge = Vec::from_iter(sources().into_iter().filter(|(name, _)| name.starts_with("analyzer/src/engine/judge/")));
+    assert!(!judge.is_empty());
+    for (name, text) in judge {
+        for (number, line) in code(&text) {
+            let banned = ["Target", "Session", "fs::", "process::", "Atomic", "Mutex", "Instant", "schedules::"];
+            assert!(!banned.iter().any(|word| line.contains(word)), "{name}:{number}: {line}");
+        }
+    }
+}
+
+#[test]
 fn files_stay_short() {
     let long = |(name, text): (String, String)| (text.lines().count() > 520).then_some(name);
     let long: Vec<_> = sources().into_iter().filter_map(long).collect();

@@ -2,6 +2,7 @@
 
 mod answer;
 mod compare;
+mod reasons;
 
 use std::ffi::OsString;
 use std::path::PathBuf;

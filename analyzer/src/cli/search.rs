@@ -8,6 +8,8 @@ mod json;
 mod page;
 mod part;
 mod summary;
+#[cfg(test)]
+mod tests;
 mod text;
 mod wrapped;
 

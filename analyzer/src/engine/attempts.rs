@@ -3,11 +3,12 @@
 
 use std::cell::{Cell, RefCell};
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 use std::{fs, io};
 
 use super::effort;
-use super::judge::run::Judge;
+use super::judge::run::{Context, Judge};
 use super::rerun;
 use super::schedules;
 use super::trial::{Setup, Trial};
@@ -21,7 +22,7 @@ use crate::runner::place::Place;
 use crate::runner::private;
 use crate::runner::simulation::replay::MADSIM_SEED;
 use crate::runner::supervisor::End;
-use crate::runner::target::{Run, Sharing, Target};
+use crate::runner::target::{Meeting, Run, Sharing, Target};
 
 /// The budget for shrinking one failure. One that may not count gets less time, which the search needs more.
 const SHRINK_RUNS: usize = 400;
@@ -58,6 +59,8 @@ impl Probed {
 #[derive(Clone)]
 pub(super) struct Attempts<'a> {
     pub(super) judge: &'a Judge,
+    /// Whether any run of the search has passed.
+    pub(super) has_passed: &'a AtomicBool,
     /// The time for the work on one failure.
     pub(super) limit: Duration,
     pub(super) target: &'a dyn Target,
@@ -100,9 +103,12 @@ impl Attempts<'_> {
     pub(super) fn execute_in(&self, folder: &Path, setup: &Setup, plan: &[Injection]) -> Result<Trial, Error> {
         let place = Place::new(Some(folder), Path::new("")).map_err(Error::Other)?;
         let execute = |run: &Run<'_>| {
-            rerun::until_fair_to(&|cause| self.judge.knows_as_flaky(cause), self.target, (&place, run), || {
-                self.target.run(&place, run)
-            })
+            rerun::until_fair_to(
+                &|cause| self.can_pass() && self.judge.is_comparable(cause),
+                self.target,
+                (&place, run),
+                || self.target.run(&place, run),
+            )
         };
         let outcome = self.with_plan(setup, plan, execute)?;
         let mut trial = Trial::new(setup.clone(), place, outcome, plan.to_vec());
@@ -113,7 +119,20 @@ impl Attempts<'_> {
 
     /// Decides whether `trial` has failed, and whether that counts.
     pub(super) fn assess(&self, trial: &mut Trial) {
-        self.judge.assess(trial, self.target, &self.baseline);
+        let session = self.target.session();
+        let context = Context {
+            checks: session.checks(),
+            sources: &schedules::sources(session.source_root()),
+            shuffles_tests: self.target.meeting() == Meeting::Shuffled,
+            has_time_limit: session.options.time_limit.is_some(),
+        };
+        self.judge.assess(trial, &context, &self.baseline);
+        self.has_passed.fetch_or(trial.has_passed(), Relaxed);
+    }
+
+    /// Whether any run has passed. Until then, a failure has no choice that decides it.
+    pub(super) fn can_pass(&self) -> bool {
+        self.has_passed.load(Relaxed)
     }
 
     /// Whether work that may take this `time` from `begin` must end.
@@ -175,7 +194,9 @@ impl Attempts<'_> {
 
     /// Executes `plan`, which replaces `best` if it fails in the same way. Returns `None` if the budget is spent.
     pub(super) fn adopt(&self, best: &mut Trial, setup: &Setup, plan: &[Injection]) -> Result<Option<bool>, Error> {
-        if self.is_spent(best) { Ok(None) } else { self.replace(best, (setup, plan), fails_alike).map(Some) }
+        // Any failure that counts matters more than one that does not.
+        let is_wanted = |trial: &Trial, best: &Trial| fails_alike(trial, best) || trial.counts() && !best.counts();
+        if self.is_spent(best) { Ok(None) } else { self.replace(best, (setup, plan), is_wanted).map(Some) }
     }
 
     /// Repeats a failure that is in doubt without injections. If the same seed still fails, that run takes its place.

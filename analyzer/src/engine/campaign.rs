@@ -11,7 +11,8 @@ use crate::runner::Error;
 use crate::runner::target::{Slice, Target};
 
 /// Processes are killed on time, but the check of a large trace cannot be stopped. It gets this long to end.
-const GRACE: Duration = Duration::from_secs(1);
+const GRACE: Duration = Duration::from_secs(30);
+const GRACE_AFTER_SIGNAL: Duration = Duration::from_secs(1);
 const POLL: Duration = Duration::from_millis(50);
 
 /// Decides what the runs of a campaign are, and learns from them.
@@ -105,13 +106,14 @@ impl<'t> Campaign<'t> {
         };
         let watch = || {
             let mut late = Duration::ZERO;
-            while late <= GRACE && ended.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
-                if self.target.session().is_interrupted() || self.target.now() >= self.stop {
+            while ended.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
+                let is_interrupted = self.target.session().is_interrupted();
+                if is_interrupted || self.target.now() >= self.stop {
                     late += POLL;
                 }
-            }
-            if late > GRACE {
-                on_overdue();
+                if late > if is_interrupted { GRACE_AFTER_SIGNAL } else { GRACE } {
+                    return on_overdue();
+                }
             }
         };
         parallel::beside(work, watch).0

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::detect::finding::{Severity, TEST_FAILED};
+use crate::explore::fairness;
 use crate::report::{FindingNote, Options, Report};
 use crate::runner::outcome::Outcome;
 use crate::runner::supervisor::End;
@@ -25,6 +26,10 @@ pub(crate) enum Cause {
 pub(crate) fn of(end: End, report: Option<Result<Report, String>>, options: &Options) -> Option<(Cause, String)> {
     match report.unwrap_or_else(|| Ok(Report::default())) {
         Err(why) => Some((Cause::Unreadable, why)),
+        Ok(mut report) if end == End::Interrupted => {
+            report.findings.retain(is_final);
+            report.first_failure(options).and(root_cause(&report, options)).map(named)
+        }
         Ok(report) if end == End::Status(0) && !report.fails(options) => None,
         Ok(report) => Some(root_cause(&report, options).map_or_else(|| unfound(end), named)),
     }
@@ -34,7 +39,12 @@ pub(crate) fn of(end: End, report: Option<Result<Report, String>>, options: &Opt
 pub(crate) fn of_outcome(outcome: &Outcome, options: &Options) -> Option<(Cause, String)> {
     let mut all = Report::default();
     outcome.reports.iter().for_each(|report| all.append(report.clone()));
-    of(outcome.end, Some(Ok(all)), options).filter(|_| outcome.end != End::Interrupted)
+    of(outcome.end, Some(Ok(all)), options)
+}
+
+/// Whether a finding holds however its run would have continued. A wait could still end, and a test may expect a panic.
+fn is_final(finding: &FindingNote) -> bool {
+    !fairness::reports_wait(finding) && finding.detector != "task-panicked"
 }
 
 /// Whether the findings of a detector only repeat a test's own verdict.

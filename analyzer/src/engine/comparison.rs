@@ -20,6 +20,7 @@ use self::holds::Holds;
 use self::whole::{run_suite, run_whole};
 use super::campaign::Done;
 use super::judge::Policy;
+use super::judge::doubt::{self, Observations};
 use super::judge::test::TestResult;
 use super::provoker::Provoker;
 use super::saved::{self, Saved};
@@ -64,8 +65,7 @@ pub(crate) struct Comparison {
 #[derive(Default)]
 pub(crate) struct Evidence {
     pub(crate) known: Vec<Known>,
-    /// Why the runs say nothing about a fix, even if all of them passed.
-    pub(crate) doubt: Option<String>,
+    pub(crate) observed: Observations,
     /// The old version's other failures, which the change is not about.
     before: Vec<Schedule>,
     /// The failures that the user has saved, or found in a search.
@@ -173,9 +173,13 @@ impl Comparison {
         let suite = Suite::new(target, tests, &[], options);
         suite.search(&|| {})?;
         let runs = suite.state().tests.iter().map(|test| test.runs()).sum();
-        for test in suite.state().tests.iter().filter(|test| test.result() == TestResult::Undecided) {
-            let reason = test.verdict().blame.map_or("", |blame| blame.reason());
-            target.session().options.observer.note(&format!("{} is undecided: {reason}", test.id));
+        let note = |text: String| target.session().options.observer.note(&text);
+        for test in &suite.state().tests {
+            if let (TestResult::Undecided, Some(blame)) = (test.result(), test.verdict().blame) {
+                note(format!("{} is undecided: {}", test.id, blame.reason()));
+            } else if let Some(question) = test.verdict().question {
+                note(format!("{} is unfinished: {}", test.id, question.reason()));
+            }
         }
         Ok((suite.take_failures(), runs))
     }
@@ -255,10 +259,8 @@ impl Comparison {
             if whole.outcome.reports.is_empty() && whole.outcome.end != End::Interrupted {
                 let why =
                     whole.outcome.unrecorded.first().map_or_else(|| whole.outcome.end.to_string(), ToString::to_string);
-                return Ok(Evidence {
-                    doubt: Some(format!("no test of the old version was recorded: {why}")),
-                    ..evidence
-                });
+                evidence.observed.unrecorded = Some(why);
+                return Ok(evidence);
             }
             series.add(whole);
         }
@@ -290,7 +292,9 @@ impl Comparison {
                 .phase("measuring the old version", || series.direct(until, (&aims, &[]), &is_enough))?
                 .swap_remove(0);
             // An edited assertion may need less, and the answer shows that edit.
-            if index == 0 && (change.has_same_program() || change.edits_tests()) && !known.has_edited_assertion(change)
+            if index == 0
+                && (change.has_same_program() || change.edits_tests())
+                && known.edited_assertion(change).is_none()
             {
                 known.needs_late_task = self.hold(old, &aims[0])?.is_some_and(|(_, is_ignored)| !is_ignored);
             }
@@ -302,11 +306,7 @@ impl Comparison {
             }
         }
         if evidence.known.is_empty() {
-            let advice = self.advice();
-            evidence.doubt = Some(match runs {
-                0 => format!("the search of the old version finished no run; {advice}"),
-                _ => format!("the old version did not fail in {runs} runs; select the test that fails, or {advice}"),
-            });
+            evidence.observed.old_runs = runs;
             evidence.others = mem::take(&mut *series.others());
         }
         let as_delay = |(at, ns): (&String, &u64)| Rule { at: Some(at.clone()), duration_ns: *ns, ..Rule::default() };
@@ -427,16 +427,17 @@ impl Comparison {
             .iter_mut()
             .zip(&aims)
             .for_each(|(known, aim)| known.has_recurred = series.has_shown(aim) || known.new.same.failed > 0);
-        evidence.doubt = missing.map(|test| format!("the new version does not run the test {test}"));
+        evidence.observed.missing_test = missing.map(str::to_owned);
         if let Some((known, aim)) = evidence.known.first().zip(aims.first()) {
-            let not_reached = aim.not_reached(series.provoker.search().seen()).map(str::to_owned);
-            evidence.doubt = evidence.doubt.take().or_else(|| known.doubt(change, not_reached));
-            let bypassed = || aim.bypassed(series.provoker.search().seen()).map(str::to_owned);
-            evidence.doubt = evidence.doubt.take().or_else(|| known.doubt_of_bypass(&bypassed()?));
-            if known.needs_late_task && evidence.doubt.is_none() && series.failures().is_empty() {
-                evidence.doubt = self.hold(new, aim)?.filter(|(_, is_ignored)| *is_ignored).map(|(at, _)| {
-                    format!("the test now passes even if the task at {at} never continues; the old one needed its work")
-                });
+            evidence.observed.edited_assertion = known.edited_assertion(change);
+            evidence.observed.unreached_function = aim.not_reached(series.provoker.search().seen()).map(str::to_owned);
+            evidence.observed.unreached_line = aim.bypassed(series.provoker.search().seen()).map(str::to_owned);
+            if known.needs_late_task
+                && doubt::of(evidence).is_none()
+                && series.failures().is_empty()
+                && let Some((at, true)) = self.hold(new, aim)?
+            {
+                evidence.observed.ignored_task = Some(at);
             }
             evidence.costs = known.costs(change);
             if !known.saved.is_simulated {

@@ -48,7 +48,7 @@ impl Attempts<'_> {
     /// Reduces `best` to its deciding choice. Returns that, if a twin without it has passed.
     pub(super) fn explain(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
         let own = best.fired.is_empty().then(|| best.setup.clone());
-        if own.is_some() && !self.judge.has_passed() {
+        if own.is_some() && !self.can_pass() {
             return Ok(None);
         }
         let has_injections = own.is_none() || self.move_to_passing_setup(best)?;
@@ -77,8 +77,7 @@ impl Attempts<'_> {
         let is_few = best.fired.len() <= MAX_DECIDING;
         let line = best.fired.first().and_then(|it| it.exact.rule.at.clone());
         let is_one_window = best.fired.iter().all(|it| it.exact.is_preemption() && it.exact.rule.at == line);
-        if !(is_few || is_one_kind || is_one_window && !best.outcome.is_lab()) || self.target.session().is_interrupted()
-        {
+        if !(is_few || is_one_kind || is_one_window && !best.outcome.is_lab) || self.target.session().is_interrupted() {
             return Ok(None);
         } else if is_few {
             self.reduce_base(best)?;
@@ -106,7 +105,7 @@ impl Attempts<'_> {
         let mut effects = if holds_tasks { self.find_effects(best, &[])? } else { Effects::default() };
         // In a lab, any preemption changes the later random timeouts, and another seed often fails by itself.
         let is_assertion = best.cause().is_some_and(|cause| cause.is_assertion());
-        if holds_tasks && is_assertion && best.delays() == 0 && best.outcome.is_lab() && !effects.swaps_two_lines() {
+        if holds_tasks && is_assertion && best.delays() == 0 && best.outcome.is_lab && !effects.swaps_two_lines() {
             return Ok(None);
         }
         let needs_clock = is_few && best.counts() && reads_clock && self.needs_phase_of_clock(best)?;
@@ -242,7 +241,7 @@ impl Attempts<'_> {
 
     /// Looks for one brief pause that breaks several seeds which pass by themselves.
     fn blame_pause(&self, best: &mut Trial, setup: &Setup) -> Result<bool, Error> {
-        if best.outcome.is_lab() || self.judge.policy.pause_ns() < tuning::BRIEF_PAUSE_NS {
+        if best.outcome.is_lab || self.judge.policy.pause_ns() < tuning::BRIEF_PAUSE_NS {
             return Ok(false);
         }
         let mut passing = Vec::new();

@@ -5,7 +5,8 @@ use std::ffi::OsString;
 use std::fs;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::io::{self, Write};
-use std::sync::Mutex;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -24,42 +25,44 @@ use crate::settings::Settings;
 const LINES: std::ops::RangeInclusive<u32> = 1..=8;
 
 /// What decides a run of a fake test.
-pub(super) struct Circumstances {
+pub(crate) struct Circumstances {
     /// `None` in real time.
-    pub(super) seed: Option<u64>,
+    pub(crate) seed: Option<u64>,
     /// The lines at which it was preempted, and delayed.
-    pub(super) preempted: BTreeSet<u32>,
-    pub(super) delayed: BTreeSet<u32>,
-    pub(super) is_alone: bool,
-    pub(super) without_race: bool,
-    pub(super) keeps_tmpdir: bool,
+    pub(crate) preempted: BTreeSet<u32>,
+    pub(crate) delayed: BTreeSet<u32>,
+    pub(crate) is_alone: bool,
+    pub(crate) without_race: bool,
+    pub(crate) keeps_tmpdir: bool,
     /// How long it was paused at line 4, and what it drew at each line.
-    pub(super) paused: Duration,
-    pub(super) drawn: BTreeMap<u32, u64>,
+    pub(crate) paused: Duration,
+    pub(crate) drawn: BTreeMap<u32, u64>,
     /// The milliseconds from its start to the turn of a second. It reads the clock only if its choices say so.
-    pub(super) until_second_ms: u64,
+    pub(crate) until_second_ms: u64,
     /// The tests that ran before it in its process.
-    pub(super) earlier: Vec<&'static str>,
+    pub(crate) earlier: Vec<&'static str>,
 }
 
 #[derive(Clone)]
-pub(super) struct FakeTest {
-    pub(super) name: &'static str,
-    pub(super) cost: Duration,
+pub(crate) struct FakeTest {
+    pub(crate) name: &'static str,
+    pub(crate) cost: Duration,
     /// The cost of a run in real time, if it differs.
-    pub(super) real_cost: Option<Duration>,
+    pub(crate) real_cost: Option<Duration>,
     /// Whether it never ends in simulated runs with this seed.
-    pub(super) hangs: fn(u64) -> bool,
-    pub(super) choices: &'static str,
-    pub(super) refusal: Option<&'static str>,
-    pub(super) is_slowed: bool,
+    pub(crate) hangs: fn(u64) -> bool,
+    pub(crate) choices: &'static str,
+    pub(crate) refusal: Option<&'static str>,
+    pub(crate) is_slowed: bool,
+    /// Whether it writes outside its temporary directory.
+    pub(crate) writes: bool,
     /// The line of `a_test.go` at which it fails, if it does.
-    pub(super) failure: fn(&Circumstances) -> Option<u32>,
+    pub(crate) failure: fn(&Circumstances) -> Option<u32>,
 }
 
 impl FakeTest {
     /// A name with a `/` is that of a subtest.
-    pub(super) fn new(name: &'static str, failure: fn(&Circumstances) -> Option<u32>) -> FakeTest {
+    pub(crate) fn new(name: &'static str, failure: fn(&Circumstances) -> Option<u32>) -> FakeTest {
         FakeTest {
             name,
             cost: Duration::from_millis(50),
@@ -68,6 +71,7 @@ impl FakeTest {
             choices: "order",
             refusal: None,
             is_slowed: false,
+            writes: false,
             failure,
         }
     }
@@ -147,17 +151,31 @@ fn draw(key: impl Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(key)
 }
 
-pub(super) struct Fake {
+/// What goes wrong in the last test of one run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mishap {
+    Fails,
+    Hangs,
+    BreaksRuleAndHangs,
+    IsInterrupted,
+}
+
+pub(crate) struct Fake {
     session: Session,
     tests: Vec<FakeTest>,
     now: Mutex<Duration>,
     /// The tests that have been taken out of the simulation, with the reason.
-    pub(super) refused: Mutex<BTreeMap<String, String>>,
-    pub(super) meeting: Meeting,
+    pub(crate) refused: Mutex<BTreeMap<String, String>>,
+    pub(crate) meeting: Meeting,
+    /// With the number of its run.
+    pub(crate) mishap: Option<(usize, Mishap)>,
+    /// The test that it has hit.
+    pub(crate) victim: OnceLock<&'static str>,
+    runs: AtomicUsize,
 }
 
 impl Fake {
-    pub(super) fn new(tests: &[FakeTest]) -> Fake {
+    pub(crate) fn new(tests: &[FakeTest]) -> Fake {
         let stall = Duration::from_secs(2);
         let (repeated, observer) = (Vec::new(), &Silent);
         let date = crate::explore::schedule::Date::UNNAMED;
@@ -180,11 +198,42 @@ impl Fake {
             now: Mutex::default(),
             refused: Mutex::default(),
             meeting: Meeting::Never,
+            mishap: None,
+            victim: OnceLock::new(),
+            runs: 0.into(),
         }
     }
 }
 
+fn write(place: &Place, lines: &[Value]) {
+    fs::write(place.path().join("fake.jsonl"), String::from_iter(lines.iter().map(|it| format!("{it}\n")))).unwrap();
+}
+
+/// Writes the trace of a run that is cut off during `test`.
+fn write_unfinished(place: &Place, test: &str, mishap: Option<Mishap>) {
+    let mut lines = vec![json!({"peerscope": 1}), json!({"ts": 1, "kind": "test.begin", "test": test, "name": test})];
+    if mishap == Some(Mishap::BreaksRuleAndHangs) {
+        let leader =
+            |peer| json!({"ts": 2, "kind": "role", "test": test, "peer": peer, "term": 1, "role": "leader"});
+        lines.extend([0, 1].map(leader));
+    }
+    write(place, &lines);
+}
+
 impl Fake {
+    /// Counts a run. If the mishap is due, changes `test` to have it.
+    fn apply_mishap(&self, test: &mut FakeTest) -> Option<Mishap> {
+        let number = self.runs.fetch_add(1, Relaxed);
+        let (_, mishap) = self.mishap.filter(|(due, _)| *due == number)?;
+        self.victim.set(test.top()).unwrap();
+        match mishap {
+            Mishap::Fails => test.failure = |_| Some(99),
+            Mishap::Hangs | Mishap::BreaksRuleAndHangs => test.cost = Duration::from_secs(3600),
+            Mishap::IsInterrupted => self.session.interrupt(),
+        }
+        Some(mishap)
+    }
+
     /// Moves the clock by the `cost` of a run. Returns false if the run is stopped first.
     fn spend(&self, cost: Duration, run: &Run<'_>) -> bool {
         let mut used = Duration::ZERO;
@@ -226,14 +275,16 @@ impl Target for Fake {
                 || run.others.iter().any(|it| it == test.name)
         };
         let is_kept = |test: &&FakeTest| run.seed.is_none() || !lock(&self.refused).contains_key(test.name);
-        let selected = Vec::from_iter(self.tests.iter().filter(is_selected).filter(is_kept));
+        let mut selected = Vec::from_iter(self.tests.iter().filter(is_selected).filter(is_kept).cloned());
         let subtests = Vec::from_iter(selected.iter().filter(|it| it.name.contains('/')).map(|it| it.name.to_owned()));
         if run.subtests == Subtests::List {
             return Ok(Outcome { subtests, ..Outcome::new(End::Status(0)) });
         } else if let Some(cause) = selected.iter().find_map(|test| test.refusal).filter(|_| run.seed.is_some()) {
             return Err(Error::Refused(cause.into()));
         }
-        let cost = |test: &&FakeTest| match run.seed {
+        let mishap = self.apply_mishap(selected.last_mut().unwrap());
+        let has_written = run.seed.is_some() && selected.iter().any(|test| test.writes);
+        let cost = |test: &FakeTest| match run.seed {
             Some(seed) if (test.hangs)(seed) => Duration::from_secs(3600),
             Some(_) => test.cost,
             None => test.real_cost.unwrap_or(test.cost),
@@ -243,8 +294,9 @@ impl Target for Fake {
             fs::write(place.path().join(crate::runner::go::subtests::FILE), "").unwrap();
         }
         let exceeded = run.time_limit.filter(|limit| cost > *limit);
-        if !self.spend(exceeded.unwrap_or(cost), run) {
-            return Ok(Outcome { subtests, ..Outcome::new(End::Interrupted) });
+        if self.session.is_interrupted() || !self.spend(exceeded.unwrap_or(cost), run) {
+            write_unfinished(place, selected.last().unwrap().top(), mishap);
+            return Ok(Outcome { subtests, has_written, ..self.session.checker.check_cut_off(place, run)? });
         } else if let Some(limit) = exceeded {
             return Ok(Outcome::new(End::TookTooLong(limit)));
         }
@@ -265,10 +317,14 @@ impl Target for Fake {
                 lines.push(event);
             }
         }
-        fs::write(place.path().join("fake.jsonl"), String::from_iter(lines.iter().map(|it| format!("{it}\n"))))
-            .unwrap();
+        write(place, &lines);
         let was_slowed = selected[0].is_slowed;
-        Ok(Outcome { subtests, was_slowed, ..self.session.checker.check(place, End::Status(has_failed.into()))? })
+        Ok(Outcome {
+            subtests,
+            was_slowed,
+            has_written,
+            ..self.session.checker.check(place, End::Status(has_failed.into()))?
+        })
     }
 
     fn complete(&self, _: &Place, _: &Run<'_>, _: &mut Outcome) -> Result<(), Error> {

@@ -1,6 +1,6 @@
 //! The runs of one test, each with its purpose. A history only grows, and the order of its runs does not matter.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Why a test was run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,6 +25,8 @@ pub(crate) enum Purpose {
 pub(crate) enum Opinion {
     /// The same run, while no other process of ours is running.
     Alone,
+    /// The same run once more. If that passes, the first has changed what later runs find, such as a cache.
+    Again,
     /// The same run, among the tests around it.
     InGroup,
     /// A simulation in which each task runs until it blocks.
@@ -50,8 +52,29 @@ pub(crate) enum Shown {
     SlowedFailure,
     /// A bug that a detector has proved from the events.
     Proof,
+    /// A failure in a batch, where our injections into other tests may have caused it.
+    Unjudged,
     /// The run did not finish.
     Nothing,
+}
+
+/// A circumstance of our own making that may have caused a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Suspect {
+    /// The test wrote files while other tests were running.
+    Neighbors,
+    /// It ran in real time, with a temporary directory of its own.
+    Tmpdir,
+}
+
+/// What a later run has shown about a [`Suspect`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Control {
+    PassesWithout,
+    FailsWithout,
+    PassesWith,
+    /// The failed run turns out not to have had that circumstance.
+    WasAbsent,
 }
 
 impl Shown {
@@ -61,19 +84,49 @@ impl Shown {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct History(BTreeMap<(Purpose, Shown), u64>);
+pub(crate) struct History {
+    runs: BTreeMap<(Purpose, Shown), u64>,
+    /// Those of the runs whose failure has a suspect.
+    pub(super) suspected: Vec<(Suspect, Purpose, Shown)>,
+    pub(super) controls: BTreeSet<(Suspect, Control)>,
+    /// How many of its failures in batches have been repeated alone.
+    repeated_alone: u64,
+    /// Whether a run had taken far too long when the search ended, but not long enough to count as a hang.
+    pub(super) may_hang: bool,
+    /// Whether the report could not wait for the check of a run.
+    pub(super) has_unchecked_run: bool,
+}
 
 impl History {
     pub(super) fn add(&mut self, purpose: Purpose, shown: Shown) {
-        *self.0.entry((purpose, shown)).or_default() += 1;
+        *self.runs.entry((purpose, shown)).or_default() += 1;
     }
 
     pub(super) fn count(&self, is_wanted: impl Fn(Purpose, Shown) -> bool) -> u64 {
-        self.0.iter().filter(|((purpose, shown), _)| is_wanted(*purpose, *shown)).map(|(_, count)| count).sum()
+        self.runs.iter().filter(|((purpose, shown), _)| is_wanted(*purpose, *shown)).map(|(_, count)| count).sum()
+    }
+
+    /// Notes that its failures in batches have been repeated alone.
+    pub(super) fn add_repeat_alone(&mut self) {
+        self.repeated_alone = self.count(|_, shown| shown == Shown::Unjudged);
+    }
+
+    pub(super) fn needs_repeat_alone(&self) -> bool {
+        self.count(|_, shown| shown == Shown::Unjudged) > self.repeated_alone
+    }
+
+    /// Returns a copy in which the failures with these suspects are excused.
+    pub(super) fn excusing(&self, is_guilty: impl Fn(Suspect) -> bool) -> History {
+        let mut copy = self.clone();
+        for (_, purpose, shown) in self.suspected.iter().filter(|it| is_guilty(it.0)) {
+            copy.runs.entry((*purpose, *shown)).and_modify(|count| *count -= 1);
+            copy.add(*purpose, Shown::Excused);
+        }
+        copy
     }
 
     pub(super) fn has(&self, purpose: Purpose, shown: Shown) -> bool {
-        self.0.contains_key(&(purpose, shown))
+        self.runs.get(&(purpose, shown)).is_some_and(|count| *count > 0)
     }
 
     pub(super) fn has_failed(&self, purpose: Purpose) -> bool {

@@ -1,8 +1,11 @@
-//! Decides what runs have shown. Nothing here starts a process or reads a clock.
+//! Decides what runs have shown. It takes values, and touches no file, process or clock.
 //!
 //! [`run`] judges one run under a [`Policy`]. [`test`] judges a test by its history, for which [`inquiry`] may ask for
-//! further runs. [`fix`] judges a change. `docs/reference/verdicts.md` states the rules.
+//! further runs, and in which [`excuse`] weighs the control runs. [`fix`] judges a change, and [`doubt`] finds what speaks
+//! against it. `docs/reference/verdicts.md` states the rules.
 
+pub(crate) mod doubt;
+pub(super) mod excuse;
 pub(crate) mod fix;
 pub(super) mod inquiry;
 mod policy;

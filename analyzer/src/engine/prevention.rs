@@ -15,7 +15,7 @@ use crate::runner::Error;
 impl Attempts<'_> {
     pub(super) fn explain_by_what_passes(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
         let mut plan = self.passing_order(best)?;
-        if plan.is_none() && !best.outcome.is_lab() {
+        if plan.is_none() && !best.outcome.is_lab {
             self.reserve_a_third();
             plan = self.passing_pause(best)?;
         }

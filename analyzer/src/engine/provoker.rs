@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -15,11 +16,11 @@ use super::judge::run::Judge;
 use super::leftovers::Leftovers;
 use super::schedules::{self, SCHEDULE};
 use super::story;
-use super::trial::{Failed, Setup, Trial};
+use super::trial::{Setup, Trial};
 use super::verdict::{Provocation, Verdict};
 use crate::explore::aim::Aim;
 use crate::explore::explain::MAX_DECIDING;
-use crate::explore::fairness::{Baseline, Doubt};
+use crate::explore::fairness::Baseline;
 use crate::explore::network::Fault;
 use crate::explore::plan::Injection;
 use crate::explore::schedule;
@@ -51,6 +52,7 @@ pub(crate) struct Provoker {
     examined: Mutex<BTreeMap<(Cause, bool), Examined>>,
     leftovers: Leftovers,
     pub(super) judge: Judge,
+    has_passed: AtomicBool,
     effort: Arc<Effort>,
     /// The accepted failures, which need no explanation.
     accepted: Vec<Aim>,
@@ -100,6 +102,7 @@ impl Provoker {
             examined: Mutex::default(),
             leftovers: Leftovers::default(),
             judge: Judge::new(policy),
+            has_passed: false.into(),
             effort,
             accepted: Vec::new(),
             needs_schedule: false,
@@ -115,8 +118,12 @@ impl Provoker {
 
     /// For tests whose failures have had their second opinions.
     pub(crate) fn assuming_flaky(self) -> Provoker {
-        self.judge.assume_passing();
+        self.assume_passing();
         self
+    }
+
+    pub(super) fn assume_passing(&self) {
+        self.has_passed.store(true, Relaxed);
     }
 
     /// Reports a failure with the preemptions that bring it about, even if a seed has had it without any.
@@ -181,7 +188,7 @@ impl Provoker {
         let is_shorter = examined.shorter_ns.is_some_and(|ns| trial.paused_ns() <= ns)
             || trial.story_length() < examined.story_length;
         let is_small = examined.was_too_large && (1..=MAX_DECIDING).contains(&trial.fired.len());
-        let is_due = examined.times == 0 || is_shorter || is_small || examined.is_open && self.judge.has_passed();
+        let is_due = examined.times == 0 || is_shorter || is_small || examined.is_open && self.has_passed.load(Relaxed);
         if is_due {
             *examined = Examined { times: examined.times + 1, ..Examined::default() };
         }
@@ -197,10 +204,11 @@ impl Provoker {
         seed: u64,
         plan: Vec<Injection>,
     ) -> Result<Executed, Error> {
-        let unsliced = Run { slice: None, ..*run };
+        let experiment = Run { slice: None, is_experiment: true, ..*run };
         let (baseline, begin, runs) = (Baseline::default(), target.now(), Cell::default());
         let mut attempts = Attempts {
             judge: &self.judge,
+            has_passed: &self.has_passed,
             limit: self.effort.limit().min(effort::LONGEST),
             target,
             folder,
@@ -216,11 +224,13 @@ impl Provoker {
         let mut trial =
             attempts.execute(&Setup { seed, base, test, others, shuffle: run.shuffle, watch: None }, &plan)?;
         let took = target.now() - begin;
-        attempts.run = &unsliced;
+        attempts.run = &experiment;
         if self.is_screening {
             return Ok(Executed { outcome: trial.outcome, verdict: Verdict::default(), took, setup: trial.setup });
         }
-        trial.traces().for_each(|(trace, report)| self.search().learn(trace, report));
+        if trial.outcome.end != End::Interrupted {
+            trial.traces().for_each(|(trace, report)| self.search().learn(trace, report));
+        }
         let Outcome { end, reports, unreadable, unrecorded, .. } = &trial.outcome;
         let is_silent = reports.is_empty() && unreadable.is_none() && unrecorded.is_empty();
         if *end == End::Status(0) && is_silent && !target.session().is_go() {
@@ -238,7 +248,10 @@ impl Provoker {
             attempts.isolate_delay(&mut trial)?;
         }
         let has_leftovers = is_new(&trial) && trial.counts() && self.leftovers.explain(&attempts, &mut trial)?;
-        trial.failed.iter_mut().filter(|_| has_leftovers).for_each(|it| it.doubt = Some(Doubt::Leftovers));
+        if has_leftovers {
+            trial.fails_only_on_used_date = true;
+            attempts.assess(&mut trial);
+        }
         let Some(cause) = trial.cause().cloned() else {
             let verdict = Verdict { provocation: note, ..Verdict::default() };
             return Ok(Executed { outcome: trial.outcome, verdict, took, setup: trial.setup });
@@ -250,8 +263,10 @@ impl Provoker {
             || self.accepted.iter().any(|aim| aim.is_same(detector, src));
         // After a time limit, every attempt would wait for it again.
         let is_duplicate = is_known && trial.counts() && run.others.is_empty();
-        let is_repeatable =
-            note.shrunk && !has_leftovers && !is_duplicate && !matches!(trial.outcome.end, End::TookTooLong(_));
+        let is_repeatable = note.shrunk
+            && !has_leftovers
+            && !is_duplicate
+            && !matches!(trial.outcome.end, End::TookTooLong(_) | End::Interrupted);
         let was_excused = lock(&self.examined).contains_key(&(kind.0.clone(), false));
         let deciding = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
         if is_repeatable {
@@ -268,14 +283,11 @@ impl Provoker {
         let deciding = deciding.filter(|_| !replay.has_passed);
         deciding.iter().filter(|_| trial.counts()).try_for_each(|it| it.write(folder)).map_err(Error::at(folder))?;
         let paused_ns = trial.paused_ns();
-        let failure = match trial.failed {
-            Some(Failed { cause, title, doubt: Some(doubt), .. }) => {
-                (note.excused, note.doubt, note.excused_cause) = (Some(title), Some(doubt.to_string()), Some(cause));
-                None
-            }
-            failed => failed.map(|failed| (failed.cause, failed.title)),
-        };
-        let verdict = Verdict { failure, replay: Some(replay), provocation: note, deciding, paused_ns };
+        let (failure, doubt) = trial.failed.map(|it| ((it.cause, it.title), it.doubt)).unzip();
+        let mut verdict = Verdict { failure, replay: Some(replay), provocation: note, deciding, paused_ns };
+        if let Some(doubt) = doubt.flatten() {
+            verdict.excuse(&doubt);
+        }
         Ok(Executed { outcome: trial.outcome, verdict, took, setup: trial.setup })
     }
 
@@ -294,7 +306,7 @@ impl Provoker {
             lock(&self.examined).entry(kind.clone()).or_default().story_length = trial.story_length();
             return Ok(None);
         }
-        if self.judge.policy.measures_margins() && kind.0.is_assertion() && !trial.outcome.is_lab() {
+        if self.judge.policy.measures_margins() && kind.0.is_assertion() && !trial.outcome.is_lab {
             attempts.limit = self.effort.limit();
         }
         let mut deciding = None;
@@ -315,7 +327,7 @@ impl Provoker {
         }
         attempts.shrink(trial)?;
         let is_unlocated = trial.fired.is_empty() && kind.0.is_assertion() && attempts.run.seed.is_some();
-        if self.needs_schedule && is_unlocated && self.judge.has_passed() {
+        if self.needs_schedule && is_unlocated && self.has_passed.load(Relaxed) {
             attempts.move_to_passing_setup(trial)?;
         }
         if self.judge.policy.measures_margins() {
@@ -327,7 +339,7 @@ impl Provoker {
                 trial.traces().any(|(trace, _)| trace.events_of(&[Kind::Sleep]).any(|it| it.src() == Some(line)))
             };
             let is_missed =
-                |cause: &twin::Cause| is_wait && !trial.outcome.is_lab() && cause.limit.as_ref().is_some_and(is_sleep);
+                |cause: &twin::Cause| is_wait && !trial.outcome.is_lab && cause.limit.as_ref().is_some_and(is_sleep);
             deciding.iter_mut().filter(|it| !(kind.0.is_assertion() || is_missed(it))).for_each(|it| it.remedy.clear());
             let mut all = lock(&self.examined);
             let examined = all.entry((kind.0.clone(), trial.counts())).or_default();
@@ -336,7 +348,7 @@ impl Provoker {
             // In real time, only a run with a delay can have a cause.
             let is_spent = attempts.is_spent(trial) || !is_simulated;
             let has_margin = deciding.as_ref().is_some_and(|it| it.margin_ms.is_some());
-            let is_rough = |cause: &twin::Cause| cause.precision > Precision::Exact && !trial.outcome.is_lab();
+            let is_rough = |cause: &twin::Cause| cause.precision > Precision::Exact && !trial.outcome.is_lab;
             examined.is_open = may_repeat && deciding.as_ref().is_none_or(is_rough) && !is_spent;
             examined.was_too_large = may_repeat && deciding.is_none() && is_spent;
             examined.shorter_ns =
@@ -355,7 +367,7 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
     note.story = trial.story();
     note.needed = injected().count();
     // A search names an order only if it has compared two runs. In a lab that is seldom possible.
-    let names_orders = is_exact && (!attempts.judge.policy.measures_margins() || trial.outcome.is_lab());
+    let names_orders = is_exact && (!attempts.judge.policy.measures_margins() || trial.outcome.is_lab);
     note.delays =
         if names_orders { trial.describe(SHOWN) } else { injected().take(SHOWN).map(Injection::to_string).collect() };
     note.delays.dedup();

@@ -112,7 +112,7 @@ impl<'s> PairSearch<'s> {
         let task = event.and_then(|event| self.failing.task_of(event));
         let own = event.map(|event| self.failing.held_with(event)).unwrap_or_default();
         let mut late = own.clone();
-        let may_be_indirect = held.is_preemption() && !self.best.outcome.is_lab();
+        let may_be_indirect = held.is_preemption() && !self.best.outcome.is_lab;
         // The task that is held up may only have to wake the one that must not be late.
         if may_be_indirect {
             for other in self.failing.failed_task.into_iter().chain(overtaken_tasks(self.runs())).map(Some) {
@@ -156,7 +156,7 @@ impl<'s> PairSearch<'s> {
         // have overtaken the one that is held there, and each is enough.
         if let Some(Swap::Sufficient(pair) | Swap::Necessary(pair)) = swap
             && hold_ns == 0
-            && !self.best.outcome.is_lab()
+            && !self.best.outcome.is_lab
             && attempts.fails_in_other_order(self.best, self.failing, pair)?
         {
             if is_held && self.found.dispensable.is_none() {
@@ -176,7 +176,7 @@ impl<'s> PairSearch<'s> {
         if let Some(pair) = pair.filter(|pair| self.found.confirmed.is_some() && !pair.iter().copied().any(is_case))
             && hold_ns == 0
             && rest.is_empty()
-            && !self.best.outcome.is_lab()
+            && !self.best.outcome.is_lab
             && attempts.passes_elsewhere(self.best, pair)?
         {
             self.found.confirmed = None;
@@ -184,7 +184,7 @@ impl<'s> PairSearch<'s> {
         }
         // The other injections may be needed to reach these operations. The twin then gets them too.
         if self.found.confirmed.is_none()
-            && !self.best.outcome.is_lab()
+            && !self.best.outcome.is_lab
             && let Some(order) = self.describe(Runs::new(self.failing, passing), pair)
         {
             match attempts.keep_twin(&self.best.setup, rest)? {

@@ -135,7 +135,7 @@ impl Failure<'_> {
             has_plain_build: target.session().is_go(),
             can_run_in_real_time: !is_flaky && can_select && is_quick && self.run.others.is_empty(),
             repeats_in_real_time: false,
-            is_lab: self.outcome.is_lab(),
+            is_lab: self.outcome.is_lab,
             seeds: tuning::SEEDS,
         };
         let mut history = History::default();

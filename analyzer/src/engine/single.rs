@@ -18,7 +18,7 @@ impl Attempts<'_> {
     /// Tries each injection of `best` alone, with the length of all, or as a preemption that lets all others go first.
     pub(super) fn strengthen_one(&self, best: &mut Trial) -> Result<(), Error> {
         let (setup, mut all, duration_ns) = (best.setup.clone(), best.longest_first(), best.paused_ns());
-        if all.len() < 2 || best.outcome.is_lab() {
+        if all.len() < 2 || best.outcome.is_lab {
             return Ok(());
         }
         all.retain(|it| if duration_ns > 0 { it.rule.duration_ns > 0 } else { it.is_preemption() });
@@ -50,7 +50,7 @@ impl Attempts<'_> {
     pub(super) fn hold_near_failure(&self, best: &mut Trial) -> Result<(), Error> {
         let setup = best.setup.clone();
         let lines = match &best.outcome.traces[..] {
-            [trace] if !best.outcome.is_lab() => suspects::near_failure(trace, &best.fired),
+            [trace] if !best.outcome.is_lab => suspects::near_failure(trace, &best.fired),
             _ => Vec::new(),
         };
         for line in lines.into_iter().take(tuning::SINGLE_HOLDS) {
@@ -70,7 +70,7 @@ impl Attempts<'_> {
         let others = Vec::from_iter(best.plan.iter().filter(|it| !it.takes_time()).cloned());
         // Among several tests, each of them gets the pauses of a line.
         let most = if setup.others.is_empty() { MAX_DECIDING } else { tuning::SINGLE_HOLDS };
-        if !(2..=most).contains(&delays.len()) || self.run.seed.is_none() || best.outcome.is_lab() {
+        if !(2..=most).contains(&delays.len()) || self.run.seed.is_none() || best.outcome.is_lab {
             return Ok(());
         }
         for delay in delays.into_iter().filter(|it| (1..=longest_ns).contains(&it.rule.duration_ns)) {
@@ -108,7 +108,7 @@ pub(super) enum Hold {
 
 /// Returns a plan for each of the rarest lines of `trial`. In a lab, any of them would only change the later timeouts.
 pub(super) fn holds(trial: &Trial, hold: Hold) -> Vec<Vec<Injection>> {
-    let lines = trial.outcome.traces.first().filter(|_| !trial.outcome.is_lab()).map(order::rare_lines);
+    let lines = trial.outcome.traces.first().filter(|_| !trial.outcome.is_lab).map(order::rare_lines);
     let plan = |(line, is_start)| match hold {
         Hold::Preemption => order::at_every_point(&Rule { at: Some(line), ..Rule::default() }, order::LAST),
         Hold::Pause if is_start => {

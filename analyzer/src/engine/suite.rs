@@ -5,13 +5,14 @@ pub(crate) mod focus;
 mod jobs;
 pub(crate) mod memory;
 mod options;
-mod outliers;
 mod plain;
 mod race;
+mod results;
 mod scenarios;
+mod stopped;
 mod survey;
+mod suspects;
 pub(crate) mod test;
-mod tmpdir;
 mod together;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,18 +21,14 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use std::{fs, mem};
 
-use peerscope_format::value::Value;
-
 use self::focus::Relation;
 use self::memory::Remembered;
 use self::survey::Surveys;
 use self::test::{Role, Searched, Step};
 use super::campaign::{Campaign, Done, Next, Strategy};
 use super::effort::Effort;
-use super::history::{Opinion, Purpose};
 use super::judge::Policy;
 use super::judge::inquiry::Situation;
-use super::judge::test::Blame;
 use super::provoker::Provoker;
 use super::saved::{self, Saved};
 use crate::explore::aim::Aim;
@@ -41,11 +38,10 @@ use crate::explore::shares::{Ending, Grant, Shares, Turn};
 use crate::explore::steering;
 use crate::explore::tuning::suite as tuning;
 use crate::parallel::lock;
-use crate::report::instrumentation::{INSTRUMENTATION, UNORDERED_TASKS, WRONG_MAPPING};
+use crate::report::escape::quoted;
 use crate::runner::Error;
 use crate::runner::go::{map_reduce, subtests};
-use crate::runner::supervisor::End;
-use crate::runner::target::{Run, Sharing, Target, TestId};
+use crate::runner::target::{Sharing, Target, TestId};
 
 pub(crate) use self::options::Options;
 
@@ -72,6 +68,30 @@ pub(crate) struct State {
     begun: usize,
     /// By binary.
     surveys: BTreeMap<Option<usize>, Surveys>,
+    /// The runs in progress, by their directories.
+    open: BTreeMap<PathBuf, Open>,
+}
+
+/// A run in progress, with indexes into [`State::tests`].
+struct Open {
+    test: usize,
+    /// The tests that have run at the same time.
+    neighbors: BTreeSet<usize>,
+}
+
+impl State {
+    fn position(&self, binary: Option<usize>, name: &str) -> Option<usize> {
+        self.tests.iter().position(|test| test.id.binary == binary && test.id.name.as_deref() == Some(name))
+    }
+
+    fn begin(&mut self, test: usize, folder: PathBuf) {
+        let mut neighbors = BTreeSet::new();
+        for other in self.open.values_mut().filter(|other| other.test != test) {
+            other.neighbors.insert(test);
+            neighbors.insert(other.test);
+        }
+        self.open.insert(folder, Open { test, neighbors });
+    }
 }
 
 impl<'t> Suite<'t> {
@@ -83,6 +103,7 @@ impl<'t> Suite<'t> {
             shares: Shares::new(options.time, options.workers),
             gaps: BTreeSet::new(),
             surveys: BTreeMap::new(),
+            open: BTreeMap::new(),
             begun: 0,
         };
         let effort = options.effort(&tests).into();
@@ -117,7 +138,7 @@ impl<'t> Suite<'t> {
             let workers = self.options.workers;
             let campaign = Campaign::new(self.target).workers(workers).suspending(workers + tuning::SUSPENDED);
             campaign
-                .until(self.end())
+                .until(if only_first { self.end() } else { self.stop() })
                 .stopped_at(if only_first { Duration::MAX } else { self.stop() })
                 .run(self, on_overdue)?;
         }
@@ -156,11 +177,18 @@ impl<'t> Suite<'t> {
     /// The same, with a verdict for the tests that needed more runs.
     pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
         let mut state = self.state();
-        let State { tests, gaps, .. } = &mut *state;
-        tests.iter_mut().for_each(Searched::count_waiting_failure);
+        state.release_held();
+        let State { tests, gaps, open, .. } = &mut *state;
+        for (folder, Open { test, .. }) in open.iter() {
+            let (name, folder) = (&tests[*test].id, quoted(folder));
+            gaps.insert(format!(
+                "the last run of {name}, whose check had not finished; see `peerscope check {folder}`"
+            ));
+            tests[*test].history.has_unchecked_run = true;
+        }
         gaps.extend(self.options.separates_race.then(|| race::merge(tests)).flatten());
         test::leave_failures_to_subtests(tests);
-        gaps.extend(tests.iter().flat_map(|test| [batch::gap(test), tmpdir::gap(test)]).flatten());
+        gaps.extend(tests.iter().filter_map(batch::gap));
         let ours = tests.iter().filter(|test| test.id.is_scenario());
         gaps.extend(ours.filter_map(|test| scenarios::gap(scenarios::finished_part(tests, &test.id))));
         state
@@ -180,7 +208,7 @@ impl<'t> Suite<'t> {
         self.target.now() - self.begin
     }
 
-    /// Returns when no more runs begin.
+    /// Returns when no more runs begin, apart from those that a failure still needs.
     fn end(&self) -> Duration {
         *lock(&self.end)
     }
@@ -238,133 +266,6 @@ impl<'t> Suite<'t> {
         state.tests.push(test);
     }
 
-    /// Learns from a run that has finished. Returns it unless its files are to be kept.
-    fn learn(&self, state: &mut State, (turn, step): (Turn, Step), mut done: Done) -> (Ending, Option<Done>) {
-        let index = turn.test;
-        let was_exclusive = state.shares.tests[index].is_exclusive;
-        state.shares.tests[index].is_exclusive |= done.outcome.has_written;
-        let is_sibling = |other: &&Searched| other.id.binary == done.run.binary && other.role == Role::Test;
-        let has_group = step == Step::First && state.tests.iter().filter(is_sibling).nth(1).is_some();
-        let test = &mut state.tests[index];
-        match step {
-            Step::Opinion(opinion) => {
-                self.hear(state, index, opinion, &done);
-                (Ending::Other, Some(done))
-            }
-            Step::Plain if done.outcome.end == End::Interrupted && done.run.time_limit.is_none() => {
-                self.give_up_plain(state, index, &done);
-                (Ending::Other, Some(done))
-            }
-            Step::Together if done.outcome.end == End::Interrupted && !self.is_over() => {
-                let tests = format!("several tests of {} in one process", test.id.package);
-                state.gaps.insert(format!("a simulated run of {tests}, which took far longer than usual"));
-                (Ending::Other, Some(done))
-            }
-            _ if done.outcome.end == End::Interrupted => (self.set_aside(test, step, &done), Some(done)),
-            Step::Plain => (Ending::New, self.count_plain(state, done)),
-            Step::Together => {
-                test.has_parallel_tests |= done.outcome.has_parallel_tests();
-                done.outcome.traces.clear();
-                (Ending::Familiar, self.count_together(state, done))
-            }
-            Step::Batch => {
-                self.count_batch(state, index, &done);
-                (Ending::New, Some(done))
-            }
-            Step::Survey => {
-                self.count_survey(state, &done);
-                (Ending::Other, Some(done))
-            }
-            Step::List => {
-                self.split(state, index, done.outcome.subtests.clone());
-                (Ending::Other, Some(done))
-            }
-            // Other runs may have used the same files, because nothing was known of this test.
-            Step::First if done.verdict.has_failed() && done.outcome.has_written && !was_exclusive => {
-                test.provoker = self.provoker(&test.id);
-                test.steps.push_front(Step::First);
-                (Ending::Other, Some(done))
-            }
-            _ => {
-                // Later runs also have gaps for their injections. A wrong mapping may show only in one with a snapshot.
-                let gaps = done.outcome.reports.iter().flat_map(|report| &report.gaps);
-                for gap in gaps.filter(|gap| gap.detector == INSTRUMENTATION) {
-                    let is_mapping = |why: &String| why.starts_with(WRONG_MAPPING);
-                    let is_new =
-                        if is_mapping(&gap.why) { !state.gaps.iter().any(is_mapping) } else { step == Step::First };
-                    if is_new {
-                        state.gaps.insert(gap.why.clone());
-                    }
-                }
-                for source in done.outcome.traces.iter().flat_map(|trace| trace.sources()) {
-                    if let Some(Value::Text(which)) = source.header.meta(UNORDERED_TASKS) {
-                        state.gaps.insert(format!("other orders of async tasks {which}; only threads were reordered"));
-                    }
-                }
-                if let Some(focus) = self.options.focus.as_ref().filter(|_| test.relation == Relation::Unknown) {
-                    test.relation = focus.of_run(&done.outcome.traces);
-                    state.shares.tests[index].weight *= test.relation.weight() / Relation::Unknown.weight();
-                }
-                let (ending, parts) = (test.observe(step, &done), test.parts(step, &done.outcome));
-                // The runs of its group vary what `init` chooses.
-                if has_group && test::is_sequential(&done.outcome, &test.id.to_string()) {
-                    test.has_choices = false;
-                }
-                if step == Step::First && !test.situation.is_lab {
-                    let start = &mut state.surveys.entry(done.run.binary).or_default().start;
-                    *start = Some(start.map_or(done.took, |other| other.min(done.took)));
-                }
-                done.outcome.traces.clear();
-                let discarded = match step {
-                    Step::Repeat => test.count_in_real_time(step, done, test.runs() == 0),
-                    _ => test.count(step, done),
-                };
-                self.split(state, index, parts);
-                (if step == Step::Overlong { Ending::Other } else { ending }, discarded)
-            }
-        }
-    }
-
-    /// Learns from a second opinion on the test at `index`.
-    fn hear(&self, state: &mut State, index: usize, opinion: Opinion, done: &Done) {
-        let test = &mut state.tests[index];
-        let shown = opinion.shown(&done.outcome, test.id.name.as_deref(), self.target.session().checks());
-        test.history.add(Purpose::Opinion(opinion), shown);
-        if test.verdict().blame == Some(Blame::Isolation) {
-            self.rejoin(state, index);
-        }
-    }
-
-    /// Searches these subtests of the test at `index` by themselves, or these tests of a whole command.
-    fn split(&self, state: &mut State, index: usize, mut names: Vec<String>) {
-        let (whole, usual) = (&mut state.tests[index], state.shares.tests[index].usual());
-        let mut seen = BTreeSet::new();
-        names.retain(|name| seen.insert(name.clone()));
-        let (id, is_test) = (whole.id.clone(), whole.id.name.is_some());
-        let can_select = |name: &String| self.target.command(&Run { test: Some(name), ..Run::default() }).is_some();
-        if names.len() < 1 + usize::from(is_test)
-            || is_test && names.len() > tuning::MAX_SUBTESTS
-            || !can_select(&names[0])
-        {
-            return;
-        }
-        // Subtests can affect each other, so a test that can be simulated as a whole is searched as a whole too.
-        whole.is_replaced = !is_test || whole.runs() == 0 || whole.real_time.is_some();
-        let count = names.len() as u32;
-        let guess = (!whole.is_replaced).then(|| usual.unwrap_or_default() / count);
-        let weight = if is_test { f64::from(count).sqrt().recip() } else { 1.0 };
-        names.into_iter().for_each(|name| self.add(state, TestId { name: Some(name), ..id.clone() }, weight, guess));
-    }
-
-    /// Gives up on the test at `index` by itself, because it needs what runs before it.
-    fn rejoin(&self, state: &mut State, index: usize) {
-        let group = state.tests[index].id.parent().filter(|group| group.name.is_some());
-        if let Some(parent) = state.tests.iter().position(|test| Some(&test.id) == group.as_ref()) {
-            (state.tests[index].is_replaced, state.tests[parent].is_replaced) = (true, false);
-            state.shares.tests[parent].is_settled = false;
-        }
-    }
-
     /// Passes on to the shares what the test at `index` needs next.
     fn update(&self, state: &mut State, index: usize) {
         match state.tests[index].role {
@@ -398,7 +299,10 @@ impl Strategy for Suite<'_> {
         if self.options.until_failure && state.tests.iter().any(Searched::has_certain_failure) {
             return Ok(Next::End);
         }
-        let turn = match state.shares.next(self.end().saturating_sub(now)) {
+        let State { tests, shares, .. } = &mut *state;
+        let grant = if now < self.end() { shares.next(self.end() - now) } else { None };
+        let is_owed = |index: usize| tests[index].steps.front() == Some(&Step::Suspected);
+        let turn = match grant.or_else(|| shares.overtime(self.stop().saturating_sub(now), is_owed)) {
             Some(Grant::Start(turn)) => turn,
             Some(Grant::Resume(number, end)) => return Ok(Next::Resume(number, end)),
             None => return Ok(Next::Wait),
@@ -406,6 +310,7 @@ impl Strategy for Suite<'_> {
         state.begun += 1;
         let number = state.begun;
         if let Some(job) = self.survey(&mut state, turn.test, number) {
+            state.begin(turn.test, job.folder.clone());
             return Ok(Next::Run((turn, Step::Survey, now, job.folder.clone()), job.into()));
         }
         let test = &mut state.tests[turn.test];
@@ -436,6 +341,7 @@ impl Strategy for Suite<'_> {
                 return self.next(number);
             }
         }
+        state.begin(turn.test, job.folder.clone());
         Ok(Next::Run((turn, step, now, job.folder.clone()), job.into()))
     }
 
@@ -463,6 +369,7 @@ impl Strategy for Suite<'_> {
             let binary = state.tests[turn.test].id.binary;
             state.surveys.entry(binary).or_default().is_running = false;
         }
+        let neighbors = state.open.remove(&folder).into_iter().flat_map(|open| open.neighbors).collect();
         let mut took = done.as_ref().map_or(used, |done| done.took);
         // The clock stands still during the first run of doc tests, but not during the next.
         if state.tests[turn.test].id.is_doc_tests() && state.tests[turn.test].runs() == 0 {
@@ -473,7 +380,7 @@ impl Strategy for Suite<'_> {
                 return Err(Error::Build(outcome.build_failure.map(|messages| messages.0).unwrap_or_default()));
             }
             Ok(done) => {
-                let (ending, discarded) = self.learn(&mut state, (turn, step), done);
+                let (ending, discarded) = self.learn(&mut state, (turn.test, step), done, neighbors);
                 (ending, discarded.is_none())
             }
             Err(Error::Refused(cause)) if step == Step::Plain => {

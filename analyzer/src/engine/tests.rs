@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use super::comparison::{Comparison, Evidence};
 use super::fake::{Circumstances, Fake, FakeTest};
+use super::judge::doubt::{self, FixDoubt};
 use super::judge::fix;
 use super::judge::test::{Blame, TestResult};
 use super::rerun;
@@ -57,8 +58,9 @@ fn search_in(target: Fake, check: impl FnOnce(&[&Searched], &Fake)) {
     suite.search(&|| {}).unwrap();
     assert!(target.now() <= TIME + TIME / 10, "{:?}", target.now());
     let state = suite.conclude();
-    let kept = state.tests.iter().map(|it| it.failures.len() + it.excused.len()).sum::<usize>();
-    assert_eq!(directory.path().read_dir().unwrap().count(), kept, "only the runs of failures are kept");
+    let kept =
+        state.tests.iter().map(|it| it.failures.len() + it.excused.len() + it.stopped.iter().len()).sum::<usize>();
+    assert_eq!(directory.path().read_dir().unwrap().count(), kept, "only the runs that a report names are kept");
     check(&Vec::from_iter(state.tests.iter().filter(|test| test.is_listed(&state.tests))), &target);
 }
 
@@ -391,7 +393,7 @@ fn compare_as(change: &Change, old: &[FakeTest], new: &[FakeTest], saved: &[Save
 fn a_comparison_distinguishes_a_fix_from_the_same_and_another_failure() {
     let old = [FakeTest::new("A", race)];
     let (evidence, failure) = compare(&old, &[FakeTest::new("A", passes)], &[]);
-    assert!(failure.is_none() && evidence.doubt.is_none() && evidence.known[0].is_gone());
+    assert!(failure.is_none() && doubt::of(&evidence).is_none() && evidence.known[0].is_gone());
 
     let narrowed = FakeTest::new("A", |now| race(now).filter(|_| now.preempted.contains(&8)));
     assert_eq!(compare(&old, &[narrowed], &[]).1, Some(("test-failed at a_test.go:10".into(), true)));
@@ -399,8 +401,8 @@ fn a_comparison_distinguishes_a_fix_from_the_same_and_another_failure() {
     let other = FakeTest::new("A", |now| race(now).map(|_| 11));
     assert_eq!(compare(&old, &[other], &[]).1, Some(("test-failed at a_test.go:11".into(), false)));
 
-    let doubt = compare(&old, &[FakeTest::new("B", passes)], &[]).0.doubt;
-    assert_eq!(doubt.as_deref(), Some("the new version does not run the test A"));
+    let (evidence, _) = compare(&old, &[FakeTest::new("B", passes)], &[]);
+    assert_eq!(doubt::of(&evidence), Some(FixDoubt::MissingTest("A")));
 }
 
 #[test]
@@ -431,7 +433,7 @@ fn a_slow_test_gets_overtime_before_its_failure_is_called_new() {
 fn a_test_that_cannot_be_simulated_is_compared_in_real_time() {
     let forks = |failure| [FakeTest { refusal: Some("it forks"), ..FakeTest::new("A", failure) }];
     let (evidence, failure) = compare(&forks(|_| Some(10)), &forks(passes), &[]);
-    assert!(failure.is_none() && evidence.doubt.is_none() && evidence.known[0].is_gone());
+    assert!(failure.is_none() && doubt::of(&evidence).is_none() && evidence.known[0].is_gone());
     let failure = compare(&forks(|_| Some(10)), &forks(|_| Some(10)), &[]).1;
     assert_eq!(failure, Some(("test-failed at a_test.go:10".into(), true)));
 }
@@ -449,9 +451,9 @@ fn a_longer_wait_is_a_fix_only_beyond_the_pause() {
 #[test]
 fn a_test_that_no_longer_needs_the_late_task_is_no_fix() {
     let old = [FakeTest::new("A", |now| (now.paused.as_millis() >= 3).then_some(10))];
-    let doubt = |new| compare_as(&Change::default(), &old, &[FakeTest::new("A", new)], &[]).0.doubt;
-    assert!(doubt(passes).unwrap().starts_with("the test now passes even if the task at a.go:4 never continues"));
-    assert_eq!(doubt(|now| (now.paused.as_secs() >= 5).then_some(10)), None);
+    let evidence = |new| compare_as(&Change::default(), &old, &[FakeTest::new("A", new)], &[]).0;
+    assert_eq!(doubt::of(&evidence(passes)), Some(FixDoubt::IgnoredTask("a.go:4")));
+    assert_eq!(doubt::of(&evidence(|now| (now.paused.as_secs() >= 5).then_some(10))), None);
 }
 
 #[test]

@@ -62,6 +62,8 @@ pub(super) struct Trial {
     pub(super) fired: Vec<Fired>,
     /// The effects of the base that have made a choice.
     chosen: BTreeSet<Effect>,
+    /// Whether it has passed on an unused date, and then failed when it was repeated on that date.
+    pub(super) fails_only_on_used_date: bool,
     /// `None` until the judge has found a failure.
     pub(super) failed: Option<Failed>,
 }
@@ -71,7 +73,7 @@ impl Trial {
         let all = outcome.traces.iter().flat_map(plan::fired);
         let (fired, chosen): (Vec<_>, Vec<_>) = all.partition(|it| it.rule < plan.len());
         let chosen = chosen.iter().map(|it| it.exact.effect).collect();
-        Trial { setup, place, outcome, plan, fired, chosen, failed: None }
+        Trial { setup, place, outcome, plan, fired, chosen, fails_only_on_used_date: false, failed: None }
     }
 
     /// The rules of the base that have made a choice. Midnight also moves the clock before the test, which no event shows.

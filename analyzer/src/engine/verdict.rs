@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::causes::Cause;
 use crate::explore::aim::Aim;
+use crate::explore::fairness::Doubt;
 use crate::explore::scenario::Story;
 use crate::explore::tuning::experiment as tuning;
 use crate::report::escape::{Escaped, clip};
@@ -110,6 +111,12 @@ pub(crate) struct Verdict {
 impl Verdict {
     pub(crate) fn has_failed(&self) -> bool {
         self.failure.is_some()
+    }
+
+    /// Moves its failure to those that do not count.
+    pub(super) fn excuse(&mut self, doubt: &Doubt) {
+        (self.provocation.excused_cause, self.provocation.excused) = self.failure.take().unzip();
+        self.provocation.doubt = Some(doubt.to_string());
     }
 
     /// Whether a detector has proved a bug from the events.

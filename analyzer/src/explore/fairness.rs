@@ -63,6 +63,10 @@ pub enum Doubt {
     KilledPeer,
     /// An earlier run with the same simulated clock has left files behind.
     Leftovers,
+    /// Another process of the search was writing files at the same time.
+    Neighbors,
+    /// The run had a temporary directory of its own.
+    Tmpdir,
 }
 
 impl Doubt {
@@ -87,6 +91,8 @@ impl fmt::Display for Doubt {
             Doubt::Shuffled => write!(f, "the command does not run the tests in this order"),
             Doubt::OneThread => write!(f, "the test assumes the order in which one thread runs its tasks"),
             Doubt::Leftovers => write!(f, "it has met the files of an earlier run with the same simulated clock"),
+            Doubt::Neighbors => write!(f, "it ran beside another test that writes files, and passes alone"),
+            Doubt::Tmpdir => write!(f, "it had a temporary directory of its own, and passes with yours"),
             Doubt::KilledPeer => write!(f, "the tester has received the entry from a peer that it had already killed"),
         }
     }
@@ -252,7 +258,7 @@ fn is_pause(delay: &Event<'_>) -> bool {
     matches!(delay.field("what"), Some("pause" | "stall"))
 }
 
-fn reports_wait(finding: &FindingNote) -> bool {
+pub(crate) fn reports_wait(finding: &FindingNote) -> bool {
     let family = registry::find(finding.detector).map_or("", |detector| detector.family());
     WAITING.contains(&finding.detector)
         || matches!(family, "locks" | "signaling") && !CERTAIN.contains(&finding.detector)

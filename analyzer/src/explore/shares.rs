@@ -154,6 +154,13 @@ impl Shares {
         Some(Grant::Start(turn))
     }
 
+    /// Returns a run of one of the `owed` tests, which may begin although the time is over.
+    pub(crate) fn overtime(&mut self, left: Duration, owed: impl Fn(usize) -> bool) -> Option<Grant> {
+        let (test, _) = self.open().find(|(test, it)| owed(*test) && it.usual().is_some_and(|usual| usual < left))?;
+        self.tests[test].running += 1;
+        Some(Grant::Start(Turn { test, limit: left, slice: None }))
+    }
+
     /// Returns the tests that can begin a run now.
     fn open(&self) -> impl Iterator<Item = (usize, &Share)> {
         let is_blocked = self.tests.iter().any(|it| it.is_exclusive && it.running > 0 && it.suspended.is_none());

@@ -96,6 +96,8 @@ pub(crate) mod suite {
     pub(crate) fn hang_time(usual: Duration) -> Duration {
         Duration::from_secs(15 + usual.as_secs().saturating_mul(2 * u64::from(OUTLIER_FACTOR)))
     }
+    /// A run may hang if the end of the search stops it after this share of that time.
+    pub(crate) const SHARE_OF_POSSIBLE_HANG: f64 = 0.2;
 
     /// An estimate of how many times slower the race detector makes a test. The test is sure to get a run with it if that
     /// takes at most this share of the time, and its further ones have this weight.

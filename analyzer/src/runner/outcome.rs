@@ -33,6 +33,9 @@ pub(crate) const CHILDREN: &str = "children";
 /// A trace file grows in chunks, so even the smallest has about half of this size.
 const SMALL_BYTES: u64 = 1 << 20;
 
+/// An endless simulation soon fills its trace. Only this much of it is checked, which bounds the time and the memory.
+const CUT_OFF_BYTES: u64 = 32 << 20;
+
 /// Why the simulator has stopped a test whose threads only read, and repeat the same states.
 pub(crate) const SPINS: &str = "a thread spins on memory that no other thread changes";
 
@@ -88,6 +91,8 @@ pub(crate) struct Outcome {
     pub(crate) has_doc_tests: bool,
     /// Whether a simulated test wrote outside its temporary directory, where it could disturb other runs.
     pub(crate) has_written: bool,
+    /// Whether it is a run of a lab's tester.
+    pub(crate) is_lab: bool,
     /// The full names of the Go subtests that the run reached, if it was asked for them.
     pub(crate) subtests: Vec<String>,
 }
@@ -133,14 +138,9 @@ impl Outcome {
             has_run_all: false,
             has_doc_tests: false,
             has_written: false,
+            is_lab: false,
             subtests: Vec::new(),
         }
-    }
-
-    /// A run in `place` that was stopped, and is not worth a check.
-    pub(super) fn unchecked(place: &Place) -> Outcome {
-        let has_written = place.files().into_iter().any(|file| Process::read(file).has_written());
-        Outcome { has_written, ..Outcome::new(End::Interrupted) }
     }
 
     /// Frees the traces, unless a search will learn from them.
@@ -201,11 +201,7 @@ impl Outcome {
         self.build_failure = self.build_failure.take().or(other.build_failure);
         self.simulated_ns = self.simulated_ns.saturating_add(other.simulated_ns);
         self.was_slowed |= other.was_slowed;
-    }
-
-    /// Whether it is a run of a lab's tester.
-    pub(crate) fn is_lab(&self) -> bool {
-        self.files.iter().any(|file| Process::read(file.clone()).is_lab())
+        self.is_lab |= other.is_lab;
     }
 
     /// Whether tests ran and none of them was recorded.
@@ -223,6 +219,25 @@ pub(crate) struct Checker {
 }
 
 impl Checker {
+    /// Checks what a run had recorded when it was stopped by a signal, or for exceeding its allowance.
+    pub(crate) fn check_cut_off(&self, place: &Place, run: &Run<'_>) -> Result<Outcome, Error> {
+        if run.is_experiment {
+            return Ok(Outcome::new(End::Interrupted));
+        }
+        if let [file] = &place.traces()[..]
+            && file.metadata().is_ok_and(|it| it.len() > CUT_OFF_BYTES)
+            && Process::read(file.clone()).has_one_writer()
+        {
+            fs::File::options()
+                .write(true)
+                .open(file)
+                .and_then(|it| it.set_len(CUT_OFF_BYTES))
+                .map_err(Error::at(file))?;
+        }
+        // The tests that it has not reached are not missing from its trace.
+        Ok(Outcome { unrecorded: Vec::new(), ..self.check(place, End::Interrupted)? })
+    }
+
     pub(crate) fn check(&self, place: &Place, end: End) -> Result<Outcome, Error> {
         let transcript = Transcript::read(place.path());
         let races = races::convert(place, self.settings.options.source_root.as_deref())?;
@@ -242,7 +257,8 @@ impl Checker {
         let build_failure = (builds && has_failed).then(|| build_failure(&transcript, place, &files)).flatten();
         let is_small = files.iter().flat_map(|file| file.metadata()).map(|it| it.len()).sum::<u64>() < SMALL_BYTES;
         let has_written = recorded.processes.iter().any(Process::has_written);
-        let mut outcome = Outcome { files, races, build_failure, has_written, ..Outcome::new(end) };
+        let is_lab = recorded.processes.iter().any(Process::is_lab);
+        let mut outcome = Outcome { files, races, build_failure, has_written, is_lab, ..Outcome::new(end) };
         let add = |group| self.add(group, place, &transcript, &mut recorded, &mut outcome);
         outcome.unreadable = parallel::sequential_if(is_small, || groups.into_iter().try_for_each(add).err());
         if outcome.unreadable.is_none() {

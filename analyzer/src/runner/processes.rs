@@ -56,6 +56,11 @@ impl Process {
         self.header.meta("lab") == Some(&true.into())
     }
 
+    /// Whether its events are in order in the file, so that any start of that is a complete trace up to some time.
+    pub(super) fn has_one_writer(&self) -> bool {
+        self.header.one_writer
+    }
+
     /// Whether it wrote outside its temporary directory.
     pub(super) fn has_written(&self) -> bool {
         self.header.meta("writes") == Some(&true.into())

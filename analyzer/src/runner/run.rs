@@ -46,6 +46,8 @@ pub(crate) struct Run<'a> {
     /// After this much real time, it has failed.
     pub(crate) time_limit: Option<Duration>,
     pub(crate) allowance: Option<Allowance>,
+    /// Whether it only varies a failure that is already known. It then needs no check if it is cut off.
+    pub(crate) is_experiment: bool,
     pub(crate) slice: Option<&'a dyn Slice>,
     pub(crate) subtests: Subtests,
 }
@@ -71,7 +73,7 @@ impl Run<'_> {
     }
 }
 
-/// The time that the search of a suite can spare for a run. A run that exceeds it is stopped, and is not checked.
+/// The time that the search of a suite can spare for a run. A run that exceeds it is cut off.
 ///
 /// Such a search also decides for itself which runs may overlap, and which failures need a second opinion. A target
 /// therefore starts one process for the run, and returns `Error::Refused` if that cannot be simulated.

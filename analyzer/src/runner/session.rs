@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::Path;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use super::os::{self, Signals};
@@ -16,6 +16,13 @@ use super::{Error, Observer};
 use crate::explore::schedule::Date;
 use crate::parallel::{self, lock};
 use crate::report;
+
+static HAS_TAKEN_SIGNAL: AtomicBool = AtomicBool::new(false);
+
+/// Whether any session of this process has been interrupted. A command with several builds has a session for each.
+pub(crate) fn was_any_interrupted() -> bool {
+    HAS_TAKEN_SIGNAL.load(Relaxed)
+}
 
 /// The options that apply to every run.
 pub(crate) struct Options {
@@ -108,8 +115,17 @@ impl Session {
     /// Whether Ctrl-C or another signal has asked to stop all runs.
     pub(crate) fn is_interrupted(&self) -> bool {
         let mut is_interrupted = lock(&self.is_interrupted);
-        *is_interrupted |= self.signals.wait(Duration::ZERO).is_some();
+        if self.signals.wait(Duration::ZERO).is_some() {
+            *is_interrupted = true;
+            HAS_TAKEN_SIGNAL.store(true, Relaxed);
+        }
         *is_interrupted
+    }
+
+    /// Acts as if a signal had arrived.
+    #[cfg(test)]
+    pub(crate) fn interrupt(&self) {
+        *lock(&self.is_interrupted) = true;
     }
 
     pub(super) fn now(&self) -> Duration {

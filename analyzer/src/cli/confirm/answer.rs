@@ -9,12 +9,14 @@ use peerscope_analyzer::report::escape::{Escaped, clip};
 use peerscope_analyzer::report::{self, duration, markdown, twin};
 use serde_json::json;
 
+use super::reasons;
 use crate::cli::args::launch::When;
 use crate::cli::results::Results;
 use crate::cli::{Exit, Failure};
 use crate::engine::Provocation;
 use crate::engine::campaign::Done;
 use crate::engine::comparison::{Evidence, Known};
+use crate::engine::judge::doubt;
 use crate::engine::judge::fix::{self, Age, FixVerdict as Verdict};
 use crate::runner::launcher::Launcher;
 use crate::runner::supervisor::ns;
@@ -58,8 +60,8 @@ pub(super) struct Answer {
     /// What the old and the new version are called.
     pub(super) names: [String; 2],
     pub(super) pause: Duration,
-    /// The reason to give if there are too few runs or failures.
-    pub(super) too_rare: String,
+    /// How to get more runs.
+    pub(super) advice: &'static str,
     pub(super) evidence: Evidence,
     /// The failure that the change is about comes first, if it is still there.
     pub(super) failures: Vec<NewFailure>,
@@ -88,18 +90,18 @@ impl Answer {
     }
 
     /// The answer, and its subject or reason.
-    fn headline(&self) -> (String, &str) {
+    fn headline(&self) -> (String, String) {
         let fixed = if self.evidence.is_about_tests() { "fixed in the test" } else { "fixed" };
-        let cause = self.failure().map_or("", |failure| &failure.cause);
+        let cause = self.failure().map(|failure| failure.cause.clone()).unwrap_or_default();
         match self.verdict() {
-            Verdict::Fixed(known) => (fixed.into(), &known.cause),
+            Verdict::Fixed(known) => (fixed.into(), known.cause.clone()),
             Verdict::PartlyFixed(_) => match self.failures.len() {
                 1 => (format!("{fixed}; 1 other failure remains, as before"), cause),
                 count => (format!("{fixed}; {count} other failures remain, as before"), cause),
             },
             Verdict::StillFails => ("still fails".into(), cause),
             Verdict::FailsDifferently => ("fails differently".into(), cause),
-            Verdict::NotShown(why) => ("not shown".into(), why.unwrap_or(&self.too_rare)),
+            Verdict::NotShown(why) => ("not shown".into(), reasons::text(why, self.advice)),
         }
     }
 
@@ -177,7 +179,7 @@ impl Answer {
                     writeln!(out, "  this one has not recurred, but there was no time to measure it")?
                 }
                 Verdict::NotShown(_) => writeln!(out, "  {}", counts(old, new))?,
-                _ if self.evidence.doubt.is_some() => writeln!(out, "  {}", counts(old, new))?,
+                _ if doubt::of(&self.evidence).is_some() => writeln!(out, "  {}", counts(old, new))?,
                 _ if known.is_gone() => writeln!(out, "  this failure is gone ({})", counts(old, new))?,
                 _ => writeln!(out, "  this one has not recurred, which may be chance ({})", counts(old, new))?,
             }
@@ -211,7 +213,7 @@ impl Answer {
 
     pub(super) fn write_markdown(&self, out: &mut dyn Write) -> io::Result<()> {
         let (answer, subject) = self.headline();
-        writeln!(out, "# {answer}: {}\n", markdown::code(subject))?;
+        writeln!(out, "# {answer}: {}\n", markdown::code(&subject))?;
         markdown::block(out, "text", |out| self.write_evidence(out))?;
         if let Some(NewFailure { results, provocation, deciding, folder, .. }) = self.failure() {
             writeln!(out, "## The failure of the new version\n")?;

@@ -11,12 +11,13 @@ use super::answer::{Answer, NewFailure};
 use crate::cli::versions::{Entered, Files, Versions};
 use crate::cli::{Failure, args, progress};
 use crate::engine::comparison::{Comparison, Known};
+use crate::engine::judge::doubt::{self, Races};
 use crate::engine::saved::{self, Saved};
 use crate::explore::schedule::Date;
 use crate::explore::tuning::confirm as tuning;
 use crate::runner::captured::Tail;
 use crate::runner::launcher::Launcher;
-use crate::runner::session::Options;
+use crate::runner::session::{Options, was_any_interrupted};
 use crate::runner::wrapper::Wrapper;
 use crate::runner::{go, shell};
 
@@ -49,6 +50,8 @@ struct Version<'v> {
 
 impl Drop for Version<'_> {
     fn drop(&mut self) {
+        // This takes a signal that is still pending, which would otherwise end the process without an answer.
+        self.launcher.session().is_interrupted();
         self.launcher.release();
     }
 }
@@ -95,14 +98,25 @@ pub(super) fn compare(
     versions: &Versions,
     given: Option<Saved>,
 ) -> Result<Answer, Failure> {
-    let mut answer = Answer { names: versions.names.clone(), pause: comparison.pause, ..Answer::default() };
     let advice = comparison.advice();
-    answer.too_rare =
-        format!("the new version did not fail, but it needs more runs to tell it from the old one; {advice}");
+    let mut answer = Answer { names: versions.names.clone(), pause: comparison.pause, advice, ..Answer::default() };
+    let result = gather(setup, comparison, versions, given, &mut answer);
+    // A signal can arrive during any step. It also makes a build fail, which is then no error of the user's.
+    answer.is_interrupted = was_any_interrupted();
+    if answer.is_interrupted { Ok(answer) } else { result.map(|()| answer) }
+}
+
+/// Adds the runs of both versions to `answer`.
+fn gather(
+    setup: &Setup,
+    comparison: &Comparison,
+    versions: &Versions,
+    given: Option<Saved>,
+    answer: &mut Answer,
+) -> Result<(), Failure> {
     if versions.new.is_empty() {
-        let advice = "if the fix is committed, name an earlier commit with --against, such as HEAD~1";
-        answer.evidence.doubt = Some(format!("the two versions are the same; {advice}"));
-        return Ok(answer);
+        answer.evidence.observed.are_versions_equal = true;
+        return Ok(());
     }
     // A new version that does not compile should not cost a search first.
     let new = setup.build(versions, "new", slice::from_ref(&versions.new), false)?.0;
@@ -121,17 +135,16 @@ pub(super) fn compare(
         let (old, form) = setup.build(versions, "old", forms, false)?;
         let change = versions.change(form, &old.source_root);
         answer.evidence = comparison.examine_old(old.launcher.target(), &saved, &change)?;
-        answer.is_interrupted = old.launcher.session().is_interrupted();
         Ok::<_, Failure>((form, change, old.source_root.clone()))
     };
-    let (mut form, mut change, source_root) = examine(&forms, comparison, &mut answer)?;
+    let (mut form, mut change, source_root) = examine(&forms, comparison, answer)?;
     // A commit can change the program too, while its fix is in the tests.
     let with_old_tests = forms.iter().position(|it| *it == versions.old).filter(|at| *at > 0 && *form == forms[0]);
     // New tests that always fail with the old program may only need what the change adds for them, such as a fake clock.
     let is_unclear = answer.evidence.known.first().is_none_or(Known::is_unconditional);
-    if let Some(at) = with_old_tests.filter(|_| is_unclear && !answer.is_interrupted) {
+    if let Some(at) = with_old_tests.filter(|_| is_unclear && !was_any_interrupted()) {
         let with_new_tests = mem::take(&mut answer.evidence);
-        let old = examine(&forms[at..], &comparison.part("old-tests", tuning::OLD_TESTS_SHARE), &mut answer)?;
+        let old = examine(&forms[at..], &comparison.part("old-tests", tuning::OLD_TESTS_SHARE), answer)?;
         if with_new_tests.known.is_empty() || answer.evidence.known.first().is_some_and(|it| !it.is_unconditional()) {
             answer.evidence.passes_with_new_tests = with_new_tests.known.is_empty();
             (form, change, _) = old;
@@ -142,8 +155,8 @@ pub(super) fn compare(
     if let Some(known) = answer.evidence.known.first().filter(|_| setup.save) {
         saved::save(&source_root, &known.saved, progress::STDERR)?;
     }
-    if answer.evidence.known.is_empty() || answer.is_interrupted {
-        return Ok(answer);
+    if answer.evidence.known.is_empty() || was_any_interrupted() {
+        return Ok(());
     }
 
     let new = setup.build(versions, "new", slice::from_ref(&versions.new), true)?.0;
@@ -155,29 +168,35 @@ pub(super) fn compare(
         let values = if index == 0 { setup.values } else { args::launch::When::Never };
         answer.failures.push(NewFailure::new(done, &new.launcher, values, is_in_old)?);
     }
-    answer.is_interrupted = new.launcher.session().is_interrupted();
     drop(new);
     let recheck = comparison.recheck(&answer.evidence);
 
     // A new test may simply avoid a race that the program still has, for example by turning on an option.
     let race = answer.evidence.known.first().filter(|known| known.needs_other_program().is_some());
-    let is_open = answer.failures.is_empty() && answer.evidence.doubt.is_none() && !answer.is_interrupted;
+    let is_open = answer.failures.is_empty() && doubt::of(&answer.evidence).is_none() && !was_any_interrupted();
     if let Some((race, files)) = race.zip(versions.new_with_old_tests()).filter(|_| is_open)
         && let Ok((mixed, _)) = setup.try_build(versions, "old", slice::from_ref(&files), false)?
         && recheck.has_failure(mixed.launcher.target(), &race.saved, &change)?
     {
-        answer.evidence.doubt = Some("the old test still shows this failure in the new program".into());
+        answer.evidence.observed.fails_with_old_tests = true;
     }
-    let is_open = is_open && answer.evidence.doubt.is_none() && !change.has_same_program();
+    let is_open =
+        is_open && doubt::of(&answer.evidence).is_none() && !change.has_same_program() && !was_any_interrupted();
     let known = &answer.evidence.known[0];
     if let Some(command) = go::with_race_detector(&setup.command).filter(|_| is_open && known.is_race()) {
         let setup = Setup { command, ..setup.clone() };
-        match setup.try_build(versions, "new", slice::from_ref(&versions.new), false)? {
-            Ok((new, _)) => answer.evidence.doubt = comparison.data_race(new.launcher.target(), known, &change)?,
-            Err(_) => answer.evidence.notes.push("not checked: data races, because `-race` does not build here".into()),
+        answer.evidence.observed.races =
+            match setup.try_build(versions, "new", slice::from_ref(&versions.new), false)? {
+                Ok((new, _)) => comparison.data_race(new.launcher.target(), known, &change)?,
+                Err(_) => Races::Unchecked("`-race` does not build here"),
+            };
+        if let Races::Unchecked(why) = answer.evidence.observed.races
+            && !was_any_interrupted()
+        {
+            answer.evidence.notes.push(format!("not checked: data races, because {why}"));
         }
     }
-    if !unknown.is_empty() && !answer.is_interrupted {
+    if !unknown.is_empty() && !was_any_interrupted() {
         let old = setup.build(versions, "old", slice::from_ref(form), false)?.0;
         for (index, saved) in unknown.iter().take(tuning::MAX_RECHECKS) {
             let is_in_old = recheck.has_failure(old.launcher.target(), saved, &change.reversed())?;
@@ -187,7 +206,7 @@ pub(super) fn compare(
             }
         }
     }
-    Ok(answer)
+    Ok(())
 }
 
 impl Setup {

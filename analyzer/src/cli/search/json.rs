@@ -6,7 +6,7 @@ use peerscope_analyzer::report::{self, twin::PASSING};
 use serde_json::{Value, json};
 
 use super::causes::{self, Bug};
-use super::summary::{Found, Kept, Standing, Summary, Test};
+use super::summary::{Found, Kept, Standing, Stopped, Summary, Test};
 use crate::engine::judge::test::TestResult;
 use crate::engine::schedules::SCHEDULE;
 
@@ -20,13 +20,20 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
         "version": 1, "status": summary.exit().status(), "seed": summary.seed,
         "elapsed_ms": summary.elapsed.as_millis() as u64, "interrupted": summary.is_interrupted,
         "tests": Vec::from_iter(tests), "skipped": Vec::from_iter(skipped), "not_checked": summary.gaps,
-        "errors": summary.errors,
+        "errors": summary.errors, "stopped": Vec::from_iter(summary.stopped.iter().map(stopped)),
         "causes": Vec::from_iter(causes::of(summary).iter().map(cause)),
         "gone": Vec::from_iter(summary.gone.iter().map(|(file, _)| file)), "not_searched": summary.unconcerned,
         "source_root": summary.source_root.as_ref().map(|root| root.to_string_lossy()),
         "text": String::from_utf8_lossy(&text),
     });
     report::write_json(out, &all)
+}
+
+fn stopped(runs: &Stopped) -> Value {
+    json!({
+        "name": runs.id.name, "package": runs.id.package, "runs": runs.runs,
+        "longest_ms": runs.took.as_millis() as u64, "folder": runs.folder.to_string_lossy(),
+    })
 }
 
 fn cause(bug: &Bug<'_>) -> Value {

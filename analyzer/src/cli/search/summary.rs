@@ -21,6 +21,7 @@ use crate::explore::shares::Share;
 use crate::explore::tuning::suite::{CATCH_UP, FEW_RUNS};
 use crate::report::instrumentation::distrusts;
 use crate::runner::launcher::Launcher;
+use crate::runner::session::Session;
 use crate::runner::shell;
 use crate::runner::supervisor::ns;
 use crate::runner::target::TestId;
@@ -31,6 +32,7 @@ pub(super) struct Summary {
     /// Each simulated failure, with the plan that found it.
     pub(super) saved: Vec<[Schedule; 2]>,
     pub(super) gaps: Vec<String>,
+    pub(super) stopped: Vec<Stopped>,
     /// Why some tests could not be searched, such as a package that does not compile.
     pub(super) errors: Vec<String>,
     /// How long the next search must be to give each test [`FEW_RUNS`] runs in all.
@@ -69,6 +71,18 @@ pub(super) struct Test {
     /// The failures that our delays may have caused.
     pub(super) excused: Vec<Kept>,
     pub(super) warnings: Vec<FindingNote>,
+}
+
+/// The runs of a test, or of a package, that were cut off without a failure.
+pub(super) struct Stopped {
+    pub(super) id: TestId,
+    pub(super) runs: u64,
+    /// The other fields describe the longest of them.
+    pub(super) took: Duration,
+    pub(super) folder: PathBuf,
+    pub(super) tests: usize,
+    pub(super) is_simulated: bool,
+    pub(super) has_trace: bool,
 }
 
 /// A run whose files are kept.
@@ -136,10 +150,21 @@ impl Test {
 impl Summary {
     /// Takes the failures out of `suite`.
     pub(super) fn new(suite: &Suite<'_>, launcher: &Launcher, seed: u64, values: When) -> Result<Summary, Failure> {
-        let (state, session) = (&mut *suite.conclude(), launcher.session());
+        let mut summary = Summary::of(suite, launcher.session(), |done| Results::of_search(done, launcher, values))?;
+        summary.gaps.extend(launcher.unsearched());
+        Ok(Summary { seed, ..summary })
+    }
+
+    /// The same for any target.
+    pub(super) fn of(
+        suite: &Suite<'_>,
+        session: &Session,
+        results_of: impl Fn(Done) -> Result<(Results, Verdict), Failure>,
+    ) -> Result<Summary, Failure> {
+        let state = &mut *suite.conclude();
         let mut summary = Summary {
-            gaps: state.gaps.iter().cloned().chain(launcher.unsearched()).collect(),
-            seed,
+            gaps: state.gaps.iter().cloned().collect(),
+            stopped: state.tests.iter().filter_map(stopped).collect(),
             elapsed: suite.elapsed(),
             is_interrupted: session.is_interrupted(),
             source_root: session.source_root().map(PathBuf::from),
@@ -147,7 +172,7 @@ impl Summary {
         };
         let listed = Vec::from_iter(state.tests.iter().map(|test| test.is_listed(&state.tests)));
         for ((test, share), _) in state.tests.iter_mut().zip(&state.shares.tests).zip(listed).filter(|it| it.1) {
-            let verdict = test.verdict();
+            let verdict = test.verdict().at_end();
             if verdict.result == TestResult::Passed {
                 // It fails only without the other tests of its package.
                 test.failures.drain(..).for_each(|done| _ = fs::remove_dir_all(done.folder));
@@ -165,7 +190,7 @@ impl Summary {
                     continue;
                 };
                 let is_simulated = done.run.seed.is_some();
-                let (results, verdict) = Results::of_search(done, launcher, values)?;
+                let (results, verdict) = results_of(done)?;
                 let options = [&["--schedule".into(), "failure.toml".into()], &session.options.repeated[..]].concat();
                 let replay_of_file = shell::command("test", &options, &session.command);
                 let detector = verdict.failure.as_ref().and_then(|(cause, _)| registry::find(cause.finding().0?));
@@ -195,7 +220,7 @@ impl Summary {
                 earlier_runs: share.earlier_runs,
                 spent: share.spent,
                 failed: verdict.failed,
-                set_aside: test.set_aside(),
+                set_aside: test.set_aside,
                 has_choices: test.has_choices,
                 is_lab: test.is_lab(),
                 real_time: test.real_time.clone(),
@@ -237,6 +262,7 @@ impl Summary {
         next.gaps.retain(|gap| !self.gaps.contains(gap));
         self.tests.extend(next.tests);
         self.gaps.extend(next.gaps);
+        self.stopped.extend(next.stopped);
         self.errors.extend(next.errors);
         self.gone.extend(next.gone);
         self.unconcerned += next.unconcerned;
@@ -258,6 +284,19 @@ impl Summary {
     }
 }
 
+fn stopped(test: &Searched) -> Option<Stopped> {
+    let longest = test.stopped.as_ref()?;
+    Some(Stopped {
+        id: test.id.clone(),
+        runs: test.set_aside,
+        took: longest.took,
+        folder: longest.folder.clone(),
+        tests: 1 + longest.others.len(),
+        is_simulated: longest.run.seed.is_some(),
+        has_trace: !longest.outcome.reports.is_empty(),
+    })
+}
+
 /// Returns the time of one worker that `test` needs in the next search, to have more than a few runs.
 fn time_for_more(test: &Searched, share: &Share) -> Duration {
     let is_open = test.has_choices && test.failures.is_empty() && test.result() != TestResult::Skipped;
@@ -270,6 +309,7 @@ fn shortfall(test: &Searched, share: &Share, is_interrupted: bool) -> Option<Str
     let time = |time: Duration| duration::format(ns(time) / 1_000_000 * 1_000_000);
     match (share.usual().filter(|_| test.verdict().runs > 0), share.too_short) {
         _ if test.obstacle.is_some() => test.obstacle.clone(),
+        _ if let Some(question) = test.verdict().question => Some(question.reason().into()),
         _ if let Some(blame) = test.verdict().blame => Some(blame.reason().into()),
         _ if test.verdict().runs >= FEW_RUNS && test.result() == TestResult::Unfinished => {
             Some("no simulated run has passed".into())

@@ -8,13 +8,14 @@ use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::twin::CauseKind;
 
 use super::causes::{self, Bug};
-use super::summary::{Found, Kept, Standing, Summary, Test};
+use super::summary::{Found, Kept, Standing, Stopped, Summary, Test};
 use crate::course::{self, Symptom};
 use crate::engine::Verdict;
 use crate::engine::judge::test::TestResult;
 use crate::explore::fairness::Doubt;
 use crate::explore::tuning::suite::FEW_RUNS;
 use crate::runner::captured::OUTPUT;
+use crate::runner::target::TestId;
 
 /// Further failures get their first lines and their replay, which prints the rest.
 const MAX_STORIES: usize = 5;
@@ -72,10 +73,13 @@ struct Report<'s> {
 
 impl Report<'_> {
     fn name(&self, test: &Test) -> String {
-        let package = test.id.package.strip_prefix(self.common).unwrap_or(&test.id.package).trim_start_matches('/');
-        let package =
-            if package.is_empty() || test.id.is_doc_tests() { String::new() } else { format!(" in {package}") };
-        Escaped(format!("{}{package}", clip(&test.id.to_string(), 200))).to_string()
+        self.name_of(&test.id)
+    }
+
+    fn name_of(&self, id: &TestId) -> String {
+        let package = id.package.strip_prefix(self.common).unwrap_or(&id.package).trim_start_matches('/');
+        let package = if package.is_empty() || id.is_doc_tests() { String::new() } else { format!(" in {package}") };
+        Escaped(format!("{}{package}", clip(&id.to_string(), 200))).to_string()
     }
 
     fn write_failures(&self, out: &mut dyn Write) -> io::Result<()> {
@@ -226,9 +230,31 @@ impl Report<'_> {
             format!("{} ({}){others}: {}", self.name(test), plural(test.runs, "run"), Escaped(clip(cause, 300)))
         });
         list(out, "in real time", real)?;
-        let slow = self.summary.tests.iter().filter(|test| test.set_aside > 0);
-        let why = "took far longer than its others, or could not be simulated";
-        list(out, "set aside", slow.map(|test| format!("{}: {} {why}", self.name(test), plural(test.set_aside, "run"))))
+        let stopped = &self.summary.stopped;
+        let is_refused = |test: &&Test| test.set_aside > 0 && !stopped.iter().any(|it| it.id == test.id);
+        let refused = self.summary.tests.iter().filter(is_refused);
+        let refused = refused
+            .map(|test| format!("{}: {} could not be simulated", self.name(test), plural(test.set_aside, "run")));
+        list(out, "set aside", stopped.iter().map(|runs| self.stopped(runs)).chain(refused))
+    }
+
+    fn stopped(&self, runs: &Stopped) -> String {
+        let mut which = match runs.runs {
+            1 => "a run".to_owned(),
+            count => format!("{count} runs did not finish; one"),
+        };
+        if runs.tests > 1 {
+            which += &format!(" of {} tests", runs.tests);
+        }
+        if !runs.is_simulated {
+            which += " in real time";
+        }
+        let next = if runs.has_trace {
+            format!("peerscope view {}", quoted(&runs.folder))
+        } else {
+            quoted(&runs.folder.join(OUTPUT)).to_string()
+        };
+        format!("{}: {which} was stopped after {:.1} s; see {next}", self.name_of(&runs.id), runs.took.as_secs_f64())
     }
 
     /// What looks wrong, but does not fail the search.
@@ -240,21 +266,23 @@ impl Report<'_> {
         let tests = || self.summary.tests.iter();
         let is_shuffled = |run: &Kept| run.verdict.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::OtherTest);
         let labels = [
-            "fails only when shuffled",
-            "fails only with reordered tasks",
-            "fails by a race in the course's tester",
-            "fails only with the files of an earlier run",
-            "fails only with delays",
+            (Doubt::Shuffled, "fails only when shuffled"),
+            (Doubt::OneThread, "fails only with reordered tasks"),
+            (Doubt::KilledPeer, "fails by a race in the course's tester"),
+            (Doubt::Leftovers, "fails only with the files of an earlier run"),
+            (Doubt::Neighbors, "failed beside another test that writes files, and passes alone"),
+            (Doubt::Tmpdir, "fails only with a TMPDIR of its own"),
         ];
-        let label_of = |run: &Kept| match &run.verdict.provocation.doubt {
-            _ if is_shuffled(run) => labels[0],
-            Some(doubt) if *doubt == Doubt::Shuffled.to_string() => labels[0],
-            Some(doubt) if *doubt == Doubt::OneThread.to_string() => labels[1],
-            Some(doubt) if *doubt == Doubt::KilledPeer.to_string() => labels[2],
-            Some(doubt) if *doubt == Doubt::Leftovers.to_string() => labels[3],
-            _ => labels[4],
+        let with_delays = "fails only with delays";
+        let label_of = |run: &Kept| {
+            let own = if is_shuffled(run) {
+                Some(Doubt::Shuffled.to_string())
+            } else {
+                run.verdict.provocation.doubt.clone()
+            };
+            labels.iter().find(|(doubt, _)| Some(doubt.to_string()) == own).map_or(with_delays, |it| it.1)
         };
-        for label in labels {
+        for label in labels.iter().map(|it| it.1).chain([with_delays]) {
             let first = |test: &'_ Test| {
                 // The one that needs the shortest delay is the likeliest to happen.
                 let all = test.excused.iter().filter(|run| label_of(run) == label && test.failures.is_empty());

@@ -2,6 +2,7 @@
 
 use crate::engine::campaign::Done;
 use crate::engine::causes::{self, Cause};
+use crate::engine::judge::doubt::FixDoubt;
 use crate::engine::schedules;
 use crate::engine::series::Tally;
 use crate::engine::verdict::Provocation;
@@ -29,7 +30,7 @@ pub(crate) struct Known {
     /// Whether a detector has proved it from events of the program, so that no change to a test can fix it.
     is_proved_in_program: bool,
     /// Whether the old test fails if the task that was late never continues.
-    pub(super) needs_late_task: bool,
+    pub(in crate::engine) needs_late_task: bool,
     /// Its directed runs in each version.
     pub(crate) old: Tally,
     pub(crate) new: Tally,
@@ -69,12 +70,12 @@ impl Known {
     }
 
     /// Why a change to tests alone cannot be shown to fix it.
-    pub(crate) fn needs_other_program(&self) -> Option<&'static str> {
+    pub(crate) fn needs_other_program(&self) -> Option<FixDoubt<'static>> {
         match &self.deciding {
             Some(cause) if !cause.is_race_in_program && !self.is_proved_in_program => None,
             None if self.is_outside_points() => None,
-            None if !self.is_proved_in_program => Some("only tests have changed, and the failure's cause is unknown"),
-            _ => Some("the test no longer shows this failure; the program still has it"),
+            None if !self.is_proved_in_program => Some(FixDoubt::UnknownCause),
+            _ => Some(FixDoubt::SameProgram),
         }
     }
 
@@ -90,7 +91,7 @@ impl Known {
         self.saved.is_simulated && (may_be_order || self.needs_other_program().is_some())
     }
 
-    fn is_order(&self) -> bool {
+    pub(in crate::engine) fn is_order(&self) -> bool {
         self.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::Order)
     }
 
@@ -118,34 +119,9 @@ impl Known {
         self.old.gone_in(&self.new).unwrap_or((self.old.same, self.new.same))
     }
 
-    pub(super) fn has_edited_assertion(&self, change: &Change) -> bool {
-        self.saved.failure().and_then(|it| it.at.as_deref()).is_some_and(|at| change.edits_assertion(at))
-    }
-
-    /// Why passing runs of the new version do not show that this failure is fixed.
-    pub(super) fn doubt(&self, change: &Change, not_reached: Option<String>) -> Option<String> {
-        let assertion = self.saved.failure().and_then(|it| it.at.as_deref()).filter(|at| change.edits_assertion(at));
-        // The usual fix for these replaces the code that reads the clock, sets the timer or draws the number.
-        let is_faked = self.deciding.as_ref().is_some_and(|it| match it.kind {
-            CauseKind::Pause => !self.needs_late_task && assertion.is_none(),
-            kind => matches!(kind, CauseKind::Clock | CauseKind::Random),
-        });
-        let not_reached = not_reached.filter(|_| !is_faked);
-        let doubts = [
-            (self.new.skipped > 0 && self.old.skipped == 0).then(|| "the test now skips itself in some runs".into()),
-            self.needs_other_program().filter(|_| change.has_same_program()).map(Into::into),
-            assertion
-                .filter(|_| self.needs_other_program().is_some())
-                .map(|at| format!("the change edits the assertion at {at}")),
-            not_reached.map(|function| format!("the test no longer runs `{function}`, which took part in the failure")),
-        ];
-        doubts.into_iter().flatten().next()
-    }
-
-    /// The same, if the program still has the line `at` of this failure, but no run has reached it.
-    pub(super) fn doubt_of_bypass(&self, at: &str) -> Option<String> {
-        self.is_order()
-            .then(|| format!("the program still has the operation at {at} that raced, but no run reaches it now"))
+    /// Returns the line of its assertion, if `change` edits that.
+    pub(super) fn edited_assertion(&self, change: &Change) -> Option<String> {
+        self.saved.failure()?.at.clone().filter(|at| change.edits_assertion(at))
     }
 
     /// What the change costs, even if it is a fix.

@@ -7,23 +7,26 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Comparison, Known};
+use crate::engine::judge::doubt::Races;
 use crate::engine::series::Try;
 use crate::explore::change::Change;
 use crate::explore::tuning::confirm as tuning;
 use crate::runner::Error;
+use crate::runner::supervisor::End;
 use crate::runner::target::{Allowance, Target};
 use crate::vocabulary::Kind;
 
 impl Comparison {
-    /// Why `change` is in doubt, if there is a data race at a line that it has added, or at which `known` was reported.
+    /// Looks for a data race at a line that `change` has added, or at which `known` was reported.
     /// `new` must be built with the race detector.
-    pub(crate) fn data_race(&self, new: &dyn Target, known: &Known, change: &Change) -> Result<Option<String>, Error> {
+    pub(crate) fn data_race(&self, new: &dyn Target, known: &Known, change: &Change) -> Result<Races, Error> {
         if let Some(file) = change.hides_races() {
-            return Ok(Some(format!("the change hides a function in {file} from the race detector")));
+            return Ok(Races::Hidden(file.into()));
         }
         let (aim, time) = (self.aim(known, new.session(), change), self.time.mul_f64(tuning::RECHECK_SHARE));
         let series = self.series(new, "races", self.provoker(new, &[]).ignoring_others());
         let (series, end) = (series.allowing(Allowance { each: time, until: Duration::MAX }), new.now() + time);
+        let mut result = Races::Unchecked("no run with `-race` has finished");
         for _ in 0..tuning::RUNS_FOR_DATA_RACE.min(self.most_runs) {
             if new.now() >= end || new.session().is_interrupted() {
                 break;
@@ -42,11 +45,14 @@ impl Comparison {
                 let is_relevant = lines.iter().any(|line| aim.is_new_or_failing(line)) && !lines.is_subset(&channels);
                 is_relevant.then(|| Vec::from_iter(lines).join(" and "))
             });
+            if done.outcome.end != End::Interrupted {
+                result = Races::NoneKnown;
+            }
             series.add(done);
             if let Some(lines) = found {
-                return Ok(Some(format!("the new version has a data race at {lines}; `go test -race` shows it")));
+                return Ok(Races::Found(lines));
             }
         }
-        Ok(None)
+        Ok(result)
     }
 }

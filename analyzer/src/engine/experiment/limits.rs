@@ -63,7 +63,7 @@ impl Attempts<'_> {
         timers: &mut Vec<Timer>,
         (limit, near_miss): (Option<&Doubt>, Option<&NearMiss>),
     ) -> Result<Vec<String>, Error> {
-        let Some(trace) = best.outcome.traces.first().filter(|_| !best.outcome.is_lab()) else { return Ok(Vec::new()) };
+        let Some(trace) = best.outcome.traces.first().filter(|_| !best.outcome.is_lab) else { return Ok(Vec::new()) };
         let mut innocent = Vec::new();
         // A shorter pause passes, so a timer that decides must only gain the difference. Tokio rounds it to milliseconds.
         let duration_ns = 2 * near_miss.map_or(best.paused_ns(), |it| it.shorter_ns) + tuning::BRIEF_PAUSE_NS;

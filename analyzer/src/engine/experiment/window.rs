@@ -19,7 +19,7 @@ impl Attempts<'_> {
         let [own] = &best.by_arrival()[..] else { return Ok(false) };
         let is_movable = own.is_preemption() || own.rule.duration_ns > 0 && !matches!(own.effect, Effect::Network(_));
         // In a lab, a delay elsewhere is another fault.
-        if !is_movable || !best.counts() || best.outcome.is_lab() {
+        if !is_movable || !best.counts() || best.outcome.is_lab {
             return Ok(false);
         }
         // A true cause matters more than the best place, so its checks keep half of the time.

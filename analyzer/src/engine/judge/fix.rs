@@ -1,5 +1,6 @@
 //! Decides whether a change has fixed a failure, from the runs of both versions.
 
+use super::doubt::{self, FixDoubt};
 use crate::engine::comparison::{Evidence, Known};
 
 pub(crate) enum FixVerdict<'a> {
@@ -8,8 +9,7 @@ pub(crate) enum FixVerdict<'a> {
     PartlyFixed(&'a Known),
     StillFails,
     FailsDifferently,
-    /// With the reason, unless that is too few runs.
-    NotShown(Option<&'a str>),
+    NotShown(FixDoubt<'a>),
 }
 
 /// Whether the old version has a failure of the new one.
@@ -26,7 +26,7 @@ pub(crate) enum Age {
 pub(crate) fn gone(evidence: &Evidence) -> Option<&Known> {
     let recurred = evidence.known.first().filter(|known| known.has_recurred);
     let can_be_fixed = |known: &&Known| known.is_asked && recurred.is_none_or(|first| known.is_other_bug_than(first));
-    evidence.known.iter().filter(can_be_fixed).find(|known| known.is_gone() && evidence.doubt.is_none())
+    evidence.known.iter().filter(can_be_fixed).find(|known| known.is_gone() && doubt::of(evidence).is_none())
 }
 
 /// `failure` is the age of the new version's main failure, if it has any.
@@ -36,8 +36,8 @@ pub(crate) fn verdict(evidence: &Evidence, failure: Option<Age>, is_interrupted:
         (Some(_), Some(gone)) => FixVerdict::PartlyFixed(gone),
         (Some(Age::Known), None) => FixVerdict::StillFails,
         (Some(Age::Old), None) => FixVerdict::FailsDifferently,
-        (None, _) if is_interrupted => FixVerdict::NotShown(Some("the search was interrupted")),
+        (None, _) if is_interrupted => FixVerdict::NotShown(FixDoubt::Interrupted),
         (None, Some(gone)) => FixVerdict::Fixed(gone),
-        (None, None) => FixVerdict::NotShown(evidence.doubt.as_deref()),
+        (None, None) => FixVerdict::NotShown(doubt::of(evidence).unwrap_or(FixDoubt::TooFewRuns)),
     }
 }

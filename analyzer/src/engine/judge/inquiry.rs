@@ -42,9 +42,11 @@ pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
     }
     let is_too_slow = situation.is_lab || history.has(Purpose::Opinion(Opinion::Plain), Shown::Nothing);
     let needs_real_time = situation.can_run_in_real_time && !verdict.is_confirmed && !is_too_slow;
+    let may_need_group = situation.is_isolated && !situation.is_lab;
     let wanted = [
         (Opinion::Alone, u64::from(situation.may_be_disturbed)),
-        (Opinion::InGroup, u64::from(situation.is_isolated && !situation.is_lab)),
+        (Opinion::Again, u64::from(may_need_group && verdict.failed < 2)),
+        (Opinion::InGroup, u64::from(may_need_group)),
         (Opinion::Calm, if situation.is_lab && verdict.is_confirmed { 0 } else { tuning::CALM_RUNS }),
         (Opinion::Plain, u64::from(needs_real_time && situation.has_plain_build)),
         (Opinion::OtherSeed, if needs_real_time { situation.seeds } else { 0 }),
@@ -76,7 +78,7 @@ impl Opinion {
     pub(crate) fn run<'r>(self, failed: &Run<'r>, history: &History) -> Run<'r> {
         let other = failed.seed.map(|seed| seed.wrapping_add(1 + self.asked(history)));
         let seed = match self {
-            Opinion::Alone | Opinion::InGroup => return *failed,
+            Opinion::Alone | Opinion::Again | Opinion::InGroup => return *failed,
             Opinion::Calm => other.map(calm_seed),
             Opinion::OtherSeed => other,
             Opinion::Plain | Opinion::InRealTime => None,

@@ -3,22 +3,26 @@
 //! A failure counts if the test must survive its delays, or if no limit of time decided it. `explore::fairness` finds such
 //! a limit, by comparing the run with its twin.
 
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-
 use super::Policy;
 use crate::engine::causes::{self, Cause};
 use crate::engine::history::Shown;
-use crate::engine::schedules;
 use crate::engine::trial::{Failed, Trial};
+use crate::explore::Sources;
 use crate::explore::aim::{Aim, Seen};
 use crate::explore::fairness::{self, Baseline, Doubt};
 use crate::explore::margin;
 use crate::explore::plan::Fired;
-use crate::report::{FindingNote, Report};
+use crate::report::{FindingNote, Options, Report};
 use crate::runner::outcome::Outcome;
-use crate::runner::session::Session;
 use crate::runner::supervisor::End;
-use crate::runner::target::{Meeting, Target};
+
+/// What the judge must know about the user's command.
+pub(in crate::engine) struct Context<'a> {
+    pub(in crate::engine) checks: &'a Options,
+    pub(in crate::engine) sources: Sources<'a>,
+    pub(in crate::engine) shuffles_tests: bool,
+    pub(in crate::engine) has_time_limit: bool,
+}
 
 /// Judges the runs of one search.
 pub(in crate::engine) struct Judge {
@@ -29,8 +33,6 @@ pub(in crate::engine) struct Judge {
     pub(in crate::engine) expected: Vec<Aim>,
     /// Whether it takes a run with any other failure for one that has passed.
     pub(in crate::engine) ignores_others: bool,
-    /// Whether any run has passed. Until then, a failure has no choice that decides it.
-    has_passed: AtomicBool,
 }
 
 /// Returns what a run with this `cause` of failure adds to the history of its test.
@@ -38,28 +40,14 @@ pub(in crate::engine) fn shown_by(cause: &Cause, outcome: &Outcome) -> Shown {
     match cause.is_assertion() {
         false => Shown::Proof,
         // The labs' testers allow for a slow machine.
-        true if outcome.was_slowed && !outcome.is_lab() => Shown::SlowedFailure,
+        true if outcome.was_slowed && !outcome.is_lab => Shown::SlowedFailure,
         true => Shown::Failure,
     }
 }
 
 impl Judge {
     pub(in crate::engine) fn new(policy: Policy) -> Judge {
-        Judge {
-            policy,
-            saved: Vec::new(),
-            expected: Vec::new(),
-            ignores_others: false,
-            has_passed: AtomicBool::new(false),
-        }
-    }
-
-    pub(in crate::engine) fn has_passed(&self) -> bool {
-        self.has_passed.load(Relaxed)
-    }
-
-    pub(in crate::engine) fn assume_passing(&self) {
-        self.has_passed.store(true, Relaxed);
+        Judge { policy, saved: Vec::new(), expected: Vec::new(), ignores_others: false }
     }
 
     /// Whether `cause` is that of a failure that the change is meant to fix. The same hang can suit another detector now.
@@ -69,25 +57,31 @@ impl Judge {
         self.expected.iter().any(|aim| aim.is_same(detector, src) || is_at(aim))
     }
 
-    /// Whether a test with this failure is known to pass in other simulated runs, of this version or of the old one.
-    pub(in crate::engine) fn knows_as_flaky(&self, cause: &Cause) -> bool {
-        self.has_passed() && (self.expected.is_empty() || self.expects(cause))
+    /// Whether the passing runs of a search say anything about this failure. Those of an old version do only if it had it.
+    pub(in crate::engine) fn is_comparable(&self, cause: &Cause) -> bool {
+        self.expected.is_empty() || self.expects(cause)
     }
 
     /// Sets whether `trial` has failed, and whether that counts. `twin` is what clocks decided without its injections.
-    pub(in crate::engine) fn assess(&self, trial: &mut Trial, target: &dyn Target, twin: &Baseline) {
-        let failed = self.failure(trial, target.session(), twin);
-        trial.failed = failed.filter(|it| !self.ignores_others || self.expects(&it.cause)).map(|failed| {
-            let is_unusual = trial.setup.shuffle.is_some() && target.meeting() != Meeting::Shuffled;
-            let doubt = failed.limit.clone().filter(|limit| !self.must_survive(trial, &failed, limit));
-            let has_reordered_test = trial.traces().any(|(trace, _)| fairness::has_reordered_test(trace));
-            let doubt = has_reordered_test.then_some(Doubt::OneThread).or(doubt);
-            let is_testers =
-                failed.cause.is_assertion() && trial.traces().any(|it| fairness::fails_on_killed_peer(it.0));
-            let doubt = is_testers.then_some(Doubt::KilledPeer).or(doubt);
-            Failed { doubt: if is_unusual { Some(Doubt::Shuffled) } else { doubt }, ..failed }
-        });
-        self.has_passed.fetch_or(trial.has_passed(), Relaxed);
+    pub(in crate::engine) fn assess(&self, trial: &mut Trial, context: &Context<'_>, twin: &Baseline) {
+        let failed = self.failure(trial, context, twin).filter(|it| !self.ignores_others || self.expects(&it.cause));
+        trial.failed = failed.map(|failed| Failed { doubt: self.doubt(trial, &failed, context), ..failed });
+    }
+
+    /// Returns why a failure does not count.
+    fn doubt(&self, trial: &Trial, failed: &Failed, context: &Context<'_>) -> Option<Doubt> {
+        let traces = || trial.outcome.traces.iter();
+        if trial.fails_only_on_used_date {
+            Some(Doubt::Leftovers)
+        } else if trial.setup.shuffle.is_some() && !context.shuffles_tests {
+            Some(Doubt::Shuffled)
+        } else if failed.cause.is_assertion() && traces().any(fairness::fails_on_killed_peer) {
+            Some(Doubt::KilledPeer)
+        } else if traces().any(fairness::has_reordered_test) {
+            Some(Doubt::OneThread)
+        } else {
+            failed.limit.clone().filter(|limit| !self.must_survive(trial, failed, limit))
+        }
     }
 
     /// Whether the test has to pass with the delays of `trial`, although they have exceeded this `limit`.
@@ -100,7 +94,7 @@ impl Judge {
         let is_short = pause_ns > 0 && trial.paused_ns() <= pause_ns;
         // A simulation adds the delays to the test's own `-timeout`, so a test that reaches it hangs.
         let Outcome { simulated_ns, end, .. } = trial.outcome;
-        let is_virtual = simulated_ns > 0 && !matches!(end, End::TookTooLong(_)) && !trial.outcome.is_lab();
+        let is_virtual = simulated_ns > 0 && !matches!(end, End::TookTooLong(_)) && !trial.outcome.is_lab;
         let is_hang = *limit == Doubt::TimeLimit && is_virtual;
         if is_short && trial.fired.iter().all(is_timed) && (limit.is_about_speed() || is_hang) {
             return true;
@@ -116,9 +110,8 @@ impl Judge {
     }
 
     /// How `trial` has failed. A failure that no limit of time decided is preferred to one that a limit did.
-    fn failure(&self, trial: &Trial, session: &Session, twin: &Baseline) -> Option<Failed> {
-        let (options, end) = (session.checks(), trial.outcome.end);
-        let sources = schedules::sources(session.source_root());
+    fn failure(&self, trial: &Trial, context: &Context<'_>, twin: &Baseline) -> Option<Failed> {
+        let (options, end) = (context.checks, trial.outcome.end);
         let (mut all, mut certain, mut limits) = (Report::default(), Report::default(), Vec::new());
         let doubt_of = if self.policy.measures_margins() { fairness::doubt_with_margins } else { fairness::doubt };
         for (trace, report) in trial.traces() {
@@ -127,7 +120,7 @@ impl Judge {
                 // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
                 let own = Some(finding).filter(|_| !matches!(end, End::Hung(_)));
                 let deciding = fairness::failure_before(trace, finding, &report.findings).or(own)?;
-                doubt_of(trace, deciding, twin, &sources)
+                doubt_of(trace, deciding, twin, context.sources)
             };
             let mut report = report.clone();
             report.findings.retain(|finding: &FindingNote| {
@@ -138,8 +131,9 @@ impl Judge {
             certain.append(report);
         }
         // Injections also cost real time. A limit of the search's own allows for that, but not for delays.
-        let is_users_limit = session.options.time_limit.is_some();
-        if matches!(end, End::TookTooLong(_)) && (trial.delays() > 0 || is_users_limit && !trial.fired.is_empty()) {
+        if matches!(end, End::TookTooLong(_))
+            && (trial.delays() > 0 || context.has_time_limit && !trial.fired.is_empty())
+        {
             limits.push((Doubt::TimeLimit, end.to_string()));
         }
         // Code that is not recorded has ended the process. It may be a watchdog, or a check for leaked tasks.
@@ -151,7 +145,7 @@ impl Judge {
         let (limit, own_title) = limits.into_iter().next().filter(|_| !certain.fails(options)).unzip();
         let report = if limit.is_some() { all } else { certain };
         let test = report.first_failure(options).and_then(|finding| finding.test.clone());
-        let (cause, title) = causes::of(end, Some(Ok(report)), options).filter(|_| end != End::Interrupted)?;
+        let (cause, title) = causes::of(end, Some(Ok(report)), options)?;
         Some(Failed { cause, title: own_title.unwrap_or(title), test, doubt: None, limit })
     }
 }

@@ -1,5 +1,6 @@
 //! Turns the history of a test into its verdict.
 
+use super::excuse;
 use crate::engine::history::{History, Opinion, Purpose, Shown};
 
 /// From the worst to the best.
@@ -10,7 +11,7 @@ pub(crate) enum TestResult {
     Flaky,
     /// It failed in every simulated run, which may be our doing.
     Undecided,
-    /// No run has finished, or none could be checked.
+    /// No run has finished, none could be checked, or one has left a [`Question`].
     Unfinished,
     Passed,
     Skipped,
@@ -58,10 +59,40 @@ impl Blame {
     }
 }
 
+/// Why a test without a failure that counts cannot be said to pass.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Question {
+    MayHang,
+    FailedInBatch,
+    Unchecked,
+}
+
+impl Question {
+    pub(crate) fn reason(self) -> &'static str {
+        match self {
+            Question::MayHang => "a run may hang: it had taken far longer than the others when the search ended",
+            Question::Unchecked => "the check of its last run has not finished",
+            Question::FailedInBatch => {
+                "it failed among other tests, and the search ended before that was repeated alone"
+            }
+        }
+    }
+}
+
+fn question(history: &History) -> Option<Question> {
+    if history.needs_repeat_alone() {
+        return Some(Question::FailedInBatch);
+    } else if history.has_unchecked_run {
+        return Some(Question::Unchecked);
+    }
+    history.may_hang.then_some(Question::MayHang)
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TestVerdict {
     pub(crate) result: TestResult,
     pub(crate) blame: Option<Blame>,
+    pub(crate) question: Option<Question>,
     /// The independent runs that finished, and those of them that failed.
     pub(crate) runs: u64,
     pub(crate) failed: u64,
@@ -69,7 +100,15 @@ pub(crate) struct TestVerdict {
     pub(crate) is_confirmed: bool,
 }
 
+impl TestVerdict {
+    /// Returns the verdict if there will be no more runs to answer its question.
+    pub(crate) fn at_end(self) -> TestVerdict {
+        if self.question.is_some() { TestVerdict { result: TestResult::Unfinished, ..self } } else { self }
+    }
+}
+
 pub(in crate::engine) fn verdict(history: &History) -> TestVerdict {
+    let history = &*excuse::apply(history);
     let passed = |purpose| history.has(purpose, Shown::Pass);
     let passed_in = |opinion| passed(Purpose::Opinion(opinion));
     let failed_in = |opinion| history.has_failed(Purpose::Opinion(opinion));
@@ -84,7 +123,7 @@ pub(in crate::engine) fn verdict(history: &History) -> TestVerdict {
         || failed_in(Opinion::Plain)
         || failed_in(Opinion::InRealTime) && !passed_in(Opinion::Plain);
     let passes_simulated = [Purpose::Sample, Purpose::Saved, Purpose::Experiment].into_iter().any(passed)
-        || [Opinion::Calm, Opinion::OtherSeed].into_iter().any(passed_in);
+        || [Opinion::Again, Opinion::Calm, Opinion::OtherSeed].into_iter().any(passed_in);
     let passes_in_real_time = [Purpose::RealTime, Purpose::Plain].into_iter().any(passed)
         || [Opinion::InRealTime, Opinion::Plain].into_iter().any(passed_in);
     let is_cleared_by = |opinion| passed_in(opinion) && !failed_in(opinion);
@@ -109,7 +148,15 @@ pub(in crate::engine) fn verdict(history: &History) -> TestVerdict {
         Some(Blame::Isolation) => purpose == Purpose::Opinion(Opinion::InGroup),
         _ => matches!(purpose, Purpose::Sample | Purpose::Batch | Purpose::RealTime),
     };
-    let runs = history.count(|purpose, shown| is_independent(purpose) && shown != Shown::Nothing);
+    let runs =
+        history.count(|purpose, shown| is_independent(purpose) && !matches!(shown, Shown::Nothing | Shown::Unjudged));
     let failed = history.count(|purpose, shown| is_independent(purpose) && shown.is_failure());
-    TestVerdict { result, blame, runs, failed, is_confirmed }
+    TestVerdict {
+        result,
+        blame,
+        question: if has_failed { None } else { question(history) },
+        runs,
+        failed,
+        is_confirmed,
+    }
 }

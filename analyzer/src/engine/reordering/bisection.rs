@@ -74,7 +74,7 @@ impl Attempts<'_> {
         task: Option<u64>,
         duration_ns: u64,
     ) -> Result<Option<Swap>, Error> {
-        let is_lab = best.outcome.is_lab();
+        let is_lab = best.outcome.is_lab;
         let mut fails = |hold, until| match self.is_spent(best) {
             true => Ok(None),
             false => self.watch(best, plan, Watch { hold, until, duration_ns, timers_at: None }, true),

@@ -12,6 +12,7 @@ use rustc_hash::FxBuildHasher;
 use super::test::{Role, Searched, Step};
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job, Plan};
+use crate::engine::causes;
 use crate::engine::history::{Purpose, Shown};
 use crate::explore::plan::{Effect, Injection};
 use crate::explore::tuning::suite as tuning;
@@ -75,10 +76,22 @@ impl Suite<'_> {
         job.plan = Some(Plan { provoker, seed, injections });
     }
 
+    /// Reports a failure of a batch or a survey that no test can repeat alone. Returns whether there is one.
+    pub(super) fn note_failure_outside_tests(&self, state: &mut State, done: &Done) -> bool {
+        let checks = self.target.session().checks();
+        if done.outcome.failed_tests(checks).next().is_some() {
+            return false;
+        }
+        let Some((cause, _)) = causes::of_outcome(&done.outcome, checks) else { return false };
+        state.gaps.insert(format!("why a process with several tests failed outside all of them: {cause}"));
+        true
+    }
+
     /// Counts a run for each test that has passed in a batch of the entry at `index`, and plans to repeat the others.
     pub(super) fn count_batch(&self, state: &mut State, index: usize, done: &Done) {
         let failed = Vec::from_iter(done.outcome.failed_tests(self.target.session().checks()).map(|it| &it.name));
         let mut passed = 0;
+        self.note_failure_outside_tests(state, done);
         for own in 0..state.tests.len() {
             let test = &mut state.tests[own];
             let name = test.id.name.as_deref().filter(|_| test.id.binary == done.run.binary);
@@ -88,6 +101,11 @@ impl Suite<'_> {
                 test.history.add(Purpose::Batch, Shown::Pass);
                 passed += usize::from(!test.is_subtest());
             } else if result.verdict != Verdict::Skipped && !test.is_subtest() && test.suspected.is_none() {
+                if failed.contains(&&result.name) {
+                    test.history.add(Purpose::Batch, Shown::Unjudged);
+                } else if self.is_over() {
+                    continue;
+                }
                 let is_own = |it: &&Injection| it.rule.test.is_none() || it.rule.test == test.id.name;
                 let plan = done.origin.iter().filter(is_own).cloned().collect();
                 test.suspected = done.run.seed.map(|seed| (seed, plan));
@@ -103,7 +121,7 @@ impl Suite<'_> {
 
 /// The gap for a test that has failed only in a batch. The cause may be shared state, or our pauses in other tests.
 pub(super) fn gap(test: &Searched) -> Option<String> {
-    let why = "it failed in a batch with them, and passed alone with the same plan";
+    let why = "it failed in a batch with them, and has not failed alone";
     (test.needs_own_process && test.failures.is_empty())
         .then(|| format!("whether {} depends on other tests; {why}", test.id))
 }

@@ -63,7 +63,7 @@ impl Suite<'_> {
                 _ => None,
             },
             binary: test.id.binary,
-            keeps_tmpdir: step == Step::Repeat && test.keeps_tmpdir,
+            keeps_tmpdir: step == Step::Repeat && test.keeps_tmpdir(),
             without_race: self.options.separates_race && test.role != Role::Race,
             shuffle: failure.and_then(|it| it.shuffle),
             allowance: Some(Allowance { each, until: self.stop() }),
@@ -78,8 +78,8 @@ impl Suite<'_> {
         let id = if opinion == Some(Opinion::InGroup) { test.id.parent() } else { Some(test.id.clone()) };
         let name = id.and_then(|id| id.name);
         let plan = match step {
-            // It must differ from the first run in nothing but the other tests.
-            Step::Opinion(Opinion::InGroup) => {
+            // These must differ from the first run in nothing but the other tests.
+            Step::Opinion(Opinion::Again | Opinion::InGroup) => {
                 Some(Plan { provoker: self.new_provoker().screening().into(), seed, injections: choices::all(first) })
             }
             Step::Opinion(_) | Step::List => None,

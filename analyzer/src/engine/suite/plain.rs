@@ -165,7 +165,7 @@ impl Suite<'_> {
         job.plan = None;
         job.run.seed = None;
         job.run.is_plain = true;
-        job.run.keeps_tmpdir = tests.iter().any(|(index, _)| state.tests[*index].keeps_tmpdir);
+        job.run.keeps_tmpdir = tests.iter().any(|(index, _)| state.tests[*index].keeps_tmpdir());
         if !is_whole && tests.iter().all(|(index, time)| *time < longest || state.tests[*index].plain_runs().0 > 0) {
             job.fail_after(tuning::hang_time(planned - left));
         } else {
@@ -176,35 +176,20 @@ impl Suite<'_> {
         }
     }
 
-    /// Notes that a test is slow in real time too, or the whole binary if the entry at `index` is for that.
-    pub(super) fn give_up_plain(&self, state: &mut State, index: usize, done: &Done) {
-        if state.tests[index].role == Role::Whole {
-            state.shares.tests[index].is_settled = true;
-            let entry = &state.tests[index];
-            let gap = format!("a plain run of all tests of {}, which took longer than the others", entry.id.package);
-            state.gaps.extend((entry.position > 1 && !self.is_over()).then_some(gap));
-            return;
-        }
-        let own = state.tests.iter_mut().filter(|test| test.id.binary == done.run.binary && test.id.name == done.test);
-        own.for_each(|test| test.history.add(Purpose::Plain, Shown::Nothing));
-    }
-
     /// Adds a plain run to the histories of its tests. Returns it unless its files are to be kept.
-    pub(super) fn count_plain(&self, state: &mut State, mut done: Done) -> Option<Done> {
+    pub(super) fn count_plain(&self, state: &mut State, index: usize, mut done: Done) -> Option<Done> {
         let names = Vec::from_iter(done.test.iter().chain(&done.others).cloned());
         let binary = done.run.binary;
         let has_run = |test: &&mut Searched| test.id.binary == binary && names.contains(&test.id.to_string());
         if !done.verdict.has_failed() {
             for test in state.tests.iter_mut().filter(has_run) {
                 test.history.add(Purpose::Plain, Shown::Pass);
-                test.count_waiting_failure();
+                test.observe_tmpdir(&done);
             }
             return Some(done);
         }
-        let Some(test) = self.victim(state, &mut done).filter(|test| test.failures.is_empty()) else {
-            return Some(done);
-        };
-        test.is_replaced = false;
-        test.count_in_real_time(Step::Plain, done, test.plain_runs().0 == 0)
+        let victim = self.victim(state, &mut done).unwrap_or(index);
+        state.tests[victim].is_replaced = false;
+        state.tests[victim].count_in_real_time(Step::Plain, done)
     }
 }

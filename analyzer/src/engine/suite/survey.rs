@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::test::{Role, Searched, Step, is_sequential};
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job, Plan};
+use crate::engine::causes;
 use crate::engine::history::{Purpose, Shown};
 use crate::explore::choices;
 use crate::explore::tuning::suite as tuning;
@@ -58,6 +59,23 @@ impl Suite<'_> {
         Some(Job { test: names.pop(), others: names, plan: Some(plan), ..job })
     }
 
+    /// Counts the failure of a survey that has written files. Those may keep a run alone from showing it again.
+    pub(super) fn count_writing_survey(
+        &self,
+        state: &mut State,
+        mut done: Done,
+        neighbors: Vec<usize>,
+    ) -> Option<Done> {
+        done.verdict.failure = causes::of_outcome(&done.outcome, self.target.session().checks());
+        if !done.verdict.has_failed() {
+            return Some(done);
+        }
+        let Some(victim) = self.victim(state, &mut done) else { return Some(done) };
+        state.shares.tests[victim].is_exclusive = true;
+        done.outcome.traces.clear();
+        self.count_first(state, victim, done, neighbors)
+    }
+
     /// Counts a run for each test that has passed in a survey.
     pub(super) fn count_survey(&self, state: &mut State, done: &Done) {
         let failed = Vec::from_iter(done.outcome.failed_tests(self.target.session().checks()).map(|it| &it.name));
@@ -65,15 +83,14 @@ impl Suite<'_> {
         surveys.lost -= u32::from(2 * done.outcome.tests.len() > done.others.len());
         let start = surveys.start.unwrap_or_default();
         // A failure that belongs to no test may be any test's.
-        if failed.is_empty() && done.outcome.has_failed(self.target.session().checks()) {
+        if self.note_failure_outside_tests(state, done) {
             return;
         }
         for result in &done.outcome.tests {
-            let is_own =
-                |test: &Searched| test.id.binary == done.run.binary && test.id.name.as_ref() == Some(&result.name);
-            let Some(index) = state.tests.iter().position(is_own) else { continue };
+            let Some(index) = state.position(done.run.binary, &result.name) else { continue };
             let test = &mut state.tests[index];
             if failed.contains(&&result.name) {
+                test.history.add(Purpose::Batch, Shown::Unjudged);
                 test.needs_own_process = true;
             } else if result.verdict == Verdict::Passed {
                 test.history.add(Purpose::Batch, Shown::Pass);

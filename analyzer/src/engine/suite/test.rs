@@ -8,7 +8,8 @@ use std::{fs, mem};
 use super::focus::Relation;
 use crate::detect::finding::{Class, Severity};
 use crate::engine::campaign::Done;
-use crate::engine::history::{History, Opinion, Purpose, Shown};
+use crate::engine::history::{History, Opinion, Purpose, Shown, Suspect};
+use crate::engine::judge::excuse;
 use crate::engine::judge::inquiry::{self, Situation};
 use crate::engine::judge::run::shown_by;
 use crate::engine::judge::test::{Blame, TestResult, TestVerdict, verdict};
@@ -20,6 +21,7 @@ use crate::explore::tuning::suite as tuning;
 use crate::report::FindingNote;
 use crate::report::verdicts::Verdict;
 use crate::runner::outcome::Outcome;
+use crate::runner::supervisor::End;
 use crate::runner::target::TestId;
 
 /// What a run of a test is for.
@@ -57,7 +59,7 @@ impl Step {
         self == Step::Repeat || matches!(self, Step::Opinion(opinion) if opinion.is_in_real_time())
     }
 
-    fn purpose(self) -> Purpose {
+    pub(super) fn purpose(self) -> Purpose {
         match self {
             Step::First | Step::Search | Step::Suspected | Step::Overlong => Purpose::Sample,
             Step::Batch | Step::Survey => Purpose::Batch,
@@ -101,10 +103,14 @@ pub(crate) struct Searched {
     pub(super) suspected: Option<(u64, Vec<Injection>)>,
     /// Whether such a failure has not happened alone.
     pub(super) needs_own_process: bool,
-    /// Whether its runs in real time use the user's `TMPDIR`.
-    pub(super) keeps_tmpdir: bool,
-    /// Its first run in real time, if that has failed and has not been counted yet.
-    pub(super) waiting_failure: Option<(Step, Done)>,
+    /// Its failed runs that a control run may excuse.
+    pub(super) held: Vec<(Suspect, Done)>,
+    /// The tests that ran beside its first run, if that is held.
+    pub(super) neighbors: Vec<usize>,
+    /// How many of its runs were cut off, or could not be simulated unlike its others.
+    pub(crate) set_aside: u64,
+    /// The longest of those that were cut off.
+    pub(crate) stopped: Option<Done>,
     /// The seed and the plan of its [`Step::Overlong`]. It gets only one.
     pub(super) overlong: Option<(u64, Vec<Injection>)>,
     /// The first run of each failure that counts, and of each that our delays may have caused.
@@ -150,8 +156,10 @@ impl Searched {
             situation: Situation::default(),
             suspected: None,
             needs_own_process: false,
-            keeps_tmpdir: false,
-            waiting_failure: None,
+            held: Vec::new(),
+            neighbors: Vec::new(),
+            set_aside: 0,
+            stopped: None,
             overlong: None,
             failures: Vec::new(),
             excused: Vec::new(),
@@ -200,17 +208,12 @@ impl Searched {
     pub(crate) fn plain_runs(&self) -> (u64, u64) {
         let plain = [Purpose::Plain, Purpose::Opinion(self.situation.plain_opinion())];
         let all = self.history.count(|purpose, shown| plain.contains(&purpose) && shown != Shown::Nothing);
-        (all, self.history.count(|purpose, shown| plain.contains(&purpose) && shown.is_failure()))
+        (all, excuse::apply(&self.history).count(|purpose, shown| plain.contains(&purpose) && shown.is_failure()))
     }
 
     /// Whether it has a failure, but none with a replay yet.
     pub(super) fn fails_only_in_plain_runs(&self) -> bool {
         !self.failures.is_empty() && self.failures.iter().all(|done| done.run.is_plain)
-    }
-
-    /// Returns how many runs took far longer than its others, or could not be simulated unlike those.
-    pub(crate) fn set_aside(&self) -> u64 {
-        self.history.count(|purpose, shown| purpose == Purpose::Sample && shown == Shown::Nothing)
     }
 
     pub(super) fn with(self, relation: Relation) -> Searched {
@@ -233,6 +236,11 @@ impl Searched {
     pub(crate) fn is_listed(&self, all: &[Searched]) -> bool {
         let parent = self.id.parent();
         let is_covered = || all.iter().any(|it| Some(&it.id) == parent.as_ref() && !it.is_replaced && it.runs() > 0);
+        let verdict = self.verdict();
+        let has_own_failure = !self.failures.is_empty() && verdict.result <= TestResult::Undecided;
+        if has_own_failure || verdict.question.is_some() {
+            return true;
+        }
         !self.is_replaced && (self.runs() > 0 || !is_covered())
     }
 
@@ -253,6 +261,7 @@ impl Searched {
             || self.id.is_scenario()
             || self.failures.iter().any(|it| it.verdict.deciding.is_some());
         self.steps.is_empty()
+            && !self.awaits_control()
             && match self.result() {
                 TestResult::Flaky => is_explained || self.runs() >= tuning::RUNS_TO_EXPLAIN,
                 TestResult::Fails if self.real_time.is_some() => self.runs() >= tuning::RUNS_BEFORE_OPINION,
@@ -281,10 +290,10 @@ impl Searched {
     /// Learns what a run that has finished shows, apart from its result.
     pub(super) fn observe(&mut self, step: Step, done: &Done) -> Ending {
         let outcome = &done.outcome;
-        self.has_passed_assertions |= !outcome.end.is_failure();
+        self.has_passed_assertions |= outcome.end == End::Status(0);
         self.needs_own_process |= step == Step::Suspected && done.verdict.replay.is_none();
         if step == Step::First {
-            self.situation.is_lab = outcome.is_lab();
+            self.situation.is_lab = outcome.is_lab;
             self.simulated_time = Duration::from_nanos(outcome.simulated_ns);
             self.has_choices = outcome.choices().is_none_or(|choices| !choices.is_empty());
             // The names of subtests can differ from run to run.
@@ -319,7 +328,8 @@ impl Searched {
     /// Counts a run that has finished. Returns it, unless it is the first with its failure.
     pub(super) fn count(&mut self, step: Step, done: Done) -> Option<Done> {
         let is_late = done.run.seed.is_some() && self.real_time.is_some();
-        if self.obstacle.is_some() || is_late {
+        if (self.obstacle.is_some() || is_late) && !done.verdict.has_failed() {
+            self.history.add(step.purpose(), Shown::Nothing);
             return Some(done);
         }
         let provocation = &done.verdict.provocation;
@@ -335,21 +345,29 @@ impl Searched {
         }
         if has_failed {
             self.steps.retain(|next| (step, *next) != (Step::Repeat, Step::Repeat));
-            // A failure with a replay takes the place of one from a plain run.
-            let plain = self.failures.extract_if(.., |other| other.run.is_plain && done.run.seed.is_some());
-            plain.for_each(|other| _ = fs::remove_dir_all(other.folder));
-            // Of two runs that end at once, the one that was not shrunk ends first.
-            match self.failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
-                Some(other) if is_clearer(&done, other) => {
-                    let _ = fs::remove_dir_all(mem::replace(other, done).folder);
-                }
-                Some(_) => return Some(done),
-                None => self.failures.push(done),
-            }
-        } else if provocation.is_first_excused() {
-            self.excused.push(done);
-        } else {
+            return self.keep_failure(done);
+        } else if !provocation.is_first_excused() {
             return Some(done);
+        }
+        self.excused.push(done);
+        None
+    }
+
+    /// Keeps a failed run that is in the history. Returns it if another one shows its failure as well.
+    pub(super) fn keep_failure(&mut self, done: Done) -> Option<Done> {
+        // A plain run has no cause to compare, so any failure with a replay takes its place.
+        if done.run.is_plain && !self.failures.is_empty() {
+            return Some(done);
+        }
+        let plain = self.failures.extract_if(.., |other| other.run.is_plain && done.run.seed.is_some());
+        plain.for_each(|other| _ = fs::remove_dir_all(other.folder));
+        // Of two runs that end at once, the one that was not shrunk ends first.
+        match self.failures.iter_mut().find(|other| other.verdict.cause() == done.verdict.cause()) {
+            Some(other) if is_clearer(&done, other) => {
+                let _ = fs::remove_dir_all(mem::replace(other, done).folder);
+            }
+            Some(_) => return Some(done),
+            None => self.failures.push(done),
         }
         None
     }
@@ -357,7 +375,7 @@ impl Searched {
     /// Plans to repeat the failures from before its first passing run, which had nothing to be compared with.
     pub(super) fn repeat_early_failures(&mut self) {
         if self.result() == TestResult::Flaky && self.real_time.is_none() && !self.id.is_scenario() {
-            self.provoker.judge.assume_passing();
+            self.provoker.assume_passing();
             let early = 0..mem::take(&mut self.early_failures).min(self.failures.len());
             // A run of a lab is expensive, and its detectors have already named the cause.
             let is_proved = |done: &Done| self.situation.is_lab && shown_in(done) == Shown::Proof;
@@ -384,6 +402,7 @@ impl Searched {
         // Only a later scenario may reach the part of a lab that its driver cannot use.
         if step != Step::First && !(self.id.is_scenario() && cause.contains("--scenarios")) {
             self.history.add(step.purpose(), Shown::Nothing);
+            self.set_aside += u64::from(step.purpose() == Purpose::Sample);
             // Only real time can show how such a run ends. It may hang in the call that we do not simulate.
             let is_quick = self.simulated_time < tuning::QUICK && !self.situation.is_lab;
             if step == Step::Search && self.situation.repeats_in_real_time && is_quick {
@@ -404,7 +423,7 @@ impl Searched {
 
     /// Returns the next run that can show whether a test which has only failed owes that to the way in which we run it.
     pub(super) fn next_opinion(&self) -> Option<Opinion> {
-        if self.real_time.is_some() {
+        if self.real_time.is_some() || self.awaits_control() {
             return None;
         }
         inquiry::pending(&self.history, self.situation).first().copied()
@@ -419,7 +438,7 @@ fn is_clearer(done: &Done, other: &Done) -> bool {
     }
 }
 
-fn shown_in(done: &Done) -> Shown {
+pub(super) fn shown_in(done: &Done) -> Shown {
     let tests = &done.outcome.tests;
     match &done.verdict.failure {
         Some((cause, _)) => shown_by(cause, &done.outcome),
@@ -434,7 +453,7 @@ pub(super) fn leave_failures_to_subtests(tests: &mut [Searched]) {
     let failures = tests.iter().flat_map(|test| test.failures.iter().map(move |done| (test, done)));
     let of_subtests = Vec::from_iter(
         failures
-            .filter(|(test, _)| test.is_subtest() && test.result() <= TestResult::Undecided)
+            .filter(|(test, _)| test.result() <= TestResult::Undecided)
             .map(|(test, done)| (test.id.parent(), done.verdict.cause(), test.result().is_failure())),
     );
     for test in tests.iter_mut().filter(|test| !test.failures.is_empty()) {

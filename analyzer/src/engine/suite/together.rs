@@ -6,7 +6,7 @@ use std::time::Duration;
 use rustc_hash::FxBuildHasher;
 
 use super::plain::is_searching;
-use super::test::{Role, Searched, Step};
+use super::test::{Role, Searched, Step, shown_in};
 use super::{State, Suite};
 use crate::engine::campaign::{Done, Job, Plan};
 use crate::engine::judge::test::TestResult;
@@ -26,7 +26,7 @@ fn members(state: &State, binary: Option<usize>, also: impl Fn(&Searched) -> boo
             && test.id.name.is_some()
             && !test.is_subtest()
             && !test.id.is_scenario();
-        let passes = test.failures.is_empty() && test.result() == TestResult::Passed;
+        let passes = test.failures.is_empty() && (test.result() == TestResult::Passed || test.awaits_control());
         is_own && test.obstacle.is_none() && (passes || test.fails_only_in_plain_runs() || also(test))
     };
     let members = state.tests.iter().zip(&state.shares.tests).enumerate().filter(|(_, (test, _))| is_member(test));
@@ -92,7 +92,7 @@ impl Suite<'_> {
         (job.test, job.others) = (names.next(), names.collect());
         let is_shuffled = meeting == Meeting::Shuffled || !is_at_once && position % 2 == 0;
         job.run.seed = (!is_real).then_some(seed);
-        job.run.keeps_tmpdir = is_real && members.iter().any(|(_, test, _)| test.keeps_tmpdir);
+        job.run.keeps_tmpdir = is_real && members.iter().any(|(_, test, _)| test.keeps_tmpdir());
         job.run.shuffle = (is_shuffled && self.target.session().is_go()).then_some(seed >> 1);
         let injections = match (is_real, is_at_once) {
             (true, _) => Vec::new(),
@@ -134,24 +134,27 @@ impl Suite<'_> {
         share.is_settled = group.position >= most.min(self.options.most_runs) || count < 2;
     }
 
-    /// Returns the test that has failed in a process with several, and makes it the first one of `done`.
-    pub(super) fn victim<'s>(&self, state: &'s mut State, done: &mut Done) -> Option<&'s mut Searched> {
+    /// Returns the index of the test that has failed in a process with several, and makes it the first one of `done`.
+    pub(super) fn victim(&self, state: &State, done: &mut Done) -> Option<usize> {
         let mut failed = transcript::failed_tests(&done.folder);
         failed.extend(done.outcome.failed_tests(self.target.session().checks()).map(|test| test.name.clone()));
         let mut names = Vec::from_iter([done.test.clone()?].into_iter().chain(done.others.drain(..)));
         // A crash outside any test still counts. The first test of the process then stands for all.
         done.test = Some(names.remove(names.iter().position(|name| failed.contains(name)).unwrap_or(0)));
         done.others = names;
-        state.tests.iter_mut().find(|test| test.id.binary == done.run.binary && test.id.name == done.test)
+        state.position(done.run.binary, done.test.as_ref()?)
     }
 
     /// Passes a new failure of a group's run on to the test that failed. Returns the run unless its files are to be kept.
-    pub(super) fn count_together(&self, state: &mut State, mut done: Done) -> Option<Done> {
-        if !done.verdict.provocation.shrunk {
+    pub(super) fn count_together(&self, state: &mut State, index: usize, mut done: Done) -> Option<Done> {
+        let is_kept = |other: &Done| other.verdict.cause() == done.verdict.cause();
+        let is_new = done.verdict.has_failed() && !state.tests.iter().flat_map(|test| &test.failures).any(is_kept);
+        if !(is_new || done.verdict.provocation.shrunk) {
+            state.tests[index].history.add(Step::Together.purpose(), shown_in(&done));
             return Some(done);
         }
-        let Some(victim) = self.victim(state, &mut done) else { return Some(done) };
-        victim.is_replaced = false;
-        victim.count(Step::Together, done)
+        let victim = self.victim(state, &mut done).unwrap_or(index);
+        state.tests[victim].is_replaced = false;
+        state.tests[victim].count(Step::Together, done)
     }
 }

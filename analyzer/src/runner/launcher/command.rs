@@ -286,7 +286,7 @@ impl CommandTarget {
         }
         let end = self.execute(place, run)?;
         let mut outcome = match end {
-            End::Interrupted if run.allowance.is_some() => Outcome::unchecked(place),
+            End::Interrupted if run.allowance.is_some() => self.session.checker.check_cut_off(place, run)?,
             _ => self.check(place, end, run)?,
         };
         outcome.subtests = subtests::take(place, run.subtests);

@@ -228,7 +228,7 @@ impl RustTarget {
         let ending = if run.is_alone { execution.run() } else { execution.once() };
         let mut outcome = match ending.map_err(Error::at(place.path()))? {
             Ending::Refused(cause) => return Err(Error::Refused(cause)),
-            Ending::Recorded(End::Interrupted) => Outcome::new(End::Interrupted),
+            Ending::Recorded(End::Interrupted) => self.session.checker.check_cut_off(place, run)?,
             Ending::Recorded(end) => self.session.checker.check(place, end)?,
         };
         outcome.has_written = self.known(index).has_written || self.suite.units[index].is_serial;

@@ -98,7 +98,7 @@ impl Execution<'_> {
         rust.known(index).has_written |= process.has_written();
         rust.known(index).uses_files |= process.has_used_files();
         let ending = match stopped.unwrap_or(Ok(End::Status(status?))) {
-            Ok(End::Interrupted) if run.allowance.is_some() => Ending::Recorded(End::Interrupted),
+            Ok(End::Interrupted) if run.is_experiment && run.allowance.is_some() => Ending::Recorded(End::Interrupted),
             Ok(end) => process.finish(job.id(), end)?,
             Err(cause) => Ending::Refused(cause),
         };
