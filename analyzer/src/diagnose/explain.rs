@@ -92,7 +92,8 @@ pub(super) fn failed_tests(
         let target = crash.unwrap_or(place);
         if let Some(crash) = crash.filter(|crash| !causes[place].contains(crash)) {
             // A panic ends a Go process. In Rust it ends one thread, which the test may never hear from.
-            match trace.source(event.source()).is_go() || facts.precedes(event.id(), recorded.event) {
+            let is_verdict = trace.event(recorded.event).kind() == Some(Kind::TestEnd) && message == recorded.message;
+            match trace.source(event.source()).is_go() || is_verdict || facts.precedes(event.id(), recorded.event) {
                 true => causes[place].push(crash),
                 false => guesses.push((place, crash)),
             }

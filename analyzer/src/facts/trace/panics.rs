@@ -2,10 +2,12 @@
 //!
 //! It also finds tasks that joined a panicked task and then continued, which may have hidden the failure.
 
+use std::cell::LazyCell;
+
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::value::FromValue;
 use peerscope_format::vocabulary::{Body, Kind, TaskJoined};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::facts::Facts;
 use crate::model::{Event, EventId, TaskId, Trace};
@@ -57,18 +59,73 @@ pub(crate) fn panics<'t>(facts: &Facts<'t>) -> Vec<Panic<'t>> {
     if facts.coverage().cut_off {
         let last_words = trace.tasks().ids().filter_map(|task| Some((task, trace.lifetime(task).last?)));
         let said = last_words.filter(|(_, last)| is_panic(trace.event(*last)));
-        panics.extend(said.map(|(task, last)| Panic {
-            task,
-            said: Some(last),
-            end: last,
-            message: message(trace.event(last)),
-            is_last_word: true,
-        }));
+        for (task, end) in said {
+            let said = unwinding_at_abort(trace, end).unwrap_or(end);
+            let message = message(trace.event(said));
+            panics.push(Panic { task, said: Some(said), end, message, is_last_word: said == end });
+        }
     }
+    add_passed_on(facts, &mut panics);
     let stops = facts.stops();
     panics.retain(|panic| !stops.before(trace.event(panic.key_event())).is_some_and(|stop| stop.by_force));
     panics.sort_by_key(Panic::key_event);
     panics
+}
+
+/// Adds the panics of untracked Rust threads that a failed test has passed on.
+///
+/// The recorder logs such a panic, but cannot see whether it ends the thread.
+fn add_passed_on<'t>(facts: &Facts<'t>, panics: &mut Vec<Panic<'t>>) {
+    const MAX_ORIGINS: usize = 100;
+    let trace = facts.trace();
+    let origins = LazyCell::new(|| {
+        let logged = trace.events_of(&[Kind::Log]).filter(|log| is_panic(*log) && !trace.source(log.source()).is_go());
+        Vec::from_iter(logged.filter(|log| !passes_on_another(message(*log))).take(MAX_ORIGINS))
+    });
+    let mut known = FxHashSet::from_iter(panics.iter().map(|panic| panic.task));
+    for failure in facts.failures().iter().filter(|failure| passes_on_another(failure.message)) {
+        let failure = trace.event(failure.event);
+        let earlier =
+            Vec::from_iter(origins.iter().filter(|it| it.source() == failure.source() && it.id() < failure.id()));
+        // An untracked thread does not know its test, and another test may panic on purpose.
+        let is_clear = trace.tests().ids().nth(1).is_none() || earlier.iter().all(|it| it.src() == earlier[0].src());
+        for origin in earlier.iter().rev().filter(|it| it.test().map_or(is_clear, |own| Some(own) == failure.test())) {
+            let Some(task) = origin.task() else { continue };
+            let lifetime = trace.lifetime(task);
+            let is_tracked = lifetime.end.is_some_and(|end| trace.event(end).field::<&str>("how").is_some());
+            if !is_tracked && known.insert(task) {
+                let end = lifetime.last.unwrap_or(origin.id());
+                panics.push(Panic {
+                    task,
+                    said: Some(origin.id()),
+                    end,
+                    message: message(**origin),
+                    is_last_word: false,
+                });
+            }
+        }
+    }
+}
+
+/// Whether a Rust panic reports that of another thread, as after a `join` or a scope. `Any` is such a panic's payload.
+pub(crate) fn passes_on_another(message: &str) -> bool {
+    ["Any { .. }", "panicked", "Panic(", "PoisonError", ".join()"].iter().any(|words| message.contains(words))
+}
+
+/// Whether `event` is the panic of a Rust thread that has found a lock poisoned.
+pub(crate) fn is_poison_error(event: Event<'_>) -> bool {
+    is_panic(event) && message(event).contains("PoisonError")
+}
+
+/// Whether this is the third panic of a Rust thread, with which it aborts: a destructor panicked while the first unwound.
+pub(crate) fn is_abort_in_drop(message: &str) -> bool {
+    message.starts_with("panic in a destructor during cleanup")
+}
+
+/// Returns the first of those three panics, if `panic` is the third.
+fn unwinding_at_abort(trace: &Trace, panic: EventId) -> Option<EventId> {
+    let abort = Some(trace.event(panic)).filter(|it| is_abort_in_drop(message(*it)))?;
+    recent_panics(trace, abort.task()?, panic).nth(1)
 }
 
 fn is_panic(event: Event<'_>) -> bool {
@@ -104,8 +161,14 @@ fn last_logged(trace: &Trace, end: Event<'_>) -> Option<EventId> {
 
 /// The last panic of `task` that may still have been unwinding at `before`.
 pub(crate) fn last_panic(trace: &Trace, task: TaskId, before: EventId) -> Option<EventId> {
+    let last = recent_panics(trace, task, before).next()?;
+    Some(unwinding_at_abort(trace, last).unwrap_or(last))
+}
+
+/// The panics of `task` shortly before an event, the latest first.
+fn recent_panics(trace: &Trace, task: TaskId, before: EventId) -> impl Iterator<Item = EventId> {
     let events = trace.task_events(task).before(before).iter().rev().take(LONGEST_UNWINDING);
-    events.into_iter().find(|event| is_panic(trace.event(*event)))
+    events.filter(|event| is_panic(trace.event(*event)))
 }
 
 /// The message of a recorded panic.

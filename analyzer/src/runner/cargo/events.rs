@@ -257,7 +257,7 @@ impl<'a> Translator<'a> {
             Kind::Resume => self.resume(a == 1),
             Kind::Wake => self.wake(a as u32),
             Kind::Truncate => self.truncate(),
-            Kind::Panic if !self.has_recorder => self.panic(),
+            Kind::Panic => self.panic(),
             Kind::Begin | Kind::End if self.me().is_recorded => {}
             Kind::Begin => {
                 let (name, is_idle) = (self.me().name.clone(), self.me().is_idle);
@@ -453,7 +453,8 @@ impl<'a> Translator<'a> {
         let Some((panic, rest)) = self.panics.split_first() else { return };
         self.panics = rest;
         let blame = self.blames.get(usize::from(self.record.test)).copied().unwrap_or(Blame::None);
-        if blame == Blame::None {
+        // The recorder has its own event, unless it starts later.
+        if blame == Blame::None || self.record.tasks != [0; 2] {
             return;
         }
         // A test can make other threads panic on purpose, and then fail for another reason.

@@ -2,12 +2,13 @@
 
 mod results;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 
 use peerscope_import::strip_escapes;
 
 use self::results::{Results, is_from_harness, split_report};
+use crate::facts::trace::panics;
 use crate::report::escape::clip;
 use crate::runner::captured;
 
@@ -41,9 +42,8 @@ impl Panic {
         Panic { src, message: clip(message.join("\n").trim(), MAX_MESSAGE).to_string() }
     }
 
-    /// Whether it reports the panic of another thread, as after a `join` or a scope. `Any` is such a panic's payload.
     pub(super) fn passes_on_another(&self) -> bool {
-        ["Any { .. }", "panicked", "Panic(", "PoisonError", ".join()"].iter().any(|words| self.message.contains(words))
+        panics::passes_on_another(&self.message)
     }
 }
 
@@ -51,8 +51,10 @@ impl Panic {
 pub(super) struct Output {
     /// In their order; only the first ones.
     pub(super) panics: Vec<Panic>,
-    /// The last one on the own thread of each test, by the thread's name.
+    /// The last one on the own thread of each test, by the thread's name. Earlier ones were caught.
     pub(super) last_panics: BTreeMap<String, Panic>,
+    /// The one that was unwinding when a destructor panicked too, which aborts the process.
+    pub(super) aborted: Option<Panic>,
     /// Those of other threads that do not pass on another panic.
     origins: Vec<Panic>,
     pub(super) results: Results,
@@ -69,14 +71,16 @@ impl Output {
         Output::of(captured::lines(directory).map(|line| line.text), threads)
     }
 
-    /// Returns the panic that `panic` passes on, if only one is possible, or else `panic` itself.
+    /// Returns the panic that `panic` passes on, if only one line is possible, or else `panic` itself.
     pub(super) fn origin<'o>(&'o self, panic: &'o Panic) -> &'o Panic {
-        if let ([only], true) = (&self.origins[..], panic.passes_on_another()) { only } else { panic }
+        let first = self.origins.first().filter(|first| self.origins.iter().all(|it| it.src == first.src));
+        if panic.passes_on_another() { first.unwrap_or(panic) } else { panic }
     }
 
     fn of(lines: impl Iterator<Item = String>, own_threads: &[&str]) -> Output {
         let (mut output, mut lines) = (Output::default(), lines.peekable());
         let mut unnamed = Vec::new();
+        let mut recent = VecDeque::<(String, Panic)>::new();
         while let Some(line) = lines.next() {
             if let Some(test) = output.results.add_line(&line, |test| output.last_panics.contains_key(test)) {
                 // Of several panics, any may be this test's.
@@ -92,11 +96,22 @@ impl Output {
                 };
                 let rest = std::iter::from_fn(|| lines.next_if(is_message)).take(MAX_MESSAGE_LINES);
                 let message = Vec::from_iter([start.to_owned()].into_iter().chain(rest)).join("\n");
-                let panic = || Panic { src: src.clone(), message: clip(message.trim(), MAX_MESSAGE).to_string() };
-                output.last_panics.extend(own_threads.contains(&thread).then(|| (thread.to_string(), panic())));
-                let is_origin = !own_threads.contains(&thread) && !panic().passes_on_another();
-                output.origins.extend((is_origin && output.origins.len() < MAX_PANICS).then(panic));
-                output.panics.extend((output.panics.len() < MAX_PANICS).then(panic));
+                let mut panic = Panic { src, message: clip(message.trim(), MAX_MESSAGE).to_string() };
+                output.panics.extend((output.panics.len() < MAX_PANICS).then(|| panic.clone()));
+                // Threads can share a name. Recent versions of Rust add an ID.
+                let author = line.split(" panicked at ").next().unwrap_or(thread);
+                if panics::is_abort_in_drop(&panic.message)
+                    && let Some((_, first)) = recent.iter().filter(|(it, _)| it == author).nth(1)
+                {
+                    panic = output.aborted.insert(first.clone()).clone();
+                }
+                recent.push_front((author.into(), panic.clone()));
+                recent.truncate(MAX_PANICS);
+                if own_threads.contains(&thread) {
+                    output.last_panics.insert(thread.into(), panic);
+                } else if !panic.passes_on_another() && output.origins.len() < MAX_PANICS {
+                    output.origins.push(panic);
+                }
             } else if strip_escapes(line) == COLORED_PANIC {
                 let panic = Panic::colored(&mut lines);
                 unnamed.extend((unnamed.len() < MAX_PANICS).then(|| panic.clone()));
@@ -166,6 +181,15 @@ mod tests {
             output.origin(&output.last_panics["a"]).src.clone().unwrap()
         });
         assert_eq!(lines, ["a.rs:2", "a.rs:1"]);
+    }
+
+    #[test]
+    fn an_abort_in_a_destructor_leads_to_the_panic_that_was_unwinding() {
+        let all =
+            [(2, "caught"), (2, "empty"), (3, "other"), (2, "in drop"), (2, "panic in a destructor during cleanup")];
+        let text = all.map(|(id, message)| format!("thread 'a' ({id}) panicked at a.rs:1:5:\n{message}\n\n")).concat();
+        let output = Output::of(text.lines().map(String::from), &["a"]);
+        assert_eq!([&output.last_panics["a"].message, &output.aborted.unwrap().message], ["empty"; 2]);
     }
 
     #[test]

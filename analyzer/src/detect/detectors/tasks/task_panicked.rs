@@ -12,7 +12,7 @@ use crate::detect::chains::finish;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::trace::panics::{Panic, survivors};
+use crate::facts::trace::panics::{Panic, is_poison_error, survivors};
 use crate::facts::{Facts, Hold, Root};
 use crate::model::{Event, EventId, LockId, TaskId};
 use crate::text::enumerate;
@@ -78,7 +78,7 @@ fn report_all(facts: &Facts<'_>, panics: &[Panic<'_>]) -> Vec<Finding> {
     let bereave: FxHashSet<TaskId> =
         roots.filter_map(|root| if let Root::HolderEnded { task, .. } = root { Some(task) } else { None }).collect();
     let mut left: Vec<Left> = panics.iter().map(|panic| poisoned_locks(facts, panic)).collect();
-    panics.iter().zip(&mut left).for_each(|(panic, left)| left.harms = bereave.contains(&panic.task));
+    panics.iter().zip(&mut left).for_each(|(panic, left)| left.harms |= bereave.contains(&panic.task));
     note_unanswered(facts, panics, &mut left);
     left.iter_mut().zip(survivors(facts, panics)).for_each(|(left, survivor)| left.survivor = survivor);
     let place_of: FxHashMap<TaskId, usize> = panics.iter().enumerate().map(|(at, panic)| (panic.task, at)).collect();
@@ -122,13 +122,20 @@ fn poisoned_locks(facts: &Facts<'_>, panic: &Panic<'_>) -> Left {
         Some(said) => holds.held_by_task_at(panic.task, said).collect(),
         None => holds.of_task(panic.task).rev().take(LAST).collect(),
     };
-    let is_poisoned =
-        |acquire| trace.event(acquire).typed::<LockAcquire<'_>>().is_some_and(|body| body.outcome == Some("poisoned"));
+    // The scheduler of a simulation records no outcome.
+    let fails_a_test = |event| facts.failures().binary_search_by_key(&event, |failure| failure.event).is_ok();
+    let panics_on =
+        |acquire| trace.next_step(acquire).is_some_and(|next| fails_a_test(next) && is_poison_error(trace.event(next)));
+    let is_poisoned = |acquire| {
+        let outcome = trace.event(acquire).typed::<LockAcquire<'_>>().and_then(|body| body.outcome);
+        outcome == Some("poisoned") || panics_on(acquire)
+    };
     let found = |hold: Hold| {
         let next = holds.next(&hold)?;
         (!is_poisoned(hold.acquire) && is_poisoned(next.acquire)).then_some((hold, next.acquire))
     };
-    Left { poisoned: held.into_iter().filter_map(found).collect(), ..Left::default() }
+    let poisoned = Vec::from_iter(held.into_iter().filter_map(found));
+    Left { harms: poisoned.iter().any(|(_, acquire)| panics_on(*acquire)), poisoned, ..Left::default() }
 }
 
 /// Finds the requests that the panicked tasks had begun to handle and that got no reply.

@@ -40,7 +40,10 @@ fn of_several(tests: &[&str], log: &Log, end: End, output: &Output, symbols: &Sy
     // If the harness has not ended the process, the test that ran last has.
     let is_orderly = output.results.is_complete && matches!(end, End::Status(0 | 101));
     let last = log.hang().map_or(log.running_test, |(_, stop)| stop.test.into());
-    let own_panic = tests.get(last).and_then(|name| output.last_panics.get(*name));
+    let mut own_panic = tests.get(last).and_then(|name| output.last_panics.get(*name));
+    if !log.records.is_empty() {
+        own_panic = output.aborted.as_ref().or(own_panic);
+    }
     let fatal = output.error.as_deref().filter(|error| error.starts_with("fatal"));
     let mut crash = describe(log, end, fatal, own_panic, symbols).filter(|_| !is_orderly);
     let has_crashed = crash.is_some();
@@ -65,7 +68,7 @@ fn of_several(tests: &[&str], log: &Log, end: End, output: &Output, symbols: &Sy
 
 /// Why the only test of a process has failed. One that is blocked has no reason, because its waits are the better report.
 fn failure(log: &Log, end: End, output: &Output, thread: &str, symbols: &Symbols) -> Option<Failure> {
-    let panic = output.last_panics.get(thread).or(output.panics.last());
+    let panic = output.aborted.as_ref().or(output.last_panics.get(thread)).or(output.panics.last());
     describe(log, end, output.error.as_deref(), panic.map(|it| decisive(it, log, output)), symbols)
 }
 

@@ -1,0 +1,30 @@
+//! The first panic leads a report, whatever panics after it.
+
+use super::{marked, shell};
+
+const TESTS: [&str; 5] = [
+    "poisoned_by_a_thread",
+    "poisoned_and_then_aborted",
+    "aborted_by_a_destructor",
+    "aborted_on_a_thread",
+    "poisoned_before_the_recorder_starts",
+];
+
+fn check(tests: &[&str], options: &str, features: &str) {
+    for test in tests {
+        let line = format!("peerscope test -o \"$OUT\" {options} -- cargo test {features} --test panics {test}");
+        let done = shell(&line, &[]).expect(1, &["the state is empty"]);
+        assert!(done.line("error [").contains(&marked("tests/panics.rs", "first")), "{test}: {}", done.text);
+    }
+}
+
+#[test]
+fn the_first_panic_leads() {
+    check(&TESTS[..4], "--simulate --seed 1", "");
+}
+
+#[test]
+#[ignore = "builds the peerscope crate"]
+fn the_first_panic_leads_beside_the_recorder() {
+    check(&TESTS, "--simulate --seed 1", "--features recorded");
+}
