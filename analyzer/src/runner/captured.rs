@@ -11,6 +11,9 @@ use crate::report::escape::{Escaped, clip};
 /// The file's name.
 pub(crate) const OUTPUT: &str = "output.txt";
 
+/// The height of a screenful.
+pub(super) const MAX_LINES: usize = 40;
+
 /// A line of output, as it would be without `go test -json`.
 pub(super) struct Line {
     /// The Go package that printed it; empty unless the output is JSON.
@@ -76,7 +79,6 @@ impl Tail {
 
     /// Writes the last screenful.
     pub(crate) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
-        const MAX_LINES: usize = 40;
         let skipped = self.0.lines().count().saturating_sub(MAX_LINES);
         let mut lines = (skipped > 0).then_some("...").into_iter().chain(self.0.lines().skip(skipped));
         lines.try_for_each(|line| writeln!(out, "{}", Escaped(clip(&line.replace('\t', "    "), 400))))

@@ -10,6 +10,7 @@ pub(crate) mod races;
 pub(crate) mod stamps;
 pub(crate) mod subtests;
 mod toolchain;
+pub(super) mod unchecked;
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};

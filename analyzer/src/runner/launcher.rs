@@ -2,6 +2,7 @@
 
 mod command;
 pub(crate) mod detailed;
+mod linking;
 mod meter;
 mod parts;
 mod refused;
@@ -122,8 +123,10 @@ impl Launcher {
 
     /// What the user's command would also run, but a search does not.
     pub(crate) fn unsearched(&self) -> Vec<String> {
-        let Launcher::Rust(_) = self else { return Vec::new() };
-        vec!["races on plain memory, and memory orderings weaker than SeqCst".into()]
+        match self {
+            Launcher::Command(target) => target.unsearched(),
+            Launcher::Rust(_) => vec!["races on plain memory, and memory orderings weaker than SeqCst".into()],
+        }
     }
 
     /// Adds the result of the doc tests, which have run with the build, to the run in `directory`.

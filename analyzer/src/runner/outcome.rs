@@ -340,17 +340,12 @@ impl Checker {
 }
 
 fn build_failure(transcript: &Transcript, place: &Place, traces: &[PathBuf]) -> Option<Tail> {
-    let has_messages = transcript.compiler_messages.iter().any(|line| line.contains(".go:"));
+    let has_messages = !transcript.compiler_messages.is_empty();
     // `go build` prints no summary, only the package and its errors.
     let has_failed =
         transcript.has_build_failure || has_messages && traces.is_empty() && transcript.packages.is_empty();
-    let messages = || Vec::from_iter(transcript.compiler_messages.iter().map(|line| without_overlay(line))).join("\n");
-    has_failed.then(|| if has_messages { Tail(messages()) } else { Tail::read(place.path()) })
-}
-
-/// `go vet` names the instrumented copy of a file, which has the same path below the overlay's `_src`.
-fn without_overlay(message: &str) -> &str {
-    message.split_once("/_src/").filter(|(cache, _)| cache.contains("/overlays/")).map_or(message, |(_, rest)| rest)
+    let messages = || transcript.compiler_messages.join("\n");
+    has_failed.then(|| if has_messages { Tail(messages()) } else { super::compiler::cargo_errors(place.path()) })
 }
 
 /// The tests that may have lost events. A file with one writer loses only its end, so tests that ended there are complete.

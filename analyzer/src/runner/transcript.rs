@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::path::Path;
 
-use super::captured::{self, Line};
+use super::captured::{self, Line, MAX_LINES};
+use super::compiler;
 use crate::report::verdicts::Verdict;
 
 /// One execution of a Go test binary.
@@ -32,13 +33,15 @@ pub(super) struct Transcript {
     has_unmatched_filter: bool,
     has_run_rust_tests: bool,
     pub(super) has_build_failure: bool,
-    /// The first messages of the Go compiler.
+    /// The first errors of the Go compiler, below the names of their packages.
     pub(super) compiler_messages: Vec<String>,
     /// Why a recorder could not start.
     pub(super) recorder_error: Option<String>,
     /// The unfinished packages. Only JSON output interleaves them and names them on each line.
     open: BTreeMap<String, PackageRun>,
-    in_compiler_output: bool,
+    /// The line that names the package whose messages the compiler is printing.
+    heading: Option<String>,
+    is_in_error: bool,
 }
 
 /// Returns the Go tests that the output in `directory` reports as failed, or as running at its timeout.
@@ -75,12 +78,26 @@ impl Transcript {
     }
 
     fn add_build_output(&mut self, line: &str) {
-        const MAX_MESSAGES: usize = 40;
         self.has_build_failure |= line.starts_with("error: could not compile");
-        let is_message = line.contains(".go:") || line.starts_with('\t');
-        self.in_compiler_output = line.starts_with("# ") || self.in_compiler_output && is_message;
-        if self.in_compiler_output && self.compiler_messages.len() < MAX_MESSAGES {
-            self.compiler_messages.push(line.to_owned());
+        if line.starts_with("# ") {
+            (self.heading, self.is_in_error) = (Some(line.into()), false);
+            return;
+        }
+        // An indented line continues a message.
+        if !line.starts_with(['\t', ' ']) {
+            self.is_in_error = compiler::is_go_error(line);
+            if !self.is_in_error && !compiler::is_c_remark(line) {
+                self.heading = None;
+            }
+        }
+        if let Some(heading) = &self.heading
+            && self.is_in_error
+        {
+            if !self.compiler_messages.contains(heading) {
+                self.compiler_messages.push(heading.clone());
+            }
+            self.compiler_messages.push(compiler::without_overlay(line).into());
+            self.compiler_messages.truncate(MAX_LINES);
         }
     }
 
@@ -166,6 +183,16 @@ mod tests {
         assert!(parse(&(result(0, 10) + &result(0, 0))).matches_nothing());
         assert!(!parse(&(result(0, 10) + &result(1, 2))).matches_nothing());
         assert!(!parse(&result(0, 0)).matches_nothing());
+    }
+
+    #[test]
+    fn the_warnings_of_cgo_are_not_errors() {
+        let warnings = "a.go: In function 'f':\na.go:4:2: warning: unused\n    4 | int x;\n".repeat(30);
+        assert!(
+            parse(&format!("# m\n{warnings}--- FAIL: TestA (0s)\n    a_test.go:3: no")).compiler_messages.is_empty()
+        );
+        let text = format!("# m/a\n{warnings}# m/b\n{warnings}b.go:9:1: too few values\n\thave ()\n{warnings}");
+        assert_eq!(parse(&text).compiler_messages, ["# m/b", "b.go:9:1: too few values", "\thave ()"]);
     }
 
     proptest! {

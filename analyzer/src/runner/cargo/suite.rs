@@ -17,7 +17,7 @@ use crate::report::verdicts::Verdict;
 use crate::runner::build_graph::BuildGraph;
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::transcript::Transcript;
-use crate::runner::{Error, Observer, cache, private};
+use crate::runner::{Error, Observer, cache, compiler, private};
 
 /// The options of the test harness that change what a test does. The others select tests or format results.
 const MODES: [&str; 4] = ["--ignored", "--include-ignored", "--bench", "--test"];
@@ -150,7 +150,7 @@ impl Suite {
                 Some(Box::new(move |calls, builds_all| call(calls, if builds_all { &[] } else { &unused })));
         }
         if !status.success() && suite.doc_tests.failed.is_empty() {
-            return Ok(Suite { build_failure: Some(Tail::read(calls.path()).0), ..suite });
+            return Ok(Suite { build_failure: Some(compiler::cargo_errors(calls.path()).0), ..suite });
         }
         let files = fs::read_dir(calls.path()).into_iter().flatten().flatten().map(|entry| entry.path());
         let files = files.filter(|file| file.file_name().is_some_and(|it| it.to_string_lossy().starts_with("tmp.")));

@@ -7,7 +7,7 @@ use super::direct::{self, Direct};
 use super::packages::Packages;
 use super::{Overlay, flags, program_name};
 use crate::runner::captured::{self, OUTPUT};
-use crate::runner::{cache, private};
+use crate::runner::{cache, compiler, private};
 
 /// A directory of test binaries, which is removed on drop.
 pub(crate) struct Prebuilt {
@@ -50,17 +50,15 @@ impl Prebuilt {
         captured::lines(self.directory.path()).filter(|line| is_result(&line.text)).count()
     }
 
-    /// Returns the packages that did not compile, each with the first message of the compiler about it.
+    /// Returns the packages that did not compile, each with the first error of the compiler about it.
     pub(crate) fn broken(&self) -> Vec<(String, String)> {
         let lines = Vec::from_iter(captured::lines(self.directory.path()).map(|line| line.text));
         let packages = lines.iter().filter_map(|line| line.strip_prefix("FAIL\t")?.split_whitespace().next());
         let describe = |package: &str| {
             // If it has no heading, one of its imports is broken.
             let heading = lines.iter().position(|line| line.split(' ').take(2).eq(["#", package])).unwrap_or(0);
-            (
-                package.to_owned(),
-                lines[heading..].iter().find(|line| line.contains(".go:")).cloned().unwrap_or_default(),
-            )
+            let error = lines[heading..].iter().find(|line| compiler::is_go_error(line));
+            (package.to_owned(), error.map_or("", |line| compiler::without_overlay(line)).to_owned())
         };
         packages.map(describe).collect()
     }

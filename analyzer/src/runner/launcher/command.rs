@@ -74,8 +74,10 @@ pub(crate) struct CommandTarget {
     pub(super) session: Session,
     pub(super) project: Option<Project>,
     pub(super) build: Build,
-    has_tried_to_link: bool,
-    /// Whether the builds are for a search, which needs no `go vet`, and can leave out a package that does not compile.
+    pub(super) has_tried_to_link: bool,
+    /// The first message of `go vet`, if a search runs the tests in spite of it.
+    pub(super) vet_failure: Option<String>,
+    /// Whether the builds are for a search, which goes on if a package fails `go vet` or does not compile.
     pub(super) is_search: bool,
     /// The tests that any run so far has found impossible to simulate.
     pub(super) left_out: Mutex<LeftOut>,
@@ -221,6 +223,7 @@ impl CommandTarget {
             project,
             build,
             has_tried_to_link: false,
+            vet_failure: None,
             is_search: false,
             left_out,
             variants,
@@ -240,33 +243,6 @@ impl CommandTarget {
         let mut found = self.build.binaries.iter().enumerate().filter(|(_, binary)| has_test(binary));
         let (index, binary) = found.next()?;
         (found.next().is_none() && binary.can_narrow() && self.build.binaries.len() > 1).then_some(index)
-    }
-
-    pub(super) fn build_binaries(&mut self) {
-        if std::mem::replace(&mut self.has_tried_to_link, true) {
-            return;
-        }
-        self.build.prebuilt = self.prebuild(&self.build, &Run { number: self.session.options.first, ..Run::default() });
-        if let Some((prebuilt, packages)) = self.build.prebuilt.as_ref().zip(self.session.checker.packages.as_ref()) {
-            self.build.binaries = prebuilt.direct(packages);
-        }
-    }
-
-    /// Returns `None` if the command is not a plain `go test` or its build fails; it then reports its own errors.
-    pub(super) fn prebuild(&self, build: &Build, run: &Run<'_>) -> Option<Prebuilt> {
-        let overlay = self.build.overlay.as_ref()?;
-        let is_direct = (build.is_simulated || run.binary.is_some()) && overlay.allows_direct(&self.session.command);
-        let words = if self.is_search { go::with_flag(&self.words(run), "-vet=off")? } else { self.words(run) };
-        let (prebuilt, mut command) = Prebuilt::plan(build.overlay.as_ref(), &words, is_direct)?;
-        let _scratch = Scratch::apply(&mut command).disposable();
-        command.stdin(Stdio::null());
-        let job = Job::background(command, &self.session.signals).ok()?;
-        let interrupt = || self.session.is_interrupted().then(|| job.kill());
-        let status = || format!("compiling, packages done: {}", prebuilt.progress());
-        self.session.options.observer.follow(&status, &mut || _ = wait(&job, interrupt));
-        let has_binaries = || self.session.checker.packages.as_ref().is_some_and(|it| !prebuilt.direct(it).is_empty());
-        let is_usable = job.finish().ok()? == 0 || self.is_search && has_binaries() && !prebuilt.broken().is_empty();
-        is_usable.then_some(prebuilt)
     }
 
     pub(super) fn build_failure(&self) -> Result<Option<Tail>, Error> {
