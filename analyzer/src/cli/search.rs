@@ -138,8 +138,9 @@ fn shard(text: &str) -> Result<(usize, usize), &'static str> {
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     progress::show_when_redirected();
     scratch::remove_abandoned();
-    let files = Files::create(&args.reports)?;
     let directory = cache::run_directory(args.output.as_deref())?;
+    // A report may be inside that directory, which had to be empty.
+    let files = Files::create(&args.reports)?;
     let report = |summary: Summary| {
         saved::set_latest(summary.root(), &summary.saved);
         let index = page::index(&summary);

@@ -136,8 +136,15 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let Some(line) = args.inside.clone() else { return run_command(args, Vec::new()) };
     let mut wrapper = Wrapper::start(&["sh".into(), "-c".into(), line.clone()], progress::STDERR)?;
     let number = args.call.unwrap_or(1);
-    let Some(call) = std::iter::from_fn(|| wrapper.next_call()).nth(number - 1) else {
-        wrapper.check()?;
+    let next_call = || {
+        wrapper.pass_on();
+        wrapper.next_call()
+    };
+    let Some(call) = std::iter::from_fn(next_call).nth(number - 1) else {
+        if wrapper.is_interrupted() {
+            return Ok(Exit::INTERRUPTED);
+        }
+        wrapper.finish(false)?;
         return Err(Failure::Usage(format!("invalid --call `{number}`: expected at most {}", wrapper.calls)));
     };
     call.enter(|| run_command(args, vec!["--inside".into(), line, "--call".into(), number.to_string().into()]))?

@@ -3,6 +3,8 @@
 //! Both implementations have the same interface. `run`, `test` and `soak` supervise a command through [`Job`] and [`Signals`].
 
 #[cfg(unix)]
+mod trap;
+#[cfg(unix)]
 mod unix;
 #[cfg(windows)]
 mod windows;
@@ -19,6 +21,15 @@ pub(crate) struct Caught {
     pub(crate) signal: i32,
     /// Whether a process sent it. Otherwise the terminal sent it to the whole foreground process group.
     pub(crate) by_process: bool,
+}
+
+/// What the command of a [`Job`] is doing.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum JobState {
+    Running,
+    /// It is stopped, because it has tried to use the terminal from the background.
+    NeedsTerminal,
+    Exited,
 }
 
 /// Makes glibc return large blocks to the system when they are freed. By default it raises that threshold up to 32 MiB,

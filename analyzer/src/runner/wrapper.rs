@@ -4,16 +4,25 @@
 //! call, so whatever the wrapper has set up for those tests is still there.
 
 mod call;
+mod reply;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
 use std::{env, fs, io, thread};
 
 pub(crate) use self::call::Call;
+pub(crate) use self::reply::{Mark, Reply};
 use super::captured::{OUTPUT, Tail};
+use super::os::{self, Job, JobState, Trap};
 use super::{Error, Observer, cache, cargo, go, private, shell};
+
+/// How long a wrapper gets to clean up before it is interrupted, and then before it is killed.
+const GRACE: Duration = Duration::from_secs(10);
+/// How many further test commands it may start on its way out.
+const MAX_REFUSED: usize = 20;
+const POLL: Duration = Duration::from_millis(5);
 
 /// Whether the tests of `command` can only be found by running it.
 pub(crate) fn is_wrapper(command: &[OsString]) -> bool {
@@ -25,9 +34,11 @@ pub(crate) struct Wrapper {
     /// Its command line, for a shell.
     pub(crate) line: String,
     directory: cache::Temporary,
-    process: Child,
-    /// The file of the call that waits for an answer.
-    waiting: Option<PathBuf>,
+    /// `None` once it has ended.
+    job: Option<Job>,
+    trap: Trap,
+    /// The file and the command of the call that waits for an answer.
+    waiting: Option<(PathBuf, Vec<OsString>)>,
     /// How many test commands it has started.
     pub(crate) calls: usize,
     observer: &'static dyn Observer,
@@ -37,27 +48,74 @@ impl Wrapper {
     pub(crate) fn start(command: &[OsString], observer: &'static dyn Observer) -> Result<Wrapper, Error> {
         let directory = cache::Temporary::new("wrappers")?;
         let line = shell::line(command);
-        let process =
-            spawn(command, directory.path()).map_err(|error| Error::Other(format!("cannot run `{line}`: {error}")))?;
-        Ok(Wrapper { line, directory, process, waiting: None, calls: 0, observer })
+        let trap = Trap::block(&[os::SIGINT, os::SIGTERM, os::SIGHUP, os::SIGQUIT]);
+        let job = spawn(command, directory.path()).map_err(|error| {
+            trap.restore();
+            Error::Other(format!("cannot run `{line}`: {error}"))
+        })?;
+        Ok(Wrapper { line, directory, job: Some(job), trap, waiting: None, calls: 0, observer })
     }
 
-    /// Lets the previous test command succeed. Returns the next one, or `None` once the wrapper has ended.
+    /// Returns the next test command, or `None` once the wrapper has ended or we are interrupted. The previous one fails
+    /// unless it has had an [`answer`](Wrapper::answer).
     pub(crate) fn next_call(&mut self) -> Option<Call> {
-        self.answer("0");
-        let phase = format!("running {}", self.line);
+        self.next_call_within(Duration::MAX)
+    }
+
+    fn next_call_within(&mut self, time: Duration) -> Option<Call> {
+        let (phase, begin) = (format!("running {}", self.line), Instant::now());
         self.observer.phase(&phase, || {
-            while self.is_running() {
+            while !self.is_interrupted() && begin.elapsed() < time {
+                if let Some((_, command)) = &self.waiting {
+                    self.answer(&Reply::not_run(command));
+                }
                 match self.take_call() {
                     Some(call) if call.runs_tests() => {
                         self.calls += 1;
                         return Some(call);
                     }
-                    _ => self.answer("run"),
+                    Some(_) => self.answer(&Reply::Run),
+                    None if self.state() == JobState::Running => thread::sleep(POLL),
+                    None => break,
                 }
             }
             None
         })
+    }
+
+    /// Lets the current call end.
+    pub(crate) fn answer(&mut self, reply: &Reply) {
+        let Some((file, _)) = self.waiting.take() else { return };
+        let write = |extension, text: &str| fs::write(file.with_extension(extension), text);
+        let written = fs::remove_file(&file).and_then(|()| match reply {
+            Reply::Run => write("answer", "run\n"),
+            Reply::Exit { status, stdout, stderr } => {
+                write("out", stdout)?;
+                write("err", stderr)?;
+                write("answer", &format!("{status}\n"))
+            }
+        });
+        if let Err(error) = written {
+            self.observer.note(&cache::unwritable(&file, &error).to_string());
+            self.stop();
+        }
+    }
+
+    /// Lets the real program execute the current call, for a wrapper that must continue although we have no result.
+    pub(crate) fn pass_on(&mut self) {
+        if let Some((_, command)) = &self.waiting {
+            self.observer.note(&format!(
+                "running `{}` as usual, so that `{}` can continue",
+                shell::line(command),
+                self.line
+            ));
+        }
+        self.answer(&Reply::Run);
+    }
+
+    /// Whether Ctrl-C or another signal has asked us to stop.
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.trap.has_fired()
     }
 
     /// Returns the options with which `peerscope test` gets to the current call.
@@ -73,70 +131,88 @@ impl Wrapper {
         options
     }
 
-    /// Returns an error if the wrapper has failed or has run no tests. Call it after the last call.
-    pub(crate) fn check(&mut self) -> Result<(), Error> {
+    /// Ends the wrapper after its last call, and returns whether it has succeeded. It is an error if it has run no tests,
+    /// or if it has failed and `may_fail` is false.
+    pub(crate) fn finish(&mut self, may_fail: bool) -> Result<bool, Error> {
+        let needs_terminal = self.state() == JobState::NeedsTerminal;
+        let status = self.stop();
         let line = &self.line;
-        let status = self.process.wait().map_err(Error::at(Path::new(line)))?;
-        if !status.success() {
+        let remedy = "or give Peerscope the `go test` or `cargo test` itself";
+        let problem = if needs_terminal {
+            format!("tried to use the terminal; do that step first, {remedy}")
+        } else if status != 0 && self.file_with("answer").is_some() {
+            format!("killed a test command during its search; raise its time limit, {remedy}")
+        } else if status != 0 && !may_fail {
             let _ = Tail::read(self.directory.path()).write(&mut self.observer.echo());
-            return Err(Error::Other(format!(
-                "`{line}` failed outside its tests ({status}); fix that, or give Peerscope the `go test` or `cargo test` itself"
-            )));
+            format!("failed outside the searched tests (exit status {status}); fix that, {remedy}")
         } else if self.calls == 0 {
-            return Err(Error::Other(format!(
-                "`{line}` ran no `go test` or `cargo test` from the PATH; give Peerscope that command, or repeat this one with `peerscope soak -- {line}`"
-            )));
-        }
-        Ok(())
-    }
-
-    fn is_running(&mut self) -> bool {
-        matches!(self.process.try_wait(), Ok(None))
-    }
-
-    /// Waits a moment if there is no call.
-    fn take_call(&mut self) -> Option<Call> {
-        let files = fs::read_dir(self.directory.path().join("calls")).into_iter().flatten().flatten();
-        self.waiting =
-            files.map(|entry| entry.path()).filter(|file| file.extension().is_some_and(|it| it == "call")).min();
-        let Some(file) = &self.waiting else {
-            thread::sleep(Duration::from_millis(20));
-            return None;
+            format!(
+                "ran no `go test` or `cargo test` from the PATH; give Peerscope that command, or repeat this one with `peerscope soak -- {line}`"
+            )
+        } else {
+            return Ok(status == 0);
         };
-        Call::parse(&fs::read(file).ok()?, &fs::canonicalize(".").ok()?)
+        Err(Error::Other(format!("`{line}` {problem}")))
     }
 
-    /// `answer` is an exit status, or `run` for the real program.
-    fn answer(&mut self, answer: &str) {
-        if let Some(file) = self.waiting.take() {
-            let _ = fs::remove_file(&file);
-            let _ = fs::write(file.with_extension("answer"), format!("{answer}\n"));
+    /// Interrupts the wrapper if it is still running, kills what is left of it, and returns its exit status.
+    pub(crate) fn stop(&mut self) -> i32 {
+        let Some(job) = self.job.take() else { return 1 };
+        self.waiting = None;
+        if job.state() != JobState::Exited {
+            job.interrupt();
         }
+        // Without this file, each stand-in ends its own process group.
+        let _ = fs::remove_file(self.directory.path().join("owner"));
+        let begin = Instant::now();
+        while job.state() == JobState::Running && begin.elapsed() < GRACE {
+            thread::sleep(POLL);
+        }
+        job.finish().unwrap_or(1)
+    }
+
+    fn state(&self) -> JobState {
+        self.job.as_ref().map_or(JobState::Exited, Job::state)
+    }
+
+    fn file_with(&self, extension: &str) -> Option<PathBuf> {
+        let files = fs::read_dir(self.directory.path().join("calls")).ok()?.flatten();
+        files.map(|entry| entry.path()).filter(|file| file.extension().is_some_and(|it| it == extension)).min()
+    }
+
+    fn take_call(&mut self) -> Option<Call> {
+        self.job.as_ref()?;
+        let file = self.file_with("call")?;
+        let call = Call::parse(&fs::read(&file).unwrap_or_default(), &fs::canonicalize(".").unwrap_or_default());
+        // A call that cannot be read must get an answer too.
+        self.waiting = Some((file, call.as_ref().map_or_else(|| vec![OsString::new()], |it| it.command.clone())));
+        call
     }
 }
 
 impl Drop for Wrapper {
-    /// Skips the remaining tests, and waits until the wrapper has cleaned up.
+    /// Fails the remaining test commands, so that the wrapper cleans up, and then ends it.
     fn drop(&mut self) {
-        // A wrapper may repeat its tests until they fail.
-        for _ in 0..MAX_SKIPPED {
-            if self.next_call().is_none() {
-                return;
+        let begin = Instant::now();
+        for _ in 0..MAX_REFUSED {
+            if self.next_call_within(GRACE.saturating_sub(begin.elapsed())).is_none() {
+                break;
             }
         }
-        self.answer("1");
+        self.stop();
+        self.trap.restore();
     }
 }
 
-const MAX_SKIPPED: usize = 100;
-
-fn spawn(command: &[OsString], directory: &Path) -> io::Result<Child> {
+fn spawn(command: &[OsString], directory: &Path) -> io::Result<Job> {
     let bin = directory.join("bin");
     fs::create_dir(&bin)?;
     fs::create_dir(directory.join("calls"))?;
     fs::write(directory.join("owner"), format!("{}\n", std::process::id()))?;
     let path = env::var_os("PATH").unwrap_or_default();
-    for name in ["go", "cargo"] {
+    // Scripts check which of these two the system has.
+    let is_installed = |name: &&str| env::split_paths(&path).any(|folder| folder.join(name).is_file());
+    for name in ["timeout", "gtimeout"].into_iter().filter(is_installed).chain(["go", "cargo"]) {
         fs::write(bin.join(name), include_str!("wrapper/stand_in.sh"))?;
         #[cfg(unix)]
         fs::set_permissions(bin.join(name), std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
@@ -145,5 +221,6 @@ fn spawn(command: &[OsString], directory: &Path) -> io::Result<Child> {
     let output = private::create(&directory.join(OUTPUT))?;
     let mut wrapper = Command::new(&command[0]);
     wrapper.args(&command[1..]).env("PATH", path).stdin(Stdio::null());
-    wrapper.stdout(output.try_clone()?).stderr(output).spawn()
+    wrapper.stdout(output.try_clone()?).stderr(output);
+    Job::guarded(wrapper)
 }

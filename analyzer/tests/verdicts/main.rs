@@ -8,6 +8,7 @@
 mod go_checks;
 mod project;
 mod whole;
+mod wrappers;
 
 use std::fs;
 use std::path::{Path, PathBuf};

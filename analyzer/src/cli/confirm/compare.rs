@@ -67,10 +67,6 @@ pub(super) fn inside_wrapper(
     let mut answer = Answer::default();
     while let Some(call) = wrapper.next_call() {
         let line = shell::line(&call.command);
-        if !answer.evidence.known.is_empty() {
-            answer.evidence.notes.push(format!("not checked: `{line}`, and any later test command"));
-            return Ok(answer);
-        }
         let repeated = [setup.repeated.clone(), wrapper.replay_options(&call)].concat();
         let setup = Setup { command: args::launch::without_reports(&call.command), repeated, ..setup.clone() };
         let comparison = Comparison {
@@ -84,11 +80,19 @@ pub(super) fn inside_wrapper(
         if wrapper.calls > 1 {
             answer.evidence.notes.push(format!("the new version has run only `{line}`"));
         }
-        if answer.is_interrupted {
+        if answer.is_interrupted || versions.new.is_empty() {
             return Ok(answer);
         }
+        if !answer.evidence.known.is_empty() {
+            answer.evidence.notes.push(format!("not checked: any test command after `{line}`"));
+            return Ok(answer);
+        }
+        wrapper.pass_on();
     }
-    wrapper.check()?;
+    answer.is_interrupted = wrapper.is_interrupted();
+    if !answer.is_interrupted && !wrapper.finish(wrapper.calls > 0)? {
+        answer.evidence.notes.push(format!("not checked: the rest of `{}`, which has failed", wrapper.line));
+    }
     Ok(answer)
 }
 

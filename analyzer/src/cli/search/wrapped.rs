@@ -1,16 +1,28 @@
 //! Searches each test command that a wrapper such as `make` runs, while the wrapper waits for it.
 
+use std::time::{Duration, Instant};
 use std::{env, fs};
 
+use super::Scenarios;
 use super::part::Part;
-use super::summary::Summary;
+use super::summary::{Summary, Test};
 use crate::cli::{Exit, Failure, progress};
-use crate::runner::wrapper::Wrapper;
+use crate::engine::judge::test::TestResult;
+use crate::runner::wrapper::{Call, Mark, Reply, Wrapper};
 use crate::runner::{cache, shell};
 
 /// Only its end shows how many commands a wrapper has. One that was not expected gets this fraction of the time on top.
 const UNEXPECTED: u32 = 5;
-const MAX_REPETITIONS: usize = 3;
+/// A wrapper is taken to be endless once it has only repeated its calls, both this often and for this long.
+const MAX_REPETITIONS: usize = 10;
+const MAX_REPEATING: Duration = Duration::from_secs(20);
+
+struct Searched {
+    call: Call,
+    /// [`Call::sources`] when the search ended.
+    sources: String,
+    reply: Reply,
+}
 
 /// Returns `None` if no command has any tests.
 pub(super) fn search(whole: &Part<'_>) -> Result<Option<Summary>, Failure> {
@@ -19,14 +31,27 @@ pub(super) fn search(whole: &Part<'_>) -> Result<Option<Summary>, Failure> {
     let expected = fs::read_to_string(&count_file).ok().and_then(|text| text.parse::<u8>().ok()).unwrap_or(1);
     let mut wrapper = Wrapper::start(&whole.command, progress::STDERR)?;
     let mut all = None::<Summary>;
-    let mut searched = Vec::new();
-    while let Some(call) = wrapper.next_call() {
-        // A script may repeat its tests until they fail. It may also change a file between two equal calls.
-        if searched.iter().filter(|other| **other == call).count() >= MAX_REPETITIONS {
-            let gap = format!("the rest of `{}`, which keeps repeating its tests", wrapper.line);
-            all.iter_mut().for_each(|summary| summary.gaps.push(gap.clone()));
-            return Ok(all);
+    let mut searched = Vec::<Searched>::new();
+    let mut gaps = Vec::new();
+    let mut repetitions = Vec::new();
+    let is_complete = loop {
+        let Some(call) = wrapper.next_call() else { break !wrapper.is_interrupted() };
+        if let Some(earlier) = searched.iter().rfind(|it| it.call == call && it.sources == call.sources()) {
+            repetitions.push(Instant::now());
+            if repetitions.len() > MAX_REPETITIONS && repetitions[0].elapsed() > MAX_REPEATING {
+                gaps.push(format!("the rest of `{}`, which keeps repeating its tests", wrapper.line));
+                wrapper.stop();
+                break false;
+            }
+            let gap = format!("repeated calls of `{}`, which got the result of the first", shell::line(&call.command));
+            if !gaps.contains(&gap) {
+                gaps.push(gap);
+            }
+            call.write_profile();
+            wrapper.answer(&earlier.reply);
+            continue;
         }
+        repetitions.clear();
         let line = shell::line(&call.command);
         let left = whole.time.saturating_sub(all.as_ref().map(|it| it.elapsed).unwrap_or_default());
         let time = match u32::from(expected).saturating_sub(searched.len() as u32) {
@@ -37,18 +62,65 @@ pub(super) fn search(whole: &Part<'_>) -> Result<Option<Summary>, Failure> {
         let directory = directory.join(format!("call-{}", wrapper.calls));
         let part =
             Part { command: call.command.clone(), inside: wrapper.replay_options(&call), time, directory, ..*whole };
-        let summary = call.enter(|| part.search(None))?.unwrap_or_else(|failure| Some(Summary::of_error(&failure)));
+        let summary = match call.enter(|| part.search(None)).map_err(Failure::from).flatten() {
+            Ok(summary) => summary,
+            // Ctrl-C has ended the compiler too.
+            Err(_) if wrapper.is_interrupted() => None,
+            Err(failure) => Some(Summary::of_error(&failure)),
+        };
         let _ = fs::remove_dir(&part.directory);
-        searched.push(call);
+        let reply = reply(&part, summary.as_ref().unwrap_or(&Summary::default()));
         all = all.into_iter().chain(summary).reduce(Summary::followed_by);
-        if all.as_ref().is_some_and(|it| it.is_interrupted || whole.args.until_failure && it.exit() == Exit::Found) {
-            return Ok(all);
+        if wrapper.is_interrupted() || all.as_ref().is_some_and(|it| it.is_interrupted) {
+            wrapper.stop();
+            break false;
         }
+        let sources = call.sources();
+        match reply {
+            Reply::Run => wrapper.pass_on(),
+            Reply::Exit { .. } => wrapper.answer(&reply),
+        }
+        searched.push(Searched { call, sources, reply });
+        if whole.args.until_failure && all.as_ref().is_some_and(|it| it.exit() == Exit::Found) {
+            break false;
+        }
+    };
+    if is_complete {
+        let _ = fs::write(count_file, searched.len().to_string());
+        match (wrapper.finish(searched.iter().any(|it| it.reply.is_failure())), &mut all) {
+            (Ok(true), _) => {}
+            (Ok(false), _) => gaps.push(format!("any tests that `{}` runs only after these have passed", wrapper.line)),
+            (Err(error), Some(summary)) => summary.errors.push(error.to_string()),
+            (Err(error), None) => return Err(error.into()),
+        }
+    } else if wrapper.is_interrupted() {
+        gaps.push(format!("the rest of `{}`, which was interrupted", wrapper.line));
+        all.get_or_insert_with(|| Summary { seed: whole.seed, ..Summary::default() }).is_interrupted = true;
     }
-    let _ = fs::write(count_file, searched.len().to_string());
-    match (wrapper.check(), &mut all) {
-        (Err(error), Some(summary)) => summary.errors.push(error.to_string()),
-        (result, _) => result?,
+    if let Some(summary) = &mut all {
+        summary.gaps.extend(gaps);
     }
     Ok(all)
+}
+
+/// Returns what the wrapper gets for a command with these results.
+fn reply(part: &Part<'_>, summary: &Summary) -> Reply {
+    if part.args.scenarios == Scenarios::Only {
+        return Reply::not_run(&part.command);
+    }
+    let marks = Vec::from_iter(summary.tests.iter().map(|test| (&test.id, mark(test))));
+    let reply = Reply::of_tests(&part.command, &marks, &summary.errors);
+    let is_unchanged = part.args.changed_since.is_some() && summary.tests.is_empty();
+    let is_partial = is_unchanged || summary.unconcerned > 0 || part.args.shard.is_some();
+    // Success would vouch for tests that have not run, and failure would hide the wrapper's later commands from us.
+    if is_partial && !reply.is_failure() { Reply::Run } else { reply }
+}
+
+fn mark(test: &Test) -> Mark {
+    match test.result {
+        TestResult::Passed => Mark::Pass,
+        TestResult::Skipped => Mark::Skip,
+        TestResult::Flaky if test.is_known() => Mark::Pass,
+        _ => Mark::Fail,
+    }
 }

@@ -53,7 +53,7 @@ pub(in crate::runner) fn parse(arguments: &[OsString]) -> Vec<(&str, &str)> {
 }
 
 /// Returns the packages that the arguments of `go test` name, or `None` if an unknown flag makes that unclear.
-pub(super) fn patterns(arguments: &[OsString]) -> Option<Vec<String>> {
+pub(in crate::runner) fn patterns(arguments: &[OsString]) -> Option<Vec<String>> {
     let mut words = arguments[start_of_test_flags(arguments)?..].iter();
     let mut patterns = Vec::new();
     while let Some(word) = words.next() {

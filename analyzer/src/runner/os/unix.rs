@@ -1,6 +1,6 @@
 //! The implementation of the `os` interface for Linux and macOS.
 //!
-//! Signals are blocked and then fetched one by one ([`Signals::wait`]), so nothing here runs in a signal handler.
+//! On Linux, signals are blocked and then fetched one by one ([`Signals::wait`]). macOS uses a [`Trap`] instead.
 //! Signal masks and dispositions use `libc`, because `rustix` does not cover them.
 
 use std::fs::{self, File, TryLockError};
@@ -12,15 +12,21 @@ use std::time::Duration;
 pub(crate) use libc::{SIGCHLD, SIGHUP, SIGINT, SIGKILL, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, pid_t as ProcessId};
 use rustix::process::{self, Pid, Signal, WaitId, WaitIdOptions, WaitOptions, WaitStatus};
 
-use super::Caught;
+pub(crate) use super::trap::Trap;
+use super::{JobState, trap};
+
+#[cfg(not(target_os = "linux"))]
+pub(crate) type Signals = Trap;
 
 /// A set of blocked signals, which [`Signals::wait`] receives synchronously. Threads started later inherit the mask.
+#[cfg(target_os = "linux")]
 pub(crate) struct Signals {
     set: libc::sigset_t,
     /// The previous signal mask, which child processes get.
     before: libc::sigset_t,
 }
 
+#[cfg(target_os = "linux")]
 impl Signals {
     /// Blocks `signals`. Call it before starting other threads, in which the signals would otherwise stay unblocked.
     pub(crate) fn block(signals: &[i32]) -> Signals {
@@ -34,7 +40,7 @@ impl Signals {
             }
             libc::pthread_sigmask(libc::SIG_BLOCK, &raw const set, &raw mut before);
             if signals.contains(&SIGCHLD) {
-                // The signal is discarded if our parent ignored it, and on macOS also under `SIG_DFL`.
+                // The signal is discarded if our parent ignored it.
                 extern "C" fn keep_pending(_: libc::c_int) {}
                 libc::signal(SIGCHLD, keep_pending as *const () as libc::sighandler_t);
             }
@@ -49,8 +55,11 @@ impl Signals {
     }
 
     /// Returns the next blocked signal, or `None` if none arrives within `timeout`.
-    #[cfg(target_os = "linux")]
-    pub(crate) fn wait(&self, timeout: Duration) -> Option<Caught> {
+    pub(crate) fn wait(&self, timeout: Duration) -> Option<super::Caught> {
+        // It may have arrived before it was blocked.
+        if let Some(caught) = trap::take() {
+            return Some(caught);
+        }
         let timeout = libc::timespec {
             tv_sec: timeout.as_secs().min(1 << 30) as libc::time_t,
             tv_nsec: timeout.subsec_nanos().into(),
@@ -59,44 +68,28 @@ impl Signals {
         unsafe {
             let mut info = std::mem::zeroed::<libc::siginfo_t>();
             let signal = libc::sigtimedwait(&raw const self.set, &raw mut info, &raw const timeout);
-            // Signals from the terminal are sent by the kernel, which uses a positive `si_code`.
-            (signal > 0).then_some(Caught { signal, by_process: info.si_code <= 0 })
-        }
-    }
-
-    /// Returns the next blocked signal, or `None` if none arrives within `timeout`. The sender is unknown on this
-    /// platform.
-    #[cfg(not(target_os = "linux"))]
-    pub(crate) fn wait(&self, timeout: Duration) -> Option<Caught> {
-        let begin = std::time::Instant::now();
-        loop {
-            // SAFETY: the sets are initialised, by `block` and by the call itself; `sigwait` takes only what is
-            // pending, so that it returns at once.
-            unsafe {
-                let mut pending = std::mem::zeroed::<libc::sigset_t>();
-                libc::sigpending(&raw mut pending);
-                if (1..32).any(|one| {
-                    libc::sigismember(&raw const pending, one) == 1 && libc::sigismember(&raw const self.set, one) == 1
-                }) {
-                    let mut signal = 0;
-                    libc::sigwait(&raw const self.set, &raw mut signal);
-                    return (signal > 0).then_some(Caught { signal, by_process: signal != SIGINT });
-                }
+            if signal <= 0 {
+                return None;
             }
-            let left = timeout.checked_sub(begin.elapsed())?;
-            std::thread::sleep(left.min(Duration::from_millis(20)));
+            trap::note_arrival(signal);
+            // Signals from the terminal are sent by the kernel, which uses a positive `si_code`.
+            Some(super::Caught { signal, by_process: info.si_code <= 0 })
         }
     }
 }
 
 /// Makes `command` start with our original signal mask and with SIGQUIT ignored. On Linux, it is also killed when this
 /// thread ends for any reason.
+#[cfg_attr(not(target_os = "linux"), expect(unused_variables))]
 pub(crate) fn prepare(command: &mut Command, signals: &Signals) {
-    let (before, own) = (signals.before, process::getpid());
+    #[cfg(target_os = "linux")]
+    let before = signals.before;
+    let own = process::getpid();
     let between_fork_and_exec = move || {
         // SAFETY: these are system calls with valid arguments; they allocate nothing and take no lock.
         unsafe {
             libc::signal(SIGQUIT, libc::SIG_IGN);
+            #[cfg(target_os = "linux")]
             libc::pthread_sigmask(libc::SIG_SETMASK, &raw const before, std::ptr::null_mut());
         }
         #[cfg(target_os = "linux")]
@@ -153,6 +146,11 @@ impl Job {
     /// Starts `command` in its own process group, out of reach of the terminal's signals. End it with [`Job::finish`].
     pub(crate) fn background(mut command: Command, signals: &Signals) -> io::Result<Job> {
         prepare(&mut command, signals);
+        Job::guarded(command)
+    }
+
+    /// As [`Job::background`], for use while no signal is blocked.
+    pub(crate) fn guarded(command: Command) -> io::Result<Job> {
         let mut job = Job::unprepared(command)?;
         job.1 = Guard::start(job.id()).ok();
         Ok(job)
@@ -192,6 +190,23 @@ impl Job {
         {
             std::thread::sleep(Duration::from_millis(20));
         }
+    }
+
+    /// Neither waits nor reaps the command.
+    pub(crate) fn state(&self) -> JobState {
+        let options = WaitIdOptions::EXITED | WaitIdOptions::STOPPED | WaitIdOptions::NOWAIT | WaitIdOptions::NOHANG;
+        let Ok(status) = process::waitid(WaitId::Pid(self.0), options) else { return JobState::Exited };
+        match status {
+            Some(it) if matches!(it.stopping_signal(), Some(libc::SIGTTIN | libc::SIGTTOU)) => JobState::NeedsTerminal,
+            Some(it) if !it.stopped() => JobState::Exited,
+            _ => JobState::Running,
+        }
+    }
+
+    /// Asks a background job to end, as Ctrl-C would. If it has inherited an ignored SIGINT, it gets SIGTERM.
+    pub(crate) fn interrupt(&self) {
+        let _ = process::kill_process_group(self.0, if trap::is_ignored(SIGINT) { Signal::TERM } else { Signal::INT });
+        let _ = process::kill_process_group(self.0, Signal::CONT);
     }
 
     /// Kills all processes of a background job. Must not be called after [`Job::finish`].

@@ -18,7 +18,7 @@ use windows_sys::Win32::System::Diagnostics::ToolHelp;
 use windows_sys::Win32::System::{Console, JobObjects, Performance, Threading};
 use windows_sys::core::BOOL;
 
-use super::Caught;
+use super::{Caught, JobState};
 
 pub(crate) type ProcessId = u32;
 
@@ -51,6 +51,8 @@ extern "system" fn on_console_event(event: u32) -> BOOL {
 /// Queues Ctrl-C and Ctrl-Break as `SIGINT`.
 pub(crate) struct Signals;
 
+pub(crate) type Trap = Signals;
+
 impl Signals {
     pub(crate) fn block(signals: &[i32]) -> Signals {
         if signals.contains(&SIGINT) {
@@ -64,6 +66,11 @@ impl Signals {
     pub(crate) fn restore(&self) {
         // SAFETY: the pointer is only compared with the registered handlers.
         unsafe { Console::SetConsoleCtrlHandler(Some(on_console_event), 0) };
+    }
+
+    /// Whether Ctrl-C is in the queue.
+    pub(crate) fn has_fired(&self) -> bool {
+        PENDING.lock().unwrap_or_else(PoisonError::into_inner).contains(&SIGINT)
     }
 
     /// The next signal; `None` if none came within `timeout`.
@@ -110,6 +117,11 @@ impl Job {
         Job::spawn(command, Threading::CREATE_NEW_PROCESS_GROUP)
     }
 
+    /// The same as [`Job::background`] on this system.
+    pub(crate) fn guarded(command: Command) -> io::Result<Job> {
+        Job::unprepared(command)
+    }
+
     /// No process starts a child for us on this system.
     pub(crate) fn adopt(_: ProcessId) -> io::Result<Job> {
         Err(io::ErrorKind::Unsupported.into())
@@ -146,6 +158,15 @@ impl Job {
     /// Waits until the command has exited.
     pub(crate) fn wait(&self) {
         status(&self.process, Threading::INFINITE);
+    }
+
+    pub(crate) fn state(&self) -> JobState {
+        if status(&self.process, 0).is_some() { JobState::Exited } else { JobState::Running }
+    }
+
+    /// A background job cannot receive Ctrl-C, so it is killed.
+    pub(crate) fn interrupt(&self) {
+        self.kill();
     }
 
     /// Kills all processes of the job.

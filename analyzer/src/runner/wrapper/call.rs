@@ -6,7 +6,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use crate::runner::{Error, cargo, go};
+use crate::runner::{Error, cache, cargo, go};
 
 type Variables = BTreeMap<OsString, OsString>;
 
@@ -23,7 +23,8 @@ pub(crate) struct Call {
 impl Call {
     /// Reads what a stand-in has written. `here` is our working directory.
     pub(super) fn parse(bytes: &[u8], here: &Path) -> Option<Call> {
-        let text = String::from_utf8_lossy(bytes);
+        // Where a stand-in cannot print a null byte, it prints these two.
+        let text = String::from_utf8_lossy(bytes).replace("\x1e\x1f", "\0");
         let mut words = text.split_terminator('\0');
         let mut directory = PathBuf::from(words.next()?);
         let count = words.next()?.parse().ok()?;
@@ -32,6 +33,8 @@ impl Call {
         let mut variables = Variables::from_iter(entries.map(|(name, value)| (name.into(), value.into())));
         // We do not have the file descriptors of make's job server.
         variables.retain(|name, _| name != "MAKEFLAGS" && name != "MFLAGS");
+        // It would make the second round of a loop look like a new call.
+        variables.remove(&OsString::from("OLDPWD"));
         let flags = BTreeMap::from_iter(go::flags::parse(command.get(1..)?));
         let profile = flags.get("coverprofile").map(|file| directory.join(file));
         // With `-C`, the lines of a report stay relative to the user's directory.
@@ -59,6 +62,14 @@ impl Call {
             && (!cargo::command::is_nextest(command) || has_any(&["run", "r"]))
     }
 
+    /// Returns a key that changes with the project's code, manifests and `testdata`. Other files may be the wrapper's logs.
+    pub(crate) fn sources(&self) -> String {
+        let directory = self.directory.clone().or_else(|| env::current_dir().ok()).unwrap_or_default();
+        let is_project = |folder: &&Path| ["go.mod", "Cargo.toml"].iter().any(|name| folder.join(name).exists());
+        let root = directory.ancestors().filter(is_project).last().unwrap_or(&directory);
+        key_of_sources(root, false)
+    }
+
     /// Does `work` in the directory and the environment of the call. No other thread may be running.
     pub(crate) fn enter<R>(&self, work: impl FnOnce() -> R) -> Result<R, Error> {
         let here = env::current_dir().map_err(Error::at(Path::new(".")))?;
@@ -67,12 +78,36 @@ impl Call {
         let own = replace_environment(&self.variables);
         let result = work();
         replace_environment(&own);
-        if let Some(Ok(mut file)) = self.profile.as_ref().map(fs::File::create_new) {
-            let _ = file.write_all(b"mode: set\n");
-        }
+        self.write_profile();
         env::set_current_dir(&here).map_err(Error::at(&here))?;
         Ok(result)
     }
+
+    /// Writes an empty coverage profile, if the call asks for one that does not exist.
+    pub(crate) fn write_profile(&self) {
+        if let Some(Ok(mut file)) = self.profile.as_ref().map(fs::File::create_new) {
+            let _ = file.write_all(b"mode: set\n");
+        }
+    }
+}
+
+fn key_of_sources(folder: &Path, is_test_data: bool) -> String {
+    let mut keys = BTreeMap::new();
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        let (name, path) = (entry.file_name(), entry.path());
+        let is_source = matches!(path.extension().and_then(|it| it.to_str()), Some("go" | "mod" | "rs" | "toml"));
+        if name.as_encoded_bytes().starts_with(b".") {
+            continue;
+        }
+        if entry.file_type().is_ok_and(|it| it.is_dir()) && !path.join("CACHEDIR.TAG").exists() {
+            keys.insert(name.clone(), key_of_sources(&path, is_test_data || name == "testdata"));
+        } else if (is_source || is_test_data) && path.is_file() {
+            keys.insert(name, cache::key(fs::read(path).ok()));
+        }
+    }
+    // A new folder without sources is no change.
+    keys.retain(|_, key| !key.is_empty());
+    if keys.is_empty() { String::new() } else { cache::key(keys) }
 }
 
 /// Returns the previous environment.
