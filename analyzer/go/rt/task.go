@@ -340,6 +340,19 @@ func panicSite() (site *Site) {
 	return site
 }
 
+// firstPanicSite is like panicSite. If a deferred call has panicked too, it returns the line of the earlier panic.
+func firstPanicSite() (site *Site) {
+	isBelowPanic := false
+	for _, frame := range callStack() {
+		if frame.Function == "runtime.gopanic" {
+			isBelowPanic = true
+		} else if isBelowPanic && isUserFrame(frame) {
+			site, isBelowPanic = frameSite(frame), false
+		}
+	}
+	return site
+}
+
 func isUserFrame(frame runtime.Frame) bool {
 	return strings.HasPrefix(frame.File, sourceRoot) && !strings.HasPrefix(frame.File, sourceRoot+"vendor/") &&
 		!strings.HasPrefix(frame.Function, "peerscope.local/")
@@ -389,6 +402,10 @@ func (g *G) recordCrash(site *Site, message string, status interface{}) {
 // crash records a panic that ends the process, and returns its value.
 func (g *G) crash(site *Site, value interface{}) interface{} {
 	message := fmt.Sprint(value)
+	if first := firstPanicSite(); first != nil && first.src != site.src {
+		// Go offers only the value of the last panic.
+		site, message = first, "a deferred call then panicked again, at "+site.src+": "+message
+	}
 	if g.daemon != nil {
 		defer g.daemon.crash(message)
 	}

@@ -1,4 +1,4 @@
-//! A search says which of Go's own checks it has not made, or has overridden.
+//! A search says which of Go's own checks it has not made, or has overridden. A report leads with Go's first panic.
 
 use crate::project::{Project, folder};
 
@@ -12,4 +12,14 @@ fn data_races_and_go_vet_are_mentioned() {
     let expected = "^not checked: data races\n^not checked: `go vet`( fails.* say/say.go:5|, which needs)\n^1 passed";
     project.expect(search, 0, expected);
     project.expect(&format!("{search} -vet=off"), 0, "not go vet");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_panic_in_a_deferred_call_does_not_hide_the_first() {
+    let project = Project::new(folder("passes/slash_in_subtest"));
+    let test = "func TestTwice(*testing.T) {\n\tdefer func() { panic(\"second\") }()\n\tpanic(\"first\")\n}\n";
+    project.write("twice/b_test.go", &format!("package b\n\nimport \"testing\"\n\n{test}"));
+    let expected = "task-panicked at .*b_test.go:7\npanicked again, at .*b_test.go:6: second";
+    project.expect("peerscope test --simulate --seed 1 --values never -- $TESTS ./twice", 1, expected);
 }
