@@ -213,8 +213,7 @@ fn write(place: &Place, lines: &[Value]) {
 fn write_unfinished(place: &Place, test: &str, mishap: Option<Mishap>) {
     let mut lines = vec![json!({"peerscope": 1}), json!({"ts": 1, "kind": "test.begin", "test": test, "name": test})];
     if mishap == Some(Mishap::BreaksRuleAndHangs) {
-        let leader =
-            |peer| json!({"ts": 2, "kind": "role", "test": test, "peer": peer, "term": 1, "role": "leader"});
+        let leader = |peer| json!({"ts": 2, "kind": "role", "test": test, "peer": peer, "term": 1, "role": "leader"});
         lines.extend([0, 1].map(leader));
     }
     write(place, &lines);

@@ -252,7 +252,7 @@ impl Report<'_> {
         let next = if runs.has_trace {
             format!("peerscope view {}", quoted(&runs.folder))
         } else {
-            quoted(&runs.folder.join(OUTPUT)).to_string()
+            quoted(runs.folder.join(OUTPUT)).to_string()
         };
         format!("{}: {which} was stopped after {:.1} s; see {next}", self.name_of(&runs.id), runs.took.as_secs_f64())
     }
