@@ -22,6 +22,7 @@ mod merge;
 mod of_test;
 mod outline;
 mod parts;
+pub(crate) mod pinned;
 mod problem;
 mod progress;
 mod runs;

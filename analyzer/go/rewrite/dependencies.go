@@ -82,7 +82,7 @@ func (p *project) linkModules(goMod string, files map[string][]byte) ([]byte, er
 			files[filepath.Join(dir, "go.mod")] = []byte("module " + module + "\n")
 		}
 	}
-	return goCommand(p.dir, append(args, goMod)...)
+	return goCommand(p.dir, append(args, sourcePath(goMod))...)
 }
 
 // pointedPackage is the result for one package, which is kept because a vendor directory is large and seldom changes.
@@ -101,7 +101,7 @@ func (r *rewriter) addPointsTo(dependencies []*listing) error {
 		sum, isWorthwhile := sha256.New(), false
 		fmt.Fprintln(sum, self, r.base, pkg.Dir, pkg.Export)
 		for _, name := range pkg.GoFiles {
-			source, _ := os.ReadFile(filepath.Join(pkg.Dir, name))
+			source, _ := readSource(filepath.Join(pkg.Dir, name))
 			sum.Write(source)
 			isWorthwhile = isWorthwhile || maySynchronize.Match(source)
 		}

@@ -10,9 +10,7 @@ import (
 	"fmt"
 	"go/ast"
 	"go/parser"
-	"go/token"
 	"go/types"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -34,7 +32,7 @@ func (l *loader) findDaemons() (found []daemonProgram) {
 			continue
 		}
 		for _, name := range pkg.GoFiles {
-			tree, err := parser.ParseFile(token.NewFileSet(), filepath.Join(pkg.Dir, name), nil, parser.SkipObjectResolution)
+			tree, err := parseSource(filepath.Join(pkg.Dir, name), parser.SkipObjectResolution)
 			if err != nil {
 				continue
 			}
@@ -162,7 +160,7 @@ func (r *rewriter) hostVariable(p *Package, f *File, use ast.Expr, object types.
 // isEmbedded reports whether the linker may have filled a variable, which no initializer would do for a daemon.
 func isEmbedded(p *Package, v *types.Var) bool {
 	position := p.Fset.Position(v.Pos())
-	src, _ := os.ReadFile(position.Filename)
+	src, _ := readSource(position.Filename)
 	lines, above := strings.Split(string(src), "\n"), position.Line-2
 	return above >= 0 && above < len(lines) && strings.HasPrefix(strings.TrimSpace(lines[above]), "//go:embed")
 }

@@ -56,6 +56,9 @@ func concat(lists ...[]string) (all []string) {
 }
 
 func goCommand(dir string, args ...string) ([]byte, error) {
+	if args[0] == "list" && kept.path != "" {
+		args = concat([]string{"list", "-overlay=" + kept.path}, args[1:])
+	}
 	var stderr bytes.Buffer
 	command := exec.Command("go", args...)
 	command.Dir, command.Stderr = dir, &stderr
@@ -242,7 +245,7 @@ func (v *view) check(u unit, info *types.Info) (p *Package, err error) {
 	for _, name := range u.names {
 		f := &File{Path: filepath.Join(p.Dir, name)}
 		if f.Src = v.replaced[f.Path]; f.Src == nil {
-			if f.Src, err = os.ReadFile(f.Path); err != nil {
+			if f.Src, err = readSource(f.Path); err != nil {
 				return nil, err
 			}
 		}

@@ -40,6 +40,7 @@ func main() {
 		overrides[key] = expr
 		return nil
 	})
+	flag.Func("kept", "read the source through this overlay `file`", loadKept)
 	flag.Parse()
 	if *out == "" || *runtimeSource == "" {
 		flag.Usage()
@@ -126,7 +127,7 @@ type overlayStamp struct {
 
 // fingerprint hashes everything that the overlay depends on, except for dependencies outside the project.
 func (p *project) fingerprint() string {
-	workspace, _ := os.ReadFile(p.env.GOWORK)
+	workspace, _ := readSource(p.env.GOWORK)
 	sources := hashSources(concat(p.trees, []string{p.runtimeDir()}))
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(workspace, p.root, p.base, p.trees, p.vendored, p.env, p.options, executableStamp(), sources)))
 }
@@ -153,7 +154,7 @@ func hashSources(roots []string) string {
 			case entry.IsDir() && hiddenDirectory.MatchString("/"+entry.Name()+"/"):
 				return filepath.SkipDir
 			case listed(".go .mod .sum .work .h", filepath.Ext(path)):
-				content, _ := os.ReadFile(path)
+				content, _ := readSource(path)
 				fmt.Fprintln(sum, path, len(content))
 				sum.Write(content)
 			}

@@ -8,7 +8,6 @@ import (
 	"go/ast"
 	"go/doc"
 	"go/parser"
-	"go/token"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -57,7 +56,7 @@ func testNames(pkg *listing) []string {
 	tests := []string{}
 	var fuzzTests, examples []string
 	for _, file := range concat(pkg.TestGoFiles, pkg.XTestGoFiles) {
-		tree, err := parser.ParseFile(token.NewFileSet(), filepath.Join(pkg.Dir, file), nil, parser.ParseComments)
+		tree, err := parseSource(filepath.Join(pkg.Dir, file), parser.ParseComments)
 		if err != nil {
 			continue
 		}

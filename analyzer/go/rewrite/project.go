@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -94,7 +95,7 @@ func treeRoot(dir, gopath string) string {
 		if filepath.Ext(entry.Name()) != ".go" {
 			continue
 		}
-		src, _ := os.ReadFile(filepath.Join(dir, entry.Name()))
+		src, _ := readSource(filepath.Join(dir, entry.Name()))
 		for _, match := range relativeImport.FindAllSubmatch(src, -1) {
 			if parent := filepath.Join(dir, string(match[1])); len(parent) < len(root) {
 				root = parent
@@ -184,7 +185,7 @@ func (p *project) writeOverlay(files map[string][]byte) error {
 			break
 		}
 		path := filepath.Join(tree, "go.mod")
-		goMod, err := os.ReadFile(path)
+		goMod, err := readSource(path)
 		if len(p.links) > 0 {
 			goMod, err = p.linkModules(path, files)
 		}
@@ -198,6 +199,7 @@ func (p *project) writeOverlay(files map[string][]byte) error {
 		}
 	}
 	replace := map[string]string{}
+	maps.Copy(replace, kept.Replace)
 	for path, content := range files {
 		if content != nil {
 			replace[path] = filepath.Join(p.out, "_src", strings.TrimPrefix(path, p.root))

@@ -198,7 +198,7 @@ func addTestMain(p *Package, pkg *listing) {
 			continue
 		}
 		for _, name := range concat(tests, pkg.GoFiles, pkg.IgnoredGoFiles) {
-			if src, err := os.ReadFile(filepath.Join(pkg.Dir, name)); err != nil || testMainDeclaration.Match(src) {
+			if src, err := readSource(filepath.Join(pkg.Dir, name)); err != nil || testMainDeclaration.Match(src) {
 				return
 			}
 		}

@@ -3,8 +3,10 @@
 //! A version is the working tree with some files replaced. If no file is replaced, it runs in the working tree, and
 //! otherwise in a copy. Git is used only through commands that write nothing to the repository.
 
+mod base;
 mod copy;
 mod entered;
+mod redirect;
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
@@ -19,6 +21,7 @@ use crate::cli::Failure;
 use crate::engine::saved::relative;
 use crate::runner::cache;
 
+pub(super) use self::base::Base;
 pub(super) use self::copy::Files;
 pub(super) use self::entered::Entered;
 
@@ -34,6 +37,10 @@ pub(super) struct Versions {
     pub(super) new: Files,
     /// The source files that git does not track. They may be a part of the fix, or older than it.
     untracked: Vec<PathBuf>,
+    /// The other files that git does not track, and the new symbolic links. Their contents are not read.
+    added: Vec<PathBuf>,
+    /// The symbolic links that the old version has with another target, or as files.
+    changed_links: Vec<PathBuf>,
     /// What the report calls the old and the new version.
     pub(super) names: [String; 2],
 }
@@ -44,9 +51,7 @@ impl Versions {
         let here = working_directory()?;
         let no_git = |why| Failure::Input(format!("{why}; without a git repository, {without_git}"));
         let root = repository(&here).map_err(no_git)?;
-        let commit = git(&root, ["rev-parse", "--verify", "--end-of-options", &format!("{revision}^{{commit}}")]);
-        let commit = commit.map_err(|_| Failure::Input(format!("invalid {option} `{revision}`: expected a commit")))?;
-        let commit = String::from_utf8_lossy(&commit).trim().to_owned();
+        let commit = commit_of(&root, revision, option)?;
         let mut versions = Versions::new(here, root, [revision.into(), WORKING_TREE.into()]);
         versions.add_changes(Path::new(""), &commit)?;
         Ok(versions)
@@ -65,23 +70,39 @@ impl Versions {
     }
 
     fn new(here: PathBuf, root: PathBuf, names: [String; 2]) -> Versions {
-        Versions { here, root, old: Files::new(), new: Files::new(), untracked: Vec::new(), names }
+        Versions {
+            here,
+            root,
+            old: Files::new(),
+            new: Files::new(),
+            untracked: Vec::new(),
+            added: Vec::new(),
+            changed_links: Vec::new(),
+            names,
+        }
     }
 
     /// Adds the files that differ from `commit` in the repository or submodule at `inner`, which is below the root.
     fn add_changes(&mut self, inner: &Path, commit: &str) -> Result<(), Failure> {
         let top = self.root.join(inner);
-        let paths = |arguments: &[&str]| {
-            let output = git(&top, arguments).map_err(Failure::Input)?;
-            Ok::<_, Failure>(Vec::from_iter(String::from_utf8_lossy(&output).split_terminator('\0').map(PathBuf::from)))
-        };
-        let mut untracked = paths(&["ls-files", "-z", "--others", "--exclude-standard"])?;
-        untracked.retain(|path| is_source(path));
+        let paths = |arguments: &[&str]| git_paths(&top, arguments);
+        let others = paths(&["ls-files", "-z", "--others", "--exclude-standard"])?;
+        let (untracked, data): (Vec<_>, Vec<_>) = others.into_iter().partition(|path| is_source(path));
         // Unlike `git diff`, this never refreshes the index. It also lists files whose only change is their time.
         let changed =
             paths(&["diff-index", "-z", "--name-only", "--no-renames", "--ignore-submodules=none", commit, "--"])?;
-        for path in changed.iter().chain(&untracked).filter(|path| !top.join(path).is_symlink()) {
+        let is_added = |path: &&PathBuf| !changed.contains(path) && !top.join(path).join(".git").exists();
+        self.added.extend(data.iter().filter(is_added).map(|path| inner.join(path)));
+        for path in changed.iter().chain(&untracked) {
             let name = format!("{commit}:{}", path.display());
+            if let Ok(target) = fs::read_link(top.join(path)) {
+                match git(&top, ["cat-file", "blob", &name]) {
+                    Ok(before) if before == target.as_os_str().as_encoded_bytes() => {}
+                    Ok(_) => self.changed_links.push(inner.join(path)),
+                    Err(_) => self.added.push(inner.join(path)),
+                }
+                continue;
+            }
             if top.join(path).join(".git").exists() {
                 // A submodule that the commit does not have is the same in both versions.
                 if let Ok(own) = git(&top, ["rev-parse", "--verify", &name]) {
@@ -141,11 +162,6 @@ impl Versions {
         }
         forms.dedup();
         forms
-    }
-
-    /// Returns the canonical paths of the files that differ.
-    pub(super) fn changed_files(&self) -> Vec<PathBuf> {
-        self.new.keys().map(|path| self.root.join(path)).collect()
     }
 
     /// The new program with the old tests, if both have changed.
@@ -208,6 +224,18 @@ fn working_directory() -> Result<PathBuf, Failure> {
 fn repository(directory: &Path) -> Result<PathBuf, String> {
     let root = git(directory, ["rev-parse", "--show-toplevel"])?;
     fs::canonicalize(String::from_utf8_lossy(&root).trim_end_matches('\n')).map_err(|error| error.to_string())
+}
+
+fn commit_of(root: &Path, revision: &str, option: &str) -> Result<String, Failure> {
+    let commit = git(root, ["rev-parse", "--verify", "--end-of-options", &format!("{revision}^{{commit}}")]);
+    let commit = commit.map_err(|_| Failure::Input(format!("invalid {option} `{revision}`: expected a commit")))?;
+    Ok(String::from_utf8_lossy(&commit).trim().to_owned())
+}
+
+/// Returns the paths that git prints with `-z`.
+fn git_paths(directory: &Path, arguments: &[&str]) -> Result<Vec<PathBuf>, Failure> {
+    let output = git(directory, arguments).map_err(Failure::Input)?;
+    Ok(String::from_utf8_lossy(&output).split_terminator('\0').map(PathBuf::from).collect())
 }
 
 fn git(directory: &Path, arguments: impl IntoIterator<Item: AsRef<OsStr>>) -> Result<Vec<u8>, String> {

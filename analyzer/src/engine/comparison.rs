@@ -6,6 +6,7 @@
 //!
 //! Each step gets a share of the time that is left, so what an easy step does not use goes to the later ones.
 
+mod ease;
 mod focus;
 mod holds;
 mod known;
@@ -21,6 +22,7 @@ use self::whole::{run_suite, run_whole};
 use super::campaign::Done;
 use super::judge::Policy;
 use super::judge::doubt::{self, Observations};
+use super::judge::gate::Sighting;
 use super::judge::test::TestResult;
 use super::provoker::Provoker;
 use super::saved::{self, Saved};
@@ -461,13 +463,13 @@ impl Comparison {
             .collect())
     }
 
-    /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads.
-    pub(crate) fn has_failure(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<bool, Error> {
+    /// Looks for a `failure` of one version in the `other` one, to which `change` leads.
+    fn look_for(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<Sighting, Error> {
         let (mut failure, sources) = (failure.clone(), schedules::sources(other.session().source_root()));
         failure.follow_change(change, &sources);
         let aim = &Aim::new(&failure, &sources, change).pausing(longest_pause_ns(ns(self.pause)));
         if aim.test().is_some_and(|test| other.presence(test) != Presence::Selected) {
-            return Ok(false);
+            return Ok(Sighting::NoTest);
         }
         let name = format!("again-{}", cache::key(failure.to_text()));
         let series = self.series(other, &name, self.provoker(other, &[]));
@@ -504,17 +506,13 @@ impl Comparison {
             Ok(())
         };
         match observer.phase("trying the failure in another version", attempt) {
-            Err(Error::Refused(cause)) => observer.note(&format!("cannot try a failure in the other version: {cause}")),
-            result => result?,
+            Ok(()) | Err(Error::Refused(_)) if is_in_tally || series.has_shown(aim) => Ok(Sighting::Shown),
+            Ok(()) if series.begun() < tuning::MEASURED_RUNS.min(self.most_runs as u64) => {
+                Ok(Sighting::TooFewRuns(series.begun()))
+            }
+            Ok(()) => Ok(Sighting::NotShown),
+            Err(Error::Refused(cause)) => Ok(Sighting::NotRun(cause)),
+            Err(error) => Err(error),
         }
-        let has_shown = is_in_tally || series.has_shown(aim);
-        if !has_shown && series.begun() < tuning::MEASURED_RUNS.min(self.most_runs as u64) {
-            let (test, runs) = (aim.test().unwrap_or("the tests"), series.begun());
-            let advice = self.advice();
-            observer.note(&format!(
-                "the other version may have this failure too, but {test} had only {runs} runs there; {advice}"
-            ));
-        }
-        Ok(has_shown)
     }
 }

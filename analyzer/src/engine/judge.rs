@@ -7,6 +7,7 @@
 pub(crate) mod doubt;
 pub(super) mod excuse;
 pub(crate) mod fix;
+pub(crate) mod gate;
 pub(super) mod inquiry;
 mod policy;
 pub(super) mod run;

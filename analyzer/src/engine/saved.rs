@@ -19,7 +19,7 @@ use crate::runner::session::Session;
 use crate::runner::target::Run;
 use crate::runner::{Error, Observer};
 
-const DIRECTORY: &str = "peerscope-failures";
+pub(crate) const DIRECTORY: &str = "peerscope-failures";
 /// The failures in this one do not fail a search.
 const ACCEPTED: &str = "peerscope-failures/accepted";
 /// The plan that found a failure of a suite's search, beside its schedule.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::explore::plan::{self, Fired, Injection};
 use crate::explore::schedule::Schedule;
 use crate::model::Trace;
-use crate::read;
+use crate::read::{self, pinned};
 use crate::report::Report;
 use crate::runner::Error;
 use crate::runner::private;
@@ -34,7 +34,10 @@ fn write(path: &Path, text: &str) -> Result<(), Error> {
 
 pub(crate) fn sources(root: Option<&Path>) -> impl Fn(&str) -> Option<String> + use<> {
     let root = root.map(Path::to_owned).unwrap_or_default();
-    move |file| read_text(&root.join(file)).ok()
+    move |file| {
+        let path = root.join(file);
+        pinned::text(&path).map_or_else(|| read_text(&path).ok(), Result::ok)
+    }
 }
 
 pub(crate) fn load(path: &Path) -> Result<Schedule, Error> {

@@ -388,6 +388,11 @@ impl Strategy for Suite<'_> {
                 state.shares.tests[turn.test].is_settled = true;
                 (Ending::Other, false)
             }
+            Err(Error::Refused(cause)) if step != Step::First && state.tests[turn.test].id.is_doc_tests() => {
+                state.gaps.insert(format!("further runs of the doc tests: {cause}"));
+                state.tests[turn.test].obstacle = Some(cause);
+                (Ending::Other, false)
+            }
             Err(Error::Refused(cause)) => {
                 if state.tests[turn.test].refused(step, cause, self.target.sharing() != Sharing::Never) {
                     state.shares.restart(turn.test);

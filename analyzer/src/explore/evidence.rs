@@ -38,6 +38,17 @@ impl Count {
         (0..self.failed).map(|taken| (self.runs - taken) as f64 / (self.runs + others - taken) as f64).product()
     }
 
+    /// The probability that `self` has this many of all failures or more, if its runs and the `other` ones are equally
+    /// likely to fail. This is the same test for any counts.
+    #[cfg(feature = "cli")]
+    pub(crate) fn chance_of_excess_over(self, other: Count) -> f64 {
+        let choose = |all: u64, some: u64| (0..some).map(|it| (all - it) as f64 / (it + 1) as f64).product::<f64>();
+        let failed = self.failed + other.failed;
+        let ways =
+            (self.failed..=failed.min(self.runs)).map(|own| choose(self.runs, own) * choose(other.runs, failed - own));
+        ways.sum::<f64>() / choose(self.runs + other.runs, failed)
+    }
+
     /// How many runs of the new version are worth their time.
     ///
     /// If a change leaves one in a hundred of the failures, this many runs show that with a probability of 95%. The upper

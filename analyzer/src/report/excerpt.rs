@@ -77,6 +77,9 @@ fn find(root: &Path, file: &str) -> Option<PathBuf> {
 
 fn read(root: &Path, file: &str, recorded: Option<SystemTime>) -> Option<String> {
     let path = find(root, file)?;
+    if let Some(text) = crate::read::pinned::text(&path) {
+        return text.ok();
+    }
     let age = recorded.and_then(|recorded| path.metadata().ok()?.modified().ok()?.duration_since(recorded).ok());
     if age > Some(COPY_TIME) { None } else { fs::read_to_string(path).ok() }
 }

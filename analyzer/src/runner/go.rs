@@ -93,6 +93,7 @@ pub(super) fn program_name(command: &[OsString]) -> &str {
 }
 
 /// Where a command builds Go code, and with which `go`.
+#[derive(Clone)]
 pub(crate) struct Project {
     pub(crate) directory: PathBuf,
     go: PathBuf,
@@ -100,6 +101,8 @@ pub(crate) struct Project {
     flags: Vec<String>,
     /// The packages to instrument, with their imports; all if it is empty.
     patterns: Vec<String>,
+    /// An overlay file with an earlier version of the files that have been edited.
+    kept: Option<PathBuf>,
 }
 
 impl Project {
@@ -123,7 +126,13 @@ impl Project {
         let explicit = command.first().filter(|program| name == "go" && *program != "go");
         let go = explicit.and_then(|go| std::path::absolute(go).ok()).unwrap_or_else(|| "go".into());
         let flags = if name == "go" { flags::selecting_sources(&command[1..]) } else { Vec::new() };
-        Project { directory: fs::canonicalize(&directory).unwrap_or(directory), go, flags, patterns: Vec::new() }
+        Project {
+            directory: fs::canonicalize(&directory).unwrap_or(directory),
+            go,
+            flags,
+            patterns: Vec::new(),
+            kept: None,
+        }
     }
 
     /// Leaves out the packages that the tests of `command` do not import.
@@ -137,6 +146,17 @@ impl Project {
     pub(crate) fn source_root(&self) -> PathBuf {
         let current = fs::canonicalize(".").ok().filter(|current| self.directory.starts_with(current));
         current.unwrap_or_else(|| self.directory.clone())
+    }
+
+    /// Returns the project with the files of this overlay in place of those in the working tree.
+    pub(super) fn restored(&self, kept: Option<PathBuf>) -> Project {
+        Project { kept, ..self.clone() }
+    }
+
+    /// Returns the user's `GOFLAGS`. Unlike the environment, `go env` includes what was set with `go env -w`.
+    pub(super) fn inherited_flags(&self) -> String {
+        let own = Command::new(&self.go).args(["env", "GOFLAGS"]).output().map(|done| done.stdout).unwrap_or_default();
+        String::from_utf8_lossy(&own).trim().to_owned()
     }
 
     fn has_go_sources(&self) -> bool {
@@ -164,10 +184,20 @@ impl Project {
         self.overlay(settings, Some(VALUES), observer)
     }
 
+    /// Instruments the project in the same way as for `other`.
+    pub(super) fn instrument_like(
+        &self,
+        other: &Overlay,
+        settings: &Settings,
+        observer: &'static dyn Observer,
+    ) -> Result<Overlay, Error> {
+        self.overlay(settings, other.mode, observer)
+    }
+
     fn overlay(
         &self,
         settings: &Settings,
-        mode: Option<&str>,
+        mode: Option<&'static str>,
         observer: &'static dyn Observer,
     ) -> Result<Overlay, Error> {
         let (printed, directory) = self.rewrite(settings, mode, observer)?;
@@ -179,7 +209,7 @@ impl Project {
             let own = variables.remove("GORACE").or_else(|| env::var("GORACE").ok()).unwrap_or_default();
             variables.insert("GORACE".into(), format!("atexit_sleep_ms=0 {own}"));
         }
-        Ok(Overlay { variables, directory })
+        Ok(Overlay { variables, directory, mode })
     }
 
     /// The lines that describe the Raft state mapping.
@@ -208,10 +238,18 @@ impl Project {
         let print_mapping = mode == Some(PRINT_MAPPING);
         let variant = (&self.flags, &self.patterns, settings.go_mapping(), mode.filter(|_| !print_mapping));
         let key = cache::key((&toolchain.rewriter, &self.directory, &base, variant));
-        let out = cache::directory(&format!("overlays/{key}"))?;
+        let out = match &self.kept {
+            // Another command may be instrumenting the working tree.
+            Some(kept) => kept.with_file_name(key),
+            None => cache::directory(&format!("overlays/{key}"))?,
+        };
+        fs::create_dir_all(&out).map_err(Error::at(&out))?;
         let _lock = cache::lock(&out)?;
         let mut command = Command::new(&toolchain.rewriter);
         command.arg("-out").arg(&out).arg("-runtime").arg(&toolchain.runtime).args(mode);
+        if let Some(kept) = &self.kept {
+            command.arg("-kept").arg(kept);
+        }
         if base != self.directory {
             command.arg("-base").arg(base);
         }
@@ -220,10 +258,7 @@ impl Project {
         }
         command.args(&self.patterns);
         if !self.flags.is_empty() {
-            // Unlike the environment, `go env` includes what was set with `go env -w`.
-            let own =
-                Command::new(&self.go).args(["env", "GOFLAGS"]).output().map(|done| done.stdout).unwrap_or_default();
-            command.env("GOFLAGS", format!("{} {}", String::from_utf8_lossy(&own).trim(), self.flags.join(" ")));
+            command.env("GOFLAGS", format!("{} {}", self.inherited_flags(), self.flags.join(" ")));
         }
         if let Some(bin) = self.go.parent().filter(|bin| bin.is_absolute()) {
             let path = [bin.into(), env::var_os("PATH").unwrap_or_default()];
@@ -295,9 +330,19 @@ fn variable(line: &str) -> Option<(String, String)> {
 pub(crate) struct Overlay {
     variables: BTreeMap<String, String>,
     directory: PathBuf,
+    /// The flag of the rewriter.
+    mode: Option<&'static str>,
 }
 
 impl Overlay {
+    /// Returns the directories of the project's packages, and of the dependencies that the user can edit.
+    pub(super) fn source_directories(&self) -> Vec<PathBuf> {
+        let stamp = fs::read(self.directory.join("stamp")).unwrap_or_default();
+        let stamp: serde_json::Value = serde_json::from_slice(&stamp).unwrap_or_default();
+        let replaced = stamp["Replaced"].as_array().into_iter().flatten().filter_map(|it| it.as_str()).map(Path::new);
+        Packages::read(&self.directory, None).directories().chain(replaced).map(Path::to_owned).collect()
+    }
+
     /// The table of statements that [`Project::instrument_values`] has written.
     pub(super) fn statements(&self) -> PathBuf {
         self.directory.join("statements.json")

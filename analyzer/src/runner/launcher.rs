@@ -2,6 +2,7 @@
 
 mod command;
 pub(crate) mod detailed;
+mod kept;
 mod linking;
 mod meter;
 mod parts;
@@ -38,13 +39,35 @@ impl Launcher {
     pub(crate) fn new(
         command: Vec<OsString>,
         go: go::Instrument,
+        settings: Settings,
+        options: Options,
+    ) -> Result<Launcher, Error> {
+        Launcher::build(command, go, settings, options, false)
+    }
+
+    /// The same, but later builds and all quotes use the source as it is now, even if it is edited.
+    pub(crate) fn keeping_source(
+        command: Vec<OsString>,
+        go: go::Instrument,
+        settings: Settings,
+        options: Options,
+    ) -> Result<Launcher, Error> {
+        Launcher::build(command, go, settings, options, true)
+    }
+
+    fn build(
+        command: Vec<OsString>,
+        go: go::Instrument,
         mut settings: Settings,
         mut options: Options,
+        keeps_source: bool,
     ) -> Result<Launcher, Error> {
         options.repeated.extend(go.words());
         let Options { simulate, runs_doc_tests, observer, .. } = options;
-        let program = Program::prepare(&command, go.project(&command), &settings, simulate, runs_doc_tests, observer);
-        let program = program.map_err(|error| match error {
+        let prepare =
+            || Program::prepare(&command, go.project(&command), &settings, simulate, runs_doc_tests, observer);
+        let prepared = if keeps_source { kept::prepare(prepare) } else { prepare().map(|program| (program, None)) };
+        let (program, snapshot) = prepared.map_err(|error| match error {
             Error::Refused(cause) => Error::Refused(options.advise(&cause, &command)),
             other => other,
         })?;
@@ -54,7 +77,8 @@ impl Launcher {
             packages: if let Program::Go(_, overlay) = &program { Some(overlay.packages(&command)) } else { None },
             is_test: options.first.is_none() || go::is_test(&command) || cargo::command::is_test(&command),
         };
-        let session = Session::new(command, options, checker);
+        let mut session = Session::new(command, options, checker);
+        session.snapshot = snapshot;
         Ok(match program {
             Program::Go(project, overlay) => {
                 Launcher::Command(CommandTarget::new(session, Some((project, overlay))).into())
@@ -127,6 +151,12 @@ impl Launcher {
             Launcher::Command(target) => target.unsearched(),
             Launcher::Rust(_) => vec!["races on plain memory, and memory orderings weaker than SeqCst".into()],
         }
+    }
+
+    /// What a search has not checked because files have changed since its build.
+    pub(crate) fn gaps_from_edits(&self) -> Vec<String> {
+        let root = self.session().source_root().unwrap_or(Path::new(""));
+        self.session().snapshot.iter().flat_map(|snapshot| snapshot.gaps(root)).collect()
     }
 
     /// Adds the result of the doc tests, which have run with the build, to the run in `directory`.

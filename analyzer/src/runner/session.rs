@@ -1,5 +1,7 @@
 //! What all runs of one command share, in any language: the options, the checks, signals and a clock.
 
+pub(super) mod snapshot;
+
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::Path;
@@ -7,6 +9,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
+use self::snapshot::Snapshot;
 use super::os::{self, Signals};
 use super::outcome::Checker;
 use super::run::Run;
@@ -53,6 +56,8 @@ pub(crate) struct Session {
     pub(crate) command: Vec<OsString>,
     pub(crate) options: Options,
     pub(crate) checker: Checker,
+    /// The version of the source that all builds of a search use.
+    pub(crate) snapshot: Option<Snapshot>,
     pub(crate) examined: Mutex<Examined>,
     /// The tests that have left the simulation because they pass only in real time.
     pub(crate) undecided: Mutex<BTreeSet<String>>,
@@ -99,6 +104,7 @@ impl Session {
             command,
             options,
             checker,
+            snapshot: None,
             examined: Mutex::default(),
             undecided: Mutex::default(),
             signals,

@@ -1,49 +1,147 @@
-//! Finds out which failures of a search an older commit has too.
+//! Finds out which failures of a search an older commit has too, and as easily.
+
+use std::ffi::OsString;
+use std::time::Duration;
 
 use super::summary::{Found, Standing, Summary};
-use crate::cli::versions::Versions;
+use crate::cli::versions::{Base, Entered};
 use crate::cli::{Failure, progress};
 use crate::engine::comparison::Comparison;
+use crate::engine::judge::gate::{self, GateVerdict, Observations, Obstacle, Rates, Sighting};
+use crate::engine::judge::test::TestResult;
+use crate::explore::evidence::Count;
 use crate::runner::launcher::Launcher;
+use crate::runner::target::{Target, TestId};
 
-/// Marks the failures that the old one of the `versions` has too. `build` builds the working directory.
-pub(super) fn mark(
-    summary: &mut Summary,
-    (versions, comparison): (&Versions, &Comparison),
-    command: &[std::ffi::OsString],
-    build: impl FnOnce() -> Result<Launcher, Failure>,
-) -> Result<(), Failure> {
-    let (revision, change) = (&versions.names[0], versions.change(&versions.old, summary.root()));
-    let failures = summary.tests.iter_mut().flat_map(|test| &mut test.failures);
-    let mut failures = Vec::from_iter(failures.filter(|found| found.standing == Standing::New));
-    if failures.is_empty() || summary.is_interrupted {
-        return Ok(());
+pub(super) struct Gate<'a> {
+    pub(super) base: &'a Base,
+    pub(super) comparison: Comparison,
+    pub(super) command: &'a [OsString],
+    /// Builds a command in the working directory.
+    pub(super) build: &'a dyn Fn(&[OsString]) -> Result<Launcher, Failure>,
+}
+
+/// A failure, with what the new version has shown about it.
+struct Candidate<'s> {
+    test: &'s TestId,
+    found: &'s mut Found,
+    always_fails: bool,
+    rate: Count,
+    borrowed: Option<String>,
+}
+
+/// The build of the old version.
+struct Old<'v> {
+    launcher: Launcher,
+    /// The packages that do not compile, each with a message.
+    broken: Vec<(String, String)>,
+    _entered: Entered<'v>,
+}
+
+impl Drop for Old<'_> {
+    fn drop(&mut self) {
+        self.launcher.release();
     }
-    if versions.new.is_empty() {
-        failures.into_iter().for_each(|found| found.standing = Standing::Old(revision.clone()));
-        return Ok(());
-    }
-    for found in &mut failures {
-        found.changed_line = change.closest_line(&Vec::from_iter(found.lines()));
-    }
-    let back = change.reversed();
-    progress::STDERR.note(&format!("building {revision}, to see whether it has these failures too"));
-    let _entered = versions.enter("old", &versions.old, command)?;
-    // The command may name a package that the change has added.
-    let Ok(mut old) = build() else {
-        summary
-            .gaps
-            .push(format!("whether {revision} has these failures, because it does not build with this command"));
-        return Ok(());
-    };
-    let compare = |found: &mut Found| {
-        if !old.session().is_interrupted() && comparison.has_failure(old.target(), &found.saved, &back)? {
-            (found.standing, found.changed_line) = (Standing::Old(revision.clone()), None);
+}
+
+impl Gate<'_> {
+    /// Marks the old failures, and those that cannot be compared. It releases `new` before it builds the old version.
+    pub(super) fn mark(&self, summary: &mut Summary, new: &mut Launcher) -> Result<(), Failure> {
+        let (revision, change) = (self.base.name(), self.base.change(summary.root()));
+        let mut candidates = Vec::new();
+        for test in &mut summary.tests {
+            for found in test.failures.iter_mut().filter(|found| found.standing == Standing::New) {
+                if self.base.is_unchanged() {
+                    found.standing = Standing::Old(revision.into());
+                    continue;
+                }
+                found.changed_line = change.closest_line(&Vec::from_iter(found.lines()));
+                candidates.push(self.measure(new.target(), (&test.id, test.result), found)?);
+            }
+        }
+        summary.is_interrupted |= new.session().is_interrupted();
+        if candidates.is_empty() || summary.is_interrupted {
+            return Ok(());
+        }
+        new.release();
+        progress::STDERR.note(&format!("building {revision}, to see whether it has these failures too"));
+        let (old, back) = (self.build_old().map_err(reason), change.reversed());
+        for Candidate { test, found, always_fails, rate, borrowed } in candidates {
+            let (old_rate, mut sighting) = match target_for(&old, test) {
+                Ok(target) => {
+                    let needed = Duration::from_nanos(found.run.verdict.paused_ns);
+                    let measure = || self.comparison.ease_in_old(target, (&found.saved, &back), rate, needed);
+                    progress::timed(&format!("trying the failures in {revision}"), measure)?
+                }
+                // The command may name a package that the change has added.
+                Err(_) if self.base.lacks_test(test) => (Count::default(), Sighting::NoTest),
+                Err(why) => (Count::default(), Sighting::NotRun(why)),
+            };
+            if old.as_ref().is_ok_and(|old| old.launcher.session().is_interrupted()) {
+                summary.is_interrupted = true;
+                sighting = Sighting::NotRun("the search was interrupted".into());
+            }
+            let rates = Rates { old: old_rate, new: rate };
+            match gate::verdict(Observations { always_fails, rates, sighting, borrowed }) {
+                GateVerdict::Old => (found.standing, found.changed_line) = (Standing::Old(revision.into()), None),
+                GateVerdict::New => {}
+                GateVerdict::MoreFrequent(Rates { old, new }) => progress::STDERR.note(&format!(
+                    "the failure of {test} is new: without delays, {} of {} runs have it, and {} of {} in {revision}",
+                    new.failed, new.runs, old.failed, old.runs
+                )),
+                GateVerdict::Unknown(obstacle) => {
+                    found.may_be_old = true;
+                    summary.gaps.push(format!("whether {test} fails as easily in {revision}: {}", describe(obstacle)));
+                }
+            }
         }
         Ok(())
-    };
-    let result =
-        progress::timed(&format!("trying the failures in {revision}"), || failures.into_iter().try_for_each(compare));
-    old.release();
-    result
+    }
+
+    fn measure<'s>(
+        &self,
+        new: &dyn Target,
+        (test, result): (&'s TestId, TestResult),
+        found: &'s mut Found,
+    ) -> Result<Candidate<'s>, Failure> {
+        let rate = progress::timed("measuring the failures", || self.comparison.rate_in_new(new, &found.saved))?;
+        let borrowed = self.base.borrowed(new, test);
+        Ok(Candidate { test, found, always_fails: result != TestResult::Flaky, rate, borrowed })
+    }
+
+    fn build_old(&self) -> Result<Old<'_>, Failure> {
+        let (entered, command) = self.base.enter(self.command)?;
+        let mut launcher = (self.build)(&command)?;
+        let is_inside = launcher.session().source_root().map(|root| entered.original(root));
+        let old = Old { broken: launcher.prepare_search(), launcher, _entered: entered };
+        is_inside.transpose()?;
+        Ok(old)
+    }
+}
+
+/// Returns the old version, or why it cannot run `test`.
+fn target_for<'o>(old: &'o Result<Old<'_>, String>, test: &TestId) -> Result<&'o dyn Target, String> {
+    let old = old.as_ref().map_err(String::clone)?;
+    match old.broken.iter().find(|(package, _)| *package == test.package) {
+        Some((package, message)) => Err(format!("{package} does not build there: {message}")),
+        None => Ok(old.launcher.target()),
+    }
+}
+
+fn reason(failure: Failure) -> String {
+    Summary::of_error(&failure).errors.concat().lines().collect::<Vec<_>>().join(" ")
+}
+
+fn describe(obstacle: Obstacle) -> String {
+    match obstacle {
+        Obstacle::TooFewRuns(runs) => {
+            format!("too few runs could be compared ({runs}); raise --for, and -n if you gave it")
+        }
+        Obstacle::NotRun(why) => why,
+        Obstacle::Borrowed(file) => {
+            format!(
+                "it does with the working tree's {file}, whose old version cannot be restored; if the failure is old, use --accept"
+            )
+        }
+    }
 }

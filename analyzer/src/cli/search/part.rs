@@ -6,9 +6,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::baseline::Gate;
 use super::summary::Summary;
-use super::{Args, Scenarios, accepted, baseline};
-use crate::cli::versions::Versions;
+use super::{Args, Scenarios, accepted};
+use crate::cli::versions::Base;
 use crate::cli::{self, Exit, Failure, args, progress};
 use crate::engine::comparison::Comparison;
 use crate::engine::saved;
@@ -44,29 +45,41 @@ impl Part<'_> {
     pub(super) fn search(&self, report: Option<Report<'_>>) -> Result<Option<Summary>, Failure> {
         let options = [("--changed-since", &self.args.changed_since), ("--baseline", &self.args.baseline)];
         let given = options.into_iter().find_map(|(option, revision)| Some((option, revision.as_ref()?)));
-        let versions =
-            given.map(|(option, revision)| Versions::against(revision, option, &format!("leave out {option}")));
-        let versions = versions.transpose()?;
-        if self.args.changed_since.is_some() && versions.as_ref().is_some_and(|versions| versions.new.is_empty()) {
+        let reports = self.args.reports.iter().map(|(_, file)| file);
+        let outputs = Vec::from_iter(reports.chain(&self.args.output).cloned());
+        let base = given.map(|(option, revision)| Base::new(revision, option, &outputs)).transpose()?;
+        if self.args.changed_since.is_some() && base.as_ref().is_some_and(Base::is_unchanged) {
             let gaps = vec!["any test, because no file has changed".into()];
             return Ok(Some(Summary { seed: self.seed, gaps, ..Summary::default() }));
         }
-        let mut launcher = self.build()?;
-        let summary = self.search_built(&mut launcher, versions.as_ref(), report);
+        let mut launcher = self.build(&self.command)?;
+        let summary = self.search_and_compare(&mut launcher, base, report);
         launcher.release();
-        let Some(mut summary) = summary? else { return Ok(None) };
-        if let Some(versions) = &versions {
-            let comparison = self.comparison()?;
-            baseline::mark(&mut summary, (versions, &comparison), &self.command, || self.build())?;
-            let _ = fs::remove_dir_all(&comparison.directory);
+        summary?.map(|summary| self.save(summary)).transpose()
+    }
+
+    fn search_and_compare(
+        &self,
+        launcher: &mut Launcher,
+        base: Option<Base>,
+        report: Option<Report<'_>>,
+    ) -> Result<Option<Summary>, Failure> {
+        // A file may have been edited before the build has read it.
+        let base = base.map(|base| base.refreshed()).transpose()?;
+        let Some(mut summary) = self.search_built(launcher, base.as_ref(), report)? else { return Ok(None) };
+        if let Some(base) = &base {
+            let build = |command: &[OsString]| self.build(command);
+            let gate = Gate { base, comparison: self.comparison()?, command: &self.command, build: &build };
+            gate.mark(&mut summary, launcher)?;
+            let _ = fs::remove_dir_all(&gate.comparison.directory);
         }
-        self.save(summary).map(Some)
+        Ok(Some(summary))
     }
 
     fn search_built(
         &self,
         launcher: &mut Launcher,
-        versions: Option<&Versions>,
+        base: Option<&Base>,
         report: Option<Report<'_>>,
     ) -> Result<Option<Summary>, Failure> {
         let broken = launcher.prepare_search();
@@ -84,7 +97,7 @@ impl Part<'_> {
         }
         tests.retain(|test| is_automatic || test.is_scenario() == is_only);
         // A failure in real time is not repeatable, so it cannot be looked for in another revision either.
-        let has_plain_runs = args.runs.is_none() && versions.is_none() && args.scenarios != Scenarios::Only;
+        let has_plain_runs = args.runs.is_none() && base.is_none() && args.scenarios != Scenarios::Only;
         if has_plain_runs || tests.is_empty() && !is_only {
             tests.extend(target.doc_tests());
         }
@@ -94,9 +107,9 @@ impl Part<'_> {
             return Ok(None);
         }
         let root = session.source_root().unwrap_or(Path::new("."));
-        let gate = versions.filter(|_| args.changed_since.is_some());
-        let unconcerned = gate.map_or(0, |versions| remove_unconcerned(&mut tests, target, &versions.changed_files()));
-        let focus = gate.map(|versions| Focus::new(&versions.change(&versions.old, root)));
+        let gate = base.filter(|_| args.changed_since.is_some());
+        let unconcerned = gate.map_or(0, |base| remove_unconcerned(&mut tests, target, &base.changed_files()));
+        let focus = gate.map(|base| Focus::new(&base.change(root)));
         focus.iter().for_each(|focus| tests.sort_by_key(|test| focus.of_name(test)));
         let rules = (args.pause.pause, &args.faults.faults, &session.options.repeated);
         let memory = if args.seed.is_none() { Memory::load(target, &tests, rules) } else { Memory::default() };
@@ -124,6 +137,7 @@ impl Part<'_> {
             suite.remember();
             let mut summary = Summary::new(&suite, launcher, self.seed, args.values)?;
             summary.unconcerned = unconcerned;
+            summary.gaps.extend(launcher.gaps_from_edits());
             if lacks_doc_tests {
                 summary.gaps.push("doc tests; `cargo test --doc` runs them".into());
             }
@@ -137,7 +151,7 @@ impl Part<'_> {
         let on_overdue = || {
             // Waiting for the check would take an unknown time. A comparison with the old version has to.
             if let Some(report) = report
-                && (versions.is_none() || session.is_interrupted())
+                && (base.is_none() || session.is_interrupted())
             {
                 progress::hide();
                 let exit = summarize().and_then(|summary| self.save(summary)).and_then(report);
@@ -192,9 +206,9 @@ impl Part<'_> {
     }
 
     /// Builds the tests in the working directory.
-    fn build(&self) -> Result<Launcher, Failure> {
+    fn build(&self, command: &[OsString]) -> Result<Launcher, Failure> {
         let Args { go, selection, .. } = self.args;
-        let command = args::launch::without_reports(&self.command);
+        let command = args::launch::without_reports(command);
         let mut settings = selection.clone().settings()?;
         settings.options.predict |= go.project(&command).is_none();
         let options = Options {
@@ -207,7 +221,7 @@ impl Part<'_> {
             runs_doc_tests: false,
             observer: progress::STDERR,
         };
-        let mut launcher = Launcher::new(command, go.instrument(), settings, options)?;
+        let mut launcher = Launcher::keeping_source(command, go.instrument(), settings, options)?;
         launcher.prepare_search();
         // `go run` shows only in its first run whether it builds.
         let is_known =

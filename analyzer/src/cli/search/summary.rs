@@ -104,6 +104,8 @@ pub(super) struct Found {
     pub(super) standing: Standing,
     /// In the search of a change: the changed line that is closest to it.
     pub(super) changed_line: Option<String>,
+    /// Whether the gate could not tell if it is new.
+    pub(super) may_be_old: bool,
 }
 
 /// Whether a failure fails the search.
@@ -139,6 +141,12 @@ impl Standing {
 impl Test {
     pub(super) fn new_failures(&self) -> impl Iterator<Item = &Found> {
         self.failures.iter().filter(|found| found.standing == Standing::New && self.result.is_failure())
+    }
+
+    /// Failures that the gate could not compare decide nothing.
+    fn result_for_exit(&self) -> TestResult {
+        let is_open = self.new_failures().next().is_some() && self.new_failures().all(|found| found.may_be_old);
+        if is_open { TestResult::Undecided } else { self.result }
     }
 
     /// Whether it has failed, but only in ways that are accepted or old.
@@ -202,6 +210,7 @@ impl Summary {
                     saved,
                     standing: Standing::New,
                     changed_line: None,
+                    may_be_old: false,
                 });
             }
             summary.time_for_more += time_for_more(test, share);
@@ -274,7 +283,7 @@ impl Summary {
     }
 
     pub(super) fn exit(&self) -> Exit {
-        match self.tests.iter().filter(|test| !test.is_known()).map(|test| test.result).min() {
+        match self.tests.iter().filter(|test| !test.is_known()).map(Test::result_for_exit).min() {
             Some(TestResult::Fails | TestResult::Flaky) => Exit::Found,
             _ if self.is_interrupted => Exit::INTERRUPTED,
             Some(TestResult::Undecided | TestResult::Unfinished) => Exit::Unusable,

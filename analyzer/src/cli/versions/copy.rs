@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
+use super::redirect;
 use crate::cli::Failure;
 use crate::runner::cache;
 
@@ -83,6 +84,12 @@ impl ProjectCopy {
                 wanted.insert(path.clone(), Entry::File);
             }
         }
+        // As in git, a directory goes away with its last file. A test may take each directory for a case.
+        for parent in replaced.keys().flat_map(|path| path.ancestors().skip(1)) {
+            if wanted.range(parent.to_owned()..).nth(1).is_none_or(|(next, _)| !next.starts_with(parent)) {
+                wanted.remove(parent);
+            }
+        }
         let present = self.list(&self.root)?;
         for (path, entry) in present.iter().rev().filter(|(path, entry)| wanted.get(*path) != Some(entry)) {
             let path = self.root.join(path);
@@ -96,6 +103,7 @@ impl ProjectCopy {
                 Entry::Link(target) => link(target, &to)?,
                 Entry::File => {
                     let content = replaced.get(path).cloned().flatten().map_or_else(|| fs::read(&from), Ok)?;
+                    let content = self.adapted(original, path, content);
                     if fs::read(&to).ok().as_ref() != Some(&content) {
                         let _ = fs::remove_file(&to);
                         fs::write(&to, content)?;
@@ -107,13 +115,22 @@ impl ProjectCopy {
         Ok(())
     }
 
+    /// Returns the `content` of a file for the copy. A manifest may name a part of the project by its absolute path.
+    fn adapted(&self, original: &Path, path: &Path, content: Vec<u8>) -> Vec<u8> {
+        let is_manifest = ["go.mod", "go.work", "Cargo.toml"].iter().any(|name| path.ends_with(name));
+        match str::from_utf8(&content) {
+            Ok(text) if is_manifest => redirect::paths(text, original, &self.root).into_bytes(),
+            _ => content,
+        }
+    }
+
     /// The files in which the copy differs from `original`, with their contents in the copy.
     pub(super) fn differences(&self, original: &Path) -> io::Result<Files> {
         let all = self.list(original)?.into_iter().chain(self.list(&self.root)?);
         let files = all.filter(|(_, entry)| *entry == Entry::File).map(|(path, _)| path);
         let read = files.map(|path| (fs::read(self.root.join(&path)).ok(), path));
         Ok(read
-            .filter(|(own, path)| *own != fs::read(original.join(path)).ok())
+            .filter(|(own, path)| *own != fs::read(original.join(path)).ok().map(|it| self.adapted(original, path, it)))
             .map(|(own, path)| (path, own))
             .collect())
     }

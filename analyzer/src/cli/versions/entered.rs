@@ -1,8 +1,8 @@
 //! Moves this process into a version of the project, with its working directory and its environment.
 
-use std::env;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
+use std::{env, fs};
 
 use super::copy::{ProjectCopy, mirrored};
 use crate::cli::Failure;
@@ -25,7 +25,10 @@ impl<'v> Entered<'v> {
     pub(super) fn copy(copy: ProjectCopy, here: &'v Path, command: &[OsString]) -> Result<Entered<'v>, Failure> {
         let mut entered = Entered::working_tree(here);
         let directory = mirrored(&copy.base, here);
-        env::set_current_dir(&directory).map_err(Failure::at(&directory))?;
+        // The change may have added this directory.
+        fs::create_dir_all(&directory)
+            .and_then(|()| env::set_current_dir(&directory))
+            .map_err(Failure::at(&directory))?;
         entered.confine_go(&copy.base, &go::Project::of(command).directory);
         entered.copy = Some(copy);
         Ok(entered)
@@ -52,7 +55,7 @@ impl<'v> Entered<'v> {
         }
     }
 
-    fn set(&mut self, name: impl AsRef<OsStr>, value: impl AsRef<OsStr>) {
+    pub(super) fn set(&mut self, name: impl AsRef<OsStr>, value: impl AsRef<OsStr>) {
         self.previous.push((name.as_ref().into(), env::var_os(&name)));
         set_variable(name.as_ref(), Some(value.as_ref()));
     }

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::explore::TestCode;
+use crate::read::pinned;
 
 struct File {
     lines: Vec<String>,
@@ -20,7 +21,8 @@ impl Source {
     fn find(&mut self, root: &Path, src: &str) -> Option<(&File, usize)> {
         let (name, line) = src.rsplit_once(':')?;
         let file = self.0.entry(name.into()).or_insert_with(|| {
-            let text = fs::read_to_string(root.join(name)).ok();
+            let path = root.join(name);
+            let text = pinned::text(&path).unwrap_or_else(|| fs::read_to_string(&path)).ok();
             let lines = text.iter().flat_map(|text| text.lines()).map(String::from).collect();
             File { lines, tests: TestCode::of(name, &|_| text.clone()) }
         });

@@ -84,8 +84,8 @@ pub(crate) struct Suite {
     pub(crate) doc_tests: DocTests,
     /// The compiler's messages, if the build failed.
     pub(crate) build_failure: Option<String>,
-    graph: BuildGraph,
-    /// Returns the Cargo command again, with its doc tests. Its other tests only leave a file in the given directory.
+    pub(crate) graph: BuildGraph,
+    /// Returns the Cargo command again, for its doc tests alone. Our wrapper writes to the given directory.
     /// The flag also builds the packages that seemed unused.
     pub(crate) with_doc_tests: Option<Box<CargoCall>>,
 }
@@ -121,8 +121,7 @@ impl Suite {
         let flags = cache::key((&toolchain.directory, toolchain.has_atomics));
         let members = workspace.packages.iter().map(|it| (&*it.name, &*it.manifest_path));
         let directory = build_directory::prepare(&target, flags, members).map_err(Error::at(&target))?;
-        let words = command.clone();
-        let call = move |calls: &Path, unused: &[String]| {
+        let call = move |words: &[OsString], calls: &Path, unused: &[String]| {
             let mut cargo = Command::new(&words[0]);
             cargo.args(&words[1..]).env("CARGO_TARGET_DIR", &directory).env("CARGO_BUILD_BUILD_DIR", &directory);
             toolchain.apply(cargo.env("CARGO_TERM_COLOR", "never"), calls, unused);
@@ -130,7 +129,7 @@ impl Suite {
         };
         let (calls, cargo, status) = loop {
             let calls = cache::Temporary::new("calls")?;
-            let mut cargo = call(calls.path(), &unused);
+            let mut cargo = call(&command, calls.path(), &unused);
             cargo.envs((!runs_doc_tests).then_some(("RUSTDOC", "true")));
             let status = observer.phase("compiling", || run_captured(&mut cargo, calls.path()))?;
             if status.success() || unused.is_empty() || !toolchain::lacked_package(calls.path()) {
@@ -146,8 +145,13 @@ impl Suite {
         let doc_tests = DocTests::read(calls.path());
         let mut suite = Suite { root: workspace.root, doc_tests, graph, ..Suite::default() };
         if suite.doc_tests.output.starts_with("   Doc-tests") {
+            // Otherwise an edit would make Cargo replace the test binaries that are being searched.
+            let mut words = command.clone();
+            if !command::has_flag(&words, "--doc") {
+                words.insert(words.iter().position(|word| word == "--").unwrap_or(words.len()), "--doc".into());
+            }
             suite.with_doc_tests =
-                Some(Box::new(move |calls, builds_all| call(calls, if builds_all { &[] } else { &unused })));
+                Some(Box::new(move |calls, builds_all| call(&words, calls, if builds_all { &[] } else { &unused })));
         }
         if !status.success() && suite.doc_tests.failed.is_empty() {
             return Ok(Suite { build_failure: Some(compiler::cargo_errors(calls.path()).0), ..suite });

@@ -17,6 +17,7 @@ use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::go::direct::Direct;
 use crate::runner::go::prebuilt::Prebuilt;
 use crate::runner::go::{self, Overlay, Project, narrow, subtests};
+use crate::runner::launcher::kept::{self, Source};
 use crate::runner::launcher::meter::Meter;
 use crate::runner::os::{self, Job};
 use crate::runner::outcome::Outcome;
@@ -316,9 +317,27 @@ impl CommandTarget {
         place: &Place,
         run: &Run<'_>,
     ) -> Result<Attempt, Error> {
+        if build.direct(run).is_some() || self.session.snapshot.is_none() {
+            return self.attempt_once((build, &Source::unchanged(build.overlay.as_ref())), selection, place, run);
+        }
+        kept::with_source(
+            &self.session,
+            self.project.as_ref(),
+            build.overlay.as_ref(),
+            kept::afresh(place, |source| self.attempt_once((build, source), selection, place, run)),
+        )
+    }
+
+    fn attempt_once(
+        &self,
+        (build, source): (&Build, &Source),
+        selection: &Selection,
+        place: &Place,
+        run: &Run<'_>,
+    ) -> Result<Attempt, Error> {
         let path = place.path().join(OUTPUT);
         let unusable = |error: io::Error| Error::Other(format!("{}: {error}", path.display()));
-        let mut command = self.process(build, place, run)?;
+        let mut command = self.process(build, source, place, run)?;
         let selected = std::path::absolute(place.path().join("selection.txt")).map_err(unusable)?;
         if !selection.0.is_empty() {
             fs::write(&selected, &selection.0).map_err(unusable)?;
@@ -433,7 +452,7 @@ impl CommandTarget {
         self.command(run).unwrap_or_else(|| self.session.words(run))
     }
 
-    fn process(&self, build: &Build, place: &Place, run: &Run<'_>) -> Result<Command, Error> {
+    fn process(&self, build: &Build, source: &Source, place: &Place, run: &Run<'_>) -> Result<Command, Error> {
         let with_go = || {
             let mut arguments = self.words(run);
             let mut command = Command::new(build.overlay.as_ref().map_or(&*arguments[0], |it| it.program(&arguments)));
@@ -446,7 +465,8 @@ impl CommandTarget {
         };
         let mut command = build.direct(run).map_or_else(with_go, |direct| direct.command(run));
         command.envs(place.variables().map_err(Error::Other)?);
-        if let Some(overlay) = &build.overlay {
+        source.apply(&mut command);
+        if let Some(overlay) = &source.overlay {
             overlay.apply(&mut command, place);
         }
         command.envs(build.direct(run).map(|direct| ("PATH", &direct.path))).envs(simulation::variables(

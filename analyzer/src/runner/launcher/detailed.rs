@@ -9,6 +9,7 @@ use std::time::Duration;
 use std::{fs, slice};
 
 use super::command::{Build, CommandTarget};
+use super::kept;
 use crate::facts::Facts;
 use crate::model::{EventId, Trace};
 use crate::read;
@@ -150,12 +151,9 @@ impl CommandTarget {
 
     fn story_of(&self, test: &Test, outcome: &Outcome, run: &Run<'_>, directory: &Path) -> Result<Story, String> {
         let settings = &self.session.checker.settings;
-        let overlay = self
-            .project
-            .as_ref()
-            .ok_or("it is not Go")?
-            .instrument_values(settings, self.session.options.observer)
-            .map_err(|error| error.to_string())?;
+        let project = self.project.as_ref().ok_or("it is not Go")?;
+        let instrument = |kept| project.restored(kept).instrument_values(settings, self.session.options.observer);
+        let overlay = kept::undoing_edits(&self.session, instrument).map_err(|error| error.to_string())?;
         if !overlay.statements().is_file() {
             return Err("the rewriter wrote no table of statements".into());
         }

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::process::Stdio;
 
 use super::command::{Build, CommandTarget};
+use super::kept::{self, Source};
 use crate::runner::go;
 use crate::runner::go::prebuilt::Prebuilt;
 use crate::runner::os::Job;
@@ -55,7 +56,13 @@ impl CommandTarget {
     fn link(&self, build: &Build, run: &Run<'_>, words: &[OsString]) -> Option<Result<Prebuilt, Prebuilt>> {
         let overlay = self.build.overlay.as_ref()?;
         let is_direct = (build.is_simulated || run.binary.is_some()) && overlay.allows_direct(&self.session.command);
-        let (prebuilt, mut command) = Prebuilt::plan(build.overlay.as_ref(), words, is_direct)?;
+        let link = |source: &Source| Ok(self.link_once(source, words, is_direct));
+        kept::with_source(&self.session, self.project.as_ref(), build.overlay.as_ref(), link).ok()?
+    }
+
+    fn link_once(&self, source: &Source, words: &[OsString], is_direct: bool) -> Option<Result<Prebuilt, Prebuilt>> {
+        let (prebuilt, mut command) = Prebuilt::plan(source.overlay.as_ref(), words, is_direct)?;
+        source.apply(&mut command);
         let _scratch = Scratch::apply(&mut command).disposable();
         command.stdin(Stdio::null());
         let job = Job::background(command, &self.session.signals).ok()?;

@@ -48,6 +48,8 @@ pub(crate) struct RustTarget {
     running: AtomicUsize,
     has_overlapped: AtomicBool,
     has_run_doc_tests: AtomicBool,
+    /// The key of each binary after the build.
+    keys: Vec<Option<String>>,
 }
 
 /// What the runs so far have shown about a unit.
@@ -108,10 +110,12 @@ impl Target for RustTarget {
         if run.test == Some(TestId::DOC_TESTS) {
             return self.run_doc_tests(place, run);
         }
-        match &self.groups(&self.selected(run), run)[..] {
+        let selected = self.selected(run);
+        let outcome = match &self.groups(&selected, run)[..] {
             [group] if run.allowance.is_some() => self.run_single(group, place, run),
             _ => self.run_any(place, run)?.unless_all_left_out(place),
-        }
+        };
+        self.check_binaries(&selected).and(outcome)
     }
 
     fn complete(&self, place: &Place, run: &Run<'_>, outcome: &mut Outcome) -> Result<(), Error> {
@@ -151,7 +155,7 @@ impl Target for RustTarget {
     }
 
     fn build_key(&self, binary: usize) -> Option<String> {
-        self.suite.binaries.get(binary)?.key()
+        self.keys.get(binary)?.clone()
     }
 
     fn meeting(&self) -> Meeting {
@@ -170,12 +174,24 @@ impl RustTarget {
         RustTarget {
             session,
             known: suite.units.iter().map(|_| Mutex::default()).collect(),
+            keys: suite.binaries.iter().map(|binary| binary.key()).collect(),
             suite,
             gate,
             running,
             has_overlapped,
             has_run_doc_tests: AtomicBool::default(),
         }
+    }
+
+    /// Fails if the binary of one of these units is no longer of the version that the search has kept.
+    fn check_binaries(&self, units: &[usize]) -> Result<(), Error> {
+        let Some(snapshot) = &self.session.snapshot else { return Ok(()) };
+        let mut binaries = units.iter().map(|index| self.suite.units[*index].binary);
+        if binaries.any(|it| self.suite.binaries[it].key() != self.keys[it]) && !snapshot.touched().is_empty() {
+            let why = "another Peerscope command has rebuilt the tests from edited source during the search";
+            return Err(Error::Other(format!("{why}; search again, or give each command its own --target-dir")));
+        }
+        Ok(())
     }
 
     fn known(&self, index: usize) -> MutexGuard<'_, Known> {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::command::{Build, CommandTarget, Variant};
+use super::kept;
 use crate::parallel::lock;
 use crate::runner::Error;
 use crate::runner::target::Run;
@@ -26,9 +27,9 @@ impl CommandTarget {
     fn build_variant(&self, variant: Variant, run: &Run<'_>) -> Result<Build, Error> {
         let (settings, observer) = (&self.session.checker.settings, self.session.options.observer);
         let overlay = match variant {
-            Variant::RealTime => {
-                self.project.as_ref().map(|it| it.instrument(settings, false, observer)).transpose()?
-            }
+            Variant::RealTime => kept::undoing_edits(&self.session, |kept| {
+                self.project.as_ref().map(|it| it.restored(kept).instrument(settings, false, observer)).transpose()
+            })?,
             Variant::Plain => None,
             Variant::WithoutRace => self.build.overlay.clone(),
         };

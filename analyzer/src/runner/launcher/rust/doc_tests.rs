@@ -23,6 +23,7 @@ impl RustTarget {
         let (Some(cargo), None) = (&self.suite.with_doc_tests, run.seed) else {
             return Err(Error::Refused("rustdoc builds and runs them in one step".into()));
         };
+        self.refuse_after_edit()?;
         let calls = cache::Temporary::new("calls")?;
         let attempt = |limit: Duration, builds_all| -> io::Result<End> {
             let output = private::create(&place.path().join(OUTPUT))?;
@@ -44,10 +45,19 @@ impl RustTarget {
             Some(allowance) => execute(allowance.until.saturating_sub(self.session.now())),
             None => self.session.untimed(|| execute(LONGEST_FIRST_RUN)),
         };
+        self.refuse_after_edit()?;
         let mut outcome = Outcome::new(end.map_err(Error::at(place.path()))?);
         if outcome.end == End::Status(0) && DocTests::read(place.path()).passed == 0 {
             outcome.unrecorded.push(Unrecorded::no_match());
         }
         Ok(outcome)
+    }
+
+    /// Rustdoc reads the working tree in every run, and cannot be given other files.
+    fn refuse_after_edit(&self) -> Result<(), Error> {
+        match self.session.snapshot.as_ref().is_some_and(|snapshot| !snapshot.edited().is_empty()) {
+            true => Err(Error::Refused("rustdoc would build the edited source".into())),
+            false => Ok(()),
+        }
     }
 }

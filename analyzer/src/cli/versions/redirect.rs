@@ -1,0 +1,61 @@
+//! Makes the absolute paths in a text lead into the copy of a project.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+fn is_delimiter(character: char) -> bool {
+    character.is_whitespace() || "=:,;\"'".contains(character)
+}
+
+/// Returns `text` with each path into the canonical directory `original` replaced by the same one in `copy`.
+pub(super) fn paths(text: &str, original: &Path, copy: &Path) -> String {
+    let (mut result, mut rest) = (String::new(), text);
+    while !rest.is_empty() {
+        // The copy itself may be inside the project.
+        if !rest.starts_with(&*copy.to_string_lossy())
+            && let Some((inner, length)) = entrance(rest, original)
+        {
+            result += copy.join(inner).to_string_lossy().trim_end_matches('/');
+            rest = &rest[length..];
+        }
+        let word = rest.split_inclusive(is_delimiter).next().unwrap_or_default();
+        result += word;
+        rest = &rest[word.len()..];
+    }
+    result
+}
+
+/// Finds the shortest start of `text` that is a path into `root`, possibly through links. Returns that path relative to
+/// `root`, and its length in `text`.
+fn entrance(text: &str, root: &Path) -> Option<(PathBuf, usize)> {
+    if !text.starts_with('/') || text.starts_with("//") {
+        return None;
+    }
+    let line = text.lines().next()?;
+    let ends = line.match_indices(|it| it == '/' || is_delimiter(it)).map(|(end, _)| end);
+    ends.chain([line.len()]).find_map(|end| {
+        let real = fs::canonicalize(&line[..end]).ok()?;
+        Some((real.strip_prefix(root).ok()?.to_owned(), end))
+    })
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_paths_into_the_project_are_redirected() {
+        let directory = tempfile::tempdir().unwrap();
+        let top = directory.path().canonicalize().unwrap();
+        fs::create_dir(top.join("my app")).unwrap();
+        std::os::unix::fs::symlink("my app", top.join("link")).unwrap();
+        for (text, expected) in [
+            ("@/my app", "/copy"),
+            ("-C=@/link/a/... path = '@/my app/b'", "-C=/copy/a/... path = '/copy/b'"),
+            ("@/my apple é@/link // @", "@/my apple é@/link // @"),
+        ] {
+            let [text, expected] = [text, expected].map(|it| it.replace('@', top.to_str().unwrap()));
+            assert_eq!(paths(&text, &top.join("my app"), Path::new("/copy")), expected);
+        }
+    }
+}

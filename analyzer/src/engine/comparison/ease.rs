@@ -1,0 +1,108 @@
+//! Finds out whether a version has a known failure, and how easily.
+
+use std::fs;
+use std::time::Duration;
+
+use super::Comparison;
+use crate::engine::judge::gate::{self, Sighting};
+use crate::engine::series::Try;
+use crate::engine::{causes, schedules};
+use crate::explore::aim::Aim;
+use crate::explore::change::Change;
+use crate::explore::choices;
+use crate::explore::evidence::Count;
+use crate::explore::plan::Injection;
+use crate::explore::schedule::Schedule;
+use crate::explore::tuning::confirm as tuning;
+use crate::runner::Error;
+use crate::runner::supervisor::End;
+use crate::runner::target::{Allowance, Presence, Target};
+
+impl Comparison {
+    /// Whether a few runs show a `failure` of one version in the `other` one, to which `change` leads.
+    pub(crate) fn has_failure(&self, other: &dyn Target, failure: &Schedule, change: &Change) -> Result<bool, Error> {
+        let sighting = self.look_for(other, failure, change)?;
+        let observer = other.session().options.observer;
+        let test = failure.failure().and_then(|it| it.test.as_deref()).unwrap_or("the tests");
+        match &sighting {
+            Sighting::NotRun(cause) => observer.note(&format!("cannot try a failure in the other version: {cause}")),
+            Sighting::TooFewRuns(runs) => observer.note(&format!(
+                "the other version may have this failure too, but {test} had only {runs} runs there; {}",
+                self.advice()
+            )),
+            _ => {}
+        }
+        Ok(sighting == Sighting::Shown)
+    }
+
+    /// Counts how often the version that has shown `failure` has it without delays or preemptions.
+    pub(crate) fn rate_in_new(&self, new: &dyn Target, failure: &Schedule) -> Result<Count, Error> {
+        let runs = tuning::MEASURED_RUNS.min(self.most_runs as u64);
+        self.rate(new, (failure, &Change::default()), runs, tuning::RECHECK_SHARE / 2.0)
+    }
+
+    /// Counts the same in the old version, to which `back` leads, and then looks for the failure there. The new version
+    /// has had it in `new` runs by itself, and has `needed` this pause in the search.
+    pub(crate) fn ease_in_old(
+        &self,
+        old: &dyn Target,
+        (failure, back): (&Schedule, &Change),
+        new: Count,
+        needed: Duration,
+    ) -> Result<(Count, Sighting), Error> {
+        // No rate is lower than zero.
+        let runs = if new.failed > 0 { new.runs } else { 0 };
+        let count = self.rate(old, (failure, back), runs, tuning::RECHECK_SHARE)?;
+        if count.failed > 0 {
+            return Ok((count, Sighting::Shown));
+        }
+        let limited = Comparison { pause: gate::pause_for_old(needed, self.pause), ..self.clone() };
+        Ok((count, limited.look_for(old, failure, back)?))
+    }
+
+    /// Every call uses the same seeds, so equal code gets equal counts. No run starts after this `share` of the time.
+    fn rate(
+        &self,
+        target: &dyn Target,
+        (failure, change): (&Schedule, &Change),
+        runs: u64,
+        share: f64,
+    ) -> Result<Count, Error> {
+        let session = target.session();
+        let (mut failure, sources) = (failure.clone(), schedules::sources(session.source_root()));
+        failure.follow_change(change, &sources);
+        let aim = Aim::new(&failure, &sources, change);
+        let mut count = Count::default();
+        if aim.test().is_some_and(|test| target.presence(test) != Presence::Selected) {
+            return Ok(count);
+        }
+        let series = self.series(target, "rate", self.provoker(target, &[]).screening());
+        let series = series.allowing(Allowance { each: self.time, until: Duration::MAX });
+        let end = target.now() + self.time.mul_f64(share);
+        for _ in 0..runs {
+            // A scenario does nothing without its steps.
+            let mut plan = Vec::from_iter(aim.exact().into_iter().filter(Injection::is_step));
+            plan.extend(choices::all(series.next_seed()));
+            let mut job = series.job(Try::Fresh(&aim, &plan));
+            if !aim.is_simulated {
+                job.plan = None;
+            }
+            let folder = job.folder.clone();
+            let done = job.execute(target, None);
+            let _ = fs::remove_dir_all(folder);
+            match done {
+                Ok(done) if done.outcome.end != End::Interrupted => {
+                    let cause = causes::of_outcome(&done.outcome, session.checks());
+                    let finding = cause.as_ref().map(|(cause, _)| cause.finding());
+                    count.add(finding.is_some_and(|(detector, src)| aim.is_same(detector, src)));
+                }
+                Ok(_) | Err(Error::Refused(_)) => {}
+                Err(error) => return Err(error),
+            }
+            if target.now() > end || session.is_interrupted() {
+                break;
+            }
+        }
+        Ok(count)
+    }
+}

@@ -1,0 +1,7 @@
+package a
+
+import "time"
+
+const grace = 50 * time.Millisecond
+
+func Two() int { return 2 }
