@@ -402,9 +402,9 @@ func (g *G) recordCrash(site *Site, message string, status interface{}) {
 // crash records a panic that ends the process, and returns its value.
 func (g *G) crash(site *Site, value interface{}) interface{} {
 	message := fmt.Sprint(value)
-	if first := firstPanicSite(); first != nil && first.src != site.src {
+	if first := firstPanicSite(); first != nil && first.Src != site.Src {
 		// Go offers only the value of the last panic.
-		site, message = first, "a deferred call then panicked again, at "+site.src+": "+message
+		site, message = first, "a deferred call then panicked again, at "+site.Src+": "+message
 	}
 	if g.daemon != nil {
 		defer g.daemon.crash(message)
