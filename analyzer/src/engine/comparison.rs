@@ -10,6 +10,7 @@ mod ease;
 mod focus;
 mod holds;
 mod known;
+mod observations;
 mod plain_memory;
 mod whole;
 
@@ -21,7 +22,6 @@ use self::holds::Holds;
 use self::whole::{run_suite, run_whole};
 use super::campaign::Done;
 use super::judge::Policy;
-use super::judge::doubt::{self, Observations};
 use super::judge::gate::Sighting;
 use super::judge::test::TestResult;
 use super::provoker::Provoker;
@@ -46,6 +46,7 @@ use crate::runner::target::{Allowance, Presence, Run, Target, TestId};
 use crate::runner::{Error, cache};
 
 pub(crate) use self::known::Known;
+pub(crate) use self::observations::{Observations, Races};
 
 /// What is the same for both versions.
 #[derive(Clone)]
@@ -99,7 +100,7 @@ impl Evidence {
 
     /// Whether the change to the tests is what has removed the first failure, if that is gone.
     pub(crate) fn is_about_tests(&self) -> bool {
-        let is_assumption = self.known.first().is_some_and(|known| known.needs_other_program().is_none());
+        let is_assumption = self.known.first().is_some_and(|known| !known.needs_other_program());
         self.has_same_program || self.passes_with_new_tests && is_assumption
     }
 }
@@ -435,7 +436,7 @@ impl Comparison {
             evidence.observed.unreached_function = aim.not_reached(series.provoker.search().seen()).map(str::to_owned);
             evidence.observed.unreached_line = aim.bypassed(series.provoker.search().seen()).map(str::to_owned);
             if known.needs_late_task
-                && doubt::of(evidence).is_none()
+                && missing.is_none()
                 && series.failures().is_empty()
                 && let Some((at, true)) = self.hold(new, aim)?
             {

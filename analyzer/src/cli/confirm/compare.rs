@@ -10,8 +10,8 @@ use peerscope_analyzer::settings::Settings;
 use super::answer::{Answer, NewFailure};
 use crate::cli::versions::{Entered, Files, Versions};
 use crate::cli::{Failure, args, progress};
-use crate::engine::comparison::{Comparison, Known};
-use crate::engine::judge::doubt::{self, Races};
+use crate::engine::comparison::{Comparison, Known, Races};
+use crate::engine::judge::doubt;
 use crate::engine::saved::{self, Saved};
 use crate::explore::schedule::Date;
 use crate::explore::tuning::confirm as tuning;
@@ -176,7 +176,7 @@ fn gather(
     let recheck = comparison.recheck(&answer.evidence);
 
     // A new test may simply avoid a race that the program still has, for example by turning on an option.
-    let race = answer.evidence.known.first().filter(|known| known.needs_other_program().is_some());
+    let race = answer.evidence.known.first().filter(|known| known.needs_other_program());
     let is_open = answer.failures.is_empty() && doubt::of(&answer.evidence).is_none() && !was_any_interrupted();
     if let Some((race, files)) = race.zip(versions.new_with_old_tests()).filter(|_| is_open)
         && let Ok((mixed, _)) = setup.try_build(versions, "old", slice::from_ref(&files), false)?

@@ -2,7 +2,6 @@
 
 use crate::engine::campaign::Done;
 use crate::engine::causes::{self, Cause};
-use crate::engine::judge::doubt::FixDoubt;
 use crate::engine::schedules;
 use crate::engine::series::Tally;
 use crate::engine::verdict::Provocation;
@@ -69,14 +68,14 @@ impl Known {
         }))
     }
 
-    /// Why a change to tests alone cannot be shown to fix it.
-    pub(crate) fn needs_other_program(&self) -> Option<FixDoubt<'static>> {
-        match &self.deciding {
-            Some(cause) if !cause.is_race_in_program && !self.is_proved_in_program => None,
-            None if self.is_outside_points() => None,
-            None if !self.is_proved_in_program => Some(FixDoubt::UnknownCause),
-            _ => Some(FixDoubt::SameProgram),
-        }
+    /// Whether a detector or an experiment has placed it in the program.
+    pub(crate) fn is_bug_of_program(&self) -> bool {
+        self.is_proved_in_program || self.deciding.as_ref().is_some_and(|cause| cause.is_race_in_program)
+    }
+
+    /// Whether a change to tests alone cannot be shown to fix it.
+    pub(crate) fn needs_other_program(&self) -> bool {
+        self.is_bug_of_program() || self.deciding.is_none() && !self.is_outside_points()
     }
 
     /// Whether some runs pass and others fail, although no line of the program has been found to decide that.
@@ -88,7 +87,7 @@ impl Known {
     /// Whether it was simulated, and may come from the order of tasks, unlike a test that is merely short of time.
     pub(crate) fn is_race(&self) -> bool {
         let may_be_order = self.deciding.is_none() || self.is_order();
-        self.saved.is_simulated && (may_be_order || self.needs_other_program().is_some())
+        self.saved.is_simulated && (may_be_order || self.needs_other_program())
     }
 
     pub(in crate::engine) fn is_order(&self) -> bool {

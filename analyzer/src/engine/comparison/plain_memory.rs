@@ -6,8 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::{Comparison, Known};
-use crate::engine::judge::doubt::Races;
+use super::{Comparison, Known, Races};
 use crate::engine::series::Try;
 use crate::explore::change::Change;
 use crate::explore::tuning::confirm as tuning;

@@ -1,0 +1,35 @@
+//! The facts from which the judge derives its doubts about a fix.
+
+/// What a comparison has seen besides its counts of runs. All but the first three are about its first failure.
+#[derive(Default)]
+pub(crate) struct Observations {
+    pub(crate) are_versions_equal: bool,
+    /// Why no test of the old version was recorded.
+    pub(crate) unrecorded: Option<String>,
+    /// The runs in which the old version was searched for a failure.
+    pub(crate) old_runs: u64,
+    pub(crate) missing_test: Option<String>,
+    /// The line of its assertion, if the change edits that.
+    pub(crate) edited_assertion: Option<String>,
+    /// One of its functions, and one of its lines, that no run of the new version has reached.
+    pub(crate) unreached_function: Option<String>,
+    pub(crate) unreached_line: Option<String>,
+    /// The line of its late task, if the new test passes even when that never continues.
+    pub(crate) ignored_task: Option<String>,
+    /// Whether the new program has it with the old tests.
+    pub(crate) fails_with_old_tests: bool,
+    pub(crate) races: Races,
+}
+
+/// What Go's race detector says about the new version.
+#[derive(Default)]
+pub(crate) enum Races {
+    #[default]
+    NoneKnown,
+    /// It could not be asked, for this reason.
+    Unchecked(&'static str),
+    /// The change turns it off for a function in this file.
+    Hidden(String),
+    /// It reports a race between these lines.
+    Found(String),
+}
