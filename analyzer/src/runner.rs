@@ -6,7 +6,6 @@ mod build_graph;
 pub(crate) mod cache;
 pub(crate) mod captured;
 pub(crate) mod cargo;
-mod compiler;
 mod error;
 pub(crate) mod go;
 pub(crate) mod launcher;

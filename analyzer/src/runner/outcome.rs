@@ -345,7 +345,8 @@ fn build_failure(transcript: &Transcript, place: &Place, traces: &[PathBuf]) -> 
     let has_failed =
         transcript.has_build_failure || has_messages && traces.is_empty() && transcript.packages.is_empty();
     let messages = || transcript.compiler_messages.join("\n");
-    has_failed.then(|| if has_messages { Tail(messages()) } else { super::compiler::cargo_errors(place.path()) })
+    has_failed
+        .then(|| if has_messages { Tail(messages()) } else { super::transcript::compiler::cargo_errors(place.path()) })
 }
 
 /// The tests that may have lost events. A file with one writer loses only its end, so tests that ended there are complete.

@@ -1,11 +1,12 @@
 //! Reads from a command's output which tests it ran, in the formats of `go test` and of Rust's test harness.
 
+pub(super) mod compiler;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::path::Path;
 
 use super::captured::{self, Line, MAX_LINES};
-use super::compiler;
 use crate::report::verdicts::Verdict;
 
 /// One execution of a Go test binary.

@@ -17,7 +17,8 @@ use crate::report::verdicts::Verdict;
 use crate::runner::build_graph::BuildGraph;
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::transcript::Transcript;
-use crate::runner::{Error, Observer, cache, compiler, private};
+use crate::runner::transcript::compiler;
+use crate::runner::{Error, Observer, cache, private};
 
 /// The options of the test harness that change what a test does. The others select tests or format results.
 const MODES: [&str; 4] = ["--ignored", "--include-ignored", "--bench", "--test"];

@@ -7,7 +7,8 @@ use super::direct::{self, Direct};
 use super::packages::Packages;
 use super::{Overlay, flags, program_name};
 use crate::runner::captured::{self, OUTPUT};
-use crate::runner::{cache, compiler, private};
+use crate::runner::transcript::compiler;
+use crate::runner::{cache, private};
 
 /// A directory of test binaries, which is removed on drop.
 pub(crate) struct Prebuilt {

@@ -1,3 +1,5 @@
+//! Tests that a script runs through the stand-in for `cargo`.
+
 #[test]
 fn good() {}
 

@@ -4,27 +4,27 @@ use std::path::Path;
 
 use peerscope_import::strip_escapes;
 
-use super::captured::{self, MAX_LINES, Tail};
+use crate::runner::captured::{self, MAX_LINES, Tail};
 
 /// Whether a line of a Go build is an error at a place in the source.
-pub(super) fn is_go_error(line: &str) -> bool {
+pub(in crate::runner) fn is_go_error(line: &str) -> bool {
     [".go:", ": error: ", ": fatal error: "].iter().any(|it| line.contains(it)) && !is_c_remark(line)
 }
 
 /// Whether it is a warning of cgo's C compiler, or the context of a message. Go itself has no warnings.
-pub(super) fn is_c_remark(line: &str) -> bool {
+pub(in crate::runner) fn is_c_remark(line: &str) -> bool {
     [": warning: ", ": note: ", ": In function ", ": At top level", "In file included "]
         .iter()
         .any(|it| line.contains(it))
 }
 
 /// `go vet` names the instrumented copy of a file, which has the same path below the overlay's `_src`.
-pub(super) fn without_overlay(message: &str) -> &str {
+pub(in crate::runner) fn without_overlay(message: &str) -> &str {
     message.split_once("/_src/").filter(|(cache, _)| cache.contains("/overlays/")).map_or(message, |(_, rest)| rest)
 }
 
 /// Returns the first screenful of Cargo's errors in the output in `directory`, or else the end of that output.
-pub(super) fn cargo_errors(directory: &Path) -> Tail {
+pub(in crate::runner) fn cargo_errors(directory: &Path) -> Tail {
     first_errors(captured::lines(directory).map(|line| line.text)).map_or_else(|| Tail::read(directory), Tail)
 }
 
