@@ -121,7 +121,7 @@ Exit status (`search`, `test`, `confirm`, `run`, `soak`, `diff`, `stuck` and `vi
   2  invalid arguments or unreadable input
   3  with --strict: no errors found, but the check has coverage gaps";
 
-/// Find flaky tests and concurrency bugs in Go and Rust, see why they fail, and confirm the fix
+/// Find and explain concurrency bugs in flaky Go and Rust tests, Raft labs and recorded traces
 #[derive(clap::Parser)]
 #[command(name = "peerscope", bin_name = "peerscope", version = env!("PEERSCOPE_VERSION"), after_help = HELP)]
 #[command(args_override_self = true, max_term_width = 100)]

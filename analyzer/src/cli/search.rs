@@ -34,9 +34,9 @@ const HELP: &str = "\
 Each test is simulated many times, with other orders, pauses and random values. Your files are not changed. The report \
 has each distinct failure once, with the choice that decides it and a command that replays it; `peerscope confirm` then checks a fix.
 
-CMD can be anything that calls `go test` or `cargo test`, such as `make`. A first run may take three minutes, and all of \
-them 15. A second search of the same build continues the first. A test that cannot be simulated is repeated in real time. \
-Ctrl-C prints the results so far.
+CMD can be anything that calls `go test` or `cargo test`, such as `make`. Without --for, the first run of each \
+test may take up to 3 minutes, and all first runs together up to 15 minutes. A second search of the same build continues \
+the first. A test that cannot be simulated is repeated in real time. Ctrl-C prints the results so far.
 
 Examples:
   peerscope search -- go test ./...
@@ -47,70 +47,77 @@ Examples:
 Exit status:
   0    no test failed, apart from known failures
   1    a test is flaky, or fails in every run
-  2    a test never finished a run, or passes only in real time; invalid arguments; or the tests cannot be built
+  2    a test never finished a run, or passes only in real time; invalid arguments;
+       or the tests cannot be built
   130  interrupted before any test failed";
 
-/// Find the flaky tests of a Go or Rust suite
+/// Find the flaky tests of a Go or Rust suite, or the rare bugs of a Raft lab
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {
     /// The test command and its arguments; the `--` before them is optional
     #[arg(value_name = "CMD", required = true, trailing_var_arg = true, value_hint = clap::ValueHint::CommandWithArguments)]
     command: Vec<OsString>,
+
     /// Search for this long, not counting builds [default: one whole run of each test, and then 1min]
-    #[arg(long = "for", value_name = "TIME", value_parser = args::duration)]
+    #[arg(long = "for", value_name = "TIME", value_parser = args::duration, help_heading = "Limits")]
     time: Option<Duration>,
-    #[command(flatten)]
-    pause: launch::Pause,
     /// Also end the search of each test after N runs
-    #[arg(short = 'n', value_name = "N", value_parser = args::count)]
+    #[arg(short = 'n', value_name = "N", value_parser = args::count, help_heading = "Limits")]
     runs: Option<usize>,
-    /// Also run Peerscope's own scenarios on a lab's Raft or key/value service; `auto` does so unless CMD selects particular tests
-    #[arg(long, value_name = "WHEN", value_enum, default_value_t)]
-    scenarios: Scenarios,
     /// End the whole search once a test has failed
-    #[arg(long)]
+    #[arg(long, help_heading = "Limits")]
     until_failure: bool,
     /// Execute N runs in parallel [default: the number of CPUs]
-    #[arg(short, value_name = "N", value_parser = args::count)]
+    #[arg(short, value_name = "N", value_parser = args::count, help_heading = "Limits")]
     jobs: Option<usize>,
+
+    /// Also run Peerscope's own scenarios on a lab's Raft or key/value service; `auto` does so unless CMD selects particular tests
+    #[arg(long, value_name = "WHEN", value_enum, default_value_t, help_heading = "Test selection")]
+    scenarios: Scenarios,
     /// Search the tests that are built from files which have changed since this git revision; failures that it has too do
     /// not count
-    #[arg(long, value_name = "REV")]
+    #[arg(long, value_name = "REV", help_heading = "Test selection")]
     changed_since: Option<String>,
-    /// Search all tests, and count only the failures that this git revision does not have
-    #[arg(long, value_name = "REV", conflicts_with = "changed_since")]
-    baseline: Option<String>,
     /// Search only the I-th of N parts of the suite, such as 2/4
-    #[arg(long, value_name = "I/N", value_parser = shard)]
+    #[arg(long, value_name = "I/N", value_parser = shard, help_heading = "Test selection")]
     shard: Option<(usize, usize)>,
+
+    #[command(flatten, next_help_heading = "Simulation")]
+    pause: launch::Pause,
+    #[command(flatten, next_help_heading = "Simulation")]
+    faults: launch::Faults,
     /// Number the seeds of each test from N, and ignore earlier searches [default: a new one]
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", help_heading = "Simulation")]
     seed: Option<u64>,
-    #[arg(long, value_name = "DATE", help = args::launch::DATE_HELP)]
+    #[arg(long, value_name = "DATE", help = args::launch::DATE_HELP, help_heading = "Simulation")]
     date: Option<Date>,
+    #[command(flatten, next_help_heading = "Simulation")]
+    go: launch::Go,
+
+    /// Search all tests, and count only the failures that this git revision does not have
+    #[arg(long, value_name = "REV", conflicts_with = "changed_since", help_heading = "Known failures")]
+    baseline: Option<String>,
     /// Save each failure in peerscope-failures/, so that later runs try it first
-    #[arg(long)]
+    #[arg(long, help_heading = "Known failures")]
     save: bool,
     /// Save each failure in peerscope-failures/accepted/, so that it no longer fails a search
-    #[arg(long, conflicts_with = "save")]
+    #[arg(long, conflicts_with = "save", help_heading = "Known failures")]
     accept: bool,
+
     /// Keep failed runs in this new or empty directory [default: one in the cache]
-    #[arg(short, long, value_name = "DIR")]
+    #[arg(short, long, value_name = "DIR", help_heading = "Output")]
     output: Option<PathBuf>,
-    /// Replay each Go failure with all its values recorded, after the search; this needs another build
-    #[arg(long, value_name = "WHEN", value_enum, default_value = "never")]
-    values: When,
     /// Select the output format
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(long, value_enum, default_value_t, help_heading = "Output")]
     format: Format,
     /// Also write a report to a file, such as junit=report.xml; can be repeated
-    #[arg(long = "report", value_name = "FORMAT=FILE", value_parser = formats::report)]
+    #[arg(long = "report", value_name = "FORMAT=FILE", value_parser = formats::report, help_heading = "Output")]
     reports: Vec<(Format, PathBuf)>,
-    #[command(flatten)]
-    faults: launch::Faults,
-    #[command(flatten)]
-    go: launch::Go,
+    /// Replay each Go failure with all its values recorded, after the search; this needs another build
+    #[arg(long, value_name = "WHEN", value_enum, default_value = "never", help_heading = "Output")]
+    values: When,
+
     #[command(flatten)]
     selection: Selection,
 }
