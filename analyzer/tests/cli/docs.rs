@@ -79,6 +79,19 @@ fn links_and_cited_paths_exist() {
 }
 
 #[test]
+fn explained_messages_are_in_the_source() {
+    let mut sources = [files(&["analyzer"], "rs"), files(&["analyzer/go"], "go")].concat();
+    sources.retain(|file| !file.strip_prefix(root()).expect("below the root").to_string_lossy().contains("tests"));
+    let source: String = sources.iter().map(read).collect();
+    let page = read("docs/messages.md");
+    let messages = between(&page, "\n### ", "\n").flat_map(|heading| heading.split('`').skip(1).step_by(2));
+    let mut parts = Vec::from_iter(messages.flat_map(|message| message.split(" ... ")));
+    assert!(parts.len() > 40, "the scan found only {parts:?}");
+    parts.retain(|part| !source.contains(part));
+    assert!(parts.is_empty(), "docs/messages.md quotes text that is not in the source: {parts:?}");
+}
+
+#[test]
 fn rust_examples_are_doctests() {
     let includes = read("samples/src/lib.rs");
     for page in pages().iter().filter(|page| read(page).contains("```rust")) {
