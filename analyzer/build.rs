@@ -32,7 +32,9 @@ fn version() -> String {
     let is_clone = git(&["ls-files", "--full-name", "build.rs"]).is_some_and(|path| path == "analyzer/build.rs");
     let commit = git(&["rev-parse", "--short=7", "HEAD"]).filter(|_| is_clone);
     // Watching git itself would compile the library again after every commit. These changes do that anyway.
-    for input in ["Cargo.toml", "src", "import/src", "../trace-macros/format/src"] {
+    for input in
+        ["Cargo.toml", "src", "import/src", "trace/src", "detect/src", "report/src", "../trace-macros/format/src"]
+    {
         if Path::new(input).exists() {
             println!("cargo::rerun-if-changed={input}");
         }

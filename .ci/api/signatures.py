@@ -14,6 +14,17 @@ Json = Any
 Key = tuple[str, int]
 
 UNSTABLE_TRAITS = {"Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"}
+# These crates release only what their facade re-exports.
+FACADES = dict.fromkeys(["peerscope_trace", "peerscope_detect", "peerscope_report"], "peerscope_analyzer")
+
+
+def facade(crate: str) -> str:
+    return FACADES.get(crate, crate)
+
+
+def is_internal(item: Json) -> bool:
+    """Returns whether a method or field is public only for another of our crates."""
+    return any('alias = "internal"' in str(attribute) for attribute in item["attrs"])
 
 
 def tagged(value: Json) -> tuple[str, Json]:
@@ -52,9 +63,10 @@ class Api:
         self.paths: dict[Key, set[str]] = defaultdict(set)
         self.foreign: set[str] = set()
         for name, crate in crates.items():
-            self.visit((name, crate["root"]), name, ())
+            if name not in FACADES:
+                self.visit((name, crate["root"]), name, ())
         self.names = {
-            key: min(paths, key=lambda path: (path not in preferred, path.split("::")[0] != key[0], path.count(":"), path))
+            key: min(paths, key=lambda path: (path not in preferred, path.split("::")[0] != facade(key[0]), path.count(":"), path))
             for key, paths in self.paths.items()
         }
 
@@ -105,7 +117,7 @@ class Api:
         path = entry["path"]
         if path[0] in ("core", "alloc", "std"):
             return str(path[-1] if path[1] not in ("fmt", "io") else f"{path[1]}::{path[-1]}")
-        return f"{path[0]}::{path[-1]}"
+        return f"{facade(path[0])}::{path[-1]}"
 
     def lines(self) -> set[str]:
         lines = set(self.foreign)
@@ -126,6 +138,8 @@ class Printer:
         return [self.api.item((self.crate, number)) for number in numbers if number is not None]
 
     def item(self, path: str, item: Json, context: str = "") -> Iterator[str]:
+        if is_internal(item):
+            return
         kind, inner = tagged(item["inner"])
         params, where = self.generics(inner["generics"]) if isinstance(inner, dict) and "generics" in inner else ("", "")
         exhaustive = "non_exhaustive" not in item["attrs"]
@@ -152,7 +166,7 @@ class Printer:
                 numbers = body["fields"] if isinstance(body, dict) else body or []
                 private = body["has_stripped_fields"] if isinstance(body, dict) else None in numbers
                 fields = self.members(numbers)
-                if exhaustive and not private:
+                if exhaustive and not private and not any(map(is_internal, fields)):
                     names = ", ".join(sorted(field["name"] for field in fields))
                     yield f"{path} has only " + (f"{{{names}}}" if isinstance(body, dict) else f"{shape}({names})")
                 for field in fields:

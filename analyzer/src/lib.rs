@@ -64,40 +64,27 @@ extern crate self as peerscope_analyzer;
 
 #[cfg(feature = "cli")]
 mod cli;
-mod course;
-mod describe;
-pub mod detect;
-mod diagnose;
-#[doc(hidden)]
-pub mod diff;
 #[cfg(feature = "cli")]
 mod engine;
 #[doc(hidden)]
 pub mod explore;
-pub mod facts;
-#[doc(hidden)]
-pub mod html;
-pub mod linearizability;
-pub mod model;
-#[doc(hidden)]
-pub mod order;
-mod parallel;
-pub mod read;
-pub(crate) mod reorder;
-pub mod report;
+mod facade;
 #[cfg(feature = "cli")]
 mod runner;
-pub mod settings;
-#[doc(hidden)]
-pub mod statistics;
-pub mod tables;
-#[cfg(test)]
-mod test_support;
 pub mod testing;
-mod text;
-#[doc(hidden)]
-pub mod words;
 
+use peerscope_detect::course;
+#[cfg(feature = "cli")]
+use peerscope_detect::diagnose;
+#[cfg(test)]
+use peerscope_test_support as test_support;
+#[cfg(feature = "cli")]
+use peerscope_trace::parallel;
+use peerscope_trace::text;
+
+pub use self::facade::{detect, facts, linearizability, model, read, report, settings, tables};
+#[doc(hidden)]
+pub use self::facade::{diff, html, order, statistics, words};
 #[doc(hidden)]
 pub use self::facts::cluster;
 pub use self::report::values;

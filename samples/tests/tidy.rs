@@ -55,12 +55,21 @@ fn uses(folder: &str, but: &[&str], words: &[&str]) -> Vec<String> {
     found
 }
 
+/// The sources of the analyzer's crates, from the lowest.
+const ANALYZER: [&str; 4] = ["analyzer/trace/src/", "analyzer/detect/src/", "analyzer/report/src/", "analyzer/src/"];
+
+/// As [`uses`], in all crates of the analyzer.
+fn analyzer_uses(but: &[&str], words: &[&str]) -> Vec<String> {
+    ANALYZER.iter().flat_map(|folder| uses(folder, but, words)).collect()
+}
+
 const NOWHERE: [String; 0] = [];
 
 #[test]
 fn imports_run_one_way() {
-    let not_public = ["peerscope_format", "peerscope_dprintf", "peerscope_samples", "use peerscope::"];
-    assert_eq!(uses("viewer/", &[], &not_public), NOWHERE, "the viewer uses only the analyzer's public API");
+    let others =
+        ["peerscope_analyzer", "peerscope_format", "peerscope_dprintf", "peerscope_samples", "use peerscope::"];
+    assert_eq!(uses("viewer/", &[], &others), NOWHERE, "the viewer uses only the analyzer's inner crates");
     assert_eq!(uses("", &["viewer/"], &["peerscope_viewer", "eframe", "egui"]), NOWHERE, "nobody else opens a window");
 
     let ours = ["use peerscope::", "peerscope_analyzer", "peerscope_samples", "peerscope_dprintf"];
@@ -68,13 +77,15 @@ fn imports_run_one_way() {
     assert_eq!(uses("trace-macros/dprintf/src/lib.rs", &[], &["peerscope_format", "peerscope_analyzer"]), NOWHERE);
     assert_eq!(uses("trace-macros/src/", &[], &["peerscope_analyzer", "peerscope_samples"]), NOWHERE);
     let guard = ["analyzer/src/testing/checked"];
-    let mut recorder = uses("analyzer/src/", &guard, &["peerscope::", "peerscope_samples"]);
+    let mut recorder = analyzer_uses(&guard, &["peerscope::", "peerscope_samples"]);
     // A path in backticks is advice in a message, and one in quotes names a function in a user's binary.
     recorder.retain(|line| !line.contains("`peerscope::") && !line.replace("tokio::", "").contains("\"peerscope::"));
     assert_eq!(recorder, NOWHERE);
 }
 
-const LIBRARIES: [&str; 4] = ["trace-macros/src/", "trace-macros/format/src/", "analyzer/src/", "viewer/src/"];
+fn libraries() -> impl Iterator<Item = &'static str> {
+    ["trace-macros/src/", "trace-macros/format/src/", "viewer/src/"].into_iter().chain(ANALYZER)
+}
 
 /// The names that follow `root` (`crate::` or a chain of `super::`) in `text`, outside comments, tests and macro bodies.
 fn imported(text: &str, root: &str) -> BTreeSet<String> {
@@ -89,7 +100,7 @@ fn imported(text: &str, root: &str) -> BTreeSet<String> {
 
 #[test]
 fn top_level_modules_have_no_import_cycles() {
-    for library in LIBRARIES {
+    for library in libraries() {
         let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for (name, text) in sources() {
             let Some(path) = name.strip_prefix(library).filter(|path| !path.contains("tests")) else { continue };
@@ -147,7 +158,7 @@ fn the_engine_and_the_runner_parse_no_arguments_and_print_nothing() {
 #[test]
 fn no_source_folder_has_more_than_25_files() {
     let mut sizes: BTreeMap<String, usize> = BTreeMap::new();
-    for (name, _) in sources().iter().filter(|(name, _)| LIBRARIES.iter().any(|it| name.starts_with(it))) {
+    for (name, _) in sources().iter().filter(|(name, _)| libraries().any(|it| name.starts_with(it))) {
         *sizes.entry(name.rsplit_once('/').unwrap().0.to_owned()).or_default() += 1;
     }
     assert!(sizes.values().max().is_some_and(|most| *most <= 25), "{sizes:#?}");
@@ -156,52 +167,61 @@ fn no_source_folder_has_more_than_25_files() {
 #[test]
 fn only_the_guard_of_tests_links_the_emitter() {
     let of = |package: &str| fs::read_to_string(root().join(package).join("Cargo.toml")).expect("a package");
-    let (analyzer, viewer) = (of("analyzer"), of("viewer"));
+    let analyzer = of("analyzer");
     let (built, _) = analyzer.split_once("[dev-dependencies]").expect("it has some");
     let emitter: Vec<_> =
         built.lines().filter(|line| line.contains("peerscope ") || line.contains(":peerscope\"")).collect();
     assert_eq!(emitter, ["testing = [\"dep:peerscope\"]", "peerscope = { workspace = true, optional = true }"]);
-    assert!(!viewer.contains("\"testing\"") && analyzer.contains("default = [\"cli\"]"), "the feature is opt-in");
+    for package in ["analyzer/trace", "analyzer/detect", "analyzer/report", "viewer"] {
+        assert!(!of(package).lines().any(|line| line.split([' ', '.']).next() == Some("peerscope")), "{package}");
+    }
+    assert!(analyzer.contains("default = [\"cli\"]"), "the feature is opt-in");
 }
 
 #[test]
 fn only_the_reader_touches_trace_files() {
     // Synthetic traces for benches are written where they are made; settings, source, findings and cause files are not traces.
     let but = [
-        "read",
-        "cli",
-        "engine",
-        "runner",
-        "report/ci/paths.rs",
-        "report/custom/file.rs",
-        "report/excerpt.rs",
-        "report/search.rs",
-        "report/twin/",
-        "report/values/files.rs",
-        "settings.rs",
-        "testing",
+        "report/src/report/ci/paths.rs",
+        "report/src/report/custom/file.rs",
+        "report/src/report/excerpt.rs",
+        "report/src/report/search.rs",
+        "report/src/report/twin/",
+        "report/src/report/values/files.rs",
+        "report/src/settings.rs",
+        "src/cli",
+        "src/engine",
+        "src/runner",
+        "src/testing",
+        "trace/src/read",
+        "trace/src/testing",
     ]
-    .map(|name| format!("analyzer/src/{name}"));
+    .map(|name| format!("analyzer/{name}"));
     let but = but.each_ref().map(String::as_str);
-    assert_eq!(uses("analyzer/src/", &but, &["std::fs", "fs::", "File::"]), NOWHERE);
+    assert_eq!(analyzer_uses(&but, &["std::fs", "fs::", "File::"]), NOWHERE);
 }
 
 #[test]
 fn detectors_and_facts_know_no_clock_and_no_other_detector() {
     let banned = ["std::time", "Instant", "SystemTime", "std::env", "std::io", "static mut", "super::super"];
-    for folder in ["analyzer/src/detect/", "analyzer/src/facts", "analyzer/src/order", "analyzer/src/model"] {
+    for folder in [
+        "analyzer/detect/src/detect/",
+        "analyzer/detect/src/facts",
+        "analyzer/trace/src/order",
+        "analyzer/trace/src/model",
+    ] {
         assert_eq!(uses(folder, &[], &banned), NOWHERE);
     }
     let modules = DETECTORS.iter().map(|detector| detector.name.replace('-', "_"));
     let others: Vec<String> = modules.flat_map(|module| [format!("{module}::"), format!("::{module};")]).collect();
     let others: Vec<&str> = others.iter().map(String::as_str).collect();
-    assert_eq!(uses("analyzer/src/detect/detectors/", &[], &others), NOWHERE);
+    assert_eq!(uses("analyzer/detect/src/detect/detectors/", &[], &others), NOWHERE);
 }
 
 #[test]
 fn the_model_knows_neither_files_nor_screens() {
     let banned = ["serde", "std::path", "std::io", "anstyle", "crate::report", "crate::read", "crate::facts"];
-    assert_eq!(uses("analyzer/src/model", &[], &banned), NOWHERE);
+    assert_eq!(uses("analyzer/trace/src/model", &[], &banned), NOWHERE);
 }
 
 /// The viewer's tests are exempt: they may name colours and set up any state.
@@ -280,7 +300,7 @@ fn the_default_build_excludes_the_viewer() {
     let (all, unasked) = (line("members = ["), line("default-members = ["));
     assert!(all.contains("\"viewer\"") && !unasked.contains("\"viewer\""), "{unasked}");
     assert_eq!(all.replace(", \"viewer\"", ""), unasked.trim_start_matches("default-"), "the rest is built");
-    for package in ["trace-macros", "trace-macros/format", "trace-macros/dprintf", "analyzer", "samples"] {
+    for package in unasked.split('"').skip(1).step_by(2) {
         let cargo = fs::read_to_string(root().join(package).join("Cargo.toml")).expect("a package");
         let cargo: String = cargo.lines().filter(|line| !line.starts_with('#')).collect();
         assert!(!cargo.contains("egui") && !cargo.contains("eframe") && !cargo.contains("viewer"), "{package}");
@@ -299,7 +319,8 @@ fn every_module_has_a_doc_comment() {
 
 #[test]
 fn the_judge_takes_only_values() {
-    let judge = Vec::from_iter(sources().into_iter().filter(|(name, _)| name.starts_with("analyzer/src/engine/judge/")));
+    let judge =
+        Vec::from_iter(sources().into_iter().filter(|(name, _)| name.starts_with("analyzer/src/engine/judge/")));
     assert!(!judge.is_empty());
     for (name, text) in judge {
         for (number, line) in code(&text) {
@@ -343,7 +364,7 @@ fn there_are_no_unfinished_markers_or_ignored_tests() {
 fn every_detector_and_every_sample_has_its_file() {
     for detector in DETECTORS {
         let file = root().join(format!(
-            "analyzer/src/detect/detectors/{}/{}.rs",
+            "analyzer/detect/src/detect/detectors/{}/{}.rs",
             detector.family(),
             detector.name.replace('-', "_")
         ));
@@ -371,7 +392,7 @@ fn every_property_test_is_seeded() {
     assert!(blocks > 30, "found only {blocks} blocks");
 }
 
-/// Cargo compiles the analyzer again if one of its dependencies has other features. `analyzer/Cargo.toml` aligns them.
+/// Cargo compiles a crate again if one of its dependencies has other features. `analyzer/Cargo.toml` aligns them.
 #[cfg(target_os = "linux")]
 #[test]
 fn the_viewer_reuses_the_build_of_the_analyzer() {
@@ -384,5 +405,9 @@ fn the_viewer_reuses_the_build_of_the_analyzer() {
     };
     let (analyzer, viewer) = (units("peerscope-analyzer"), units("peerscope-viewer"));
     assert!(analyzer.len() > 20, "{analyzer:?}");
-    assert_eq!(Vec::from_iter(analyzer.difference(&viewer)), [""; 0], "the viewer enables more features of these");
+    let is_in_viewer = |unit: &str| viewer.iter().any(|other| other.split(' ').next() == unit.split(' ').next());
+    assert!(is_in_viewer("peerscope-report"), "{viewer:?}");
+    assert!(!is_in_viewer("peerscope-analyzer"), "the viewer must not compile the search");
+    let built_twice = Vec::from_iter(analyzer.difference(&viewer).filter(|unit| is_in_viewer(unit)));
+    assert_eq!(built_twice, [""; 0], "the viewer enables other features of these");
 }

@@ -6,4 +6,5 @@ pub mod search;
 pub(crate) mod statements;
 pub mod waiting;
 
-pub use peerscope_analyzer::{query, statistics};
+pub use peerscope_report::statistics;
+pub use peerscope_report::words::query;

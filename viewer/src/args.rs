@@ -6,8 +6,8 @@ use std::path::PathBuf;
 
 use clap::error::{ContextKind, ErrorKind};
 use clap::{ArgGroup, CommandFactory, Parser};
-use peerscope_analyzer::report::escape::{clip, escape};
-use peerscope_analyzer::report::moment::{Moment, Position};
+use peerscope_report::report::escape::{clip, escape};
+use peerscope_report::report::moment::{Moment, Position};
 
 use crate::control::command::{NAMED, sign};
 use crate::control::source::SOURCE_COMMANDS;

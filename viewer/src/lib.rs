@@ -1,7 +1,7 @@
 //! The Peerscope viewer: the peers, terms, RPCs, locks and findings of a trace on one timeline.
 //!
 //! This crate is an application and has no supported library interface. To analyze traces from your own code, use
-//! [`peerscope_analyzer`].
+//! `peerscope_analyzer`.
 //!
 //! # Example: two leaders in one term
 //!

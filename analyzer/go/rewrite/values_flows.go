@@ -17,7 +17,7 @@ type operand struct {
 	Flow *flow  `json:"flow,omitempty"` // Of a write, the value that it stores.
 }
 
-// flow says where the value of an expression comes from. analyzer/src/report/values/program.rs describes the kinds.
+// flow says where the value of an expression comes from. analyzer/report/src/report/values/program.rs describes the kinds.
 type flow struct {
 	Kind    string   `json:"kind"`
 	Operand int      `json:"operand,omitempty"`

@@ -165,9 +165,10 @@ mod tests {
     #[test]
     fn precision_decides_between_similar_margins() {
         let is_better = |causes: [(Option<f64>, twin::Precision); 2]| {
-            let [own, other] = causes.map(|(margin_ms, precision)| twin::Cause {
-                precision,
-                ..twin::Cause::new(twin::CauseKind::Pause, None, margin_ms, String::new(), "")
+            let [own, other] = causes.map(|(margin_ms, precision)| {
+                let mut cause = twin::Cause::new(twin::CauseKind::Pause, None, margin_ms, String::new(), "");
+                cause.precision = precision;
+                cause
             });
             is_better(&own, &other)
         };

@@ -347,7 +347,9 @@ pub(crate) fn other_tests(others: &[String], are_at_once: bool, order: Option<Or
         (_, None) if are_at_once => Precision::Partial,
         _ => Precision::Exact,
     };
-    Cause { order, precision, ..Cause::new(CauseKind::OtherTest, None, None, text, remedy) }
+    let mut cause = Cause::new(CauseKind::OtherTest, None, None, text, remedy);
+    (cause.order, cause.precision) = (order, precision);
+    cause
 }
 
 fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {

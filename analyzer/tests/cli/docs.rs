@@ -114,7 +114,7 @@ fn environment_variables_are_documented() {
 fn settings_features_and_header_keys_are_documented() {
     let configuration = read("docs/reference/configuration.md");
     for (file, page) in [
-        ("analyzer/src/settings.rs", &configuration),
+        ("analyzer/report/src/settings.rs", &configuration),
         ("trace-macros/format/src/json/header.rs", &read("docs/reference/trace-format.md")),
     ] {
         let source = read(file);
@@ -129,7 +129,11 @@ fn settings_features_and_header_keys_are_documented() {
 
 #[test]
 fn json_keys_are_documented() {
-    let source: String = files(&["analyzer/src"], "rs").iter().map(read).collect();
+    let source: String =
+        files(&["analyzer/src", "analyzer/trace/src", "analyzer/detect/src", "analyzer/report/src"], "rs")
+            .iter()
+            .map(read)
+            .collect();
     let keys = between(&source, "Serialize)]", "}\n").flat_map(|fields| {
         let lines = fields.lines().zip(fields.lines().skip(1));
         let written = lines.filter(|(above, line)| !above.contains("serde(skip)") && !line.contains("//"));

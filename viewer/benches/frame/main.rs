@@ -40,11 +40,11 @@ use std::time::{Duration, Instant};
 
 use eframe::egui::epaint::Primitive;
 use eframe::egui::{ClippedPrimitive, Context, Pos2, RawInput, Rect, vec2};
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::{EventId, Trace};
-use peerscope_analyzer::read::{self, Reading};
-use peerscope_analyzer::report::{self, Options};
-use peerscope_analyzer::testing::{synthetic, trace_from_jsonl};
+use peerscope_detect::detect::finding::Severity;
+use peerscope_report::report::{self, Options};
+use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::read::{self, Reading};
+use peerscope_trace::testing::{synthetic, trace_from_jsonl};
 use peerscope_viewer::app::App;
 use peerscope_viewer::command::Command;
 use peerscope_viewer::layout::{Layout, Shown};

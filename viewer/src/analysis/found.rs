@@ -6,7 +6,7 @@
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use crate::time::axis::Times;
 use crate::time::timescale::{Span, TimeScale};
@@ -117,7 +117,7 @@ impl fmt::Debug for Found {
 
 #[cfg(test)]
 mod tests {
-    use peerscope_analyzer::testing::trace_from_jsonl;
+    use peerscope_trace::testing::trace_from_jsonl;
 
     use super::*;
 

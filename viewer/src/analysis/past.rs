@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 
-use peerscope_analyzer::model::{Dense, EventId, PeerId, Trace};
-use peerscope_analyzer::order;
+use peerscope_trace::model::{Dense, EventId, PeerId, Trace};
+use peerscope_trace::order;
 
 use crate::data::run::Run;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread;
 
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use crate::analysis::found::Found;
 use crate::analysis::query::Query;
@@ -81,7 +81,7 @@ impl Drop for Search {
 mod tests {
     use std::sync::mpsc::channel;
 
-    use peerscope_analyzer::testing::trace_from_jsonl;
+    use peerscope_trace::testing::trace_from_jsonl;
 
     use super::*;
 

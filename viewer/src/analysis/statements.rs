@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 use std::iter::successors;
 
-use peerscope_analyzer::model::{Dense, EventId, SourceId, Trace};
-use peerscope_analyzer::value::Id;
-use peerscope_analyzer::values::{Replay, Step, StepId};
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_report::report::values::{Replay, Step, StepId};
+use peerscope_trace::model::{Dense, EventId, SourceId, Trace};
+use peerscope_trace::value::Id;
+use peerscope_trace::vocabulary::Kind;
 
 use crate::input::source::{SourceFile, split};
 

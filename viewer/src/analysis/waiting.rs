@@ -7,8 +7,8 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::ops::Range;
 
-use peerscope_analyzer::facts::{self, Blocker, Facts, Root, Stuck, WaitGraph, WaitOn};
-use peerscope_analyzer::model::{Dense, EventId, TaskId};
+use peerscope_detect::facts::{self, Blocker, Facts, Root, Stuck, WaitGraph, WaitOn};
+use peerscope_trace::model::{Dense, EventId, TaskId};
 
 use crate::data::words;
 use crate::data::words::names;
@@ -236,7 +236,7 @@ fn sleeps(stuck: &Stuck) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use peerscope_analyzer::testing::trace_from_jsonl;
+    use peerscope_trace::testing::trace_from_jsonl;
 
     use super::*;
 

@@ -7,7 +7,7 @@ pub mod file;
 #[cfg(test)]
 mod tests;
 
-use peerscope_analyzer::model::{Dense, EventId, Trace};
+use peerscope_trace::model::{Dense, EventId, Trace};
 
 use crate::data::scene::Scene;
 use crate::data::words::names;

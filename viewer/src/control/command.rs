@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 
 use eframe::egui::{Key, KeyboardShortcut, ModifierNames, Modifiers};
-use peerscope_analyzer::model::{EventId, TestId};
+use peerscope_trace::model::{EventId, TestId};
 
 use crate::analysis::found::Found;
 use crate::analysis::statistics::Counted;

@@ -2,7 +2,7 @@
 //! was released as an exhaustive enum.
 
 use eframe::egui::{Key, KeyboardShortcut, Modifiers};
-use peerscope_analyzer::values::StepId;
+use peerscope_report::report::values::StepId;
 
 /// A change to the source pane, or to the selected statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

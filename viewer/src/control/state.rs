@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 use serde::{Deserialize, Serialize};
 
 use self::again::Around;

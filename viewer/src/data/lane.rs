@@ -11,9 +11,9 @@ mod tests;
 
 use std::iter;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::{ChannelId, ClientId, EventId, LockId, PeerId, TaskId, TestId, Trace, VariableId};
-use peerscope_analyzer::value::Term;
+use peerscope_detect::detect::finding::Severity;
+use peerscope_trace::model::{ChannelId, ClientId, EventId, LockId, PeerId, TaskId, TestId, Trace, VariableId};
+use peerscope_trace::value::Term;
 
 use self::ends::Ends;
 pub use self::look::Look;

@@ -23,8 +23,8 @@ use std::panic::resume_unwind;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use peerscope_analyzer::model::PeerId;
-use peerscope_analyzer::report::escape::{clip, escape};
+use peerscope_report::report::escape::{clip, escape};
+use peerscope_trace::model::PeerId;
 
 use self::material::Material;
 use crate::data::lane::{Block, Lane, Place, Track};

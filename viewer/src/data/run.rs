@@ -6,12 +6,12 @@
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{EventId, Trace};
-use peerscope_analyzer::read::Problem;
-use peerscope_analyzer::report::twin::{Comparison, Flaky};
-use peerscope_analyzer::values::Replay;
-use peerscope_analyzer::words::plumbing::Plumbing;
+use peerscope_detect::facts::Facts;
+use peerscope_report::report::twin::{Comparison, Flaky};
+use peerscope_report::report::values::Replay;
+use peerscope_report::words::plumbing::Plumbing;
+use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::read::Problem;
 
 use crate::time::axis::{Idle, Times};
 

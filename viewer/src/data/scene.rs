@@ -25,10 +25,10 @@ use std::panic::resume_unwind;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{EventId, LockId, MessageId, PeerId, RpcId, TestId, Trace};
-use peerscope_analyzer::report::Report;
+use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::facts::Facts;
+use peerscope_report::report::Report;
+use peerscope_trace::model::{EventId, LockId, MessageId, PeerId, RpcId, TestId, Trace};
 
 pub use self::fate::Fate;
 use self::index::Index;

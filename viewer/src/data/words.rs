@@ -18,9 +18,9 @@ mod tests;
 mod things;
 mod time;
 
-use peerscope_analyzer::read::ProblemKind;
-pub use peerscope_analyzer::words::event_text;
-pub(crate) use peerscope_analyzer::words::{fault, names};
+pub use peerscope_report::words::event_text;
+pub(crate) use peerscope_report::words::{fault, names};
+use peerscope_trace::read::ProblemKind;
 
 pub use self::bundles::{bundle_story, disorder, fared, rate};
 pub use self::copied::event_as_text;

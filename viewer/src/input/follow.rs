@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, Thread};
 use std::time::Duration;
 
-use peerscope_analyzer::read::{Grown, Growth};
+use peerscope_trace::read::{Grown, Growth};
 
 /// The polling interval, short enough to seem immediate.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

@@ -12,10 +12,10 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 
-use peerscope_analyzer::read::{self, Outline};
-use peerscope_analyzer::report::escape::{clip, escape};
-use peerscope_analyzer::report::{Options, Report, check_facts_watched, custom};
-use peerscope_analyzer::settings::Settings;
+use peerscope_report::report::escape::{clip, escape};
+use peerscope_report::report::{Options, Report, check_facts_watched, custom};
+use peerscope_report::settings::Settings;
+use peerscope_trace::read::{self, Outline};
 
 use crate::data::run::Run;
 use crate::data::scene::Scene;

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use peerscope_analyzer::report::escape::escape;
+use peerscope_report::report::escape::escape;
 
 /// Describes a failure to read or write `file`. The viewer's own errors, of kind `Other`, include their remedy.
 pub fn describe(file: &Path, error: &io::Error) -> String {

@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
-use peerscope_analyzer::model::Trace;
-use peerscope_analyzer::values::Replay;
+use peerscope_report::report::values::Replay;
+use peerscope_trace::model::Trace;
 
 use crate::data::run::Details;
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use peerscope_analyzer::report::search::{Entry, Index};
+use peerscope_report::report::search::{Entry, Index};
 
 /// A trace lies at most this far below the folder of its search.
 const MAX_DEPTH: usize = 3;

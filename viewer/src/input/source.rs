@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use peerscope_analyzer::model::Trace;
-use peerscope_analyzer::report::escape::clip;
-use peerscope_analyzer::report::source_place;
+use peerscope_report::report::escape::clip;
+use peerscope_report::report::source_place;
+use peerscope_trace::model::Trace;
 
 use crate::data::words::names;
 
@@ -141,7 +141,7 @@ impl SourceFile {
 
 #[cfg(test)]
 mod tests {
-    use peerscope_analyzer::testing::trace_from_jsonl;
+    use peerscope_trace::testing::trace_from_jsonl;
 
     use super::*;
 

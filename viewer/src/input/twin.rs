@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use peerscope_analyzer::model::Trace;
-use peerscope_analyzer::report::twin::Flaky;
+use peerscope_report::report::twin::Flaky;
+use peerscope_trace::model::Trace;
 
 use crate::data::run::{Explained, Run};
 

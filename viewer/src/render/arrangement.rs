@@ -6,7 +6,7 @@ mod tests;
 
 use std::sync::Arc;
 
-use peerscope_analyzer::model::TestId;
+use peerscope_trace::model::TestId;
 
 use crate::data::scene::Scene;
 

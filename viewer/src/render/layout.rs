@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
-use peerscope_analyzer::model::TestId;
+use peerscope_trace::model::TestId;
 
 use crate::data::lane::{Lane, Place, Subject};
 use crate::data::scene::Scene;

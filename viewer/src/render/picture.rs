@@ -31,8 +31,8 @@ pub use self::kept::Kept;
 pub use self::past::Past;
 pub use self::shades::Shade;
 pub use self::way::Stop;
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::{EventId, Trace};
+use peerscope_detect::detect::finding::Severity;
+use peerscope_trace::model::{EventId, Trace};
 
 use crate::data::fold::Piece;
 use crate::data::lane::Look;

@@ -5,8 +5,8 @@
 
 pub mod idle;
 
-use peerscope_analyzer::model::{EventId, Trace};
-use peerscope_analyzer::order::Steps;
+use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::order::Steps;
 
 pub use self::idle::Idle;
 use crate::time::clock::{Clock, Simulated};

@@ -1,8 +1,8 @@
 //! Provides the simulated time of each event, for traces that were recorded under a simulator. Also converts the
 //! visible range from one time axis to another, so that the same events stay in view.
 
-use peerscope_analyzer::model::{Dense, EventId, Trace};
-pub use peerscope_analyzer::statistics::Clock;
+pub use peerscope_report::statistics::Clock;
+use peerscope_trace::model::{Dense, EventId, Trace};
 
 use crate::time::axis::Times;
 use crate::time::timescale::Span;
@@ -55,7 +55,7 @@ pub fn moved(trace: &Trace, (old, new): (Times<'_>, Times<'_>), view: Span) -> S
 
 #[cfg(test)]
 mod tests {
-    use peerscope_analyzer::testing::trace_from_jsonl;
+    use peerscope_trace::testing::trace_from_jsonl;
 
     use super::*;
     use crate::time::axis::Places;

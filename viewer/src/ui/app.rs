@@ -30,7 +30,7 @@ use std::sync::Arc;
 use std::thread;
 
 use eframe::egui::{Context, Panel, ThemePreference, Ui, ViewportCommand};
-use peerscope_analyzer::report::Report;
+use peerscope_report::report::Report;
 
 use self::bookmarks::Keeper;
 use self::files::Asking;

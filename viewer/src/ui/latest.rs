@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 use std::thread;
 
 use eframe::egui::{Context, Id};
-use peerscope_analyzer::facts::Facts;
+use peerscope_detect::facts::Facts;
 
 use crate::data::run::Run;
 
@@ -82,7 +82,7 @@ fn is_patient(context: &Context) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use peerscope_analyzer::testing::trace_from_jsonl;
+    use peerscope_trace::testing::trace_from_jsonl;
 
     use super::*;
 

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use eframe::egui::epaint::{ClippedShape, ImageDelta};
 use eframe::egui::{Context, RawInput, Rect, TextureId, TextureOptions, TexturesDelta, Theme as SystemTheme, vec2};
-use peerscope_analyzer::report::escape::escape;
+use peerscope_report::report::escape::escape;
 
 use crate::args::{Format, Screenshot, Wish};
 use crate::control::state::{Settings, Theme};

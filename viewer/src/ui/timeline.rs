@@ -24,9 +24,9 @@ mod selection;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use eframe::egui::{Align2, FontId, Rect, Sense, Ui, pos2};
-use peerscope_analyzer::facts::WaitOn;
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::report::FindingNote;
+use peerscope_detect::facts::WaitOn;
+use peerscope_report::report::FindingNote;
+use peerscope_trace::model::EventId;
 
 pub(crate) use self::corner::ask_for_lanes;
 pub(crate) use self::pointer::pointed_at;

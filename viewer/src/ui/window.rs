@@ -7,7 +7,7 @@ use std::thread;
 
 use eframe::egui::{Context, Ui, ViewportBuilder, ViewportCommand};
 use eframe::{CreationContext, Frame, NativeOptions, Storage};
-use peerscope_analyzer::report::escape::{clip, escape};
+use peerscope_report::report::escape::{clip, escape};
 
 use crate::args::Wish;
 use crate::control::source::SourceCommand;

@@ -8,7 +8,7 @@ use super::common::{Folder, TWO_LEADERS, Viewer};
 use eframe::egui::accesskit::Role;
 use eframe::egui::{Event, Key, Modifiers};
 use egui_kittest::kittest::Queryable;
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 use peerscope_viewer::args::At;
 
 fn open(folder: &Folder) -> Viewer {

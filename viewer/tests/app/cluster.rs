@@ -2,7 +2,7 @@
 
 use eframe::egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 use peerscope_viewer::args::At;
 
 use super::common::{CLEAN, Folder, TWO_LEADERS, Viewer};

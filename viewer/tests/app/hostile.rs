@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::common::{Folder, TWO_LEADERS, TWO_LEADERS_PSCOPE, Viewer};
 use eframe::egui::{DroppedFile, HoveredFile, Key};
 use egui_kittest::kittest::{NodeT, Queryable};
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 use peerscope_viewer::args::At;
 
 /// Presses a range of navigation keys, to check that none panics.

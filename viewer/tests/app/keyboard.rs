@@ -5,7 +5,7 @@ use super::common::{CLEAN, Folder, TWO_LEADERS, TWO_LEADERS_PSCOPE, Viewer};
 use eframe::egui::accesskit::Role;
 use eframe::egui::{FontId, Key, Modifiers};
 use egui_kittest::kittest::{NodeT, Queryable};
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 use peerscope_viewer::args::At;
 use peerscope_viewer::command::{Command, NAMED, sign};
 use peerscope_viewer::state::Theme;

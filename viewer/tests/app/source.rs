@@ -63,7 +63,8 @@ fn a_run_leads_to_its_detailed_replay_where_keys_step() {
     let folder = Folder::new();
     fs::create_dir(folder.path("values")).expect("a folder");
     for name in ["shop.jsonl", "values.records", "values.statements", "values.types"] {
-        let recorded = fs::read(format!("../analyzer/tests/replay/values/{name}")).expect("the analyzer's sample");
+        let recorded =
+            fs::read(format!("../analyzer/report/tests/replay/values/{name}")).expect("the analyzer's sample");
         folder.file(&format!("values/{name}"), recorded);
     }
     let mut viewer = Viewer::open(&[&folder.file("run.jsonl", TRACE)], None);

@@ -3,7 +3,7 @@
 use std::fs;
 
 use egui_kittest::kittest::Queryable;
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use super::common::{Folder, Viewer};
 

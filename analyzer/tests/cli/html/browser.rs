@@ -35,7 +35,7 @@ fn pages_render_in_chromium() {
 
     assert_eq!(results.as_array().unwrap().len(), pages.len() * 2);
     for (index, result) in results.as_array().unwrap().iter().enumerate() {
-        assert_eq!(result["styled"], true, "update STYLE_HASH in analyzer/src/html.rs: {console}");
+        assert_eq!(result["styled"], true, "update STYLE_HASH in analyzer/report/src/html.rs: {console}");
         let expected = json!({
             "styled": true, "dark": index % 2 == 1, "showsMarkup": index / 2 >= 2, "overflows": false, "activeElements": 0,
             "lowContrast": [], "misplacedMarks": 0, "hasMarks": index / 2 != 1, "runsScripts": false, "allowsStyles": false,

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use peerscope_analyzer::testing::trace_from_jsonl;
+use peerscope_trace::testing::trace_from_jsonl;
 use proptest::prelude::*;
 
 use super::*;

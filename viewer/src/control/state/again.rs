@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use peerscope_analyzer::model::{Dense, EventId, PeerId, TestId, Trace};
+use peerscope_trace::model::{Dense, EventId, PeerId, TestId, Trace};
 
 use super::navigation::{History, Place, Step};
 use super::{Loaded, State, navigation};

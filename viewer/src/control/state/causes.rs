@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use peerscope_analyzer::report::{Group, Report};
+use peerscope_report::report::{Group, Report};
 
 /// A finding's entry in the cause-ordered list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,8 +86,8 @@ impl Chains {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use peerscope_analyzer::detect::finding::{Class, Severity};
-    use peerscope_analyzer::report::FindingNote;
+    use peerscope_detect::detect::finding::{Class, Severity};
+    use peerscope_report::report::FindingNote;
 
     use super::*;
 

@@ -1,9 +1,9 @@
 //! Determines the cursor, the event at which panels such as the wait-for graph show the program's state. Also executes
 //! the commands of the cluster state panel, which shows each Raft peer's state at the cursor.
 
-use peerscope_analyzer::cluster::ClusterState;
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::report::FindingNote;
+use peerscope_detect::facts::cluster::ClusterState;
+use peerscope_report::report::FindingNote;
+use peerscope_trace::model::EventId;
 
 use super::picking::phases_of;
 use super::{Loaded, State};

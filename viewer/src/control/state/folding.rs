@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use peerscope_analyzer::model::TestId;
+use peerscope_trace::model::TestId;
 
 use super::selection::{lanes_of_witnesses, witnesses};
 use super::{Loaded, State};

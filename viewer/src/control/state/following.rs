@@ -3,7 +3,7 @@
 //!
 //! Each reload can add rows, so this module also keeps the top visible row at the same position on the screen.
 
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use super::again::again;
 use super::navigation::whole;

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::report::{FindingNote, Report};
+use peerscope_detect::detect::finding::Severity;
+use peerscope_report::report::{FindingNote, Report};
 use serde::{Deserialize, Serialize};
 
 use super::{Loaded, State, Told};

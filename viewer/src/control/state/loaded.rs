@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use peerscope_analyzer::model::{EventId, Trace};
-use peerscope_analyzer::report::Report;
-use peerscope_analyzer::report::verdicts::{self, TestResult};
-use peerscope_analyzer::vocabulary::Kind;
-use peerscope_analyzer::words::story::{Stories, Story};
+use peerscope_report::report::Report;
+use peerscope_report::report::verdicts::{self, TestResult};
+use peerscope_report::words::story::{Stories, Story};
+use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::vocabulary::Kind;
 
 use super::{Chains, FindingGroup, Grouping, Told, grouping, told};
 use crate::analysis::past::Past;

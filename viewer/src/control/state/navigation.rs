@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use super::again::Around;
 use super::stepping::Stepped;

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::TestId;
-use peerscope_analyzer::report::twin::Comparison;
-use peerscope_analyzer::report::verdicts::{TestResult, Verdict};
+use peerscope_detect::detect::finding::Severity;
+use peerscope_report::report::twin::Comparison;
+use peerscope_report::report::verdicts::{TestResult, Verdict};
+use peerscope_trace::model::TestId;
 
 use super::navigation::{Step, whole};
 use super::{Loaded, State};

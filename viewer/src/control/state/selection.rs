@@ -5,7 +5,7 @@
 
 use std::cmp::Reverse;
 
-use peerscope_analyzer::model::{Dense, EventId, Trace};
+use peerscope_trace::model::{Dense, EventId, Trace};
 
 use super::navigation::Step;
 use super::picking::test_of_finding;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use peerscope_analyzer::words::story::Story;
+use peerscope_report::words::story::Story;
 
 use super::{Effect, Loaded, State};
 use crate::control::command::Command;

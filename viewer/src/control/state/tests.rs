@@ -11,9 +11,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::report::{self, Options};
-use peerscope_analyzer::testing::trace_from_jsonl;
+use peerscope_report::report::{self, Options};
+use peerscope_trace::model::EventId;
+use peerscope_trace::testing::trace_from_jsonl;
 use proptest::prelude::*;
 
 use super::{Effect, Loaded, Settings, State, Theme, told};

@@ -3,7 +3,7 @@
 //! Most blocks end a few events after they begin, so the end is usually stored as a one-byte offset from the first
 //! event.
 
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 /// The end of a block that is still open when the trace ends.
 const OPEN: u32 = u32::MAX;

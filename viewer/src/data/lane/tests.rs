@@ -1,7 +1,7 @@
 //! Tests that a timeline track returns the blocks that it was built from, and that an event cited by a finding marks
 //! the blocks that it began or ended.
 
-use peerscope_analyzer::testing::trace_from_jsonl;
+use peerscope_trace::testing::trace_from_jsonl;
 
 use super::*;
 

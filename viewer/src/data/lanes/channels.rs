@@ -5,9 +5,9 @@
 //! recorded, each value goes to one receiver, and no events are missing. For any other channel, the lane shows the
 //! receives and marks the count as unknown.
 
-use peerscope_analyzer::facts::WaitOn;
-use peerscope_analyzer::model::{ChannelId, EventId, Trace};
-use peerscope_analyzer::vocabulary::{Body, ChanNew, Kind};
+use peerscope_detect::facts::WaitOn;
+use peerscope_trace::model::{ChannelId, EventId, Trace};
+use peerscope_trace::vocabulary::{Body, ChanNew, Kind};
 
 use super::locks::queue;
 use super::material::{Material, NEVER};

@@ -7,10 +7,10 @@
 //!
 //! A `lost` event marks a gap at a known position. The interval is unknown from that position on.
 
-use peerscope_analyzer::facts::{Facts, Hold, Wait, WaitOn};
-use peerscope_analyzer::model::{Dense, Event, EventId, EventList, PeerId, Trace};
-use peerscope_analyzer::read::{Problem, ProblemKind};
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_detect::facts::{Facts, Hold, Wait, WaitOn};
+use peerscope_trace::model::{Dense, Event, EventId, EventList, PeerId, Trace};
+use peerscope_trace::read::{Problem, ProblemKind};
+use peerscope_trace::vocabulary::Kind;
 
 use crate::data::words::names::lock_of;
 

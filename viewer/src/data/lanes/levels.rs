@@ -1,8 +1,8 @@
 //! Builds the three step lines below a Raft peer's role on the timeline. They plot its last log index, its commit index
 //! and its applied index over time.
 
-use peerscope_analyzer::model::{Event, EventId, PeerId};
-use peerscope_analyzer::vocabulary::{Body, Kind};
+use peerscope_trace::model::{Event, EventId, PeerId};
+use peerscope_trace::vocabulary::{Body, Kind};
 
 use super::material::Material;
 use crate::data::lane::{Block, Look, Place, Track};

@@ -1,8 +1,8 @@
 //! Builds the timeline lanes for locks. A lane shows which task held the lock at each time, and how many tasks waited
 //! for it.
 
-use peerscope_analyzer::facts::{Hold, Mode, Wait};
-use peerscope_analyzer::model::{EventId, LockId, Trace};
+use peerscope_detect::facts::{Hold, Mode, Wait};
+use peerscope_trace::model::{EventId, LockId, Trace};
 
 use super::known::release_behind;
 use super::material::{Material, NEVER};

@@ -6,12 +6,12 @@
 
 mod contention;
 
-use peerscope_analyzer::facts::{Facts, Hold, Wait, WaitOn};
-use peerscope_analyzer::model::{
+use peerscope_detect::facts::{Facts, Hold, Wait, WaitOn};
+use peerscope_trace::model::{
     ChannelId, ClientId, Dense, Event, EventId, Grouped, LockId, PeerId, TestId, Trace, VariableId,
 };
-use peerscope_analyzer::value::Term;
-use peerscope_analyzer::vocabulary::{Body, Kind};
+use peerscope_trace::value::Term;
+use peerscope_trace::vocabulary::{Body, Kind};
 
 use self::contention::contended;
 use super::known::{self, Known};

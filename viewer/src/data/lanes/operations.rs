@@ -1,8 +1,8 @@
 //! Builds the timeline lanes for clients of the system under test. Each client operation is a block from its call to
 //! its response.
 
-use peerscope_analyzer::model::{ClientId, EventId, Trace};
-use peerscope_analyzer::vocabulary::{Kind, OpReturn};
+use peerscope_trace::model::{ClientId, EventId, Trace};
+use peerscope_trace::vocabulary::{Kind, OpReturn};
 
 use super::material::{Material, NEVER};
 use super::things::{Life, Things, labels, name_of};

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_analyzer::facts::{Facts, Hold};
-use peerscope_analyzer::model::{Dense, Event, EventId, LockId, PeerId, TaskId};
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_detect::facts::{Facts, Hold};
+use peerscope_trace::model::{Dense, Event, EventId, LockId, PeerId, TaskId};
+use peerscope_trace::vocabulary::Kind;
 
 use crate::data::words::names;
 

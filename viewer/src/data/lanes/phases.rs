@@ -9,9 +9,9 @@
 //! The end of the test ends all faults. A fault is drawn as a single event if it applies to one message (it has a
 //! `detail` field), or if nothing undoes it.
 
-use peerscope_analyzer::model::{Event, EventId, TestId};
-use peerscope_analyzer::value::Id;
-use peerscope_analyzer::vocabulary::{Body, Kind};
+use peerscope_trace::model::{Event, EventId, TestId};
+use peerscope_trace::value::Id;
+use peerscope_trace::vocabulary::{Body, Kind};
 
 use super::material::{Material, NEVER};
 use super::{Whose, push_track, shown};

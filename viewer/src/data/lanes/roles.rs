@@ -1,10 +1,10 @@
 //! Builds the role lane of a Raft peer on the timeline. The lane shows the peer's role and term over time, when it was
 //! down, and events such as votes and log changes.
 
-use peerscope_analyzer::facts::Role;
-use peerscope_analyzer::model::{Event, EventId, PeerId};
-use peerscope_analyzer::value::Term;
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_detect::facts::Role;
+use peerscope_trace::model::{Event, EventId, PeerId};
+use peerscope_trace::value::Term;
+use peerscope_trace::vocabulary::Kind;
 
 use super::material::{Material, NEVER};
 use super::{Whose, levels, push_track, shown};

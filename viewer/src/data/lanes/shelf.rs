@@ -2,8 +2,8 @@
 //!
 //! Building the lanes and navigating to an event both use this rule, so they always agree.
 
-use peerscope_analyzer::model::{ClientId, Event, PeerId, TaskId, TestId};
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_trace::model::{ClientId, Event, PeerId, TaskId, TestId};
+use peerscope_trace::vocabulary::Kind;
 
 use crate::data::words::names::client_of;
 

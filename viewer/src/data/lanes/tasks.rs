@@ -7,9 +7,9 @@
 pub(super) mod names;
 mod pack;
 
-use peerscope_analyzer::facts::{Hold, WaitOn};
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_detect::facts::{Hold, WaitOn};
+use peerscope_trace::model::EventId;
+use peerscope_trace::vocabulary::Kind;
 
 use self::names::{Site, sites, words};
 use self::pack::pack;

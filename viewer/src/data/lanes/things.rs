@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::hash::Hash;
 
-use peerscope_analyzer::model::{Dense, Event, EventId, Grouped, PeerId, Table, Trace};
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_trace::model::{Dense, Event, EventId, Grouped, PeerId, Table, Trace};
+use peerscope_trace::vocabulary::Kind;
 
 use super::material::group;
 use super::shown;
@@ -162,7 +162,7 @@ pub(super) fn name_of<I: Dense, S: Copy + Eq + Hash>(sort: &str, table: &Table<I
 
 #[cfg(test)]
 mod tests {
-    use peerscope_analyzer::model::ChannelId;
+    use peerscope_trace::model::ChannelId;
 
     use super::*;
     use crate::data::lanes::material::NEVER;

@@ -1,7 +1,7 @@
 //! Builds the timeline lane for events that have no task id. Each peer that records such events gets one, and another
 //! holds the events that have neither a task nor a peer.
 
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_trace::vocabulary::Kind;
 
 use super::material::Material;
 use super::tasks::{Strips, point_look};

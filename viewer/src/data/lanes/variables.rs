@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use peerscope_analyzer::model::{Event, EventId, Trace, VariableId};
-use peerscope_analyzer::vocabulary::{Body, Kind, VarWrite};
+use peerscope_trace::model::{Event, EventId, Trace, VariableId};
+use peerscope_trace::vocabulary::{Body, Kind, VarWrite};
 
 use super::material::Material;
 use super::tasks::names::stem;

@@ -5,9 +5,9 @@
 //! one reply: the first that was sent before the call returned. An error counts as a reply. Outcomes follow from the
 //! order of events, so a reply that was sent in time is never classified as late.
 
-use peerscope_analyzer::facts::Rpc;
-use peerscope_analyzer::model::{EventId, Trace};
-use peerscope_analyzer::value::Term;
+use peerscope_detect::facts::Rpc;
+use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::value::Term;
 
 /// The outcome of a message. Worse outcomes compare greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

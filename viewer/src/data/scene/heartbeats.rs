@@ -7,10 +7,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::facts::{Facts, is_plain_heartbeat};
-use peerscope_analyzer::model::{EventId, PeerId, Trace};
-use peerscope_analyzer::vocabulary::Body;
+use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::facts::{Facts, is_plain_heartbeat};
+use peerscope_trace::model::{EventId, PeerId, Trace};
+use peerscope_trace::vocabulary::Body;
 
 use super::{Fate, Leg, Message, Outages, Route, fate, routes};
 use crate::time::axis::Times;

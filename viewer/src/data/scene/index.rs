@@ -1,6 +1,6 @@
 //! Maps each task, lock, channel, variable, client, peer and test to the timeline lane that shows it.
 
-use peerscope_analyzer::model::{Dense, Event, LockId, PeerId, TestId, Trace};
+use peerscope_trace::model::{Dense, Event, LockId, PeerId, TestId, Trace};
 
 use crate::data::lane::{Lane, Subject};
 use crate::data::lanes::material::Shared;

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use peerscope_analyzer::model::{EventId, MessageId, RpcId};
+use peerscope_trace::model::{EventId, MessageId, RpcId};
 
 use super::{Fate, Leg, Message};
 use crate::time::axis::Times;

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::EventId;
+use peerscope_detect::detect::finding::Severity;
+use peerscope_trace::model::EventId;
 
 use super::Group;
 use crate::time::axis::Times;

@@ -2,10 +2,10 @@
 //!
 //! There are three sources: `lost` events, damaged or full files, and a trace that ends before the program did.
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{Dense, Event, Trace};
-use peerscope_analyzer::read::ProblemKind;
-use peerscope_analyzer::vocabulary::{Body, Kind};
+use peerscope_detect::facts::Facts;
+use peerscope_trace::model::{Dense, Event, Trace};
+use peerscope_trace::read::ProblemKind;
+use peerscope_trace::vocabulary::{Body, Kind};
 
 use super::Missing;
 use super::index::Index;

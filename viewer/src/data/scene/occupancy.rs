@@ -3,8 +3,8 @@
 
 use std::ops::ControlFlow;
 
-use peerscope_analyzer::model::{EventId, TestId, Trace};
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_trace::model::{EventId, TestId, Trace};
+use peerscope_trace::vocabulary::Kind;
 
 use super::Scene;
 use crate::data::fold::Grain;

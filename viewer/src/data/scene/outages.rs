@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_analyzer::facts::{Outage, outages};
-use peerscope_analyzer::model::{EventId, PeerId, Trace};
+use peerscope_detect::facts::{Outage, outages};
+use peerscope_trace::model::{EventId, PeerId, Trace};
 
 use crate::data::fold::Fold;
 use crate::time::axis::Times;

@@ -3,8 +3,8 @@
 
 use std::fmt::Write;
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::Trace;
+use peerscope_detect::facts::Facts;
+use peerscope_trace::model::Trace;
 
 use super::{Fate, Scene};
 use crate::data::lane::{Block, Lane, Look, Place};

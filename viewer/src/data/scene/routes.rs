@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::facts::{Facts, Rpc};
-use peerscope_analyzer::model::{Event, EventId, MessageId, PeerId, Trace};
-use peerscope_analyzer::vocabulary::{Body, Kind};
+use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::facts::{Facts, Rpc};
+use peerscope_trace::model::{Event, EventId, MessageId, PeerId, Trace};
+use peerscope_trace::vocabulary::{Body, Kind};
 
 use super::{Fate, Leg, Legs, Message, Route, fate};
 use crate::data::fold::Fold;

@@ -11,10 +11,10 @@ mod roles;
 mod things;
 mod ties;
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{Dense, EventId, Trace};
-use peerscope_analyzer::report::{Options, check_facts};
-use peerscope_analyzer::testing::{trace_and_problems, trace_from_jsonl};
+use peerscope_detect::facts::Facts;
+use peerscope_report::report::{Options, check_facts};
+use peerscope_trace::model::{Dense, EventId, Trace};
+use peerscope_trace::testing::{trace_and_problems, trace_from_jsonl};
 
 use super::render::{render, render_lane};
 use super::*;

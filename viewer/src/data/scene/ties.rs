@@ -4,9 +4,9 @@
 use std::iter::Peekable;
 use std::ops::Range;
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{Event, EventId};
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_detect::facts::Facts;
+use peerscope_trace::model::{Event, EventId};
+use peerscope_trace::vocabulary::Kind;
 
 use crate::time::axis::Times;
 use crate::time::timescale::Span;

@@ -3,7 +3,7 @@
 //! The two differ on the compressed axis, which skips idle periods, and on the causal axis, which orders events by
 //! happens-before. Drawing uses positions and labels use clock time, so displayed durations are always real.
 
-use peerscope_analyzer::model::{Dense, EventId, Trace};
+use peerscope_trace::model::{Dense, EventId, Trace};
 
 use super::Scene;
 use crate::time::axis::{Axis, Idle, Places, Times};

@@ -1,7 +1,7 @@
 //! Generates the text for a bundle, which the timeline draws in place of messages that are too dense for separate
 //! arrows. The text gives their number, their rate and their outcomes.
 
-use peerscope_analyzer::model::{PeerId, Trace};
+use peerscope_trace::model::{PeerId, Trace};
 
 use super::{duration, names};
 use crate::data::scene::Fate;
@@ -57,7 +57,7 @@ pub fn fared(fate: Fate) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use peerscope_analyzer::testing::trace_from_jsonl;
+    use peerscope_trace::testing::trace_from_jsonl;
 
     use super::*;
 

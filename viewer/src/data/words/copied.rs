@@ -1,7 +1,7 @@
 //! Formats an event as plain text for the clipboard.
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::EventId;
+use peerscope_detect::facts::Facts;
+use peerscope_trace::model::EventId;
 
 use super::names::{author, name};
 use super::{event_fields, event_text, on_clock};
@@ -21,7 +21,7 @@ pub fn event_as_text(facts: &Facts<'_>, clock: Clock, event: EventId) -> String 
 
 #[cfg(test)]
 mod tests {
-    use peerscope_analyzer::testing::trace_from_jsonl;
+    use peerscope_trace::testing::trace_from_jsonl;
 
     use super::*;
 

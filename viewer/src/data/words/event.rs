@@ -1,9 +1,9 @@
 //! Formats the fields of one event as rows of names and values, for display.
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{Event, EventId, Trace};
-use peerscope_analyzer::value::{FieldType, Id, ValueRef};
-use peerscope_analyzer::vocabulary::{Common, Kind};
+use peerscope_detect::facts::Facts;
+use peerscope_trace::model::{Event, EventId, Trace};
+use peerscope_trace::value::{FieldType, Id, ValueRef};
+use peerscope_trace::vocabulary::{Common, Kind};
 
 use super::duration;
 use super::names::{self, lock_of, name, safe};

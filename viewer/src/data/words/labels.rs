@@ -1,10 +1,10 @@
 //! Generates the short labels that the timeline draws inside blocks and next to event marks. Each label comes in
 //! several lengths, and the longest that fits is drawn.
 
-use peerscope_analyzer::facts::{Facts, Wait, WaitOn};
-use peerscope_analyzer::model::{Event, LockId, TaskId};
-use peerscope_analyzer::value::{Id, Term};
-use peerscope_analyzer::vocabulary::Body;
+use peerscope_detect::facts::{Facts, Wait, WaitOn};
+use peerscope_trace::model::{Event, LockId, TaskId};
+use peerscope_trace::value::{Id, Term};
+use peerscope_trace::vocabulary::Body;
 
 use super::names::{self, lock_of, name, safe};
 use super::{duration, levels, things};

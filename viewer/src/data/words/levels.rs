@@ -1,9 +1,9 @@
 //! Generates the labels and tooltips for the lines that plot a Raft peer's log length, commit index and applied index.
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{EventId, PeerId};
-use peerscope_analyzer::value::LogIndex;
-use peerscope_analyzer::vocabulary::Body;
+use peerscope_detect::facts::Facts;
+use peerscope_trace::model::{EventId, PeerId};
+use peerscope_trace::value::LogIndex;
+use peerscope_trace::vocabulary::Body;
 
 use super::event_text;
 use super::names;

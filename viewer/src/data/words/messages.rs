@@ -1,8 +1,8 @@
 //! Generates the text that describes messages: the tooltip of one arrow on the timeline, and the summary of a whole
 //! RPC.
 
-use peerscope_analyzer::facts::{Facts, Rpc};
-use peerscope_analyzer::model::{EventId, MessageId, PeerId, RpcId, Trace};
+use peerscope_detect::facts::{Facts, Rpc};
+use peerscope_trace::model::{EventId, MessageId, PeerId, RpcId, Trace};
 
 use super::duration;
 use super::names::{self, author, count, name};

@@ -1,9 +1,9 @@
 //! Finds the events that are related to a given event, such as the release that matches a lock acquisition, or the
 //! other steps of an RPC. The details panel lists them.
 
-use peerscope_analyzer::facts::{Facts, Hold, WaitOn};
-use peerscope_analyzer::model::{Event, EventId};
-use peerscope_analyzer::vocabulary::{Body, Kind};
+use peerscope_detect::facts::{Facts, Hold, WaitOn};
+use peerscope_trace::model::{Event, EventId};
+use peerscope_trace::vocabulary::{Body, Kind};
 
 use super::duration;
 use super::event_text;

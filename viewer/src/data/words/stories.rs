@@ -1,10 +1,10 @@
 //! Generates the description, or "story", of a block on the timeline, for tooltips and the details panel. It gives a
 //! title, the duration and, for a lock, the tasks that held it and waited for it.
 
-use peerscope_analyzer::facts::{Blocker, Certainty, Facts, Hold, Mode, Outlook, Root, Stuck, Wait, WaitOn};
-use peerscope_analyzer::model::{EventId, LockId, TaskId, Trace};
-use peerscope_analyzer::value::Term;
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_detect::facts::{Blocker, Certainty, Facts, Hold, Mode, Outlook, Root, Stuck, Wait, WaitOn};
+use peerscope_trace::model::{EventId, LockId, TaskId, Trace};
+use peerscope_trace::value::Term;
+use peerscope_trace::vocabulary::Kind;
 
 use super::event_text;
 use super::labels::{UNKNOWN_ROLE, block_labels, lock_of_block, role_word, waits_for, waits_for_any};

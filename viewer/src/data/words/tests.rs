@@ -1,9 +1,9 @@
 //! Tests the labels, tooltips and event descriptions that the viewer generates for small example traces.
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{Dense, EventId, LockId, PeerId, RpcId, TaskId, Trace};
-use peerscope_analyzer::read::{Problem, ProblemKind};
-use peerscope_analyzer::testing::trace_from_jsonl;
+use peerscope_detect::facts::Facts;
+use peerscope_trace::model::{Dense, EventId, LockId, PeerId, RpcId, TaskId, Trace};
+use peerscope_trace::read::{Problem, ProblemKind};
+use peerscope_trace::testing::trace_from_jsonl;
 
 use super::*;
 use crate::data::lane::{Block, Lane, Look, Subject};

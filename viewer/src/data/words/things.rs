@@ -1,10 +1,10 @@
 //! Generates the labels and tooltips for the timeline lanes of channels, shared variables and client operations.
 
-use peerscope_analyzer::facts::{Facts, WaitOn};
-use peerscope_analyzer::model::{ChannelId, Event, EventId};
-use peerscope_analyzer::value::ValueRef;
-use peerscope_analyzer::vocabulary::{Body, OpCall, OpReturn};
-use peerscope_analyzer::words::operations::{asked, client};
+use peerscope_detect::facts::{Facts, WaitOn};
+use peerscope_report::words::operations::{asked, client};
+use peerscope_trace::model::{ChannelId, Event, EventId};
+use peerscope_trace::value::ValueRef;
+use peerscope_trace::vocabulary::{Body, OpCall, OpReturn};
 
 use super::event_text;
 use super::labels::over;

@@ -6,7 +6,7 @@ use crate::time::clock::Clock;
 /// digits are truncated, not rounded, so that 999.9999 µs never appears as 1000 µs.
 pub fn duration(ns: i64) -> String {
     let sign = if ns < 0 { "-" } else { "" };
-    format!("{sign}{}", peerscope_analyzer::report::duration::format(ns.unsigned_abs()))
+    format!("{sign}{}", peerscope_report::report::duration::format(ns.unsigned_abs()))
 }
 
 /// Formats a timestamp as reports do, to the microsecond: "0.802 ms".

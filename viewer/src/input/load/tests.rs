@@ -4,7 +4,7 @@ use std::fs;
 use std::sync::Mutex;
 use std::sync::atomic::AtomicUsize;
 
-use peerscope_analyzer::testing::synthetic;
+use peerscope_trace::testing::synthetic;
 
 use super::*;
 

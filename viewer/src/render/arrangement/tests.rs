@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::testing::trace_from_jsonl;
+use peerscope_detect::facts::Facts;
+use peerscope_trace::testing::trace_from_jsonl;
 use proptest::prelude::*;
 
 use super::*;

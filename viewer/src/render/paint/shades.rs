@@ -2,7 +2,7 @@
 //! row, with a bar on top that is dashed for a network partition.
 
 use eframe::egui::{FontId, Painter, Rangef, Rect, pos2, vec2};
-use peerscope_analyzer::facts::OutageKind;
+use peerscope_detect::facts::OutageKind;
 
 use super::blocks::rect_of;
 use super::canvas::Canvas;

@@ -3,9 +3,9 @@
 use std::cell::Cell;
 
 use eframe::egui::{Color32, Context, RawInput, Rect, Shape, pos2, vec2};
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::facts::OutageKind;
-use peerscope_analyzer::model::EventId;
+use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::facts::OutageKind;
+use peerscope_trace::model::EventId;
 
 use super::*;
 use crate::data::fold::Piece;

@@ -1,7 +1,7 @@
 //! Computes the screen positions of the message arrows in one frame of the timeline. Messages that are too close
 //! together are merged, and those that never arrived or end on a hidden lane become short stubs.
 
-use peerscope_analyzer::model::{Dense, EventId, PeerId};
+use peerscope_trace::model::{Dense, EventId, PeerId};
 
 use super::kept::Folded;
 use super::share::Source;

@@ -1,7 +1,7 @@
 //! Computes the screen rectangles of the blocks (roles, waits, lock holds and so on) in the visible rows of the
 //! timeline. Blocks that are too narrow to see are merged.
 
-use peerscope_analyzer::value::Term;
+use peerscope_trace::value::Term;
 
 use super::kept::Folded;
 use super::levels::Scales;

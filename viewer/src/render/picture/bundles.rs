@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_analyzer::model::PeerId;
+use peerscope_trace::model::PeerId;
 
 use super::arrows::Whereabouts;
 use super::kept::Folded;

@@ -46,8 +46,8 @@ fn may_join(arrow: &Arrow) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use peerscope_analyzer::detect::finding::Severity;
-    use peerscope_analyzer::model::EventId;
+    use peerscope_detect::detect::finding::Severity;
+    use peerscope_trace::model::EventId;
 
     use super::*;
     use crate::data::fold::Piece;

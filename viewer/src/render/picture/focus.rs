@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use peerscope_analyzer::model::{Event, EventId, VariableId};
-use peerscope_analyzer::vocabulary::Kind;
+use peerscope_trace::model::{Event, EventId, VariableId};
+use peerscope_trace::vocabulary::Kind;
 
 use super::{Arrow, Emphasis, Placed, View};
 use crate::data::words::names::variable_of;

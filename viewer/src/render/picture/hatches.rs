@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use peerscope_analyzer::model::PeerId;
+use peerscope_trace::model::PeerId;
 
 use super::{Hatch, Row, View};
 use crate::data::lane::Subject;

@@ -8,7 +8,7 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
-use peerscope_analyzer::model::Trace;
+use peerscope_trace::model::Trace;
 
 use super::share::{Source, SourceId, share};
 use super::{Placed, arrows, blocks};

@@ -1,7 +1,7 @@
 //! Chooses the vertical scale for the lines that plot each Raft peer's log progress. All peers of a cluster share one
 //! scale, fitted to the log indexes in the visible time range, so a lagging peer is easy to spot.
 
-use peerscope_analyzer::model::PeerScope;
+use peerscope_trace::model::PeerScope;
 
 use super::View;
 use crate::data::lane::{Place, Subject};

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::EventId;
+use peerscope_detect::detect::finding::Severity;
+use peerscope_trace::model::EventId;
 
 use super::{Beyond, DISC, Emphasis, Marker, Row, View};
 use crate::render::layout::{RowOf, middle};
@@ -59,7 +59,7 @@ fn spread(markers: impl Iterator<Item = Marker>) -> Vec<Marker> {
 }
 
 /// The screen position of an event, if it is visible.
-fn position(view: &View<'_>, event: peerscope_analyzer::model::EventId, lane: u32) -> Option<(f32, f32)> {
+fn position(view: &View<'_>, event: peerscope_trace::model::EventId, lane: u32) -> Option<(f32, f32)> {
     let at = view.times.at(event);
     let visible = view.visible();
     let (top, bottom) = view.strip();

@@ -1,7 +1,7 @@
 //! Computes the data for the overview bar above the timeline. It divides the whole trace into columns, each with an
 //! event count and the worst severity of any finding there.
 
-use peerscope_analyzer::model::Trace;
+use peerscope_trace::model::Trace;
 
 use super::Overview;
 use crate::data::fold::worse;

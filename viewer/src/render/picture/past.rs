@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use super::{Arrow, Placed, View};
 use crate::analysis::past;

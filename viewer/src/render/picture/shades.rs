@@ -1,8 +1,8 @@
 //! Computes the shaded areas that show when a peer was down or unreachable. Each covers the peer's heading and role row
 //! in the timeline. Outages that are too short to draw are merged.
 
-use peerscope_analyzer::facts::OutageKind;
-use peerscope_analyzer::model::EventId;
+use peerscope_detect::facts::OutageKind;
+use peerscope_trace::model::EventId;
 
 use super::kept::Folded;
 use super::share::Source;

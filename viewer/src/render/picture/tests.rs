@@ -14,11 +14,11 @@ mod ties;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{EventId, Trace};
-use peerscope_analyzer::report::{self, Options};
-use peerscope_analyzer::testing::trace_from_jsonl;
+use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::facts::Facts;
+use peerscope_report::report::{self, Options};
+use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::testing::trace_from_jsonl;
 
 use super::{Arrow, DISC, Emphasis, Kept, Overview, Picture, Placed, Viewport};
 use crate::data::lane::{Look, Subject};

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use peerscope_analyzer::model::{EventId, LineId};
+use peerscope_trace::model::{EventId, LineId};
 
 use super::focus::MOST;
 use super::{Emphasis, TieLine, View};

@@ -1,7 +1,7 @@
 //! Computes the screen positions of the causal chain that led to the selected event. The chain goes backwards from task
 //! to task, along messages, lock handoffs and wakeups.
 
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use super::View;
 use crate::analysis::past::Past;

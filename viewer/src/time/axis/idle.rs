@@ -147,8 +147,8 @@ impl Pauses {
 
 #[cfg(test)]
 mod tests {
-    use peerscope_analyzer::model::Trace;
-    use peerscope_analyzer::testing::trace_from_jsonl;
+    use peerscope_trace::model::Trace;
+    use peerscope_trace::testing::trace_from_jsonl;
 
     use super::*;
 

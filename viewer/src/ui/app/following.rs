@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use eframe::egui::Context;
-use peerscope_analyzer::report::Report;
+use peerscope_report::report::Report;
 
 use super::message::Message;
 use super::{App, Attempt};

@@ -2,8 +2,8 @@
 //! to try again.
 
 use eframe::egui::{RichText, Ui};
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::report::escape::{clip, escape};
+use peerscope_detect::detect::finding::Severity;
+use peerscope_report::report::escape::{clip, escape};
 
 use crate::control::command::Command;
 use crate::render::colors::Palette;

@@ -7,8 +7,8 @@ use std::thread;
 
 use eframe::egui::Context;
 use eframe::egui::text_selection::LabelSelectionState;
-use peerscope_analyzer::model::Dense;
-use peerscope_analyzer::report::{Style, source_place};
+use peerscope_report::report::{Style, source_place};
+use peerscope_trace::model::Dense;
 
 use super::App;
 use super::editor::{self, Refusal};

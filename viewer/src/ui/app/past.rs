@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use eframe::egui::Context;
-use peerscope_analyzer::model::{Dense, EventId};
+use peerscope_trace::model::{Dense, EventId};
 
 use super::App;
 use crate::analysis::past::LookingBack;

@@ -7,7 +7,7 @@ use std::thread;
 
 use eframe::egui::epaint::ClippedShape;
 use eframe::egui::{Context, FullOutput, Id, Key, Modal, Plugin, TextEdit};
-use peerscope_analyzer::report::escape::escape;
+use peerscope_report::report::escape::escape;
 
 use super::App;
 use super::bookmarks::PATIENCE;

@@ -4,9 +4,9 @@
 use eframe::egui::{Key, Modifiers};
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable;
-use peerscope_analyzer::model::Dense;
-use peerscope_analyzer::report::{self, Options};
-use peerscope_analyzer::testing::trace_from_jsonl;
+use peerscope_report::report::{self, Options};
+use peerscope_trace::model::Dense;
+use peerscope_trace::testing::trace_from_jsonl;
 
 use super::*;
 use crate::data::words::names;

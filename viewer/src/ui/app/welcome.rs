@@ -4,8 +4,8 @@ use std::fs;
 use std::path::PathBuf;
 
 use eframe::egui::{ProgressBar, RichText, Ui};
-use peerscope_analyzer::detect::registry;
-use peerscope_analyzer::report::explain;
+use peerscope_detect::detect::registry;
+use peerscope_report::report::explain;
 
 use crate::control::command::Command;
 use crate::control::state::State;

@@ -1,8 +1,8 @@
 //! Translates the `--at` option (a finding, an event or a time) into the commands that go there. If the trace has no
 //! such position, it returns an error message that lists what exists.
 
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::report::Report;
+use peerscope_report::report::Report;
+use peerscope_trace::model::EventId;
 
 use crate::args::At;
 use crate::control::command::Command;

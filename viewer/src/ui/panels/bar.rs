@@ -5,12 +5,12 @@ use eframe::egui::containers::menu::MenuBar;
 use std::time::Duration;
 
 use eframe::egui::{Button, RichText, Ui};
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::{EventId, Trace};
-use peerscope_analyzer::read::Problem;
-use peerscope_analyzer::report::Report;
-use peerscope_analyzer::report::escape::{clip, escape};
-use peerscope_analyzer::vocabulary::Body;
+use peerscope_detect::detect::finding::Severity;
+use peerscope_report::report::Report;
+use peerscope_report::report::escape::{clip, escape};
+use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::read::Problem;
+use peerscope_trace::vocabulary::Body;
 
 use crate::control::command::{Command, NAMED, Named, sign};
 use crate::control::recent::Recent;
@@ -344,7 +344,7 @@ fn summary(report: &Report, bugs: &[Told]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use peerscope_analyzer::report::{GapNote, ProblemNote, TraceNote};
+    use peerscope_report::report::{GapNote, ProblemNote, TraceNote};
 
     use super::*;
 

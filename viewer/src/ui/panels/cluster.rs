@@ -9,10 +9,10 @@ use eframe::egui::{
     Align, Align2, FontId, Galley, Id, Label, Layout, Rect, RichText, ScrollArea, Sense, Ui, WidgetInfo,
     accesskit::Role, pos2, vec2,
 };
-use peerscope_analyzer::cluster::{ClusterState, Row};
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::report::escape::{clip, escape};
-use peerscope_analyzer::report::state::heading;
+use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::facts::cluster::{ClusterState, Row};
+use peerscope_report::report::escape::{clip, escape};
+use peerscope_report::report::state::heading;
 
 use self::logs::{CHAR_WIDTH, ENTRY_HEIGHT, FONT, HEADER_HEIGHT, ROW_HEIGHT};
 use crate::control::command::Command;

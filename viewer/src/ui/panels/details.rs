@@ -9,7 +9,7 @@ mod run;
 pub(crate) mod tests;
 
 use eframe::egui::{Id, Rect, ScrollArea, Ui, vec2};
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use self::finding::Proof;
 use super::focus;

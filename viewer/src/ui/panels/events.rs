@@ -7,7 +7,7 @@ mod tests;
 
 use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{Align2, FontId, Id, Rect, Ui, pos2, vec2};
-use peerscope_analyzer::facts::Facts;
+use peerscope_detect::facts::Facts;
 
 pub(super) use self::columns::time;
 use self::columns::{Column, columns};

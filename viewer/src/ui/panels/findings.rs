@@ -12,9 +12,9 @@ use eframe::egui::{
     Align, Button, CollapsingHeader, ComboBox, FontId, Id, Layout, Rect, RichText, ScrollArea, TextFormat, Ui,
     UiBuilder, vec2,
 };
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::report::escape::{clip, escape};
-use peerscope_analyzer::report::{FindingNote, GapNote, Group, Report};
+use peerscope_detect::detect::finding::Severity;
+use peerscope_report::report::escape::{clip, escape};
+use peerscope_report::report::{FindingNote, GapNote, Group, Report};
 
 use super::rows::Heights;
 use super::{details, focus, prose};

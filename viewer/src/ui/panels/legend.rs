@@ -2,9 +2,9 @@
 //! code.
 
 use eframe::egui::{Context, Grid, Id, Modal, Rect, RichText, ScrollArea, Sense, Ui, vec2};
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::facts::OutageKind;
-use peerscope_analyzer::model::{EventId, PeerId};
+use peerscope_detect::detect::finding::Severity;
+use peerscope_detect::facts::OutageKind;
+use peerscope_trace::model::{EventId, PeerId};
 
 use crate::control::command::Command;
 use crate::data::fold::Piece;

@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{Align2, Color32, FontId, Id, Pos2, Rect, Ui, pos2, vec2};
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{Dense, EventId, PeerId};
-use peerscope_analyzer::report::log::{by_column, describe};
+use peerscope_detect::facts::Facts;
+use peerscope_report::report::log::{by_column, describe};
+use peerscope_trace::model::{Dense, EventId, PeerId};
 
 use super::events;
 use super::table::{MARKS, ROW, Row, Rows};

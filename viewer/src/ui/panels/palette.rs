@@ -7,8 +7,8 @@ use eframe::egui::{
     Align, Context, Id, Key, Layout, Modal, Modifiers, Response, RichText, ScrollArea, Sense, TextEdit, Ui, WidgetInfo,
     accesskit::Role, vec2,
 };
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::report::duration;
+use peerscope_report::report::duration;
+use peerscope_trace::model::EventId;
 
 use crate::control::bookmarks::Bookmark;
 use crate::control::command::{Command, NAMED, sign};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use eframe::egui::{ComboBox, RichText, TextWrapMode, Ui};
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::report::verdicts::{TestResult, Verdict};
+use peerscope_detect::detect::finding::Severity;
+use peerscope_report::report::verdicts::{TestResult, Verdict};
 
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};

@@ -92,7 +92,7 @@ fn counted(ui: &Ui, state: &State, loaded: &Loaded) -> Option<(Wish, Arc<Statist
     let wish = wished(state, loaded);
     let count = {
         let wish = wish.clone();
-        move |facts: &peerscope_analyzer::facts::Facts<'_>| Statistics::new(facts, &wish)
+        move |facts: &peerscope_detect::facts::Facts<'_>| Statistics::new(facts, &wish)
     };
     kept.of(ui.ctx(), &loaded.run, wish, count)
 }

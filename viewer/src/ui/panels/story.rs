@@ -2,8 +2,8 @@
 
 use eframe::egui::accesskit::Role;
 use eframe::egui::{Id, Rect, ScrollArea, Sense, StrokeKind, Ui, WidgetInfo};
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::words::story::{StepKind, Story};
+use peerscope_detect::detect::finding::Severity;
+use peerscope_report::words::story::{StepKind, Story};
 
 use crate::control::command::Command;
 use crate::control::source::SourceCommand;

@@ -14,8 +14,8 @@ use eframe::egui::{
     Align2, CornerRadius, FontId, Id, Rect, Response, Sense, Stroke, StrokeKind, Ui, WidgetInfo, accesskit::Role, pos2,
     vec2,
 };
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::{Dense, EventId};
+use peerscope_detect::detect::finding::Severity;
+use peerscope_trace::model::{Dense, EventId};
 
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};

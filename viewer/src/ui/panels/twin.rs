@@ -3,8 +3,8 @@
 
 use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{Align2, Color32, FontId, Id, Rect, Response, Sense, Ui, WidgetInfo, accesskit::Role, pos2, vec2};
-use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::model::EventId;
+use peerscope_detect::detect::finding::Severity;
+use peerscope_trace::model::EventId;
 
 use super::prose;
 use super::table::{MARKS, ROW, Row, Rows};
@@ -78,7 +78,7 @@ pub(crate) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut V
 fn texts(run: &Run, id: EventId) -> [String; 4] {
     let event = run.trace().event(id);
     [
-        peerscope_analyzer::report::duration::format(event.ts()),
+        peerscope_report::report::duration::format(event.ts()),
         event.task().map_or_else(String::new, |task| names::short_task(run.trace(), task)),
         words::plain(&run.facts(|facts| words::event_text(facts, id))),
         names::name(names::file_name(event.src().unwrap_or_default())),

@@ -5,7 +5,7 @@ use std::fs::{self, Metadata};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use peerscope_analyzer::report::escape::escape;
+use peerscope_report::report::escape::escape;
 
 /// The extensions of trace files in a folder of traces.
 const TRACES: [&str; 2] = ["pscope", "jsonl"];

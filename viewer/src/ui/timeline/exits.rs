@@ -3,7 +3,7 @@
 //! Clicking a label goes there.
 
 use eframe::egui::{Align2, Color32, CursorIcon, FontId, Painter, Rect, Role, Sense, Ui, Vec2, WidgetInfo, pos2, vec2};
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use super::{Timeline, shortened};
 use crate::control::command::Command;

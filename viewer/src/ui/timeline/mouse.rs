@@ -4,7 +4,7 @@
 //! zooms if they all fit. With Ctrl it zooms at the pointer, and with Shift it pans through time.
 
 use eframe::egui::{Pos2, Response, Ui};
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use super::Timeline;
 use super::hover::worst;

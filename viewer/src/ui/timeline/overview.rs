@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use eframe::egui::{CursorIcon, FontId, Id, Painter, Rangef, Rect, Role, Sense, Ui, WidgetInfo, pos2, vec2};
 
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::report::FindingNote;
+use peerscope_report::report::FindingNote;
+use peerscope_trace::model::EventId;
 
 use super::{Timeline, clipped, flags, found};
 use crate::control::command::Command;

@@ -3,8 +3,8 @@
 //! lock.
 
 use eframe::egui::{Align2, Context, FontId, Id, Painter, Pos2, Rect, Response, Stroke, Ui, pos2, vec2};
-use peerscope_analyzer::facts::{Facts, WaitOn};
-use peerscope_analyzer::model::LockId;
+use peerscope_detect::facts::{Facts, WaitOn};
+use peerscope_trace::model::LockId;
 
 use super::mouse::{NEAR_ARROW, NEAR_BUNDLE, NEAR_MARKER};
 use super::{Timeline, moment};

@@ -11,7 +11,7 @@ use eframe::egui::{
 };
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable;
-use peerscope_analyzer::testing::trace_from_jsonl;
+use peerscope_trace::testing::trace_from_jsonl;
 
 use super::*;
 use crate::control::state::Settings;

@@ -1,8 +1,8 @@
 //! Determines which lock holds were contended, meaning that a task waited for the lock while it was held. The timeline
 //! draws those holds differently.
 
-use peerscope_analyzer::facts::{Hold, Wait};
-use peerscope_analyzer::model::{EventId, Grouped, Trace};
+use peerscope_detect::facts::{Hold, Wait};
+use peerscope_trace::model::{EventId, Grouped, Trace};
 
 use super::{Known, NEVER};
 

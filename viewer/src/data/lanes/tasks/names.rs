@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use peerscope_analyzer::model::TaskId;
-use peerscope_analyzer::report::escape::clip;
-use peerscope_analyzer::value::Id;
-use peerscope_analyzer::vocabulary::Body;
+use peerscope_report::report::escape::clip;
+use peerscope_trace::model::TaskId;
+use peerscope_trace::value::Id;
+use peerscope_trace::vocabulary::Body;
 
 use crate::data::lanes::material::Material;
 use crate::data::lanes::owners::Job;

@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
 
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use crate::data::lanes::material::{Material, NEVER};
 use crate::data::lanes::owners::Job;

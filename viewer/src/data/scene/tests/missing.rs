@@ -1,8 +1,8 @@
 //! Tests how the timeline shows lost events and damaged files: where the gaps are, and which roles, holds and waits
 //! become uncertain.
 
-use peerscope_analyzer::model::SourceId;
-use peerscope_analyzer::read::{Problem, ProblemKind};
+use peerscope_trace::model::SourceId;
+use peerscope_trace::read::{Problem, ProblemKind};
 
 use super::*;
 use crate::data::words::event_stories;

@@ -1,8 +1,8 @@
 //! Tests the shading of peers that are down or unreachable, and which heartbeats are hidden as routine.
 
-use peerscope_analyzer::facts::OutageKind::{Disconnected, Down, Partitioned};
-use peerscope_analyzer::read;
-use peerscope_analyzer::testing::synthetic;
+use peerscope_detect::facts::OutageKind::{Disconnected, Down, Partitioned};
+use peerscope_trace::read;
+use peerscope_trace::testing::synthetic;
 
 use super::*;
 

@@ -2,10 +2,10 @@
 //! findings that cite it.
 
 use eframe::egui::{Align, Label, Layout, RichText, Ui};
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{EventId, Trace};
-use peerscope_analyzer::vocabulary::Kind;
-use peerscope_analyzer::words::plumbing::is_search_field;
+use peerscope_detect::facts::Facts;
+use peerscope_report::words::plumbing::is_search_field;
+use peerscope_trace::model::{EventId, Trace};
+use peerscope_trace::vocabulary::Kind;
 
 use super::rows::{Link, code, field, heading, story, title, weak};
 use crate::control::command::Command;

@@ -2,10 +2,10 @@
 //! and consequences, and the suggested fix.
 
 use eframe::egui::{CollapsingHeader, Label, RichText, Ui};
-use peerscope_analyzer::detect::finding::Class;
-use peerscope_analyzer::detect::registry::DETECTORS;
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::report::{FindingNote, Report};
+use peerscope_detect::detect::finding::Class;
+use peerscope_detect::detect::registry::DETECTORS;
+use peerscope_report::report::{FindingNote, Report};
+use peerscope_trace::model::EventId;
 
 use super::rows::{Link, heading, text, title, weak};
 use crate::control::command::Command;

@@ -2,7 +2,7 @@
 //! reading it, and what the detectors could and could not check.
 
 use eframe::egui::{Label, RichText, Ui};
-use peerscope_analyzer::report::Report;
+use peerscope_report::report::Report;
 
 use super::rows::{field, heading, text, weak};
 use crate::control::state::Loaded;

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use eframe::egui::{Event, Modifiers, MouseWheelSource, MouseWheelUnit, Theme, TouchPhase, pos2, vec2};
 use egui_kittest::Harness;
 use egui_kittest::kittest::{NodeT as _, Queryable as _};
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::read::Problem;
-use peerscope_analyzer::report::{self, Options};
-use peerscope_analyzer::testing::trace_and_problems;
+use peerscope_report::report::{self, Options};
+use peerscope_trace::model::EventId;
+use peerscope_trace::read::Problem;
+use peerscope_trace::testing::trace_and_problems;
 
 use super::show;
 use crate::control::command::Command;
@@ -23,7 +23,7 @@ pub(crate) fn loaded(jsonl: &str, is_checked: bool) -> Loaded {
     with_problems(trace, problems, is_checked)
 }
 
-fn with_problems(trace: peerscope_analyzer::model::Trace, problems: Vec<Problem>, is_checked: bool) -> Loaded {
+fn with_problems(trace: peerscope_trace::model::Trace, problems: Vec<Problem>, is_checked: bool) -> Loaded {
     let report = is_checked.then(|| report::check(&trace, &problems, &Options::default()));
     let run = Arc::new(Run::new(trace, problems));
     let scene = run.facts(Scene::new);

@@ -1,8 +1,8 @@
 //! Defines the columns of the event table, and chooses those that fit its width. The least important columns are
 //! dropped first.
 
-use peerscope_analyzer::facts::Facts;
-use peerscope_analyzer::model::{EventId, Trace};
+use peerscope_detect::facts::Facts;
+use peerscope_trace::model::{EventId, Trace};
 
 use crate::data::words::{self, names};
 use crate::time::axis::Times;

@@ -3,8 +3,8 @@
 use eframe::egui::{Event, Modifiers, MouseWheelSource, MouseWheelUnit, TouchPhase, pos2, vec2};
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable as _;
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::testing::trace_from_jsonl;
+use peerscope_trace::model::EventId;
+use peerscope_trace::testing::trace_from_jsonl;
 
 use super::columns::columns;
 use super::show;

@@ -9,9 +9,9 @@ use eframe::egui::{
     Align, Align2, Button, FontId, Id, Label, Layout, Rect, RichText, ScrollArea, Sense, TextWrapMode, Ui, Vec2,
     WidgetInfo, accesskit::Role, vec2,
 };
-use peerscope_analyzer::model::EventId;
-use peerscope_analyzer::report::FindingNote;
-use peerscope_analyzer::values::{Step, StepId, Value};
+use peerscope_report::report::FindingNote;
+use peerscope_report::report::values::{Step, StepId, Value};
+use peerscope_trace::model::EventId;
 
 use crate::analysis::statements::leading_to;
 use crate::control::command::Command;

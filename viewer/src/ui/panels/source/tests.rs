@@ -5,7 +5,7 @@ use std::path::Path;
 
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable as _;
-use peerscope_analyzer::model::EventId;
+use peerscope_trace::model::EventId;
 
 use super::*;
 use crate::data::run::Run;
@@ -129,9 +129,9 @@ fn the_heading_explains_a_line_that_cannot_be_shown() {
 
 /// The analyzer's recorded replay, just after `Buy` has received its second reply.
 fn shop() -> Pane {
-    let project = Path::new(env!("CARGO_MANIFEST_DIR")).join("../analyzer/tests/replay");
+    let project = Path::new(env!("CARGO_MANIFEST_DIR")).join("../analyzer/report/tests/replay");
     let paths = vec![project.join("values/shop.jsonl")];
-    let (trace, problems) = peerscope_analyzer::read::read(&paths).expect("it is a trace");
+    let (trace, problems) = peerscope_trace::read::read(&paths).expect("it is a trace");
     let run = Run::new(trace, problems);
     run.set_details(replay::find(run.trace()).expect("it has a log"));
     let received = run.trace().events().filter(|event| event.src() == Some("shop.go:34")).last().expect("a reply").id();

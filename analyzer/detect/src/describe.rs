@@ -1,0 +1,203 @@
+//! Formats peers, tasks, locks and waits as English phrases, such as "task 3 of peer 0 waits for lock `state`".
+//!
+//! All detectors and reports use these helpers, so that an object has the same name in every message.
+
+pub(crate) mod raft;
+
+use peerscope_format::vocabulary::Body;
+
+use crate::facts::{Facts, Socket, Wait, WaitOn};
+use crate::model::{EventId, LockId, PeerId, RpcId, TaskId, Trace};
+use crate::text::enumerate;
+
+/// Formats the objects of a trace as phrases. The documentation of each method shows an example.
+#[derive(Clone, Copy)]
+pub struct Words<'t>(pub &'t Trace);
+
+impl Words<'_> {
+    /// `peer 0`.
+    pub fn peer(self, peer: PeerId) -> String {
+        format!("peer {}", self.0.peers().name(peer))
+    }
+
+    /// `peers 0 and 1`. Adds their clusters or tests if the names alone are ambiguous. A long list is truncated.
+    pub fn peers(self, peers: &[PeerId]) -> String {
+        const MOST: usize = 12;
+        let mut peers = peers.to_vec();
+        peers.sort_by_key(|peer| self.0.peers().id(*peer));
+        let mut names: Vec<_> = peers.iter().map(|peer| self.0.peers().name(*peer).into_owned()).collect();
+        if names.windows(2).any(|pair| pair[0] == pair[1]) {
+            names = peers.iter().map(|peer| self.full_name(*peer)).collect();
+        }
+        let all = names.len();
+        if all > MOST {
+            names.truncate(MOST);
+            names.push(format!("{} more", all - MOST));
+        }
+        format!("peer{} {}", if all == 1 { "" } else { "s" }, enumerate(&names))
+    }
+
+    /// ``0 of cluster `x` ``: the name with all of its scope.
+    pub fn full_name(self, peer: PeerId) -> String {
+        let scope = self.0.peers().scope(peer);
+        let cluster =
+            scope.cluster.map_or_else(String::new, |id| format!(" of cluster `{}`", self.0.clusters().name(id)));
+        let test = scope.test.map_or_else(String::new, |id| format!(" in test `{}`", self.0.tests().name(id)));
+        format!("{}{cluster}{test}", self.0.peers().name(peer))
+    }
+
+    /// `task 3`, or ``task `ticker` (3)``.
+    pub fn task(self, task: TaskId) -> String {
+        let (name, id) = (self.0.tasks().name(task), self.0.tasks().id(task).to_string());
+        if name == id { format!("task {id}") } else { format!("task `{name}` ({id})") }
+    }
+
+    /// `task 3 of peer 0`: the task that recorded the event.
+    pub fn author(self, event: EventId) -> String {
+        let event = self.0.event(event);
+        match (event.task(), event.peer()) {
+            (Some(task), Some(peer)) => format!("{} of {}", self.task(task), self.peer(peer)),
+            (Some(task), None) => self.task(task),
+            (None, Some(peer)) => self.peer(peer),
+            (None, None) => "an unknown task".into(),
+        }
+    }
+
+    /// `task 3 of peer 0`: the waiting task. If it has recorded no event yet, the wait begins at its parent's event.
+    pub fn waiter(self, wait: &Wait) -> String {
+        let of = self.0.event(wait.begin).peer().map_or_else(String::new, |peer| format!(" of {}", self.peer(peer)));
+        format!("{}{of}", self.task(wait.task))
+    }
+
+    /// `task 3 of peer 0 waits for lock x`.
+    pub fn waiting(self, facts: &Facts<'_>, wait: &Wait) -> String {
+        if wait.on == WaitOn::Poll && facts.wait_graph().causes().stalled.contains(&wait.task) {
+            return format!("{} blocks in an untracked call after this event", self.waiter(wait));
+        }
+        let peer = self.0.event(wait.begin).peer();
+        format!("{} waits {}", self.waiter(wait), self.wait(facts, wait.on, peer))
+    }
+
+    /// `task 3 of peer 0 acquires lock x`, for the hold that began with `acquire`.
+    pub(crate) fn taking(self, facts: &Facts<'_>, acquire: EventId) -> String {
+        let who = self.author(acquire);
+        match facts.holds().began_at(acquire) {
+            Some(hold) => format!("{who} acquires {}", self.lock(facts, hold.lock, self.0.event(acquire).peer())),
+            None => format!("{who} acquires the lock"),
+        }
+    }
+
+    /// ``task 3 of peer 0 writes `votes` = 2``, at a `var.write`.
+    pub(crate) fn changing(self, write: EventId) -> String {
+        format!("{} writes {}", self.author(write), self.accessed(write))
+    }
+
+    /// `` `votes` = 2``: the variable of a `var.read` or `var.write`, with its value if that was recorded.
+    pub(crate) fn accessed(self, access: EventId) -> String {
+        const MAX_CHARS: usize = 40;
+        let (event, variables) = (self.0.event(access), &self.0.tables().variables);
+        let (id, value) = match event.body() {
+            Body::VarRead(body) => (body.var, body.value),
+            Body::VarWrite(body) => (body.var, body.value),
+            _ => (None, None),
+        };
+        let Some(variable) = id.and_then(|id| variables.get(event.source(), id)) else { return "a variable".into() };
+        let mut value = value.map_or_else(String::new, |value| format!(" = {value}"));
+        if let Some((end, _)) = value.char_indices().nth(MAX_CHARS) {
+            value.replace_range(end.., "...");
+        }
+        format!("`{}`{value}", variables.name(variable))
+    }
+
+    /// `tasks 4, 6 and 8`, by their ids alone. A long list is truncated.
+    pub fn tasks(self, tasks: &[TaskId]) -> String {
+        self.many_tasks(tasks.iter().copied(), tasks.len())
+    }
+
+    /// Like [`Words::tasks`], for `count` tasks of which `first` need yield only the first few.
+    pub(crate) fn many_tasks(self, first: impl Iterator<Item = TaskId>, count: usize) -> String {
+        const MOST: usize = 8;
+        let mut names: Vec<_> = first.take(MOST).map(|task| self.0.tasks().id(task).to_string()).collect();
+        if count > MOST {
+            names.push(format!("{} more", count - MOST));
+        }
+        format!("task{} {}", if names.len() == 1 { "" } else { "s" }, enumerate(&names))
+    }
+
+    /// `peer 0` if the event has a peer, else its task.
+    pub(crate) fn actor(self, event: EventId) -> String {
+        self.0.event(event).peer().map_or_else(|| self.author(event), |peer| self.peer(peer))
+    }
+
+    /// The source line of the event. If that is unknown, the name of its RPC method or lock.
+    pub(crate) fn place(self, event: EventId) -> String {
+        let event = self.0.event(event);
+        match (event.src(), event.body()) {
+            (Some(src), _) => src.to_owned(),
+            (None, Body::RpcSend(body)) => format!("{:?}", body.method),
+            (None, Body::LockAcquire(body)) => match body.lock.and_then(|id| self.0.lock_of(event, id)) {
+                Some(lock) => self.0.locks().name(lock).into_owned(),
+                None => String::new(),
+            },
+            _ => String::new(),
+        }
+    }
+
+    /// ``lock `raft` of peer 1``. The owner is omitted if it is `named`, the peer that the sentence already mentions.
+    /// The id is added if several locks share the name and owner: ``lock `Mutex<State>` (7)``.
+    pub fn lock(self, facts: &Facts<'_>, lock: LockId, named: Option<PeerId>) -> String {
+        let locks = self.0.locks();
+        let id = if facts.holds().has_namesake(lock) { format!(" ({})", locks.id(lock)) } else { String::new() };
+        // A listener's handlers also use the locks of the code around it.
+        let is_doubtful = |owner: PeerId| named.is_none() && facts.sockets().is_listener(owner);
+        let owner = facts.holds().owner(lock).filter(|owner| Some(*owner) != named && !is_doubtful(*owner));
+        let owner = owner.map_or_else(String::new, |owner| format!(" of {}", self.peer(owner)));
+        format!("lock `{}`{id}{owner}", locks.name(lock))
+    }
+
+    /// What a task waits for: ``for lock `raft` ``; `named` as for [`Words::lock`].
+    pub fn wait(self, facts: &Facts<'_>, on: WaitOn, named: Option<PeerId>) -> String {
+        let tables = self.0.tables();
+        match on {
+            WaitOn::Lock(lock) => format!("for {}", self.lock(facts, lock, named)),
+            WaitOn::Join(task) => format!("to join {}", self.task(task)),
+            WaitOn::Rpc(rpc) => format!("for {}", self.reply(facts, rpc)),
+            WaitOn::Sleep { .. } => "for a sleep to end".into(),
+            // The Rust simulator names a wait after the function that blocks.
+            WaitOn::Condition(condition) => match tables.conditions.name(condition) {
+                call if call.ends_with("()") => format!("in `{call}`"),
+                name => format!("on condition `{name}`"),
+            },
+            WaitOn::Channel { channel, sends } if facts.sockets().of(on).is_some() => {
+                let action = match (facts.sockets().of(on), sends) {
+                    (Some(Socket::Listener), _) => "accept a connection on",
+                    (Some(Socket::Datagram), true) => "send a datagram from",
+                    (Some(Socket::Datagram), false) => "receive a datagram on",
+                    (_, true) => "write to a connection of",
+                    (_, false) => "read from a connection of",
+                };
+                format!("to {action} `{}`", tables.channels.name(channel))
+            }
+            WaitOn::Channel { channel, sends: true } => {
+                format!("to send on channel `{}`", tables.channels.name(channel))
+            }
+            WaitOn::Channel { channel, sends: false } => {
+                format!("to receive from channel `{}`", tables.channels.name(channel))
+            }
+            WaitOn::Group(group) => format!("for group `{}` to finish", tables.groups.name(group)),
+            WaitOn::Semaphore(semaphore) => format!("for permits of `{}`", tables.semaphores.name(semaphore)),
+            WaitOn::Timer(timer) => format!("for timer `{}`", tables.timers.name(timer)),
+            WaitOn::Poll => "to be polled".into(),
+        }
+    }
+
+    /// `the RequestVote reply from peer 1`.
+    pub(crate) fn reply(self, facts: &Facts<'_>, rpc: RpcId) -> String {
+        let rpc = facts.rpcs().get(rpc);
+        let method = rpc.method.unwrap_or("RPC");
+        match rpc.callee {
+            Some(callee) => format!("the {method} reply from {}", self.peer(callee)),
+            None => format!("the {method} reply"),
+        }
+    }
+}

@@ -1,0 +1,197 @@
+//! The `silent-peer` detector: explains a Raft test that fails for lack of a leader or of agreement.
+//!
+//! It reports a leader that sends no heartbeats to a connected follower, or a connected majority that has no leader and
+//! starts no election. The finding shows what the task that should have sent the request did last.
+
+use peerscope_format::vocabulary::Kind;
+use rustc_hash::FxHashMap;
+
+use crate::describe::Words;
+use crate::detect::detector::{Detector, Explain, Need, Thresholds};
+use crate::detect::detectors::raft::{limits, stalls};
+use crate::detect::finding::{Finding, Outcome};
+use crate::detect::gaps;
+use crate::diagnose::finding::CAUSE_UNKNOWN;
+use crate::facts::{Facts, Link, PeerStates, STATE_KINDS};
+use crate::model::{Event, PeerId, Trace};
+use crate::text::duration;
+
+/// The declaration.
+pub const DETECTOR: Detector = Detector {
+    name: "silent-peer",
+    summary: "a test fails while a leader sends no heartbeats, or no follower starts an election",
+    explain: Explain {
+        what_it_is: "\
+Until a test fails for lack of a leader or of agreement, a leader sends nothing to a connected follower, or a \
+majority hears from no leader and starts no election. The finding shows what the sending task did last.",
+        why_it_matters: "\
+Heartbeats and election timeouts are how Raft recovers. A lost request can take seconds to return, and a loop that \
+waits for it sends nothing meanwhile.",
+        example: "\
+  for rf.isLeader() {
+      rf.sendHeartbeat(peer)   // blocks for seconds while the peer is disconnected
+      time.Sleep(interval)
+  }",
+        how_to_fix: "\
+Send each request in its own goroutine. Keep the election timer running in every role but leader, until the peer is killed.",
+        trace: include_str!("examples/silent_peer.txt"),
+    },
+    needs: &[Need::Roles],
+    judges_by: &[Kind::RpcSend, Kind::RpcRecv, Kind::Role, Kind::Fault],
+    thresholds: &[],
+    idle: |facts| (!facts.trace().may_have_field(Kind::RpcSend, "msg_term")).then_some("no Raft request is recorded"),
+    run,
+};
+
+const PHRASES: &[&str] = &["expected one leader", "expected no leader", "reach agreement", "leaders", "no progress"];
+/// Three times the labs' heartbeat interval, and three times their election timeout, in ns.
+const LEADER_LIMIT: u64 = 400_000_000;
+const FOLLOWER_LIMIT: u64 = 3_000_000_000;
+
+/// A time without the expected request.
+#[derive(Clone, Copy)]
+struct Silence<'t> {
+    since: Event<'t>,
+    /// How long the request could have been delivered.
+    connected_ns: u64,
+}
+
+fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
+    let kinds = [STATE_KINDS, &[Kind::RpcSend, Kind::RpcRecv]].concat();
+    let failures = limits::failures(facts, PHRASES, &kinds);
+    // Partitions do not say which peers can reach each other.
+    let is_known = |events: &[Event<'_>]| events.iter().all(|event| event.field("what") != Some("partition"));
+    let failures =
+        failures.iter().filter(|(failure, events)| is_known(events) && stalls::is_complete(facts, failure.id()));
+    let findings = failures.filter_map(|(failure, events)| check(facts, *failure, events));
+    Outcome::new(findings.collect(), gaps::missing_parts(facts))
+}
+
+fn check<'t>(facts: &Facts<'t>, failure: Event<'t>, events: &[Event<'t>]) -> Option<Finding> {
+    let (trace, mut states) = (facts.trace(), PeerStates::new(facts.trace()));
+    let cluster = facts.cluster_of(events.iter().find(|event| event.kind() == Some(Kind::Role))?.peer()?);
+    // By sender and receiver. A peer's own entry is for its election timer.
+    let mut silences: FxHashMap<(PeerId, PeerId), Silence<'t>> = FxHashMap::default();
+    let is_up = |states: &PeerStates<'_>, peer| {
+        !states.get(peer).is_stopped && matches!(states.get(peer).link, None | Some(Link::Connected))
+    };
+    let mut counted = events.first()?.ts();
+    for &event in events.iter().chain([&failure]) {
+        let passed = event.ts().saturating_sub(std::mem::replace(&mut counted, event.ts()));
+        for ((from, to), silence) in silences.iter_mut() {
+            silence.connected_ns += if is_up(&states, *from) && is_up(&states, *to) { passed } else { 0 };
+        }
+        states.update(event);
+        let Some(peer) = event.peer().filter(|peer| cluster.contains(peer)) else { continue };
+        let others = match event.kind() {
+            Some(Kind::RpcSend) => Vec::from_iter(event.field("to").and_then(|to| trace.peer_of(event, to))),
+            Some(Kind::RpcRecv | Kind::TermChange) => vec![peer],
+            Some(Kind::Role | Kind::PeerStart) => cluster.to_vec(),
+            _ => continue,
+        };
+        // A request that cannot arrive does not end a silence.
+        let is_lost = |to: &PeerId| event.kind() == Some(Kind::RpcSend) && !is_up(&states, *to);
+        let is_silent = |to: &PeerId| silences.get(&(peer, *to)).is_some_and(|it| it.connected_ns >= LEADER_LIMIT);
+        let others = Vec::from_iter(others.into_iter().filter(|to| !(is_lost(to) && is_silent(to))));
+        silences.extend(others.into_iter().map(|to| ((peer, to), Silence { since: event, connected_ns: 0 })));
+    }
+    let silent = |from: PeerId, to: PeerId, limit| silences.get(&(from, to)).filter(|it| it.connected_ns >= limit);
+    let live = Vec::from_iter(cluster.iter().copied().filter(|peer| is_up(&states, *peer)));
+    let (words, mut leaders) = (Words(trace), live.iter().filter(|peer| states.get(**peer).role == Some("leader")));
+    if leaders.clone().next().is_some() {
+        return leaders.find_map(|&leader| {
+            let others = cluster.iter().filter(|peer| **peer != leader);
+            let (to, silence) = others.filter_map(|to| Some((*to, silent(leader, *to, LEADER_LIMIT)?))).next()?;
+            let length = duration::format(silence.connected_ns);
+            let title = format!("{}, a leader, sends nothing to {} for {length} while both are connected", words.peer(leader), words.peer(to));
+            let sender = events.iter().rfind(|it| it.kind() == Some(Kind::RpcSend) && it.peer() == Some(leader) && it.id() <= silence.since.id());
+            let fix = "send heartbeats to each follower at a fixed interval, each in its own goroutine: a lost request can take seconds to return";
+            report(facts, failure, silence.since, sender.map_or(silence.since, |it| *it), title, fix)
+        });
+    }
+    let waits: Vec<_> = live.iter().map(|peer| silent(*peer, *peer, FOLLOWER_LIMIT)).collect::<Option<_>>()?;
+    let silence = waits.into_iter().min_by_key(|it| it.connected_ns).filter(|_| live.len() * 2 > cluster.len())?;
+    // The timer's task is the one that has started elections, on any peer.
+    let name = |event: Event<'_>| event.task().map(|task| trace.tasks().name(task));
+    let election = events.iter().find(|it| it.kind() == Some(Kind::Role) && it.field("role") == Some("candidate"));
+    let timers = trace.events_of(&[Kind::TaskBegin]).take_while(|it| it.id() < failure.id());
+    let timer = timers
+        .filter(|it| it.peer() == silence.since.peer() && election.is_some_and(|other| name(*other) == name(*it)))
+        .last();
+    let length = duration::format(silence.connected_ns);
+    let title = format!("no election is started by {} in {length} without a leader", words.peers(&live));
+    let fix = "start an election whenever the timeout passes without a leader's request, also after voting or campaigning; \
+               the timer's task must not wait for replies (Figure 2, Followers and Candidates)";
+    let Some(timer) = timer else {
+        let mut finding = limits::error(failure, failure, title, &format!("{CAUSE_UNKNOWN}; {fix}"));
+        finding.witness(silence.since.id(), "the silence begins");
+        finding.order_witnesses();
+        return Some(finding);
+    };
+    report(facts, failure, silence.since, timer, title, fix)
+}
+
+/// Shows what the task of `sender` does last. `None` if it is blocked, which other detectors explain.
+fn report(
+    facts: &Facts<'_>,
+    failure: Event<'_>,
+    since: Event<'_>,
+    sender: Event<'_>,
+    title: String,
+    fix: &str,
+) -> Option<Finding> {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
+    let last = last_activity(trace, sender, failure)?;
+    let task = words.task(last.task()?);
+    // A task that is still busy does not explain the silence.
+    let is_explained = matches!(last.kind()?, Kind::RpcSend | Kind::Sleep | Kind::TaskEnd)
+        || failure.ts().saturating_sub(last.ts()) >= LEADER_LIMIT;
+    let fix = &if is_explained { fix.to_owned() } else { format!("{CAUSE_UNKNOWN}; {fix}") };
+    let text = match last.kind()? {
+        Kind::RpcSend => format!("{task} waits for the {} reply", last.field::<&str>("method").unwrap_or("RPC")),
+        Kind::Sleep => format!("{task} sleeps, and sends nothing when it wakes"),
+        Kind::TaskEnd => format!("{task} ends"),
+        Kind::LockWait | Kind::ChanSend => return None,
+        _ if !is_explained => format!("{task} is still running, and sends nothing"),
+        _ => format!("{task} gets no further than this"),
+    };
+    let mut finding = limits::error(failure, last, title, fix);
+    finding.witness(last.id(), text);
+    finding.witness(since.id(), "the silence begins");
+    finding.order_witnesses();
+    Some(finding)
+}
+
+/// The last event of the task of `event`. A task for one request stands for the loop that spawned it.
+fn last_activity<'t>(trace: &'t Trace, event: Event<'t>, failure: Event<'_>) -> Option<Event<'t>> {
+    let own = |task| trace.task_events(task).before(failure.id()).iter().map(|id| trace.event(id));
+    let mut task = event.task()?;
+    let is_helper =
+        event.kind() == Some(Kind::RpcSend) && own(task).filter(|it| it.kind() == Some(Kind::RpcSend)).nth(1).is_none();
+    if let Some(spawn) = trace.lifetime(task).spawn.filter(|_| is_helper) {
+        task = trace.event(spawn).task()?;
+    } else if event.kind() == Some(Kind::RpcSend)
+        && own(task)
+            .find(|it| it.id() > event.id())
+            .is_some_and(|it| it.ts().saturating_sub(event.ts()) >= LEADER_LIMIT)
+    {
+        return Some(event);
+    }
+    own(task).rfind(|it| it.kind() != Some(Kind::Log))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    fn edited(old: &str, new: &str) -> String {
+        let (events, _) = super::DETECTOR.explain.trace.split_once("\n\n").unwrap();
+        assert!(events.contains(old), "{old}");
+        events.replace(old, new)
+    }
+
+    #[test]
+    fn a_disconnected_follower_needs_no_heartbeats() {
+        check(&format!("{}\n\nclean silent-peer", edited(r#""what":"connect""#, r#""what":"disconnect""#)));
+    }
+}

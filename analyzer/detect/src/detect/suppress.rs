@@ -1,0 +1,37 @@
+//! Suppresses the findings that the traced program has marked as intended with `allow!`.
+//!
+//! An `allow!` names one detector, and applies to the source line of its task's next event. A finding of that detector
+//! is dropped if one of its witness events is at that line.
+
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::FxHashSet;
+
+use super::finding::Finding;
+use crate::model::{Event, Trace};
+
+/// The pairs of detector name and source line whose findings are suppressed.
+#[doc(hidden)]
+pub struct Allowed<'t>(FxHashSet<(&'t str, &'t str)>);
+
+impl<'t> Allowed<'t> {
+    pub fn of(trace: &'t Trace) -> Self {
+        let place = |asks: Event<'t>| match asks.body() {
+            Body::Allow(body) => Some((body.detector?, next_place(asks)?)),
+            _ => None,
+        };
+        Allowed(trace.events_of(&[Kind::Allow]).filter_map(place).collect())
+    }
+
+    /// Whether the finding is suppressed, because one of its witnesses is at an allowed line.
+    pub fn silences(&self, trace: &Trace, detector: &str, finding: &Finding) -> bool {
+        let mut places = finding.witnesses.iter().filter_map(|witness| trace.event(witness.event).src());
+        !self.0.is_empty() && places.any(|src| self.0.contains(&(detector, src)))
+    }
+}
+
+/// The source line of the task's next event, skipping further `allow` events.
+fn next_place<'t>(asks: Event<'t>) -> Option<&'t str> {
+    let trace = asks.trace();
+    let next = |event: Event<'t>| trace.next_in_line(event.id()).map(|next| trace.event(next));
+    std::iter::successors(next(asks), |event| next(*event)).find(|event| event.kind() != Some(Kind::Allow))?.src()
+}

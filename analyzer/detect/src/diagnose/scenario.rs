@@ -1,0 +1,94 @@
+//! Orders the findings of a scenario. It is reported by its first violation, because a Raft that has broken one rule goes
+//! on to break others in correct code.
+
+use std::cmp::Reverse;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::Linked;
+use super::explain::NEEDS_RESTART;
+use super::finding::{DELIVER_IN_ORDER, Severity, TASK_PANICKED, TEST_FAILED};
+use super::steps::STACK_TOPIC;
+use crate::course;
+use crate::model::{Event, EventId, Trace};
+
+fn is_in_scenario(trace: &Trace, linked: &Linked) -> bool {
+    let test = trace.event(linked.finding.key_event()).test();
+    test.is_some_and(|test| course::is_scenario(&trace.tests().name(test)))
+}
+
+/// Most scenarios have some warning, so one proves nothing about a failed check.
+pub(super) fn unlink_warnings(trace: &Trace, all: &mut [Linked]) {
+    let is_error = Vec::from_iter(all.iter().map(|it| it.finding.severity() == Severity::Error));
+    for check in all.iter_mut().filter(|it| it.detector == TEST_FAILED && is_in_scenario(trace, it)) {
+        check.caused_by.retain(|cause| is_error[*cause]);
+    }
+}
+
+/// The checks of our drivers that imply a fix, by a phrase of their message. The first match decides.
+const FIXES: [(&str, &str); 7] = [
+    ("its first write erases it", "read the snapshot from the persister in Make, and pass it to every later write"),
+    ("CondInstallSnapshot", "make CondInstallSnapshot return false unless the snapshot ends after commitIndex"),
+    (
+        "Start has returned",
+        "return the index of the new entry in the whole log, from the critical section that appends it",
+    ),
+    (
+        "persists a log that begins",
+        "save the trimmed log and its snapshot in one write, and keep that snapshot in later writes until a newer one comes",
+    ),
+    (
+        "as that of index",
+        "read a snapshot's bytes and its index in one critical section, both for InstallSnapshot and for the ApplyMsg",
+    ),
+    ("the snapshot of index", DELIVER_IN_ORDER),
+    (" after index ", "send each committed entry to the service once, in the order of the log, and all from one task"),
+];
+
+pub(super) fn advise(trace: &Trace, all: &mut [Linked]) {
+    for Linked { finding, .. } in all.iter_mut().filter(|it| it.detector == TEST_FAILED && is_in_scenario(trace, it)) {
+        if let Some((_, fix)) = FIXES.iter().find(|(phrase, _)| finding.title.contains(phrase)) {
+            finding.fix = (*fix).into();
+        }
+    }
+}
+
+/// A Raft often panics in a helper that indexes its log, while the missing check belongs in the caller.
+pub(super) fn name_callers(trace: &Trace, all: &mut [Linked]) {
+    for Linked { finding, .. } in all.iter_mut().filter(|it| it.detector == TASK_PANICKED && is_in_scenario(trace, it))
+    {
+        let caller =
+            finding.witnesses.iter().map(|it| trace.event(it.event)).find(|it| it.topic() == Some(STACK_TOPIC));
+        finding.title.extend(caller.and_then(Event::src).map(|line| format!(", in a call from {line}")));
+    }
+}
+
+/// Returns the indexes of the violations that can have led to others, from the earliest.
+pub(super) fn violations(trace: &Trace, all: &[Linked]) -> Vec<usize> {
+    let checks = all.iter().filter(|it| it.detector == TEST_FAILED && is_in_scenario(trace, it));
+    let failure = checks.map(|it| it.finding.key_event()).min();
+    let mut violations = Vec::new();
+    for (index, linked) in all.iter().enumerate() {
+        if linked.finding.severity() == Severity::Error
+            && ![TEST_FAILED, TASK_PANICKED].contains(&linked.detector)
+            && is_in_scenario(trace, linked)
+            && failure.is_none_or(|failure| linked.finding.key_event() <= failure)
+            && let Some(since) = takes_effect(trace, linked)
+        {
+            // If one step proves several violations, the one that blames that step is the most direct.
+            violations.push((since, Reverse(linked.finding.key_event()), index));
+        }
+    }
+    violations.sort();
+    violations.into_iter().map(|(.., index)| index).collect()
+}
+
+/// Returns the event from which on a violation can lead to others. State that was not persisted is only missed at a restart.
+fn takes_effect(trace: &Trace, Linked { detector, finding, .. }: &Linked) -> Option<EventId> {
+    if *detector != NEEDS_RESTART {
+        return finding.witnesses.iter().map(|witness| witness.event).max();
+    }
+    let reply = trace.event(finding.key_event());
+    let mut starts = trace.events_of(&[Kind::PeerStart]);
+    starts.find(|start| start.id() > reply.id() && start.peer() == reply.peer()).map(|start| start.id())
+}

@@ -1,0 +1,117 @@
+//! Finds the tests that failed in a trace, each with its name, its message and the event at which it failed.
+//!
+//! A run that was killed for not finishing also counts as a failure. Root cause analysis starts from these failures.
+
+use std::borrow::Cow;
+use std::cell::LazyCell;
+
+use peerscope_format::header::StopReason;
+use peerscope_format::vocabulary::{Body, Kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::panics::{last_panic, message};
+use crate::model::{Event, EventId, TestId, Trace};
+
+/// A failed test.
+#[doc(hidden)]
+pub struct Failure<'t> {
+    /// Empty for a run without named tests.
+    pub(crate) name: Cow<'t, str>,
+    pub message: &'t str,
+    /// The panic of the test's own task, which precedes any clean-up, or an assertion that failed before a panic.
+    /// Without one, the `test.end`.
+    pub event: EventId,
+}
+
+/// All failed tests, in the trace's order.
+///
+/// A plain `#[test]` records no verdict. It counts as failed if its own thread panicked and the test program then
+/// exited with libtest's failure status.
+pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
+    let mut failures = Vec::new();
+    let (mut with_verdict, mut failed_programs) = (FxHashSet::default(), FxHashSet::default());
+    let assertions = LazyCell::new(|| assertions_before_panics(trace));
+    for end in trace.events_of(&[Kind::TestEnd, Kind::ProcessEnd]) {
+        match end.body() {
+            Body::TestEnd(body) => {
+                with_verdict.extend(end.task());
+                if body.verdict != Some("fail") {
+                    continue;
+                }
+                let panic = end.task().and_then(|task| last_panic(trace, task, end.id())).map(|id| trace.event(id));
+                // A dropped `Test` knows only that its thread is panicking.
+                let why = body.why.filter(|why| panic.is_none() || *why != "it panicked");
+                let panic =
+                    panic.filter(|it| it.test() == end.test() && why.is_none_or(|why| why.contains(message(*it))));
+                let name = end.test().map(|test| trace.tests().name(test)).or(body.name.map(Cow::from));
+                let assertion = assertions.get(&end.test()).filter(|it| it.id() < end.id() && it.src() == end.src());
+                failures.push(Failure {
+                    name: name.unwrap_or_default(),
+                    message: panic.map(message).or(body.why).unwrap_or_default(),
+                    event: panic.or(assertion.copied()).unwrap_or(end).id(),
+                });
+            }
+            Body::ProcessEnd(body) if body.how == Some("exit 101") => drop(failed_programs.insert(end.source())),
+            _ => {}
+        }
+    }
+    for task in trace.tasks().ids().filter(|task| failed_programs.contains(&trace.tasks().scope(*task))) {
+        let Some(first) = trace.task_events(task).iter().next().map(|first| trace.event(first)) else { continue };
+        let name = trace.tasks().name(task);
+        if !with_verdict.contains(&task)
+            && first.test().is_some_and(|test| trace.tests().name(test) == name)
+            && let Some(event) = last_panic(trace, task, EventId(u32::MAX))
+        {
+            failures.push(Failure { name, message: message(trace.event(event)), event });
+        }
+    }
+    if failures.is_empty() {
+        failures.extend(failed_without_verdict(trace));
+    }
+    if failures.is_empty() {
+        failures.extend(timed_out(trace));
+    }
+    failures.sort_by_key(|failure| failure.event);
+    failures
+}
+
+/// Returns the first failed assertion of each test that went on and then panicked, as one does that uses a nil result.
+fn assertions_before_panics(trace: &Trace) -> FxHashMap<Option<TestId>, Event<'_>> {
+    let mut first = FxHashMap::default();
+    let mut before_panics = FxHashMap::default();
+    for log in trace.events_of(&[Kind::Log]) {
+        if is_failed_assertion(log) {
+            first.entry(log.test()).or_insert(log);
+        } else if log.topic() == Some("panic") {
+            before_panics.extend(first.get(&log.test()).map(|assertion| (log.test(), *assertion)));
+        }
+    }
+    before_panics
+}
+
+/// The first failed assertion of a test that went on, and was then stopped before its verdict.
+fn failed_without_verdict(trace: &Trace) -> Option<Failure<'_>> {
+    trace.sources().iter().find(|source| source.header.stopped().is_some())?;
+    let assertion = trace.events_of(&[Kind::Log]).find(|log| is_failed_assertion(*log))?;
+    let name = assertion.test().map(|test| trace.tests().name(test));
+    Some(Failure { name: name.unwrap_or_default(), message: message(assertion), event: assertion.id() })
+}
+
+/// Whether a `log` event is an error that a test has reported without a panic, as with Go's `t.Error`.
+pub fn is_failed_assertion(log: Event<'_>) -> bool {
+    log.topic() == Some("test") && log.level() == Some("error")
+}
+
+/// The failure of a run that was killed because it did not finish. It is placed at the run's last event.
+fn timed_out(trace: &Trace) -> Option<Failure<'_>> {
+    let message = trace.sources().iter().find_map(|source| match source.header.stopped()?.why {
+        StopReason::TimeLimit => Some("it was stopped at its time limit"),
+        StopReason::Stall => Some("it was stopped because it made no progress"),
+        // The events that would show the hang may be missing.
+        StopReason::Hang if source.lost_events > 0 => Some("it was stopped because it hung"),
+        _ => None,
+    })?;
+    let event = EventId(trace.len().checked_sub(1)? as u32);
+    let name = trace.event(event).test().map(|test| trace.tests().name(test));
+    Some(Failure { name: name.unwrap_or_default(), message, event })
+}

@@ -1,0 +1,16 @@
+//! Derives facts from a Peerscope trace, detects bugs in them, and links each failure to its causes.
+//!
+//! This crate is internal, and any release may change it. Use `peerscope-analyzer`, which re-exports the stable parts.
+
+pub mod course;
+pub mod describe;
+pub mod detect;
+pub mod diagnose;
+pub mod facts;
+pub mod linearizability;
+pub(crate) mod reorder;
+#[cfg(test)]
+mod test_support;
+pub mod testing;
+
+use peerscope_trace::{model, order, parallel, read, text};

@@ -1,0 +1,22 @@
+//! Turns the findings of a Peerscope trace into text, JSON, HTML, tables and the formats of CI systems.
+//!
+//! This crate is internal, and any release may change it. Use `peerscope-analyzer`, which re-exports the stable parts.
+
+#[doc(hidden)]
+pub mod diff;
+#[doc(hidden)]
+pub mod html;
+pub mod report;
+pub mod settings;
+#[doc(hidden)]
+pub mod statistics;
+pub mod tables;
+#[cfg(test)]
+mod tests;
+#[doc(hidden)]
+pub mod words;
+
+use peerscope_detect::{course, describe, detect, diagnose, facts};
+#[cfg(test)]
+use peerscope_trace::testing;
+use peerscope_trace::{model, read, text};

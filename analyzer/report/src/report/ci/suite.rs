@@ -1,0 +1,231 @@
+//! Writes the results of a suite's search for CI systems: as JUnit XML, as SARIF, and as GitHub annotations.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write};
+use std::path::Path;
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::github::{self, Annotation};
+use super::junit::xml;
+use super::paths::Paths;
+use super::{line, sarif};
+use crate::detect::finding::Severity;
+use crate::report::Options;
+
+#[doc(hidden)]
+pub struct Suite<'a> {
+    pub cases: Vec<Case>,
+    /// What the search did not check.
+    pub gaps: &'a [String],
+    pub source_root: Option<&'a Path>,
+}
+
+/// One test.
+#[doc(hidden)]
+pub struct Case {
+    pub package: String,
+    pub name: String,
+    pub time: Duration,
+    pub outcome: Outcome,
+    pub failures: Vec<Failure>,
+}
+
+#[derive(PartialEq, Eq)]
+#[doc(hidden)]
+pub enum Outcome {
+    /// It passed in some runs, or in all if it has no failures.
+    Passed,
+    AlwaysFails,
+    /// With the reason.
+    Unfinished(String),
+    Skipped,
+}
+
+#[doc(hidden)]
+pub struct Failure {
+    /// A stable name for its kind, such as `flaky/map-order`.
+    pub rule: String,
+    pub headline: String,
+    /// Its only control characters are line feeds.
+    pub details: String,
+    /// The lines at which to show it, the best first.
+    pub places: Vec<String>,
+    /// Equal for the same failure in later versions.
+    pub fingerprint: String,
+    /// Whether it fails the job.
+    pub counts: bool,
+}
+
+impl Failure {
+    fn severity(&self) -> Severity {
+        if self.counts { Severity::Error } else { Severity::Warning }
+    }
+}
+
+impl Case {
+    /// The element that decides how a JUnit reader shows it. As in nextest, a flaky test without one has passed.
+    fn verdict(&self) -> Option<(&'static str, &str)> {
+        match (self.failures.iter().find(|it| it.counts), &self.outcome) {
+            (Some(failure), _) => Some(("failure", &failure.headline)),
+            (None, Outcome::Unfinished(why)) => Some(("error", why)),
+            (None, Outcome::AlwaysFails) => Some(("skipped", "it is known to fail")),
+            (None, Outcome::Skipped) => Some(("skipped", "the test was skipped")),
+            (None, Outcome::Passed) => None,
+        }
+    }
+
+    fn write_junit(&self, out: &mut dyn Write) -> io::Result<()> {
+        let [package, name] = [&self.package, &self.name].map(|text| xml(&line(text)));
+        write!(out, r#"    <testcase classname="{package}" name="{name}" time="{:.3}">"#, self.time.as_secs_f64())?;
+        if let Some((element, message)) = self.verdict() {
+            let details = Vec::from_iter(self.failures.iter().map(|it| &*it.details)).join("\n");
+            write!(out, r#"<{element} message="{}">{}</{element}>"#, xml(&line(message)), xml(&details))?;
+        }
+        for Failure { rule, headline, details, .. } in self.failures.iter().filter(|_| self.outcome == Outcome::Passed)
+        {
+            let (message, details) = (xml(&line(headline)), xml(details));
+            write!(out, r#"<flakyFailure message="{message}" type="{}">{details}</flakyFailure>"#, xml(rule))?;
+        }
+        writeln!(out, "</testcase>")
+    }
+}
+
+/// Describes a value of [`Failure::rule`] for SARIF.
+fn rule(id: &str) -> serde_json::Value {
+    let description = match id.split_once('/') {
+        Some((_, kind)) => format!("The test fails in some runs. The kind of choice that decides it: {kind}."),
+        None => "The test has failed in a search, which found no single choice that decides it.".into(),
+    };
+    let help = "Repeat the failure with the file in the Markdown report: `peerscope test --schedule FILE -- CMD`. \
+        After a fix, run `peerscope confirm` with the same arguments.";
+    json!({
+        "id": id, "shortDescription": sarif::message(id), "fullDescription": sarif::message(&description),
+        "help": sarif::message(help),
+    })
+}
+
+impl Suite<'_> {
+    pub fn write_junit(&self, out: &mut dyn Write) -> io::Result<()> {
+        let count = |cases: &[&Case], element| {
+            cases.iter().filter(|case| case.verdict().is_some_and(|(own, _)| own == element)).count()
+        };
+        let totals = |cases: &[&Case]| {
+            let [failures, errors] = ["failure", "error"].map(|element| count(cases, element));
+            format!(r#"tests="{}" failures="{failures}" errors="{errors}""#, cases.len())
+        };
+        let mut packages = BTreeMap::<_, Vec<_>>::new();
+        self.cases.iter().for_each(|case| packages.entry(&case.package).or_default().push(case));
+        writeln!(out, r#"<?xml version="1.0" encoding="UTF-8"?>"#)?;
+        writeln!(out, r#"<testsuites name="peerscope" {}>"#, totals(&Vec::from_iter(&self.cases)))?;
+        for (package, cases) in &packages {
+            let (name, skipped) = (xml(&line(package)), count(cases, "skipped"));
+            writeln!(out, r#"  <testsuite name="{name}" {} skipped="{skipped}">"#, totals(cases))?;
+            cases.iter().try_for_each(|case| case.write_junit(out))?;
+            writeln!(out, "  </testsuite>")?;
+        }
+        writeln!(out, "</testsuites>")
+    }
+
+    /// Each failure, with its place in the repository.
+    fn located(&self) -> impl Iterator<Item = (&Failure, Option<(String, usize)>)> {
+        let mut paths = Paths::new(&Options { source_root: self.source_root.map(Into::into), ..Options::default() });
+        let failures = self.cases.iter().flat_map(|case| &case.failures);
+        failures.map(move |failure| (failure, failure.places.iter().find_map(|src| paths.of_src(src))))
+    }
+
+    /// What is not about a line of source.
+    fn notices(&self) -> impl Iterator<Item = (Severity, String)> {
+        let unfinished = self.cases.iter().filter_map(|case| match &case.outcome {
+            Outcome::Unfinished(why) => Some((Severity::Error, line(&format!("{} is unfinished: {why}", case.name)))),
+            _ => None,
+        });
+        unfinished.chain(self.gaps.iter().map(|gap| (Severity::Info, line(&format!("not checked: {gap}")))))
+    }
+
+    pub fn write_sarif(&self, out: &mut dyn Write) -> io::Result<()> {
+        let rules = BTreeSet::from_iter(self.located().map(|(failure, _)| &failure.rule));
+        let rules = rules.into_iter().map(|id| rule(id));
+        let results = self.located().map(|(failure, place)| {
+            // GitHub requires a location for every result.
+            let location = sarif::location(place.unwrap_or((".".into(), 1)));
+            json!({
+                "ruleId": failure.rule, "level": sarif::level(failure.severity()), "locations": [location],
+                "message": sarif::message(&failure.details), "partialFingerprints": {"peerscope/v1": failure.fingerprint},
+                "baselineState": if failure.counts { "new" } else { "unchanged" },
+            })
+        });
+        let notices = self
+            .notices()
+            .map(|(severity, text)| json!({"level": sarif::level(severity), "message": sarif::message(&text)}));
+        sarif::write_run(
+            out,
+            [rules.collect(), results.collect(), notices.collect()],
+            json!({"tests": self.cases.len()}),
+        )
+    }
+
+    pub fn write_github(&self, out: &mut dyn Write) -> io::Result<()> {
+        let failures = self.located().map(|(failure, location)| Annotation {
+            severity: failure.severity(),
+            location,
+            title: &failure.rule,
+            message: failure.details.clone(),
+        });
+        let notices = self.notices().map(|(severity, message)| Annotation {
+            severity,
+            location: None,
+            title: "peerscope",
+            message,
+        });
+        github::write_all(out, &Vec::from_iter(failures.chain(notices)), "the text report has all")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn written(write: fn(&Suite<'static>, &mut dyn Write) -> io::Result<()>) -> String {
+        let case = |name: &str, outcome, counts: Option<bool>| {
+            let failure = |counts| Failure {
+                rule: "flaky/order".into(),
+                headline: "a < b".into(),
+                details: format!("{name}\n::error::{{0}}"),
+                places: vec!["a.go:3".into()],
+                fingerprint: name.into(),
+                counts,
+            };
+            let failures = Vec::from_iter(counts.map(failure));
+            Case { package: "p".into(), name: name.into(), time: Duration::ZERO, outcome, failures }
+        };
+        let cases = vec![
+            case("New", Outcome::Passed, Some(true)),
+            case("Old", Outcome::Passed, Some(false)),
+            case("Broken", Outcome::AlwaysFails, Some(false)),
+            case("Slow", Outcome::Unfinished("too long".into()), None),
+        ];
+        let mut out = Vec::new();
+        write(&Suite { cases, gaps: &[], source_root: None }, &mut out).unwrap();
+        String::from_utf8(out).unwrap()
+    }
+
+    #[test]
+    fn junit_fails_only_for_what_fails_the_job() {
+        let xml = written(Suite::write_junit);
+        assert!(xml.contains(r#"<testsuite name="p" tests="4" failures="1" errors="1" skipped="1">"#), "{xml}");
+        assert!(xml.contains(r#"name="New" time="0.000"><failure message="a &lt; b">"#), "{xml}");
+        assert!(xml.contains(r#"name="Old" time="0.000"><flakyFailure "#), "{xml}");
+    }
+
+    #[test]
+    fn annotations_and_results_have_a_line_and_a_level() {
+        let commands = written(Suite::write_github);
+        assert!(commands.starts_with("::error file=a.go,line=3,title=flaky/order::New%0A::error::{0}\n"), "{commands}");
+        assert_eq!(commands.lines().filter(|line| line.starts_with("::warning ")).count(), 2);
+        let sarif: serde_json::Value = serde_json::from_str(&written(Suite::write_sarif)).unwrap();
+        let old = &sarif["runs"][0]["results"][1];
+        assert_eq!([&old["level"], &old["message"]["text"]], ["warning", "Old\n::error::{{0}}"]);
+    }
+}

@@ -1,0 +1,122 @@
+//! Adapts a check to the known limits of automatic instrumentation.
+//!
+//! A trace can record, for example, that the Raft state mapping was wrong or that delays were injected. This module
+//! skips the detectors that would then give false results, and adds coverage gaps that tell the user so.
+
+use std::collections::BTreeSet;
+
+use peerscope_format::vocabulary::{Body, Kind};
+
+use super::{GapNote, Options, Report, template};
+use crate::detect::detector::Detector;
+use crate::detect::gaps::{LOST, inferred};
+use crate::detect::registry::DETECTORS;
+use crate::model::{EventId, Trace};
+
+/// The topic of accesses that come from a report of Go's race detector.
+pub const RACE_TOPIC: &str = peerscope_import::go::RACE_TOPIC;
+
+/// Stands for the detector in a gap that the program itself recorded.
+pub const INSTRUMENTATION: &str = "instrumentation";
+
+/// The start of the gap that invalidates all recorded Raft state, including the events before it.
+pub const WRONG_MAPPING: &str = "the Raft state mapping failed verification";
+
+/// The start of the gap for a type that looks like Raft's state, but is not recorded.
+const UNRECOGNIZED_RAFT: &str = "the Raft state in `";
+
+/// The Raft detectors that still apply if only the mapping of the log is wrong.
+const WITHOUT_LOG: &[&str] =
+    &["double-vote", "leader-without-majority", "stale-reply-acted-on", "term-regression", "two-leaders-in-term"];
+
+/// The detectors that would take an injected delay for the program's own slowness.
+const TIMING: &[&str] = &[
+    "raft/liveness",
+    "busy-wait",
+    "long-lock-hold",
+    "polling-sleep",
+    "snapshot-too-large",
+    "starved-peer",
+    "task-outlives-kill",
+    "writer-starvation",
+];
+
+/// The key in the header of a trace that only the Rust simulator has written.
+pub const SCHEDULER_ONLY: &str = "scheduler_only";
+
+/// The key in the header that says which async tasks the Rust simulator could not reorder.
+pub const UNORDERED_TASKS: &str = "unordered_tasks";
+
+/// The detectors of locks and signals that such a trace can support. Most report hangs.
+const OF_HANGS: &[&str] =
+    &["lock-held-across-await", "deadlock-cycle", "lock-never-released", "lost-wakeup", "self-deadlock"];
+
+/// Whether the gap with this text casts doubt on what `detector` finds.
+pub fn distrusts(gap: &str, detector: &Detector) -> bool {
+    let is_spared = |part: &str| part.starts_with(" for the log") && WITHOUT_LOG.contains(&detector.name);
+    detector.matches("raft") && gap.strip_prefix(WRONG_MAPPING).is_some_and(|part| !is_spared(part))
+}
+
+/// Runs `check` without the detectors whose input is known to be wrong, and adds the recorded gaps.
+pub(super) fn complete(
+    trace: &Trace,
+    options: &Options,
+    check: impl FnOnce(&Options) -> Option<Report>,
+) -> Option<Report> {
+    let mut gaps: Vec<_> = recorded_gaps(trace).collect();
+    // Each package is instrumented alone, so that type may be a part of a Raft that is recorded.
+    gaps.retain(|gap| !(gap.why.starts_with(UNRECOGNIZED_RAFT) && trace.has_terms()));
+    gaps.sort_by_key(|gap| !gap.why.starts_with(WRONG_MAPPING) && !gap.why.starts_with(UNRECOGNIZED_RAFT));
+    let mut options = options.clone();
+    let has_wrong_mapping = gaps.iter().any(|gap| gap.why.starts_with(WRONG_MAPPING));
+    let skipped = DETECTORS.iter().filter(|detector| gaps.iter().any(|gap| distrusts(&gap.why, detector)));
+    options.skip.extend(skipped.map(|detector| detector.name.to_owned()));
+    if trace.events_with_field(&[Kind::Fault], "point").next().is_some() {
+        options.skip.extend(TIMING.iter().map(|name| (*name).to_owned()));
+        let why = "liveness and slowness, in a run with injected delays".into();
+        gaps.push(GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() });
+    }
+    let is_scheduler_only = trace.sources().iter().all(|source| source.header.meta(SCHEDULER_ONLY).is_some());
+    if is_scheduler_only && !trace.is_empty() {
+        let is_skipped = |it: &&Detector| matches!(it.family(), "locks" | "signaling") && !OF_HANGS.contains(&it.name);
+        options.skip.extend(DETECTORS.iter().filter(is_skipped).map(|detector| detector.name.to_owned()));
+        if trace.count_of(&[Kind::LockAcquire]) > 0 {
+            let (why, advice) = (inferred::WHY.into(), inferred::ADVICE);
+            gaps.push(GapNote { detector: INSTRUMENTATION, why, advice, peers: Vec::new(), traces: Vec::new() });
+        }
+    }
+    let mut report = check(&options)?;
+    // The user cannot add fields to the scheduler's events.
+    report.gaps.retain(|gap| !(is_scheduler_only && gap.advice.starts_with("record `")));
+    if trace.sources().iter().any(|source| source.is_go()) {
+        // Advice to add Rust macros does not apply.
+        report.gaps.iter_mut().filter(|gap| gap.advice.contains('!')).for_each(|gap| gap.advice = "");
+    }
+    if has_wrong_mapping {
+        // The runtime marks the state that it stops recording as lost.
+        report.gaps.retain(|gap| gap.peers.is_empty() || !gap.why.ends_with(LOST));
+    }
+    report.gaps.splice(..0, gaps);
+    for finding in report.findings.iter_mut().filter(|finding| finding.detector == "data-race") {
+        if finding.witnesses.iter().any(|witness| trace.event(EventId(witness.event)).topic() == Some(RACE_TOPIC)) {
+            // A race report does not show which locks were held.
+            for text in finding.witnesses.iter_mut().map(|witness| &mut witness.text).chain([&mut finding.title]) {
+                *text = text.replace(" without a lock", "");
+            }
+            finding.fix = "hold the same lock at both lines, or copy the data before sharing it".into();
+        }
+    }
+    Some(report)
+}
+
+fn recorded_gaps(trace: &Trace) -> impl Iterator<Item = GapNote> {
+    // A service's steps are most of the log events, and reading a topic takes time.
+    let logs = trace.events_without(&[Kind::Log], "service");
+    let gaps = logs.filter(|event| event.topic() == Some("coverage") && event.level() == Some("warn"));
+    let texts = gaps.filter_map(|event| match event.body() {
+        Body::Log(log) => Some(template::render(log.msg?, log.args)),
+        _ => None,
+    });
+    let note = |why| GapNote { detector: INSTRUMENTATION, why, advice: "", peers: Vec::new(), traces: Vec::new() };
+    texts.collect::<BTreeSet<_>>().into_iter().map(note)
+}

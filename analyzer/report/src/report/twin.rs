@@ -1,0 +1,94 @@
+//! Explains a flaky failure by its passing twin: the run with the same seed, but without the deciding choice.
+//!
+//! A search leaves the traces of the failing run in a directory, those of the twin in its [`PASSING`] subdirectory, and
+//! the [`Cause`] in `cause.json`.
+
+mod cause;
+mod comparison;
+#[cfg(test)]
+mod tests;
+
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+pub use self::cause::{Cause, CauseKind};
+pub use self::cause::{Operation, Order, Precision};
+pub use self::comparison::Comparison;
+use super::escape::clip;
+use super::style::{Ink, Pen};
+use super::text::{MAX_TITLE, WIDTH};
+use super::{Report, Style};
+use crate::detect::finding::Severity;
+use crate::diagnose::finding::CAUSE_UNKNOWN;
+use crate::model::Trace;
+use crate::read::{self, Error, ProblemKind, Reading};
+
+/// The subdirectory with the traces of the passing twin.
+pub const PASSING: &str = "passing";
+
+/// A flaky failure that a search has explained.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Flaky {
+    /// The directory of the failing run.
+    pub dir: PathBuf,
+    /// The deciding choice.
+    pub cause: Cause,
+}
+
+/// Removes the advice for a failure of unknown cause from `report`.
+pub fn remove_unknown_cause(report: &mut Report) {
+    report.findings.iter_mut().filter(|it| it.fix.starts_with(CAUSE_UNKNOWN)).for_each(|it| it.fix.clear());
+}
+
+impl Flaky {
+    /// Reads the cause of the run at `paths`, which must be one directory, or the only trace in its directory.
+    ///
+    /// # Errors
+    /// If there is a `cause.json`, but it is unreadable or invalid.
+    pub fn find(paths: &[PathBuf]) -> Result<Option<Flaky>, Error> {
+        let [path] = paths else { return Ok(None) };
+        let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let dir = if path.is_dir() { path } else { parent };
+        let Some(cause) = Cause::read(dir).transpose() else { return Ok(None) };
+        let is_only_trace = |files: Vec<PathBuf>| files.iter().all(|file| read::is_same_file(file, path));
+        if !path.is_dir() && !read::files(&[dir.to_owned()]).is_ok_and(|(files, _)| is_only_trace(files)) {
+            return Ok(None);
+        }
+        Ok(Some(Flaky { dir: dir.to_owned(), cause: cause? }))
+    }
+
+    /// Reads the passing twin, and compares the `failing` run with it.
+    ///
+    /// # Errors
+    /// If the twin is missing or damaged. The runs would then seem to part at the damage.
+    pub fn twin(&self, failing: &Trace) -> Result<(Trace, Comparison), Error> {
+        let path = self.dir.join(PASSING);
+        let Reading { trace, problems, .. } = read::open(std::slice::from_ref(&path))?;
+        let damage = [ProblemKind::Truncated, ProblemKind::Corrupt, ProblemKind::Unreadable];
+        let problem = problems.into_iter().find(|problem| damage.contains(&problem.kind));
+        if let Some(why) = problem.map(|it| it.detail).or(trace.is_empty().then(|| "no usable event".into())) {
+            return Err(Error { path, detail: format!("the passing run is damaged: {why}") });
+        }
+        let comparison = Comparison::new(failing, &trace, &self.cause);
+        Ok((trace, comparison))
+    }
+
+    /// Removes the advice for a failure of unknown cause from `report`. The cause's remedy takes its place.
+    pub fn explain(&self, report: &mut Report) {
+        remove_unknown_cause(report);
+    }
+
+    /// Writes the cause and its remedy, as the first paragraph of a text report.
+    ///
+    /// # Errors
+    /// If writing fails.
+    pub fn write_text(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
+        let mut pen = Pen::new(out, style);
+        pen.line(Ink::Of(Severity::Error), clip(&self.cause.headline(), MAX_TITLE))?;
+        if !self.cause.remedy.is_empty() {
+            pen.paragraph(Ink::Plain, 2, WIDTH, &format!("fix: {}", clip(&self.cause.remedy, MAX_TITLE)))?;
+        }
+        pen.end()
+    }
+}

@@ -1,0 +1,190 @@
+//! The tables of RPCs, one-way messages and client operations.
+
+use rustc_hash::FxHashMap;
+
+use super::declare::{Json, elapsed, table};
+use crate::facts::{Guesses, Rpc, Rpcs};
+use crate::model::{Event, EventId, Trace};
+use crate::report::log::fields::{Field, Fields};
+use peerscope_format::value::{Id, Term, ValueRef};
+use peerscope_format::vocabulary::{Body, Kind, OpCall, OpReturn};
+
+table! {
+    /// One row per RPC id. `event` is the `rpc.send`, or the RPC's first recorded step if the send is missing. RPC events without
+    /// an id appear only in `events`.
+    RPCS = "rpcs", |input, trace| for (first, rpc) in rpcs(input.facts.rpcs()), head trace.event(first);
+    /// The RPC's id
+    rpc: Text = trace.tables().rpcs.id(rpc.id),
+    /// The method, such as `AppendEntries`
+    method: Text = rpc.method,
+    /// The peer that sent the request
+    caller: Text = rpc.caller,
+    /// The peer that it was sent to
+    callee: Text = rpc.callee,
+    /// `ok`, `timeout`, `error` or `dropped`; null if the call never returned
+    outcome: Text = rpc.outcome,
+    /// From send to return, whatever the outcome; null if several requests share the id
+    latency_ns: Nanos = elapsed(trace, rpc.send, rpc.return_.filter(|_| !rpc.ambiguous)),
+    /// From the first delivery to the first reply
+    handler_ns: Nanos = elapsed(trace, rpc.recvs.first().copied(), rpc.replies.first().copied().filter(|_| !rpc.ambiguous)),
+    /// How often the request was received
+    deliveries: Int = rpc.recvs.len(),
+    /// The term in the request
+    msg_term: Int = rpc.msg_term,
+    /// The request's content, such as `prev_index` and `count`
+    request: Json = content(trace, [rpc.send, rpc.recvs.first().copied()]),
+    /// The reply's content, such as `granted` or `success`, even if the reply was lost
+    reply: Json = content(trace, [rpc.replies.first().copied(), rpc.return_.filter(|_| rpc.outcome == Some("ok"))]),
+    /// The first `rpc.recv`
+    recv_event: Event = rpc.recvs.first().copied(),
+    /// The first `rpc.reply`
+    reply_event: Event = rpc.replies.first().copied(),
+    /// The `rpc.return`
+    return_event: Event = rpc.return_,
+    /// The first `reply.used`
+    used_event: Event = rpc.used.first().copied(),
+}
+
+fn rpcs<'a>(rpcs: &'a Rpcs<'_>) -> impl Iterator<Item = (EventId, Rpc<'a>)> {
+    let mut order: Vec<_> = rpcs.first_steps().collect();
+    order.sort_by_key(|(first, _)| *first);
+    order.into_iter().map(|(first, id)| (first, rpcs.get(id)))
+}
+
+/// What the sender or the receiver recorded about a message, except for the fields that have their own columns.
+fn content(trace: &Trace, ends: [Option<EventId>; 2]) -> Option<Json<Fields<'_>>> {
+    let events = ends.map(|end| end.map(|end| trace.event(end)));
+    (ends != [None; 2]).then_some(Json(Fields { events, except: &["rpc", "msg", "method", "from", "to", "outcome"] }))
+}
+
+table! {
+    /// One row per one-way message. `event` is the `msg.send`, or the receive or drop if no send matches it.
+    MESSAGES = "messages", |input, trace| for message in messages(trace), head trace.event(message.first);
+    /// The message's id. If it is null, the receive was inferred from the sender, receiver and content
+    msg: Text = message.id,
+    /// The message type
+    method: Text = message.method,
+    /// The peer that sent it
+    sender: Text = message.sender,
+    /// The peer that it was sent to
+    receiver: Text = message.receiver,
+    /// `delivered` or `dropped`; null if neither was recorded
+    outcome: Text = message.outcome(),
+    /// From send to the first delivery
+    latency_ns: Nanos = elapsed(trace, message.send, message.recv),
+    /// How often it was received
+    deliveries: Int = message.deliveries,
+    /// The term in the message
+    msg_term: Int = message.term,
+    /// The message's content
+    fields: Json = content(trace, [message.send, message.recv.or(message.drop)]),
+    /// The first `msg.recv`
+    recv_event: Event = message.recv,
+    /// The first `msg.drop`
+    drop_event: Event = message.drop,
+}
+
+#[derive(Default)]
+pub(crate) struct Message<'t> {
+    pub(crate) first: EventId,
+    pub(crate) method: Option<&'t str>,
+    pub(crate) send: Option<EventId>,
+    pub(crate) recv: Option<EventId>,
+    drop: Option<EventId>,
+    id: Option<Id<'t>>,
+    sender: Option<Id<'t>>,
+    receiver: Option<Id<'t>>,
+    term: Option<Term>,
+    deliveries: u64,
+}
+
+impl Message<'_> {
+    pub(crate) fn outcome(&self) -> Option<&'static str> {
+        self.recv.map(|_| "delivered").or(self.drop.map(|_| "dropped"))
+    }
+}
+
+/// Pairs each receive and drop with the latest send that has its id, preferring a send to the same peer.
+pub(crate) fn messages(trace: &Trace) -> Vec<Message<'_>> {
+    let mut rows: Vec<Message<'_>> = Vec::new();
+    let (mut latest, mut guesses) = (FxHashMap::default(), None);
+    for event in trace.events_of(&[Kind::MsgSend, Kind::MsgRecv, Kind::MsgDrop]) {
+        let own = event.peer().map(|peer| trace.peers().id(peer));
+        let (id, method, sender, receiver, term) = match event.body() {
+            Body::MsgSend(body) => (body.msg, body.method, own.or(body.from), body.to, body.msg_term),
+            Body::MsgRecv(body) => (body.msg, body.method, body.from, own.or(body.to), body.msg_term),
+            Body::MsgDrop(body) => (body.msg, body.method, body.from, body.to, body.msg_term),
+            _ => continue,
+        };
+        let earlier = match id {
+            _ if event.kind() == Some(Kind::MsgSend) => None,
+            Some(id) => latest.get(&(id, receiver)).or_else(|| latest.get(&(id, None))).copied(),
+            None => {
+                let send = guesses.get_or_insert_with(|| Guesses::new(trace)).send_of(event.id());
+                send.and_then(|send| rows.binary_search_by_key(&send, |row| row.first).ok())
+            }
+        };
+        let index = earlier.unwrap_or(rows.len());
+        if earlier.is_none() {
+            rows.push(Message { first: event.id(), id, ..Message::default() });
+            // Only a reused id, as in a broadcast, needs an entry per receiver.
+            if let Some(id) = id
+                && let Some(previous) = latest.insert((id, None), index)
+            {
+                latest.extend(rows[previous].receiver.map(|to| ((id, Some(to)), previous)));
+                latest.insert((id, receiver), index);
+            }
+        }
+        let row = &mut rows[index];
+        (row.method, row.term) = (row.method.or(method), row.term.or(term));
+        (row.sender, row.receiver) = (row.sender.or(sender), row.receiver.or(receiver));
+        row.deliveries += u64::from(event.kind() == Some(Kind::MsgRecv));
+        let step = match event.kind() {
+            Some(Kind::MsgSend) => &mut row.send,
+            Some(Kind::MsgRecv) => &mut row.recv,
+            _ => &mut row.drop,
+        };
+        step.get_or_insert(event.id());
+    }
+    rows
+}
+
+table! {
+    /// One row per client operation. `event` is the `op.call`.
+    OPERATIONS = "operations", |input, trace| for (event, call, end) in operations(trace), head event;
+    /// The client's id
+    client: Text = call.client,
+    /// The data model, such as `kv` or `register`
+    model: Text = call.model,
+    /// The operation, such as `get`
+    op: Text = call.op,
+    /// The key or object that it accesses
+    key: Text = call.key.filter(|key| !matches!(key, ValueRef::Null)),
+    /// The argument, or an array of several
+    args: Json = call.args.map(|args| Json(Field::untyped(args))),
+    /// `ok`, `fail` or `unknown`; null if it never returned
+    outcome: Text = response(trace, end).map(|response| response.outcome.unwrap_or("ok")),
+    /// The returned value
+    result: Json = response(trace, end).and_then(|response| Some(Json(Field::untyped(response.result?)))),
+    /// From call to return
+    latency_ns: Nanos = elapsed(trace, event.id(), end),
+    /// The `op.return`
+    return_event: Event = end,
+}
+
+fn response(trace: &Trace, end: Option<EventId>) -> Option<OpReturn<'_>> {
+    trace.event(end?).typed()
+}
+
+fn operations(trace: &Trace) -> impl Iterator<Item = (Event<'_>, OpCall<'_>, Option<EventId>)> {
+    let (mut rows, mut open) = (Vec::new(), FxHashMap::default());
+    for event in trace.events_of(&[Kind::OpCall, Kind::OpReturn]) {
+        if let Some(call) = event.typed::<OpCall<'_>>() {
+            open.extend(call.client.map(|client| (client, rows.len())));
+            rows.push((event, None));
+        } else if let Some(index) = event.typed::<OpReturn<'_>>().and_then(|end| open.remove(&end.client?)) {
+            rows[index].1 = Some(event.id());
+        }
+    }
+    rows.into_iter().filter_map(|(call, end)| Some((call, call.typed()?, end)))
+}

@@ -1,0 +1,28 @@
+//! Tests how hung tasks are reported.
+
+use peerscope_detect::testing::hangs::killed_run;
+
+use crate::report::{self, Options};
+
+/// The line of the first finding, where task 1 is a hung test and task 2 is blocked too.
+fn first_line(events: &str) -> String {
+    let events = format!("1 test.begin name=t; {events}").replace(';', " test=t;") + " test=t";
+    let (trace, killed) = killed_run(r#""tasks":"all""#, &events);
+    let report = report::check(&trace, &killed, &Options::default());
+    report.findings[report.groups()[0].shown].src().unwrap_or_default().into()
+}
+
+#[test]
+fn a_blocked_task_is_the_cause_of_a_hung_test_only_if_the_test_may_depend_on_it() {
+    let (new, wait) = ("1 chan.new chan=done capacity=0 src=a.go:1", "1 chan.recv chan=done src=a.go:3");
+    let idle = |file| format!("1 task.spawn child=2 src={file}:2; 2 task.begin; 2 chan.recv chan=jobs src={file}:9");
+    let (near, far) = (idle("a.go"), idle("b.go"));
+    assert_eq!(first_line(&format!("{new}; {near}; {wait}")), "a.go:9");
+    // It cannot have the channel, or its code has nothing to do with it.
+    assert_eq!(first_line(&format!("{near}; {new}; {wait}")), "a.go:3");
+    assert_eq!(first_line(&format!("{new}; {far}; {wait}")), "a.go:3");
+    assert_eq!(first_line(&format!("{far}; 1 cond.wait cond=c src=a.go:3")), "a.go:3");
+    assert_eq!(first_line(&format!("{far}; {new}; 1 chan.send chan=done src=a.go:3")), "a.go:3");
+    // A task that cannot send is not idle.
+    assert_eq!(first_line(&format!("{new}; {}; {wait}", far.replace("chan.recv", "chan.send"))), "b.go:9");
+}

@@ -1,0 +1,12 @@
+//! Human-readable names and one-line descriptions of trace events, such as "votes for peer 1 in term 2". The viewer
+//! displays them, and [queries](crate::words::query) search them.
+
+mod event;
+pub mod names;
+mod objects;
+pub mod operations;
+pub mod plumbing;
+pub mod query;
+pub mod story;
+
+pub use self::event::{event_text, fault};

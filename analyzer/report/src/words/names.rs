@@ -1,0 +1,232 @@
+//! Display names for the peers, tasks, locks and other objects of a trace, and helpers that find the object an event
+//! refers to.
+//!
+//! Names come from the traced program, so they are escaped and truncated before they are displayed.
+
+use std::hash::Hash;
+
+use crate::facts::Facts;
+use crate::model::{
+    ChannelId, ClientId, Dense, Event, EventId, LockId, PeerId, RpcId, Table, TaskId, Trace, VariableId,
+};
+use crate::report::escape::{clip, escape};
+use peerscope_format::value::Id;
+use peerscope_format::vocabulary::{
+    Body, ChanClose, ChanNew, ChanReceived, ChanRecv, ChanSend, ChanSent, Kind, VarRead, VarWrite,
+};
+
+/// Longer names are truncated to this many characters.
+const MAX_NAME: usize = 60;
+/// The length limit for descriptions and for log lines of the program, in characters.
+pub const MAX_TEXT: usize = 400;
+
+/// Makes text from a trace safe to display: escaped, on one line, and at most `limit` characters long.
+pub fn safe(text: &str, limit: usize) -> String {
+    // Truncate first to avoid escaping text that is not shown, and again afterwards because escaping adds characters.
+    clip(&escape(&clip(text, limit)), limit).into_owned()
+}
+
+/// A name from the trace, escaped and clipped.
+pub fn name(text: &str) -> String {
+    safe(text, MAX_NAME)
+}
+
+/// `peer 0`.
+pub fn peer(trace: &Trace, peer: PeerId) -> String {
+    format!("peer {}", name(&trace.peers().name(peer)))
+}
+
+/// The peer that a field of `event` names; its bare id if the trace knows no such peer.
+pub fn named_peer(event: Event<'_>, id: Option<Id<'_>>) -> String {
+    match id {
+        None => "an unknown peer".into(),
+        Some(Id::Negative(_)) => "no peer".into(),
+        Some(id) => match event.trace().peer_of(event, id) {
+            Some(known) => peer(event.trace(), known),
+            None => format!("peer {}", name(&id.to_string())),
+        },
+    }
+}
+
+/// The full name of a task, such as `ticker (3)`. An unnamed task is `task 3 (main.rs:12)`, after the line that spawned
+/// it, or `task 3` if that is unknown.
+pub fn task(trace: &Trace, task: TaskId) -> String {
+    let id = name(&trace.tasks().id(task).to_string());
+    match own_name(trace, task) {
+        Some(own) if own == id => own,
+        Some(own) => format!("{own} ({id})"),
+        None => {
+            let line = spawned_at(trace, task).map_or_else(String::new, |src| format!(" ({})", name(file_name(src))));
+            format!("task {id}{line}")
+        }
+    }
+}
+
+/// The short name of a task, for tight spaces: `ticker`, or `task 3`.
+pub fn short_task(trace: &Trace, task: TaskId) -> String {
+    own_name(trace, task).unwrap_or_else(|| format!("task {}", name(&trace.tasks().id(task).to_string())))
+}
+
+/// The name that the task was given; `None` if it is known only by a number.
+fn own_name(trace: &Trace, task: TaskId) -> Option<String> {
+    let own = trace.tasks().name(task);
+    match trace.tasks().id(task) {
+        Id::Text(_) => Some(name(&own)),
+        number => (*own != number.to_string()).then(|| name(&own)),
+    }
+}
+
+/// "file:line" of the call that spawned the task.
+pub fn spawned_at(trace: &Trace, task: TaskId) -> Option<&str> {
+    trace.event(trace.lifetime(task).spawn?).src()
+}
+
+/// Strips the directories from `path/file:line`.
+pub fn file_name(src: &str) -> &str {
+    src.rsplit(['/', '\\']).next().unwrap_or(src)
+}
+
+/// The task that a field of `event` names.
+pub fn named_task(event: Event<'_>, id: Option<Id<'_>>) -> String {
+    match id.map(|id| event.trace().task_of(event, id).ok_or(id)) {
+        None => "a task".into(),
+        Some(Ok(known)) => task(event.trace(), known),
+        Some(Err(id)) => format!("task {}", name(&id.to_string())),
+    }
+}
+
+/// `Mutex<State>`, or `Mutex<State> (1)` where another lock has that name as well; `lock 7` if it has no name.
+pub fn lock(facts: &Facts<'_>, lock: LockId) -> String {
+    let locks = facts.trace().locks();
+    if facts.holds().has_namesake(lock) { full_lock(facts.trace(), lock) } else { thing("lock", locks, lock) }
+}
+
+/// `Mutex<State> (1)`, `lock 7` if it has no name.
+pub fn full_lock(trace: &Trace, lock: LockId) -> String {
+    let id = name(&trace.locks().id(lock).to_string());
+    let own = thing("lock", trace.locks(), lock);
+    if own == id || own == format!("lock {id}") { own } else { format!("{own} ({id})") }
+}
+
+/// The name of an object. If it has only a number, `sort` is put in front: `channel 3`.
+pub fn thing<I: Dense, S: Copy + Eq + Hash>(sort: &str, table: &Table<I, S>, id: I) -> String {
+    let text = table.name(id);
+    match table.id(id) {
+        Id::Number(number) if *text == number.to_string() => format!("{sort} {number}"),
+        _ => name(&text),
+    }
+}
+
+/// The lock that an event is about.
+pub fn lock_of(event: Event<'_>) -> Option<LockId> {
+    let id = match event.body() {
+        Body::LockNew(body) => body.lock,
+        Body::LockWait(body) => body.lock,
+        Body::LockAcquire(body) => body.lock,
+        Body::LockRelease(body) => body.lock,
+        Body::LockUpgrade(body) => body.lock,
+        Body::LockDowngrade(body) => body.lock,
+        Body::CondWait(body) => body.lock,
+        Body::CondWake(body) => body.lock,
+        Body::Invariant(body) => body.lock,
+        _ => None,
+    };
+    event.trace().lock_of(event, id?)
+}
+
+/// The channel that an event is about. This is called millions of times, so it uses [`Event::typed`], which is several
+/// times faster than [`Event::body`].
+pub fn channel_of(event: Event<'_>) -> Option<ChannelId> {
+    let id = match event.kind()? {
+        Kind::ChanNew => event.typed::<ChanNew<'_>>()?.chan,
+        Kind::ChanSend => event.typed::<ChanSend<'_>>()?.chan,
+        Kind::ChanSent => event.typed::<ChanSent<'_>>()?.chan,
+        Kind::ChanRecv => event.typed::<ChanRecv<'_>>()?.chan,
+        Kind::ChanReceived => event.typed::<ChanReceived<'_>>()?.chan,
+        Kind::ChanClose => event.typed::<ChanClose<'_>>()?.chan,
+        _ => None,
+    };
+    event.trace().tables().channels.get(event.source(), id?)
+}
+
+/// The shared variable that an event accesses. It is as fast as [`channel_of`].
+pub fn variable_of(event: Event<'_>) -> Option<VariableId> {
+    let id = match event.kind()? {
+        Kind::VarRead => event.typed::<VarRead<'_>>()?.var,
+        Kind::VarWrite => event.typed::<VarWrite<'_>>()?.var,
+        _ => None,
+    };
+    event.trace().tables().variables.get(event.source(), id?)
+}
+
+/// The client whose operation an event begins or ends.
+pub fn client_of(event: Event<'_>) -> Option<ClientId> {
+    let id = match event.body() {
+        Body::OpCall(body) => body.client,
+        Body::OpReturn(body) => body.client,
+        _ => None,
+    };
+    event.trace().tables().clients.get((), id?)
+}
+
+/// The RPC that an event is about.
+pub fn rpc_of(event: Event<'_>) -> Option<RpcId> {
+    let id = match event.body() {
+        Body::RpcSend(body) => body.rpc,
+        Body::RpcRecv(body) => body.rpc,
+        Body::RpcReply(body) => body.rpc,
+        Body::RpcReturn(body) => body.rpc,
+        Body::ReplyUsed(body) => body.rpc,
+        _ => None,
+    };
+    event.trace().tables().rpcs.get((), id?)
+}
+
+/// The task and peer that recorded `event`: `ticker (3) of peer 0`.
+pub fn author(trace: &Trace, event: EventId) -> String {
+    let event = trace.event(event);
+    match (event.task(), event.peer()) {
+        (Some(id), Some(of)) => format!("{} of {}", task(trace, id), peer(trace, of)),
+        (Some(id), None) => task(trace, id),
+        (None, Some(of)) => peer(trace, of),
+        (None, None) => "an unknown task".into(),
+    }
+}
+
+/// The method of an RPC, such as `RequestVote`, or `a call` if it was not recorded.
+pub fn method(facts: &Facts<'_>, rpc: RpcId) -> String {
+    facts.rpcs().get(rpc).method.map_or_else(|| "a call".into(), name)
+}
+
+/// Joins names as `a`, `a and b` or `a, b and c`. After the first `most` names, the rest are only counted.
+pub fn enumerate(names: &[String], most: usize) -> String {
+    let mut names = names.to_vec();
+    let all = names.len();
+    if all > most {
+        names.truncate(most);
+        names.push(format!("{} more", all - most));
+    }
+    match &names[..] {
+        [] => String::new(),
+        [one] => one.clone(),
+        [first @ .., last] => format!("{} and {last}", first.join(", ")),
+    }
+}
+
+/// `1 event`, `2 000 events`.
+pub fn count(number: usize, thing: &str) -> String {
+    format!("{} {thing}{}", grouped(number), if number == 1 { "" } else { "s" })
+}
+
+/// `10 000 000`.
+pub fn grouped(number: usize) -> String {
+    let digits = number.to_string();
+    let mut grouped = String::new();
+    for (place, digit) in digits.chars().enumerate() {
+        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+            grouped.push(' ');
+        }
+        grouped.push(digit);
+    }
+    grouped
+}

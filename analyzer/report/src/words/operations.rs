@@ -1,0 +1,45 @@
+//! Describes the requests and responses of clients of the traced service as short phrases, such as "client 1 invokes
+//! get x".
+
+use super::names::{self, client_of, name};
+use crate::model::Event;
+use peerscope_format::value::ValueRef;
+use peerscope_format::vocabulary::{Body, OpCall};
+
+/// "put x=1", "append text+=word", "get x", "enqueue 4".
+pub fn asked(call: &OpCall<'_>) -> String {
+    let op = call.op.map_or_else(|| "operation".into(), name);
+    let known = |value: Option<ValueRef<'_>>| match value {
+        None | Some(ValueRef::Null) => None,
+        Some(value) => Some(name(&value.to_string())),
+    };
+    let sign = if op == "append" { "+=" } else { "=" };
+    match (known(call.key), known(call.args)) {
+        (Some(key), Some(args)) => format!("{op} {key}{sign}{args}"),
+        (Some(one), None) | (None, Some(one)) => format!("{op} {one}"),
+        (None, None) => op,
+    }
+}
+
+/// The name of the client whose operation `event` begins or ends.
+pub fn client(event: Event<'_>) -> String {
+    let clients = &event.trace().tables().clients;
+    client_of(event).map_or_else(|| "a client".into(), |client| names::thing("client", clients, client))
+}
+
+/// Returns a phrase such as "client 1 invokes get x", or `None` for other kinds of events.
+pub(super) fn operation_text(event: Event<'_>) -> Option<String> {
+    Some(match event.body() {
+        Body::OpCall(call) => format!("{} invokes {}", client(event), asked(&call)),
+        Body::OpReturn(answer) => {
+            let result_text = match (answer.outcome, answer.result) {
+                (None | Some("ok"), None | Some(ValueRef::Null)) => "gets a successful response".into(),
+                (None | Some("ok"), Some(result)) => format!("gets the result {}", name(&result.to_string())),
+                (Some("unknown"), _) => "gets no response".into(),
+                (Some(other), _) => format!("gets the outcome: {}", name(other)),
+            };
+            format!("{} {result_text}", client(event))
+        }
+        _ => return None,
+    })
+}

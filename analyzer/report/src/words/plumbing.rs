@@ -1,0 +1,47 @@
+//! Separates what the user's program did from the notes of the simulator and the inner workings of a lab's tester.
+
+use crate::course;
+use crate::model::{Event, Trace};
+use peerscope_format::vocabulary::Kind;
+
+/// Recognizes the events of one trace that are hidden by default.
+#[derive(Clone, Copy, Debug)]
+pub struct Plumbing {
+    is_lab: bool,
+}
+
+impl Plumbing {
+    /// This can take one scan of the trace.
+    pub fn of(trace: &Trace) -> Plumbing {
+        Plumbing { is_lab: course::is_lab(trace) }
+    }
+
+    /// Whether `event` is hidden.
+    pub fn hides(self, event: Event<'_>) -> bool {
+        match event.kind() {
+            Some(Kind::Log) => {
+                let is_simulated = || event.trace().source(event.source()).header.meta("simulated").is_some();
+                (event.is_search_note() || event.topic() == Some("clock")) && is_simulated()
+            }
+            // The tester of 2026 controls its peers through one-way messages.
+            Some(Kind::MsgSend | Kind::MsgRecv) => self.is_lab,
+            _ => self.is_lab && is_synchronization(event) && event.src().is_some_and(course::is_tester_file),
+        }
+    }
+}
+
+/// Whether this field of `event` only identifies an injection to the search.
+pub fn is_search_field(event: Event<'_>, name: &str) -> bool {
+    matches!(name, "rank" | "salt" | "rule" | "nth" | "own") && (event.is_search_note() || is_injection(event))
+}
+
+/// Whether `event` is a preemption, pause or other fault that a search has injected.
+pub(crate) fn is_injection(event: Event<'_>) -> bool {
+    event.kind() == Some(Kind::Fault) && event.field::<u64>("rule").is_some()
+}
+
+/// Whether `event` concerns the tasks of one process rather than the protocol between peers.
+pub(crate) fn is_synchronization(event: Event<'_>) -> bool {
+    let subject = event.kind().map(Kind::name).and_then(|name| name.split('.').next());
+    matches!(subject, Some("task" | "lock" | "sem" | "cond" | "chan" | "group" | "once" | "sleep" | "var"))
+}

@@ -1,0 +1,55 @@
+//! Connects the steps of a story with arrows.
+
+use super::lanes::{Lanes, Owner};
+use super::{Arrow, ArrowKind, Step, StepKind, links, text};
+use crate::facts::Facts;
+use peerscope_format::vocabulary::Kind;
+
+/// Returns the arrows. A message that arrives at once needs only one row, so the step of its arrival is removed.
+pub(super) fn connect(facts: &Facts<'_>, lanes: &Lanes, steps: &mut Vec<Step>) -> Vec<Arrow> {
+    let mut arrows = Vec::new();
+    for step in std::mem::take(steps) {
+        let row = steps.len();
+        let mut incoming = incoming(facts, steps, &step);
+        let is_immediate = step.kind == StepKind::Context && step.gap.is_none();
+        match &mut incoming[..] {
+            [only] if is_immediate && only.from.0 + 1 == row && only.kind != ArrowKind::Before => only.to.0 -= 1,
+            _ => {
+                arrows.extend(blocked(facts, lanes, &step, row));
+                steps.push(step);
+            }
+        }
+        arrows.extend(incoming);
+    }
+    arrows
+}
+
+/// Returns the arrows from the `earlier` steps to the one that follows them.
+fn incoming(facts: &Facts<'_>, earlier: &[Step], step: &Step) -> Vec<Arrow> {
+    let sources = links::sources(facts, facts.trace().event(step.event));
+    let arrow = |(row, from): (usize, &Step)| {
+        let send = facts.trace().event(from.event);
+        let (kind, label) = match (from.actor, step.actor) {
+            (Some(_), Some(_)) if from.kind == step.kind => (ArrowKind::Before, "before".into()),
+            (None, None) if sources.contains(&from.event) => match send.kind() {
+                Some(Kind::RpcSend | Kind::MsgSend) => (ArrowKind::Message, text::label(facts, send)),
+                Some(Kind::RpcReply) => (ArrowKind::Reply, text::label(facts, send)),
+                _ => (ArrowKind::Before, String::new()),
+            },
+            _ => return None,
+        };
+        Some(Arrow { from: (row, from.lane), to: (earlier.len(), step.lane), kind, label })
+    };
+    earlier.iter().enumerate().filter(|(_, from)| from.lane != step.lane).filter_map(arrow).collect()
+}
+
+/// Returns an arrow to each task that `step` waits for.
+fn blocked(facts: &Facts<'_>, lanes: &Lanes, step: &Step, row: usize) -> Vec<Arrow> {
+    if step.actor.is_some() {
+        return Vec::new();
+    }
+    let tasks = links::blockers(facts, facts.trace().event(step.event));
+    let others = tasks.into_iter().filter_map(|task| lanes.position(Owner::Task(task))).filter(|it| *it != step.lane);
+    let from = (row, step.lane);
+    others.map(|lane| Arrow { from, to: (row, lane), kind: ArrowKind::Blocked, label: "blocked by".into() }).collect()
+}

@@ -1,0 +1,144 @@
+//! Chooses the lanes of a story. They are peers and clients for a protocol bug, and tasks for a concurrency bug.
+
+use std::collections::BTreeMap;
+
+use super::Step;
+use crate::model::{ClientId, Event, PeerId, TaskId, Trace};
+use crate::words::names;
+use peerscope_format::vocabulary::{Body, Kind};
+
+/// With more lanes than this, the words would have no room.
+pub(super) const MAX_LANES: usize = 7;
+
+/// Whose events a lane has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Owner {
+    Peer(PeerId),
+    Task(TaskId),
+    Client(ClientId),
+    /// The test harness, and whatever exceeds [`MAX_LANES`].
+    Other,
+}
+
+impl Owner {
+    pub(crate) fn name(self, trace: &Trace) -> String {
+        match self {
+            Owner::Peer(peer) => names::peer(trace, peer),
+            Owner::Task(task) if names::short_task(trace, task).starts_with("task ") => names::short_task(trace, task),
+            Owner::Task(task) => names::task(trace, task),
+            Owner::Client(client) => names::thing("client", &trace.tables().clients, client),
+            Owner::Other => "other".into(),
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Lanes {
+    pub(crate) all: Vec<Owner>,
+    /// Whether the tasks of a peer share its lane.
+    pub(crate) by_peer: bool,
+    /// The client for which a task sends requests.
+    clients: BTreeMap<TaskId, ClientId>,
+}
+
+impl Lanes {
+    pub(super) fn has_peers(&self) -> bool {
+        self.by_peer && self.all.iter().any(|owner| matches!(owner, Owner::Peer(_)))
+    }
+
+    pub(super) fn new(by_peer: bool, witnesses: &[Event<'_>]) -> Lanes {
+        let clients = witnesses.iter().filter_map(|event| event.task().zip(names::client_of(*event))).collect();
+        Lanes { all: Vec::new(), by_peer, clients }
+    }
+
+    pub(crate) fn owner(&self, event: Event<'_>) -> Owner {
+        if let Some(client) = names::client_of(event) {
+            return Owner::Client(client);
+        }
+        let peer = only_victim(event).or(event.peer());
+        match (peer, event.task()) {
+            (Some(peer), task) if self.by_peer || task.is_none() => Owner::Peer(peer),
+            (_, Some(task)) => self.clients.get(&task).map_or(Owner::Task(task), |client| Owner::Client(*client)),
+            _ => Owner::Other,
+        }
+    }
+
+    pub(super) fn owner_of(&self, trace: &Trace, step: &Step) -> Owner {
+        match step.actor {
+            Some(task) => {
+                let latest = trace.task_events(task).before(step.event).iter().next_back();
+                latest.map_or(Owner::Task(task), |event| self.owner(trace.event(event)))
+            }
+            None => self.owner(trace.event(step.event)),
+        }
+    }
+
+    pub(super) fn add(&mut self, owner: Owner) {
+        let owner = if self.all.len() < MAX_LANES || self.all.contains(&owner) { owner } else { Owner::Other };
+        if !self.all.contains(&owner) {
+            self.all.push(owner);
+        }
+    }
+
+    /// Puts clients first, then peers by their IDs, and then tasks.
+    pub(super) fn sort(&mut self, trace: &Trace) {
+        let peers = trace.peers();
+        self.all.sort_by_key(|owner| match owner {
+            Owner::Client(_) => (0, None),
+            Owner::Peer(peer) => (1, Some((peers.scope(*peer), peers.id(*peer)))),
+            Owner::Task(_) => (2, None),
+            Owner::Other => (3, None),
+        });
+    }
+
+    pub(crate) fn position(&self, owner: Owner) -> Option<usize> {
+        self.all.iter().position(|other| *other == owner)
+    }
+
+    pub(crate) fn column(&self, event: Event<'_>) -> Option<usize> {
+        self.position(self.owner(event))
+    }
+
+    /// Returns the name of each lane, and what distinguishes it from others with that name.
+    pub(super) fn headings(&self, trace: &Trace, steps: &[Step]) -> Vec<(String, String)> {
+        let heading = |(lane, owner): (usize, &Owner)| match *owner {
+            Owner::Peer(peer) if trace.clusters().len() > 1 => {
+                let group = trace.peers().scope(peer).cluster.map(|it| names::thing("group", trace.clusters(), it));
+                (owner.name(trace), group.unwrap_or_default())
+            }
+            Owner::Task(task) => {
+                // A pool thread serves other peers at other times.
+                let own = steps.iter().find(|step| step.lane == lane && step.actor.is_none());
+                let peer = own.and_then(|step| trace.event(step.event).peer()).map(|peer| names::peer(trace, peer));
+                let start = names::spawned_at(trace, task).map(|src| names::name(names::file_name(src)));
+                (task_name(trace, task), peer.or(start).unwrap_or_default())
+            }
+            _ => (owner.name(trace), String::new()),
+        };
+        self.all.iter().enumerate().map(heading).collect()
+    }
+}
+
+/// Returns "the test", "task 3" or "ticker (3)". Go's recorder adds a line to each name, which is left out. Beside
+/// other tests or subtests, a test is called by its name.
+pub(super) fn task_name(trace: &Trace, task: TaskId) -> String {
+    if let Some(begin) = trace.events_of(&[Kind::TestBegin]).find(|begin| begin.task() == Some(task)) {
+        let Some(test) = begin.test().map(|test| trace.tests().name(test)) else { return "the test".into() };
+        let prefix = format!("{test}/");
+        let has_subtests = trace.tasks().ids().any(|other| trace.tasks().name(other).starts_with(&prefix));
+        return if has_subtests || trace.tests().len() > 1 { names::name(&test) } else { "the test".into() };
+    }
+    match names::short_task(trace, task).split_once('@') {
+        Some((function, _)) => format!("{function} ({})", names::name(&trace.tasks().id(task).to_string())),
+        None => Owner::Task(task).name(trace),
+    }
+}
+
+/// Returns the peer that a fault affects, if it affects exactly one.
+fn only_victim(event: Event<'_>) -> Option<PeerId> {
+    let Body::Fault(fault) = event.body() else { return None };
+    match Vec::from_iter(fault.peers?.iter().take(2))[..] {
+        [only] => event.trace().peer_of(event, only),
+        _ => None,
+    }
+}

@@ -1,0 +1,295 @@
+//! Selects the steps of a story. The witnesses and the deciding choice come first, and their context fills the rest.
+
+use std::iter::successors;
+
+use super::lanes::{Lanes, MAX_LANES, Owner};
+use super::{Step, StepKind, Stories, links, text};
+use crate::detect::finding::{Severity, TEST_FAILED};
+use crate::detect::registry;
+use crate::model::{Event, EventId, Trace};
+use crate::report::twin::{Cause, CauseKind, Operation, Order};
+use crate::report::{FindingNote, Report, WitnessNote};
+use crate::words::names::{self, MAX_TEXT, safe};
+use crate::words::plumbing::{is_injection, is_synchronization};
+use peerscope_format::value::Id;
+use peerscope_format::vocabulary::Kind;
+
+/// The middle of a longer proof is omitted, as in the text report.
+const MAX_WITNESSES: usize = 14;
+/// Context is added up to this many steps, which fit on a small screen.
+pub(super) const MAX_STEPS: usize = 20;
+/// The most steps of each kind of context.
+const MAX_OF_KIND: usize = 4;
+/// How many events of a witness's task are searched for a log line.
+const NEAR: usize = 6;
+
+/// Returns the witnesses that a story shows, numbered as in the text report.
+pub(crate) fn witnesses(finding: &FindingNote) -> impl Iterator<Item = (usize, &WitnessNote)> {
+    let omitted = MAX_WITNESSES / 2..finding.witnesses.len().saturating_sub(MAX_WITNESSES / 2);
+    (1..).zip(&finding.witnesses).filter(move |(number, _)| !omitted.contains(&(number - 1)))
+}
+
+pub(super) struct Selection<'s, 'a, 't> {
+    stories: &'s Stories<'a, 't>,
+    trace: &'t Trace,
+    lanes: Lanes,
+    steps: Vec<Step>,
+}
+
+impl<'s, 'a, 't> Selection<'s, 'a, 't> {
+    pub(super) fn of_finding(
+        stories: &'s Stories<'a, 't>,
+        report: &Report,
+        finding: &FindingNote,
+        cause: Option<&Cause>,
+    ) -> Option<Self> {
+        let trace = stories.facts.trace();
+        if finding.witnesses.iter().any(|witness| witness.event as usize >= trace.len()) {
+            return None;
+        }
+        let responsible = trace.event(EventId(finding.responsible()?.event));
+        let mut events = Vec::from_iter(witnesses(finding).map(|(_, witness)| trace.event(EventId(witness.event))));
+        let is_raft = registry::find(finding.detector).is_some_and(|detector| detector.matches("raft"));
+        let by_task = !is_raft && events.iter().any(|event| event.task().is_some() && is_synchronization(*event));
+        let mut selection = Selection { stories, trace, lanes: Lanes::new(!by_task, &events), steps: Vec::new() };
+
+        selection.add_witnesses(finding, responsible);
+        selection.add_consequences(report, finding);
+        if finding.severity == Severity::Error {
+            selection.add_deciding(responsible, cause);
+        }
+        events.sort_by_key(|event| (event.id() != responsible.id(), std::cmp::Reverse(event.id())));
+        selection.add_context(&events);
+        Some(selection)
+    }
+
+    pub(super) fn of_short_run(stories: &'s Stories<'a, 't>) -> Option<Self> {
+        let trace = stories.facts.trace();
+        let mut selection = Selection { stories, trace, lanes: Lanes::new(true, &[]), steps: Vec::new() };
+        if !trace.events().any(|event| selection.is_log_line(event)) {
+            return None;
+        }
+        let is_framing = |kind| matches!(kind, Kind::ProcessEnd | Kind::TaskBegin | Kind::TaskEnd) || kind.introduces();
+        for event in trace.events().filter(|it| !it.kind().is_some_and(is_framing) && !stories.plumbing.hides(*it)) {
+            selection.add(event, if event.kind() == Some(Kind::Log) { StepKind::Log } else { StepKind::Context });
+        }
+        Some(selection)
+    }
+
+    /// Returns the steps in order, and their lanes.
+    pub(super) fn finish(self) -> (Vec<Step>, Lanes) {
+        let Selection { trace, mut lanes, mut steps, .. } = self;
+        steps.sort_by_key(|step| match step.kind {
+            StepKind::Passing => (EventId(u32::MAX), true),
+            _ => (step.event, step.actor.is_none()),
+        });
+        lanes.sort(trace);
+        for step in &mut steps {
+            step.lane = lanes.position(lanes.owner_of(trace, step)).unwrap_or(lanes.all.len() - 1);
+        }
+        (steps, lanes)
+    }
+
+    fn step(&self, event: Event<'_>, kind: StepKind) -> Step {
+        Step {
+            event: event.id(),
+            lane: 0,
+            kind,
+            text: text::sentence(self.stories.facts, event, self.lanes.owner(event)),
+            fields: text::fields(event),
+            src: event.src().map(|src| safe(src, MAX_TEXT)),
+            gap: None,
+            actor: None,
+        }
+    }
+
+    fn push(&mut self, step: Step) {
+        self.lanes.add(self.lanes.owner_of(self.trace, &step));
+        self.steps.push(step);
+    }
+
+    fn has(&self, event: EventId) -> bool {
+        self.steps.iter().any(|step| step.event == event && step.actor.is_none())
+    }
+
+    fn add(&mut self, event: Event<'_>, kind: StepKind) {
+        if !self.has(event.id()) {
+            self.push(self.step(event, kind));
+        }
+    }
+
+    /// Adds all of `events`, or none if the story has no room for them.
+    fn offer(&mut self, events: impl IntoIterator<Item = EventId>, kind: StepKind) {
+        let mut new = Vec::from_iter(events.into_iter().map(|id| self.trace.event(id)));
+        new.retain(|event| !self.has(event.id()) && !self.stories.plumbing.hides(*event));
+        let new_lanes = new.iter().filter(|event| self.lanes.column(**event).is_none()).count();
+        if self.steps.len() + new.len() <= MAX_STEPS && new_lanes <= MAX_LANES.saturating_sub(self.lanes.all.len()) {
+            new.into_iter().for_each(|event| self.add(event, kind));
+        }
+    }
+
+    fn add_witnesses(&mut self, finding: &FindingNote, responsible: Event<'_>) {
+        let mut previous = 0;
+        for (number, witness) in witnesses(finding) {
+            let event = self.trace.event(EventId(witness.event));
+            let is_responsible = event.id() == responsible.id();
+            let kind = if is_responsible { StepKind::Responsible(number) } else { StepKind::Witness(number) };
+            let mut step = Step { text: safe(&witness.text, MAX_TEXT), ..self.step(event, kind) };
+            if witness.text.contains("(term=") {
+                step.fields.clear();
+            }
+            if number > previous + 1 {
+                step.gap = Some(names::count(number - previous - 1, "more step"));
+            }
+            if is_responsible && finding.detector == TEST_FAILED {
+                step.fields = text::message_of_failure(&finding.title, &witness.text);
+            }
+            previous = number;
+            self.push(step);
+        }
+    }
+
+    /// Adds the first error that `finding` has caused, and the failure of its test.
+    fn add_consequences(&mut self, report: &Report, finding: &FindingNote) {
+        let mut chain = vec![finding];
+        for other in report.findings.iter().filter(|other| other.severity == Severity::Error) {
+            if chain.len() < MAX_STEPS && chain.iter().any(|cause| other.caused_by.contains(&cause.id)) {
+                chain.push(other);
+            }
+        }
+        let failure = chain[1..].iter().find(|effect| effect.detector == TEST_FAILED);
+        for effect in chain.get(1).into_iter().chain(failure) {
+            if let Some(last) = effect.witnesses.iter().map(|witness| EventId(witness.event)).max()
+                && (last.0 as usize) < self.trace.len()
+                && !self.has(last)
+            {
+                let step = self.step(self.trace.event(last), StepKind::Consequence);
+                self.push(Step { text: safe(&effect.title, text::MAX_QUOTE), fields: String::new(), ..step });
+            }
+        }
+    }
+
+    /// Adds what the search has injected before `end`. Many injections have not been shrunk, and explain nothing.
+    fn add_deciding(&mut self, end: Event<'t>, cause: Option<&Cause>) {
+        let trace = self.trace;
+        let is_relevant = |event: &Event<'_>| cause.is_some() || event.test() == end.test() && event.id() < end.id();
+        let injections = trace.events_with_field(&[Kind::Fault], "rule").filter(is_relevant);
+        let mut injections = Vec::from_iter(injections.filter(|it| text::holds_task(*it)).take(MAX_OF_KIND + 1));
+        if injections.len() > MAX_OF_KIND {
+            injections.clear();
+        }
+        // Between peers, a preemption that swaps no known operations has only shifted the timers.
+        if self.lanes.has_peers() && cause.is_none_or(|cause| cause.order.is_none()) {
+            injections.retain(|injection| injection.field("what") != Some("preempt"));
+        }
+        injections.iter().for_each(|injection| self.add(*injection, StepKind::Deciding));
+        match cause {
+            Some(Cause { order: Some(order), .. }) => _ = self.add_order(order, end),
+            Some(cause) if injections.is_empty() && cause.kind != CauseKind::Order => {
+                let choices = trace.events_with_field(&[Kind::Log, Kind::Fault], "rule");
+                let own = choices.filter(|choice| choice.src() == cause.src.as_deref());
+                if let Some(choice) = own.min_by_key(|choice| choice.field::<u64>("rule")) {
+                    self.push(Step { text: safe(&cause.text, MAX_TEXT), ..self.step(choice, StepKind::Deciding) });
+                }
+            }
+            _ => {}
+        }
+        injections.into_iter().for_each(|injection| self.add_meanwhile(injection, end, cause));
+    }
+
+    /// Adds both operations, and the same in the order that passes. Returns `None` if they are not of this trace.
+    fn add_order(&mut self, order: &Order, end: Event<'_>) -> Option<()> {
+        let step = |operation: &Operation, kind| {
+            let next = operation.before_event.unwrap_or(u32::MAX).min(self.trace.len() as u32 - 1);
+            Some(Step {
+                text: safe(&operation.to_string(), MAX_TEXT),
+                fields: String::new(),
+                src: Some(safe(&operation.src, MAX_TEXT)),
+                actor: Some(self.trace.task_of(end, Id::Number(operation.task))?),
+                ..self.step(self.trace.event(EventId(next)), kind)
+            })
+        };
+        let mut steps = vec![step(&order.first, StepKind::Deciding)?];
+        if order.second.before_event.is_some() {
+            steps.push(step(&order.second, StepKind::Deciding)?);
+        }
+        steps.push(Step { gap: Some("passing run".into()), ..step(&order.second, StepKind::Passing)? });
+        if order.first.is_in_passing_run {
+            steps.push(step(&order.first, StepKind::Passing)?);
+        }
+        steps.into_iter().for_each(|step| self.push(step));
+        Some(())
+    }
+
+    /// Adds what changes while `injection` holds a task up: the state of its peer, and the timer that it outlasts.
+    fn add_meanwhile(&mut self, injection: Event<'t>, end: Event<'t>, cause: Option<&Cause>) {
+        let resumed = links::resumption(injection).map(Event::id).filter(|id| *id < end.id());
+        let span = injection.id()..resumed.unwrap_or(end.id());
+        let during = |kinds: &[Kind]| self.trace.events_of(kinds).filter(|event| span.contains(&event.id()));
+        let changes = during(&[Kind::Role, Kind::Snapshot, Kind::LogTruncate]);
+        let mut events = Vec::from_iter(changes.filter(|it| it.peer() == injection.peer()).take(2).map(Event::id));
+        if let Some(limit) = cause.and_then(|cause| cause.limit.as_deref()) {
+            let expiries = during(&[Kind::SleepEnd, Kind::TimerFire, Kind::CondWake, Kind::ChanReceived]);
+            let expiry = expiries.filter(|event| event.src() == Some(limit)).last().map(Event::id);
+            events.extend(expiry.into_iter().chain(expiry.and_then(|id| self.trace.previous_in_line(id))));
+        }
+        if cause.is_none_or(|cause| cause.order.is_none()) {
+            events.extend(resumed);
+        }
+        self.offer(events, StepKind::Context);
+    }
+
+    /// Adds what connects the `witnesses`, which are in the order of their importance.
+    fn add_context(&mut self, witnesses: &[Event<'t>]) {
+        let facts = self.stories.facts;
+        for operation in witnesses.iter().filter(|event| names::client_of(**event).is_some()) {
+            self.offer(links::other_end(self.trace, *operation), StepKind::Context);
+        }
+        for call in witnesses.first().map(|response| links::conflicting_writes(*response)).unwrap_or_default() {
+            self.offer([call.id()].into_iter().chain(links::other_end(self.trace, call)), StepKind::Context);
+        }
+        let is_message = |event: &&Event<'_>| self.lanes.by_peer || names::rpc_of(**event).is_some();
+        let others = witnesses.iter().filter(|event| names::client_of(**event).is_none());
+        let (requests, replies): (Vec<_>, Vec<_>) =
+            others.filter(is_message).map(|event| links::exchange(facts, *event)).unzip();
+        let mut requests = requests.into_iter().filter(|events| !events.is_empty());
+        requests.by_ref().take(2).for_each(|events| self.offer(events, StepKind::Context));
+        let lines = Vec::from_iter(witnesses.iter().filter_map(|event| self.log_line_near(*event)).take(MAX_OF_KIND));
+        lines.into_iter().for_each(|line| self.offer([line], StepKind::Log));
+        self.faults(witnesses).into_iter().for_each(|fault| self.offer([fault], StepKind::Context));
+        requests.for_each(|events| self.offer(events, StepKind::Context));
+        for mut events in replies {
+            // A reply that was lost has no arrow, and its timeout would only lengthen the story.
+            events.retain(|id| matches!(self.trace.event(*id).field("outcome"), None | Some("ok")));
+            self.offer(events, StepKind::Context);
+        }
+    }
+
+    /// Returns the latest crashes and partitions of the story's peers between its first and its last witness.
+    fn faults(&self, witnesses: &[Event<'t>]) -> Vec<EventId> {
+        let ids = witnesses.iter().map(|event| event.id());
+        let span = ids.clone().min()..ids.max();
+        let faults = self.trace.events_of(&[Kind::Fault]).filter(|fault| span.contains(&Some(fault.id())));
+        let is_of_peer = |it: &Event<'_>| matches!(self.lanes.owner(*it), Owner::Peer(_)) && !is_injection(*it);
+        let own = Vec::from_iter(faults.filter(is_of_peer).filter(|fault| self.lanes.column(*fault).is_some()));
+        own.iter().rev().take(MAX_OF_KIND).map(|fault| fault.id()).collect()
+    }
+
+    fn is_log_line(&self, event: Event<'_>) -> bool {
+        let is_go = self.trace.source(event.source()).is_go();
+        let is_of_tester = event.src().is_some_and(crate::course::is_tester_file);
+        event.kind() == Some(Kind::Log)
+            && (event.is_printed() || !is_go)
+            && !is_of_tester
+            && !self.stories.plumbing.hides(event)
+    }
+
+    fn log_line_near(&self, witness: Event<'t>) -> Option<EventId> {
+        let search = |next: fn(&Trace, EventId) -> Option<EventId>| {
+            let events = successors(next(self.trace, witness.id()), |id| next(self.trace, *id)).take(NEAR);
+            let own = events.take_while(|id| self.trace.event(*id).peer() == witness.peer());
+            own.enumerate().find(|(_, id)| self.is_log_line(self.trace.event(*id)))
+        };
+        search(Trace::previous_in_line).into_iter().chain(search(Trace::next_in_line)).min().map(|(_, line)| line)
+    }
+}

@@ -1,0 +1,129 @@
+//! The words of the steps and arrows of a story. Fields of Raft's messages have the names that the paper gives them.
+
+use super::lanes::{Owner, task_name};
+use super::roughly;
+use crate::facts::Facts;
+use crate::model::Event;
+use crate::words::event_text;
+use crate::words::names::{self, name, safe};
+use crate::words::plumbing::is_injection;
+use peerscope_format::shape::Slot;
+use peerscope_format::value::ValueRef;
+use peerscope_format::vocabulary::Kind;
+
+/// The longest quote of a log line, a failure or the fields of a message.
+pub(super) const MAX_QUOTE: usize = 200;
+
+/// Returns what the `owner` of `event` does in it.
+pub(super) fn sentence(facts: &Facts<'_>, event: Event<'_>, owner: Owner) -> String {
+    let trace = event.trace();
+    let who = match owner {
+        Owner::Task(task) => task_name(trace, task),
+        _ => owner.name(trace),
+    };
+    let method = method(facts, event);
+    let other = |field: &str| match event.field(field) {
+        Some(id) => format!(" {field} {}", names::named_peer(event, Some(id))),
+        None => String::new(),
+    };
+    let plain = || safe(&event_text(facts, event.id()), MAX_QUOTE);
+    match event.kind() {
+        Some(Kind::RpcSend | Kind::MsgSend) => format!("{who} sends {method}{}", other("to")),
+        Some(Kind::RpcRecv | Kind::MsgRecv) => format!("{who} receives {method}{}", other("from")),
+        Some(Kind::RpcReply) => format!("{who} replies{}", other("to")),
+        Some(Kind::RpcReturn) if matches!(event.field("outcome"), None | Some("ok")) => {
+            format!("{who} receives the reply to {method}{}", other("from"))
+        }
+        Some(Kind::RpcReturn) => format!("{who} gets no reply to {method}{}", other("from")),
+        Some(Kind::Log) => format!("{who} logs \"{}\"", plain()),
+        Some(Kind::Fault) if holds_task(event) => match (owner, event.task()) {
+            (Owner::Peer(_), Some(task)) => format!("{} of {who} is {}", task_name(trace, task), hold(event)),
+            _ => format!("{who} is {}", hold(event)),
+        },
+        Some(Kind::Fault) if let Owner::Peer(_) = owner => match event.field("what") {
+            Some("crash") => format!("{who} crashes"),
+            Some("restart") => format!("{who} restarts"),
+            Some("connect") => format!("{who} is connected"),
+            Some("disconnect" | "partition") => format!("{who} is cut off"),
+            _ => plain(),
+        },
+        Some(Kind::Fault | Kind::OpCall | Kind::OpReturn | Kind::TestBegin | Kind::TestEnd) => plain(),
+        None | Some(Kind::TimerFire | Kind::Invariant | Kind::TestPhase) => format!("{who}: {}", plain()),
+        _ => format!("{who} {}", plain()),
+    }
+}
+
+/// Whether `event` is an injection that holds up its task.
+pub(super) fn holds_task(event: Event<'_>) -> bool {
+    is_injection(event) && matches!(event.field("what"), Some("preempt" | "pause" | "delay" | "stall"))
+}
+
+/// Returns "paused for 3 ms", or "preempted".
+pub(super) fn hold(injection: Event<'_>) -> String {
+    injection.field("for").map_or("preempted".into(), |ns| format!("paused for {}", roughly(ns)))
+}
+
+/// Returns the message in the `title` of a failed test, unless its `witness` has it already.
+pub(super) fn message_of_failure(title: &str, witness: &str) -> String {
+    let message = title.split_once(": ").map_or("", |(_, message)| message);
+    if witness.contains(message) { String::new() } else { safe(message, MAX_QUOTE) }
+}
+
+fn method(facts: &Facts<'_>, event: Event<'_>) -> String {
+    let of_call = || names::rpc_of(event).map(|rpc| names::method(facts, rpc));
+    event.field("method").map(name).or_else(of_call).unwrap_or("a message".into())
+}
+
+/// Returns the fields of a message, such as "term 2, prevLogIndex 9, 0 entries". Other events have none.
+pub(super) fn fields(event: Event<'_>) -> String {
+    if !event.kind().is_some_and(|kind| matches!(kind.topic(), "rpc" | "msg")) {
+        return String::new();
+    }
+    let is_snapshot = event.field::<&str>("method").is_some_and(|method| method.contains("Snap"));
+    let last = if is_snapshot { "lastIncluded" } else { "lastLog" };
+    let mut all = Vec::from_iter(event.record().fields());
+    all.sort_by_key(|(_, slot, _)| if let Slot::Own(position) = slot { usize::from(*position) } else { usize::MAX });
+    let words = all.into_iter().filter_map(|(field, slot, value)| match field {
+        _ if matches!(slot, Slot::Common(_)) || matches!(value, ValueRef::Null) => None,
+        "rpc" | "msg" | "method" | "to" | "from" | "outcome" | "via" => None,
+        // These repeat the sender.
+        _ if ["leaderid", "candidateid"].iter().any(|it| field.eq_ignore_ascii_case(it)) => None,
+        "msg_term" => Some(format!("term {value}")),
+        "prev_index" => Some(format!("prevLogIndex {value}")),
+        "prev_term" => Some(format!("prevLogTerm {value}")),
+        "leader_commit" => Some(format!("leaderCommit {value}")),
+        "last_index" => Some(format!("{last}Index {value}")),
+        "last_term" => Some(format!("{last}Term {value}")),
+        "count" => entries(event),
+        "granted" | "success" => answer(event).map(str::to_owned),
+        _ => Some(format!("{field} {}", safe(&value.to_string(), 24))),
+    });
+    safe(&Vec::from_iter(words).join(", "), MAX_QUOTE / 2)
+}
+
+/// Returns the label of the arrow that begins at `send`, such as "AppendEntries t2, entries 4-6".
+pub(super) fn label(facts: &Facts<'_>, send: Event<'_>) -> String {
+    let mut label = match (send.kind(), answer(send)) {
+        (_, Some(answer)) => answer.into(),
+        (Some(Kind::RpcReply), None) => "reply".into(),
+        _ => method(facts, send),
+    };
+    label.extend(send.field::<u64>("msg_term").map(|term| format!(" t{term}")));
+    label.extend(entries(send).map(|entries| format!(", {entries}")));
+    label
+}
+
+fn entries(event: Event<'_>) -> Option<String> {
+    Some(match (event.field::<u64>("count")?, event.field::<u64>("prev_index")) {
+        (0, _) => "no entries".into(),
+        (1, None) => "1 entry".into(),
+        (count, None) => format!("{count} entries"),
+        (1, Some(before)) => format!("entry {}", before.saturating_add(1)),
+        (count, Some(before)) => format!("entries {}-{}", before.saturating_add(1), before.saturating_add(count)),
+    })
+}
+
+fn answer(event: Event<'_>) -> Option<&'static str> {
+    let vote = event.field("granted").map(|is_granted| if is_granted { "granted" } else { "refused" });
+    vote.or(event.field("success").map(|is_accepted| if is_accepted { "success" } else { "rejected" }))
+}

@@ -1,0 +1,21 @@
+//! Reads Peerscope traces, stores their events, and answers happens-before queries.
+//!
+//! This crate is internal, and any release may change it. Use `peerscope-analyzer`, which re-exports the stable parts.
+
+pub mod model;
+#[doc(hidden)]
+pub mod order;
+pub mod parallel;
+pub mod read;
+pub mod testing;
+pub mod text;
+
+pub use peerscope_format::vocabulary;
+#[cfg(test)]
+use peerscope_test_support as test_support;
+
+/// Field values. The viewer takes them from here.
+pub mod value {
+    pub use peerscope_format::shape::{Record, Slot};
+    pub use peerscope_format::value::*;
+}

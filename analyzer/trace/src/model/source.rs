@@ -1,0 +1,49 @@
+//! The files that a trace was read from.
+
+use peerscope_format::header::TraceHeader;
+use peerscope_format::wire::Strings;
+
+use super::Correction;
+
+/// A file that contributed events to a trace.
+#[derive(Debug)]
+pub struct Source {
+    /// The path as it was given, which reports show.
+    pub name: String,
+    /// The file's metadata.
+    pub header: TraceHeader,
+    /// When recording began, in ns since the start of the earliest file from the same machine, whose clock it shares.
+    pub begin_ns: u64,
+    /// Converts timestamps from the clock of its machine to the common time of the run.
+    #[doc(hidden)]
+    pub clock: Correction,
+    /// The number of its events in the trace.
+    pub events: u32,
+    /// The number of events that its recorder dropped.
+    pub lost_events: u64,
+    pub(crate) strings: Strings,
+}
+
+impl Source {
+    /// Whether the Go runtime recorded it. All processes of a Go run are instrumented alike.
+    #[doc(hidden, alias = "internal")]
+    pub fn is_go(&self) -> bool {
+        self.header.meta("language") == Some(&"go".into())
+    }
+
+    /// Whether the process has handed a callback to untracked code, which may run it at any time.
+    #[doc(hidden, alias = "internal")]
+    pub fn expects_callbacks(&self) -> bool {
+        self.header.meta("callbacks") == Some(&true.into())
+    }
+
+    /// The time of the run, in ns, at which a supervisor ended or last observed its process.
+    pub fn stopped_ns(&self) -> Option<u64> {
+        Some(self.run_ns(self.header.stopped()?.at_ns))
+    }
+
+    /// Converts a time in ns since the start of this file to the time of the run.
+    pub fn run_ns(&self, own_ns: u64) -> u64 {
+        self.clock.apply(own_ns.saturating_add(self.begin_ns))
+    }
+}
