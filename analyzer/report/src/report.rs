@@ -322,7 +322,7 @@ pub struct Format {
 
 /// All output formats. The first is the default.
 pub const FORMATS: &[Format] =
-    &[text::FORMAT, json::FORMAT, ci::sarif::FORMAT, ci::junit::FORMAT, ci::github::FORMAT, markdown::FORMAT];
+    &[text::FORMAT, json::FORMAT, ci::check::SARIF, ci::check::JUNIT, ci::check::GITHUB, markdown::FORMAT];
 
 impl Format {
     /// Writes `report` in this format, with that much detail.
@@ -347,10 +347,10 @@ impl Format {
         match self.name {
             "text" => text::write(report, out, style, invocation.detail),
             "json" => json::check(report, out, invocation.detail),
-            "sarif" => ci::sarif::write(report, out, invocation),
-            "junit" => ci::junit::write(report, out, invocation),
+            "sarif" => ci::check::write_sarif(report, out, invocation),
+            "junit" => ci::check::write_junit(report, out, invocation),
             "markdown" => markdown::write(report, out, invocation),
-            "github" => ci::github::write(report, out, invocation),
+            "github" => ci::check::write_github(report, out, invocation),
             _ => (self.write)(report, out, style),
         }
     }

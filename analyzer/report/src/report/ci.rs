@@ -1,9 +1,11 @@
-//! The report formats for CI systems, and what they share.
+//! The report formats for CI systems. `junit`, `sarif` and `github` each write one format; `check` and `suite` supply
+//! the contents.
 
-pub(super) mod github;
-pub(super) mod junit;
+pub(super) mod check;
+mod github;
+mod junit;
 mod paths;
-pub(super) mod sarif;
+mod sarif;
 pub mod suite;
 
 use std::collections::BTreeSet;

@@ -1,16 +1,9 @@
-//! Writes a check's report as GitHub Actions workflow commands. Each finding and coverage gap becomes an annotation, up
-//! to GitHub's limit.
+//! Writes annotations as GitHub Actions workflow commands, up to GitHub's limit.
 
 use std::io::{self, Write};
 
-use super::paths::Paths;
-use super::{Invocation, details, gaps, line};
+use super::line;
 use crate::detect::finding::Severity;
-use crate::report::{Format, Report};
-use crate::text::count;
-
-pub(crate) const FORMAT: Format =
-    Format { name: "github", write: |report, out, _| write(report, out, &Invocation::default()) };
 
 /// GitHub shows this many annotations of each severity per step, and silently drops the rest.
 const MAX_ANNOTATIONS: usize = 10;
@@ -24,26 +17,8 @@ pub(super) struct Annotation<'r> {
     pub(super) message: String,
 }
 
-pub(crate) fn write(report: &Report, out: &mut dyn Write, invocation: &Invocation) -> io::Result<()> {
-    let mut paths = Paths::new(&invocation.options);
-    let (groups, gaps) = (invocation.groups(report), gaps(report));
-    let mut all = Vec::new();
-    for group in &groups {
-        let finding = &report.findings[group.shown];
-        let (severity, location) = (invocation.severity(report, group), paths.of_finding(finding));
-        all.push(Annotation { severity, location, title: finding.detector, message: details(report, group)? });
-    }
-    let general = |severity, title, message| Annotation { severity, location: None, title, message };
-    all.extend(invocation.unreadable.iter().map(|error| general(Severity::Error, "unreadable trace", line(error))));
-    all.extend(gaps.iter().map(|gap| general(invocation.gap_severity(), "coverage gap", gap.clone())));
-    write_all(out, &all, "run `peerscope check --verbose` for all")?;
-    let findings = if report.checked_nothing() { "nothing was checked".into() } else { count(groups.len(), "finding") };
-    let gaps = count(gaps.len(), "coverage gap");
-    writeln!(out, "peerscope: {findings}, {gaps}, {} clean", count(report.clean.len(), "detector"))
-}
-
 /// `advice` says how to see those that GitHub would drop.
-pub(super) fn write_all(out: &mut dyn Write, all: &[Annotation<'_>], advice: &str) -> io::Result<()> {
+pub(super) fn write(out: &mut dyn Write, all: &[Annotation<'_>], advice: &str) -> io::Result<()> {
     for severity in [Severity::Error, Severity::Warning, Severity::Info] {
         let mut shown: Vec<_> = all.iter().filter(|annotation| annotation.severity == severity).collect();
         let rest = if shown.len() > MAX_ANNOTATIONS { shown.split_off(MAX_ANNOTATIONS - 1) } else { Vec::new() };

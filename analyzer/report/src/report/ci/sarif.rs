@@ -1,112 +1,116 @@
-//! Writes a check's report as SARIF 2.1.0. Each finding is a result, with the events that prove it as a code flow. What
-//! could not be checked becomes a notification.
+//! Writes SARIF 2.1.0.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
-use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::paths::Paths;
-use super::{Invocation, gaps, line, trace_of};
 use crate::detect::finding::Severity;
-use crate::detect::registry;
-use crate::report::{Format, Group, Report, WitnessNote, write_json};
-
-pub(crate) const FORMAT: Format =
-    Format { name: "sarif", write: |report, out, _| write(report, out, &Invocation::default()) };
+use crate::report::write_json;
 
 const SCHEMA: &str = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
 
-pub(crate) fn write(report: &Report, out: &mut dyn Write, invocation: &Invocation) -> io::Result<()> {
-    let mut paths = Paths::new(&invocation.options);
-    let groups = invocation.groups(report);
-    let rules: BTreeSet<_> = groups.iter().map(|group| report.findings[group.shown].detector).collect();
-    let rules: Vec<_> = rules.into_iter().map(rule).collect();
-    let results: Vec<_> =
-        groups.iter().map(|group| result(report, group, invocation.severity(report, group), &mut paths)).collect();
-    let notification = |severity, text: &str| json!({"level": level(severity), "message": message(text)});
-    let unreadable = invocation.unreadable.iter().map(|error| notification(Severity::Error, &line(error)));
-    let gaps = gaps(report).into_iter().map(|gap| notification(invocation.gap_severity(), &gap));
-    let notifications: Vec<_> = unreadable.chain(gaps).collect();
-    let properties = json!({"clean": report.clean, "skipped": report.skipped, "suppressed": report.suppressed});
-    write_run(out, [rules, results, notifications], properties)
+pub(super) struct Run<'a> {
+    pub(super) results: Vec<Finding<'a>>,
+    /// Describes a value of [`Finding::rule`].
+    pub(super) describe: fn(&str) -> Rule,
+    /// What is not about a line of source. An error marks the run as unsuccessful.
+    pub(super) notifications: Vec<(Severity, String)>,
+    pub(super) properties: Value,
 }
 
-pub(super) fn write_run(out: &mut dyn Write, lists: [Vec<Value>; 3], properties: Value) -> io::Result<()> {
-    let [rules, results, notifications] = lists;
+pub(super) struct Rule {
+    pub(super) summary: String,
+    pub(super) description: String,
+    pub(super) help: String,
+    pub(super) tag: Option<&'static str>,
+}
+
+pub(super) struct Finding<'a> {
+    pub(super) rule: &'a str,
+    pub(super) severity: Severity,
+    pub(super) text: String,
+    /// The file and line. GitHub requires them for every result.
+    pub(super) place: (String, usize),
+    pub(super) flow: Vec<FlowStep>,
+    pub(super) occurrences: Option<usize>,
+    pub(super) history: Option<History<'a>>,
+    pub(super) properties: Option<Value>,
+}
+
+pub(super) struct FlowStep {
+    pub(super) place: (String, usize),
+    pub(super) text: String,
+    pub(super) properties: Value,
+}
+
+/// Relates a result to those of other versions.
+pub(super) struct History<'a> {
+    pub(super) fingerprint: &'a str,
+    pub(super) is_new: bool,
+}
+
+pub(super) fn write(out: &mut dyn Write, run: &Run<'_>) -> io::Result<()> {
+    let ids = BTreeSet::from_iter(run.results.iter().map(|finding| finding.rule));
+    let rules = Vec::from_iter(ids.into_iter().map(|id| rule(id, &(run.describe)(id))));
+    let notifications =
+        run.notifications.iter().map(|(severity, text)| json!({"level": level(*severity), "message": message(text)}));
     let run = json!({
         "tool": {"driver": {"name": "Peerscope", "version": env!("CARGO_PKG_VERSION"), "rules": rules}},
         "invocations": [{
-            "executionSuccessful": notifications.iter().all(|notification| notification["level"] != "error"),
-            "toolExecutionNotifications": notifications,
+            "executionSuccessful": run.notifications.iter().all(|(severity, _)| *severity != Severity::Error),
+            "toolExecutionNotifications": Vec::from_iter(notifications),
         }],
-        "results": results,
-        "properties": properties,
+        "results": Vec::from_iter(run.results.iter().map(result)),
+        "properties": run.properties,
     });
     write_json(out, &json!({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}))
 }
 
-fn rule(name: &str) -> Value {
-    let Some(detector) = registry::find(name) else {
-        return json!({
-            "id": name,
-            "shortDescription": message(&format!("custom invariant {name}")),
-            "fullDescription": message("The run has broken an invariant that this project defines."),
-            "help": message("See the invariant's definition, and the events that the result lists."),
-        });
-    };
-    let explain = &detector.explain;
-    json!({
-        "id": name,
-        "shortDescription": message(detector.summary),
-        "fullDescription": message(explain.what_it_is),
-        "help": message(&format!("{}\n\n{}", explain.why_it_matters, explain.how_to_fix)),
-        "properties": {"tags": [detector.family()]},
-    })
+fn rule(id: &str, rule: &Rule) -> Value {
+    let mut value = json!({
+        "id": id,
+        "shortDescription": message(&rule.summary),
+        "fullDescription": message(&rule.description),
+        "help": message(&rule.help),
+    });
+    if let Some(tag) = rule.tag {
+        value["properties"] = json!({"tags": [tag]});
+    }
+    value
 }
 
-fn result(report: &Report, group: &Group, severity: Severity, paths: &mut Paths) -> Value {
-    let finding = &report.findings[group.shown];
-    let causes: Vec<_> = group.causes.iter().map(|cause| &*report.findings[*cause].id).collect();
-    let mut text = line(&finding.title);
-    let test = finding.test.as_deref().unwrap_or_default();
-    let note = if group.is_unrelated { crate::report::text::UNRELATED } else { "" };
-    for (label, value) in [("Test", test), ("Note", note), ("Caused by", &causes.join(", ")), ("Fix", &finding.fix)] {
-        text.extend((!value.is_empty()).then(|| format!("\n{label}: {}", line(value))));
-    }
-    let trace = trace_of(report, group);
-    let place = paths.of_finding(finding).unwrap_or_else(|| in_trace(report, finding.witnesses.last(), paths));
+fn result(finding: &Finding<'_>) -> Value {
     let mut result = json!({
-        "ruleId": finding.detector,
-        "level": level(severity),
-        "message": message(&text),
-        "locations": [location(place)],
-        "occurrenceCount": group.count,
-        "properties": {"id": finding.id, "class": finding.class.name(), "peers": group.peers, "trace": trace},
+        "ruleId": finding.rule,
+        "level": level(finding.severity),
+        "message": message(&finding.text),
+        "locations": [location(&finding.place)],
     });
-    if !finding.witnesses.is_empty() {
-        let steps: Vec<_> = finding.witnesses.iter().map(|witness| step(report, witness, paths)).collect();
+    if let Some(count) = finding.occurrences {
+        result["occurrenceCount"] = json!(count);
+    }
+    if let Some(history) = &finding.history {
+        result["partialFingerprints"] = json!({"peerscope/v1": history.fingerprint});
+        result["baselineState"] = json!(if history.is_new { "new" } else { "unchanged" });
+    }
+    if let Some(properties) = &finding.properties {
+        result["properties"] = properties.clone();
+    }
+    if !finding.flow.is_empty() {
+        let steps = Vec::from_iter(finding.flow.iter().map(step));
         result["codeFlows"] = json!([{"threadFlows": [{"locations": steps}]}]);
     }
     result
 }
 
-/// GitHub requires a location for every result and step, so the trace file stands in for an unknown source line.
-fn in_trace(report: &Report, witness: Option<&WitnessNote>, paths: &Paths) -> (String, usize) {
-    let path = report.traces.get(witness.map_or(0, |witness| witness.trace)).map(|trace| Path::new(&trace.path));
-    let file = path.and_then(|path| paths.relative(path).or_else(|| Some(path.file_name()?.to_str()?.to_owned())));
-    (file.unwrap_or_else(|| "trace".to_owned()), 1)
+fn step(step: &FlowStep) -> Value {
+    let mut location = location(&step.place);
+    location["message"] = message(&step.text);
+    json!({"location": location, "properties": step.properties})
 }
 
-fn step(report: &Report, witness: &WitnessNote, paths: &mut Paths) -> Value {
-    let place = witness.src.as_deref().and_then(|src| paths.of_src(src));
-    let mut location = location(place.unwrap_or_else(|| in_trace(report, Some(witness), paths)));
-    location["message"] = message(&line(&witness.text));
-    json!({"location": location, "properties": {"event": witness.event, "ts": witness.ts, "peer": witness.peer}})
-}
-
-pub(super) fn location((file, line): (String, usize)) -> Value {
+fn location((file, line): &(String, usize)) -> Value {
     let encode = |byte: u8| match byte.is_ascii_alphanumeric() || b"/-._~".contains(&byte) {
         true => char::from(byte).to_string(),
         false => format!("%{byte:02X}"),
@@ -116,10 +120,10 @@ pub(super) fn location((file, line): (String, usize)) -> Value {
 }
 
 /// Even in plain text, SARIF reads `{0}` as a placeholder and `[text](target)` as a link.
-pub(super) fn message(text: &str) -> Value {
+fn message(text: &str) -> Value {
     json!({"text": text.replace('{', "{{").replace('}', "}}").replace("](", "] (")})
 }
 
-pub(super) fn level(severity: Severity) -> &'static str {
+fn level(severity: Severity) -> &'static str {
     if severity == Severity::Info { "note" } else { severity.name() }
 }

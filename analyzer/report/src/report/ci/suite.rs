@@ -1,6 +1,6 @@
-//! Writes the results of a suite's search for CI systems: as JUnit XML, as SARIF, and as GitHub annotations.
+//! Converts the results of a suite's search for the writers of JUnit XML, SARIF and GitHub annotations.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::github::{self, Annotation};
-use super::junit::xml;
+use super::junit::{self, Element, Status, TestCase, TestSuite};
 use super::paths::Paths;
 use super::{line, sarif};
 use crate::detect::finding::Severity;
@@ -66,66 +66,47 @@ impl Failure {
 
 impl Case {
     /// The element that decides how a JUnit reader shows it. As in nextest, a flaky test without one has passed.
-    fn verdict(&self) -> Option<(&'static str, &str)> {
+    fn verdict(&self) -> Option<(Status, &str)> {
         match (self.failures.iter().find(|it| it.counts), &self.outcome) {
-            (Some(failure), _) => Some(("failure", &failure.headline)),
-            (None, Outcome::Unfinished(why)) => Some(("error", why)),
-            (None, Outcome::AlwaysFails) => Some(("skipped", "it is known to fail")),
-            (None, Outcome::Skipped) => Some(("skipped", "the test was skipped")),
+            (Some(failure), _) => Some((Status::Failure, &failure.headline)),
+            (None, Outcome::Unfinished(why)) => Some((Status::Error, why)),
+            (None, Outcome::AlwaysFails) => Some((Status::Skipped, "it is known to fail")),
+            (None, Outcome::Skipped) => Some((Status::Skipped, "the test was skipped")),
             (None, Outcome::Passed) => None,
         }
     }
 
-    fn write_junit(&self, out: &mut dyn Write) -> io::Result<()> {
-        let [package, name] = [&self.package, &self.name].map(|text| xml(&line(text)));
-        write!(out, r#"    <testcase classname="{package}" name="{name}" time="{:.3}">"#, self.time.as_secs_f64())?;
-        if let Some((element, message)) = self.verdict() {
+    fn to_junit(&self) -> TestCase<'_> {
+        let mut elements = Vec::new();
+        if let Some((status, message)) = self.verdict() {
             let details = Vec::from_iter(self.failures.iter().map(|it| &*it.details)).join("\n");
-            write!(out, r#"<{element} message="{}">{}</{element}>"#, xml(&line(message)), xml(&details))?;
+            elements.push(Element::Verdict { status, message, details: Some(details) });
         }
-        for Failure { rule, headline, details, .. } in self.failures.iter().filter(|_| self.outcome == Outcome::Passed)
-        {
-            let (message, details) = (xml(&line(headline)), xml(details));
-            write!(out, r#"<flakyFailure message="{message}" type="{}">{details}</flakyFailure>"#, xml(rule))?;
+        if self.outcome == Outcome::Passed {
+            for Failure { rule, headline, details, .. } in &self.failures {
+                elements.push(Element::Flaky { kind: rule, message: headline, details });
+            }
         }
-        writeln!(out, "</testcase>")
+        TestCase { class: self.package.clone(), name: &self.name, time: Some(self.time), elements }
     }
 }
 
 /// Describes a value of [`Failure::rule`] for SARIF.
-fn rule(id: &str) -> serde_json::Value {
+fn rule(id: &str) -> sarif::Rule {
     let description = match id.split_once('/') {
         Some((_, kind)) => format!("The test fails in some runs. The kind of choice that decides it: {kind}."),
         None => "The test has failed in a search, which found no single choice that decides it.".into(),
     };
     let help = "Repeat the failure with the file in the Markdown report: `peerscope test --schedule FILE -- CMD`. \
         After a fix, run `peerscope confirm` with the same arguments.";
-    json!({
-        "id": id, "shortDescription": sarif::message(id), "fullDescription": sarif::message(&description),
-        "help": sarif::message(help),
-    })
+    sarif::Rule { summary: id.into(), description, help: help.into(), tag: None }
 }
 
 impl Suite<'_> {
     pub fn write_junit(&self, out: &mut dyn Write) -> io::Result<()> {
-        let count = |cases: &[&Case], element| {
-            cases.iter().filter(|case| case.verdict().is_some_and(|(own, _)| own == element)).count()
-        };
-        let totals = |cases: &[&Case]| {
-            let [failures, errors] = ["failure", "error"].map(|element| count(cases, element));
-            format!(r#"tests="{}" failures="{failures}" errors="{errors}""#, cases.len())
-        };
-        let mut packages = BTreeMap::<_, Vec<_>>::new();
-        self.cases.iter().for_each(|case| packages.entry(&case.package).or_default().push(case));
-        writeln!(out, r#"<?xml version="1.0" encoding="UTF-8"?>"#)?;
-        writeln!(out, r#"<testsuites name="peerscope" {}>"#, totals(&Vec::from_iter(&self.cases)))?;
-        for (package, cases) in &packages {
-            let (name, skipped) = (xml(&line(package)), count(cases, "skipped"));
-            writeln!(out, r#"  <testsuite name="{name}" {} skipped="{skipped}">"#, totals(cases))?;
-            cases.iter().try_for_each(|case| case.write_junit(out))?;
-            writeln!(out, "  </testsuite>")?;
-        }
-        writeln!(out, "</testsuites>")
+        let mut packages = BTreeMap::<&str, Vec<_>>::new();
+        self.cases.iter().for_each(|case| packages.entry(&case.package).or_default().push(case.to_junit()));
+        junit::write(out, &Vec::from_iter(packages.into_iter().map(|(name, cases)| TestSuite { name, cases })))
     }
 
     /// Each failure, with its place in the repository.
@@ -145,25 +126,23 @@ impl Suite<'_> {
     }
 
     pub fn write_sarif(&self, out: &mut dyn Write) -> io::Result<()> {
-        let rules = BTreeSet::from_iter(self.located().map(|(failure, _)| &failure.rule));
-        let rules = rules.into_iter().map(|id| rule(id));
-        let results = self.located().map(|(failure, place)| {
-            // GitHub requires a location for every result.
-            let location = sarif::location(place.unwrap_or((".".into(), 1)));
-            json!({
-                "ruleId": failure.rule, "level": sarif::level(failure.severity()), "locations": [location],
-                "message": sarif::message(&failure.details), "partialFingerprints": {"peerscope/v1": failure.fingerprint},
-                "baselineState": if failure.counts { "new" } else { "unchanged" },
-            })
+        let results = self.located().map(|(failure, place)| sarif::Finding {
+            rule: &failure.rule,
+            severity: failure.severity(),
+            text: failure.details.clone(),
+            place: place.unwrap_or((".".into(), 1)),
+            flow: Vec::new(),
+            occurrences: None,
+            history: Some(sarif::History { fingerprint: &failure.fingerprint, is_new: failure.counts }),
+            properties: None,
         });
-        let notices = self
-            .notices()
-            .map(|(severity, text)| json!({"level": sarif::level(severity), "message": sarif::message(&text)}));
-        sarif::write_run(
-            out,
-            [rules.collect(), results.collect(), notices.collect()],
-            json!({"tests": self.cases.len()}),
-        )
+        let run = sarif::Run {
+            results: results.collect(),
+            describe: rule,
+            notifications: self.notices().collect(),
+            properties: json!({"tests": self.cases.len()}),
+        };
+        sarif::write(out, &run)
     }
 
     pub fn write_github(&self, out: &mut dyn Write) -> io::Result<()> {
@@ -179,7 +158,7 @@ impl Suite<'_> {
             title: "peerscope",
             message,
         });
-        github::write_all(out, &Vec::from_iter(failures.chain(notices)), "the text report has all")
+        github::write(out, &Vec::from_iter(failures.chain(notices)), "the text report has all")
     }
 }
 
