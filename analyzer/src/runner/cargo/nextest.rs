@@ -1,13 +1,38 @@
 //! Finds the JUnit file of a nextest command. In a simulation, nextest only names the tests, so it would report that all
 //! have passed.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use toml::de::{DeTable, DeValue};
+use serde::Deserialize;
 
 use super::command;
+
+/// The parts of `nextest.toml` that decide the path.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Configuration {
+    store: Store,
+    profile: BTreeMap<String, Profile>,
+}
+
+#[derive(Default, Deserialize)]
+struct Store {
+    dir: Option<PathBuf>,
+}
+
+#[derive(Deserialize)]
+struct Profile {
+    inherits: Option<String>,
+    junit: Option<Junit>,
+}
+
+#[derive(Deserialize)]
+struct Junit {
+    path: Option<PathBuf>,
+}
 
 /// Where nextest writes that file, if it does.
 pub(super) fn junit_file(command: &[OsString], root: &Path) -> Option<PathBuf> {
@@ -20,12 +45,11 @@ pub(super) fn junit_file(command: &[OsString], root: &Path) -> Option<PathBuf> {
 
 fn junit_path(configuration: &str, profile: &str) -> Option<PathBuf> {
     const MAX_ANCESTORS: usize = 16;
-    let table = DeValue::Table(DeTable::parse(configuration).ok()?.into_inner());
-    let text = |keys: &[&str]| keys.iter().try_fold(&table, |value, key| Some(value.get(*key)?.get_ref()))?.as_str();
-    let ancestors = std::iter::successors(Some(profile), |name| text(&["profile", name, "inherits"]));
-    let path =
-        ancestors.take(MAX_ANCESTORS).chain(["default"]).find_map(|name| text(&["profile", name, "junit", "path"]))?;
-    Some(Path::new(text(&["store", "dir"]).unwrap_or("target/nextest")).join(profile).join(path))
+    let Configuration { store, profile: profiles } = toml::from_str(configuration).ok()?;
+    let ancestors = std::iter::successors(Some(profile), |name| profiles.get(*name)?.inherits.as_deref());
+    let mut names = ancestors.take(MAX_ANCESTORS).chain(["default"]);
+    let path = names.find_map(|name| profiles.get(name)?.junit.as_ref()?.path.as_ref())?;
+    Some(store.dir.unwrap_or("target/nextest".into()).join(profile).join(path))
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use toml::de::{DeTable, DeValue};
+use serde::Deserialize;
 
 use super::command;
 use super::workspace::{Package, Target, Workspace};
@@ -28,14 +28,24 @@ pub(super) fn packages(workspace: &Workspace, command: &[OsString]) -> Vec<Strin
     unreachable(graph, workspace.packages.iter().map(|member| member.name.clone()).collect())
 }
 
+#[derive(Deserialize)]
+struct LockFile {
+    package: Vec<LockedPackage>,
+}
+
+#[derive(Deserialize)]
+struct LockedPackage {
+    name: String,
+    /// Each is a name, followed by its version if there are several.
+    #[serde(default)]
+    dependencies: Vec<String>,
+}
+
 fn parse_lock_file(text: &str) -> Option<Graph> {
-    let (table, mut graph) = (DeTable::parse(text).ok()?.into_inner(), Graph::new());
-    // A dependency is its name, followed by its version if there are several.
-    let name = |value: &DeValue<'_>| Some(value.as_str()?.split(' ').next()?.to_owned());
-    for package in table.get("package")?.get_ref().as_array()? {
-        let field = |key: &str| Some(package.get_ref().get(key)?.get_ref());
-        let dependencies = field("dependencies").and_then(DeValue::as_array).into_iter().flatten();
-        graph.entry(name(field("name")?)?).or_default().extend(dependencies.filter_map(|it| name(it.get_ref())));
+    let mut graph = Graph::new();
+    for package in toml::from_str::<LockFile>(text).ok()?.package {
+        let names = package.dependencies.iter().filter_map(|it| it.split(' ').next());
+        graph.entry(package.name).or_default().extend(names.map(str::to_owned));
     }
     Some(graph)
 }
