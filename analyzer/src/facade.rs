@@ -1,7 +1,7 @@
 //! The public paths of what the inner crates define.
 //!
-//! Items are listed by name, so that one which is `pub` only for another of our crates is not released. The private glob
-//! imports give the command those items under the same paths.
+//! Items are listed by name, so that one which is `pub` only for another of our crates is not released. The private
+//! glob imports give the command those items under the same paths.
 
 #![cfg_attr(not(all(feature = "cli", feature = "testing")), allow(unused_imports))]
 
@@ -59,8 +59,8 @@ pub mod vector_clocks {
 }
 
 pub mod facts {
-    //! Data that is derived from a trace and shared by the bug detectors, such as lock holds, the wait-for graph and each
-    //! Raft peer's log.
+    //! Data that is derived from a trace and shared by the bug detectors, such as lock holds, the wait-for graph and
+    //! each Raft peer's log.
 
     pub(crate) use peerscope_detect::facts::*;
     #[doc(hidden)]
@@ -100,8 +100,8 @@ pub mod detect {
     }
 
     pub mod registry {
-        //! The registry of all bug detectors. It lists them with their families, and looks up detectors and thresholds by the
-        //! names that users give.
+        //! The registry of all bug detectors. It lists them with their families, and looks up detectors and thresholds
+        //! by the names that users give.
 
         pub use peerscope_detect::detect::registry::{
             DETECTORS, Detector, Explain, FAMILIES, Need, Threshold, Thresholds, find, is_known, threshold, unknown,
@@ -110,8 +110,8 @@ pub mod detect {
 }
 
 pub mod linearizability {
-    //! Checks whether a client history is linearizable: each operation must appear to take effect atomically between its
-    //! call and its return. This module does not depend on traces or detectors.
+    //! Checks whether a client history is linearizable: each operation must appear to take effect atomically between
+    //! its call and its return. This module does not depend on traces or detectors.
     //!
     //! ```
     //! use peerscope_analyzer::linearizability::models::{Register, RegisterOperation::*};
@@ -129,8 +129,8 @@ pub mod linearizability {
     //! assert_eq!((violation.operation, violation.core, violation.states), (2, vec![1, 2], vec![2]));
     //! ```
     //!
-    //! Implement [`Model`] for your own data type; see [`models`] for examples. Check independent objects separately, which
-    //! is much faster than checking them together.
+    //! Implement [`Model`] for your own data type; see [`models`] for examples. Check independent objects separately,
+    //! which is much faster than checking them together.
 
     pub use peerscope_detect::linearizability::{Budget, Call, Model, Role, Verdict, Violation, check, explain};
 
@@ -151,9 +151,9 @@ pub mod verdict {
 pub mod report {
     //! Output for people, scripts and CI systems: findings, event logs and trace summaries.
     //!
-    //! [`check`] analyzes a trace and returns a [`Report`]: plain data with all names resolved. Strings from the trace are
-    //! stored verbatim and escaped by [`Report::write_text`] and [`Report::write_json`]. Output is deterministic: the same
-    //! trace produces the same bytes.
+    //! [`check`] analyzes a trace and returns a [`Report`]: plain data with all names resolved. Strings from the trace
+    //! are stored verbatim and escaped by [`Report::write_text`] and [`Report::write_json`]. Output is deterministic:
+    //! the same trace produces the same bytes.
 
     pub(crate) use peerscope_report::report::*;
     pub use peerscope_report::report::{
@@ -165,9 +165,11 @@ pub mod report {
     pub mod custom {
         //! Custom invariants: turns violations that your own code found in a trace into ordinary findings.
         //!
-        //! Collect [`Violation`]s in an [`Invariant`] and pass it to [`Report::add_invariants`]. [`save`] writes them to a file
-        //! that `peerscope check` and the viewer open together with the trace. `examples/two_phase_commit` is a complete
-        //! program.
+        //! Collect [`Violation`]s in an [`Invariant`] and pass it to [`Report::add_invariants`]. [`save`] writes them
+        //! to a file that `peerscope check` and the viewer open together with the trace. `examples/two_phase_commit` is
+        //! a complete program.
+        //!
+        //! [`Report::add_invariants`]: super::Report::add_invariants
 
         pub use peerscope_report::report::custom::{Error, Invariant, Violation, is_findings_file, load, save};
     }
@@ -245,10 +247,10 @@ pub mod report {
     pub mod values {
         //! Explains a failed test by the statements that led to it.
         //!
-        //! After a simulated Go test fails, `peerscope test` runs it again and records each statement with the values that it
-        //! read and wrote. [`Replay`] reads that recording. [`Replay::story`] follows values and branches back from the failure,
-        //! or from any line, and returns a [`Story`] of a few source lines. A run without such a recording only gets
-        //! [`Story::of_loops`]. `docs/design/values.md` describes the design.
+        //! After a simulated Go test fails, `peerscope test` runs it again and records each statement with the values
+        //! that it read and wrote. [`Replay`] reads that recording. [`Replay::story`] follows values and branches back
+        //! from the failure, or from any line, and returns a [`Story`] of a few source lines. A run without such a
+        //! recording only gets [`Story::of_loops`]. `docs/design/values.md` describes the design.
 
         pub use peerscope_report::report::values::{PLACES, Place, Question, Replay, Step, StepId, Story, Value};
         #[doc(hidden)]

@@ -3,11 +3,11 @@
 //! A real run has several bugs, and most of them do not cause the failure. The analysis therefore starts at each
 //! failure and works backwards:
 //! - [`crate::course`] classifies the failure by its message.
-//! - [`stall`] and [`hang`] find what the test was waiting for.
-//! - [`links`] connects findings to each other as cause and effect.
-//! - [`path`] decides which findings concern the log entry, term, task or lock that failed.
-//! - [`proof`] decides whether the failure depends on one of them. Only then is that a cause.
-//! - [`steps`] lists the events before the failure if it has no cause.
+//! - `stall` and `hang` find what the test was waiting for.
+//! - `links` connects findings to each other as cause and effect.
+//! - `path` decides which findings concern the log entry, term, task or lock that failed.
+//! - `proof` decides whether the failure depends on one of them. Only then is that a cause.
+//! - `steps` lists the events before the failure if it has no cause.
 //!
 //! Finally, findings of one detector with the same peers, source lines and causes are merged into one with a count.
 
