@@ -14,7 +14,6 @@ mod freed;
 mod gaps;
 mod growth;
 mod import;
-mod interleave;
 mod listing;
 mod lives;
 mod merge;

@@ -5,7 +5,7 @@
 //! that nothing else orders. An event waits at most once for each cause, so the cost is linear, apart from a heap over
 //! the files.
 //!
-//! The events of a single file are already sorted by time (see [`super::interleave`]). For that case, [`settle`]
+//! The events of a single file are already sorted by time (see `scan::interleave`). For that case, [`settle`]
 //! examines only the short ranges in which some event waits.
 
 use std::cmp::Reverse;

@@ -3,16 +3,18 @@
 //! [`Scan`] decodes the events of each file, chunk by chunk. [`Scan::finish`] then finds the happens-before edges,
 //! aligns the clocks, sorts the events, and collects the problems to report.
 
+mod interleave;
+
 use std::ops::Range;
 
 use peerscope_format::header::{StopReason, Stopped};
 use peerscope_format::vocabulary::Kind;
 use peerscope_format::wire::{self, Context, EventChunk, Tables};
 
+use self::interleave::Interleave;
 use super::align::align;
 use super::decode::{Decoder, Run};
 use super::freed::Freed;
-use super::interleave::Interleave;
 use super::merge::{merge, settle};
 use super::progress::{Progress, Stage};
 use super::{Problem, ProblemKind, Reading, Unread, gaps, lives, runs};
