@@ -97,7 +97,7 @@ func (m *stateMapping) findRelays(fn *labFunc, path []ast.Node, requests map[rel
 			accept(relayRequest, position)
 		}
 	}
-	if m.written(node) != "0" && m.onlyRelays(fn, path, writtenValues(node)) {
+	if m.written(node) != "0" && m.onlyRelays(fn, path, writtenValues(node)) && !m.decodes(fn) {
 		accept(relayWrite, 0)
 	}
 	if call == nil {
@@ -120,10 +120,26 @@ func (m *stateMapping) findRelays(fn *labFunc, path []ast.Node, requests map[rel
 		switch {
 		case kind == relayRequest && position < len(call.Args):
 			passes(call.Args[position])
+		case kind == relayWrite && (hasArithmetic(call.Args) || m.decodes(fn)): // The value is this function's work.
 		case kind == relayWrite && m.onlyRelays(fn, path, call.Args), kind == relaySave && m.onlyRelays(fn, path, nil):
 			accept(kind, 0)
 		}
 	}
+}
+
+// decodes recognizes a function that restores the persistent state, which is more than a setter.
+func (m *stateMapping) decodes(fn *labFunc) (found bool) {
+	eachNode(fn.Body, func(node ast.Node, _ ast.Stmt) { found = found || isDecoding(calledName(m.p, node)) })
+	return found
+}
+
+func hasArithmetic(values []ast.Expr) bool {
+	for _, value := range values {
+		if _, ok := value.(*ast.BinaryExpr); ok {
+			return true
+		}
+	}
+	return false
 }
 
 // onlyLocks recognizes a helper such as rf.lock("Start"). A function that has just forgotten to unlock is none.
@@ -153,7 +169,11 @@ func (m *stateMapping) locksBefore(fn *labFunc, node ast.Node) bool {
 	eachNode(fn.Body, func(earlier ast.Node, in ast.Stmt) {
 		if _, deferred := in.(*ast.DeferStmt); !deferred && earlier.End() <= node.Pos() {
 			name := calledName(m.p, earlier)
-			held = strings.HasSuffix(name, "Lock") || held && !strings.HasSuffix(name, "Unlock")
+			if strings.HasSuffix(strings.ToLower(name), "unlock") {
+				held = false
+			} else if strings.HasSuffix(name, "Lock") || strings.HasSuffix(name, ".lock") {
+				held = true
+			}
 		}
 	})
 	return held
@@ -262,9 +282,8 @@ func (m *stateMapping) inputsOf(fn *labFunc, list ...ast.Expr) (found inputs) {
 	return found
 }
 
-// markReplies gives a handler's reply the line of the condition under which it returned or set its verdict.
-// It also marks the functions that a handler passes its reply to.
-func (m *stateMapping) markReplies(fn *labFunc) {
+// replyParameter returns the position of the parameter that has the type of a handler's reply, or -1.
+func (m *stateMapping) replyParameter(fn *labFunc) int {
 	reply := -1
 	for _, handler := range labFuncs(m.p) {
 		params := handler.sig.Params()
@@ -275,6 +294,13 @@ func (m *stateMapping) markReplies(fn *labFunc) {
 			}
 		}
 	}
+	return reply
+}
+
+// markReplies gives a handler's reply the line of the condition under which it returned or set its verdict.
+// It also marks the functions that a handler passes its reply to.
+func (m *stateMapping) markReplies(fn *labFunc) {
+	reply := m.replyParameter(fn)
 	if reply < 0 {
 		return
 	}

@@ -99,6 +99,7 @@ func instrumentRaft(p *Package, constructor *labFunc) {
 		}
 	}
 	m.markPredicates()
+	m.markHints()
 	m.declareRelays()
 	constructor.file.Append(m.accessors())
 	for _, problem := range m.problems {

@@ -1,11 +1,13 @@
-// Records writes that do their harm later, in correct code that reads the value, such as a lastApplied that moves back or
-// a wrong term for a snapshot. They are no findings, but the analyzer blames them for the findings that follow.
+// Records writes that do their harm later, in correct code that reads the value, such as a lastApplied that moves back,
+// a useless conflict hint or a wrong term for a snapshot. They are no findings, but the analyzer blames them for the
+// findings that follow.
 
 package rt
 
 import (
 	"reflect"
 	"strconv"
+	"strings"
 )
 
 // noteOrigin follows an assignment to parts. It returns those that remain to be recorded.
@@ -27,6 +29,61 @@ func (p *labPeer) recordRewind(g *G, site *Site) {
 	if p.lastApplied < before && p.lastApplied >= 0 && !p.stopped && layout&relativeIndexes == 0 {
 		g.Emit(site, "log", "msg", "lowers lastApplied from "+strconv.Itoa(before)+" to "+strconv.Itoa(p.lastApplied),
 			"topic", "state", "last_applied", p.lastApplied)
+	}
+}
+
+// checkRestoredApplied records a lastApplied that differs from the index at which the service restarts.
+func (p *labPeer) checkRestoredApplied(g *G) {
+	if p.node != nil || !p.has(PartLastApplied) || !p.has(PartLog) || layout&relativeIndexes != 0 {
+		return
+	}
+	applied := p.absolute(p.state.Read(PartLastApplied, 0))
+	if applied == p.base || applied < 0 {
+		return
+	}
+	snapshot := "no snapshot"
+	if p.base > 0 {
+		snapshot = "a snapshot up to index " + strconv.Itoa(p.base)
+	}
+	g.Emit(p.orRestoreSite(p.initialAppliedSite), "log", "msg", "restarts with lastApplied="+strconv.Itoa(applied)+" and "+snapshot,
+		"topic", "state", "restored_applied", applied)
+}
+
+// SetsHint precedes an assignment to a field of a reply that the leader copies into nextIndex.
+func SetsHint(site *Site, field string) {
+	if call := labTaskOf(Current()).handling; call != nil {
+		call.hints.put(hashString(field), site)
+	}
+}
+
+// checkHints records the hints of a rejection that offers no index from 1 to prevLogIndex. If it offers one, the leader
+// could have used that. A hint may point forward if prevLogIndex is committed, and means nothing in another term.
+func (call *RPC) checkHints(g *G, reply []interface{}) {
+	p := labPeerOf(g)
+	if p == nil || call.accepted || call.previous <= p.commit || call.term != p.term || layout&relativeIndexes != 0 {
+		return
+	}
+	var useless []string
+	for i := 0; i < len(reply); i += 2 {
+		name, _ := reply[i].(string)
+		value, isNumber := reply[i+1].(*int)
+		if !isNumber || name == "to" || strings.Contains(strings.ToLower(name), "term") {
+			continue
+		}
+		index := p.absolute(*value)
+		if 1 <= index && index <= call.previous {
+			return
+		}
+		// A negative value stands for no hint.
+		if *value >= 0 && call.hints.get(hashString(name)) != nil {
+			useless = push(useless, name)
+		}
+	}
+	for _, name := range useless {
+		value, _ := intField(reply, name)
+		hint := p.absolute(value)
+		g.Emit(call.hints.get(hashString(name)), "log", "msg", "rejects prevLogIndex="+strconv.Itoa(call.previous)+" with the hint "+name+"="+strconv.Itoa(hint),
+			"topic", "state", "useless_hint", hint)
 	}
 }
 

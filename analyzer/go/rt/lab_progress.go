@@ -50,5 +50,10 @@ func (p *labPeer) recordProgress(g *G, t *labTask, dirty Parts) {
 		if len(fields) > 2 || p.has(PartNext) {
 			g.Emit(site, "progress", fields...)
 		}
+		// That event may have the line of matchIndex. A nextIndex outside its range needs its own.
+		isOutside := now[0] <= now[1] || p.has(PartLog) && now[0] > p.last()+1
+		if isOutside && now[0] >= 0 && p.has(dirty&PartNext) && site.Src != t.site(PartNext).Src {
+			g.Emit(t.site(PartNext), "progress", "of", i, "next", now[0])
+		}
 	}
 }

@@ -29,8 +29,10 @@ type RPC struct {
 	visit        Visit
 	snapshotTerm int
 	accepted     bool
-	hasArrived   bool // the reply
-	term, last   int  // the request's term, and its last entry or -1
+	hasArrived   bool         // the reply
+	term, last   int          // the request's term, and its last entry or -1
+	previous     int          // the request's prevLogIndex, in a handler
+	hints        table[*Site] // by the hash of a field's name, the latest assignment of a conflict hint
 	latency      time.Duration
 	seen         bool // a critical section has ended since the reply
 }
@@ -330,6 +332,7 @@ func HandleRPC(method string, payload []byte, in []reflect.Value) []reflect.Valu
 	}
 	call.site = site
 	call.term, _ = intField(fields, "msg_term")
+	call.previous, _ = intField(fields, "prev_index")
 	g.Emit(call.site, "rpc.recv", fields...)
 	if p := labPeerOf(g); p != nil {
 		p.expectSnapshot(t.snapshot)
@@ -346,7 +349,9 @@ func ReplyRPC() {
 		flushState(g, true)
 		site := call.replySite()
 		labMu.Lock()
-		g.Emit(site, "rpc.reply", call.fields("to", call.reply)...)
+		fields := call.fields("to", call.reply)
+		call.checkHints(g, fields)
+		g.Emit(site, "rpc.reply", fields...)
 		labMu.Unlock()
 		t.handling = nil
 		if onLeg != nil {

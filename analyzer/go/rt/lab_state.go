@@ -80,6 +80,7 @@ type raftShadow struct {
 	restoreSite                *Site
 	restoredTermSite           *Site // the last assignment of the term after the restore began
 	restoredVoteSite           *Site // the same for the vote
+	initialAppliedSite         *Site // the last assignment of lastApplied in Make
 	term, role, vote, voteTerm int
 	commit, rawCommit          int
 	progress                   [][2]int
@@ -161,6 +162,9 @@ func WroteState(site *Site, parts Parts) {
 		if p.restoreSite != nil && parts&PartVote != 0 {
 			p.restoredVoteSite = decidedAt(site, RelayWrite)
 		}
+		if parts&PartLastApplied != 0 {
+			p.initialAppliedSite = decidedAt(site, RelayWrite)
+		}
 		return
 	}
 	if site = decidedAt(site, RelayWrite); p.node != nil {
@@ -194,7 +198,9 @@ func WroteState(site *Site, parts Parts) {
 		(p.readVote() != p.server.id || p.vote >= 0 && p.voteTerm == p.term)
 	// It may also commit a snapshot before it replaces its log.
 	isInstall := parts == PartCommit && p.latestOffer > p.commit && p.readCommit() == p.latestOffer
-	if t.held = g.Held(); t.held == 0 && parts&(PartLog|PartOffset) == 0 && !isGrant && !isInstall {
+	// Or it may initialize nextIndex before it takes the role of leader.
+	isTakeover := parts&^progressParts == 0 && p.role == RoleCandidate && p.node == nil
+	if t.held = g.Held(); t.held == 0 && parts&(PartLog|PartOffset) == 0 && !isGrant && !isInstall && !isTakeover {
 		flushState(g, false)
 	}
 }
@@ -333,17 +339,21 @@ func (p *labPeer) recordInitial(g *G) {
 	} else if p.has(PartLog) {
 		p.recordInitialLog(g, restored)
 	}
+	if restored {
+		p.checkRestoredApplied(g)
+	}
 	g.Emit(p.site, "role", "role", roleNames[p.role])
 }
 
-func (p *labPeer) recordRestoredElection(g *G) {
-	orRestore := func(site *Site) *Site {
-		if site == nil {
-			return p.restoreSite
-		}
-		return site
+func (p *labPeer) orRestoreSite(site *Site) *Site {
+	if site == nil {
+		return p.restoreSite
 	}
-	g.Emit(orRestore(p.restoredTermSite), "term", "restored", true)
+	return site
+}
+
+func (p *labPeer) recordRestoredElection(g *G) {
+	g.Emit(p.orRestoreSite(p.restoredTermSite), "term", "restored", true)
 	if !p.has(PartVote&^p.Stored) || p.term <= 0 {
 		return
 	}
@@ -354,7 +364,7 @@ func (p *labPeer) recordRestoredElection(g *G) {
 	if old := p.server.overwritten; p.vote == p.server.id && old.term == p.term {
 		p.vote, p.voteIsOverwritten = old.vote, old.vote != p.vote
 	}
-	g.Emit(orRestore(p.restoredVoteSite), "vote", "for", p.voteField(), "restored", true)
+	g.Emit(p.orRestoreSite(p.restoredVoteSite), "vote", "for", p.voteField(), "restored", true)
 }
 
 func (p *labPeer) recordElection(g *G, t *labTask, dirty Parts) {

@@ -44,6 +44,7 @@ pub(super) fn holds(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
         |number: u64| course::numbers_after(failure.message, &["index", "got", "order"]).any(|it| it == number);
     match failure.symptom {
         Symptom::NoAgreement | Symptom::Hang if concerns_stalled_entry(failure, suspect) => true,
+        Symptom::NoAgreement if is_wrong_write(event) => stalls_replication(failure, suspect),
         // The run cannot end while these tasks are blocked.
         Symptom::Hang => suspect.is_error() && suspect.blocks() && witnesses().all(|it| it.ts() <= failure.event.ts()),
         // Go's race detector both reports the race and fails the test.
@@ -52,8 +53,8 @@ pub(super) fn holds(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
             // The finding may be about an earlier step, such as the snapshot that made this apply skip entries.
             let is_failed_apply =
                 |it: Event<'_>| it.kind() == Some(Kind::Apply) && it.field("index").is_some_and(is_named);
-            (is_failed_apply(event)
-                || event.kind() == Some(Kind::Snapshot) && witnesses().next_back().is_some_and(is_failed_apply))
+            let is_earlier_step = event.kind() == Some(Kind::Snapshot) || is_wrong_write(event);
+            (is_failed_apply(event) || is_earlier_step && witnesses().next_back().is_some_and(is_failed_apply))
                 && failure.peer().is_none_or(|peer| event.peer() == Some(peer) || finding.peers.contains(&peer))
         }
         Symptom::WrongLeader => {
@@ -68,6 +69,22 @@ pub(super) fn holds(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
         }
         _ => failure.message.is_empty() && suspect.family == "races",
     }
+}
+
+/// Whether a detector has traced its finding back to `event`, with which the Go runtime records a wrong value.
+fn is_wrong_write(event: Event<'_>) -> bool {
+    event.kind() == Some(Kind::Log) && event.topic() == Some("state")
+}
+
+/// Whether the finding shows that the current leader gets no entries to a follower which the test waits for.
+fn stalls_replication(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
+    let is_shown = |stall: &Stall| {
+        suspect.finding.affected_by().iter().any(|(object, at)| {
+            let is_current = failure.facts.trace().event(*at).term().is_some_and(|term| term.0 == stall.term);
+            is_current && matches!(object, Object::Progress(peer) if stall.peers.contains(peer))
+        })
+    };
+    suspect.family == "raft/liveness" && failure.stalls.iter().filter(|it| it.step == Step::Replication).any(is_shown)
 }
 
 /// Whether the finding is about the very entry that the test waits for, on a peer where that is stuck.

@@ -2,7 +2,7 @@
 //!
 //! The Go runtime records those writes as log events.
 
-use peerscope_format::vocabulary::Kind;
+use peerscope_format::vocabulary::{Kind, Progress, RpcReturn};
 
 use crate::describe::Words;
 use crate::detect::finding::Finding;
@@ -11,6 +11,9 @@ use crate::facts::raft::exchanges::is_named;
 use crate::facts::raft::histories::Run;
 use crate::facts::raft::steps::last_input;
 use crate::model::{Event, EventId};
+
+pub(super) const RESTORE_LAST_APPLIED: &str =
+    "after reading the persistent state, set lastApplied and commitIndex to the snapshot's last index (section 7)";
 
 /// Blames the write that has given the peer of `read` a wrong term for `index`, the end of its snapshot.
 pub(super) fn blame_snapshot_term(facts: &Facts<'_>, finding: &mut Finding, read: EventId, index: u64) {
@@ -38,6 +41,33 @@ pub(super) fn blame_rewind(facts: &Facts<'_>, finding: &mut Finding, read: Event
     }
 }
 
+/// Returns the write and the value of the `lastApplied` with which the peer of `read` has restarted, if that is not the
+/// index of its snapshot.
+pub(super) fn restored_applied<'t>(facts: &Facts<'t>, read: EventId) -> Option<(Event<'t>, u64)> {
+    let write = writes(facts, "restored_applied", read).pop()?;
+    Some((write, write.field("restored_applied")?))
+}
+
+/// If the finding blames a `nextIndex` that the leader has only copied from a reply, blames the follower's hint.
+pub(super) fn blame_hint(facts: &Facts<'_>, finding: &mut Finding) {
+    if let Some(write) = copied_hint(facts, facts.trace().event(finding.deed)) {
+        let fix = "the leader uses this hint as nextIndex, so it must be from 1 to prevLogIndex: send the last log index \
+            + 1 if the log is too short, and otherwise the first index of the conflicting term (section 5.3)";
+        blame(facts, finding, write, fix);
+    }
+}
+
+fn copied_hint<'t>(facts: &Facts<'t>, assignment: Event<'_>) -> Option<Event<'t>> {
+    let trace = facts.trace();
+    let progress = assignment.typed::<Progress<'_>>()?;
+    let earlier = trace.line_events(assignment.line()?).before(assignment.id());
+    let returned = earlier.iter().rev().find_map(|it| trace.event(it).typed::<RpcReturn<'_>>())?;
+    let rpc = facts.rpcs().get(trace.tables().rpcs.get((), returned.rpc?)?);
+    let hint = last_write(facts, "useless_hint", progress.next?.0, *rpc.replies.first()?)?;
+    let is_in_reply = last_input(facts, hint.id())?.id() == *rpc.recvs.first()?;
+    (is_in_reply && hint.peer() == trace.peer_of(assignment, progress.of?)).then_some(hint)
+}
+
 /// Returns the advice for entries that were lost to a snapshot, if they were.
 pub(super) fn fix_in_snapshot(facts: &Facts<'_>, run: &Run) -> Option<&'static str> {
     let next = facts.trace().next_in_line(run.first).and_then(|event| facts.trace().event(event).kind());
@@ -49,13 +79,18 @@ pub(super) fn fix_in_snapshot(facts: &Facts<'_>, run: &Run) -> Option<&'static s
 }
 
 fn last_write<'t>(facts: &Facts<'t>, field: &'static str, value: u64, read: EventId) -> Option<Event<'t>> {
+    writes(facts, field, read).into_iter().rfind(|it| it.field(field) == Some(value))
+}
+
+/// The writes with `field` that the incarnation of `read` has made before it.
+fn writes<'t>(facts: &Facts<'t>, field: &'static str, read: EventId) -> Vec<Event<'t>> {
     let read = facts.trace().event(read);
     let earlier = facts.trace().events_with_field(&[Kind::Log], field).take_while(|it| it.id() < read.id());
     let own = earlier.filter(|it| (it.peer(), it.incarnation()) == (read.peer(), read.incarnation()));
-    own.filter(|it| it.topic() == Some("state") && it.field(field) == Some(value)).last()
+    own.filter(|it| it.topic() == Some("state")).collect()
 }
 
-fn blame(facts: &Facts<'_>, finding: &mut Finding, write: Event<'_>, fix: &str) {
+pub(super) fn blame(facts: &Facts<'_>, finding: &mut Finding, write: Event<'_>, fix: &str) {
     let Some((peer, action)) = write.peer().zip(write.field::<&str>("msg")) else { return };
     let text = format!("{} {action}", Words(facts.trace()).peer(peer));
     finding.title = format!("{text}; then {}", finding.title);

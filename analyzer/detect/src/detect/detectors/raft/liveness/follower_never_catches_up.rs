@@ -379,6 +379,7 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
             }
         }
     }
+    origins::blame_hint(facts, &mut finding);
     finding
 }
 

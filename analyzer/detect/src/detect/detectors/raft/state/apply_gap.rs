@@ -10,14 +10,15 @@ use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Apply, Kind};
 use rustc_hash::FxHashMap;
 
+use crate::course::{self, Symptom};
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
-use crate::detect::detectors::raft::{indexes, protocol};
+use crate::detect::detectors::raft::{indexes, origins, protocol};
 use crate::detect::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::detect::gaps;
 use crate::diagnose::finding::DELIVER_IN_ORDER;
 use crate::facts::{Advance, Advanced, Digest, Facts, Mark, Slot, clusters};
-use crate::model::{Dense, EventId, PeerId};
+use crate::model::{Dense, Event, EventId, PeerId};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -112,7 +113,20 @@ fn jump(facts: &Facts<'_>, advance: &Advance) -> Option<Jump> {
     let begin = facts.trace().event(from.event);
     let is_new = begin.incarnation() == 0 && facts.accounts().since(advance.peer) == Some(Term(1));
     let is_known = begin.kind() != Some(Kind::PeerStart) || is_new;
-    is_known.then_some(Jump { peer: advance.peer, from, to: advance.to })
+    let jump = Jump { peer: advance.peer, from, to: advance.to };
+    (is_known || restored_too_high(facts, &jump).is_some() && fails_for_order(facts, begin)).then_some(jump)
+}
+
+/// Returns the write of `lastApplied` during a restart, if the jump continues from its value.
+fn restored_too_high<'t>(facts: &Facts<'t>, jump: &Jump) -> Option<Event<'t>> {
+    let (write, applied) = origins::restored_applied(facts, jump.to.event)?;
+    (jump.from.event < write.id() && applied == jump.to.index - 1).then_some(write)
+}
+
+/// Whether the test of `event` rejects the order of entries. Some testers keep their state machines across a restart.
+fn fails_for_order(facts: &Facts<'_>, event: Event<'_>) -> bool {
+    let ends = facts.trace().events_of(&[Kind::TestEnd]).filter(|end| end.test() == event.test());
+    ends.filter_map(|end| end.field("why")).any(|why| course::classify(why) == Symptom::ApplyOrder)
 }
 
 /// For each cluster: the first apply of each entry.
@@ -179,6 +193,7 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
     let before = match trace.event(jump.from.event).kind() {
         Some(Kind::Apply) => format!("{peer} applies entry {}", jump.from.index),
         Some(Kind::Snapshot) => format!("{peer} installs a snapshot up to entry {}", jump.from.index),
+        _ if trace.event(jump.from.event).incarnation() > 0 => format!("{peer} restarts"),
         _ => format!("{peer} starts with lastApplied=0"),
     };
     if let Some(applied) = applied_before_snapshot(facts, jump) {
@@ -198,6 +213,11 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
     finding.peers = vec![jump.peer];
     finding.term = trace.event(jump.to.event).term();
     finding.suffers = vec![(Object::Progress(jump.peer), jump.to.event)];
+    if let Some(write) = restored_too_high(facts, jump) {
+        let fix = "the service restarts from its snapshot, so set lastApplied to the snapshot's last index, or to 0 \
+            without one; lastApplied is volatile (Figure 2, State)";
+        origins::blame(facts, &mut finding, write, fix);
+    }
     finding
 }
 

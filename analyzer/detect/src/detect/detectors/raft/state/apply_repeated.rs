@@ -81,7 +81,7 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
         (format!("{peer} applies entry {index}{again}{after}"), format!("{peer} applies entry {}", from.index))
     };
     let fix = if is_restart {
-        "after reading the persistent state, set lastApplied and commitIndex to the snapshot's last index (section 7)"
+        origins::RESTORE_LAST_APPLIED
     } else if is_snapshot || trace.event(from.event).restored() && !is_again {
         DELIVER_IN_ORDER
     } else if !is_again && trace.event(from.event).task() != trace.event(advance.to.event).task() {
@@ -94,6 +94,13 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
     finding.witness(advance.to.event, format!("{peer} applies entry {index}"));
     finding.suffers = vec![(Object::Progress(advance.peer), advance.to.event)];
     origins::blame_rewind(facts, &mut finding, advance.to.event, index.saturating_sub(1));
+    if is_restart
+        && finding.deed == advance.to.event
+        && let Some((write, applied)) = origins::restored_applied(facts, advance.to.event)
+        && applied < index
+    {
+        origins::blame(facts, &mut finding, write, fix);
+    }
     finding
 }
 

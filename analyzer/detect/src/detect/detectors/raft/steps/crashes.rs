@@ -7,8 +7,10 @@ use peerscope_format::vocabulary::{Kind, Progress};
 use rustc_hash::FxHashMap;
 
 use super::context::Context;
+use super::rules::KEEP_NEXT_INDEX;
+use crate::detect::detectors::raft::origins;
 use crate::detect::finding::{Class, Finding, Nature, Object};
-use crate::model::{Event, PeerId};
+use crate::model::{Event, EventId, PeerId};
 
 /// Checks the first panic. A panic ends a Go program, and later ones often follow from the first.
 pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
@@ -16,9 +18,7 @@ pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
     let panic = cx.facts.panics().first()?;
     let is_bounds = panic.message.contains("out of range") || panic.message.contains("out of bounds");
     // An accessor may return nil for an entry that the log lacks.
-    if !is_bounds && !panic.message.contains("nil pointer") {
-        return None;
-    }
+    let is_bad_access = is_bounds || panic.message.contains("nil pointer");
     let event = trace.event(panic.key_event());
     let peer =
         event.peer().filter(|peer| !cx.facts.coverage().peer(*peer).lost && cx.facts.coverage().lost_events == 0)?;
@@ -27,9 +27,9 @@ pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
         .take_while(|other| other.id() < event.id())
         .filter(|other| other.peer() == Some(peer) && other.incarnation() == event.incarnation())
         .collect();
-    let below = distance_below(panic.message);
-    let mut finding = last_applied(cx, peer, event, is_bounds.then_some(below), &earlier)
-        .or_else(|| is_bounds.then(|| next_index(cx, peer, event, below, &earlier))?)?;
+    let bounds = is_bounds.then(|| distance_below(panic.message));
+    let restart = if is_bad_access { last_applied(cx, peer, event, bounds, &earlier) } else { None };
+    let mut finding = restart.or_else(|| next_index(cx, peer, event, bounds, &earlier))?;
     finding.witness(event.id(), format!("{} panics: {}", cx.name(peer), panic.message));
     finding.order_witnesses();
     (finding.peers, finding.term, finding.acts) = (vec![peer], event.term(), vec![Object::Progress(peer)]);
@@ -76,10 +76,13 @@ fn last_applied(
     }
     let name = cx.name(peer);
     let title = format!("{name} restarts from a snapshot up to index {base}, but its lastApplied is below that index");
-    let fix =
-        "after reading the persistent state, set lastApplied and commitIndex to the snapshot's last index (section 7)";
+    let fix = origins::RESTORE_LAST_APPLIED;
     let mut finding = Finding::new(Class::Happened, Nature::Violation, snapshot.id(), title, fix);
     finding.witness(snapshot.id(), format!("{name} restores a snapshot up to index {base}"));
+    if let Some((write, applied)) = origins::restored_applied(cx.facts, panic.id()) {
+        finding.deed = write.id();
+        finding.witness(write.id(), format!("{name} starts with lastApplied={applied}"));
+    }
     if let Some((commit, index)) = commit.and_then(|commit| Some((commit.id(), commit.field::<u64>("index")?))) {
         finding.witness(commit, format!("{name} sets commitIndex={index}"));
     }
@@ -91,12 +94,20 @@ fn next_index(
     cx: &Context<'_, '_>,
     peer: PeerId,
     panic: Event<'_>,
-    below: Option<u64>,
+    bounds: Option<Option<u64>>,
     earlier: &[Event<'_>],
 ) -> Option<Finding> {
     let trace = cx.facts.trace();
     let role = cx.facts.roles().leading_at(panic)?;
     let (end, _) = cx.facts.logs().at(peer, panic.id())?.end()?;
+    let is_outside = |next: Option<u64>| {
+        let (is_below, is_above) = (next.is_none_or(|next| next == 0), next > Some(end.saturating_add(1)));
+        match bounds {
+            Some(Some(_)) => is_below,
+            Some(None) => is_above,
+            None => is_below || is_above,
+        }
+    };
     let mut latest = FxHashMap::default();
     for event in earlier.iter().filter(|event| event.id() > role.begin) {
         let Some(body) = event.typed::<Progress<'_>>() else { continue };
@@ -108,18 +119,27 @@ fn next_index(
             latest.insert(follower, (event.id(), body.next.map(|next| next.0)));
         }
     }
-    let is_outside = |next: Option<u64>| match below {
-        Some(_) => next.is_none_or(|next| next == 0),
-        None => next > Some(end.saturating_add(1)),
-    };
     let (follower, (event, next)) =
         latest.into_iter().filter(|(_, (_, next))| is_outside(*next)).max_by_key(|(_, set)| *set)?;
+    if bounds.is_none() && !may_be_first_use(cx, event, follower, panic) {
+        return None;
+    }
     let value = next.map_or_else(|| "a negative index".into(), |next| next.to_string());
     let action = format!("{} sets nextIndex of {} to {value}", cx.name(peer), cx.name(follower));
     let title = format!("{action}, outside the range 1 to {} that its log allows", end.saturating_add(1));
-    let fix = "keep nextIndex between matchIndex + 1 and the last log index + 1; compute it from the request that the reply \
-               belongs to (Figure 2, Leaders)";
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, event, title, fix);
+    let mut finding = Finding::new(Class::Happened, Nature::Violation, event, title, KEEP_NEXT_INDEX);
     finding.witness(event, action);
+    origins::blame_hint(cx.facts, &mut finding);
     Some(finding)
+}
+
+/// Whether a panic that names no index, such as an assertion, came in place of the next request to `follower`.
+fn may_be_first_use(cx: &Context<'_, '_>, write: EventId, follower: PeerId, panic: Event<'_>) -> bool {
+    let trace = cx.facts.trace();
+    let is_to_follower = |it: Event<'_>| it.field("to").and_then(|id| trace.peer_of(it, id)) == Some(follower);
+    let sends = trace.events_of(&[Kind::RpcSend, Kind::MsgSend]).filter(|it| it.peer() == panic.peer());
+    let has_sent = sends.filter(|it| (write..panic.id()).contains(&it.id())).any(is_to_follower);
+    // Handlers and appliers have assertions of their own.
+    let has_other_job = trace.events_of(&[Kind::RpcRecv, Kind::Apply]).any(|it| it.task() == panic.task());
+    cx.is_go(write) && !has_sent && !has_other_job
 }

@@ -174,6 +174,7 @@ fn report(cx: &Context<'_, '_>, step: &Step<'_>, fix: &str, nature: Nature, devi
     if let Some(index) = deviation.misread {
         origins::blame_snapshot_term(cx.facts, &mut finding, deviation.event, index);
     }
+    origins::blame_hint(cx.facts, &mut finding);
     finding
 }
 

@@ -116,6 +116,22 @@ pub(super) fn next_index_kept(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<D
     Some(deviation.with(progress.id(), format!("{leader} sets nextIndex of {follower} to {next}")))
 }
 
+/// A `prevLogIndex` beyond the leader's log is the fault of the write to `nextIndex`, if the request only copies that.
+pub(super) fn next_index_beyond_log(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
+    let input = step.handles(Request::Append)?;
+    let sent = input.sent.as_ref()?;
+    let (write, prev) = (cx.facts.trace().event(sent.progress?), input.arguments.prev?);
+    let next = write.typed::<Progress<'_>>()?.next?.0;
+    let is_copied = write.term() == input.arguments.term && next.checked_sub(1) == Some(prev);
+    if !is_copied || cx.leader_log(input)?.slot(prev) != Slot::Absent {
+        return None;
+    }
+    let request = wrong_previous_entry(cx, step)?;
+    let action = format!("{} sets nextIndex of {} to {next}", cx.name(sent.peer), cx.name(step.peer));
+    let title = format!("{action}; then {}", request.title);
+    Some(Deviation { event: write.id(), title, ..request }.with(write.id(), action))
+}
+
 pub(super) fn wrong_previous_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
     let input = step.handles(Request::Append).filter(|input| input.arguments.term >= step.before.term)?;
     let (sent, log) = (input.sent.as_ref()?, cx.leader_log(input)?);

@@ -69,6 +69,9 @@ const fn safety(check: fn(&Context<'_, '_>, &Step<'_>) -> Option<Deviation>, fix
     Rule { check, can_prove: true, fix }
 }
 
+pub(super) const KEEP_NEXT_INDEX: &str = "keep nextIndex between matchIndex + 1 and the last log index + 1; compute it \
+    from the request that the reply belongs to (Figure 2, Leaders)";
+
 pub(super) const RULES: &[Rule] = &[
     // A request must be right before its handler can be blamed.
     safety(
@@ -84,6 +87,7 @@ pub(super) const RULES: &[Rule] = &[
         requests::next_index_kept,
         "after each election, set nextIndex to the last log index + 1 and matchIndex to 0 for every follower (Figure 2, State)",
     ),
+    rule(requests::next_index_beyond_log, KEEP_NEXT_INDEX),
     rule(
         requests::wrong_previous_entry,
         "send prevLogIndex = nextIndex - 1, the term of that entry, and the entries after it; at the snapshot's last index, \
