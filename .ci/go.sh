@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What .ci/go and .ci/go-platforms share: the newest Go, and checks of samples/go-lab.
+# What .ci/go, .ci/go-platforms and .ci/go-rafts share: the newest Go, and checks of samples/go-lab.
 
 # shellcheck source=.ci/install.sh
 . "$(dirname "$0")/install.sh"

@@ -7,6 +7,7 @@
 
 mod go_checks;
 mod project;
+mod rafts;
 mod versions;
 mod whole;
 mod wrappers;

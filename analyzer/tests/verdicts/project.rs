@@ -39,16 +39,20 @@ impl Project {
         project
     }
 
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
+        self.copy.path().join(name)
+    }
+
     pub(crate) fn write(&self, name: &str, text: &str) {
-        let path = self.copy.path().join(name);
+        let path = self.path(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     }
 
     /// Runs a line of the shell, in which `$TESTS` is the test command. Each line of `patterns` must match the output,
-    /// unless it starts with `not `.
+    /// unless it starts with `not `. Returns the output.
     #[track_caller]
-    pub(crate) fn expect(&self, line: &str, status: i32, patterns: &str) {
+    pub(crate) fn expect(&self, line: &str, status: i32, patterns: &str) -> String {
         let commit = "commit() { git add -A && git -c user.name=a -c user.email=a@example.test commit -qm a; }";
         let binaries = Path::new(env!("CARGO_BIN_EXE_peerscope")).parent().unwrap();
         let mut shell = Command::new("sh");
@@ -70,5 +74,6 @@ impl Project {
             let holds = pattern.strip_prefix("not ").map_or_else(|| matches(pattern), |other| !matches(other));
             assert!(holds, "expected /{pattern}/ in {context}");
         }
+        text.into_owned()
     }
 }

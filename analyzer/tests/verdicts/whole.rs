@@ -103,120 +103,16 @@ fn scenarios_find_the_raft_bugs_of_the_sample() {
     lab.expect(&format!("cd raft && LAB_BUG=race {search} -n 500 -- go test -race"), 1, expected);
 }
 
-/// Edits of the sample's `snapshot.go`, for `sed`, and what the report says about each.
-const SNAPSHOT_BUGS: [(&str, &str); 3] = [
-    (
-        "s/rf.snapshot = snapshot/rf.persist(); &/",
-        "persists a log that begins after index\nat snapshot.go:49\nfix: save the trimmed log\nnot cause unknown",
-    ),
-    (
-        "s/rf.commit(args.LastIncludedIndex)/&; go rf.deliver(args); rf.lastApplied = rf.commitIndex/",
-        "the snapshot of index|apply-(gap|repeated)|snapshot-regression\nfix: (deliver snapshots and|ignore a snapshot)",
-    ),
-    (
-        "s/rf.acknowledge(peer, args.LastIncludedIndex)/go rf.sendSnapshot(peer, args)/; s/= Follower/&; rf.hasHeard = true/",
-        "follower-never-catches-up\nagreement [2-8]s after\nnot set aside",
-    ),
-];
-
 #[test]
 #[ignore = "needs Go"]
-fn scenarios_find_a_torn_write_a_late_delivery_and_a_livelock() {
+fn a_raft_over_sockets_is_checked_without_the_lab() {
     let lab = lab();
-    lab.write("raft/deliver.go", include_str!("snapshots/deliver.go"));
-    lab.expect("sed -i 's/defer close(applyCh)/channels.Store(rf, applyCh)/' raft/raft.go", 0, "");
-    for (edit, expected) in SNAPSHOT_BUGS {
-        let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min -n 500 -- go test";
-        lab.expect(
-            &format!("cd raft && sed '{edit}' \"$SOURCE/raft/snapshot.go\" >snapshot.go && {search}"),
-            1,
-            expected,
-        );
-    }
-}
-
-#[test]
-#[ignore = "needs Go"]
-fn an_interface_that_scenarios_cannot_use_is_no_failure_of_the_lab() {
-    let search = "peerscope search --scenarios only --seed 1 -j 1 --for 60min -n 4 -- go test";
-    let lab = lab();
-    lab.expect(&format!("cd raft && sed -i s/CommandIndex/CommandId/g *.go && {search}"), 0, "^scenarios: 4 of");
-    let expected = "interface differs from the course's\nnot panicked";
-    lab.expect(&format!("cd raft && sed -i s/CommandId/Position/g *.go && {search}"), 2, expected);
-}
-
-#[test]
-#[ignore = "needs Go"]
-fn scenarios_accept_what_the_tester_of_the_lab_accepts_and_check_the_index_of_start() {
-    let lab = lab();
-    lab.write(
-        "raft/unused.go",
-        "package raft\nfunc (rf *Raft) CondInstallSnapshot(int, int, []byte) bool { return false }\n",
-    );
-    let sends_in_make =
-        r"sed -i 's/^\treturn rf$/applyCh <- ApplyMsg{CommandValid: true}; &/' raft.go && ! git diff --quiet";
-    let search = "peerscope search --scenarios only --seed 1 -j 1 --for 60min -n 30 -- go test";
-    lab.expect(&format!("cd raft && {sends_in_make} && {search}"), 0, "^scenarios: 30 of");
-    let forgets_snapshot = "sed -i 's/return rf.lastIndex(), rf/return len(rf.log) - 1, rf/' raft.go";
-    let expected = "^fails in a scenario: Start has returned index\nnot failed verification";
-    lab.expect(&format!("cd raft && {forgets_snapshot} && {search}"), 1, expected);
-}
-
-#[test]
-#[ignore = "needs Go"]
-fn a_snapshot_that_make_does_not_read_is_blamed_on_make() {
-    let edit = "sed -i 's/snapshot: persister.ReadSnapshot(),//' raft.go";
-    let search = "peerscope search --scenarios only --seed 1 -j 1 --for 60min -n 40 -- go test";
-    lab().expect(&format!("cd raft && {edit} && {search}"), 1, "^fails in a scenario: .* its first write erases it");
-}
-
-/// Edits of the sample's files whose harm shows in other code, and what the report says about each.
-const BAD_WRITES: [(&str, &str, &str); 4] = [
-    ("snapshot", "s/{{Term: term}}/{{}}/", "stores term 0 for its snapshot"),
-    (
-        "snapshot",
-        "s/rf.compact(index, rf.*/&; rf.lastApplied = index/",
-        "repeated at snapshot.go:17\nlowers lastApplied",
-    ),
-    ("election", "19d; 23s/ == rf.currentTerm/ >= rf.currentTerm/", "grants its vote for term .*, but stays in"),
-    (
-        "replication",
-        "33s/^/if args.PrevLogIndex < rf.lastIncludedIndex { reply.Success = true; return }; /",
-        "at replication.go:33\nacknowledges entries up to\nsets matchIndex",
-    ),
-];
-
-#[test]
-#[ignore = "needs Go"]
-fn a_wrong_value_is_blamed_on_its_write() {
-    let lab = lab();
-    let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min -n 200 -- go test";
-    for (file, edit, expected) in BAD_WRITES {
-        let script = format!("cd raft && git checkout -q . && sed -i '{edit}' {file}.go && {search}");
-        lab.expect(&script, 1, &format!("^fails in a scenario: .* at {file}.go\n{expected}"));
-    }
-}
-
-#[test]
-#[ignore = "needs Go"]
-fn a_lock_that_a_helper_takes_is_shown_at_its_caller() {
-    let lab = lab();
-    lab.expect("sed -i 's/rf.mu.Lock()/rf.lock()/' raft/*.go", 0, "");
-    lab.write("raft/helper.go", "package raft\nfunc (rf *Raft) lock() { rf.mu.Lock() }\n");
-    let search = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min -n 20 -- go test";
-    let expected =
-        "^fails in a scenario: self-deadlock\nat helper.go:2, called from\nlock `rf.mu`\nnot deadlock at helper";
-    lab.expect(&format!("cd raft && LAB_BUG=relock {search}"), 1, expected);
-}
-
-#[test]
-#[ignore = "needs Go"]
-fn a_late_reply_is_not_decoded_before_it_arrives() {
-    let lab = lab();
-    lab.write("raft/watched.go", include_str!("snapshots/watched.go"));
-    let edit = r#"sed -i 's/rf.peers\[peer\].Call("Raft.AppendEntries"/rf.watchedCall(peer/' replication.go"#;
-    let search = "peerscope search --scenarios only --seed 1 -j 1 --for 60min -n 20 -- go test";
-    lab.expect(&format!("cd raft && {edit} && ! git diff --quiet && {search}"), 0, "^scenarios: 20 of");
+    lab.expect("cd sockets && peerscope test -- $TESTS", 0, "");
+    let simulate = "peerscope test --simulate --seed 1 -- $TESTS";
+    lab.expect(&format!("cd sockets && {simulate}"), 0, r"not ^(error|warning) \[|^not checked");
+    let line = lab.expect("grep -n '// finding: vote-for-stale-log$' sockets/node.go | cut -d: -f1", 0, "");
+    let expected = format!("root cause: vote-for-stale-log at node.go:{}$", line.trim());
+    lab.expect(&format!("cd sockets && LAB_BUG=no-log-check {simulate}"), 1, &expected);
 }
 
 #[test]
