@@ -4,28 +4,22 @@
 //! [`series`] of runs of a whole command, or the runs of a soak. The tests are behind the trait `Target` of the runner,
 //! and the plans come from `explore`. The [`judge`] decides what the runs have shown.
 
-mod attempts;
 pub(crate) mod campaign;
+mod cause;
 pub(crate) mod causes;
 pub(crate) mod comparison;
-mod effort;
-mod experiment;
 #[cfg(test)]
 pub(crate) mod fake;
 mod history;
 mod job;
 pub(crate) mod judge;
-mod leftovers;
-mod prevention;
+mod profile;
 mod provoker;
-mod reordering;
 pub(crate) mod rerun;
 pub(crate) mod retry;
 pub(crate) mod saved;
 pub(crate) mod schedules;
 pub(crate) mod series;
-mod single;
-mod story;
 pub(crate) mod suite;
 #[cfg(test)]
 mod tests;

@@ -8,14 +8,14 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use super::attempts::Attempts;
+use super::cause::attempts::Attempts;
+use super::cause::effort::{self, Effort};
+use super::cause::leftovers::Leftovers;
+use super::cause::{Claim, story};
 use super::causes::Cause;
-use super::effort::{self, Effort};
 use super::judge::Policy;
 use super::judge::run::Judge;
-use super::leftovers::Leftovers;
 use super::schedules::{self, SCHEDULE};
-use super::story;
 use super::trial::{Setup, Trial};
 use super::verdict::{Provocation, Verdict};
 use crate::explore::aim::Aim;
@@ -217,6 +217,7 @@ impl Provoker {
             begin,
             runs,
             probed: Default::default(),
+            log: &Default::default(),
         };
         let is_base = |it: &Injection| it.is_choice() && it.rule.at.is_none() || it.is_census();
         let (base, plan): (Vec<_>, Vec<_>) = plan.into_iter().partition(is_base);
@@ -247,7 +248,7 @@ impl Provoker {
         if is_new(&trial) && !trial.counts() {
             attempts.isolate_delay(&mut trial)?;
         }
-        let has_leftovers = is_new(&trial) && trial.counts() && self.leftovers.explain(&attempts, &mut trial)?;
+        let has_leftovers = is_new(&trial) && trial.counts() && self.leftovers.explain(&attempts, &trial)?;
         if has_leftovers {
             trial.fails_only_on_used_date = true;
             attempts.assess(&mut trial);
@@ -268,7 +269,7 @@ impl Provoker {
             && !is_duplicate
             && !matches!(trial.outcome.end, End::TookTooLong(_) | End::Interrupted);
         let was_excused = lock(&self.examined).contains_key(&(kind.0.clone(), false));
-        let deciding = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
+        let claim = if is_repeatable { self.examine(&mut attempts, &mut trial, &kind)? } else { None };
         if is_repeatable {
             note.lacked_time = attempts.is_out_of_time() && run.seed.is_some();
             self.effort.add(target.now() - attempts.begin, trial.counts().then_some(&kind.0), run.test);
@@ -278,13 +279,14 @@ impl Provoker {
             lock(&self.examined).remove(&kind);
             note.shrunk = !was_excused;
         }
-        let replay = save(&attempts, &mut trial, &mut note, is_repeatable)?;
+        let replay = save(&attempts, &trial, &mut note, is_repeatable)?;
         // If the same choices can also pass, the experiments have shown nothing.
-        let deciding = deciding.filter(|_| !replay.has_passed);
+        let claim = if replay.has_passed { None } else { claim };
+        let (deciding, support) = claim.map(|it| (it.cause, it.support)).unzip();
         deciding.iter().filter(|_| trial.counts()).try_for_each(|it| it.write(folder)).map_err(Error::at(folder))?;
         let paused_ns = trial.paused_ns();
         let (failure, doubt) = trial.failed.map(|it| ((it.cause, it.title), it.doubt)).unzip();
-        let mut verdict = Verdict { failure, replay: Some(replay), provocation: note, deciding, paused_ns };
+        let mut verdict = Verdict { failure, replay: Some(replay), provocation: note, deciding, support, paused_ns };
         if let Some(doubt) = doubt.flatten() {
             verdict.excuse(&doubt);
         }
@@ -297,7 +299,7 @@ impl Provoker {
         attempts: &mut Attempts<'_>,
         trial: &mut Trial,
         kind: &(Cause, bool),
-    ) -> Result<Option<twin::Cause>, Error> {
+    ) -> Result<Option<Claim>, Error> {
         (attempts.begin, attempts.runs) = (attempts.target.now(), Cell::default());
         if trial.is_scenario() {
             // Scenarios often find several bugs, and a shorter run of each.
@@ -306,60 +308,68 @@ impl Provoker {
             lock(&self.examined).entry(kind.clone()).or_default().story_length = trial.story_length();
             return Ok(None);
         }
-        if self.judge.policy.measures_margins() && kind.0.is_assertion() && !trial.outcome.is_lab {
+        if self.judge.policy.measures_margins() && kind.0.is_assertion() && !trial.profile.relies_on_detectors {
             attempts.limit = self.effort.limit();
         }
-        let mut deciding = None;
-        if trial.setup.others.is_empty() {
-            attempts.narrow(trial)?;
-        } else {
-            deciding = attempts.explain_by_others(trial)?;
+        let mut claim = attempts.examine(trial)?;
+        let is_alone = trial.setup.others.is_empty();
+        if is_alone && !self.judge.policy.measures_margins() {
+            let is_unlocated = trial.fired.is_empty() && kind.0.is_assertion() && attempts.run.seed.is_some();
+            if self.needs_schedule && is_unlocated && attempts.can_pass() {
+                attempts.move_to_passing_setup(trial)?;
+            }
+            return Ok(None);
         }
-        if !trial.setup.others.is_empty() {
-            // Tests that run one after another fail in the same way each time.
-            let may_differ = attempts.run.seed.is_some() && attempts.are_at_once(trial) && trial.counts();
-            let is_rough = deciding.as_ref().is_none_or(|cause| cause.precision > Precision::Exact);
-            let mut all = lock(&self.examined);
-            let examined = all.entry((kind.0.clone(), trial.counts())).or_default();
-            examined.times = examined.times.max(1);
-            examined.is_open = may_differ && is_rough && examined.times < tuning::EXAMINATIONS;
-            return Ok(deciding);
+        if let Some(Claim { cause, .. }) = &mut claim
+            && is_alone
+            && detector_knows_fix(&kind.0, cause, trial)
+        {
+            cause.remedy.clear();
         }
-        attempts.shrink(trial)?;
-        let is_unlocated = trial.fired.is_empty() && kind.0.is_assertion() && attempts.run.seed.is_some();
-        if self.needs_schedule && is_unlocated && self.has_passed.load(Relaxed) {
-            attempts.move_to_passing_setup(trial)?;
-        }
-        if self.judge.policy.measures_margins() {
-            let is_simulated = attempts.run.seed.is_some();
-            deciding = if is_simulated { attempts.explain(trial)? } else { attempts.explain_in_real_time(trial)? };
-            // A detector knows the fix for what it has proved, unless a task merely waits for what a short sleep has missed.
-            let is_wait = matches!(kind.0.finding().0, Some("stuck-task" | "channel-without-partner"));
-            let is_sleep = |line: &String| {
-                trial.traces().any(|(trace, _)| trace.events_of(&[Kind::Sleep]).any(|it| it.src() == Some(line)))
-            };
-            let is_missed =
-                |cause: &twin::Cause| is_wait && !trial.outcome.is_lab && cause.limit.as_ref().is_some_and(is_sleep);
-            deciding.iter_mut().filter(|it| !(kind.0.is_assertion() || is_missed(it))).for_each(|it| it.remedy.clear());
-            let mut all = lock(&self.examined);
-            let examined = all.entry((kind.0.clone(), trial.counts())).or_default();
-            examined.times = examined.times.max(1);
-            let may_repeat = trial.counts() && examined.times < tuning::EXAMINATIONS;
-            // In real time, only a run with a delay can have a cause.
-            let is_spent = attempts.is_spent(trial) || !is_simulated;
-            let has_margin = deciding.as_ref().is_some_and(|it| it.margin_ms.is_some());
-            let is_rough = |cause: &twin::Cause| cause.precision > Precision::Exact && !trial.outcome.is_lab;
-            examined.is_open = may_repeat && deciding.as_ref().is_none_or(is_rough) && !is_spent;
-            examined.was_too_large = may_repeat && deciding.is_none() && is_spent;
-            examined.shorter_ns =
-                (may_repeat && has_margin && !is_spent).then(|| tuning::shorter_pause_ns(trial.paused_ns()));
-        }
-        Ok(deciding)
+        let mut all = lock(&self.examined);
+        all.entry((kind.0.clone(), trial.counts())).or_default().update(
+            attempts,
+            trial,
+            claim.as_ref().map(|it| &it.cause),
+        );
+        Ok(claim)
     }
 }
 
+impl Examined {
+    /// Notes what an examination that has found this `cause` leaves to a later one.
+    fn update(&mut self, attempts: &Attempts<'_>, trial: &Trial, cause: Option<&twin::Cause>) {
+        self.times = self.times.max(1);
+        if !trial.counts() || self.times >= tuning::EXAMINATIONS {
+            return;
+        }
+        let is_simulated = attempts.run.seed.is_some();
+        let is_rough = cause.is_none_or(|it| it.precision > Precision::Exact && !trial.profile.relies_on_detectors);
+        if !trial.setup.others.is_empty() {
+            // Tests that run one after another fail in the same way each time.
+            self.is_open = is_rough && is_simulated && attempts.are_at_once(trial);
+        } else if attempts.is_spent(trial) || !is_simulated {
+            // In real time, only a run with a delay can have a cause.
+            self.was_too_large = cause.is_none();
+        } else {
+            self.is_open = is_rough;
+            self.shorter_ns = cause.and_then(|it| it.margin_ms).map(|_| tuning::shorter_pause_ns(trial.paused_ns()));
+        }
+    }
+}
+
+/// A detector knows the fix for what it has proved, unless a task merely waits for what a short sleep has missed.
+fn detector_knows_fix(failure: &Cause, deciding: &twin::Cause, trial: &Trial) -> bool {
+    let is_wait = matches!(failure.finding().0, Some("stuck-task" | "channel-without-partner"));
+    let is_sleep = |line: &String| {
+        trial.traces().any(|(trace, _)| trace.events_of(&[Kind::Sleep]).any(|it| it.src() == Some(line)))
+    };
+    let is_missed = is_wait && !trial.profile.relies_on_detectors && deciding.limit.as_ref().is_some_and(is_sleep);
+    !failure.is_assertion() && !is_missed
+}
+
 /// Saves the schedule of a failure, and describes it in `note`. With `verify`, also tries whether it repeats.
-fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, verify: bool) -> Result<Replay, Error> {
+fn save(attempts: &Attempts<'_>, trial: &Trial, note: &mut Provocation, verify: bool) -> Result<Replay, Error> {
     let Attempts { target, folder, run, .. } = *attempts;
     let is_exact = run.seed.is_some() && trial.fired.len() <= MAX_ARRIVALS;
     let mut plan = if is_exact { trial.by_arrival() } else { trial.by_line() };
@@ -367,7 +377,7 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
     note.story = trial.story();
     note.needed = injected().count();
     // A search names an order only if it has compared two runs. In a lab that is seldom possible.
-    let names_orders = is_exact && (!attempts.judge.policy.measures_margins() || trial.outcome.is_lab);
+    let names_orders = is_exact && (!attempts.judge.policy.measures_margins() || trial.profile.relies_on_detectors);
     note.delays =
         if names_orders { trial.describe(SHOWN) } else { injected().take(SHOWN).map(Injection::to_string).collect() };
     note.delays.dedup();
@@ -388,6 +398,7 @@ fn save(attempts: &Attempts<'_>, trial: &mut Trial, note: &mut Provocation, veri
     if !(verify && run.seed.is_some()) || !trial.counts() && attempts.judge.policy.measures_margins() {
         return Ok(Replay::new(target, &attempts.run_of(&setup), &trial.outcome, &options));
     }
-    attempts
-        .with_plan(&setup, &plan, |run| Replay::verified(target, run, (&trial.place, &trial.outcome), None, &options))
+    attempts.with_plan(folder, &setup, &plan, |run| {
+        Replay::verified(target, run, (&trial.place, &trial.outcome), None, &options)
+    })
 }

@@ -11,6 +11,7 @@ use super::history::{History, Opinion, Purpose, Shown};
 use super::judge::inquiry::{self, Situation};
 use super::judge::run::shown_by;
 use super::judge::test::{Blame, verdict};
+use super::profile::Profile;
 use super::saved;
 use crate::explore::tuning::inquiry as tuning;
 use crate::parallel::lock;
@@ -135,7 +136,7 @@ impl Failure<'_> {
             has_plain_build: target.session().is_go(),
             can_run_in_real_time: !is_flaky && can_select && is_quick && self.run.others.is_empty(),
             repeats_in_real_time: false,
-            is_lab: self.outcome.is_lab,
+            profile: Profile::of(self.outcome),
             seeds: tuning::SEEDS,
         };
         let mut history = History::default();

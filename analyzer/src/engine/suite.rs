@@ -26,7 +26,7 @@ use self::memory::Remembered;
 use self::survey::Surveys;
 use self::test::{Role, Searched, Step};
 use super::campaign::{Campaign, Done, Next, Strategy};
-use super::effort::Effort;
+use super::cause::effort::Effort;
 use super::judge::Policy;
 use super::judge::inquiry::Situation;
 use super::provoker::Provoker;

@@ -206,6 +206,8 @@ fn a_command_runs_again_without_the_tests_that_fail_only_in_simulation() {
 fn deciding(test: &Searched) -> &Cause {
     assert_eq!(test.result(), TestResult::Flaky);
     assert!(test.failures[0].folder.join("passing/schedule.toml").is_file());
+    let support = test.failures[0].verdict.support.unwrap();
+    assert!(support.failed > 0 && support.passed > 0, "{}", support.name);
     test.failures[0].verdict.deciding.as_ref().unwrap()
 }
 

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::causes::Cause;
+use super::profile::Profile;
 use crate::course;
 use crate::explore::choices::{Choice, is_at_midnight};
 use crate::explore::fairness::{Baseline, Doubt};
@@ -57,6 +58,7 @@ pub(super) struct Trial {
     pub(super) setup: Setup,
     pub(super) place: Place,
     pub(super) outcome: Outcome,
+    pub(super) profile: Profile,
     /// Without the base.
     pub(super) plan: Vec<Injection>,
     pub(super) fired: Vec<Fired>,
@@ -73,7 +75,17 @@ impl Trial {
         let all = outcome.traces.iter().flat_map(plan::fired);
         let (fired, chosen): (Vec<_>, Vec<_>) = all.partition(|it| it.rule < plan.len());
         let chosen = chosen.iter().map(|it| it.exact.effect).collect();
-        Trial { setup, place, outcome, plan, fired, chosen, fails_only_on_used_date: false, failed: None }
+        Trial {
+            setup,
+            place,
+            profile: Profile::of(&outcome),
+            outcome,
+            plan,
+            fired,
+            chosen,
+            fails_only_on_used_date: false,
+            failed: None,
+        }
     }
 
     /// The rules of the base that have made a choice. Midnight also moves the clock before the test, which no event shows.

@@ -94,6 +94,16 @@ impl Provocation {
     }
 }
 
+/// The runs of the experiment that has found a cause.
+#[derive(Clone, Copy, Serialize)]
+pub(crate) struct Support {
+    pub(crate) name: &'static str,
+    /// How many of them had the same failure, how many passed, and how many different seeds they had.
+    pub(crate) failed: usize,
+    pub(crate) passed: usize,
+    pub(crate) seeds: usize,
+}
+
 /// The result of a provoked run.
 #[derive(Clone, Default)]
 pub(crate) struct Verdict {
@@ -104,6 +114,7 @@ pub(crate) struct Verdict {
     pub(crate) provocation: Provocation,
     /// The choice that decides that failure, if an experiment has found it.
     pub(crate) deciding: Option<twin::Cause>,
+    pub(crate) support: Option<Support>,
     /// The length of all delays in the schedule of that failure.
     pub(crate) paused_ns: u64,
 }

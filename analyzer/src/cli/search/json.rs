@@ -83,5 +83,6 @@ fn failure(Kept { verdict, folder, may_be_misread, .. }: &Kept) -> Value {
         "detector": detector, "src": src, "title": title.or(verdict.provocation.excused.as_ref()),
         "delays": verdict.provocation.delays, "replay": verdict.replay, "folder": folder.to_string_lossy(),
         "schedule": schedule, "passing_schedule": twin, "story": verdict.provocation.story, "cause": verdict.deciding,
+        "experiment": verdict.support,
     })
 }

@@ -2,6 +2,7 @@
 
 use super::test::{Blame, TestResult, verdict};
 use crate::engine::history::{History, Opinion, Purpose, Shown};
+use crate::engine::profile::Profile;
 use crate::explore::order::calm_seed;
 use crate::explore::tuning::inquiry as tuning;
 use crate::report::Options;
@@ -21,8 +22,7 @@ pub(crate) struct Situation {
     pub(crate) can_run_in_real_time: bool,
     /// Whether there is time for more than one such run.
     pub(crate) repeats_in_real_time: bool,
-    /// The tests of a lab are independent, and take minutes in real time.
-    pub(crate) is_lab: bool,
+    pub(crate) profile: Profile,
     /// How many other seeds must fail too.
     pub(crate) seeds: u64,
 }
@@ -40,14 +40,18 @@ pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
     if !matches!(verdict.result, TestResult::Fails | TestResult::Undecided) {
         return Vec::new();
     }
-    let is_too_slow = situation.is_lab || history.has(Purpose::Opinion(Opinion::Plain), Shown::Nothing);
+    let is_too_slow =
+        !situation.profile.has_short_tests || history.has(Purpose::Opinion(Opinion::Plain), Shown::Nothing);
     let needs_real_time = situation.can_run_in_real_time && !verdict.is_confirmed && !is_too_slow;
-    let may_need_group = situation.is_isolated && !situation.is_lab;
+    let may_need_group = situation.is_isolated && situation.profile.may_share_state;
     let wanted = [
         (Opinion::Alone, u64::from(situation.may_be_disturbed)),
         (Opinion::Again, u64::from(may_need_group && verdict.failed < 2)),
         (Opinion::InGroup, u64::from(may_need_group)),
-        (Opinion::Calm, if situation.is_lab && verdict.is_confirmed { 0 } else { tuning::CALM_RUNS }),
+        (
+            Opinion::Calm,
+            if situation.profile.relies_on_detectors && verdict.is_confirmed { 0 } else { tuning::CALM_RUNS },
+        ),
         (Opinion::Plain, u64::from(needs_real_time && situation.has_plain_build)),
         (Opinion::OtherSeed, if needs_real_time { situation.seeds } else { 0 }),
         (Opinion::InRealTime, u64::from(needs_real_time)),

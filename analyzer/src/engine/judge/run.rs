@@ -6,6 +6,7 @@
 use super::Policy;
 use crate::engine::causes::{self, Cause};
 use crate::engine::history::Shown;
+use crate::engine::profile::Profile;
 use crate::engine::trial::{Failed, Trial};
 use crate::explore::Sources;
 use crate::explore::aim::{Aim, Seen};
@@ -39,8 +40,7 @@ pub(in crate::engine) struct Judge {
 pub(in crate::engine) fn shown_by(cause: &Cause, outcome: &Outcome) -> Shown {
     match cause.is_assertion() {
         false => Shown::Proof,
-        // The labs' testers allow for a slow machine.
-        true if outcome.was_slowed && !outcome.is_lab => Shown::SlowedFailure,
+        true if outcome.was_slowed && !Profile::of(outcome).tolerates_slowdown => Shown::SlowedFailure,
         true => Shown::Failure,
     }
 }
@@ -94,7 +94,7 @@ impl Judge {
         let is_short = pause_ns > 0 && trial.paused_ns() <= pause_ns;
         // A simulation adds the delays to the test's own `-timeout`, so a test that reaches it hangs.
         let Outcome { simulated_ns, end, .. } = trial.outcome;
-        let is_virtual = simulated_ns > 0 && !matches!(end, End::TookTooLong(_)) && !trial.outcome.is_lab;
+        let is_virtual = simulated_ns > 0 && !matches!(end, End::TookTooLong(_)) && trial.profile.has_short_tests;
         let is_hang = *limit == Doubt::TimeLimit && is_virtual;
         if is_short && trial.fired.iter().all(is_timed) && (limit.is_about_speed() || is_hang) {
             return true;

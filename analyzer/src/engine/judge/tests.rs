@@ -7,6 +7,7 @@ use super::inquiry::{Situation, pending};
 use super::test::{Blame, TestResult, verdict};
 use crate::engine::history::Opinion::*;
 use crate::engine::history::{History, Opinion, Purpose, Shown};
+use crate::engine::profile::Profile;
 
 const ANY_OPINION: Situation = Situation {
     may_be_disturbed: true,
@@ -14,7 +15,7 @@ const ANY_OPINION: Situation = Situation {
     has_plain_build: true,
     can_run_in_real_time: true,
     repeats_in_real_time: false,
-    is_lab: false,
+    profile: Profile::PROGRAM,
     seeds: 3,
 };
 

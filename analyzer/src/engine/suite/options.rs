@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::focus::Focus;
 use super::memory::Memory;
-use crate::engine::effort::Effort;
+use crate::engine::cause::effort::Effort;
 use crate::explore::aim::Aim;
 use crate::explore::network::Fault;
 use crate::explore::tuning::suite as tuning;

@@ -30,7 +30,7 @@ impl Suite<'_> {
     fn plain_share(&self, state: &State) -> f64 {
         let all = state.tests.iter().zip(&state.shares.tests).filter(|(test, _)| test.role == Role::Test);
         let is_starved = |(test, share): &(&Searched, &Share)| {
-            let is_simulated = test.real_time.is_none() && !test.situation.is_lab;
+            let is_simulated = test.real_time.is_none() && test.situation.profile.has_short_tests;
             is_simulated && share.usual() > Some(self.options.time / tuning::STARVED_RUNS)
         };
         let starved = all.clone().filter(is_starved).count() as f64 / all.count().max(1) as f64;
@@ -67,7 +67,7 @@ impl Suite<'_> {
     ) -> impl Iterator<Item = (usize, &'s Searched, Duration)> + use<'s> {
         let members = self.members(state, binary).into_iter();
         let simulated = members.filter(|(_, test, _)| test.real_time.is_none() && test.verdict().blame.is_none());
-        simulated.filter(|(_, test, _)| !test.situation.is_lab && test.failures.is_empty())
+        simulated.filter(|(_, test, _)| test.situation.profile.has_short_tests && test.failures.is_empty())
     }
 
     /// Returns the tests of a binary that pass and are quick, each with its index and its likely time.

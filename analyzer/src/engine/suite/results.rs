@@ -110,7 +110,7 @@ impl Suite<'_> {
         if has_group && test::is_sequential(&done.outcome, &test.id.to_string()) {
             test.has_choices = false;
         }
-        if step == Step::First && !test.situation.is_lab {
+        if step == Step::First && test.situation.profile.has_short_tests {
             let start = &mut state.surveys.entry(done.run.binary).or_default().start;
             *start = Some(start.map_or(done.took, |other| other.min(done.took)));
         }

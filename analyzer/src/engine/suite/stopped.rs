@@ -72,7 +72,7 @@ fn owner(state: &State, index: usize, step: Step, done: &Done) -> usize {
 impl Searched {
     /// Plans to see whether a run that was set aside hangs. A delay can make a run slow, and so can a lab's faults.
     fn suspect_hang(&mut self, done: &Done) {
-        let is_undelayed = !done.origin.iter().any(Injection::takes_time) && !self.situation.is_lab;
+        let is_undelayed = !done.origin.iter().any(Injection::takes_time) && self.situation.profile.has_short_tests;
         if is_undelayed && self.overlong.is_none() && self.runs() > 0 {
             self.overlong = done.run.seed.map(|seed| (seed, done.origin.clone()));
             self.steps.push_back(Step::Overlong);

@@ -13,6 +13,7 @@ use crate::engine::judge::excuse;
 use crate::engine::judge::inquiry::{self, Situation};
 use crate::engine::judge::run::shown_by;
 use crate::engine::judge::test::{Blame, TestResult, TestVerdict, verdict};
+use crate::engine::profile::Profile;
 use crate::engine::provoker::Provoker;
 use crate::explore::novelty::Novelty;
 use crate::explore::plan::Injection;
@@ -221,7 +222,7 @@ impl Searched {
     }
 
     pub(crate) fn is_lab(&self) -> bool {
-        self.situation.is_lab
+        self.situation.profile == Profile::LAB
     }
 
     pub(crate) fn result(&self) -> TestResult {
@@ -293,7 +294,7 @@ impl Searched {
         self.has_passed_assertions |= outcome.end == End::Status(0);
         self.needs_own_process |= step == Step::Suspected && done.verdict.replay.is_none();
         if step == Step::First {
-            self.situation.is_lab = outcome.is_lab;
+            self.situation.profile = Profile::of(outcome);
             self.simulated_time = Duration::from_nanos(outcome.simulated_ns);
             self.has_choices = outcome.choices().is_none_or(|choices| !choices.is_empty());
             // The names of subtests can differ from run to run.
@@ -377,8 +378,7 @@ impl Searched {
         if self.result() == TestResult::Flaky && self.real_time.is_none() && !self.id.is_scenario() {
             self.provoker.assume_passing();
             let early = 0..mem::take(&mut self.early_failures).min(self.failures.len());
-            // A run of a lab is expensive, and its detectors have already named the cause.
-            let is_proved = |done: &Done| self.situation.is_lab && shown_in(done) == Shown::Proof;
+            let is_proved = |done: &Done| self.situation.profile.relies_on_detectors && shown_in(done) == Shown::Proof;
             let is_open = |done: &Done| done.verdict.deciding.is_none() && !is_proved(done);
             self.steps.extend(early.filter(|index| is_open(&self.failures[*index])).map(Step::Again));
         }
@@ -404,7 +404,7 @@ impl Searched {
             self.history.add(step.purpose(), Shown::Nothing);
             self.set_aside += u64::from(step.purpose() == Purpose::Sample);
             // Only real time can show how such a run ends. It may hang in the call that we do not simulate.
-            let is_quick = self.simulated_time < tuning::QUICK && !self.situation.is_lab;
+            let is_quick = self.simulated_time < tuning::QUICK && self.situation.profile.has_short_tests;
             if step == Step::Search && self.situation.repeats_in_real_time && is_quick {
                 self.steps.extend([Step::Repeat; tuning::REPEATS_AFTER_REFUSAL]);
             }

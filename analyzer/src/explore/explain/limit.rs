@@ -1,6 +1,6 @@
 //! The limit of time that a deciding delay has exceeded, in words, and the remedy that fits it.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::RangeInclusive;
 
@@ -92,16 +92,25 @@ fn just_before_failure(delay: Event<'_>) -> Option<RangeInclusive<u64>> {
     Some(end.saturating_sub(TIMER_SLACK_NS).max(delay.ts())..=end)
 }
 
-/// Returns a few lines whose `timers` a cause could name as the limit of these injections.
-pub(crate) fn suspected_timers(trace: &Trace, fired: &[Fired], timers: &[Timer], limit: Option<&Doubt>) -> Vec<String> {
+/// Returns a few lines whose `timers` a cause could name as the limit of these injections. Each comes with whether
+/// the measurement of the margin already points to it.
+pub(crate) fn suspected_timers(
+    trace: &Trace,
+    fired: &[Fired],
+    timers: &[Timer],
+    limit: Option<&Doubt>,
+) -> Vec<(String, bool)> {
     let longest = fired.iter().filter(|it| it.exact.takes_time()).max_by_key(|it| it.exact.rule.duration_ns);
     let Some(delay) = longest.map(|it| trace.event(it.event)) else { return Vec::new() };
-    let is_suspected = |timer: &&Timer| {
-        matches!(limit, Some(Doubt::Timeout(line)) if *line == timer.src)
-            || end_of_delay(delay).contains(&timer.due_ns)
-            || just_before_failure(delay).is_some_and(|window| window.contains(&timer.due_ns))
-    };
-    let lines = BTreeSet::from_iter(timers.iter().filter(is_suspected).map(|timer| timer.src.clone()));
+    let mut lines = BTreeMap::new();
+    for timer in timers {
+        let is_limit = matches!(limit, Some(Doubt::Timeout(line) | Doubt::Slept(line)) if *line == timer.src);
+        if is_limit || end_of_delay(delay).contains(&timer.due_ns) {
+            lines.insert(timer.src.clone(), true);
+        } else if just_before_failure(delay).is_some_and(|window| window.contains(&timer.due_ns)) {
+            lines.entry(timer.src.clone()).or_insert(false);
+        }
+    }
     lines.into_iter().take(MAX_DECIDING).collect()
 }
 

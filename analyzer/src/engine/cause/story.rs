@@ -3,7 +3,7 @@
 //! Removing anything changes the later random timeouts. A shorter plan may therefore fail only with another seed.
 
 use super::attempts::{Attempts, fails_alike};
-use super::trial::{Setup, Trial};
+use crate::engine::trial::{Setup, Trial};
 use crate::explore::plan::{Injection, Rule};
 use crate::explore::scenario::shrink::shrink;
 use crate::runner::Error;
@@ -14,7 +14,7 @@ const ROUNDS: u64 = 4;
 const SHORT: usize = 8;
 
 /// Describes injections that are too many for a list of their arrivals.
-pub(super) fn summary(lines: &[Injection]) -> Vec<String> {
+pub(in crate::engine) fn summary(lines: &[Injection]) -> Vec<String> {
     let plain = |it: &Injection| Injection {
         rule: Rule { per_million: None, limit: None, ..it.rule.clone() },
         effect: it.effect,
@@ -25,7 +25,7 @@ pub(super) fn summary(lines: &[Injection]) -> Vec<String> {
 }
 
 impl Attempts<'_> {
-    pub(super) fn shrink_scenario(&self, best: &mut Trial) -> Result<(), Error> {
+    pub(in crate::engine) fn shrink_scenario(&self, best: &mut Trial) -> Result<(), Error> {
         let mut setup = best.setup.clone();
         for _ in 0..ROUNDS {
             self.remove_delays(best, &setup)?;

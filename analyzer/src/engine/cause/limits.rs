@@ -1,6 +1,6 @@
 //! Measures the deciding delays of a failure: how long they must be, and which limit of time they exceed.
 
-use crate::engine::attempts::{Attempts, Probe, fails_alike};
+use super::attempts::{Attempts, Probe, fails_alike};
 use crate::engine::trial::Trial;
 use crate::explore::fairness::Doubt;
 use crate::explore::margin::{self, NearMiss};
@@ -55,33 +55,40 @@ impl Attempts<'_> {
         Ok(passing.map(|(ns, baseline)| NearMiss { baseline, shorter_ns: fails - ns }))
     }
 
-    /// Removes the `timers` that are due at the decisive moment by chance: the test also fails if they are a little
-    /// longer. Returns their lines.
+    /// Keeps only the `timers` that decide: the test passes if they are a little longer. Returns the lines of those with
+    /// which it still fails.
     pub(super) fn rule_out_timers(
         &self,
-        best: &mut Trial,
+        best: &Trial,
         timers: &mut Vec<Timer>,
         (limit, near_miss): (Option<&Doubt>, Option<&NearMiss>),
     ) -> Result<Vec<String>, Error> {
-        let Some(trace) = best.outcome.traces.first().filter(|_| !best.outcome.is_lab) else { return Ok(Vec::new()) };
+        let Some(trace) = best.outcome.traces.first().filter(|_| best.profile.cross_checks) else {
+            return Ok(Vec::new());
+        };
         let mut innocent = Vec::new();
+        let mut deciding = Vec::new();
         // A shorter pause passes, so a timer that decides must only gain the difference. Tokio rounds it to milliseconds.
         let duration_ns = 2 * near_miss.map_or(best.paused_ns(), |it| it.shorter_ns) + tuning::BRIEF_PAUSE_NS;
-        for line in explain::suspected_timers(trace, &best.fired, timers, limit) {
+        for (line, is_at_margin) in explain::suspected_timers(trace, &best.fired, timers, limit) {
             let longest = |all: &[Timer]| all.iter().filter(|it| it.src == line).map(|it| it.length_ns).max();
             let watch = Watch { duration_ns, timers_at: Some(line.clone()), ..Watch::default() };
-            let failing = self.watch(best, &best.by_arrival(), watch, true)?;
-            // The simulator cannot change the timers of every library.
-            if failing.is_some_and(|run| longest(&run.timers) >= longest(timers).map(|ns| ns + duration_ns / 2)) {
-                timers.retain(|it| it.src != line);
-                innocent.push(line);
+            let Some((run, result)) = self.watch_in(best, (&best.setup, &best.by_arrival()), watch)? else { continue };
+            let is_longer = longest(&run.timers) >= longest(timers).map(|ns| ns + duration_ns / 2);
+            match result {
+                Probe::Passes => deciding.push(line),
+                Probe::FailsAlike if is_longer => innocent.push(line),
+                // The simulator cannot change every timer. A pause that ends before this one has passed instead.
+                _ if is_at_margin => deciding.push(line),
+                _ => {}
             }
         }
+        timers.retain(|it| deciding.contains(&it.src));
         Ok(innocent)
     }
 
     /// Returns the limit of time that the delays of `best` exceed.
-    pub(super) fn find_limit(&self, best: &mut Trial, near_miss: Option<&NearMiss>) -> Result<Option<Doubt>, Error> {
+    pub(super) fn find_limit(&self, best: &Trial, near_miss: Option<&NearMiss>) -> Result<Option<Doubt>, Error> {
         let shown = near_miss.zip(best.outcome.traces.first()).and_then(|(it, trace)| it.limit(trace));
         let suspected = best.failed.as_ref().and_then(|failed| failed.limit.clone()).filter(|_| shown.is_none());
         // Nothing records that a sleep ended too early for the work after a delay. A longer one then repairs the test.

@@ -2,8 +2,8 @@
 
 use std::slice;
 
-use crate::engine::attempts::{Attempts, fails_alike};
-use crate::engine::reordering::bisection::leading;
+use super::attempts::{Attempts, fails_alike};
+use super::reordering::bisection::leading;
 use crate::engine::trial::{Setup, Trial};
 use crate::explore::pair::Watch;
 use crate::explore::pauses::window::{self, Arrival, Held, Window};
@@ -18,8 +18,7 @@ impl Attempts<'_> {
     pub(super) fn move_to_end_of_window(&self, best: &mut Trial) -> Result<bool, Error> {
         let [own] = &best.by_arrival()[..] else { return Ok(false) };
         let is_movable = own.is_preemption() || own.rule.duration_ns > 0 && !matches!(own.effect, Effect::Network(_));
-        // In a lab, a delay elsewhere is another fault.
-        if !is_movable || !best.counts() || best.outcome.is_lab {
+        if !is_movable || !best.counts() || !best.profile.moves_holds {
             return Ok(false);
         }
         // A true cause matters more than the best place, so its checks keep half of the time.
@@ -80,19 +79,15 @@ impl Attempts<'_> {
     /// Runs `plan` so that it records every arrival, and reads its trace.
     fn with_census<T>(
         &self,
-        best: &mut Trial,
+        best: &Trial,
         plan: &[Injection],
         read: impl FnOnce(&Trace) -> T,
     ) -> Result<Option<T>, Error> {
         let base = [&best.setup.base[..], &[Injection::census()]].concat();
         let setup = Setup { base, watch: Some(Watch::default()), ..best.setup.clone() };
-        let mut result = None;
-        if !self.is_spent(best) {
-            self.replace(best, (&setup, plan), |trial, _| {
-                result = trial.outcome.traces.first().map(read);
-                false
-            })?;
+        if self.is_spent(best) {
+            return Ok(None);
         }
-        Ok(result)
+        Ok(self.observe(&setup, plan)?.and_then(|trial| trial.outcome.traces.first().map(read)))
     }
 }

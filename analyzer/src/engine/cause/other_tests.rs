@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::engine::attempts::{Attempts, Probe, minimize};
+use super::attempts::{Attempts, Probe, minimize};
 use crate::engine::trial::{Setup, Trial, reseeded};
 use crate::explore::explain;
 use crate::explore::plan::Injection;
@@ -14,7 +14,7 @@ use crate::runner::target::Meeting;
 
 impl Attempts<'_> {
     /// Reduces the tests that share a process with the one that failed. Returns a cause if it needs any of them.
-    pub(in crate::engine) fn explain_by_others(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
+    pub(super) fn explain_by_others(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
         let Setup { test, others, .. } = best.setup.clone();
         let id = best.failed.as_ref().and_then(|failed| failed.test.as_ref());
         // The report of a data race names no test.
@@ -55,8 +55,7 @@ impl Attempts<'_> {
         }
         self.reserve_a_third();
         // The test may be flaky by itself, and the others only shift its timing. It then passes under most seeds.
-        let (mut recurs, setup) =
-            (self.run.seed.is_some() && self.cannot_vary(best, &alone(best))?, best.setup.clone());
+        let (mut recurs, setup) = (self.run.seed.is_some() && self.cannot_vary(&alone(best))?, best.setup.clone());
         for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
             recurs = recurs || self.probe(best, &reseeded(&setup, seeds + number), &plan)? == Probe::FailsAlike;
         }
@@ -68,7 +67,7 @@ impl Attempts<'_> {
         let recurs = recurs || is_at_once && self.recurs_when_aimed(best, &alone(best))?;
         // Tests that run at once race like any other tasks.
         if recurs && is_at_once && is_simulated && best.counts() {
-            let race = self.explain(best)?.and_then(|cause| cause.order);
+            let race = self.first_claim(super::OF_CHOICES, best)?.and_then(|claim| claim.cause.order);
             if race.is_some() {
                 return Ok(Some(explain::other_tests(&best.setup.others, true, race)));
             }
@@ -85,13 +84,9 @@ impl Attempts<'_> {
     }
 
     /// Whether `setup` passes without making any choice, and so with every seed.
-    fn cannot_vary(&self, best: &mut Trial, setup: &Setup) -> Result<bool, Error> {
-        let mut is_fixed = false;
-        self.replace(best, (setup, &[]), |trial, _| {
-            is_fixed = trial.has_passed() && trial.outcome.choices().is_some_and(|kinds| kinds.is_empty());
-            false
-        })?;
-        Ok(is_fixed)
+    fn cannot_vary(&self, setup: &Setup) -> Result<bool, Error> {
+        let passing = self.observe(setup, &[])?.filter(Trial::has_passed);
+        Ok(passing.is_some_and(|trial| trial.outcome.choices().is_some_and(|kinds| kinds.is_empty())))
     }
 
     /// Looks for one of the `others` that is enough. They take turns, so that a slow one cannot use up the time.
@@ -110,7 +105,7 @@ impl Attempts<'_> {
     }
 
     /// Whether `plan` breaks the test under one of many other seeds, but under none of as many in which it is `alone`.
-    fn recurs_rarely(&self, best: &mut Trial, alone: &Setup, plan: &[Injection]) -> Result<bool, Error> {
+    fn recurs_rarely(&self, best: &Trial, alone: &Setup, plan: &[Injection]) -> Result<bool, Error> {
         let (setup, mut has_recurred) = (best.setup.clone(), false);
         for number in (1..=tuning::TRIES * 2).map(|it| it + tuning::SEEDS_AT_ONCE * 2) {
             if self.probe(best, &reseeded(alone, number), plan)? != Probe::Passes {
@@ -122,7 +117,7 @@ impl Attempts<'_> {
     }
 
     /// Whether the few injections that are left break another seed too, but none in which the test is `alone`.
-    fn recurs_when_aimed(&self, best: &mut Trial, alone: &Setup) -> Result<bool, Error> {
+    fn recurs_when_aimed(&self, best: &Trial, alone: &Setup) -> Result<bool, Error> {
         let (setup, plan) = (best.setup.clone(), best.by_arrival());
         for number in (1..=tuning::TRIES).take_while(|_| self.run.seed.is_some() && !plan.is_empty()) {
             if self.probe(best, &reseeded(alone, number), &plan)? != Probe::Passes {

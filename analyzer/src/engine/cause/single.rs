@@ -6,7 +6,7 @@
 use std::slice;
 
 use super::attempts::{Attempts, Probe};
-use super::trial::{Setup, Trial, reseeded};
+use crate::engine::trial::{Setup, Trial, reseeded};
 use crate::explore::explain::MAX_DECIDING;
 use crate::explore::order::suspects;
 use crate::explore::plan::{Effect, Injection, Point, Rule};
@@ -18,7 +18,7 @@ impl Attempts<'_> {
     /// Tries each injection of `best` alone, with the length of all, or as a preemption that lets all others go first.
     pub(super) fn strengthen_one(&self, best: &mut Trial) -> Result<(), Error> {
         let (setup, mut all, duration_ns) = (best.setup.clone(), best.longest_first(), best.paused_ns());
-        if all.len() < 2 || best.outcome.is_lab {
+        if all.len() < 2 || !best.profile.moves_holds {
             return Ok(());
         }
         all.retain(|it| if duration_ns > 0 { it.rule.duration_ns > 0 } else { it.is_preemption() });
@@ -50,7 +50,7 @@ impl Attempts<'_> {
     pub(super) fn hold_near_failure(&self, best: &mut Trial) -> Result<(), Error> {
         let setup = best.setup.clone();
         let lines = match &best.outcome.traces[..] {
-            [trace] if !best.outcome.is_lab => suspects::near_failure(trace, &best.fired),
+            [trace] if best.profile.moves_holds => suspects::near_failure(trace, &best.fired),
             _ => Vec::new(),
         };
         for line in lines.into_iter().take(tuning::SINGLE_HOLDS) {
@@ -63,14 +63,14 @@ impl Attempts<'_> {
     }
 
     /// Tries each delay of a failure alone, if it may only be their sum that makes it too long to count.
-    pub(super) fn isolate_delay(&self, best: &mut Trial) -> Result<(), Error> {
+    pub(in crate::engine) fn isolate_delay(&self, best: &mut Trial) -> Result<(), Error> {
         let (setup, longest_ns) = (best.setup.clone(), self.judge.policy.pause_ns());
         let delays = Vec::from_iter(best.by_arrival().into_iter().filter(Injection::takes_time));
         // A run can have thousands of preemptions, and a rule for each would make it slow.
         let others = Vec::from_iter(best.plan.iter().filter(|it| !it.takes_time()).cloned());
         // Among several tests, each of them gets the pauses of a line.
         let most = if setup.others.is_empty() { MAX_DECIDING } else { tuning::SINGLE_HOLDS };
-        if !(2..=most).contains(&delays.len()) || self.run.seed.is_none() || best.outcome.is_lab {
+        if !(2..=most).contains(&delays.len()) || self.run.seed.is_none() || !best.profile.moves_holds {
             return Ok(());
         }
         for delay in delays.into_iter().filter(|it| (1..=longest_ns).contains(&it.rule.duration_ns)) {
@@ -106,9 +106,9 @@ pub(super) enum Hold {
     Pause,
 }
 
-/// Returns a plan for each of the rarest lines of `trial`. In a lab, any of them would only change the later timeouts.
+/// Returns a plan for each of the rarest lines of `trial`.
 pub(super) fn holds(trial: &Trial, hold: Hold) -> Vec<Vec<Injection>> {
-    let lines = trial.outcome.traces.first().filter(|_| !trial.outcome.is_lab).map(order::rare_lines);
+    let lines = trial.outcome.traces.first().filter(|_| trial.profile.moves_holds).map(order::rare_lines);
     let plan = |(line, is_start)| match hold {
         Hold::Preemption => order::at_every_point(&Rule { at: Some(line), ..Rule::default() }, order::LAST),
         Hold::Pause if is_start => {

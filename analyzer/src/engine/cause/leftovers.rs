@@ -7,7 +7,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use super::attempts::Attempts;
-use super::trial::Trial;
+use crate::engine::trial::Trial;
 use crate::explore::schedule::Date;
 use crate::parallel::lock;
 use crate::runner::Error;
@@ -19,7 +19,7 @@ const WEEKS: [u64; 2] = [50, 2500];
 
 /// The failures of one test that have come from old files.
 #[derive(Default)]
-pub(super) struct Leftovers {
+pub(in crate::engine) struct Leftovers {
     /// Each is checked only once, because a check leaves more files.
     messages: Mutex<BTreeSet<String>>,
     checks: AtomicU64,
@@ -27,7 +27,7 @@ pub(super) struct Leftovers {
 
 impl Leftovers {
     /// Whether the run of `best` passes on an unused date, and then fails when it is repeated on that date.
-    pub(super) fn explain(&self, attempts: &Attempts<'_>, best: &mut Trial) -> Result<bool, Error> {
+    pub(in crate::engine) fn explain(&self, attempts: &Attempts<'_>, best: &Trial) -> Result<bool, Error> {
         let is_possible = best.outcome.has_written && attempts.run.seed.is_some();
         let Some(failed) = best.failed.as_ref().filter(|it| is_possible && it.cause.is_assertion()) else {
             return Ok(false);
@@ -50,13 +50,8 @@ impl Leftovers {
 }
 
 /// Repeats the run of `best` some weeks later. Returns `None` if no time is left for that.
-fn passes_later(attempts: &Attempts<'_>, best: &mut Trial, weeks: u64) -> Result<Option<bool>, Error> {
+fn passes_later(attempts: &Attempts<'_>, best: &Trial, weeks: u64) -> Result<Option<bool>, Error> {
     let date = Date::not_before(attempts.target.session().date(attempts.run).seconds() + weeks * WEEK);
     let later = Attempts { run: &Run { date, ..*attempts.run }, ..attempts.clone() };
-    let (setup, plan, mut has_passed) = (best.setup.clone(), best.plan.clone(), None);
-    later.replace(best, (&setup, &plan), |trial, _| {
-        has_passed = Some(trial.has_passed());
-        false
-    })?;
-    Ok(has_passed)
+    Ok(later.observe(&best.setup, &best.plan)?.map(|trial| trial.has_passed()))
 }

@@ -5,8 +5,8 @@ mod other_seeds;
 
 use self::bisection::{Pair, Swap, overtaken, overtaken_tasks};
 use super::attempts::Attempts;
-use super::schedules;
-use super::trial::Trial;
+use crate::engine::schedules;
+use crate::engine::trial::Trial;
 use crate::explore::Sources;
 use crate::explore::explain::Effects;
 use crate::explore::pair::{Access, Conflicts, Runs, Watch, Watched};
@@ -16,7 +16,7 @@ use crate::runner::Error;
 
 impl Attempts<'_> {
     /// Compares the failure of `best` with its twin, which has `twin_plan`.
-    pub(super) fn find_effects(&self, best: &mut Trial, twin_plan: &[Injection]) -> Result<Effects, Error> {
+    pub(super) fn find_effects(&self, best: &Trial, twin_plan: &[Injection]) -> Result<Effects, Error> {
         let plan = best.by_arrival();
         let Some(failing) = self.watch(best, &plan, Watch::default(), true)? else { return Ok(Effects::default()) };
         let Some(twin) = self.watch(best, twin_plan, Watch::default(), false)? else { return Ok(Effects::default()) };
@@ -67,7 +67,7 @@ struct Found {
 
 struct PairSearch<'s> {
     attempts: &'s Attempts<'s>,
-    best: &'s mut Trial,
+    best: &'s Trial,
     failing: &'s Watched,
     twin: &'s Watched,
     twin_plan: &'s [Injection],
@@ -112,7 +112,7 @@ impl<'s> PairSearch<'s> {
         let task = event.and_then(|event| self.failing.task_of(event));
         let own = event.map(|event| self.failing.held_with(event)).unwrap_or_default();
         let mut late = own.clone();
-        let may_be_indirect = held.is_preemption() && !self.best.outcome.is_lab;
+        let may_be_indirect = held.is_preemption() && self.best.profile.cross_checks;
         // The task that is held up may only have to wake the one that must not be late.
         if may_be_indirect {
             for other in self.failing.failed_task.into_iter().chain(overtaken_tasks(self.runs())).map(Some) {
@@ -156,7 +156,7 @@ impl<'s> PairSearch<'s> {
         // have overtaken the one that is held there, and each is enough.
         if let Some(Swap::Sufficient(pair) | Swap::Necessary(pair)) = swap
             && hold_ns == 0
-            && !self.best.outcome.is_lab
+            && self.best.profile.cross_checks
             && attempts.fails_in_other_order(self.best, self.failing, pair)?
         {
             if is_held && self.found.dispensable.is_none() {
@@ -176,7 +176,7 @@ impl<'s> PairSearch<'s> {
         if let Some(pair) = pair.filter(|pair| self.found.confirmed.is_some() && !pair.iter().copied().any(is_case))
             && hold_ns == 0
             && rest.is_empty()
-            && !self.best.outcome.is_lab
+            && self.best.profile.cross_checks
             && attempts.passes_elsewhere(self.best, pair)?
         {
             self.found.confirmed = None;
@@ -184,7 +184,7 @@ impl<'s> PairSearch<'s> {
         }
         // The other injections may be needed to reach these operations. The twin then gets them too.
         if self.found.confirmed.is_none()
-            && !self.best.outcome.is_lab
+            && self.best.profile.cross_checks
             && let Some(order) = self.describe(Runs::new(self.failing, passing), pair)
         {
             match attempts.keep_twin(&self.best.setup, rest)? {

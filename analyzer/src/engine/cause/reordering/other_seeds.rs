@@ -3,7 +3,7 @@
 //! In a large program, any hold changes the course of a run. A bisection with one seed can then end at a pair by chance.
 
 use super::bisection::Pair;
-use crate::engine::attempts::Attempts;
+use crate::engine::cause::attempts::{Attempts, Probe};
 use crate::engine::trial::{Setup, Trial, reseeded};
 use crate::explore::pair::Watch;
 use crate::explore::tuning::experiment as tuning;
@@ -11,7 +11,7 @@ use crate::runner::Error;
 
 impl Attempts<'_> {
     /// Whether most runs still pass if they get the failing order of `pair`.
-    pub(super) fn passes_elsewhere(&self, best: &mut Trial, pair: Pair) -> Result<bool, Error> {
+    pub(super) fn passes_elsewhere(&self, best: &Trial, pair: Pair) -> Result<bool, Error> {
         let (own, mut lead) = (best.setup.clone(), 0);
         for setup in (1..=tuning::SEEDS_FOR_PAIR).map(|number| reseeded(&own, number)) {
             if self.is_spent(best) || lead <= -tuning::LEAD_OF_RESULT || lead > tuning::LEAD_OF_RESULT {
@@ -23,15 +23,11 @@ impl Attempts<'_> {
     }
 
     /// Returns `None` if `setup` fails anyway, or cannot get that order.
-    fn passes_in_order(&self, best: &mut Trial, setup: &Setup, [first, second]: Pair) -> Result<Option<bool>, Error> {
-        let mut run = |hold, until| {
-            let mut has_passed = false;
-            let is_expected = |trial: &Trial, best: &Trial| {
-                has_passed = trial.has_passed();
-                has_passed || trial.cause() == best.cause()
-            };
-            let watched = self.watch_if(best, (setup, &[]), Watch { hold, until, ..Watch::default() }, is_expected)?;
-            Ok::<_, Error>(watched.map(|watched| (watched, has_passed)))
+    fn passes_in_order(&self, best: &Trial, setup: &Setup, [first, second]: Pair) -> Result<Option<bool>, Error> {
+        let run = |hold, until| {
+            let watched = self.watch_in(best, (setup, &[]), Watch { hold, until, ..Watch::default() })?;
+            let known = watched.filter(|(_, result)| *result != Probe::Unknown);
+            Ok::<_, Error>(known.map(|(watched, result)| (watched, result == Probe::Passes)))
         };
         let Some((usual, true)) = run(0, 0)? else { return Ok(None) };
         let Some(hold) = usual.get(second).map(|it| it.number) else { return Ok(None) };

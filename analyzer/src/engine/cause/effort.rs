@@ -4,15 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::time::Duration;
 
-use super::causes::Cause;
+use crate::engine::causes::Cause;
 use crate::parallel::lock;
 
 /// After this long, a user is better served by a schedule that is not the smallest. A cause is worth more time.
-pub(super) const LONGEST: Duration = Duration::from_secs(30);
+pub(in crate::engine) const LONGEST: Duration = Duration::from_secs(30);
 /// Once the total is spent, a failure gets this fraction of the usual time. That still explains one of a short test.
 const REDUCTION: u32 = 6;
 
-pub(super) struct Effort {
+pub(in crate::engine) struct Effort {
     each: Duration,
     left: Mutex<Duration>,
     /// The bugs that a detector has proved, each with the test in which it was examined.
@@ -22,17 +22,17 @@ pub(super) struct Effort {
 }
 
 impl Effort {
-    pub(super) fn new(each: Duration, total: Duration) -> Effort {
+    pub(in crate::engine) fn new(each: Duration, total: Duration) -> Effort {
         Effort { each, left: total.into(), proved: Mutex::default(), excused: Mutex::default() }
     }
 
     /// Returns the time for the next failure.
-    pub(super) fn limit(&self) -> Duration {
+    pub(in crate::engine) fn limit(&self) -> Duration {
         lock(&self.left).clamp(self.each / REDUCTION, self.each)
     }
 
     /// Charges the time of one examination. `cause` is given if the failure counts.
-    pub(super) fn add(&self, time: Duration, cause: Option<&Cause>, test: Option<&str>) {
+    pub(in crate::engine) fn add(&self, time: Duration, cause: Option<&Cause>, test: Option<&str>) {
         let mut left = lock(&self.left);
         *left = left.saturating_sub(time);
         if let Some(cause) = cause.filter(|it| !it.is_assertion()) {
@@ -44,13 +44,13 @@ impl Effort {
     }
 
     /// Notes a failure of `test` that does not count. Returns whether it is new among the subtests of one parent.
-    pub(super) fn add_excused(&self, cause: &Cause, test: Option<&str>) -> bool {
+    pub(in crate::engine) fn add_excused(&self, cause: &Cause, test: Option<&str>) -> bool {
         let parent = test.and_then(|test| test.split_once('/')).map(|(parent, _)| parent);
         parent.is_none_or(|parent| lock(&self.excused).insert((cause.clone(), parent.to_owned())))
     }
 
     /// Whether another test has already shown this bug. Its parent does not count: a report leaves the failure to a subtest.
-    pub(super) fn is_explained(&self, cause: &Cause, test: Option<&str>) -> bool {
+    pub(in crate::engine) fn is_explained(&self, cause: &Cause, test: Option<&str>) -> bool {
         lock(&self.proved).get(cause).is_some_and(|first| !is_part_of(test, first.as_deref()))
     }
 }

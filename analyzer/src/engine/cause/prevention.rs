@@ -1,10 +1,10 @@
 //! Explains a failure that no injection brings about, by one that prevents it. The twin is then the run with that injection.
 
 use super::attempts::{Attempts, Probe, fails_alike, minimize};
-use super::experiment::Values;
-use super::schedules;
+use super::seeds::Values;
 use super::single::{self, Hold};
-use super::trial::{Setup, Trial, reseeded};
+use crate::engine::schedules;
+use crate::engine::trial::{Setup, Trial, reseeded};
 use crate::explore::explain::{Deciding, MAX_DECIDING};
 use crate::explore::order;
 use crate::explore::plan::Injection;
@@ -15,7 +15,7 @@ use crate::runner::Error;
 impl Attempts<'_> {
     pub(super) fn explain_by_what_passes(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
         let mut plan = self.passing_order(best)?;
-        if plan.is_none() && !best.outcome.is_lab {
+        if plan.is_none() && best.profile.moves_holds {
             self.reserve_a_third();
             plan = self.passing_pause(best)?;
         }
@@ -49,23 +49,18 @@ impl Attempts<'_> {
     }
 
     /// Returns a setup that passes with preemptions, and those preemptions.
-    fn find_passing_order(&self, best: &mut Trial) -> Result<Option<(Setup, Vec<Injection>)>, Error> {
-        let mut found = None;
-        for number in 1..=tuning::TRIES {
-            if found.is_some() || self.is_spent(best) {
-                break;
-            }
+    fn find_passing_order(&self, best: &Trial) -> Result<Option<(Setup, Vec<Injection>)>, Error> {
+        for number in (1..=tuning::TRIES).take_while(|_| !self.is_spent(best)) {
             let setup = reseeded(&best.setup, number);
-            self.replace(best, (&setup, &order::sample()), |trial, _| {
-                found = trial.has_passed().then(|| (setup.clone(), trial.by_arrival()));
-                false
-            })?;
+            if let Some(trial) = self.observe(&setup, &order::sample())?.filter(Trial::has_passed) {
+                return Ok(Some((setup, trial.by_arrival())));
+            }
         }
-        Ok(found)
+        Ok(None)
     }
 
     /// Returns a brief pause with which no seed fails. Two timers that are due together need that to get an order.
-    fn passing_pause(&self, best: &mut Trial) -> Result<Option<Vec<Injection>>, Error> {
+    fn passing_pause(&self, best: &Trial) -> Result<Option<Vec<Injection>>, Error> {
         let setup = best.setup.clone();
         for plan in single::holds(best, Hold::Pause) {
             let mut repairs = 0;

@@ -3,7 +3,7 @@
 //! A task is held up later and later, for as long as the test still fails. That gives the operation which must not be
 //! late. It is then released earlier and earlier, which gives the operation that must not overtake it.
 
-use crate::engine::attempts::Attempts;
+use crate::engine::cause::attempts::{Attempts, Probe};
 use crate::engine::trial::{Setup, Trial};
 use crate::explore::pair::{Access, Conflicts, Runs, Watch, Watched};
 use crate::explore::plan::Injection;
@@ -68,14 +68,14 @@ impl Attempts<'_> {
     /// Holds up `task` in the `passing` run, which has `plan`. Returns the pair whose order decides the result.
     pub(super) fn bisect(
         &self,
-        best: &mut Trial,
+        best: &Trial,
         (failing, passing, scope): (&Watched, &Watched, Conflicts),
         plan: &[Injection],
         task: Option<u64>,
         duration_ns: u64,
     ) -> Result<Option<Swap>, Error> {
-        let is_lab = best.outcome.is_lab;
-        let mut fails = |hold, until| match self.is_spent(best) {
+        let cross_checks = best.profile.cross_checks;
+        let fails = |hold, until| match self.is_spent(best) {
             true => Ok(None),
             false => self.watch(best, plan, Watch { hold, until, duration_ns, timers_at: None }, true),
         };
@@ -96,12 +96,13 @@ impl Attempts<'_> {
                 let is_too_early = |index: usize| Ok(fails(second.number, overtakers[index].number)?.is_none());
                 if let Some(first) = overtakers.get(leading(overtakers.len(), is_too_early)?) {
                     // It may only be the next use of that object after the operation that matters.
-                    let may_be_later = scope == Conflicts::OnOneObject && !is_lab && first.number > second.number + 1;
+                    let may_be_later =
+                        scope == Conflicts::OnOneObject && cross_checks && first.number > second.number + 1;
                     let sooner = may_be_later.then(|| fails(second.number, first.number - 1)).transpose()?.flatten();
                     let is_chance = sooner.is_some_and(|run| run.has_before(second.key, first.key));
                     swap = (!is_chance).then_some(Swap::Sufficient([first.key, second.key]));
                     break;
-                } else if is_lab || swap.is_some() || scope == Conflicts::Anywhere {
+                } else if !cross_checks || swap.is_some() || scope == Conflicts::Anywhere {
                     continue;
                 }
             }
@@ -110,7 +111,8 @@ impl Attempts<'_> {
             let works_later = next.map(|next| fails(next.number, 0)).transpose()?.flatten().is_some();
             // The pause is already at its margin. An operation early in it also goes first in a run that passes.
             // A lab's margins are seldom measured.
-            let needs_hold = |first: &&&Access| duration_ns == 0 || is_lab || first.ts >= second.ts + duration_ns / 2;
+            let needs_hold =
+                |first: &&&Access| duration_ns == 0 || !cross_checks || first.ts >= second.ts + duration_ns / 2;
             let pair = overtakers.last().filter(needs_hold).filter(|_| !works_later).map(|it| [it.key, second.key]);
             swap = pair.map(if duration_ns == 0 { Swap::Necessary } else { Swap::Sufficient });
         }
@@ -120,24 +122,17 @@ impl Attempts<'_> {
     /// Whether the `failing` run also fails if its first operation of this pair waits for the second one.
     pub(super) fn fails_in_other_order(
         &self,
-        best: &mut Trial,
+        best: &Trial,
         failing: &Watched,
         [first, second]: Pair,
     ) -> Result<bool, Error> {
         let Some(hold) = failing.get(first).filter(|it| it.can_wait()).map(|it| it.number) else { return Ok(false) };
         let plan = best.by_arrival();
         let longest = Watch { hold, ..Watch::default() };
-        let mut has_failed = false;
-        let note_result = |trial: &Trial, best: &Trial| {
-            has_failed = trial.cause() == best.cause();
-            true
-        };
-        let Some(longest) = self.watch_if(best, (&best.setup.clone(), &plan), longest, note_result)? else {
-            return Ok(false);
-        };
+        let Some((longest, result)) = self.watch_in(best, (&best.setup, &plan), longest)? else { return Ok(false) };
         // A crash can end the run before either operation.
         let Some(until) = longest.get(second).map(|it| it.number) else {
-            return Ok(has_failed && longest.get(first).is_none());
+            return Ok(result == Probe::FailsAlike && longest.get(first).is_none());
         };
         let swapped = self.watch(best, &plan, Watch { hold, until, ..Watch::default() }, true)?;
         Ok(swapped.is_some_and(|run| run.has_before(second, first)))
@@ -146,32 +141,30 @@ impl Attempts<'_> {
     /// Runs `plan` under a watch rule. Returns what that has recorded, if the run fails alike or passes as expected.
     pub(in crate::engine) fn watch(
         &self,
-        best: &mut Trial,
+        best: &Trial,
         plan: &[Injection],
         watch: Watch,
         fails: bool,
     ) -> Result<Option<Watched>, Error> {
-        self.watch_if(best, (&best.setup.clone(), plan), watch, |trial, best| {
-            if fails { trial.cause() == best.cause() } else { trial.has_passed() }
-        })
+        let expected = if fails { Probe::FailsAlike } else { Probe::Passes };
+        Ok(self.watch_in(best, (&best.setup, plan), watch)?.filter(|it| it.1 == expected).map(|it| it.0))
     }
 
-    pub(super) fn watch_if(
+    /// The same for any setup and any result.
+    pub(in crate::engine) fn watch_in(
         &self,
-        best: &mut Trial,
+        best: &Trial,
         (setup, plan): (&Setup, &[Injection]),
         watch: Watch,
-        is_expected: impl FnOnce(&Trial, &Trial) -> bool,
-    ) -> Result<Option<Watched>, Error> {
-        let setup = Setup { watch: Some(watch), ..setup.clone() };
-        let mut watched = None;
-        self.replace(best, (&setup, plan), |trial, best| {
-            if let ([trace], true) = (&trial.outcome.traces[..], is_expected(trial, best)) {
-                watched = Some(Watched::read(trace));
-            }
-            false
-        })?;
-        Ok(watched)
+    ) -> Result<Option<(Watched, Probe)>, Error> {
+        let Some(trial) = self.observe(&Setup { watch: Some(watch), ..setup.clone() }, plan)? else { return Ok(None) };
+        let [trace] = &trial.outcome.traces[..] else { return Ok(None) };
+        let result = match trial.cause() == best.cause() {
+            true => Probe::FailsAlike,
+            false if trial.has_passed() => Probe::Passes,
+            false => Probe::Unknown,
+        };
+        Ok(Some((Watched::read(trace), result)))
     }
 }
 

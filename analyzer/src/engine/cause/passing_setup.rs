@@ -1,0 +1,111 @@
+//! Explains a failure that needs no injection, by bringing it about with one in a setup that passes.
+
+use std::ops::RangeInclusive;
+use std::{mem, slice};
+
+use super::attempts::{Attempts, Probe, minimize};
+use super::single::Hold;
+use crate::engine::trial::{Setup, Trial, reseeded};
+use crate::explore::plan::Injection;
+use crate::explore::tuning::experiment as tuning;
+use crate::explore::{choices, order};
+use crate::report::twin::Cause;
+use crate::runner::Error;
+
+/// The numbers of the other seeds that an experiment tries.
+type Tries = RangeInclusive<u64>;
+
+impl Attempts<'_> {
+    /// If it finds no cause, `best` returns to its own setup.
+    pub(super) fn explain_in_passing_setup(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
+        let own = best.setup.clone();
+        if !self.move_to_passing_setup(best)? {
+            return Ok(None);
+        }
+        let cause = self.explain_injections(best)?;
+        if cause.is_none() {
+            self.adopt(best, &own, &[])?;
+        }
+        Ok(cause)
+    }
+
+    /// Makes a failure that needs no injection one that does.
+    pub(in crate::engine) fn move_to_passing_setup(&self, best: &mut Trial) -> Result<bool, Error> {
+        let (setup, values) = (best.setup.clone(), best.used_base());
+        let may_be_values = !values.is_empty() && self.always(best, &setup, &[], Probe::FailsAlike)?;
+        for tries in [1..=tuning::FIRST_TRIES, tuning::FIRST_TRIES + 1..=tuning::TRIES] {
+            if may_be_values && self.blame_values(best, &setup, values.clone(), tries.clone())?
+                || self.blame_order(best, &setup, tries.clone())?
+                || *tries.start() == 1 && self.blame_pause(best, &setup)?
+            {
+                return self.minimize(best).map(|()| true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Looks for one brief pause that breaks several seeds which pass by themselves.
+    fn blame_pause(&self, best: &mut Trial, setup: &Setup) -> Result<bool, Error> {
+        if !best.profile.moves_holds || self.judge.policy.pause_ns() < tuning::BRIEF_PAUSE_NS {
+            return Ok(false);
+        }
+        let mut passing = Vec::new();
+        for setup in (1..=tuning::OTHER_SEEDS * tuning::FIRST_TRIES).map(|number| reseeded(setup, number)) {
+            passing.extend((self.probe(best, &setup, &[])? == Probe::Passes).then_some(setup));
+            if passing.len() as u64 == tuning::OTHER_SEEDS {
+                return self.hold_at_one_line(best, &passing, Hold::Pause);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Injects the `values` of a failing `setup` into a base with which it passes.
+    fn blame_values(
+        &self,
+        best: &mut Trial,
+        setup: &Setup,
+        values: Vec<Injection>,
+        tries: Tries,
+    ) -> Result<bool, Error> {
+        for number in tries {
+            let passing = Setup { base: choices::all(reseeded(setup, number).seed), ..setup.clone() };
+            if self.probe(best, &passing, &[])? != Probe::Passes {
+                continue;
+            }
+            let fails = |plan: &[Injection]| Ok(Some(self.probe(best, &passing, plan)? == Probe::FailsAlike));
+            let kinds = minimize(values, fails)?;
+            // The seed chooses the time of day, so a few seeds may fail by themselves.
+            let others = reseeded(&passing, tuning::TRIES);
+            return Ok(self.always(best, &passing, &kinds, Probe::FailsAlike)?
+                && (self.always(best, &passing, &[], Probe::Passes)?
+                    || self.always(best, &others, &[], Probe::Passes)?
+                        && self.always(best, &others, &kinds, Probe::FailsAlike)?)
+                && self.adopt(best, &passing, &kinds)? == Some(true));
+        }
+        Ok(false)
+    }
+
+    /// Looks for a seed that passes by itself, and fails with preemptions. A calm one stands in for each that fails.
+    pub(super) fn blame_order(&self, best: &mut Trial, setup: &Setup, tries: Tries) -> Result<bool, Error> {
+        let (mut has_passed, first) = (false, *tries.start());
+        for number in tries {
+            let usual = reseeded(setup, number);
+            let calm = Setup { seed: order::calm_seed(usual.seed), ..usual.clone() };
+            for setup in [usual, calm] {
+                if self.probe(best, &setup, &[])? == Probe::Passes {
+                    let is_first = !mem::replace(&mut has_passed, true);
+                    if is_first && self.hold_at_one_line(best, slice::from_ref(&setup), Hold::Preemption)?
+                        || self.adopt(best, &setup, &order::sample())? == Some(true)
+                    {
+                        return Ok(true);
+                    }
+                    break;
+                }
+            }
+            if !has_passed && number >= first + tuning::OTHER_SEEDS {
+                break;
+            }
+        }
+        Ok(false)
+    }
+}
