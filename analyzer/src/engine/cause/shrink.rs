@@ -50,10 +50,16 @@ impl Attempts<'_> {
     pub(in crate::engine) fn minimize(&self, best: &mut Trial) -> Result<(), Error> {
         let setup = best.setup.clone();
         minimize(best.by_line(), |plan| self.adopt(best, &setup, plan))?;
-        if self.run.seed.is_some() {
-            minimize(best.by_arrival(), |plan| self.adopt(best, &setup, plan))?;
+        if self.run.seed.is_none() {
+            return Ok(());
         }
-        Ok(())
+        // In a stress test, one line has thousands of arrivals and any of them will do. Halving takes too many runs.
+        if let [first, others @ ..] = &best.by_arrival()[..]
+            && others.len() >= MAX_DECIDING
+        {
+            self.adopt(best, &setup, std::slice::from_ref(first))?;
+        }
+        minimize(best.by_arrival(), |plan| self.adopt(best, &setup, plan)).map(drop)
     }
 
     /// Leaves to the seed all kinds of choice that can be left to it, so that the schedule is small.
