@@ -257,14 +257,6 @@ fn a_test_that_usually_fails_is_explained_by_the_order_that_passes() {
 }
 
 #[test]
-fn a_failure_that_only_a_pause_prevents_is_explained_by_that_pause() {
-    let test = FakeTest::new("A", |now| (now.seed? % 3 == 0 && now.paused.is_zero()).then_some(10));
-    search(&[FakeTest { cost: TIME / 10_000, ..test }], |tests, _| {
-        assert!(deciding(tests[0]).text.ends_with("in none where the goroutine at a.go:4 is 2 ms late"));
-    });
-}
-
-#[test]
 fn a_comparison_goes_on_until_it_can_answer() {
     let slow = |failure| Fake::new(&[FakeTest { cost: TIME / 20, ..FakeTest::new("A", failure) }]);
     for (overtime, is_gone) in [(Duration::ZERO, false), (9 * TIME, true)] {

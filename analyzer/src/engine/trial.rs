@@ -1,6 +1,5 @@
 //! One execution of a plan, and how it failed.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::causes::Cause;
@@ -193,15 +192,6 @@ impl Trial {
 
     pub(super) fn by_arrival(&self) -> Vec<Injection> {
         self.fired.iter().map(|it| it.exact.clone()).collect()
-    }
-
-    /// The same, in descending order of the events that other tasks have had meanwhile.
-    pub(super) fn longest_first(&self) -> Vec<Injection> {
-        let [trace] = &self.outcome.traces[..] else { return self.by_arrival() };
-        let length = |it: &Fired| trace.next_in_line(it.event).map_or(trace.len() as u32, |next| next.0) - it.event.0;
-        let mut fired = Vec::from_iter(&self.fired);
-        fired.sort_by_cached_key(|it| Reverse(length(it)));
-        fired.into_iter().map(|it| it.exact.clone()).collect()
     }
 
     /// The first `count` of the injections that fired, in words. Preemptions come first.

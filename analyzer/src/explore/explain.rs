@@ -43,8 +43,6 @@ pub(crate) struct Effects {
     pub(crate) order: Option<Order>,
     /// Whether an experiment has shown that this order decides the result.
     pub(crate) is_confirmed: bool,
-    /// Whether the failure also happens without it, so that another run may show a better one.
-    pub(crate) is_dispensable: bool,
     /// An order that only decides the result together with what its first task does next.
     pub(crate) indirect: Option<Order>,
     /// Whether that one is of operations on one object, which the failure needs in this order.
@@ -134,19 +132,13 @@ impl<'t> Deciding<'t> {
         Some(cause)
     }
 
-    /// The same, if the trace is of a run that passes because of its injections.
+    /// The same, if the trace is of a run that passes because of its preemptions.
     pub(crate) fn cause_of_pass(&self) -> Option<Cause> {
         let first = self.fired.first()?;
-        let (mut cause, event) = (self.order(first), self.trace.event(first.event));
-        if cause.order.is_none() && first.exact.takes_time() {
-            let window = event.ts().saturating_sub(TIMER_SLACK_NS)..=fairness::end_of(event);
-            let timer = self.only_timer(|it| window.contains(&it.due_ns) && Some(&*it.src) != event.src());
-            let effect = timer.map(|timer| format!(", so that {timer} fires first")).unwrap_or_default();
-            cause.text = format!("fails in some runs, but in none where {}{effect}", self.lateness(first));
-            cause.is_race_in_program = false;
-        } else if cause.order.is_none() {
-            cause.text = format!("can fail by itself, but passes if {}", self.held(event));
-        } else if !first.exact.takes_time() {
+        let mut cause = self.order(first);
+        if cause.order.is_none() {
+            cause.text = format!("can fail by itself, but passes if {}", self.held(self.trace.event(first.event)));
+        } else {
             cause = self.cause()?;
         }
         cause.remedy =
@@ -272,8 +264,8 @@ impl<'t> Deciding<'t> {
         let mut cause = Cause::new(CauseKind::Order, lines.last().map(|line| (*line).to_owned()), None, text, remedy);
         cause.is_race_in_program = assertion.is_none() && !self.is_idle_worker(late) && in_test == 0;
         cause.precision = match (&order, &self.effects.indirect) {
-            (Some(_), _) if !self.effects.is_dispensable => Precision::Exact,
-            (Some(_), _) | (None, Some(_)) => Precision::Partial,
+            (Some(_), _) => Precision::Exact,
+            (None, Some(_)) => Precision::Partial,
             (None, None) => Precision::Vague,
         };
         cause.order = order;

@@ -4,9 +4,6 @@
 //! rank when its task reaches it, and the one with the lowest rank runs next. A task is then overtaken by `k` operations
 //! in a row with probability 1/(k+1), where a uniform choice of task gives 1/2^k.
 
-#[cfg(feature = "cli")]
-pub(crate) mod suspects;
-
 use peerscope_format::vocabulary::Kind;
 
 use super::plan::{Effect, Fired, Injection, Point, Rule};
@@ -53,9 +50,8 @@ pub(crate) fn start_last(at: String) -> Vec<Injection> {
 }
 
 /// Returns the lines at which the tasks of `trace` start, and then those at which they synchronize, from the rarest.
-/// Each comes with whether it is a start.
 #[cfg(feature = "cli")]
-pub(crate) fn rare_lines(trace: &Trace) -> Vec<(String, bool)> {
+pub(crate) fn rare_lines(trace: &Trace) -> Vec<String> {
     let is_point = |event: &Event<'_>| event.kind() == Some(Kind::TaskBegin) || operation(*event).is_some();
     let mut counts = std::collections::BTreeMap::new();
     for (event, src) in trace.events().filter(is_point).filter_map(|event| Some((event, event.src()?))) {
@@ -63,7 +59,7 @@ pub(crate) fn rare_lines(trace: &Trace) -> Vec<(String, bool)> {
     }
     let mut lines = Vec::from_iter(counts);
     lines.sort_by_key(|(_, rank)| *rank);
-    lines.into_iter().map(|(line, (is_later, _))| (line.to_owned(), !is_later)).collect()
+    lines.into_iter().map(|(line, _)| line.to_owned()).collect()
 }
 
 /// Makes the tasks take turns at this many arrivals at `line`, by a rank that grows with each.

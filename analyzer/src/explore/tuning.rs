@@ -151,16 +151,12 @@ pub(crate) mod experiment {
     pub(crate) const LEAD_OF_RESULT: i32 = 2;
     /// The places at which a single hold is tried.
     pub(crate) const SINGLE_HOLDS: usize = 12;
-    /// The other seeds under which each of a few injections is tried alone.
-    pub(crate) const SEEDS_FOR_SINGLE_HOLD: u64 = 12;
     /// The places to which a deciding hold may move. Each costs a run.
     pub(crate) const PLACES_OF_HOLD: usize = 60;
     /// A single hold outlasts the random delays of timers and of new threads.
     pub(crate) const BRIEF_PAUSE_NS: u64 = 2_000_000;
     /// Each kind of cause gets this many of its tries before any gets the rest.
     pub(crate) const FIRST_TRIES: u64 = 6;
-    /// A pause prevents a failure if it repairs this many seeds, and none fails with it.
-    pub(crate) const REPAIRS: u32 = 6;
     /// The tries to replace a pause by preemptions. Only one that is shorter than a timer's lateness gets them.
     pub(crate) const TRIES_WITHOUT_PAUSE: u64 = 10;
     pub(crate) const SHORT_PAUSE_NS: u64 = 500_000;

@@ -43,7 +43,6 @@ fn holds_tasks(best: &Trial, shape: Shape) -> bool {
 
 impl Attempts<'_> {
     pub(super) fn explain_injections(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
-        self.strengthen_one(best)?;
         let reads_clock = best.used_base().iter().any(is_clock);
         let near_miss = self.place_and_measure(best)?;
         let Some(shape) = shape(best) else { return Ok(None) };

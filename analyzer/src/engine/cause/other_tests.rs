@@ -7,7 +7,6 @@ use crate::engine::trial::{Setup, Trial, reseeded};
 use crate::explore::explain;
 use crate::explore::plan::Injection;
 use crate::explore::tuning::experiment as tuning;
-use crate::explore::tuning::suite::TESTS_AT_ONCE;
 use crate::report::twin::{Cause, PASSING};
 use crate::runner::Error;
 use crate::runner::target::Meeting;
@@ -50,21 +49,17 @@ impl Attempts<'_> {
             self.shrink(best)?;
         }
         let plan = if best.fired.is_empty() { plan } else { best.plan.clone() };
-        if !(is_at_once && self.narrow_to_one_other(best, &others, &plan)?) {
-            minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }, &plan))?;
-        }
+        minimize(others, |others| fails_in(best, Setup { others: others.to_vec(), ..best.setup.clone() }, &plan))?;
         self.reserve_a_third();
         // The test may be flaky by itself, and the others only shift its timing. It then passes under most seeds.
         let (mut recurs, setup) = (self.run.seed.is_some() && self.cannot_vary(&alone(best))?, best.setup.clone());
         for number in 1..=seeds.max(tuning::OTHER_SEEDS) {
             recurs = recurs || self.probe(best, &reseeded(&setup, seeds + number), &plan)? == Probe::FailsAlike;
         }
-        recurs = recurs || is_at_once && is_simulated && self.recurs_rarely(best, &alone(best), &plan)?;
         self.reserve_a_third();
         // In real time, a rare failure beside other tests does not show that it needs them.
         let recurs = recurs && (is_simulated || self.always(best, &setup, &plan, Probe::FailsAlike)?);
         self.shrink(best)?;
-        let recurs = recurs || is_at_once && self.recurs_when_aimed(best, &alone(best))?;
         // Tests that run at once race like any other tasks.
         if recurs && is_at_once && is_simulated && best.counts() {
             let race = self.first_claim(super::OF_CHOICES, best)?.and_then(|claim| claim.cause.order);
@@ -87,45 +82,5 @@ impl Attempts<'_> {
     fn cannot_vary(&self, setup: &Setup) -> Result<bool, Error> {
         let passing = self.observe(setup, &[])?.filter(Trial::has_passed);
         Ok(passing.is_some_and(|trial| trial.outcome.choices().is_some_and(|kinds| kinds.is_empty())))
-    }
-
-    /// Looks for one of the `others` that is enough. They take turns, so that a slow one cannot use up the time.
-    fn narrow_to_one_other(&self, best: &mut Trial, others: &[String], plan: &[Injection]) -> Result<bool, Error> {
-        let setup = best.setup.clone();
-        let is_worthwhile = (2..=TESTS_AT_ONCE).contains(&others.len());
-        for number in (0..tuning::SEEDS_AT_ONCE).filter(|_| is_worthwhile) {
-            for other in others {
-                let pair = Setup { others: vec![other.clone()], ..setup.clone() };
-                if self.adopt(best, &if number == 0 { pair } else { reseeded(&pair, number) }, plan)? == Some(true) {
-                    return Ok(true);
-                }
-            }
-        }
-        Ok(false)
-    }
-
-    /// Whether `plan` breaks the test under one of many other seeds, but under none of as many in which it is `alone`.
-    fn recurs_rarely(&self, best: &Trial, alone: &Setup, plan: &[Injection]) -> Result<bool, Error> {
-        let (setup, mut has_recurred) = (best.setup.clone(), false);
-        for number in (1..=tuning::TRIES * 2).map(|it| it + tuning::SEEDS_AT_ONCE * 2) {
-            if self.probe(best, &reseeded(alone, number), plan)? != Probe::Passes {
-                return Ok(false);
-            }
-            has_recurred = has_recurred || self.probe(best, &reseeded(&setup, number), plan)? == Probe::FailsAlike;
-        }
-        Ok(has_recurred)
-    }
-
-    /// Whether the few injections that are left break another seed too, but none in which the test is `alone`.
-    fn recurs_when_aimed(&self, best: &Trial, alone: &Setup) -> Result<bool, Error> {
-        let (setup, plan) = (best.setup.clone(), best.by_arrival());
-        for number in (1..=tuning::TRIES).take_while(|_| self.run.seed.is_some() && !plan.is_empty()) {
-            if self.probe(best, &reseeded(alone, number), &plan)? != Probe::Passes {
-                break;
-            } else if self.probe(best, &reseeded(&setup, number), &plan)? == Probe::FailsAlike {
-                return self.always(best, &reseeded(alone, number), &plan, Probe::Passes);
-            }
-        }
-        Ok(false)
     }
 }

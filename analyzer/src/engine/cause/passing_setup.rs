@@ -1,10 +1,9 @@
 //! Explains a failure that needs no injection, by bringing it about with one in a setup that passes.
 
+use std::mem;
 use std::ops::RangeInclusive;
-use std::{mem, slice};
 
 use super::attempts::{Attempts, Probe, minimize};
-use super::single::Hold;
 use crate::engine::trial::{Setup, Trial, reseeded};
 use crate::explore::plan::Injection;
 use crate::explore::tuning::experiment as tuning;
@@ -32,28 +31,16 @@ impl Attempts<'_> {
     /// Makes a failure that needs no injection one that does.
     pub(in crate::engine) fn move_to_passing_setup(&self, best: &mut Trial) -> Result<bool, Error> {
         let (setup, values) = (best.setup.clone(), best.used_base());
-        let may_be_values = !values.is_empty() && self.always(best, &setup, &[], Probe::FailsAlike)?;
+        // If the same values pass in a calm run, the order of tasks is the likelier cause, and gets the first tries.
+        let calm = Setup { seed: order::calm_seed(reseeded(&setup, 1).seed), ..setup.clone() };
+        let prefers_order = !values.is_empty() && self.probe(best, &calm, &[])? == Probe::Passes;
         for tries in [1..=tuning::FIRST_TRIES, tuning::FIRST_TRIES + 1..=tuning::TRIES] {
+            let is_due = !prefers_order || *tries.start() > 1;
+            let may_be_values = is_due && !values.is_empty() && self.always(best, &setup, &[], Probe::FailsAlike)?;
             if may_be_values && self.blame_values(best, &setup, values.clone(), tries.clone())?
                 || self.blame_order(best, &setup, tries.clone())?
-                || *tries.start() == 1 && self.blame_pause(best, &setup)?
             {
                 return self.minimize(best).map(|()| true);
-            }
-        }
-        Ok(false)
-    }
-
-    /// Looks for one brief pause that breaks several seeds which pass by themselves.
-    fn blame_pause(&self, best: &mut Trial, setup: &Setup) -> Result<bool, Error> {
-        if !best.profile.moves_holds || self.judge.policy.pause_ns() < tuning::BRIEF_PAUSE_NS {
-            return Ok(false);
-        }
-        let mut passing = Vec::new();
-        for setup in (1..=tuning::OTHER_SEEDS * tuning::FIRST_TRIES).map(|number| reseeded(setup, number)) {
-            passing.extend((self.probe(best, &setup, &[])? == Probe::Passes).then_some(setup));
-            if passing.len() as u64 == tuning::OTHER_SEEDS {
-                return self.hold_at_one_line(best, &passing, Hold::Pause);
             }
         }
         Ok(false)
@@ -94,7 +81,7 @@ impl Attempts<'_> {
             for setup in [usual, calm] {
                 if self.probe(best, &setup, &[])? == Probe::Passes {
                     let is_first = !mem::replace(&mut has_passed, true);
-                    if is_first && self.hold_at_one_line(best, slice::from_ref(&setup), Hold::Preemption)?
+                    if is_first && self.hold_at_one_line(best, &setup)?
                         || self.adopt(best, &setup, &order::sample())? == Some(true)
                     {
                         return Ok(true);

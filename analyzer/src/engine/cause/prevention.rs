@@ -2,7 +2,6 @@
 
 use super::attempts::{Attempts, Probe, fails_alike, minimize};
 use super::seeds::Values;
-use super::single::{self, Hold};
 use crate::engine::schedules;
 use crate::engine::trial::{Setup, Trial, reseeded};
 use crate::explore::explain::{Deciding, MAX_DECIDING};
@@ -13,13 +12,8 @@ use crate::report::twin::Cause;
 use crate::runner::Error;
 
 impl Attempts<'_> {
-    pub(super) fn explain_by_what_passes(&mut self, best: &mut Trial) -> Result<Option<Cause>, Error> {
-        let mut plan = self.passing_order(best)?;
-        if plan.is_none() && best.profile.moves_holds {
-            self.reserve_a_third();
-            plan = self.passing_pause(best)?;
-        }
-        let Some(plan) = plan else { return Ok(None) };
+    pub(super) fn explain_by_what_passes(&self, best: &mut Trial) -> Result<Option<Cause>, Error> {
+        let Some(plan) = self.passing_order(best)? else { return Ok(None) };
         let Some(twin) = self.keep_twin(&best.setup, &plan)? else { return Ok(None) };
         let effects = self.find_effects(best, &plan)?;
         let [trace] = &twin.outcome.traces[..] else { return Ok(None) };
@@ -54,25 +48,6 @@ impl Attempts<'_> {
             let setup = reseeded(&best.setup, number);
             if let Some(trial) = self.observe(&setup, &order::sample())?.filter(Trial::has_passed) {
                 return Ok(Some((setup, trial.by_arrival())));
-            }
-        }
-        Ok(None)
-    }
-
-    /// Returns a brief pause with which no seed fails. Two timers that are due together need that to get an order.
-    fn passing_pause(&self, best: &Trial) -> Result<Option<Vec<Injection>>, Error> {
-        let setup = best.setup.clone();
-        for plan in single::holds(best, Hold::Pause) {
-            let mut repairs = 0;
-            for other in [setup.clone()].into_iter().chain((1..=tuning::TRIES).map(|number| reseeded(&setup, number))) {
-                if self.probe(best, &other, &plan)? != Probe::Passes {
-                    break;
-                }
-                repairs += u32::from(self.probe(best, &other, &[])? == Probe::FailsAlike);
-                if repairs == tuning::REPAIRS {
-                    // A pause can also just change which task gets which random draw.
-                    return Ok((!self.tally(best, [&plan, &[]], Values::Other)?.is_contradicted()).then_some(plan));
-                }
             }
         }
         Ok(None)

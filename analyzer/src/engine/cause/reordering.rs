@@ -33,17 +33,14 @@ impl Attempts<'_> {
         for index in (0..plan.len()).rev() {
             search.try_injection(&plan, index)?;
         }
-        let Found { confirmed, dispensable, likely, necessary, indirect, may_end_early } = search.found;
-        let is_dispensable = confirmed.is_none() && dispensable.is_some();
-        let confirmed = confirmed.or(dispensable);
+        let Found { confirmed, likely, necessary, indirect, may_end_early } = search.found;
         Ok(Effects {
             is_confirmed: confirmed.is_some(),
-            is_dispensable,
             is_necessary: necessary.is_some(),
             order: confirmed.or(likely),
             indirect: necessary.or(indirect),
             may_end_early,
-            timers: if plan.is_empty() { twin.timers } else { failing.timers },
+            timers: failing.timers,
         })
     }
 }
@@ -53,8 +50,6 @@ impl Attempts<'_> {
 struct Found {
     /// It alone decides the result. That ends the search.
     confirmed: Option<Order>,
-    /// It breaks the passing run, but the other order does not repair the failing one.
-    dispensable: Option<Order>,
     /// It is the first conflict of a task that no experiment could hold up.
     likely: Option<Order>,
     /// The failure needs it, but its first task must also get further.
@@ -90,13 +85,12 @@ impl<'s> PairSearch<'s> {
 
     /// For a failure without an injection, where nothing says which task is late.
     fn try_each_task(&mut self) -> Result<(), Error> {
-        let longer_ns = 2 * self.twin_plan.iter().map(|it| it.rule.duration_ns).sum::<u64>();
         for task in overtaken_tasks(self.runs()) {
             if self.found.confirmed.is_some() {
                 break;
             }
             let compared = (self.failing, self.twin, Conflicts::OnOneObject);
-            let swap = self.attempts.bisect(self.best, compared, self.twin_plan, Some(task), longer_ns)?;
+            let swap = self.attempts.bisect(self.best, compared, self.twin_plan, Some(task), 0)?;
             self.found.confirmed = self.describe(self.runs(), swap.and_then(Swap::sufficient));
         }
         Ok(())
@@ -110,8 +104,7 @@ impl<'s> PairSearch<'s> {
         let held = &plan[index];
         let event = self.best.outcome.traces.first().map(|trace| trace.event(self.best.fired[index].event));
         let task = event.and_then(|event| self.failing.task_of(event));
-        let own = event.map(|event| self.failing.held_with(event)).unwrap_or_default();
-        let mut late = own.clone();
+        let mut late = event.map(|event| self.failing.held_with(event)).unwrap_or_default();
         let may_be_indirect = held.is_preemption() && self.best.profile.cross_checks;
         // The task that is held up may only have to wake the one that must not be late.
         if may_be_indirect {
@@ -127,7 +120,7 @@ impl<'s> PairSearch<'s> {
             if needs_own_twin { self.attempts.watch(self.best, &rest, Watch::default(), false)? } else { None };
         if let Some(passing) = own_twin.as_ref().or((!is_async && rest.is_empty()).then_some(self.twin)) {
             for task in late {
-                self.try_one_object((passing, &rest), task, held.rule.duration_ns, own.contains(&task))?;
+                self.try_one_object((passing, &rest), task, held.rule.duration_ns)?;
             }
             if may_be_indirect {
                 self.try_any_objects((passing, &rest), task)?;
@@ -139,14 +132,8 @@ impl<'s> PairSearch<'s> {
         Ok(())
     }
 
-    /// Holds up `task` in the passing run. It `is_held` if the failing run has an injection for it too.
-    fn try_one_object(
-        &mut self,
-        (passing, rest): Passing<'_>,
-        task: Option<u64>,
-        hold_ns: u64,
-        is_held: bool,
-    ) -> Result<(), Error> {
+    /// Holds up `task` in the passing run.
+    fn try_one_object(&mut self, (passing, rest): Passing<'_>, task: Option<u64>, hold_ns: u64) -> Result<(), Error> {
         if self.found.confirmed.is_some() {
             return Ok(());
         }
@@ -159,9 +146,6 @@ impl<'s> PairSearch<'s> {
             && self.best.profile.cross_checks
             && attempts.fails_in_other_order(self.best, self.failing, pair)?
         {
-            if is_held && self.found.dispensable.is_none() {
-                self.found.dispensable = self.describe(self.runs(), swap.and_then(Swap::sufficient));
-            }
             return Ok(());
         }
         if let (Some(Swap::Necessary(pair)), None) = (swap, &self.found.necessary) {
@@ -180,23 +164,12 @@ impl<'s> PairSearch<'s> {
             && attempts.passes_elsewhere(self.best, pair)?
         {
             self.found.confirmed = None;
-            return Ok(());
-        }
-        // The other injections may be needed to reach these operations. The twin then gets them too.
-        if self.found.confirmed.is_none()
-            && self.best.profile.cross_checks
-            && let Some(order) = self.describe(Runs::new(self.failing, passing), pair)
-        {
-            match attempts.keep_twin(&self.best.setup, rest)? {
-                Some(_) => self.found.confirmed = Some(order),
-                None => _ = attempts.keep_twin(&self.best.setup, self.twin_plan)?,
-            }
         }
         Ok(())
     }
 
     fn try_any_objects(&mut self, (passing, rest): Passing<'_>, task: Option<u64>) -> Result<(), Error> {
-        let Found { confirmed: None, dispensable: None, necessary: None, indirect: None, .. } = self.found else {
+        let Found { confirmed: None, necessary: None, indirect: None, .. } = self.found else {
             return Ok(());
         };
         let failing = self.failing;

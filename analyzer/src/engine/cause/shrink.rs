@@ -34,15 +34,6 @@ impl Attempts<'_> {
         if !preemptions.is_empty() && !delays.is_empty() && self.adopt(best, &setup, &preemptions)? == Some(false) {
             self.adopt(best, &setup, &delays)?;
         }
-        // One of the longest preemptions may be enough, which saves the runs that remove the others.
-        let is_explained = self.judge.policy.measures_margins() && self.run.seed.is_some();
-        let has_many = |best: &Trial| is_explained && best.fired.len() > MAX_DECIDING && best.delays() == 0;
-        if has_many(best) {
-            self.hold_near_failure(best)?;
-        }
-        if has_many(best) {
-            self.strengthen_one(best)?;
-        }
         self.minimize(best)
     }
 
@@ -53,7 +44,7 @@ impl Attempts<'_> {
         if self.run.seed.is_none() {
             return Ok(());
         }
-        // In a stress test, one line has thousands of arrivals and any of them will do. Halving takes too many runs.
+        // In a stress test, any one of many arrivals will do, and each run is slow.
         if let [first, others @ ..] = &best.by_arrival()[..]
             && others.len() >= MAX_DECIDING
         {

@@ -175,7 +175,7 @@ impl Deciding<'_> {
         self.only_timer(|timer| window.contains(&timer.due_ns))
     }
 
-    pub(super) fn only_timer(&self, is_wanted: impl Fn(&Timer) -> bool) -> Option<&Timer> {
+    fn only_timer(&self, is_wanted: impl Fn(&Timer) -> bool) -> Option<&Timer> {
         let mut timers = self.effects.timers.iter().filter(|timer| is_wanted(timer));
         let first = timers.next()?;
         timers.all(|other| other.src == first.src).then_some(first)
