@@ -20,6 +20,6 @@ fn a_panic_in_a_deferred_call_does_not_hide_the_first() {
     let project = Project::new(folder("passes/slash_in_subtest"));
     let test = "func TestTwice(*testing.T) {\n\tdefer func() { panic(\"second\") }()\n\tpanic(\"first\")\n}\n";
     project.write("twice/b_test.go", &format!("package b\n\nimport \"testing\"\n\n{test}"));
-    let expected = "task-panicked at .*b_test.go:7\npanicked again, at .*b_test.go:6: second";
+    let expected = "first: test-failed at .*b_test.go:7\npanicked again, at .*b_test.go:6: second";
     project.expect("peerscope test --simulate --seed 1 --values never -- $TESTS ./twice", 1, expected);
 }
