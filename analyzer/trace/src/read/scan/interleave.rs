@@ -2,7 +2,7 @@
 //!
 //! The recorder gives each thread its own chunks (blocks of the file), so chunks overlap in time. After this k-way
 //! merge, only the few events whose timestamp is earlier than that of their cause still have to be moved (see
-//! [`super::merge`]).
+//! [`crate::read::merge`]).
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
