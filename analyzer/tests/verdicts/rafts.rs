@@ -1,4 +1,4 @@
-//! The corpus in `tests/rafts/`: correct Raft designs, and patches that each add one bug. Its README has the format.
+//! The corpus in `tests/rafts/`: correct Rafts and services, and patches that each add one bug. Its README has the format.
 //!
 //! Stored traces test the detectors without Go. The ignored tests record them again, which tests the rewriter too.
 
@@ -41,7 +41,8 @@ fn new_traces_get_the_same_blame() {
 #[test]
 #[ignore = "needs Go"]
 fn designs_pass_every_test() {
-    for_each(Case::is_design, |lab, _| {
+    let is_selected = |case: &Case| case.is_design() && (!case.is_service() || runs_live(case));
+    for_each(is_selected, |lab, _| {
         let clean = r"not ^(error|warning) \[|failed verification";
         lab.run("go vet && peerscope test --simulate --seed 1 -j 1 -- $TESTS", 0, clean);
         if is_thorough() {
@@ -97,7 +98,7 @@ fn for_each(is_selected: fn(&Case) -> bool, test: fn(&Lab, &Case)) {
 
 /// Apart from the failure of the test, the first finding must be at the marked line.
 fn check_blame(lab: &Lab, case: &Case, report: &str) {
-    let heading = Regex::new(r"(?m)^(?:error|warning) \[([\w-]+)/\d+\] ?([\w.:]*)").unwrap();
+    let heading = Regex::new(r"(?m)^(?:error|warning) \[([\w-]+)/\d+\] ?(?:\w+/)*([\w.:]*)").unwrap();
     let mut findings = heading.captures_iter(report).map(|it| it.extract::<2>().1);
     let detector = case.get("finding").unwrap();
     if detector == "none" {

@@ -22,7 +22,7 @@ impl Case {
         let mut cases = Vec::new();
         for folder in entries(&corpus()).iter().filter(|it| it.is_dir()) {
             for path in entries(folder) {
-                let (name, header) = if path.ends_with("raft.go") {
+                let (name, header) = if path.ends_with("raft.go") || path.ends_with("client.go") {
                     ("correct".to_owned(), "test: TestTour\nfinding: none".to_owned())
                 } else if path.extension().is_some_and(|it| it == "patch") {
                     (stem(&path), fs::read_to_string(&path).unwrap().split("\n--- ").next().unwrap().to_owned())
@@ -51,6 +51,11 @@ impl Case {
 
     pub(super) fn is_design(&self) -> bool {
         !self.file("patch").exists()
+    }
+
+    /// Whether its design is a service on top of a Raft.
+    pub(super) fn is_service(&self) -> bool {
+        corpus().join(&self.design).join("client.go").exists()
     }
 
     pub(super) fn has_trace(&self) -> bool {

@@ -1,4 +1,4 @@
-//! A copy of the sample lab, whose package `raft` holds one case at a time.
+//! A copy of the sample lab, which holds one case at a time. The link `case` leads to its package.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -12,7 +12,7 @@ use super::case::{Case, corpus};
 use crate::entries;
 use crate::project::Project;
 
-const TRACE: &str = "raft/trace.jsonl.gz";
+const TRACE: &str = "case/trace.jsonl.gz";
 const SCENARIOS: &str = "peerscope search --scenarios only --until-failure --seed 1 -j 1 --for 60min";
 
 pub(super) struct Lab(Project);
@@ -27,25 +27,35 @@ impl Lab {
         if case.design != "sample" {
             self.0.expect("rm -r raft/* kvraft main tester1/daemon.go", 0, "");
             self.0.write("go.mod", "module golab\n\ngo 1.22\n");
-            let design = corpus().join(&case.design).join("raft.go");
-            for file in entries(&corpus().join("tester")).iter().chain([&design]) {
-                fs::copy(file, self.0.path("raft").join(file.file_name().unwrap())).unwrap();
-            }
         }
+        let package = if case.is_service() { &case.design } else { "raft" };
+        if case.is_service() {
+            copy_sources(&corpus().join("services"), &self.0.path(""));
+            copy_sources(&corpus().join("textbook"), &self.0.path("raft"));
+            fs::copy(corpus().join("tester/api.go"), self.0.path("raft/api.go")).unwrap();
+        } else if case.design != "sample" {
+            copy_sources(&corpus().join("tester"), &self.0.path("raft"));
+        }
+        copy_sources(&corpus().join(&case.design), &self.0.path(package));
+        self.0.expect(&format!("ln -s {package} case"), 0, "");
         if !case.is_design() {
             fs::copy(case.file("patch"), self.0.path("case.patch")).unwrap();
-            self.0.expect("git apply --directory=raft case.patch", 0, "");
+            self.0.expect(&format!("git apply --directory={package} case.patch"), 0, "");
         }
     }
 
     /// As [`Project::expect`], in the package, and with a shell function that searches with scenarios.
     pub(super) fn run(&self, line: &str, status: i32, patterns: &str) -> String {
-        self.0.expect(&format!(r#"scenarios() {{ {SCENARIOS} "$@" -- $TESTS; }}; cd raft; {line}"#), status, patterns)
+        self.0.expect(
+            &format!(r#"scenarios() {{ {SCENARIOS} "$@" -- $TESTS; }}; cd -P case; {line}"#),
+            status,
+            patterns,
+        )
     }
 
     /// Returns `FILE:LINE` of the comment `// blame`.
     pub(super) fn marked_line(&self) -> String {
-        let found = self.run("grep -n '// blame$' *.go | cut -d: -f1,2", 0, "");
+        let found = self.run("grep -rn --include='*.go' '// blame$' . | cut -d: -f1,2 | sed 's|.*/||'", 0, "");
         assert_eq!(found.lines().count(), 1, "exactly one line must end with `// blame`");
         found.trim().to_owned()
     }
@@ -74,6 +84,19 @@ impl Lab {
     /// Returns the report on the trace that was recorded or loaded.
     pub(super) fn check(&self) -> String {
         self.run("peerscope check trace.jsonl.gz || [ $? = 1 ]", 0, "")
+    }
+}
+
+/// Copies the Go files of a folder and of its subfolders.
+fn copy_sources(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for path in entries(from) {
+        let copy = to.join(path.file_name().unwrap());
+        if path.is_dir() {
+            copy_sources(&path, &copy);
+        } else if path.extension().is_some_and(|it| it == "go") {
+            fs::copy(path, copy).unwrap();
+        }
     }
 }
 
