@@ -79,6 +79,8 @@ func (in *instrumenter) visit(node ast.Node) bool {
 		in.testFunction(n.Type, n.Body)
 	case *ast.GoStmt:
 		in.goStatement(n)
+	case *ast.DeferStmt:
+		in.deferredDebugCall(n)
 	case *ast.SelectorExpr:
 		if selection := in.pkg.Info.Selections[n]; selection == nil {
 			in.libraryFunction(n, n.Sel)
@@ -151,6 +153,14 @@ func (in *instrumenter) declaration(d *ast.FuncDecl) {
 	})
 	if in.inDebug = !forwards; in.inDebug {
 		in.Insert(d.Body.Lbrace+1, fmt.Sprintf("_ps.DebugLine(%s, %s);", format, args))
+	}
+}
+
+// deferredDebugCall gives a deferred log message the line of its defer statement. The line in the stack depends on how
+// the compiler implements the function's defers, which can differ in a replay with values.
+func (in *instrumenter) deferredDebugCall(s *ast.DeferStmt) {
+	if callee := in.callee(s.Call); callee != nil && debugFunctionName.MatchString(callee.Name()) && !in.pkg.Quiet {
+		in.Wrap(s, "defer _ps.LogFrom(nil); ", "; defer _ps.LogFrom("+in.Site(s.Pos())+")")
 	}
 }
 

@@ -40,7 +40,7 @@ type serviceTask struct {
 	isEntry               bool
 	mayRestore, restoring bool
 	writes                int
-	seen                  []*Site // the functions, loops and restoring writes that were recorded for this message
+	seen                  []seenStep // the functions, loops and restoring writes that were recorded for this message
 	write                 ServiceWrite
 	startSite, encodeSite *Site
 	command               interface{}
@@ -72,13 +72,20 @@ func (g *G) step(site *Site, k *kind, args ...interface{}) {
 	g.write(shape, nil, []interface{}{"args", Fields(args)})
 }
 
-func (s *serviceTask) isFirstAt(site *Site) bool {
+// seenStep has a subject, because one line can decode or assign several fields.
+type seenStep struct {
+	site    *Site
+	subject string
+}
+
+func (s *serviceTask) isFirstAt(site *Site, subject string) bool {
+	step := seenStep{site, subject}
 	for _, seen := range s.seen {
-		if seen == site {
+		if seen == step {
 			return false
 		}
 	}
-	s.seen = push(s.seen, site)
+	s.seen = push(s.seen, step)
 	return true
 }
 
@@ -158,7 +165,7 @@ func ServiceWrites(site *Site, field, covers string) *ServiceWrite {
 	g := Current()
 	switch s := serviceOf(g); {
 	case s == nil:
-	case s.restoring && (covers == "" || !s.isFirstAt(site)):
+	case s.restoring && (covers == "" || !s.isFirstAt(site, covers)):
 	case s.restoring || s.isEntry && s.writes < maxWrites:
 		s.writes++
 		s.write = ServiceWrite{site, field, covers}
@@ -209,7 +216,7 @@ func (w *ServiceWrite) Record(how string, key, value interface{}) {
 // ServiceEnters starts a function that uses a command or the state.
 func ServiceEnters(site *Site, name string) {
 	g := Current()
-	if s := serviceOf(g); s != nil && s.isEntry && s.isFirstAt(site) {
+	if s := serviceOf(g); s != nil && s.isEntry && s.isFirstAt(site, name) {
 		g.step(site, stepEnter, "function", name)
 	}
 }
@@ -217,7 +224,7 @@ func ServiceEnters(site *Site, name string) {
 // ServiceRanges precedes a loop over a map, whose order differs between replicas.
 func ServiceRanges(site *Site, name string) {
 	g := Current()
-	if s := serviceOf(g); s != nil && s.isEntry && s.isFirstAt(site) {
+	if s := serviceOf(g); s != nil && s.isEntry && s.isFirstAt(site, name) {
 		g.step(site, stepRange, "map", name)
 	}
 }
@@ -276,7 +283,7 @@ func ServiceDecoded(site *Site, target, covers string, err error) error {
 	}
 	if s.restoring = true; err != nil {
 		g.step(site, stepDecode, "target", target, "error", err.Error())
-	} else if s.isFirstAt(site) {
+	} else if s.isFirstAt(site, target) {
 		g.step(site, stepDecode, "target", target, "fields", covers)
 	}
 	return err

@@ -108,8 +108,15 @@ type stackFrame struct {
 	returnTo uint64
 }
 
+// LogFrom sets the line of the goroutine's calls of debug functions, until it is called with nil.
+func LogFrom(site *Site) { Current().deferredAt = site }
+
 // DebugLine is called on entry to a debug function, and records the line even if that is switched off.
 func DebugLine(format string, args []interface{}) {
+	if site := Current().deferredAt; site != nil {
+		logPassively(site, format, args)
+		return
+	}
 	// Three return addresses reach the call of the debug function, even through a method wrapper.
 	key := uint64(0)
 	for frame, depth := framePointer(), 0; frame != nil && depth < 3; frame, depth = frame.caller, depth+1 {
@@ -131,7 +138,7 @@ func DebugLine(format string, args []interface{}) {
 }
 
 // logPassively records a line that the program itself may never format. Unlike fmt, it calls no
-// methods and follows no pointers, which could deadlock or race. It treats every verb as %v.
+// methods, which could deadlock. It treats nearly every verb as %v.
 func logPassively(site *Site, format string, args []interface{}) {
 	out := make([]byte, 0, 256)
 	for i := 0; i < len(format); i++ {
@@ -145,18 +152,30 @@ func logPassively(site *Site, format string, args []interface{}) {
 		if i == len(format) || format[i] == '%' || len(args) == 0 {
 			out = append(out, '%')
 		} else {
-			out, args = describe(out, reflect.ValueOf(args[0])), args[1:]
+			out, args = describeArgument(out, format[i], args[0]), args[1:]
 		}
 	}
 	for _, arg := range args {
 		if len(out) > 0 {
 			out = append(out, ' ')
 		}
-		out = describe(out, reflect.ValueOf(arg))
+		out = describeArgument(out, 'v', arg)
 	}
 	logLine(site, "debug", unsafe.String(unsafe.SliceData(out), len(out)))
 }
 
+func describeArgument(out []byte, verb byte, arg interface{}) []byte {
+	switch v := reflect.ValueOf(arg); {
+	case verb == 'T' && v.IsValid():
+		return append(out, v.Type().String()...)
+	case values == nil || raceEnabled || verb == 'p':
+		return describe(out, v)
+	default:
+		return append(out, contentsOf(v)...)
+	}
+}
+
+// describe follows no pointers, which could race.
 func describe(out []byte, v reflect.Value) []byte {
 	switch k := v.Kind(); {
 	case k == reflect.Invalid, k == reflect.Pointer && v.IsNil():

@@ -17,6 +17,7 @@ func stall(uint64)                   {}
 func excuse(uint64)                  {}
 func simulatedTest() uint8           { return 0 }
 func setPhase(uint64, uint64)        {}
+func withoutChoices(f func())        { f() }
 func Refuse(string)                  {}
 
 func joinDaemon(*daemon)               {}

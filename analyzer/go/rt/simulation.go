@@ -38,6 +38,15 @@ func noteUncaughtPanic(value interface{}) {
 	}
 }
 
+// withoutChoices hides the iterations over maps in f from the plan, which would count them as the program's. They use
+// up no random number: where one starts depends only on the steps that its goroutine has taken.
+func withoutChoices(f func()) {
+	choose := runtime.PeerscopeHooks.Choose
+	runtime.PeerscopeHooks.Choose = nil
+	f()
+	runtime.PeerscopeHooks.Choose = choose
+}
+
 // GiveEachTestADay is called by a lab's package labrpc while it is initialized.
 func GiveEachTestADay() { runtime.PeerscopeGiveEachTestADay() }
 

@@ -42,6 +42,7 @@ type G struct {
 	changedAt  int    // Its position in changedTasks plus one, or 0.
 	wakeAt     uint64 // When a sleep or a timer ends its wait, or 0.
 	lastLogged string // Its latest message to package testing.
+	deferredAt *Site  // The defer statement whose debug function it is running.
 	resumedAt  uint64 // When it went on after an injection that outlasted the tests, or 0.
 
 	isProven, isDaemon bool // It is known to be blocked forever; it may wait forever.

@@ -1,0 +1,138 @@
+// Formats what the pointers, slices and maps in a log message hold. Only a replay with values does this: it can afford
+// the time, and no other goroutine runs meanwhile.
+
+package rt
+
+import (
+	"reflect"
+	"sort"
+	"strconv"
+)
+
+// The limits for one argument.
+const (
+	maxContentBytes    = 600
+	maxContentElements = 10
+	maxContentDepth    = 5
+	maxSortedEntries   = 256
+)
+
+type contents struct {
+	text []byte
+	open []reflect.Value // The pointers that lead to the current value.
+}
+
+// contentsOf resembles fmt's %+v, and calls no method of the program.
+func contentsOf(v reflect.Value) []byte {
+	var c contents
+	c.value(v, 0)
+	return c.text
+}
+
+func (c *contents) put(text string) { c.text = append(c.text, text...) }
+
+func (c *contents) value(v reflect.Value, depth int) {
+	switch kind := v.Kind(); {
+	case kind == reflect.Interface:
+		c.value(v.Elem(), depth)
+	case kind == reflect.String && depth > 0 && v.Len() > maxTail:
+		c.put(v.String()[:maxTail] + "…")
+	case depth > maxContentDepth:
+		c.text = describe(c.text, v)
+	case kind == reflect.Pointer && !v.IsNil() && !isPlumbing(v.Type()) && !c.isOpen(v):
+		c.put("&")
+		c.open = append(c.open, v)
+		c.value(v.Elem(), depth)
+		pop(&c.open)
+	case isEncoded(v):
+		c.put("[" + strconv.Itoa(v.Len()) + " bytes]")
+	case kind == reflect.Slice, kind == reflect.Array:
+		c.list("[", "]", v.Len(), maxContentElements, func(i int) { c.value(v.Index(i), depth+1) })
+	case kind == reflect.Map:
+		entries := sortedEntries(v, maxSortedEntries)
+		c.list("map[", "]", v.Len(), maxContentElements, func(i int) {
+			c.value(entries[i].key, depth+1)
+			c.put(":")
+			c.value(entries[i].value, depth+1)
+		})
+	case kind == reflect.Struct && !isPlumbing(v.Type()):
+		c.fields(v, depth)
+	default:
+		c.text = describe(c.text, v)
+	}
+}
+
+func (c *contents) isOpen(pointer reflect.Value) bool {
+	for _, open := range c.open {
+		if open.Pointer() == pointer.Pointer() && open.Type() == pointer.Type() {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *contents) fields(v reflect.Value, depth int) {
+	shown := make([]int, 0, 32)
+	for i := 0; i < v.NumField(); i++ {
+		if t := v.Field(i).Type(); t.Size() > 0 && !isPlumbing(t) {
+			shown = append(shown, i)
+		}
+	}
+	c.list("{", "}", len(shown), len(shown), func(i int) {
+		c.put(v.Type().Field(shown[i]).Name)
+		c.put(":")
+		c.value(v.Field(shown[i]), depth+1)
+	})
+}
+
+func (c *contents) list(open, end string, count, most int, item func(i int)) {
+	c.put(open)
+	for i := 0; i < count; i++ {
+		if i > 0 {
+			c.put(" ")
+		}
+		if i == most || len(c.text) >= maxContentBytes {
+			c.put("…" + strconv.Itoa(count-i) + " more")
+			break
+		}
+		item(i)
+	}
+	c.put(end)
+}
+
+// isPlumbing reports whether t is a lock, timer, channel or the like, a pointer to one, or a slice of them.
+func isPlumbing(t reflect.Type) bool {
+	for t.Name() == "" && (t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice) {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct {
+		return t.Kind() == reflect.Chan || t.Kind() == reflect.Func
+	}
+	switch t.PkgPath() {
+	case "sync", "time", "log", "os", "testing", "context", "math/rand", "reflect":
+		return true
+	}
+	return t.String() == "labrpc.ClientEnd"
+}
+
+type mapEntry struct{ key, value reflect.Value }
+
+// sortedEntries returns at most this many entries of a map, in the order of their keys if those are numbers or strings.
+func sortedEntries(m reflect.Value, most int) (entries []mapEntry) {
+	withoutChoices(func() {
+		for it := m.MapRange(); len(entries) < most && it.Next(); {
+			entries = append(entries, mapEntry{it.Key(), it.Value()})
+		}
+	})
+	sort.Slice(entries, func(i, j int) bool {
+		switch a, b := entries[i].key, entries[j].key; {
+		case a.CanInt():
+			return a.Int() < b.Int()
+		case a.CanUint():
+			return a.Uint() < b.Uint()
+		default:
+			return a.String() < b.String()
+		}
+	})
+	return entries
+}
