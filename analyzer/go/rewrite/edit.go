@@ -26,6 +26,7 @@ type Package struct {
 	Quiet           bool              // Instrument only go statements, tests and exits.
 	Simulated       bool
 	rpcValues       bool // Record the contents of net/rpc and HTTP calls.
+	constants       *constantUses
 	testPositions   map[string]int
 	mapping         []string
 	hasScenarios    bool

@@ -53,6 +53,9 @@ func instrumentLab(p *Package) {
 			}
 			instrumentClerk(fn)
 			markCalls(p, fn)
+			if p.Simulated {
+				measureSaves(p, fn)
+			}
 		}
 		if isRaft {
 			instrumentRaft(p, constructor)

@@ -26,18 +26,20 @@ type rewriter struct {
 	withScenarios       []*listing
 	daemons             []daemonProgram
 	statements          statementTable
+	enumerations        *enumerations
 }
 
 func rewriteAll(l *loader) *rewriter {
 	r := &rewriter{loader: l, files: map[string][]byte{}, visited: map[*listing]bool{}, traced: map[string]bool{}, untraced: map[*listing]string{}}
 	r.original, r.rewritten = l.newView(nil, nil), l.newView(r.files, nil)
-	r.daemons = l.findDaemons()
+	r.daemons, r.enumerations = l.findDaemons(), newEnumerations()
 	for _, pkg := range l.packages {
 		r.visit(pkg)
 	}
 	for _, pkg := range l.packages {
 		r.rewriteUnit(unit{pkg, pkg.ImportPath + "_test", pkg.XTestGoFiles}, l.newView(nil, pkg), l.newView(r.files, pkg))
 	}
+	r.nameConstants()
 	r.addDaemons()
 	return r
 }
@@ -79,6 +81,9 @@ func (r *rewriter) rewriteUnit(u unit, original, rewritten *view) bool {
 	}
 	p.Simulated, p.testPositions = r.simulated, map[string]int{}
 	p.rpcValues = r.recordsRPCValues()
+	if p.rpcValues || r.detailed {
+		p.constants = r.enumerations.read(p)
+	}
 	for i, name := range testNames(u.pkg) {
 		p.testPositions[name] = i
 	}

@@ -16,8 +16,9 @@ import (
 
 // statementTable numbers statements and operands from 1, across all packages.
 type statementTable struct {
-	Statements []*statement `json:"statements"`
-	Operands   []*operand   `json:"operands"`
+	Statements   []*statement    `json:"statements"`
+	Operands     []*operand      `json:"operands"`
+	Enumerations []constantNames `json:"enumerations,omitempty"`
 }
 
 type statement struct {

@@ -15,6 +15,9 @@ import (
 type operand struct {
 	Text string `json:"text"`
 	Flow *flow  `json:"flow,omitempty"` // Of a write, the value that it stores.
+	// The names of its values in the table, from 1.
+	Enumeration int `json:"enumeration,omitempty"`
+	class       *valueClass
 }
 
 // flow says where the value of an expression comes from. analyzer/report/src/report/values/program.rs describes the kinds.
@@ -44,12 +47,14 @@ func variableTarget(v types.Object) string { return fmt.Sprintf("%s@%d", v.Name(
 func channelTarget(t *types.Chan) string   { return "chan " + types.TypeString(t.Elem(), nil) }
 
 func (d *detailer) addOperand(text string, stored *flow) int {
-	d.table.Operands = append(d.table.Operands, &operand{text, stored})
+	d.table.Operands = append(d.table.Operands, &operand{Text: text, Flow: stored})
 	return len(d.table.Operands)
 }
 
 func (d *detailer) newOperand(e ast.Expr, stored *flow) int {
-	return d.addOperand(types.ExprString(e), stored)
+	id := d.addOperand(types.ExprString(e), stored)
+	d.table.Operands[id-1].class = d.pkg.constants.of(e)
+	return id
 }
 
 // isReplaced reports whether another edit replaces an end of the node.
@@ -127,7 +132,9 @@ func (d *detailer) evaluated(e ast.Expr) int {
 
 func (d *detailer) define(v *types.Var, value *flow) string {
 	d.current.Targets = append(d.current.Targets, variableTarget(v))
-	return fmt.Sprintf("_ps.Define(%d, &%s)", d.addOperand(v.Name(), value), v.Name())
+	id := d.addOperand(v.Name(), value)
+	d.table.Operands[id-1].class = d.pkg.constants.ofVariable(v)
+	return fmt.Sprintf("_ps.Define(%d, &%s)", id, v.Name())
 }
 
 // variable returns the variable that e names, if it does.

@@ -121,7 +121,7 @@ func (call *netCall) requestFields(request reflect.Value) (fields []interface{})
 		fields = nil
 	}
 	if recordsRPCValues {
-		fields = push(push(fields, "request"), messageValue(request))
+		fields = withMessage(fields, "request", request)
 	}
 	return fields
 }
@@ -136,7 +136,7 @@ func (call *netCall) replyFields(reply interface{}, hasFailed bool, failure stri
 		fields = raftFields(reflect.ValueOf(reply))
 	}
 	if recordsRPCValues {
-		fields = push(push(fields, "reply"), messageValue(reflect.ValueOf(reply)))
+		fields = withMessage(fields, "reply", reflect.ValueOf(reply))
 	}
 	return push(push(fields, "outcome"), "ok")
 }

@@ -54,7 +54,8 @@ type labServer struct {
 	name             string   // outside the labs, its id as text
 	isNumbered       bool     // that id is its number
 	overwritten      castVote // the latest vote that a request for pre-votes has overwritten
-	hasNeverVoted    bool     // the field for the vote still has its zero value
+	sizes            serverSizes
+	hasNeverVoted    bool // the field for the vote still has its zero value
 }
 
 // labPeer is one incarnation.
@@ -93,6 +94,7 @@ type labTask struct {
 	serviceStart       int // in a scenario, the index of the snapshot from which it restarts a service
 	modelSteps         int
 	service            *serviceTask
+	encoder            encoderTask
 	storeArguments     [2]interface{}
 	replyWasPassed     bool // reply came through a channel
 	heldAtReply        int  // the number of locks held when reply arrived

@@ -164,7 +164,7 @@ func (call *RPC) fields(direction interface{}, message reflect.Value) []interfac
 	if call.other >= 0 {
 		fields = append(fields, direction, &call.other)
 	}
-	return call.content(fields, message)
+	return withConstants(call.content(fields, message), message, 0)
 }
 
 func (call *RPC) isVote() bool {

@@ -11,6 +11,7 @@ import (
 const (
 	maxTail        = 64  // bytes of a string
 	maxLeaves      = 24  // fields of a struct
+	maxLeafDepth   = 2   // of nested structs
 	maxDigestNodes = 512 // values behind one digest
 )
 
@@ -134,7 +135,7 @@ func withLeaves(fields Fields, v reflect.Value, depth int, isCommand bool) Field
 		var value interface{}
 		switch kind := field.Kind(); {
 		case !field.IsValid() || isOpaque(field):
-		case kind == reflect.Struct && depth < 2:
+		case kind == reflect.Struct && depth < maxLeafDepth:
 			if isCommand && v.Field(i).Kind() == reflect.Interface {
 				fields = push(push(fields, interface{}(name)), interface{}(field.Type().Name()))
 			}

@@ -38,16 +38,16 @@ type NetRPC struct {
 	method string
 }
 
-func (r NetRPC) record(line netRPCLine, value func() interface{}) {
+func (r NetRPC) record(line netRPCLine, withValue func(Fields) Fields) {
 	if recordsRPCValues {
-		Current().step(r.site, line.full, "method", r.method, line.field, value())
+		Current().step(r.site, line.full, withValue([]interface{}{"method", r.method})...)
 	} else {
 		Current().step(r.site, line.short, "method", r.method)
 	}
 }
 
 func (r NetRPC) recordMessage(line netRPCLine, message interface{}) {
-	r.record(line, func() interface{} { return messageValue(reflect.ValueOf(message)) })
+	r.record(line, func(args Fields) Fields { return withMessage(args, line.field, reflect.ValueOf(message)) })
 }
 
 type netRPCCaller interface {
@@ -71,7 +71,7 @@ func (c TracedClient) Call(method string, request, reply interface{}) error {
 	c.end.recordMessage(netRPCCall, request)
 	err := c.client.Call(method, request, reply)
 	if err != nil {
-		c.end.record(netRPCFail, func() interface{} { return err.Error() })
+		c.end.record(netRPCFail, func(args Fields) Fields { return append(args, netRPCFail.field, err.Error()) })
 	} else {
 		c.end.recordMessage(netRPCReturn, reply)
 	}
@@ -87,6 +87,10 @@ func HandleNetRPC(site *Site, method string, request interface{}) NetRPC {
 
 // Reply records the end of the handler.
 func (r NetRPC) Reply(reply interface{}) { r.recordMessage(netRPCReply, reply) }
+
+func withMessage(fields []interface{}, name interface{}, message reflect.Value) []interface{} {
+	return withConstants(push(push(fields, name), messageValue(message)), message, maxLeafDepth)
+}
 
 // messageValue describes a request or a reply, which the goroutine owns.
 func messageValue(message reflect.Value) interface{} {

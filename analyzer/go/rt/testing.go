@@ -329,6 +329,9 @@ func withoutLocations(message string) string {
 func (t TracedTest) note(level, text string) string {
 	g, site := Current(), messageSite(t.site)
 	text = strings.TrimSuffix(text, "\n")
+	if isSimulated && level == "error" {
+		recordSizes(text)
+	}
 	rec.Lock()
 	defer rec.Unlock()
 	g.emit(site, "log", "msg", text, "level", level, "topic", "test")

@@ -32,6 +32,7 @@ func typeOf[T any](p *T) *valueType { return describeType(reflect.TypeOf(p).Elem
 func typeKey(t reflect.Type) uint64 { return addressKey((*[2]unsafe.Pointer)(unsafe.Pointer(&t))[1]) }
 
 // describeType writes a line for each new type: its ID, kind, size and element, then each field's name, offset and type.
+// Its name follows a tab.
 func describeType(t reflect.Type) *valueType {
 	if known := valueTypes.get(typeKey(t)); known != nil {
 		return known
@@ -53,7 +54,7 @@ func describeType(t reflect.Type) *valueType {
 			rest += " " + field.Name + number(uint64(field.Offset)) + number(uint64(described.fields[i].id))
 		}
 	}
-	line := (number(uint64(described.id)) + " " + t.Kind().String() + number(uint64(t.Size())) + rest + "\n")[1:]
+	line := (number(uint64(described.id)) + " " + t.Kind().String() + number(uint64(t.Size())) + rest + "\t" + t.String() + "\n")[1:]
 	syscall.Write(values.types, []byte(line))
 	return described
 }
@@ -72,7 +73,7 @@ func hashBytes(p unsafe.Pointer, size uintptr) uint64 {
 
 // summarize returns the type of what is shown, which for an interface is that of its content, and a number: the value,
 // the length of a slice, an address, or a hash of a struct. A string has its length and a hash there, and 14 bytes of text.
-// In place of text, a slice has the address of its elements.
+// In place of text, a slice has the address of its elements, and an interface whose content is not shown has its type.
 func (t *valueType) summarize(p unsafe.Pointer) (shown *valueType, number uint64, text [2]uint64) {
 	switch t.kind {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
@@ -107,6 +108,10 @@ func (t *valueType) summarize(p unsafe.Pointer) (shown *valueType, number uint64
 			} else if content.kind == reflect.Pointer {
 				return content.summarize(data)
 			}
+			text[0] = uint64(content.id)
+		} else if number != 0 {
+			// All interfaces with methods have the same layout.
+			text[0] = uint64(describeType(reflect.TypeOf(*(*error)(p))).id)
 		}
 	case reflect.Array, reflect.Complex128:
 		number = hashBytes(p, t.size)

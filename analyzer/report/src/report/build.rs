@@ -81,13 +81,16 @@ fn finding(
     names: &[String],
     linked: Linked,
 ) -> FindingNote {
-    let Linked { id, detector, finding, count, caused_by } = linked;
+    let Linked { id, detector, mut finding, count, caused_by } = linked;
     let key_event = trace.event(finding.key_event());
     let severity = finding.severity();
     let begun = phases.partition_point(|(begin, ..)| *begin <= finding.key_event());
     // A peer's own events may name no test where only one runs.
     let ours = |test: Option<TestId>| test.is_none() || key_event.test().is_none() || test == key_event.test();
     let phase = phases[..begun].iter().rev().find(|(_, test, _)| ours(*test)).map(|(.., name)| (*name).to_owned());
+    if detector == detect::finding::TEST_FAILED {
+        add_sizes(trace, &mut finding.witnesses);
+    }
     FindingNote {
         id,
         detector,
@@ -107,6 +110,14 @@ fn finding(
         fix: finding.fix,
         schedule: finding.schedule.iter().map(|event| event.0).collect(),
     }
+}
+
+/// Shows the bytes of each saved field before the last witness, if that is a failure for size.
+fn add_sizes(trace: &Trace, witnesses: &mut Vec<Witness>) {
+    let Some(failure) = witnesses.pop() else { return };
+    let sizes = super::values::sizes_at(trace, failure.event).filter(|it| it.field::<&str>("field").is_none());
+    witnesses.extend(sizes.map(|it| Witness::new(it.id(), super::log::describe(it))));
+    witnesses.push(failure);
 }
 
 fn witness(trace: &Trace, excerpts: &mut Excerpts, witness: Witness, responsible: EventId) -> WitnessNote {

@@ -1,6 +1,7 @@
 //! The output of `peerscope log`: the events of a trace as text, either one per line or in one column per peer. Events
 //! can be filtered, and a growing trace can be printed in parts.
 
+pub(crate) mod constants;
 pub(crate) mod fields;
 mod json;
 #[cfg(test)]
@@ -191,10 +192,16 @@ pub fn by_column(trace: &Trace, peers: impl IntoIterator<Item = PeerId>) -> Vec<
 /// Describes the event in one line. A log message is rendered with its values, and any other event as its kind and
 /// fields.
 pub fn describe(event: Event<'_>) -> String {
+    describe_with(event, true)
+}
+
+/// As [`describe`], which has `names` of constants in place of their numbers.
+pub(crate) fn describe_with(event: Event<'_>, names: bool) -> String {
     if let Body::Log(body) = event.body()
         && let Some(msg) = body.msg
     {
-        return template::render(msg, body.args);
+        let text = template::render(msg, body.args);
+        return if names && event.topic() == Some("rpc") { constants::in_message(text, body.args) } else { text };
     }
     // The other fields of an injection only identify it to the search.
     if let Body::Fault(fault) = event.body()
@@ -208,15 +215,15 @@ pub fn describe(event: Event<'_>) -> String {
         text.push_str(&format!(" {term}"));
     }
     let own = event.kind().map_or(&[][..], Kind::fields);
-    for (name, slot, value) in event.record().fields() {
+    for (name, slot, value, named) in constants::named_fields(event) {
         // A null in a typed field means that it is absent. In a field of any type, null is a value.
         let absent = matches!(slot, Slot::Own(place) if own[usize::from(place)].ty != FieldType::Any);
         match value {
-            _ if matches!(slot, Slot::Common(_)) => {}
             ValueRef::Null if absent => {}
             ValueRef::Text(value) if value.is_empty() || value.contains(' ') => {
                 text.push_str(&format!(" {name}=\"{value}\""));
             }
+            _ if names => text.push_str(&format!(" {name}={named}")),
             value => text.push_str(&format!(" {name}={value}")),
         }
     }

@@ -18,6 +18,7 @@ mod questions;
 mod restores;
 mod rounds;
 mod search;
+mod sizes;
 mod story;
 #[cfg(test)]
 mod tests;
@@ -35,6 +36,7 @@ use self::program::StatementKind;
 #[doc(hidden)]
 pub use self::questions::{is_symptom, start_of_failure};
 use self::search::{Search, Trail};
+pub(crate) use self::sizes::sizes_at;
 pub use self::story::{PLACES, Place, Question, Story};
 use crate::model::{EventId, Trace};
 
@@ -72,7 +74,7 @@ pub struct Step {
 pub struct Value {
     /// The expression, as in the source.
     pub name: String,
-    /// A number, a shortened string, or the length of a slice.
+    /// A number, the name of a constant, a shortened string, the length of a slice, or the type in an interface.
     pub text: String,
     /// Whether the step stored it.
     pub is_write: bool,
@@ -192,7 +194,32 @@ impl Replay {
 
     /// Is `None` for a value whose summary says nothing, such as an address.
     fn text(&self, record: Record) -> Option<String> {
+        let (program, plain) = (&self.log.program, self.plain_text(record));
+        let is_interface = |id| program.type_of(id).is_some_and(|it| it.kind == "interface");
+        if !is_interface(record.declared_type()) {
+            return plain;
+        }
+        let has_content = !is_interface(record.shown_type());
+        let content = if has_content { record.shown_type() } else { record.elements() as u16 };
+        match (program.type_of(content).filter(|it| content != 0 && !it.name.is_empty()), plain) {
+            (None, plain) => plain,
+            (Some(content), Some(plain)) if has_content => Some(format!("{plain} ({})", content.name)),
+            (Some(content), _) => Some(format!("a {}", content.name)),
+        }
+    }
+
+    /// As [`Replay::text`], without the type in an interface.
+    fn plain_text(&self, record: Record) -> Option<String> {
         let (kind, number) = (&*self.log.program.type_of(record.shown_type())?.kind, record.summary());
+        // The record of an entry has its key, and its operand is the value.
+        let is_key = record.is(Kind::ReadEntry) || record.is(Kind::WriteEntry);
+        let is_integer = kind.contains("int") && kind != "interface";
+        if is_integer
+            && !is_key
+            && let Some(name) = self.log.program.constant(record.id(), number)
+        {
+            return Some(name.clone());
+        }
         Some(match kind {
             "bool" => (number != 0).to_string(),
             "slice" => format!("[{number} {}]", if number == 1 { "element" } else { "elements" }),

@@ -5,7 +5,8 @@
 use crate::facts::Facts;
 use crate::model::{Event, EventId};
 use crate::report::duration;
-use crate::report::log::describe;
+use crate::report::log::constants::has_names;
+use crate::report::log::{describe, describe_with};
 use crate::words::{self, names};
 use peerscope_format::vocabulary::Kind;
 
@@ -129,6 +130,10 @@ impl Part {
             Part::Longer(ns) => lasts(facts, event).is_some_and(|lasts| lasts > *ns),
             Part::Shorter(ns) => lasts(facts, event).is_some_and(|lasts| lasts < *ns),
             Part::LogText(text) if describe(event).to_lowercase().contains(text) => true,
+            // A constant also matches by its number.
+            Part::LogText(text) if has_names(event) && describe_with(event, false).to_lowercase().contains(text) => {
+                true
+            }
             Part::Text(text) | Part::LogText(text) => {
                 words::event_text(facts, event.id()).to_lowercase().contains(text)
             }

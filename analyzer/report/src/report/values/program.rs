@@ -13,6 +13,8 @@ use serde::Deserialize;
 pub(super) struct Program {
     statements: Vec<Statement>,
     operands: Vec<Operand>,
+    /// The names of constants, by their values.
+    enumerations: Vec<FxHashMap<i64, String>>,
     #[serde(skip)]
     types: FxHashMap<u16, Type>,
 }
@@ -74,6 +76,8 @@ pub(super) struct Operand {
     pub(super) text: String,
     /// Of a write, the value that it stores.
     pub(super) flow: Option<Flow>,
+    /// The enumeration that its values are of, from 1.
+    enumeration: usize,
 }
 
 /// Where the value of an expression comes from.
@@ -137,6 +141,7 @@ pub(super) enum FlowKind {
 pub(super) struct Type {
     /// As in Go's `reflect`.
     pub(super) kind: String,
+    pub(super) name: String,
     pub(super) size: u64,
     /// What a pointer or slice points to.
     pub(super) element: u16,
@@ -151,16 +156,21 @@ pub(super) struct Field {
 
 impl Program {
     /// Each line of `types` has an ID, a kind, a size and an element, then each field's name, offset and type.
+    /// The name of the type follows a tab.
     pub(super) fn parse(statements: &[u8], types: &str) -> Result<Program, String> {
         let mut program: Program = serde_json::from_slice(statements).map_err(|error| error.to_string())?;
         let parse = |line: &str| {
+            let (line, name) = line.split_once('\t').unwrap_or((line, ""));
             let words = Vec::from_iter(line.split(' '));
             let ([id, kind, size, element], rest) = words.split_first_chunk()?;
             let field = |it: &[&str]| {
                 Some(Field { name: it[0].into(), offset: it[1].parse::<u32>().ok()?.into(), of: it[2].parse().ok()? })
             };
             let (size, fields) = (size.parse::<u32>().ok()?.into(), rest.chunks_exact(3).map_while(field).collect());
-            Some((id.parse().ok()?, Type { kind: (*kind).into(), size, element: element.parse().ok()?, fields }))
+            Some((
+                id.parse().ok()?,
+                Type { kind: (*kind).into(), name: name.into(), size, element: element.parse().ok()?, fields },
+            ))
         };
         program.types = types.lines().filter_map(parse).collect();
         Ok(program)
@@ -176,6 +186,11 @@ impl Program {
 
     pub(super) fn operand(&self, id: u32) -> Option<&Operand> {
         self.operands.get((id as usize).checked_sub(1)?)
+    }
+
+    /// The constant that `value` stands for in this operand.
+    pub(super) fn constant(&self, operand: u32, value: u64) -> Option<&String> {
+        self.enumerations.get(self.operand(operand)?.enumeration.checked_sub(1)?)?.get(&(value as i64))
     }
 
     pub(super) fn type_of(&self, id: u16) -> Option<&Type> {

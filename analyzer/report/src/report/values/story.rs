@@ -99,10 +99,19 @@ impl Replay {
         let is_tester = |src: &str| src.contains("_test.go:") || is_lab && course::is_tester_file(src);
         let mut search = Search::new(log, Links::new(log, trace), &is_tester);
         let moment = self.ask(&mut search, (facts, report), question)?;
+        let mut excerpts = Excerpts::new(root);
+        let mut sizes = match (question, facts.failures().first()) {
+            (Question::Failure, Some(failure)) => {
+                self.size_places((trace, failure.event), &search.links, &mut excerpts)
+            }
+            _ => Vec::new(),
+        };
+        let sized = sizes.len();
+        sizes.retain(|place| places.contains(&place.rank));
+        let places = places.start.saturating_sub(sized)..places.end.saturating_sub(sized);
         let mut found = search.run(places.end.saturating_add(1));
         let continues = found.len() > places.end;
         found.truncate(places.end);
-        let mut excerpts = Excerpts::new(root);
         let place = |(index, depth): (usize, usize)| {
             let (Found { step, notes, .. }, links) = (&found[index], &search.links);
             let super::Step { src, ts, mut values, .. } = self.step(StepId(*step));
@@ -115,17 +124,19 @@ impl Replay {
                 peer: links.peer(*step),
                 values,
                 notes: notes.clone(),
-                rank: index,
+                rank: sized + index,
                 event: links.last_event(*step),
             }
         };
-        let places = in_tree_order(&found).into_iter().filter(|(index, _)| places.contains(index)).map(place).collect();
+        let places = in_tree_order(&found).into_iter().filter(|(index, _)| places.contains(index)).map(place);
+        let places = sizes.into_iter().chain(places).collect();
         let end = log.get(moment.saturating_sub(1)).map_or(0, |record| record.events());
         let messages = trace.events_of(&[Kind::Log]).filter(|it| it.id().0 < end && !it.src().is_some_and(is_tester));
         let messages = Vec::from_iter(messages.filter(|event| event.src().is_some() && event.is_printed()));
         let last = &messages[messages.len().saturating_sub(MAX_LOG_LINES)..];
         let log = last.iter().map(|message| clip(describe(*message).trim_end(), 200).into_owned()).collect();
-        Ok(Story { places, log, continues, incomplete: search.is_cut_off })
+        // The sizes need all packages, so a further replay without some of them would show less.
+        Ok(Story { places, log, continues, incomplete: search.is_cut_off && sized == 0 })
     }
 
     /// The ranges of statements that another replay can leave out, so that its log reaches further back. They are in

@@ -4,6 +4,7 @@ use super::lanes::{Owner, task_name};
 use super::roughly;
 use crate::facts::Facts;
 use crate::model::Event;
+use crate::report::log::constants::named_fields;
 use crate::words::event_text;
 use crate::words::names::{self, name, safe};
 use crate::words::plumbing::is_injection;
@@ -81,10 +82,10 @@ pub(super) fn fields(event: Event<'_>) -> String {
     }
     let is_snapshot = event.field::<&str>("method").is_some_and(|method| method.contains("Snap"));
     let last = if is_snapshot { "lastIncluded" } else { "lastLog" };
-    let mut all = Vec::from_iter(event.record().fields());
-    all.sort_by_key(|(_, slot, _)| if let Slot::Own(position) = slot { usize::from(*position) } else { usize::MAX });
-    let words = all.into_iter().filter_map(|(field, slot, value)| match field {
-        _ if matches!(slot, Slot::Common(_)) || matches!(value, ValueRef::Null) => None,
+    let mut all = Vec::from_iter(named_fields(event));
+    all.sort_by_key(|(_, slot, ..)| if let Slot::Own(position) = slot { usize::from(*position) } else { usize::MAX });
+    let words = all.into_iter().filter_map(|(field, _, value, text)| match field {
+        _ if matches!(value, ValueRef::Null) => None,
         "rpc" | "msg" | "method" | "to" | "from" | "outcome" | "via" => None,
         // These repeat the sender.
         _ if ["leaderid", "candidateid"].iter().any(|it| field.eq_ignore_ascii_case(it)) => None,
@@ -96,7 +97,7 @@ pub(super) fn fields(event: Event<'_>) -> String {
         "last_term" => Some(format!("{last}Term {value}")),
         "count" => entries(event),
         "granted" | "success" => answer(event).map(str::to_owned),
-        _ => Some(format!("{field} {}", safe(&value.to_string(), 24))),
+        _ => Some(format!("{field} {}", safe(&text, 24))),
     });
     safe(&Vec::from_iter(words).join(", "), MAX_QUOTE / 2)
 }
