@@ -196,7 +196,7 @@ func (net *labNet) recordSaved(g *G, slot int) (large []largeField) {
 	if largest == nil {
 		return nil
 	}
-	text, separator := "the most that a server has saved is "+largest.savedWords(slot), ": "
+	text, separator := "the Persister holds "+largest.savedWords(slot), ": "
 	for _, field := range largest.sizes.saved[slot].fields {
 		text, separator = fmt.Sprintf("%s%s`%s` %d", text, separator, field.site.Name, field.bytes), ", "
 	}

@@ -43,12 +43,13 @@ fn write_to_part(log: &Log, part: MapRef<'_>, step: Number) -> Option<(Number, S
 fn write_to_field(log: &Log, name: &str, step: Number) -> Option<(Number, String)> {
     let (_, read) = log.values(step).find(|(_, it)| log.program.operand(it.id()).is_some_and(|it| it.text == name))?;
     // A map grows without an assignment to its variable.
-    let write = if log.program.type_of(read.declared_type())?.kind == "map" {
-        log.writes_to_map(read.summary(), step).next()?.0
+    let (write, what) = if log.program.type_of(read.declared_type())?.kind == "map" {
+        (log.writes_to_map(read.summary(), step).next()?.0, "write to an entry of")
     } else {
-        log.writes_to(read.address()..read.address() + log.program.size_of(read.declared_type()), step).next()?.number
+        let end = read.address() + log.program.size_of(read.declared_type());
+        (log.writes_to(read.address()..end, step).next()?.number, "assignment to")
     };
-    Some((write, format!("the last write to `{name}` itself")))
+    Some((write, format!("the last {what} `{name}`")))
 }
 
 /// The writes of what `size` is about, from its innermost large part outwards.
@@ -90,7 +91,7 @@ impl Replay {
                 let write = self.step(StepId(step));
                 let is_new = !write.src.is_empty() && places.iter().all(|it| it.src != write.src);
                 if is_new && places.len() < end {
-                    places.push(place(step, write.src, write.ts, 1, note, places.len()));
+                    places.push(place(step, write.src, write.ts, 1, note + " before that", places.len()));
                 }
             }
         }
