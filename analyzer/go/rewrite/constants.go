@@ -148,8 +148,9 @@ func (r *rewriter) nameConstants() {
 			parameter.spoil()
 		}
 	}
+	hasValues := r.recordsRPCValues()
 	for _, field := range r.enumerations.fields {
-		if r.files[field.file] == nil || !r.recordsRPCValues() {
+		if r.files[field.file] == nil || !hasValues {
 			continue
 		}
 		names := field.class.certainNames()

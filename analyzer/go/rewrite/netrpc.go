@@ -16,7 +16,7 @@ func (l *loader) recordsRPCValues() bool {
 	if value, isSet := l.overrides[rpcValuesKey]; isSet {
 		return value == "true"
 	}
-	for _, pkg := range l.packages {
+	for _, pkg := range l.all {
 		if pkg.Name == "labrpc" {
 			return true
 		}

@@ -35,6 +35,7 @@ func TestNetRPCValuesAreRecordedInLabsOrOnRequest(t *testing.T) {
 		if c.setting != "" {
 			f.options.overrides = map[string]string{rpcValuesKey: c.setting}
 		}
+		f.options.patterns = []string{"."} // Like MapReduce, it does not import labrpc.
 		f.rewrite()
 		events := f.sameOutput()
 		expectEvents(t, events, 8, traceEvent{"topic": "rpc"})
