@@ -26,6 +26,7 @@ func instrumentLab(p *Package) {
 	instrumentNetRPC(p)
 	if p.Simulated {
 		chargeModelSteps(p)
+		offerShardScenarios(p)
 	}
 	switch {
 	case p.Name == "sockrpc" && usesLabRPC(p.Types, 1):

@@ -1,4 +1,4 @@
-// Hands a lab's Raft or key/value service to the driver of scenarios in the runtime.
+// Hands a lab's Raft, key/value service or sharded service to the driver of scenarios in the runtime.
 
 package main
 
@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"go/ast"
 	"go/types"
+	"path"
+	"slices"
+	"strings"
 )
 
 // offerScenarios does nothing unless the constructor is the course's Make.
@@ -46,6 +49,75 @@ func offerStoreScenarios(p *Package) {
 	count := clerk.sig.Params().Len()
 	if count == 1 && clerk.params("[]*ClientEnd") != nil || count == 2 && clerk.params("Clnt") != nil && clerk.params("[]string") != nil {
 		offer(p, server, "OfferStore", "StartKVServer, MakeClerk")
+	}
+}
+
+// shardPart is a constructor that the driver needs for a sharded service.
+type shardPart struct {
+	role, packages, function string
+	params                   []int // How many parameters it has in the course's editions.
+}
+
+var (
+	networkParts = []shardPart{
+		{"network", "labrpc", "MakeNetwork", []int{0}},
+		{"server", "labrpc", "MakeServer", []int{0}},
+		{"service", "labrpc", "MakeService", []int{1}},
+	}
+	partsUntil2024 = []shardPart{
+		{"peer", "shardkv", "StartServer", []int{7}},
+		{"controller", "shardctrler shardmaster", "StartServer", []int{3}},
+		{"admin", "shardctrler shardmaster", "MakeClerk", []int{1}},
+	}
+	partsSince2025 = []shardPart{
+		{"peer", "shardgrp", "StartServerShardGrp", []int{5}},
+		{"controller", "kvsrv", "StartKVServer", []int{4, 5}},
+		{"admin", "shardctrler", "MakeShardCtrler", []int{1}},
+		{"config", "shardcfg", "MakeShardConfig", []int{0}},
+	}
+)
+
+func (part shardPart) isIn(p *types.Package) bool {
+	function, ok := p.Scope().Lookup(part.function).(*types.Func)
+	if !ok || !listed(part.packages, p.Name()) {
+		return false
+	}
+	sig := function.Type().(*types.Signature)
+	return sig.TypeParams() == nil && slices.Contains(part.params, sig.Params().Len())
+}
+
+func (part shardPart) isReachable(p *types.Package, depth int) bool {
+	for _, imported := range p.Imports() {
+		if depth > 0 && part.isReachable(imported, depth-1) {
+			return true
+		}
+	}
+	return part.isIn(p)
+}
+
+func hasParts(p *Package, design []shardPart) bool {
+	isMissing := func(part shardPart) bool { return !part.isReachable(p.Types, 2) }
+	return !slices.ContainsFunc(networkParts, isMissing) && !slices.ContainsFunc(design, isMissing)
+}
+
+// offerShardScenarios lets each package offer its own parts, because the package with the tests does not import them all.
+func offerShardScenarios(p *Package) {
+	const call = "func init() { _ps.OfferPart(%q, %s) }"
+	for _, parts := range [][]shardPart{networkParts, partsUntil2024, partsSince2025} {
+		for _, part := range parts {
+			if part.isIn(p.Types) {
+				p.Files[0].Append(fmt.Sprintf(call, part.role, part.function))
+			}
+		}
+	}
+	// The search also recognizes a sharded service by its folder.
+	clerk := shardPart{packages: p.Name, function: "MakeClerk", params: []int{2}}
+	if !strings.HasPrefix(path.Base(p.Path), "shardkv") || !clerk.isIn(p.Types) {
+		return
+	}
+	if hasParts(p, partsUntil2024) || hasParts(p, partsSince2025) {
+		p.Files[0].Append("func init() { _ps.OfferShards(MakeClerk) }")
+		p.hasScenarios = true
 	}
 }
 

@@ -20,7 +20,7 @@ const (
 
 type scenario struct {
 	cluster
-	latest, term int // The latest leader that it has seen, and its term.
+	groupSize int
 	lateness
 	requests int // How many the peers have handled.
 	progress struct {
@@ -31,13 +31,14 @@ type scenario struct {
 	draws         uint64
 	driver        *G
 	awakeSince    uint64 // When the driver's latest sleep ends.
+	hasEnded      bool
 }
 
 func (lab *labInterface) runScenario(test interface{}) {
 	t := test.(TB)
 	defer Test(driverSite(""), 0, t).Return()
 	defer refuseOwnPanic()
-	s := &scenario{cluster: cluster{labInterface: lab, network: invoke(lab.makeNetwork), members: make([]*member, 3)}}
+	s := &scenario{cluster: cluster{labInterface: lab, network: invoke(lab.makeNetwork)}, groupSize: 3}
 	s.t, onLeg, beforeSend, onPersist = t, s.interfere, s.noteSend, s.noteWrite
 	s.driver, s.awakeSince = Current(), now()
 	var steps []*planRule
@@ -45,7 +46,7 @@ func (lab *labInterface) runScenario(test interface{}) {
 		steps, s.draws = plan.steps, plan.seed
 	}
 	if len(steps) > 0 && steps[0].action == "five-peers" {
-		s.members = make([]*member, 5)
+		s.groupSize = 5
 		recordStep(steps[0], "the cluster has five peers")
 	}
 	for _, step := range steps {
@@ -54,8 +55,10 @@ func (lab *labInterface) runScenario(test interface{}) {
 			recordStep(step, "the servers take snapshots, with a maxraftstate of %d", courseStateLimit)
 		}
 	}
-	for id := range s.members {
-		s.start(id)
+	if s.isSharded {
+		s.startShards()
+	} else {
+		s.group = s.addGroup(0)
 	}
 	if raft := s.members[0].raft; !s.isStore() && hasMethod(raft, "Snapshot") && !hasCourseSnapshots(raft) {
 		Gap(driverSite(""), "scenarios with snapshots, because Snapshot or CondInstallSnapshot does not have the course's signature")
@@ -68,20 +71,36 @@ func (lab *labInterface) runScenario(test interface{}) {
 		// A step without an effect must not call a peer, because the replay lacks that step.
 		if s.execute(step) {
 			s.sleep(time.Duration(step.duration))
+			s.removeGroups()
 			s.hasLeader()
 		}
 	}
 	if !s.hasFailed {
 		s.recover()
 	}
-	for _, m := range s.members {
+	s.end()
+}
+
+func (s *scenario) addGroup(gid int) *group {
+	g := &group{gid: gid, makeMember: s.makePeer, members: make([]*member, s.groupSize)}
+	g.setLatency(s.networkLatency)
+	s.groups = push(s.groups, g)
+	s.startGroup(g)
+	return g
+}
+
+func (s *scenario) end() {
+	if s.hasEnded = true; s.isSharded {
+		s.groups = push(s.groups, s.controller)
+	}
+	for _, m := range s.allMembers() {
 		m.isDown = true
 	}
 	for _, ck := range s.clerks {
 		ck.isDismissed = true
 	}
 	s.net().Cleanup()
-	for _, m := range s.members {
+	for _, m := range s.allMembers() {
 		m.kill()
 	}
 }
@@ -89,6 +108,11 @@ func (lab *labInterface) runScenario(test interface{}) {
 func recordStep(step *planRule, format string, args ...interface{}) {
 	Current().Emit(nil, "test.phase", "name", fmt.Sprintf(format, args...), "action", step.action, "who", step.who,
 		"amount", step.amount, "for", step.duration, "rule", step.index)
+}
+
+// recordFault records a step that names a peer of the group.
+func (g *group) recordFault(step *planRule, format string, args ...interface{}) {
+	recordStep(step, g.prefix()+format, args...)
 }
 
 func (s *scenario) sleep(duration time.Duration) {
@@ -112,10 +136,8 @@ func (s *scenario) checkDriver() {
 }
 
 func (s *scenario) endDelays() {
-	for _, m := range s.members {
-		if m != nil {
-			m.slowness = 0
-		}
+	for _, m := range s.allMembers() {
+		m.slowness = 0
 	}
 	if plan != nil {
 		plan.delaysHaveEnded = true
@@ -137,7 +159,7 @@ func (s *scenario) hasLeader() bool {
 	leader, term := s.leader()
 	if leader != nil && (term > s.term || term == s.term && leader.id != s.latest) {
 		s.latest, s.term = leader.id, term
-		TesterPhase(fmt.Sprintf("peer %d leads term %d", leader.id, term))
+		TesterPhase(s.prefix() + fmt.Sprintf("peer %d leads term %d", leader.id, term))
 	}
 	return leader != nil
 }
@@ -153,8 +175,19 @@ func (s *scenario) execute(step *planRule) bool {
 	m := s.members[(uint64(s.latest)+step.who)%size]
 	canCompact := hasCourseSnapshots(m.raft)
 	switch action := step.action; {
+	case s.isSharded && s.executeOnGroup(step):
+	case s.isSharded && action == "steady-commands" && s.commandPeriod == 0 && step.amount > 0:
+		recordStep(step, "from now on, three clerks read and write every %d ms", step.amount)
+		s.commandPeriod = time.Duration(step.amount) * time.Millisecond
+		s.employClerks(0)
+		go Go(driverSite("client")).Run(s.keepEmploying)
 	case s.isStore() && action == "commands":
-		return s.employClerks(step)
+		if !s.employClerks(step.amount) {
+			return false
+		}
+		recordStep(step, "three clerks read and write at the same time")
+	case s.isRemoved && action != "heal":
+		return false
 	case s.isStore() && (action == "snapshots" || action == "snapshot" || action == "slow-service" || action == "steady-commands"):
 		return false
 	case action == "commands":
@@ -181,20 +214,20 @@ func (s *scenario) execute(step *planRule) bool {
 	case m.isDown:
 		return false
 	case action == "crash":
-		recordStep(step, "peer %d crashes", m.id)
+		s.recordFault(step, "peer %d crashes", m.id)
 		s.crash(m)
 		m.kill()
 	case action == "crash-on-persist":
-		recordStep(step, "peer %d will crash between its next persist and the reply", m.id)
+		s.recordFault(step, "peer %d will crash between its next persist and the reply", m.id)
 		m.crashesOnPersist = true
 	case action == "crash-on-write":
-		recordStep(step, "peer %d will crash just after a write to its persister", m.id)
+		s.recordFault(step, "peer %d will crash just after a write to its persister", m.id)
 		m.writesUntilCrash = int(step.amount)
 	case action == "snapshot" && canCompact:
-		recordStep(step, "the service of peer %d will take a snapshot at its next entry", m.id)
+		s.recordFault(step, "the service of peer %d will take a snapshot at its next entry", m.id)
 		m.wantsSnapshot = true
 	case action == "slow-service":
-		recordStep(step, "the service of peer %d now takes %d ms for each entry", m.id, step.amount)
+		s.recordFault(step, "the service of peer %d now takes %d ms for each entry", m.id, step.amount)
 		m.slowness = time.Duration(step.amount) * time.Millisecond
 	default:
 		return false
@@ -259,13 +292,13 @@ func (s *scenario) restartOne(step *planRule, m *member) bool {
 		}
 	}
 	if m.isDown {
-		recordStep(step, "peer %d restarts", m.id)
+		s.recordFault(step, "peer %d restarts", m.id)
 	} else {
-		recordStep(step, "peer %d crashes and restarts", m.id)
+		s.recordFault(step, "peer %d crashes and restarts", m.id)
 		s.crash(m)
 	}
-	s.start(m.id)
-	TesterLink(0, m.id, s.isCut == [5][5]bool{})
+	s.start(s.group, m.id)
+	TesterLink(s.gid, m.id, s.isCut == [5][5]bool{})
 	return true
 }
 
@@ -275,13 +308,26 @@ func (s *scenario) recover() {
 	s.endDelays()
 	longestDelay := s.longestDelay
 	s.lateness, s.commandPeriod = lateness{}, 0
+	for _, g := range s.groups {
+		g.setLatency(0)
+	}
 	s.setReliable(true)
-	for _, m := range s.members {
-		if m.crashesOnPersist, m.writesUntilCrash = false, 0; m.isDown {
-			s.start(m.id)
+	for _, m := range s.allMembers() {
+		if m.crashesOnPersist, m.writesUntilCrash = false, 0; m.isDown && !m.group.isRemoved {
+			s.start(m.group, m.id)
 		}
 	}
-	if s.heal(); longestDelay > 0 {
+	// The trace ends the partition with the first group that heals.
+	cut := s.cutGroup()
+	if cut != nil {
+		s.heal(cut)
+	}
+	for _, g := range s.groups {
+		if g != cut {
+			s.heal(g)
+		}
+	}
+	if longestDelay > 0 {
 		s.sleep(longestDelay)
 		NetLongReordering(false)
 	}

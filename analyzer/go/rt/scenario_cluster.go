@@ -32,6 +32,7 @@ type labInterface struct {
 	makePeer, makeNetwork, makeServer, makeService reflect.Value
 	// makeClerk is valid if the peers are key/value servers.
 	makeClerk reflect.Value
+	isSharded bool
 	// makeChannel returns an apply channel, and a function that receives from it.
 	makeChannel func() (interface{}, func() (interface{}, bool))
 }
@@ -82,11 +83,13 @@ func refuseOwnPanic() {
 
 // member is one incarnation of a peer.
 type member struct {
+	group    *group
 	id, life int
 	raft     labRaft
 	disk     reflect.Value
 	owned    []interface{} // What its constructor has returned.
 	isDown   bool
+	outside  dialer
 	machine
 
 	isCrashing       bool // Its disk has not been copied yet.
@@ -96,21 +99,35 @@ type member struct {
 	stateBefore      string // What its disk held when its latest handler began.
 }
 
+// group is the peers of one Raft. Only a sharded service has several.
+type group struct {
+	gid          int
+	makeMember   reflect.Value
+	members      []*member
+	isCut        [5][5]bool       // By sender and receiver.
+	latency      [5]time.Duration // By peer, the limit for each of its messages.
+	latest, term int              // The latest leader that the driver has seen, and its term.
+
+	isJoined           bool // It is in the configuration, once all changes have been made.
+	hasLeft, isRemoved bool // It may be shut down, and it has been.
+}
+
 type cluster struct {
 	*labInterface
 	network reflect.Value
-	members []*member
-	isCut   [5][5]bool // By sender and receiver.
-	starter *G         // The goroutine that is in Make, until the service of that peer has started.
+	groups  []*group
+	*group     // The one that the next step applies to.
+	starter *G // The goroutine that is in Make, until the service of that peer has started.
 	service func()
 	agreement
 	store
+	sharding
 }
 
 func (c *cluster) net() labNetwork { return c.network.Interface().(labNetwork) }
 
 func (m *member) endTo(other int) string {
-	return strconv.Itoa(m.id) + "." + strconv.Itoa(m.life) + ">" + strconv.Itoa(other)
+	return m.group.serverName(m.id) + "." + strconv.Itoa(m.life) + ">" + strconv.Itoa(other)
 }
 
 // release and acquire show the race detector that another goroutine takes over a new peer, or the disk of a crashed one.
@@ -122,10 +139,38 @@ func (m *member) read(method string) string {
 	return string(invoke(m.disk.MethodByName(method)).Bytes())
 }
 
+// groupOf returns nil for a peer of the controller.
+func (c *cluster) groupOf(peer *labPeer) *group {
+	for _, g := range c.groups {
+		if strconv.Itoa(g.gid) == peer.server.group {
+			return g
+		}
+	}
+	return nil
+}
+
+// allMembers has the latest incarnation of each peer, apart from the controller's.
+func (c *cluster) allMembers() (all []*member) {
+	for _, g := range c.groups {
+		for _, m := range g.members {
+			if m != nil {
+				all = push(all, m)
+			}
+		}
+	}
+	return all
+}
+
+func (c *cluster) startGroup(g *group) {
+	for id := range g.members {
+		c.start(g, id)
+	}
+}
+
 // start starts a peer, from the disk of its last incarnation if it has had one.
-func (c *cluster) start(id int) {
-	m := &member{id: id}
-	if old := c.members[id]; old != nil {
+func (c *cluster) start(g *group, id int) {
+	m := &member{group: g, id: id, outside: dialer{cluster: c}}
+	if old := g.members[id]; old != nil {
 		for old.isCrashing {
 			time.Sleep(time.Microsecond)
 		}
@@ -133,7 +178,7 @@ func (c *cluster) start(id int) {
 		old.kill()
 		m.life, m.disk = old.life+1, old.disk
 	}
-	ends := c.makeEnds(m.endTo)
+	ends := c.makeEnds(g, m.endTo)
 	var services []interface{}
 	if c.isStore() {
 		services = c.startStore(m, ends)
@@ -144,13 +189,13 @@ func (c *cluster) start(id int) {
 		m.owned = nil
 	}
 	m.release()
-	c.members[id] = m
+	g.members[id] = m
 	server := invoke(c.makeServer)
 	for _, service := range services {
 		invoke(server.MethodByName("AddService"), invoke(c.makeService, service).Interface())
 	}
-	invoke(c.network.MethodByName("AddServer"), serverName(id), server.Interface())
-	c.rewire()
+	invoke(c.network.MethodByName("AddServer"), g.serverName(id), server.Interface())
+	c.rewire(g)
 }
 
 // startRaft returns the services that receive RPCs.
@@ -183,14 +228,36 @@ func (m *member) diskOfType(pointer reflect.Type) interface{} {
 	return m.disk.Interface()
 }
 
-func serverName(id int) string { return "server-0-" + strconv.Itoa(id) }
+func (g *group) serverName(id int) string {
+	return "server-" + strconv.Itoa(g.gid) + "-" + strconv.Itoa(id)
+}
+
+func (g *group) serverNames() (names []string) {
+	for id := range g.members {
+		names = push(names, g.serverName(id))
+	}
+	return names
+}
+
+// prefix begins a text about one of its peers.
+func (g *group) prefix() string {
+	if g.gid == 0 {
+		return ""
+	}
+	return "in group " + strconv.Itoa(g.gid) + ", "
+}
+
+func (c *cluster) makeEnd(name, server string) reflect.Value {
+	end := invoke(c.network.MethodByName("MakeEnd"), name)
+	c.net().Connect(name, server)
+	return end
+}
 
 // makeEnds returns a disabled ClientEnd to each peer.
-func (c *cluster) makeEnds(nameOf func(peer int) string) interface{} {
+func (c *cluster) makeEnds(g *group, nameOf func(peer int) string) interface{} {
 	ends := reflect.Zero(c.makePeer.Type().In(0))
-	for peer := range c.members {
-		ends = reflect.Append(ends, invoke(c.network.MethodByName("MakeEnd"), nameOf(peer)))
-		c.net().Connect(nameOf(peer), serverName(peer))
+	for peer := range g.members {
+		ends = reflect.Append(ends, c.makeEnd(nameOf(peer), g.serverName(peer)))
 	}
 	return ends.Interface()
 }
@@ -198,8 +265,9 @@ func (c *cluster) makeEnds(nameOf func(peer int) string) interface{} {
 // crash separates a peer from the network and from its disk. Its goroutines continue until kill.
 func (c *cluster) crash(m *member) {
 	m.isDown, m.isCrashing = true, true
-	c.rewire()
-	c.net().DeleteServer(serverName(m.id))
+	c.rewire(m.group)
+	m.outside.close()
+	c.net().DeleteServer(m.group.serverName(m.id))
 	duplicate := m.disk.MethodByName("Copy")
 	if !duplicate.IsValid() {
 		duplicate = m.disk.MethodByName("Checkpoint")
@@ -229,17 +297,17 @@ func (m *member) kill() {
 }
 
 // rewire applies isCut to the network.
-func (c *cluster) rewire() {
-	for _, m := range c.members {
-		for other := 0; m != nil && other < len(c.members); other++ {
-			c.net().Enable(m.endTo(other), !m.isDown && !c.isCut[m.id][other])
+func (c *cluster) rewire(g *group) {
+	for _, m := range g.members {
+		for other := 0; m != nil && other < len(g.members); other++ {
+			c.net().Enable(m.endTo(other), !m.isDown && !g.isCut[m.id][other])
 		}
 	}
 }
 
 // leader returns the running peer that leads the highest term, or nil.
-func (c *cluster) leader() (leader *member, highest int) {
-	for _, m := range c.members {
+func (g *group) leader() (leader *member, highest int) {
+	for _, m := range g.members {
 		if m.isDown {
 			continue
 		}

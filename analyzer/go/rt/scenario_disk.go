@@ -29,11 +29,11 @@ func (w tornWrite) describe(peer int) string {
 }
 
 func (c *cluster) noteWrite(peer *labPeer, site *Site) {
-	id := peer.server.id
-	m := c.members[id]
-	if m == nil || peer.stopped {
+	g := c.groupOf(peer)
+	if g == nil || g.members[peer.server.id] == nil || peer.stopped {
 		return
 	}
+	m, id := g.members[peer.server.id], peer.server.id
 	index, ok := m.savedSnapshotIndex()
 	if torn := &c.tornWrites[id]; !ok || !peer.has(PartLog) || index == peer.base {
 		*torn = tornWrite{}

@@ -19,8 +19,8 @@ const (
 type lateness struct {
 	latePercent                                [replyTravels + 1]uint64
 	votePercent, snapshotPercent, stalePercent uint64
-	latency                                    [5]time.Duration // By peer, the limit for each of its messages.
-	longestDelay                               time.Duration    // How long a message may still travel when the faults end.
+	networkLatency                             time.Duration // The limit for each message, also in groups that start later.
+	longestDelay                               time.Duration // How long a message may still travel when the faults end.
 }
 
 // disturbNetwork reports whether the step had an effect on the network.
@@ -28,20 +28,20 @@ func (s *scenario) disturbNetwork(step *planRule, peer int) bool {
 	latency := time.Duration(step.amount) * time.Millisecond
 	switch action := step.action; {
 	case action == "isolate":
-		recordStep(step, "peer %d is cut off", peer)
+		s.recordFault(step, "peer %d is cut off", peer)
 		s.partition(peer)
 	case action == "split" && len(s.members) == 5:
 		other := (peer + 1 + int(step.amount%4)) % 5
-		recordStep(step, "peers %d and %d are cut off together", peer, other)
+		s.recordFault(step, "peers %d and %d are cut off together", peer, other)
 		s.partition(peer, other)
 	case action == "one-way":
-		recordStep(step, "no request reaches peer %d, but its own get through", peer)
+		s.recordFault(step, "no request reaches peer %d, but its own get through", peer)
 		s.partition(peer)
 		s.isCut[peer] = [5]bool{}
-		s.rewire()
-	case action == "heal" && s.isCut != [5][5]bool{}:
+		s.rewire(s.group)
+	case action == "heal" && s.cutGroup() != nil:
 		recordStep(step, "the partition heals")
-		s.heal()
+		s.heal(s.cutGroup())
 	case action == "lose" && s.setReliable(false):
 		recordStep(step, "from now on, some requests and replies are lost")
 	case action == "late-requests":
@@ -57,13 +57,14 @@ func (s *scenario) disturbNetwork(step *planRule, peer int) bool {
 		s.stalePercent = step.amount
 		s.allowDelay(pollTime)
 	case action == "slow-link":
-		recordStep(step, "from now on, each message to or from peer %d takes up to %d ms", peer, step.amount)
+		s.recordFault(step, "from now on, each message to or from peer %d takes up to %d ms", peer, step.amount)
 		s.latency[peer] = latency
 		s.allowDelay(latency)
 	case action == "slow-network":
 		recordStep(step, "from now on, each message takes up to %d ms", step.amount)
-		for id := range s.latency {
-			s.latency[id] = latency
+		s.networkLatency = latency
+		for _, g := range s.groups {
+			g.setLatency(latency)
 		}
 		s.allowDelay(latency)
 	default:
@@ -72,8 +73,27 @@ func (s *scenario) disturbNetwork(step *planRule, peer int) bool {
 	return true
 }
 
+func (g *group) setLatency(limit time.Duration) {
+	for id := range g.latency {
+		g.latency[id] = limit
+	}
+}
+
+// cutGroup returns the group that has a partition, or nil. There is at most one.
+func (s *scenario) cutGroup() *group {
+	for _, g := range s.groups {
+		if g.isCut != [5][5]bool{} {
+			return g
+		}
+	}
+	return nil
+}
+
 // partition separates some peers from the others, in place of any earlier partition.
 func (s *scenario) partition(minority ...int) {
+	if other := s.cutGroup(); other != nil && other != s.group {
+		s.heal(other)
+	}
 	var isInside [5]bool
 	var majority []int
 	for _, id := range minority {
@@ -87,14 +107,14 @@ func (s *scenario) partition(minority ...int) {
 			majority = append(majority, from)
 		}
 	}
-	TesterPartition(0, majority, minority)
-	s.rewire()
+	TesterPartition(s.gid, majority, minority)
+	s.rewire(s.group)
 }
 
-func (s *scenario) heal() {
-	s.isCut = [5][5]bool{}
-	s.rewire()
-	TesterHeal(0)
+func (s *scenario) heal(g *group) {
+	g.isCut = [5][5]bool{}
+	s.rewire(g)
+	TesterHeal(g.gid)
 }
 
 // setReliable reports whether the lab's network has that setting.
@@ -134,10 +154,14 @@ func (s *scenario) interfere(when leg, call *RPC) {
 	if when == handlerBegins {
 		s.requests++
 	}
-	switch peer := labPeerOf(Current()); {
-	case peer == nil || peer.stopped:
+	peer := labPeerOf(Current())
+	if peer == nil || peer.stopped {
+		return
+	}
+	switch g := s.groupOf(peer); {
+	case g == nil:
 	case when == handlerBegins || when == handlerEnds:
-		s.crashBeforeReply(s.members[peer.server.id], when)
+		s.crashBeforeReply(g.members[peer.server.id], when)
 	case when == replyTravels && s.hits(s.stalePercent):
 		s.awaitLaterTerm(peer)
 	case s.hits(s.latePercent[when]),
@@ -146,9 +170,9 @@ func (s *scenario) interfere(when leg, call *RPC) {
 		// Short delays reorder messages within a term, and long ones across terms.
 		time.Sleep(time.Duration(s.draws>>16) % (longestLateness >> (s.draws >> 8 % 4)))
 	default:
-		limit := s.latency[peer.server.id]
-		if call.other >= 0 && s.latency[call.other] > limit {
-			limit = s.latency[call.other]
+		limit := g.latency[peer.server.id]
+		if call.other >= 0 && g.latency[call.other] > limit {
+			limit = g.latency[call.other]
 		}
 		if limit > 0 {
 			time.Sleep(time.Duration(s.draw()>>16) % limit)

@@ -27,7 +27,9 @@ type store struct {
 type clerk struct {
 	id            int
 	own           reflect.Value
+	keys          []string
 	backlog, done int
+	goal          int // How many operations it must have done before the scenario can end.
 	isDismissed   bool
 	draws         uint64
 }
@@ -41,13 +43,20 @@ func (lab *labInterface) isStore() bool { return lab.makeClerk.IsValid() }
 
 // startStore returns the services that receive RPCs.
 func (c *cluster) startStore(m *member, ends interface{}) []interface{} {
-	args, numbers := []interface{}{ends}, []int{m.id, -1}
-	if c.hasSnapshots {
+	args, numbers := []interface{}{}, []int{m.id, -1, m.group.gid}
+	if c.hasSnapshots && m.group != c.controller {
 		numbers[1] = courseStateLimit
 	}
-	for i := 1; i < c.makePeer.Type().NumIn(); i++ {
-		switch param := c.makePeer.Type().In(i); {
-		case param.Kind() == reflect.Ptr:
+	constructor := m.group.makeMember
+	for i := 0; i < constructor.Type().NumIn(); i++ {
+		switch param := constructor.Type().In(i); {
+		case param == reflect.TypeOf(ends):
+			args, ends = push(args, ends), nil
+		case c.isSharded && (param.Kind() == reflect.Slice || param.Kind() == reflect.Func):
+			args = push(args, m.outside.argument(param))
+		case param.Name() == "Tgid":
+			args = push(args, reflect.ValueOf(m.group.gid).Convert(param).Interface())
+		case param.Kind() == reflect.Ptr && param.Elem().Name() != "TesterClnt":
 			args = push(args, m.diskOfType(param))
 		case param.Name() == "int" && len(numbers) > 0:
 			args, numbers = push(args, interface{}(numbers[0])), numbers[1:]
@@ -55,10 +64,10 @@ func (c *cluster) startStore(m *member, ends interface{}) []interface{} {
 			args = push(args, reflect.Zero(param).Interface())
 		}
 	}
-	server := invoke(c.makePeer, args...)
+	server := invoke(constructor, args...)
 	if server.Kind() != reflect.Slice {
-		// Until 2024, the tester takes the Raft from this field, and the server kills it.
-		m.owned, m.raft = []interface{}{server.Interface()}, privateField(server, "rf").Interface().(labRaft)
+		// Until 2024, the tester takes the Raft from the server, and the server kills it.
+		m.owned, m.raft = []interface{}{server.Interface()}, raftOf(server).Interface().(labRaft)
 		return []interface{}{m.owned[0], m.raft}
 	}
 	for i := 0; i < server.Len(); i++ {
@@ -70,34 +79,51 @@ func (c *cluster) startStore(m *member, ends interface{}) []interface{} {
 	return m.owned
 }
 
+func raftOf(server reflect.Value) reflect.Value {
+	if server.Elem().FieldByName("rf").IsValid() {
+		return privateField(server, "rf")
+	}
+	return invoke(server.MethodByName("Raft"))
+}
+
 func privateField(pointer reflect.Value, name string) reflect.Value {
 	field := pointer.Elem().FieldByName(name)
 	return reflect.NewAt(field.Type(), unsafe.Pointer(field.UnsafeAddr())).Elem()
 }
 
 // addClerk starts a clerk that reaches all servers, on both sides of a partition.
-func (c *cluster) addClerk(seed uint64) *clerk {
-	ck := &clerk{id: len(c.clerks), draws: mix(seed, uint64(len(c.clerks)))}
-	if first := c.makeClerk.Type().In(0); first.Kind() == reflect.Slice {
-		ends := c.makeEnds(ck.endTo)
+func (c *cluster) addClerk(seed uint64, keys []string) *clerk {
+	ck := &clerk{id: len(c.clerks), keys: keys, draws: mix(seed, uint64(len(c.clerks)))}
+	if first := c.makeClerk.Type().In(0); c.isSharded {
+		ck.own = c.makeClient(c.makeClerk)
+	} else if first.Kind() == reflect.Slice {
+		ends := c.makeEnds(c.group, ck.endTo)
 		for peer := range c.members {
 			c.net().Enable(ck.endTo(peer), true)
 		}
 		ck.own = invoke(c.makeClerk, ends)
 	} else {
-		// Since 2025, a clerk calls through the tester's Clnt, which has no public constructor.
-		client, names := reflect.New(first.Elem()), []string{}
-		privateField(client, "net").Set(c.network)
-		ends := privateField(client, "ends")
-		ends.Set(reflect.MakeMap(ends.Type()))
-		for peer := range c.members {
-			names = push(names, serverName(peer))
-		}
-		ck.own = invoke(c.makeClerk, client.Interface(), names)
+		ck.own = invoke(c.makeClerk, c.makeClnt(first), c.serverNames())
 	}
 	c.clerks = push(c.clerks, ck)
 	go Go(driverSite(fmt.Sprint("clerk ", ck.id))).Run(ck.work)
 	return ck
+}
+
+// makeClnt returns the tester's Clnt, through which a clerk calls since 2025. It has no public constructor.
+func (c *cluster) makeClnt(pointer reflect.Type) interface{} {
+	client := reflect.New(pointer.Elem())
+	privateField(client, "net").Set(c.network)
+	ends := privateField(client, "ends")
+	ends.Set(reflect.MakeMap(ends.Type()))
+	return client.Interface()
+}
+
+func (lab *labInterface) keys() []string {
+	if lab.isSharded {
+		return shardKeys
+	}
+	return []string{"x", "x", "y"}
 }
 
 func (ck *clerk) endTo(peer int) string { return fmt.Sprint("clerk ", ck.id, ">", peer) }
@@ -113,10 +139,10 @@ func (ck *clerk) work() {
 	}
 }
 
-// operate reads one of two keys, and usually writes a value to it that no other operation has.
+// operate reads one of its keys, and usually writes a value to it that no other operation has.
 func (ck *clerk) operate() {
 	ck.draws = mix(ck.draws, 1)
-	key, value := []string{"x", "x", "y"}[ck.draws%3], fmt.Sprintf("%c%d;", 'a'+ck.id, ck.done)
+	key, value := ck.keys[ck.draws%uint64(len(ck.keys))], fmt.Sprintf("%c%d;", 'a'+ck.id, ck.done)
 	read := ck.own.MethodByName("Get").Call([]reflect.Value{reflect.ValueOf(key)})
 	switch choice := ck.draws >> 8 % 4; {
 	case choice == 0:
@@ -129,46 +155,76 @@ func (ck *clerk) operate() {
 	}
 }
 
-func (s *scenario) employClerks(step *planRule) bool {
+// employClerks gives each clerk more operations, and reports whether any has taken one.
+func (s *scenario) employClerks(operations uint64) (hasEffect bool) {
 	for len(s.clerks) < clerkCount {
-		s.addClerk(s.draws)
+		s.addClerk(s.draws, s.keys())
 	}
-	hasEffect := false
 	for _, ck := range s.clerks {
-		for i := uint64(0); i < step.amount && ck.backlog < maxBacklog; i++ {
+		for i := uint64(0); i < operations && ck.backlog < maxBacklog; i++ {
 			ck.backlog, hasEffect = ck.backlog+1, true
 		}
-	}
-	if hasEffect {
-		recordStep(step, "three clerks read and write at the same time")
 	}
 	return hasEffect
 }
 
-// awaitClerks expects every operation to return. Another clerk keeps working meanwhile, because a server may learn of a
-// lost entry only when a different one is applied at its index.
+func (s *scenario) keepEmploying() {
+	for s.commandPeriod > 0 && !s.hasFailed {
+		s.employClerks(1)
+		time.Sleep(s.commandPeriod)
+	}
+}
+
+// awaitClerks expects every operation and every change of the configuration to return. New clerks keep working meanwhile,
+// because a server may learn of a lost entry only when a different one is applied at its index.
 func (s *scenario) awaitClerks() {
-	earlier, last := s.clerks, s.addClerk(s.draws)
+	earlier := s.clerks
+	if s.isSharded {
+		for i := range shardKeys {
+			s.addClerk(s.draws, shardKeys[i:i+1])
+		}
+	} else {
+		s.addClerk(s.draws, s.keys())
+	}
+	later := s.clerks[len(earlier):]
 	for _, ck := range earlier {
 		if ck.backlog > 1 {
 			ck.backlog = 1
 		}
 	}
 	var busy *clerk
-	for waited := time.Duration(0); waited < recoveryTime; waited += 4 * pollTime {
-		last.backlog = 1
-		s.sleep(4 * pollTime)
-		if busy = nil; last.done < 3 {
-			busy = last
-		}
-		for _, ck := range earlier {
-			if ck.backlog > 0 {
-				busy = ck
+	for waited := time.Duration(0); waited < recoveryTime && !s.hasFailed; waited += 4 * pollTime {
+		for _, ck := range later {
+			if ck.backlog = 1; waited == 0 {
+				ck.goal = ck.done + 3
 			}
 		}
-		if busy == nil {
+		changed := s.changed
+		s.sleep(4 * pollTime)
+		s.removeGroups()
+		if s.changed > changed {
+			waited = -4 * pollTime // Each configuration gets the whole time, and operations of its own.
+		} else if busy = busyClerk(earlier, later); busy == nil && s.isConfigured() {
 			return
 		}
 	}
-	s.fail(nil, "an operation of clerk %d has not returned %v after the last fault", busy.id, recoveryTime)
+	if !s.isConfigured() {
+		s.fail(nil, "%s has not returned %v after the last fault", s.pendingChange(), recoveryTime)
+	} else if busy != nil {
+		s.fail(nil, "an operation of clerk %d has not returned %v after the last fault", busy.id, recoveryTime)
+	}
+}
+
+func busyClerk(earlier, later []*clerk) (busy *clerk) {
+	for _, ck := range later {
+		if ck.done < ck.goal {
+			busy = ck
+		}
+	}
+	for _, ck := range earlier {
+		if ck.backlog > 0 {
+			busy = ck
+		}
+	}
+	return busy
 }

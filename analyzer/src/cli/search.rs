@@ -190,9 +190,9 @@ fn search(args: &Args, directory: &Path, report: part::Report<'_>) -> Result<Sum
     summary.ok_or_else(|| {
         Failure::Input(match args.scenarios {
             Scenarios::Only => {
-                "no scenario applies: the command must test a 6.824 / 6.5840 package that has the course's `Make` or \
-                 `StartKVServer`, with the same parameters and the package `labrpc`, or have a Rust test named \
-                 `peerscope_scenario`"
+                "no scenario applies: the command must test a 6.824 / 6.5840 package that has the course's `Make`, \
+                 `StartKVServer` or sharded service, with the same parameters and the package `labrpc`, or have a Rust \
+                 test named `peerscope_scenario`"
                     .into()
             }
             _ => format!("{NO_MATCH}; check the test names in the command"),

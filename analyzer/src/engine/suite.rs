@@ -32,7 +32,6 @@ use super::judge::inquiry::Situation;
 use super::provoker::Provoker;
 use super::saved::{self, Saved};
 use crate::explore::aim::Aim;
-use crate::explore::scenario::generate;
 use crate::explore::search::Means;
 use crate::explore::shares::{Ending, Grant, Shares, Turn};
 use crate::explore::steering;
@@ -319,9 +318,7 @@ impl Strategy for Suite<'_> {
         if let Some(plan) =
             job.plan.as_mut().filter(|_| test.id.is_scenario() && matches!(step, Step::First | Step::Search))
         {
-            let part =
-                scenarios::finished_part(&state.tests, &state.tests[turn.test].id).unwrap_or(generate::Part::Elections);
-            plan.injections.extend(generate::steps(plan.seed, part));
+            plan.injections.extend(scenarios::steps(&state.tests, &state.tests[turn.test].id, plan.seed));
         }
         let is_timed =
             matches!(step, Step::Repeat | Step::Overlong) && state.tests[turn.test].runs() > 0 && job.plan.is_some();

@@ -40,10 +40,13 @@ pub(crate) enum Action {
     SlowLink,
     SlowNetwork,
     CrashOnWrite,
+    Join,
+    Leave,
+    SelectGroup,
 }
 
 impl Action {
-    pub(super) const ALL: [(Action, &str); 23] = [
+    pub(super) const ALL: [(Action, &str); 26] = [
         (Action::FivePeers, "five-peers"),
         (Action::Commands, "commands"),
         (Action::Isolate, "isolate"),
@@ -67,6 +70,9 @@ impl Action {
         (Action::SlowLink, "slow-link"),
         (Action::SlowNetwork, "slow-network"),
         (Action::CrashOnWrite, "crash-on-write"),
+        (Action::Join, "join"),
+        (Action::Leave, "leave"),
+        (Action::SelectGroup, "select-group"),
     ];
 
     pub(super) fn name(self) -> &'static str {
@@ -82,7 +88,7 @@ impl Action {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Step {
     pub(super) action: Action,
-    /// The peer, counted from the latest leader.
+    /// The peer, counted from the latest leader, or one of the three groups of a sharded service.
     pub(super) who: u64,
     /// A number of commands or entries, a percentage, or a time in ms.
     pub(super) amount: u64,
@@ -122,9 +128,10 @@ impl Story {
         let mut story = Story::default();
         for phase in trace.events_of(&[Kind::TestPhase]).take_while(|phase| phase.ts() <= until_ns) {
             let action = phase.field("action").and_then(Action::from_name);
-            // The next phase names the leader, if there is a new one.
-            if action != Some(Action::AwaitLeader) {
-                story.add(phase.field("name").unwrap_or_default());
+            let name: &str = phase.field("name").unwrap_or_default();
+            // Later phases name the new leader, or the group.
+            if !matches!(action, Some(Action::AwaitLeader | Action::SelectGroup)) {
+                story.add(name);
             }
             let fault = match action {
                 Some(Action::SlowLink | Action::SlowNetwork) if phase.field::<u64>("amount") <= Some(27) => continue,
@@ -137,6 +144,7 @@ impl Story {
                 ) => "requests that are more than 27 ms late",
                 Some(Action::StaleReplies) => "replies that are more than 2.2 s late",
                 Some(Action::OneWay) => "a one-way partition",
+                Some(Action::Isolate) if name.starts_with("in group ") => "a partition in a group of a sharded service",
                 Some(Action::SlowService) => "a slow service",
                 _ => continue,
             };

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use super::test::{Role, Searched};
 use super::{State, Suite};
-use crate::explore::scenario::generate::Part;
+use crate::explore::plan::Injection;
+use crate::explore::scenario::generate::{self, Part};
 use crate::runner::target::TestId;
 
 /// Each part of the lab, and the short tests of a Raft and of a key/value service that cannot pass without it.
@@ -14,6 +15,26 @@ const PARTS: [(Part, [&str; 2]); 4] = [
     (Part::Persistence, ["testpersist1", "testpersistoneclient"]),
     (Part::Snapshots, ["testsnapshotinstall", "testsnapshotrecover"]),
 ];
+
+/// Returns the steps of the next run of `scenario`.
+pub(super) fn steps(tests: &[Searched], scenario: &TestId, seed: u64) -> Vec<Injection> {
+    let part = finished_part(tests, scenario).unwrap_or(Part::Elections);
+    if is_sharded(scenario) { generate::sharded_steps(seed, part) } else { generate::steps(seed, part) }
+}
+
+fn is_sharded(test: &TestId) -> bool {
+    test.package.rsplit('/').next().is_some_and(|package| package.starts_with("shardkv"))
+}
+
+/// Returns the part that a short test of a sharded service needs. Only later editions end its name like "5A".
+fn sharded_part(name: &str) -> Option<Part> {
+    match name.split(['4', '5']).next()? {
+        "testjoinleave" | "testjoinleavebasic" => Some(Part::Elections),
+        "testsnapshot" | "testshutdown" => Some(Part::Persistence),
+        "testdeletebasic" => Some(Part::Snapshots),
+        _ => None,
+    }
+}
 
 impl Suite<'_> {
     /// Gives the scenarios of each package as much time as all its tests, once it can elect a leader.
@@ -45,12 +66,18 @@ fn split(test: &TestId) -> (&str, String) {
 /// Whether the result of `test` is needed before scenarios can use its part.
 pub(super) fn is_key(test: &TestId) -> bool {
     let (_, name) = split(test);
+    if is_sharded(test) {
+        return sharded_part(&name).is_some();
+    }
     PARTS.iter().flat_map(|part| part.1).any(|key| name.strip_prefix(key).is_some_and(|rest| rest.len() == 2))
 }
 
 /// Returns the part that a test of the course needs. The name of such a test ends like "3B".
 fn part_of(test: &TestId) -> Option<Part> {
     let (_, name) = split(test);
+    if is_sharded(test) {
+        return sharded_part(&name);
+    }
     let [.., b'0'..=b'9', letter @ b'a'..=b'd'] = name.as_bytes() else { return None };
     let is_service = test.package.rsplit('/').next().is_some_and(|package| package.starts_with("kv"));
     Some(match is_service {
@@ -95,6 +122,9 @@ mod tests {
             ("6.5840/raft1", "TestRoundRobinLoad", None, false),
             ("6.824/kvraft", "TestSnapshotRecover3B", Some(Part::Snapshots), true),
             ("6.5840/kvraft1", "TestBasic4B", Some(Part::Elections), true),
+            ("6.824/shardkv", "TestSnapshot", Some(Part::Persistence), true),
+            ("6.5840/shardkv1", "TestJoinLeaveBasic5A", Some(Part::Elections), true),
+            ("6.5840/shardkv1", "TestConcurrentReliable5C", None, false),
             ("raft", "raft::tests::test_fail_agree_2b", Some(Part::Log), true),
         ] {
             let test = TestId { binary: None, package: package.into(), name: Some(name.into()) };

@@ -62,29 +62,44 @@ const AT_ONCE: u64 = 1;
 const HEARTBEAT: u64 = 150;
 const ELECTION: u64 = 1000;
 const LEADER: u64 = 0;
+const GROUPS: u64 = 3;
 
 /// Returns the steps of the scenario with this seed.
 pub(crate) fn steps(seed: u64, part: Part) -> Vec<Injection> {
-    let mut draft = Draft { random: Random(seed.rotate_left(16)), steps: Vec::new(), is_orderly: false };
+    let mut draft = Draft::new(seed);
     let (theme, episodes) = draft.pick(&THEMES);
-    // Some solutions fail whenever two requests overtake each other, which would hide their other bugs.
-    draft.is_orderly = draft.chance(25);
-    for (action, percent) in CONDITIONS {
-        let reorders = matches!(action, Lose | LateRequests | SlowNetwork | SlowLink);
-        if draft.chance(if theme.contains(&action) { 85 } else { percent }) && !(draft.is_orderly && reorders) {
-            let follower = draft.follower();
-            draft.add(action, follower, AT_ONCE);
+    draft.conditions(theme);
+    let weights = draft.weights();
+    for _ in 0..=draft.random.below(episodes) {
+        draft.episode(&weights);
+    }
+    draft.finish(part)
+}
+
+/// The same for a sharded service. Each episode follows a change of the configuration, so its faults meet moving shards.
+pub(crate) fn sharded_steps(seed: u64, part: Part) -> Vec<Injection> {
+    let mut draft = Draft::new(seed);
+    let theme = draft.pick::<&[Action]>(&[&[], &[SteadyCommands], &[SteadyCommands, Lose]]);
+    draft.conditions(theme);
+    draft.steps.retain(|step| step.action != FivePeers);
+    draft.add(Commands, LEADER, ELECTION / 2);
+    let weights = draft.weights();
+    let mut joined = vec![0];
+    for _ in 0..=draft.random.below(6) {
+        draft.change_groups(&mut joined);
+        if draft.chance(25) {
+            draft.restart_group();
+        } else if draft.chance(70) {
+            draft.episode(&weights);
         }
     }
-    draft.episodes(episodes);
-    let supported = draft.steps.into_iter().filter(|step| needed_for(step.action) <= part);
-    supported.map(|step| Injection::everywhere(Effect::Step(step))).collect()
+    draft.finish(part)
 }
 
 /// Returns the part of the lab without which a correct solution cannot survive `action`.
 fn needed_for(action: Action) -> Part {
     match action {
-        Commands | SteadyCommands | SlowService => Part::Log,
+        Commands | SteadyCommands | SlowService | Join | Leave | SelectGroup => Part::Log,
         Crash | CrashOnPersist | CrashOnWrite | Restart => Part::Persistence,
         Snapshot | Snapshots | LateSnapshots => Part::Snapshots,
         FivePeers | AwaitLeader | Isolate | Split | OneWay | Heal | Lose => Part::Elections,
@@ -99,13 +114,58 @@ struct Draft {
 }
 
 impl Draft {
-    fn episodes(&mut self, most: u64) {
-        let weights = EPISODES.map(|(_, percent, weight)| if self.chance(percent) { weight } else { 0.0 });
-        for _ in 0..=self.random.below(most) {
-            if let Some(index) = self.random.weighted(&weights) {
-                EPISODES[index].0(self);
+    fn new(seed: u64) -> Draft {
+        Draft { random: Random(seed.rotate_left(16)), steps: Vec::new(), is_orderly: false }
+    }
+
+    fn finish(self, part: Part) -> Vec<Injection> {
+        let supported = self.steps.into_iter().filter(|step| needed_for(step.action) <= part);
+        supported.map(|step| Injection::everywhere(Effect::Step(step))).collect()
+    }
+
+    fn conditions(&mut self, theme: &[Action]) {
+        // Some solutions fail whenever two requests overtake each other, which would hide their other bugs.
+        self.is_orderly = self.chance(25);
+        for (action, percent) in CONDITIONS {
+            let reorders = matches!(action, Lose | LateRequests | SlowNetwork | SlowLink);
+            if self.chance(if theme.contains(&action) { 85 } else { percent }) && !(self.is_orderly && reorders) {
+                let follower = self.follower();
+                self.add(action, follower, AT_ONCE);
             }
         }
+    }
+
+    fn weights(&mut self) -> [f64; EPISODES.len()] {
+        EPISODES.map(|(_, percent, weight)| if self.chance(percent) { weight } else { 0.0 })
+    }
+
+    fn episode(&mut self, weights: &[f64]) {
+        if let Some(index) = self.random.weighted(weights) {
+            EPISODES[index].0(self);
+        }
+    }
+
+    /// A group joins or leaves, but never the last one. The next faults are in a group that gains or loses shards.
+    fn change_groups(&mut self, joined: &mut Vec<u64>) {
+        let group = self.pick(&Vec::from_iter((0..GROUPS).filter(|group| *joined != [*group])));
+        let action = if joined.contains(&group) { Leave } else { Join };
+        joined.retain(|other| *other != group);
+        let target = if self.chance(50) { group } else { self.pick(joined) };
+        if action == Join {
+            joined.push(group);
+        }
+        let wait = self.pick(&[HEARTBEAT, ELECTION, 2 * ELECTION]);
+        self.maybe(Commands, AT_ONCE);
+        self.add(action, group, wait);
+        self.add(SelectGroup, target, AT_ONCE);
+    }
+
+    /// Only what the group has persisted remains.
+    fn restart_group(&mut self) {
+        for peer in 0..3 {
+            self.add(Restart, peer, AT_ONCE);
+        }
+        self.add(Commands, LEADER, ELECTION);
     }
 
     fn commands(&mut self) {
@@ -231,7 +291,8 @@ mod tests {
                 all.filter_map(|it| if let Effect::Step(step) = it.effect { Some(step.action) } else { None }),
             )
         };
-        assert_eq!(actions(Part::Snapshots).len(), Action::ALL.len());
+        let of_one_group = Action::ALL.into_iter().map(|it| it.0).filter(|action| *action < Join);
+        assert_eq!(actions(Part::Snapshots), BTreeSet::from_iter(of_one_group));
         assert!(
             actions(Part::Log)
                 .is_disjoint(&[Action::Restart, Action::Crash, Action::Snapshot, Action::Snapshots].into())
@@ -239,12 +300,33 @@ mod tests {
         assert!(!actions(Part::Elections).contains(&Action::Commands));
     }
 
+    #[test]
+    fn groups_join_and_leave_but_one_always_remains() {
+        let mut actions = BTreeSet::new();
+        for seed in 0..200 {
+            let mut joined = BTreeSet::from([0]);
+            for injection in sharded_steps(seed, Part::Log) {
+                let Effect::Step(step) = injection.effect else { panic!("{injection} is not a step") };
+                match step.action {
+                    Join => assert!(joined.insert(step.who)),
+                    Leave => assert!(joined.remove(&step.who) && !joined.is_empty()),
+                    _ => {}
+                }
+                actions.insert(step.action);
+            }
+        }
+        assert!(actions.is_superset(&[Join, Leave, SelectGroup, Isolate, Lose].into()));
+        assert!(actions.is_disjoint(&[FivePeers, Restart, Snapshots].into()));
+    }
+
     proptest::proptest! {
         #![proptest_config(crate::test_support::seeded())]
         #[test]
         fn a_scenario_survives_its_file(seed: u64) {
-            let schedule = Schedule::of(1, true, &steps(seed, Part::Snapshots), &|_| None);
-            assert_eq!(Schedule::parse(&schedule.to_text()), Ok(schedule));
+            for drawn in [steps(seed, Part::Snapshots), sharded_steps(seed, Part::Snapshots)] {
+                let schedule = Schedule::of(1, true, &drawn, &|_| None);
+                assert_eq!(Schedule::parse(&schedule.to_text()), Ok(schedule));
+            }
         }
     }
 }

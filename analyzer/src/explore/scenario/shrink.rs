@@ -60,4 +60,15 @@ mod tests {
             |steps: &[Injection]| Ok::<_, ()>((steps.iter().filter(is_needed).count() == 2).then(|| steps.to_vec()));
         assert_eq!(shrink((0..20).map(|amount| step(amount, 1)).collect(), fails), Ok(vec![step(3, 14), step(17, 3)]));
     }
+
+    #[test]
+    fn a_fault_keeps_the_steps_that_start_and_select_its_group() {
+        use Action::{Crash, Join, Leave, SelectGroup};
+        let step = |(action, who)| Injection::everywhere(Effect::Step(Step { action, who, amount: 0, wait_ms: 0 }));
+        let all = [(Join, 1), (SelectGroup, 1), (Join, 2), (SelectGroup, 2), (Leave, 0), (Crash, 0)].map(step);
+        let needed = [(Join, 2), (SelectGroup, 2), (Crash, 0)].map(step);
+        let fails =
+            |steps: &[Injection]| Ok::<_, ()>(needed.iter().all(|it| steps.contains(it)).then(|| steps.to_vec()));
+        assert_eq!(shrink(all.to_vec(), fails), Ok(needed.to_vec()));
+    }
 }
