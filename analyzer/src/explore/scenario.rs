@@ -14,6 +14,10 @@ use super::plan::{Effect, Fired, Injection};
 pub(crate) use crate::course::SCENARIO_TEST as TEST;
 use crate::model::{Event, Trace};
 
+/// This outlasts an election. A much longer hold would itself break the drivers' deadlines for progress.
+#[cfg(feature = "cli")]
+pub(super) const LONGEST_HOLD_NS: u64 = 4_000_000_000;
+
 /// What a step does. `docs/topics/scenarios.md` describes each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Action {

@@ -76,7 +76,13 @@ impl Aim {
         let longest_waits =
             BTreeSet::from_iter(self.added_waits(seen).into_iter().map(|(_, ns)| *ns)).into_iter().rev();
         let own = longest_waits.take(2).map(|ns| ns.saturating_mul(2).clamp(1, MAX_PAUSE_NS));
-        own.chain([0, 1_000_000_000, 60_000_000_000, MAX_DELAY_NS, MAX_PAUSE_NS]).collect()
+        let limit = if self.is_scenario() { crate::explore::scenario::LONGEST_HOLD_NS } else { MAX_PAUSE_NS };
+        own.chain([0, 1_000_000_000, 60_000_000_000, MAX_DELAY_NS, MAX_PAUSE_NS]).map(|ns| ns.min(limit)).collect()
+    }
+
+    #[cfg(feature = "cli")]
+    fn is_scenario(&self) -> bool {
+        self.entries.iter().any(|entry| entry.injection.is_step())
     }
 
     /// Stops the task that was late in the failure, for longer than any test waits. Returns its line too.
