@@ -191,6 +191,9 @@ func (w *ServiceWrite) Record(how string, key, value interface{}) {
 	g := Current()
 	if serviceOf(g).restoring {
 		g.step(w.site, stepRestore, "fields", w.covers, "how", how)
+		if how == "reset" {
+			serviceOf(g).seen = nil // The same lines may restore the field again.
+		}
 		return
 	}
 	args := append(make([]interface{}, 0, 12), "field", w.field)
