@@ -22,7 +22,7 @@ type manifestPackage struct {
 	Untraced string   `json:"untraced"`
 	// Each test can run in a process of its own.
 	Independent bool `json:"independent"`
-	// It has a Raft or a key/value service that our scenarios can drive.
+	// It has a Raft or a service that our scenarios can drive.
 	Scenarios bool `json:"scenarios"`
 	// The directories of the imported packages that belong to the project.
 	Imports     []string `json:"imports"`

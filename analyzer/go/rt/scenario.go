@@ -82,7 +82,7 @@ func (lab *labInterface) runScenario(test interface{}) {
 }
 
 func (s *scenario) addGroup(gid int) *group {
-	g := &group{gid: gid, makeMember: s.makePeer, members: make([]*member, s.groupSize)}
+	g := &group{gid: gid, name: idText(gid), makeMember: s.makePeer, members: make([]*member, s.groupSize)}
 	g.setLatency(s.networkLatency)
 	s.groups = push(s.groups, g)
 	s.startGroup(g)

@@ -102,6 +102,7 @@ type member struct {
 // group is the peers of one Raft. Only a sharded service has several.
 type group struct {
 	gid          int
+	name         string // As a cluster in the trace.
 	makeMember   reflect.Value
 	members      []*member
 	isCut        [5][5]bool       // By sender and receiver.
@@ -142,7 +143,7 @@ func (m *member) read(method string) string {
 // groupOf returns nil for a peer of the controller.
 func (c *cluster) groupOf(peer *labPeer) *group {
 	for _, g := range c.groups {
-		if strconv.Itoa(g.gid) == peer.server.group {
+		if g.name == peer.server.group {
 			return g
 		}
 	}
@@ -228,9 +229,7 @@ func (m *member) diskOfType(pointer reflect.Type) interface{} {
 	return m.disk.Interface()
 }
 
-func (g *group) serverName(id int) string {
-	return "server-" + strconv.Itoa(g.gid) + "-" + strconv.Itoa(id)
-}
+func (g *group) serverName(id int) string { return "server-" + g.name + "-" + strconv.Itoa(id) }
 
 func (g *group) serverNames() (names []string) {
 	for id := range g.members {
@@ -244,7 +243,7 @@ func (g *group) prefix() string {
 	if g.gid == 0 {
 		return ""
 	}
-	return "in group " + strconv.Itoa(g.gid) + ", "
+	return "in group " + g.name + ", "
 }
 
 func (c *cluster) makeEnd(name, server string) reflect.Value {

@@ -53,11 +53,11 @@ func (lab *labInterface) controllerMovesShards() bool {
 
 // startShards starts the controller, and gives all shards to the first group.
 func (s *scenario) startShards() {
-	size := 3
+	name, size := "ctrler", 3
 	if s.controllerMovesShards() {
-		size = 1
+		name, size = "0", 1
 	}
-	s.controller = &group{makeMember: reflect.ValueOf(shardPart("controller")), members: make([]*member, size)}
+	s.controller = &group{name: name, makeMember: reflect.ValueOf(shardPart("controller")), members: make([]*member, size)}
 	s.startGroup(s.controller)
 	s.admin = s.makeControllerClient()
 	s.request(s.groupToJoin(0), true)
@@ -65,6 +65,7 @@ func (s *scenario) startShards() {
 	go Go(driverSite("controller")).Run(s.administer)
 	if !s.await(recoveryTime, s.isConfigured) {
 		s.fail(nil, "%s has not returned after %v", s.pendingChange(), recoveryTime)
+		return
 	}
 	TesterPhase(fmt.Sprintf("group %d has all shards", s.gid))
 }

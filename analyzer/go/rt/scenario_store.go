@@ -79,9 +79,13 @@ func (c *cluster) startStore(m *member, ends interface{}) []interface{} {
 	return m.owned
 }
 
+// raftOf finds the field by its type, because some solutions rename it.
 func raftOf(server reflect.Value) reflect.Value {
-	if server.Elem().FieldByName("rf").IsValid() {
-		return privateField(server, "rf")
+	fields := server.Type().Elem()
+	for i := 0; i < fields.NumField(); i++ {
+		if field := fields.Field(i); field.Type.Implements(reflect.TypeOf((*labRaft)(nil)).Elem()) {
+			return privateField(server, field.Name)
+		}
 	}
 	return invoke(server.MethodByName("Raft"))
 }
@@ -193,7 +197,8 @@ func (s *scenario) awaitClerks() {
 		}
 	}
 	var busy *clerk
-	for waited := time.Duration(0); waited < recoveryTime && !s.hasFailed; waited += 4 * pollTime {
+	waited, requests := time.Duration(0), s.requests
+	for waited < s.patience(s.requests-requests) && !s.hasFailed {
 		for _, ck := range later {
 			if ck.backlog = 1; waited == 0 {
 				ck.goal = ck.done + 3
@@ -202,17 +207,25 @@ func (s *scenario) awaitClerks() {
 		changed := s.changed
 		s.sleep(4 * pollTime)
 		s.removeGroups()
-		if s.changed > changed {
-			waited = -4 * pollTime // Each configuration gets the whole time, and operations of its own.
+		if waited += 4 * pollTime; s.changed > changed {
+			waited, requests = 0, s.requests // Each configuration gets the whole time, and operations of its own.
 		} else if busy = busyClerk(earlier, later); busy == nil && s.isConfigured() {
 			return
 		}
 	}
 	if !s.isConfigured() {
-		s.fail(nil, "%s has not returned %v after the last fault", s.pendingChange(), recoveryTime)
+		s.fail(nil, "%s has not returned %v after the last fault", s.pendingChange(), waited)
 	} else if busy != nil {
-		s.fail(nil, "an operation of clerk %d has not returned %v after the last fault", busy.id, recoveryTime)
+		s.fail(nil, "an operation of clerk %d has not returned %v after the last fault", busy.id, waited)
 	}
+}
+
+// patience is shorter for a sharded service that is busy in vain. Each retry may lengthen the log of its controller.
+func (s *scenario) patience(requests int) time.Duration {
+	if s.isSharded && requests > futileRequests {
+		return recoveryTime / 2
+	}
+	return recoveryTime
 }
 
 func busyClerk(earlier, later []*clerk) (busy *clerk) {
