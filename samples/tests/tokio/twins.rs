@@ -1,5 +1,6 @@
 //! Test programs: tokio services that hang, each with a fixed version. Barriers and channels force the interleaving.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Barrier};
 use std::time::Duration;
 
@@ -268,10 +269,14 @@ async fn serve(fixed: bool, mut requests: mpsc::Receiver<mpsc::Sender<()>>, mut 
     }
 }
 
+/// Set once the request is in the queue and in the trace. The queue's capacity changes before either.
+static IS_SENT: AtomicBool = AtomicBool::new(false);
+
 /// The caller keeps a sender of its reply channel, so a dropped request does not close it.
 async fn call(server: mpsc::Sender<mpsc::Sender<()>>) {
     let (reply, mut replies) = mpsc::channel(1);
     server.send(reply.clone()).await.unwrap();
+    IS_SENT.store(true, Ordering::Release);
     replies.recv().await;
 }
 
@@ -279,7 +284,7 @@ async fn select_event(fixed: bool) {
     let ((server, requests), reload) = (mpsc::channel(1), Arc::new(Notify::new()));
     let (queue, notify) = (server.clone(), reload.clone());
     let caller = tokio::spawn(call(server));
-    while queue.capacity() > 0 {
+    while !IS_SENT.load(Ordering::Acquire) {
         yield_now().await;
     }
     let reloads = async move {
@@ -296,7 +301,7 @@ async fn select_event(fixed: bool) {
 async fn select_tick(fixed: bool, is_queued: bool) {
     let (server, requests) = mpsc::channel(1);
     let caller = tokio::spawn(call(server));
-    while is_queued && requests.is_empty() {
+    while is_queued && !IS_SENT.load(Ordering::Acquire) {
         yield_now().await;
     }
     serve(fixed, requests, async || sleep(TICK).await).await;

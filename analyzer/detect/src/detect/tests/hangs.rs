@@ -1,7 +1,8 @@
 //! Tests the rule that decides whether a blocked task is hung. Each hang must be reported with its root cause, and the
 //! same waits must be harmless once the trace shows something that could end them.
 
-use crate::testing::hangs::{LATER, TICKER, assert_roots};
+use crate::facts::Facts;
+use crate::testing::hangs::{LATER, TICKER, assert_roots, killed_run};
 
 #[test]
 fn a_wait_is_hung_unless_there_is_evidence_of_a_waker() {
@@ -104,4 +105,20 @@ fn a_dropped_signal_is_the_cause_unless_the_receiver_checked_afterwards() {
     assert_roots("", &checked, &["channel-without-partner"]);
     // A buffer that is full holds a signal already.
     assert_roots("", &missed.replace("capacity=0", "capacity=1"), &["channel-without-partner"]);
+}
+
+#[test]
+fn a_cancelled_request_is_found_however_often_its_server_was_polled_before() {
+    for polls in [0, 1_000] {
+        let idle = "1 task.poll by=1; 1 task.wake by=1; 1 task.pend;".repeat(polls);
+        let events = format!(
+            "1 task.poll by=1; 1 chan.recv chan=queue; 1 sem.wait sem=reload n=1; 1 task.pend; {idle}
+             2 task.poll by=3; 2 chan.sent chan=queue item=1; 2 chan.new chan=reply; 2 chan.recv chan=reply; 2 task.pend;
+             1 task.poll by=1; 1 chan.received chan=queue item=1; 1 sleep; 1 sem.release sem=reload n=1; 1 task.pend;
+             1 task.poll by=1; 1 sem.acquire sem=reload n=1; 1 sleep.end outcome=cancelled;
+             1 chan.recv chan=queue; 1 sem.wait sem=reload n=1; 1 task.pend wakers=2"
+        );
+        let (trace, killed) = killed_run("", &events);
+        assert_eq!(Facts::new(&trace, &killed).wait_graph().causes().cancelled.len(), 1, "{polls} polls");
+    }
 }

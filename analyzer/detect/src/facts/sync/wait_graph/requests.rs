@@ -14,6 +14,8 @@ use crate::model::{Event, EventId};
 
 /// How many events of a task are searched on either side of a request.
 const CONTEXT: usize = 256;
+/// The same, with the polls before the request. A task that yields in a loop has many.
+const MAX_SEARCHED: usize = 100_000;
 
 /// A caller that waits for the reply to a request whose handling was cancelled.
 #[derive(Clone, Copy, Debug)]
@@ -72,6 +74,10 @@ fn last_send<'t>(moment: &Moment<'_, 't>, wait: &Wait) -> Option<Event<'t>> {
     last.filter(|event| event.kind() == Some(ChanSent))
 }
 
+fn is_scheduling(event: Event<'_>) -> bool {
+    matches!(event.kind(), Some(Kind::TaskPoll | Kind::TaskWake | Kind::TaskPend))
+}
+
 /// Checks whether the task that `received` a request went back to its queue with the handling cancelled. Returns the
 /// wait at which it was cancelled, and whether the request is lost.
 fn cancellation(moment: &Moment<'_, '_>, received: Event<'_>) -> Option<(Wait, bool)> {
@@ -84,7 +90,8 @@ fn cancellation(moment: &Moment<'_, '_>, received: Event<'_>) -> Option<(Wait, b
     let begun = |events: &[Event<'_>]| events.iter().filter_map(|event| waits.began_at(event.id())).collect::<Vec<_>>();
     let ends_in_time = |wait: &Wait| wait.end.is_some_and(|end| end < after[back].id());
     let mut rivals = begun(&after[..back]);
-    let before: Vec<_> = own.before(received.id()).iter().rev().take(CONTEXT).map(|event| trace.event(event)).collect();
+    let before = own.before(received.id()).iter().rev().take(MAX_SEARCHED).map(|event| trace.event(event));
+    let before: Vec<_> = before.filter(|event| !is_scheduling(*event)).take(CONTEXT).collect();
     let earlier = begun(&before);
     let handling = *rivals.iter().rfind(|wait| ends_in_time(wait) && outcome(wait) == Some("cancelled"))?;
     // The branch that won ended in the poll that cancelled the handling.
