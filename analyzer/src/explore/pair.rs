@@ -283,15 +283,24 @@ impl<'w> Runs<'w> {
 
     /// Returns the accesses of the failing run that conflict with `second` and precede it, but do not in the passing run.
     pub(crate) fn overtakers(self, second: &Access) -> Vec<&'w Access> {
+        self.find_overtakers(second).into_iter().flatten().collect()
+    }
+
+    /// Whether there is such an access. In a stress test, there are thousands for each.
+    pub(crate) fn is_overtaken(self, second: &Access) -> bool {
+        self.find_overtakers(second).is_some_and(|mut all| all.next().is_some())
+    }
+
+    fn find_overtakers(self, second: &Access) -> Option<impl Iterator<Item = &'w Access>> {
         let Runs { failing, passing, common, scope } = self;
-        let Some(&in_passing) = passing.by_key.get(&second.key) else { return Vec::new() };
+        let in_passing = *passing.by_key.get(&second.key)?;
         let in_failing = failing.by_key.get(&second.key).copied();
         let end = [in_failing, failing.before_failure].into_iter().flatten().fold(failing.accesses.len(), usize::min);
         let object = passing.accesses[in_passing].object;
         // A timer fires only in one run, and is stopped only in the other. An earlier operation then identifies it.
         let earlier = || passing.accesses[..common].iter().rposition(|it| it.object == object);
         let own_object = in_failing.or_else(earlier).map(|index| failing.accesses[index].object);
-        let overtakes = |first: &&Access| {
+        let overtakes = move |first: &&Access| {
             let is_same_object = match passing.get(first.key).filter(|_| in_failing.is_none()) {
                 Some(first) => first.object == object,
                 None => own_object == Some(first.object),
@@ -306,7 +315,7 @@ impl<'w> Runs<'w> {
             let is_pending = failing.ends.get(&second.task).is_none_or(|end| *end > first.position);
             matters && is_pending && passing.by_key.get(&first.key).is_none_or(|index| *index > in_passing)
         };
-        failing.accesses[common.min(end)..end].iter().filter(overtakes).collect()
+        Some(failing.accesses[common.min(end)..end].iter().filter(overtakes))
     }
 
     /// Returns a pair in which the use of a file, a socket or a lock succeeds in one order, and fails in the other.

@@ -13,6 +13,9 @@ use crate::runner::Error;
 const MAX_CANDIDATES: usize = 300;
 const MAX_TASKS: usize = 6;
 const MAX_CASES: usize = 3;
+/// So many operations come from a loop, whose first round is as good as any. A bisection tries these many of them first.
+const LONG_LIST: usize = 256;
+const FIRST_ROUND: usize = 3;
 
 /// The keys of two operations, in the order that fails.
 pub(super) type Pair = [u64; 2];
@@ -38,8 +41,9 @@ pub(in crate::engine) fn leading(
     mut test: impl FnMut(usize) -> Result<bool, Error>,
 ) -> Result<usize, Error> {
     let mut open = 0..count;
+    let in_order = if count >= LONG_LIST { FIRST_ROUND } else { 1 };
     while !open.is_empty() {
-        let index = if open.start == 0 { 0 } else { open.start.midpoint(open.end) };
+        let index = if open.start < in_order { open.start } else { open.start.midpoint(open.end) };
         if test(index)? { open.start = index + 1 } else { open.end = index }
     }
     Ok(open.start)
@@ -47,7 +51,7 @@ pub(in crate::engine) fn leading(
 
 /// Returns the operations of `task` that are overtaken in the failing run. By default it is the first task with one.
 pub(super) fn overtaken<'w>(runs: Runs<'w>, task: Option<u64>) -> Vec<&'w Access> {
-    let is_overtaken = |access: &&Access| !runs.overtakers(access).is_empty();
+    let is_overtaken = |access: &&Access| runs.is_overtaken(access);
     let all = runs.after_parting().iter();
     let task = task.or_else(|| Some(all.clone().take(MAX_CANDIDATES).find(is_overtaken)?.task));
     all.filter(|access| Some(access.task) == task).take(MAX_CANDIDATES).filter(is_overtaken).collect()
@@ -57,7 +61,7 @@ pub(super) fn overtaken<'w>(runs: Runs<'w>, task: Option<u64>) -> Vec<&'w Access
 pub(super) fn overtaken_tasks(runs: Runs<'_>) -> Vec<u64> {
     let mut tasks = Vec::new();
     for access in runs.after_parting().iter().take(MAX_CANDIDATES) {
-        if tasks.len() < MAX_TASKS && !tasks.contains(&access.task) && !runs.overtakers(access).is_empty() {
+        if tasks.len() < MAX_TASKS && !tasks.contains(&access.task) && runs.is_overtaken(access) {
             tasks.push(access.task);
         }
     }
@@ -171,8 +175,15 @@ impl Attempts<'_> {
 #[cfg(test)]
 mod tests {
     #[test]
+    fn the_boundary_of_a_long_loop_is_found_in_its_first_round() {
+        assert_eq!(super::leading(30_000, |index| Ok(index % 2 == 0)).ok(), Some(1));
+    }
+
+    #[test]
     fn bisection_finds_every_boundary() {
-        for (count, boundary) in (0..20).flat_map(|count| (0..=count).map(move |boundary| (count, boundary))) {
+        for (count, boundary) in
+            (0..20).chain([super::LONG_LIST]).flat_map(|count| (0..=count).map(move |boundary| (count, boundary)))
+        {
             assert_eq!(super::leading(count, |index| Ok(index < boundary)).ok(), Some(boundary));
         }
     }
