@@ -56,7 +56,10 @@ fn check_all(in_rust: bool) {
 
 fn check(project: &Project, status: i32) {
     let expected = fs::read_to_string(project.source.join("expected.txt")).unwrap();
-    check_default_mode(project, status);
+    // The failing Go programs take many minutes in that mode, so `.ci/long` has them.
+    if status != 1 || is_rust(&project.source) || std::env::var_os("PEERSCOPE_TEST_THOROUGH").is_some() {
+        check_default_mode(project, status);
+    }
     project.expect(&format!("peerscope search {LIMITS} --save -- $TESTS"), status, &expected);
     if status == 1 {
         project.expect("peerscope test --simulate --values never -- $TESTS", 1, "^saved failure .* happened again");

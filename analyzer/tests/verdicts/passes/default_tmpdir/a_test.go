@@ -7,7 +7,8 @@ import (
 )
 
 func TestDefault(t *testing.T) {
-	if _, isSet := os.LookupEnv("TMPDIR"); isSet || os.TempDir() == "/tmp" {
+	hasOwn := os.Getenv("PEERSCOPE_HIDE_TMPDIR") != "" // A control run has the default directory.
+	if _, isSet := os.LookupEnv("TMPDIR"); isSet || hasOwn && os.TempDir() == "/tmp" {
 		t.Fatal("expected a directory for this run, without the variable:", os.TempDir())
 	}
 }
