@@ -317,6 +317,9 @@ func (s *Scope) context() uint32 {
 	return s.id
 }
 
+// writtenEvents is the position in the trace. Unlike eventCount, it includes the notes of a search.
+var writtenEvents uint64
+
 // write appends an event whose values are numbers, followed by the values of pairs.
 func (g *G) write(shape uint32, numbers []uint64, pairs []interface{}) stamp {
 	if g.selection != nil && g.descriptor == getg() {
@@ -324,6 +327,7 @@ func (g *G) write(shape uint32, numbers []uint64, pairs []interface{}) stamp {
 	}
 	g.waits, g.joining, g.wakeAt = g.waits[:0], nil, 0
 	eventCount++
+	writtenEvents++
 	g.markChanged()
 	if !rec.open {
 		return stamp{}

@@ -134,14 +134,14 @@ func topFrame() *Frame {
 
 func (f *Frame) add(kind uint64, id uint32, a, b, c, d uint64) uint64 {
 	count := &values.records[0][0]
-	if f.isLeftOut || *count >= maxRecords || uint64(eventCount) > values.maxEvent {
+	if f.isLeftOut || *count >= maxRecords || writtenEvents > values.maxEvent {
 		return f.last
 	}
 	number := *count + 1
 	if kind == enterRecord || kind == stepRecord {
 		f.step = number
 	}
-	values.records[1+*count%valueWindow] = valueRecord{kind<<60 | uint64(id)<<32 | uint64(eventCount), f.last<<32 | f.step, a, b, c, d}
+	values.records[1+*count%valueWindow] = valueRecord{kind<<60 | uint64(id)<<32 | writtenEvents, f.last<<32 | f.step, a, b, c, d}
 	*count, f.last = number, number
 	return number
 }
