@@ -2,6 +2,7 @@
 //!
 //! All detectors and reports use these helpers, so that an object has the same name in every message.
 
+pub mod constants;
 pub(crate) mod raft;
 
 use peerscope_format::vocabulary::Body;

@@ -7,7 +7,7 @@
 //! - `links` connects findings to each other as cause and effect.
 //! - `path` decides which findings concern the log entry, term, task or lock that failed.
 //! - `proof` decides whether the failure depends on one of them. Only then is that a cause.
-//! - `steps` lists the events before the failure if it has no cause.
+//! - If it has no cause, `request` follows the call that failed, and `steps` lists the events to show.
 //!
 //! Finally, findings of one detector with the same peers, source lines and causes are merged into one with a count.
 
@@ -20,6 +20,7 @@ mod links;
 mod noise;
 mod path;
 mod proof;
+pub mod request;
 mod scenario;
 mod stall;
 mod steps;

@@ -28,6 +28,7 @@ type flow struct {
 	Index   int      `json:"index,omitempty"`
 	Name    string   `json:"name,omitempty"`
 	Names   []string `json:"names,omitempty"`
+	Lines   []string `json:"lines,omitempty"` // Of a literal on several lines, the place of each field.
 	Target  string   `json:"target,omitempty"`
 	Parts   []*flow  `json:"parts,omitempty"`
 }
@@ -457,6 +458,9 @@ func (d *detailer) literal(n *ast.CompositeLit) *flow {
 	structure, isStruct := t.Underlying().(*types.Struct)
 	result := &flow{Kind: "elements"}
 	for i, e := range n.Elts {
+		if isStruct && d.line(n.Lbrace) != d.line(n.Rbrace) {
+			result.Lines = append(result.Lines, d.Src0(e.Pos()))
+		}
 		pair, isPair := e.(*ast.KeyValueExpr)
 		if isPair {
 			e = pair.Value

@@ -16,6 +16,8 @@ const (
 	livelockTime = 30 * time.Second
 	// livelockRequests separates retrying from a few requests that the network delayed.
 	livelockRequests = 30
+	// testLimit is the time that the course allows a whole test.
+	testLimit = 120 * time.Second
 )
 
 // retries counts the clerks' requests since an operation last began or ended, or the tester last changed the network.
@@ -24,9 +26,11 @@ type retries struct {
 	requests int
 	// toRemoved counts the latest requests in a row that went to groups which the tester has removed.
 	toRemoved int
+	// testRanAt is the time of the last request at which the test's own goroutine was not waiting for its clients.
+	testRanAt uint64
 }
 
-func (r *retries) reset() { *r = retries{since: now()} }
+func (r *retries) reset() { *r = retries{since: now(), testRanAt: r.testRanAt} }
 
 // countRequest counts a request of the client that g runs, and ends the process in a livelock.
 func (net *labNet) countRequest(g *G, call *RPC, to *labServer) {
@@ -37,6 +41,7 @@ func (net *labNet) countRequest(g *G, call *RPC, to *labServer) {
 		return
 	}
 	r.requests++
+	r.checkClients(g)
 	if r.requests < livelockRequests || time.Duration(now()-r.since) < livelockTime || g.test == nil {
 		return
 	}
@@ -54,6 +59,22 @@ func (net *labNet) countRequest(g *G, call *RPC, to *labServer) {
 		why = fmt.Sprintf("stopped as a livelock: %s is still sent to group %s, which has left and shut down", call.method, to.group)
 	}
 	test.exitTest(site, why)
+}
+
+// checkClients ends the process if the test has waited too long for a client whose operations complete, as one does that
+// polls a lock.
+func (r *retries) checkClients(g *G) {
+	if g.test == nil {
+		return
+	}
+	rec.Lock()
+	test := g.test.task
+	if r.testRanAt == 0 || g.test.ended || test.wakeAt != 0 || len(test.waits) == 0 || labTaskOf(test).inClerk {
+		r.testRanAt = now()
+	} else if time.Duration(now()-r.testRanAt) >= testLimit {
+		test.exitTest(nil, fmt.Sprintf("stopped as a livelock: a client did not complete its work in %v, the limit for a whole test", testLimit))
+	}
+	rec.Unlock()
 }
 
 // exitTest fails the test that g runs, and ends the process. The caller holds rec's lock.

@@ -151,13 +151,13 @@ type largeField struct {
 // recordSizes records what the servers have saved, if the message of a test's failure is about that.
 func recordSizes(failure string) {
 	says := func(words string) bool { return strings.Contains(strings.ToLower(failure), words) }
-	if !isLab || !says("too large") && !says("too big") && !says("not trimmed") {
+	if !isLab || !says("too large") && !says("too big") && !says("not trimmed") && !says("too much space") {
 		return
 	}
 	g, net := lockNet()
 	defer labMu.Unlock()
 	var large []largeField
-	for slot, isBlamed := range [2]bool{says("log") || says("state"), says("snapshot")} {
+	for slot, isBlamed := range [2]bool{says("log") || says("state"), says("snapshot") || says("space")} {
 		if fields := net.recordSaved(g, slot); isBlamed {
 			large = append(large, fields...)
 		}

@@ -1,13 +1,13 @@
 //! The results of a test command: one line per test, the findings, the coverage gaps and the exit status.
 
 mod formats;
+pub(crate) mod repeat;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_analyzer::detect::finding::Severity;
-use peerscope_analyzer::explore::schedule::Schedule;
 use peerscope_analyzer::facts::WAITING_KINDS;
 use peerscope_analyzer::report::escape::{Escaped, clip, quoted};
 use peerscope_analyzer::report::instrumentation::INSTRUMENTATION;
@@ -15,21 +15,21 @@ use peerscope_analyzer::report::twin::Flaky;
 use peerscope_analyzer::report::verdicts::Verdict;
 use peerscope_analyzer::report::{Options, Report, duration};
 
+use self::repeat::Repeat;
 use super::args::launch::When;
 use crate::cli::{Exit, Failure, output};
+use crate::engine;
 use crate::engine::campaign::Done;
-use crate::engine::{self, schedules};
 use crate::facts::Facts;
 use crate::parallel::lock;
 use crate::runner::captured::{OUTPUT, Tail};
 use crate::runner::launcher::Launcher;
 use crate::runner::launcher::detailed::Detailed;
 use crate::runner::outcome::{Outcome, Test};
-use crate::runner::place::Place;
 use crate::runner::session::Session;
 use crate::runner::simulation::replay::Replay;
 use crate::runner::supervisor::End;
-use crate::runner::target::Run;
+use crate::values::Story;
 use crate::words::story::Stories;
 
 /// The repetitions of a test that have the same result.
@@ -105,7 +105,7 @@ impl Results {
         launcher: &Launcher,
         values: When,
     ) -> Result<(Results, engine::Verdict), Failure> {
-        let detailed = in_detail(&done, launcher, values);
+        let detailed = Repeat::of(&done).in_detail(&done.outcome, launcher, values);
         let Done { mut outcome, verdict, folder, .. } = done;
         launcher.add_doc_tests(&folder, &mut outcome);
         if let Ok(Some(flaky)) = Flaky::find(std::slice::from_ref(&folder)) {
@@ -118,6 +118,15 @@ impl Results {
         }
         let replays = Vec::from_iter(verdict.replay.clone().filter(|_| outcome.build_failure.is_none()));
         Ok((Results::new(outcome, Tail::read(&folder), (replays, detailed), launcher.session())?, verdict))
+    }
+
+    /// Repeats the run with its values recorded.
+    pub(crate) fn add_story(&mut self, repeat: &Repeat, launcher: &Launcher, values: When) {
+        self.detailed = repeat.in_detail(&self.outcome, launcher, values);
+    }
+
+    pub(crate) fn story(&self) -> Option<&Story> {
+        self.detailed.as_ref()?.story()
     }
 
     /// Why the run has no verdict, if so.
@@ -343,17 +352,6 @@ impl Results {
         }
         Ok(())
     }
-}
-
-/// Repeats a run of a search with its values recorded, if that is wanted and possible.
-fn in_detail(done: &Done, launcher: &Launcher, values: When) -> Option<Detailed> {
-    let install = |(path, schedule): (PathBuf, Schedule)| {
-        let rules = schedules::fit(&path, &schedule, launcher.session().source_root())?;
-        schedules::install(&done.folder, schedule.seed, &rules)
-    };
-    let plan = done.schedule().and_then(|schedule| schedule.map(install).transpose()).ok()?;
-    let run = Run { variables: plan.as_slice(), echo: false, ..done.run() };
-    launcher.replay_in_detail(&Place::new(Some(&done.folder), Path::new("")).ok()?, &run, &done.outcome, values.into())
 }
 
 /// Whether an error involves a wait, as every hang does.

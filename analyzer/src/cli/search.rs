@@ -7,6 +7,7 @@ mod formats;
 mod json;
 mod page;
 mod part;
+mod stories;
 mod summary;
 #[cfg(test)]
 mod tests;
@@ -114,8 +115,9 @@ pub(super) struct Args {
     /// Also write a report to a file, such as junit=report.xml; can be repeated
     #[arg(long = "report", value_name = "FORMAT=FILE", value_parser = formats::report, help_heading = "Output")]
     reports: Vec<(Format, PathBuf)>,
-    /// Replay each Go failure with all its values recorded, after the search; this needs another build
-    #[arg(long, value_name = "WHEN", value_enum, default_value = "never", help_heading = "Output")]
+    /// Replay failures with their values recorded, after the search; `auto` does so in a lab or for a test that always fails, if no
+    /// detector has blamed a line
+    #[arg(long, value_name = "WHEN", value_enum, default_value = "auto", help_heading = "Output")]
     values: When,
 
     #[command(flatten)]

@@ -166,7 +166,8 @@ impl Launcher {
         }
     }
 
-    /// Replays the first failed test of `run`, which was recorded in `place`. A Rust test only gets its loops described.
+    /// Replays the first failed test of `run`, which was recorded in `place`. A Rust test, or one in real time, gets a story
+    /// from its events alone.
     pub(crate) fn replay_in_detail(
         &self,
         place: &Place,
@@ -175,11 +176,13 @@ impl Launcher {
         when: When,
     ) -> Option<Detailed> {
         match self {
-            _ if when == When::Never || outcome.end == End::Interrupted || outcome.build_failure.is_some() => None,
-            Launcher::Command(target) if self.session().is_go() => {
-                run.seed.and_then(|_| target.detailed(place, run, outcome, when))
+            _ if when == When::Never || self.session().is_interrupted() || outcome.build_failure.is_some() => None,
+            Launcher::Command(target) if self.session().is_go() && run.seed.is_some() => {
+                target.detailed(place, run, outcome, when)
             }
-            _ => Detailed::of_loops(outcome, self.session().checks()),
+            _ if self.session().is_go() => Detailed::of_end(outcome, self.session().checks()),
+            _ => Detailed::of_loops(outcome, self.session().checks())
+                .or_else(|| Detailed::of_end(outcome, self.session().checks())),
         }
     }
 

@@ -152,7 +152,20 @@ fn a_group_that_has_left_does_not_restart() {
     let lab = lab();
     lab.write("raft/groups_test.go", include_str!("groups/groups_test.go"));
     let expected = "Freeze is still sent to group 7\nlimit this retry loop\n1 failing, 1 passed";
-    lab.expect("cd raft && peerscope search --seed 1 -n 2 --for 60min -- go test -run TestGroup", 1, expected);
+    lab.expect(
+        "cd raft && peerscope search --seed 1 -n 2 --for 60min --values never -- go test -run TestGroup",
+        1,
+        expected,
+    );
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_client_that_polls_forever_fails_its_test() {
+    let lab = lab();
+    lab.write("kvraft/polling_test.go", include_str!("groups/polling_test.go"));
+    let search = "cd kvraft && peerscope test --simulate --seed 1 --values never -- go test -run TestPollsForever";
+    lab.expect(search, 1, "a client did not complete its work\nGet..lock.. is called again and again");
 }
 
 #[test]

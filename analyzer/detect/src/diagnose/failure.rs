@@ -76,6 +76,12 @@ impl<'f, 't> Failure<'f, 't> {
         self.obstructions = Obstructions::at(facts, self.event, test_task);
     }
 
+    /// The first stall that a healthy cluster would have overcome by now.
+    pub(super) fn lasting_stall(&self) -> Option<&Stall> {
+        let has_lasted = |stall: &Stall| elapsed(self.facts.trace().event(stall.since), self.event) >= LONG_NS;
+        self.stalls.iter().find(|stall| stall.has_majority && has_lasted(stall))
+    }
+
     /// Returns up to `count` of the test's events before the failure that satisfy the predicate, newest first.
     pub(super) fn latest(&self, count: usize, test: impl Fn(Event<'t>) -> bool) -> Vec<Event<'t>> {
         // Bounds each search, which would otherwise scan the whole trace whenever too few events match. A much lower

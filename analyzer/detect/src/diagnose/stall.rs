@@ -9,11 +9,16 @@ use rustc_hash::FxHashSet;
 use crate::facts::{Facts, Link, PeerState, PeerStates};
 use crate::model::{Event, EventId, PeerId};
 
+/// A step of Raft that an entry needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub enum Step {
+    /// A peer becomes the leader.
     Election,
+    /// A follower stores the entry.
     Replication,
+    /// A peer's commit index reaches it.
     Commit,
+    /// A peer delivers it to its service.
     Apply,
 }
 

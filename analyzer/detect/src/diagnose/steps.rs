@@ -7,16 +7,16 @@
 //! The number of events in each list is a judgement. It aims to show one complete instance of the failed step. Fewer
 //! would cut that step off, and many more would bury it.
 
-use peerscope_format::shape::Slot;
-use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;
 
 use super::extent::Extents;
 use super::failure::Failure;
 use super::hang::{self, LONG_NS, elapsed};
+use super::request::{self, FailedRequest};
 use super::stall::{Stall, Step};
 use crate::course::{self, Symptom};
 use crate::describe::Words;
+use crate::describe::constants::message_fields;
 use crate::diagnose::finding::{CAUSE_UNKNOWN, Finding, Witness};
 use crate::facts::Facts;
 use crate::model::{Event, PeerId};
@@ -73,14 +73,9 @@ fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
     };
     let mut text = format!("{} {action}", Words(facts.trace()).actor(event.id()));
     text.extend(event.term().map(|term| format!(" in term {term}")));
-    let fields = event.record().fields();
-    let fields = fields.filter(|(name, slot, value)| {
-        !matches!(slot, Slot::Common(_))
-            && !matches!(value, ValueRef::Null)
-            && !matches!(*name, "rpc" | "method" | "model" | "via")
-    });
-    for (number, (name, _, value)) in fields.enumerate() {
-        let mut value = value.to_string();
+    let mut fields = message_fields(event);
+    fields.retain(|(name, _)| !matches!(*name, "rpc" | "method" | "model" | "via"));
+    for (number, (name, mut value)) in fields.into_iter().enumerate() {
         if let Some((cut, _)) = value.char_indices().nth(MAX_VALUE) {
             value.replace_range(cut.., "...");
         }
@@ -102,20 +97,16 @@ fn add(finding: &mut Finding, witnesses: impl IntoIterator<Item = Witness>) {
 /// Adds the events that led to the failure, and a hint, to a `test-failed` finding that has no cause. The hint claims
 /// only what the added events show.
 pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, finding: &mut Finding) {
-    let (facts, words) = (failure.facts, Words(failure.facts.trace()));
+    let facts = failure.facts;
     let of_peer = |event: Event<'_>| failure.peer().is_none_or(|peer| event.peer() == Some(peer));
-    if failure.symptom == Symptom::RemovedGroup {
-        return show_retries(failure, finding);
+    let (waits, stall) = (&failure.obstructions, failure.lasting_stall());
+    if stall.is_none()
+        && let Some(request) = request::of_client(failure)
+    {
+        return show_request(failure, request, finding);
     }
-    let waits = &failure.obstructions;
-    let is_proven =
-        |stall: &&Stall| stall.has_majority && elapsed(facts.trace().event(stall.since), failure.event) >= LONG_NS;
-    // A lab's test ends its clients with a send, which blocks for as long as one of them keeps retrying.
-    let awaits_client = failure.symptom == Symptom::Hang
-        && matches!(&waits.chain[..], [only] if facts.trace().event(only.begin).peer().is_none() && waits.roots.len() == 1)
-        && !last_client_call(failure).is_empty();
-    let (events, hint) = match (failure.symptom, failure.stalls.iter().find(is_proven)) {
-        _ if !waits.roots.is_empty() && !awaits_client => {
+    let (events, hint) = match (failure.symptom, stall) {
+        _ if !waits.roots.is_empty() && !awaits_client(failure) => {
             (Vec::new(), "start at the task that the others wait for".to_owned())
         }
         (_, Some(stall)) => stalled(failure, extents, stall),
@@ -150,7 +141,6 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
             let events = failure.latest(6, |event| is(event, &[Kind::RpcSend]));
             (events, "start at the last requests, shown above".into())
         }
-        (Symptom::WrongValue, _) => (operations(failure), "start at the last client operations, shown above".into()),
         (Symptom::NoLeader | Symptom::NoAgreement, _) if facts.coverage().writes(Kind::RpcRecv) => {
             let has_entries = |event: Event<'_>| is(event, &[Kind::RpcRecv]) && event.field::<u64>("count") > Some(0);
             let mut requests = failure.latest(1, has_entries);
@@ -158,10 +148,6 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
             let events = requests.into_iter().flat_map(|request| round_trip(failure, request)).collect();
             (events, "start at the last requests and their replies, shown above".into())
         }
-        (Symptom::Hang, _) => (
-            last_client_call(failure),
-            "a client was still sending requests: start at its last call, shown above".into(),
-        ),
         _ => (Vec::new(), String::new()),
     };
     let advice = if !events.is_empty() || !waits.roots.is_empty() {
@@ -175,44 +161,42 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
     let longest = hang::longest_waits(facts, failure.event);
     finding.witnesses.retain(|known| longest.iter().all(|wait| wait.event != known.event));
     add(finding, longest);
-    // Six waits cover an ordinary chain from the test to its cause. A longer chain is truncated for readability.
-    add(finding, waits.chain.iter().take(6).map(|wait| Witness::new(wait.begin, words.waiting(facts, wait))));
+    add_waits(failure, finding);
     finding.fix = format!("{CAUSE_UNKNOWN}; {advice}");
 }
 
-/// Shows the last requests to a group that has left, in place of the states of the peers, which play no part.
-fn show_retries(failure: &Failure<'_, '_>, finding: &mut Finding) {
-    finding.witnesses.retain(|known| known.event == failure.event.id());
-    let requests = failure.latest(3, |event| is(event, &[Kind::RpcSend]) && event.src() == failure.event.src());
-    add(finding, requests.into_iter().map(|event| witness(failure.facts, event)));
-    finding.fix =
-        "limit this retry loop, and then read the configuration again: a newer one no longer has that group".into();
-}
-
-/// Returns the events of the last completed call from outside the peers, if it is at most [`LONG_NS`] old. An older
-/// call would not show that a client was still active at the failure.
-fn last_client_call<'t>(failure: &Failure<'_, 't>) -> Vec<Event<'t>> {
+/// Whether the test only waits for a client that is still sending. A lab's test ends its clients with a send, which blocks
+/// for as long as one of them keeps retrying.
+fn awaits_client(failure: &Failure<'_, '_>) -> bool {
+    let (trace, waits) = (failure.facts.trace(), &failure.obstructions);
     let is_recent_call = |event: Event<'_>| {
         is(event, &[Kind::RpcReturn]) && event.peer().is_none() && elapsed(event, failure.event) <= LONG_NS
     };
-    let last = if failure.peers.is_empty() { Vec::new() } else { failure.latest(1, is_recent_call) };
-    last.into_iter().flat_map(|call| round_trip(failure, call)).collect()
+    let is_in_tester = waits.chain.iter().all(|wait| trace.event(wait.begin).peer().is_none());
+    is_in_tester && !failure.peers.is_empty() && !failure.latest(1, is_recent_call).is_empty()
 }
 
-/// Returns the failing task's last client operation, with the earlier operations on the same key.
-///
-/// Four calls usually reach back to the write that a wrong read should have seen. If the task recorded no operation,
-/// four RPC events show the clients' last two round trips.
-fn operations<'t>(failure: &Failure<'_, 't>) -> Vec<Event<'t>> {
-    let key =
-        |event: Event<'_>| event.record().fields().find(|(name, ..)| *name == "key").map(|(.., key)| key.to_string());
-    let mut events = failure.latest(1, |event| is(event, &[Kind::OpReturn]) && event.task() == failure.event.task());
-    match failure.latest(1, |event| is(event, &[Kind::OpCall]) && event.task() == failure.event.task()).first() {
-        Some(last) => events.extend(failure.latest(4, |event| is(event, &[Kind::OpCall]) && key(event) == key(*last))),
-        None => events
-            .extend(failure.latest(4, |event| is(event, &[Kind::RpcSend, Kind::RpcReturn]) && event.peer().is_none())),
+/// Shows the path of `request` in place of the states of the peers, whose Raft is not stalled.
+fn show_request(failure: &Failure<'_, '_>, request: FailedRequest, finding: &mut Finding) {
+    let (facts, key_event) = (failure.facts, finding.key_event());
+    finding.witnesses.retain(|known| known.event == key_event);
+    if !awaits_client(failure) {
+        add_waits(failure, finding);
     }
-    events
+    add(finding, request.steps);
+    finding.peers.retain(|peer| finding.witnesses.iter().any(|it| facts.trace().event(it.event).peer() == Some(*peer)));
+    finding.fix = match failure.symptom {
+        Symptom::RemovedGroup => {
+            "limit this retry loop, and then read the configuration again: a newer one no longer has that group".into()
+        }
+        _ => format!("{CAUSE_UNKNOWN}; {}", request.summary),
+    };
+}
+
+/// Six waits cover an ordinary chain from the test to its cause. A longer chain is truncated for readability.
+fn add_waits(failure: &Failure<'_, '_>, finding: &mut Finding) {
+    let (facts, waits) = (failure.facts, failure.obstructions.chain.iter().take(6));
+    add(finding, waits.map(|wait| Witness::new(wait.begin, Words(facts.trace()).waiting(facts, wait))));
 }
 
 /// Returns the send, receive, reply and return events of the RPC that `request` belongs to.

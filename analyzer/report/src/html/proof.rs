@@ -55,7 +55,7 @@ fn selector(kind: StepKind) -> &'static str {
     match kind {
         StepKind::Responsible(_) => "tr.responsible",
         StepKind::Witness(_) | StepKind::Consequence => "tr",
-        StepKind::Deciding => "tr.responsible.deciding",
+        StepKind::Deciding | StepKind::Statement => "tr.responsible.deciding",
         StepKind::Passing => "tr.responsible.passing",
         StepKind::Context | StepKind::Log => "tr.context",
     }
@@ -66,7 +66,9 @@ fn words(out: &mut Markup, step: &Step, finding: &FindingNote) {
     out.prose(&step.sentence());
     match step.kind.number() {
         Some(number) => source(out, &finding.witnesses[number - 1]),
-        None if step.kind == StepKind::Deciding => step.src.iter().for_each(|src| out.leaf("small", src)),
+        None if matches!(step.kind, StepKind::Deciding | StepKind::Statement) => {
+            step.src.iter().for_each(|src| out.leaf("small", src))
+        }
         None => {}
     }
 }

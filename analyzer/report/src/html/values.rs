@@ -15,6 +15,7 @@ pub(super) fn write(out: &mut Markup, story: &Story) {
             "p.faint",
             "The statements before the failure, traced back in a detailed replay. Each line explains the one that it is under.",
         );
+        story.request.iter().chain(&story.raft).for_each(|sentence| out.leaf("p", sentence));
         places(out, &story.places);
         story.log.iter().for_each(|message| out.leaf("p.faint", format_args!("Last logged: {message}")));
     });

@@ -1,7 +1,6 @@
 //! The output of `peerscope log`: the events of a trace as text, either one per line or in one column per peer. Events
 //! can be filtered, and a growing trace can be printed in parts.
 
-pub(crate) mod constants;
 pub(crate) mod fields;
 mod json;
 #[cfg(test)]
@@ -21,6 +20,7 @@ use super::escape::{clip, escape};
 use super::style::{Ink, Pen, Style};
 use super::template;
 use crate::describe::Words;
+use crate::describe::constants;
 use crate::facts::Guesses;
 use crate::model::{Accuracy, Dense, Event, EventId, PeerId, Table, TaskId, Trace};
 use crate::text::duration::timestamp;

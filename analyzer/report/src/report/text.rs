@@ -45,7 +45,7 @@ pub(super) fn write(report: &Report, out: &mut dyn Write, style: Style, detail: 
     next_steps(&mut pen, report, &groups)
 }
 
-/// The report without its coverage. `aside` follows the first bug, or precedes a failure of unknown cause.
+/// The report without its coverage. `aside` follows the first bug, or precedes one that does not show the faulty line.
 pub(super) fn without_coverage(report: &Report, aside: &str, out: &mut dyn Write, style: Style) -> io::Result<()> {
     let (mut pen, groups) = (Pen::new(out, style), report.groups());
     verdict(&mut pen, report, &groups)?;
@@ -185,7 +185,8 @@ fn files(pen: &mut Pen<'_>, report: &Report, groups: &[Group], verbose: bool) ->
 
 /// Each root cause with its consequences. Unless `in_full`, a bug of severity info is only counted if there are worse ones.
 fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool, mut aside: &str) -> io::Result<()> {
-    if groups.first().is_some_and(|group| report.findings[group.shown].fix.starts_with(CAUSE_UNKNOWN)) {
+    let first = groups.first().map(|group| &report.findings[group.shown]);
+    if first.is_some_and(|finding| finding.blames_no_line() || finding.is_of_service()) {
         pen.copy(std::mem::take(&mut aside))?;
     }
     let has_worse = report.worst() != Some(Severity::Info);

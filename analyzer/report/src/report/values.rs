@@ -6,7 +6,11 @@
 //! [`Story::of_loops`]. `docs/design/values.md` describes the design.
 
 mod branches;
+mod breaches;
+mod contrast;
 mod costs;
+#[doc(hidden)]
+pub mod diagram;
 mod files;
 mod links;
 mod log;
@@ -15,10 +19,12 @@ mod omissions;
 mod origins;
 mod program;
 mod questions;
+mod requests;
 mod restores;
 mod rounds;
 mod search;
 mod sizes;
+mod stalls;
 mod story;
 #[cfg(test)]
 mod tests;
@@ -29,12 +35,12 @@ use std::path::Path;
 use serde::Serialize;
 
 #[doc(hidden)]
-pub use self::files::collect;
+pub use self::files::{collect, package_of};
 use self::links::Links;
 use self::log::{Kind, Log, Number, Record};
 use self::program::StatementKind;
 #[doc(hidden)]
-pub use self::questions::{is_symptom, start_of_failure};
+pub use self::questions::{failed_request, is_symptom, start_of_failure};
 use self::search::{Search, Trail};
 pub(crate) use self::sizes::sizes_at;
 pub use self::story::{PLACES, Place, Question, Story};

@@ -128,6 +128,7 @@ fn an_entry_that_is_under_way_when_the_run_is_stopped_is_no_hint() {
     let text = |appended: u64| {
         let events = format!(
             r#"{{"ts":{appended},"test":"t","peer":0,"term":1,"kind":"log.append","first":1,"entries":[{{"term":1}}]}}
+            {{"ts":3000000000,"test":"t","task":1,"kind":"op.call","client":1,"op":"get"}}
             {{"ts":4999999990,"test":"t","task":1,"kind":"rpc.send","rpc":1,"method":"Get","to":0}}
             {{"ts":4999999999,"test":"t","task":1,"kind":"rpc.return","rpc":1,"method":"Get","outcome":"ok","Err":"none"}}"#
         );
@@ -135,7 +136,7 @@ fn an_entry_that_is_under_way_when_the_run_is_stopped_is_no_hint() {
     };
     let (stalled, flowing) = (text(5), text(4_999_000_000));
     assert!(stalled.contains("entry 1 did not reach"), "{stalled}");
-    assert!(!flowing.contains("entry 1") && flowing.contains("a client was still sending"), "{flowing}");
+    assert!(!flowing.contains("entry 1") && flowing.contains("Get has not returned after 2 s"), "{flowing}");
     assert!(flowing.contains("Err="), "{flowing}");
 }
 

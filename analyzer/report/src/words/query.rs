@@ -2,10 +2,10 @@
 //!
 //! Each word is a filter on a field, a duration, or the event's description. An event must match every word.
 
+use crate::describe::constants::has_names;
 use crate::facts::Facts;
 use crate::model::{Event, EventId};
 use crate::report::duration;
-use crate::report::log::constants::has_names;
 use crate::report::log::{describe, describe_with};
 use crate::words::{self, names};
 use peerscope_format::vocabulary::Kind;

@@ -20,6 +20,7 @@ pub(crate) use self::lanes::{Lanes, Owner};
 use self::select::Selection;
 pub(crate) use self::select::witnesses;
 use super::plumbing::Plumbing;
+use crate::diagnose::finding::CAUSE_UNKNOWN;
 use crate::facts::Facts;
 use crate::model::{EventId, TaskId};
 use crate::report::twin::Cause;
@@ -84,6 +85,8 @@ pub enum StepKind {
     Log,
     /// It belongs to the passing run. Such steps come last.
     Passing,
+    /// It is a statement that led to the failure, from a replay with values.
+    Statement,
 }
 
 impl StepKind {
@@ -191,7 +194,9 @@ impl<'a, 't> Stories<'a, 't> {
         for step in &story.steps {
             match step.kind.number() {
                 Some(number) => report.findings[index].witnesses[number - 1].lead_up = std::mem::take(&mut lines),
-                None if step.kind == StepKind::Consequence => {}
+                None if matches!(step.kind, StepKind::Consequence | StepKind::Statement) => {}
+                // The witnesses of a failure without a cause already are its context.
+                None if step.kind == StepKind::Context && report.findings[index].fix.starts_with(CAUSE_UNKNOWN) => {}
                 None => lines.push(step.sentence()),
             }
         }

@@ -32,7 +32,8 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
 fn stopped(runs: &Stopped) -> Value {
     json!({
         "name": runs.id.name, "package": runs.id.package, "runs": runs.runs,
-        "longest_ms": runs.took.as_millis() as u64, "folder": runs.folder.to_string_lossy(),
+        "longest_ms": runs.longest.took.as_millis() as u64, "folder": runs.longest.folder.to_string_lossy(),
+        "values": runs.story.as_ref().and_then(|it| it.story()),
     })
 }
 
@@ -64,6 +65,7 @@ fn counted(found: &Found) -> Value {
     let mut all = failure(&found.run);
     all["saved"] = found.saved.to_text().into();
     all["assertions_passed"] = found.results.assertions_passed().into();
+    all["values"] = json!(found.results.story());
     all["known"] = match found.standing {
         Standing::New => Value::Null,
         Standing::Old(_) => "old".into(),

@@ -135,7 +135,7 @@ impl Part<'_> {
         let suite = Suite::new(target, part_of(tests, args.shard), &saved, options);
         let summarize = || {
             suite.remember();
-            let mut summary = Summary::new(&suite, launcher, self.seed, args.values)?;
+            let mut summary = Summary::new(&suite, launcher, self.seed)?;
             summary.unconcerned = unconcerned;
             summary.gaps.extend(launcher.gaps_from_edits());
             if lacks_doc_tests {
@@ -159,8 +159,10 @@ impl Part<'_> {
             }
         };
         progress::shown(|| self.status(&suite), || suite.search(&on_overdue))?;
+        let mut summary = summarize()?;
+        super::stories::add(&mut summary, launcher, args.values);
         // Only a run shows whether the filter matches any doc test.
-        summarize().map(|summary| Some(summary).filter(|it| !(has_only_doc_tests && it.tests.is_empty())))
+        Ok(Some(summary).filter(|it| !(has_only_doc_tests && it.tests.is_empty())))
     }
 
     fn status(&self, suite: &Suite<'_>) -> String {

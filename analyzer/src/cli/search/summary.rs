@@ -9,6 +9,7 @@ use peerscope_analyzer::report::{FindingNote, duration};
 
 use crate::cli::args::launch::When;
 use crate::cli::results::Results;
+use crate::cli::results::repeat::Repeat;
 use crate::cli::{Exit, Failure};
 use crate::detect::registry;
 use crate::engine::Verdict;
@@ -21,6 +22,7 @@ use crate::explore::shares::Share;
 use crate::explore::tuning::suite::{CATCH_UP, FEW_RUNS};
 use crate::report::instrumentation::distrusts;
 use crate::runner::launcher::Launcher;
+use crate::runner::launcher::detailed::Detailed;
 use crate::runner::session::Session;
 use crate::runner::shell;
 use crate::runner::supervisor::ns;
@@ -77,12 +79,9 @@ pub(super) struct Test {
 pub(super) struct Stopped {
     pub(super) id: TestId,
     pub(super) runs: u64,
-    /// The other fields describe the longest of them.
-    pub(super) took: Duration,
-    pub(super) folder: PathBuf,
-    pub(super) tests: usize,
-    pub(super) is_simulated: bool,
-    pub(super) has_trace: bool,
+    pub(super) longest: Done,
+    /// The request that it was still waiting for.
+    pub(super) story: Option<Detailed>,
 }
 
 /// A run whose files are kept.
@@ -92,12 +91,15 @@ pub(super) struct Kept {
     pub(super) is_simulated: bool,
     /// Whether its finding relies on a state mapping that has failed verification in another run.
     pub(super) may_be_misread: bool,
+    /// What happened to the request that failed, in one sentence.
+    pub(super) request: Option<String>,
 }
 
 /// The first run of a failure.
 pub(super) struct Found {
     pub(super) run: Kept,
     pub(super) results: Results,
+    pub(super) repeat: Repeat,
     pub(super) saved: Schedule,
     /// The command that replays it from `failure.toml`.
     pub(super) replay_of_file: String,
@@ -157,8 +159,9 @@ impl Test {
 
 impl Summary {
     /// Takes the failures out of `suite`.
-    pub(super) fn new(suite: &Suite<'_>, launcher: &Launcher, seed: u64, values: When) -> Result<Summary, Failure> {
-        let mut summary = Summary::of(suite, launcher.session(), |done| Results::of_search(done, launcher, values))?;
+    pub(super) fn new(suite: &Suite<'_>, launcher: &Launcher, seed: u64) -> Result<Summary, Failure> {
+        let mut summary =
+            Summary::of(suite, launcher.session(), |done| Results::of_search(done, launcher, When::Never))?;
         summary.gaps.extend(launcher.unsearched());
         Ok(Summary { seed, ..summary })
     }
@@ -172,7 +175,6 @@ impl Summary {
         let state = &mut *suite.conclude();
         let mut summary = Summary {
             gaps: state.gaps.iter().cloned().collect(),
-            stopped: state.tests.iter().filter_map(stopped).collect(),
             elapsed: suite.elapsed(),
             is_interrupted: session.is_interrupted(),
             source_root: session.source_root().map(PathBuf::from),
@@ -186,18 +188,16 @@ impl Summary {
                 test.failures.drain(..).for_each(|done| _ = fs::remove_dir_all(done.folder));
             }
             let mut failures = Vec::new();
-            for mut done in mem::take(&mut test.failures) {
+            for done in mem::take(&mut test.failures) {
                 if verdict.result.is_failure() {
                     summary.saved.extend(done.to_saved(session)?.map(|saved| [saved, done.origin(session)]));
                 }
                 // Without this file, `confirm --schedule` only has weaker runs.
                 let _ = fs::write(done.folder.join(ORIGIN), done.origin(session).to_text());
-                // The time of the search does not limit a detailed replay.
-                done.run.allowance = None;
                 let Some((saved, folder)) = done.to_any_saved(session)?.zip(Some(done.folder.clone())) else {
                     continue;
                 };
-                let is_simulated = done.run.seed.is_some();
+                let (is_simulated, repeat) = (done.run.seed.is_some(), Repeat::of(&done));
                 let (results, verdict) = results_of(done)?;
                 let options = [&["--schedule".into(), "failure.toml".into()], &session.options.repeated[..]].concat();
                 let replay_of_file = shell::command("test", &options, &session.command);
@@ -205,7 +205,8 @@ impl Summary {
                 let may_be_misread = detector.is_some_and(|it| summary.gaps.iter().any(|gap| distrusts(gap, it)));
                 failures.push(Found {
                     replay_of_file,
-                    run: Kept { verdict, folder, is_simulated, may_be_misread },
+                    run: Kept { verdict, folder, is_simulated, may_be_misread, request: None },
+                    repeat,
                     results,
                     saved,
                     standing: Standing::New,
@@ -219,6 +220,7 @@ impl Summary {
                 folder: done.folder,
                 is_simulated: done.run.seed.is_some(),
                 may_be_misread: false,
+                request: None,
             };
             summary.tests.push(Test {
                 id: test.id.clone(),
@@ -240,6 +242,7 @@ impl Summary {
                 warnings: mem::take(&mut test.warnings),
             });
         }
+        summary.stopped = state.tests.iter_mut().filter_map(stopped).collect();
         Ok(summary)
     }
 
@@ -293,17 +296,8 @@ impl Summary {
     }
 }
 
-fn stopped(test: &Searched) -> Option<Stopped> {
-    let longest = test.stopped.as_ref()?;
-    Some(Stopped {
-        id: test.id.clone(),
-        runs: test.set_aside,
-        took: longest.took,
-        folder: longest.folder.clone(),
-        tests: 1 + longest.others.len(),
-        is_simulated: longest.run.seed.is_some(),
-        has_trace: !longest.outcome.reports.is_empty(),
-    })
+fn stopped(test: &mut Searched) -> Option<Stopped> {
+    Some(Stopped { id: test.id.clone(), runs: test.set_aside, longest: test.stopped.take()?, story: None })
 }
 
 /// Returns the time of one worker that `test` needs in the next search, to have more than a few runs.

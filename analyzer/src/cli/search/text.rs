@@ -9,8 +9,10 @@ use peerscope_analyzer::report::twin::CauseKind;
 
 use super::causes::{self, Bug};
 use super::summary::{Found, Kept, Standing, Stopped, Summary, Test};
+use crate::cli::output;
 use crate::course::{self, Symptom};
 use crate::engine::Verdict;
+use crate::engine::campaign::Done;
 use crate::engine::judge::test::TestResult;
 use crate::explore::fairness::Doubt;
 use crate::explore::tuning::suite::FEW_RUNS;
@@ -18,7 +20,7 @@ use crate::runner::captured::OUTPUT;
 use crate::runner::target::TestId;
 
 /// Further failures get their first lines and their replay, which prints the rest.
-const MAX_STORIES: usize = 5;
+pub(super) const MAX_STORIES: usize = 5;
 /// The length of each list. JSON has all entries.
 const MAX_LINES: usize = 15;
 
@@ -28,6 +30,7 @@ pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     let common = Path::new(first).ancestors().filter_map(Path::to_str).find(is_common).unwrap_or_default();
     let report = Report { summary, common };
     report.write_failures(out)?;
+    report.write_endless(out)?;
     report.write_undecided(out)?;
     report.write_known(out)?;
     report.write_passed(out)?;
@@ -94,6 +97,7 @@ impl Report<'_> {
                 let mut line = headline(test, &found.run);
                 if !(is_named_by_finding(test, &found.run)
                     || found.run.verdict.deciding.is_some()
+                    || found.run.request.is_some()
                     || is_own_check(test, &found.run))
                 {
                     line += &format!(": {}", found.run.verdict.cause());
@@ -135,7 +139,7 @@ impl Report<'_> {
             )?;
         }
         // A failed assertion with a known cause needs no story.
-        let has_story = has_room && (is_proved || deciding.is_none());
+        let has_story = has_room && (is_proved || deciding.is_none() || results.story().is_some());
         if !has_story && !title(run).is_empty() {
             writeln!(out, "  {}", title(run))?;
         }
@@ -151,6 +155,15 @@ impl Report<'_> {
         output.iter().try_for_each(|path| writeln!(out, "  output: {}", quoted(path)))?;
         replay.iter().try_for_each(|replay| replay.write(out, "  "))?;
         writeln!(out, "  next: peerscope view {}\n", quoted(&run.folder))
+    }
+
+    fn write_endless(&self, out: &mut dyn Write) -> io::Result<()> {
+        for (runs, story) in self.summary.stopped.iter().filter_map(|it| Some((it, it.story.as_ref()?))) {
+            write!(out, "{} has not finished in the time of the search", self.name_of(&runs.id))?;
+            story.write(out, output::style())?;
+            writeln!(out)?;
+        }
+        Ok(())
     }
 
     fn write_undecided(&self, out: &mut dyn Write) -> io::Result<()> {
@@ -239,22 +252,23 @@ impl Report<'_> {
     }
 
     fn stopped(&self, runs: &Stopped) -> String {
+        let Done { others, run, outcome, folder, took, .. } = &runs.longest;
         let mut which = match runs.runs {
             1 => "a run".to_owned(),
             count => format!("{count} runs did not finish; one"),
         };
-        if runs.tests > 1 {
-            which += &format!(" of {} tests", runs.tests);
+        if !others.is_empty() {
+            which += &format!(" of {} tests", 1 + others.len());
         }
-        if !runs.is_simulated {
+        if run.seed.is_none() {
             which += " in real time";
         }
-        let next = if runs.has_trace {
-            format!("peerscope view {}", quoted(&runs.folder))
+        let next = if !outcome.reports.is_empty() {
+            format!("peerscope view {}", quoted(folder))
         } else {
-            quoted(runs.folder.join(OUTPUT)).to_string()
+            quoted(folder.join(OUTPUT)).to_string()
         };
-        format!("{}: {which} was stopped after {:.1} s; see {next}", self.name_of(&runs.id), runs.took.as_secs_f64())
+        format!("{}: {which} was stopped after {:.1} s; see {next}", self.name_of(&runs.id), took.as_secs_f64())
     }
 
     /// What looks wrong, but does not fail the search.
@@ -358,13 +372,17 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
         _ if run.may_be_misread => {
             format!("{frequency}, unless Peerscope has misread the state (see `not checked`): {}", run.verdict.cause())
         }
-        _ if is_named_by_finding(test, run) => format!("{frequency}: {}", run.verdict.cause()),
+        _ if is_named_by_finding(test, run) => {
+            let request = run.request.as_ref().map(|request| format!(": {}", clip(request, 600)));
+            format!("{frequency}: {}{}", run.verdict.cause(), request.unwrap_or_default())
+        }
         Some(deciding) => clip(&deciding.headline(), 600).into(),
         None if is_own_check(test, run) => {
             let line = run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
             let at = line.map(|line| format!(" ({line})")).unwrap_or_default();
             format!("{frequency}: {}{at}", title(run).trim_start_matches(&format!("test `{}` failed: ", test.id)))
         }
+        None if let Some(request) = &run.request => format!("{frequency}: {}", clip(request, 600)),
         None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
         None => frequency,
     }

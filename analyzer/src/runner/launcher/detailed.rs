@@ -1,4 +1,4 @@
-//! The story that `peerscope test` prints for a failed test.
+//! The story that `peerscope test` and `search` print for a failed test.
 //!
 //! A simulated Go test is built again with every statement recorded, and run with the same seed. The replay counts only
 //! if its events equal those of the first run. A Rust test is not run again: its story is the loops in its events.
@@ -10,20 +10,24 @@ use std::{fs, slice};
 
 use super::command::{Build, CommandTarget};
 use super::kept;
+use crate::detect::finding::Severity;
+use crate::diagnose::request;
 use crate::facts::Facts;
 use crate::model::{EventId, Trace};
 use crate::read;
 use crate::report::escape::{Escaped, clip, quoted};
+use crate::report::verdicts::Verdict;
 use crate::report::{self, FindingNote, Report, Style};
 use crate::runner::outcome::{Outcome, Test};
 use crate::runner::place::Place;
+use crate::runner::private;
 use crate::runner::processes::process_of;
 use crate::runner::simulation::compare;
 use crate::runner::simulation::left_out::Selection;
 use crate::runner::supervisor::End;
 use crate::runner::target::Run;
-use crate::values::{self, PLACES, Question, Replay, Story};
 use crate::vocabulary::Kind;
+use peerscope_report::report::values::{self, PLACES, Question, Replay, Story, diagram};
 
 /// The subdirectory of a run for its detailed replay.
 pub(crate) const DIRECTORY: &str = "values";
@@ -32,6 +36,9 @@ const VARIABLE: &str = "PEERSCOPE_VALUES";
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 /// For a test that does not end, it is enough to see it go round.
 const ENDLESS_LIMIT: Duration = Duration::from_secs(10);
+
+/// A run has about twenty records for each event, so the log holds all of a shorter one.
+const MAX_EVENTS_WITH_RAFT: usize = 100_000;
 
 /// Which tests to replay.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -44,7 +51,6 @@ pub(crate) enum When {
 }
 
 /// What a replay records.
-#[derive(Default)]
 struct Extent {
     /// The event after which it stops recording.
     last: Option<EventId>,
@@ -87,6 +93,24 @@ impl Detailed {
         (!story.places.is_empty()).then(|| Detailed::new(test, &report, None, Ok(story)))
     }
 
+    /// The request that a run was still waiting for at its end, if it was cut off or failed without a finding.
+    pub(super) fn of_end(outcome: &Outcome, options: &report::Options) -> Option<Detailed> {
+        if outcome.end == End::Status(0) || outcome.reports.iter().any(|it| it.worst() == Some(Severity::Error)) {
+            return None;
+        }
+        // Each process ends at a time of its own.
+        let files = outcome.reports.iter().flat_map(|report| &report.traces).map(|it| PathBuf::from(&it.path));
+        let stories = files.filter_map(|file| {
+            let (trace, problems) = read::read(&[file]).ok()?;
+            let end = trace.events().next_back()?;
+            let request = request::at(&Facts::new(&trace, &problems), end.id())?;
+            let waited = end.ts().saturating_sub(trace.event(request.call?).ts());
+            Some((waited, Story::of_request(&trace, request, options.source_root.as_deref())))
+        });
+        let (_, story) = stories.max_by_key(|(waited, _)| *waited)?;
+        Some(Detailed { test: String::new(), directory: None, story: Ok(story), finding: None, is_shortened: false })
+    }
+
     /// Whether it has places that belong beside the first finding of `report`.
     pub(crate) fn is_about(&self, report: &Report) -> bool {
         let has_places = self.story.as_ref().is_ok_and(|story| !story.places.is_empty());
@@ -107,6 +131,10 @@ impl Detailed {
         let test = Escaped(&self.test);
         match (&self.story, self.directory.as_ref().map(quoted)) {
             (Err(why), _) => writeln!(out, "\nno values were recorded for {test}: {}", Escaped(why)),
+            (Ok(story), None) if story.request.is_some() => {
+                writeln!(out)?;
+                story.write_text(out, style)
+            }
             (Ok(story), None) => {
                 writeln!(out, "\nloops: what {test} was still repeating when it failed, with the last round")?;
                 story.write_text(out, style)
@@ -116,7 +144,10 @@ impl Detailed {
             }
             (Ok(story), Some(directory)) => {
                 let finding = Escaped(clip(self.finding.as_deref().unwrap_or(&self.test), 100));
-                writeln!(out, "\nvalues: tracing back from: {finding}")?;
+                match story.request {
+                    Some(_) => write!(out, "\nvalues: ")?,
+                    None => writeln!(out, "\nvalues: tracing back from: {finding}")?,
+                }
                 story.write_text(out, style)?;
                 let question = if story.continues { " --continue" } else { " FILE:LINE" };
                 writeln!(out, "  more: peerscope why {directory}{}", if self.is_shortened { "" } else { question })
@@ -131,12 +162,37 @@ fn is_explained(report: &Report) -> bool {
         .is_some_and(|it| it.detector == "data-race" || it.witnesses.iter().any(|it| it.kind == Kind::LockWait.name()))
 }
 
+/// Returns a line of the Raft below a service, if that has delivered the failed request and the run is long. Most
+/// statements are Raft's, and they would push those of the service out of the log.
+fn healthy_raft(files: &[PathBuf], report: &Report) -> Option<String> {
+    let (trace, problems) = read::read(files).ok().filter(|(trace, _)| trace.len() > MAX_EVENTS_WITH_RAFT)?;
+    let facts = Facts::new(&trace, &problems);
+    let request = match first_finding(report).filter(|finding| finding.severity == Severity::Error) {
+        Some(_) => values::failed_request(&facts, report),
+        None => request::at(&facts, trace.events().next_back()?.id()),
+    };
+    Some(trace.event(request?.followed?.entry?.delivery?).src()?.to_owned())
+}
+
 impl CommandTarget {
     /// Replays the first failed test of `run`, which was recorded in `place`.
     pub(super) fn detailed(&self, place: &Place, run: &Run<'_>, outcome: &Outcome, when: When) -> Option<Detailed> {
+        let options = &self.session.checker.settings.options;
         let is_wanted = |test: &&Test| when == When::Always || !is_explained(&outcome.report_of(test));
-        let failed = outcome.failed_tests(&self.session.checker.settings.options).find(is_wanted);
-        let test = failed.or(outcome.tests.first().filter(|_| when == When::Always))?;
+        if let Some(failed) = outcome.failed_tests(options).find(is_wanted) {
+            return self.replay(failed, place, run, outcome);
+        }
+        if outcome.end != End::Interrupted {
+            return self.replay(outcome.tests.first().filter(|_| when == When::Always)?, place, run, outcome);
+        }
+        // A run that was only slow has no such request, and is not worth a replay.
+        let of_events = Detailed::of_end(outcome, options)?;
+        let running = outcome.tests.iter().find(|test| test.verdict == Verdict::Unknown);
+        let replayed = running.and_then(|test| self.replay(test, place, run, outcome));
+        replayed.filter(|it| it.story().is_some_and(|story| story.request.is_some())).or(Some(of_events))
+    }
+
+    fn replay(&self, test: &Test, place: &Place, run: &Run<'_>, outcome: &Outcome) -> Option<Detailed> {
         let directory = place.path().join(DIRECTORY);
         let story = self
             .session
@@ -157,9 +213,12 @@ impl CommandTarget {
         if !overlay.statements().is_file() {
             return Err("the rewriter wrote no table of statements".into());
         }
-        let time_limit = Some(if matches!(outcome.end, End::TookTooLong(_)) { ENDLESS_LIMIT } else { TIME_LIMIT });
-        let build = Build { is_simulated: true, overlay: Some(overlay), time_limit, ..Build::default() };
+        let is_endless = matches!(outcome.end, End::TookTooLong(_) | End::Interrupted);
         let original = Vec::from_iter(outcome.reports[test.findings.0].traces.iter().map(|it| PathBuf::from(&it.path)));
+        let raft = healthy_raft(&original, &outcome.report_of(test));
+        let left_out = Vec::from_iter(raft.and_then(|src| values::package_of(&overlay.statements(), &src)));
+        let time_limit = Some(if is_endless { ENDLESS_LIMIT } else { TIME_LIMIT });
+        let build = Build { is_simulated: true, overlay: Some(overlay), time_limit, ..Build::default() };
         let record = |alone: bool, extent: &Extent| {
             let run = Run {
                 test: run.test.or(alone.then_some(&test.name)),
@@ -167,11 +226,12 @@ impl CommandTarget {
                 allowance: None,
                 has_started: None,
                 jobs: None,
+                time_limit: run.time_limit.filter(|_| !is_endless),
                 ..*run
             };
             let (file, end) = self.record(&build, &run, (directory, &test.id), extent)?;
             // Where real time ended a run, its events are not comparable. Further replays are of the same program.
-            let is_compared = !matches!(outcome.end, End::TookTooLong(_)) && extent.last.is_none();
+            let is_compared = !is_endless && extent.last.is_none();
             match is_compared.then(|| compare::difference(&original, slice::from_ref(&file), Some(&test.id))).flatten()
             {
                 Some(_) if matches!(end, End::TookTooLong(_)) => {
@@ -182,7 +242,7 @@ impl CommandTarget {
             }
         };
         let (mut alone, mut extent) =
-            (true, Extent { ends_at_hang: matches!(outcome.end, End::Hung(_)), ..Extent::default() });
+            (true, Extent { ends_at_hang: matches!(outcome.end, End::Hung(_)), left_out, last: None });
         loop {
             let file = match record(alone, &extent) {
                 // The test may depend on those before it.
@@ -197,15 +257,18 @@ impl CommandTarget {
             let report = report::check_facts(&facts, &settings.options);
             let Some((event, _)) = values::start_of_failure(&facts, &report) else { return Ok(Story::default()) };
             // The log keeps only its last records. Further replays end at the failure, and then leave packages out.
-            if extent.last.replace(event).is_none() && !replay.covers(event) {
+            // Each replay of a test that does not end stops at another event.
+            if !is_endless && extent.last.replace(event).is_none() && !replay.covers(event) {
                 continue;
             }
             let story = replay.story((&facts, &report), &Question::Failure, 0..PLACES, self.session.source_root())?;
             let unrelated = replay.unrelated_to(&story);
-            if !story.incomplete || unrelated.is_empty() || !extent.left_out.is_empty() {
-                return Ok(story);
+            if !story.incomplete || unrelated.iter().all(|package| extent.left_out.contains(package)) {
+                let saved = private::create(&directory.join(diagram::FILE))
+                    .and_then(|mut file| diagram::save(&story, &trace, &mut file));
+                return saved.map(|()| story).map_err(|error| format!("{}: {error}", directory.display()));
             }
-            extent.left_out = unrelated;
+            extent.left_out.extend(unrelated);
         }
     }
 
@@ -228,7 +291,7 @@ impl CommandTarget {
         let own = [
             (VARIABLE, format!("{} {limit}{left_out}", prefix.display())),
             ("GOGC", "off".into()),
-            ("GOMEMLIMIT", "2GiB".into()),
+            ("GOMEMLIMIT", "700MiB".into()),
         ];
         let variables = [run.variables, &own].concat();
         let selection = if run.test.is_some() { Selection::default() } else { self.left_out().selection(false) };

@@ -20,7 +20,7 @@ pub(crate) fn story(
 ) {
     let ground_of = |kind| match kind {
         StepKind::Responsible(_) => palette.severity_background(severity),
-        StepKind::Deciding => palette.severity_background(Severity::Warning),
+        StepKind::Deciding | StepKind::Statement => palette.severity_background(Severity::Warning),
         StepKind::Passing => palette.severity_background(Severity::Info),
         _ => palette.background(),
     };
@@ -56,7 +56,7 @@ pub(crate) fn story(
     for (row, step) in story.steps.iter().enumerate() {
         let (radius, color) = match step.kind {
             StepKind::Witness(_) | StepKind::Responsible(_) => (MARK, palette.witness(severity).0),
-            StepKind::Deciding => (6.0, palette.severity(Severity::Warning)),
+            StepKind::Deciding | StepKind::Statement => (6.0, palette.severity(Severity::Warning)),
             StepKind::Consequence => (6.0, palette.severity(Severity::Error)),
             StepKind::Passing => (6.0, palette.severity(Severity::Info)),
             _ => (4.0, palette.text_strong()),

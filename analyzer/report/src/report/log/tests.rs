@@ -116,3 +116,18 @@ fn a_guessed_pairing_is_marked() {
     let text = String::from_utf8(out).expect("UTF-8");
     assert_eq!(text.lines().map(|line| line.contains("\"guessed\":1,")).collect::<Vec<_>>(), [false, false, true]);
 }
+
+#[test]
+fn a_constant_is_shown_by_its_name_and_keeps_its_number() {
+    let trace = trace_from_jsonl(
+        r#"{"ts":1,"task":1,"kind":"rpc.reply","rpc":1,"Err":5,"Seq":5,"constants":{"Err":"ErrWrongGroup"}}
+        {"ts":2,"task":1,"kind":"rpc.reply","rpc":2,"reply":{"Kind":2,"File":"a"},"constants":{"Kind":"Wait"}}
+        {"ts":3,"task":1,"kind":"log","topic":"rpc","msg":"returns {reply}","args":{"reply":{"Kind":2},"constants":{"Kind":"Wait"}}}"#,
+    );
+    let named = Vec::from_iter(trace.events().map(describe));
+    assert_eq!(named[0], "rpc.reply rpc=1 Err=ErrWrongGroup Seq=5");
+    assert_eq!(named[1], r#"rpc.reply rpc=2 reply={Kind: Wait, File: "a"}"#);
+    assert_eq!(named[2], "returns {Kind: Wait}");
+    let numbered = Vec::from_iter(trace.events().map(|event| describe_with(event, false)));
+    assert_eq!(numbered[0], "rpc.reply rpc=1 Err=5 Seq=5");
+}

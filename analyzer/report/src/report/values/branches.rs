@@ -6,13 +6,13 @@
 
 use std::ops::Range;
 
+use super::contrast::innermost;
 use super::costs;
-use super::log::{Number, Record};
-use super::program::{Guard, Statement, StatementKind};
+use super::log::{Kind, MAX_STEPS, Number, Record};
+use super::program::{FlowKind, Guard, Statement, StatementKind};
 use super::search::{Ask, Search, Trail};
+use crate::diagnose::request::Trouble;
 
-/// How many executions of a statement, or steps of a call, are looked at.
-pub(super) const MAX_STEPS: usize = 100_000;
 /// How many calls and channels are followed back from a statement that did not run.
 const MAX_DEPTH: u32 = 4;
 
@@ -56,22 +56,18 @@ impl Search<'_> {
     /// Leads to the nearest branches in the call of `step`. If none contains it, returns the cost of looking further.
     pub(super) fn follow_branches(&mut self, step: Number, trail: Trail) -> Option<u32> {
         let log = self.log;
-        let (record, statement) = log.get(step).zip(log.statement(step))?;
+        let statement = log.statement(step)?;
         let trail = trail.with_obstacle(false);
         self.follow_idle_branch(step, trail.plus(costs::IDLE_BRANCH));
         self.follow_early_exit(step, trail.plus(costs::EARLY_EXIT));
         // A branch that jumps over the step says less than one that contains it.
         let mut extra = 0;
         for guard in statement.guards.iter().rev().take(4) {
-            let steps = log.steps_of_statement(guard.statement, record.frame()..step).iter().rev().take(MAX_STEPS);
-            let Some(branch) = steps.copied().find(|it| log.get(*it).is_some_and(|it| it.frame() == record.frame()))
-            else {
-                continue;
-            };
+            let Some(branch) = log.last_in_call(guard.statement, step) else { continue };
             let Some(kind) = log.statement(branch).filter(|it| it.awaits.is_empty()).map(|it| it.kind) else {
                 continue;
             };
-            if matches!(kind, StatementKind::Loop | StatementKind::Round) {
+            if matches!(kind, StatementKind::Loop | StatementKind::Round) || self.is_usual(branch) {
                 continue;
             }
             // A switch mostly dispatches on the kind of a request.
@@ -117,12 +113,18 @@ impl Search<'_> {
             self.receiver(step).filter(|_| is_own || is_local).map(|(address, _)| (address, &*reader.receiver));
         let trail = trail.plus(if trail.is_obstacle { costs::ABSENT_WRITE_OF_OBSTACLE } else { costs::ABSENT_WRITE });
         self.follow_companions(step, target, within.clone(), trail);
-        for (id, statement) in log.program.statements() {
+        // Storing the same constant again would change nothing.
+        let is_constant = |it: &Record| {
+            let flow = log.program.operand(it.id()).and_then(|it| it.flow.as_ref());
+            it.is(Kind::Write) && flow.is_some_and(|flow| innermost(flow).kind == FlowKind::Constant)
+        };
+        let writer = log.get(within.start).filter(is_constant).and_then(|it| log.get(it.step())).map(Record::id);
+        for (id, statement) in log.program.statements().filter(|(id, _)| Some(*id) != writer) {
             // A definition of a variable makes a new one.
             let changes = statement.targets.iter().any(|it| it == target)
                 && matches!(statement.kind, StatementKind::Simple | StatementKind::Case);
             if changes && self.note_missed(id, object.map(|it| it.0), trail) {
-                self.follow_absent(id, within.clone(), object, trail, 0);
+                self.follow_absent(id, within.start.max(self.since)..within.end, object, trail, 0);
             }
         }
     }
@@ -137,6 +139,33 @@ impl Search<'_> {
         depth: u32,
     ) {
         self.follow_obstacle(id, id, within, object, trail, depth);
+    }
+
+    /// Whether `branch` only chooses the code for a kind of entry. It then goes the same way for requests that succeed.
+    fn is_dispatch(&self, branch: Number) -> bool {
+        let id = self.log.get(branch).map(Record::id);
+        let mut usual = self.contrasts.iter().flat_map(|contrast| contrast.steps_of(id));
+        usual.any(|other| self.outcome(other) == self.outcome(branch))
+    }
+
+    /// `statement` needs another kind of entry. Leads to the branches that kept its server from sending or submitting any.
+    fn follow_absent_entries(
+        &mut self,
+        statement: &Statement,
+        within: Range<Number>,
+        object: Option<(u64, &str)>,
+        trail: Trail,
+        depth: u32,
+    ) {
+        if self.trouble != Some(Trouble::Unfinished) {
+            return;
+        }
+        let starts_work = |it: &Statement| it.receiver == statement.receiver && it.call(&["Start", "Call"]).is_some();
+        for (id, _) in self.log.program.statements().filter(|(_, it)| depth < MAX_DEPTH && starts_work(it)) {
+            if self.note_missed(id, object.map(|it| it.0), trail) {
+                self.follow_absent(id, within.clone(), object, trail.plus(costs::ABSENT_SEND), 0);
+            }
+        }
     }
 
     /// As [`Search::follow_absent`], where `wanted` cannot run without `id`.
@@ -184,6 +213,8 @@ impl Search<'_> {
             } else if branch.kind == StatementKind::Round && blocked.len() < steps.len() {
                 // A loop that had rounds and then ended kept nothing from running.
                 return;
+            } else if blocked.first().is_some_and(|last| self.is_dispatch(**last)) {
+                return self.follow_absent_entries(statement, within, object, trail, depth);
             } else if let Some(last) = blocked.first() {
                 let note = obstacle_note(*guard, branch.kind, blocked.len(), &goal.src, &branch.src);
                 return self.show(**last, Ask::Inputs, trail.with_obstacle(true).lasting(within.end), note);

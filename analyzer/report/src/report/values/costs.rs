@@ -14,6 +14,8 @@ const SHORT_DETOUR: u32 = 2;
 
 /// From a value to the branch that let it be computed.
 pub(super) const GUARD: u32 = DETOUR / 2;
+/// The same from a branch that a request took. What it tested matters more.
+pub(super) const GUARD_OF_BRANCH: u32 = DETOUR;
 /// From the failing statement to the checks that could have returned before it.
 pub(super) const CHECK: u32 = DETOUR / 2;
 /// From an element to its index, its key, or the lower bound of a slice expression that moved it.
@@ -53,6 +55,15 @@ pub(super) const OTHER_ERROR: u32 = DETOUR;
 /// To the last branches of the run, which nothing connects with the failure.
 pub(super) const RECENT_BRANCH: u32 = 100 * DETOUR;
 
+/// From a request to the branch with which its client reacts to the reply. The server's reason comes first.
+pub(super) const CLIENT: u32 = 3 * DETOUR;
+/// To a request between servers that is also repeated, such as one for a shard.
+pub(super) const BETWEEN_SERVERS: u32 = DETOUR;
+/// To the loop in which the client retries.
+pub(super) const CLIENT_LOOP: u32 = 4 * DETOUR;
+/// To all of a call's result, of which an assertion may have tested only a part.
+pub(super) const WHOLE_RESULT: u32 = 2 * DETOUR;
+
 // Surcharges on steps that usually say little.
 
 /// A step in another package, such as the Raft below a service.
@@ -67,8 +78,12 @@ pub(super) const ORIGIN_OF_OBSTACLE: u32 = DETOUR / 2;
 pub(super) const MESSAGE: u32 = 3 * DETOUR;
 /// Which object a pointer leads to.
 pub(super) const POINTER: u32 = 3 * DETOUR;
+/// The branches around a step that only passes a request or its reply on.
+pub(super) const GUARD_OF_COPY: u32 = 2 * DETOUR;
 /// A `switch` around a step.
 pub(super) const SWITCH: u32 = DETOUR;
+/// A `switch` that took another case than for the control.
+pub(super) const OTHER_CASE: u32 = 3 * DETOUR;
 /// A branch that could have jumped over a step.
 pub(super) const AVOIDED_BRANCH: u32 = SHORT_DETOUR;
 /// Each such branch that lies nearer to the step.

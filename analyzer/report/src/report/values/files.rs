@@ -31,6 +31,14 @@ pub(super) fn load(directory: &Path) -> Result<Log, String> {
     Log::parse(program.map_err(|why| blame(STATEMENTS, why))?, &read(RECORDS)?).map_err(|why| blame(RECORDS, why))
 }
 
+/// The first and last statement of the package that has the line `src`, in the rewriter's table.
+pub fn package_of(statements: &Path, src: &str) -> Option<(u32, u32)> {
+    let program = Program::parse(&fs::read(statements).ok()?, "").ok()?;
+    let package = src.rsplit_once('/')?.0;
+    let mut own = program.statements().filter(|(_, statement)| statement.package() == package).map(|(id, _)| id);
+    own.next().zip(own.last())
+}
+
 /// Puts the files of a replay into `directory`: the rewriter's table, and those that a process wrote with the prefix `written`.
 pub fn collect(directory: &Path, statements: &Path, written: &Path) -> io::Result<()> {
     let with = |extension: &str| [written.as_os_str(), extension.as_ref()].join(".".as_ref() as &std::ffi::OsStr);

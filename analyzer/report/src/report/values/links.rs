@@ -5,12 +5,14 @@
 
 use std::cell::OnceCell;
 
+use peerscope_format::value::MapRef;
 use peerscope_format::vocabulary::Kind;
 use rustc_hash::FxHashMap;
 
+use super::contrast::Span;
 use super::log::{Log, Number};
 use crate::facts::Rpcs;
-use crate::model::{Event, EventId, TaskId, Trace};
+use crate::model::{Event, EventId, PeerScope, TaskId, Trace};
 
 /// How far back in a task an event is looked for.
 const MAX_EVENTS_BACK: usize = 200;
@@ -27,7 +29,7 @@ fn task_of(log: &Log, event: Event<'_>) -> Option<u64> {
 }
 
 /// The step during which `event` was recorded.
-fn step_of(log: &Log, event: Event<'_>) -> Option<Number> {
+pub(super) fn step_of(log: &Log, event: Event<'_>) -> Option<Number> {
     log.current_step(task_of(log, event)?, log.after_events(event.id().0 + 1))
 }
 
@@ -35,6 +37,13 @@ fn step_of(log: &Log, event: Event<'_>) -> Option<Number> {
 pub(super) fn cause_of(log: &Log, event: Event<'_>) -> Option<Number> {
     let steps = log.steps_of_task(task_of(log, event)?, 0..log.after_events(event.id().0 + 1));
     let is_there = |step: &&Number| log.statement(**step).map(|it| &*it.src) == event.src();
+    // Some steps of a service are recorded just before their statement.
+    let next = log.steps_of_task(task_of(log, event)?, log.after_events(event.id().0 + 1)..Number::MAX).first();
+    if matches!(event.field("service"), Some("range" | "boot"))
+        && let Some(next) = next.filter(is_there)
+    {
+        return Some(*next);
+    }
     // The calls that a panic has left have ended by the time it is recorded.
     steps
         .iter()
@@ -44,6 +53,22 @@ pub(super) fn cause_of(log: &Log, event: Event<'_>) -> Option<Number> {
         .copied()
         .or_else(|| step_of(log, event))
         .or(steps.last().copied())
+}
+
+/// Returns the send of each receive. A select does not number its values, which then arrive in the order of their sends.
+fn pair_sends(trace: &Trace) -> FxHashMap<EventId, EventId> {
+    let keyed = |kind| {
+        let mut counts = FxHashMap::<u64, u64>::default();
+        let done = trace.events_of(&[kind]).filter(|event| matches!(event.field("outcome"), None | Some("ok")));
+        Vec::from_iter(done.filter_map(|event| {
+            let channel = event.field("chan")?;
+            let position = counts.entry(channel).or_default();
+            *position += 1;
+            Some(((channel, event.field("seq").unwrap_or(*position)), event.id()))
+        }))
+    };
+    let sends = FxHashMap::from_iter(keyed(Kind::ChanSent));
+    keyed(Kind::ChanReceived).into_iter().filter_map(|(key, received)| Some((received, *sends.get(&key)?))).collect()
 }
 
 /// The two ends of an RPC.
@@ -58,16 +83,18 @@ pub(super) struct Links<'r> {
     log: &'r Log,
     trace: &'r Trace,
     tasks: FxHashMap<u64, TaskId>,
-    /// The event that gives each value or task, by its kind and its two identifying fields.
-    givers: OnceCell<FxHashMap<(Kind, u64, u64), EventId>>,
+    /// The send of each receive.
+    sends: OnceCell<FxHashMap<EventId, EventId>>,
     /// By `rpc.recv` and `rpc.return`, the `rpc.send` and the last `rpc.recv`.
     rpcs: OnceCell<FxHashMap<EventId, [Option<EventId>; 2]>>,
+    /// Where a service submits each entry, by its cluster, index and digest.
+    starts: OnceCell<FxHashMap<(PeerScope, String, String), EventId>>,
 }
 
 impl<'r> Links<'r> {
     pub(super) fn new(log: &'r Log, trace: &'r Trace) -> Links<'r> {
         let tasks = trace.tasks().ids().filter_map(|task| Some((number_of(trace, task)?, task))).collect();
-        Links { log, trace, tasks, givers: OnceCell::new(), rpcs: OnceCell::new() }
+        Links { log, trace, tasks, sends: OnceCell::new(), rpcs: OnceCell::new(), starts: OnceCell::new() }
     }
 
     /// The events of the task of the record `moment` before it, from the latest.
@@ -92,27 +119,83 @@ impl<'r> Links<'r> {
         Some(self.trace.peers().name(peer).into_owned())
     }
 
-    fn giver(&self, key: (Kind, u64, u64)) -> Option<Number> {
-        let trace = self.trace;
-        let givers = self.givers.get_or_init(|| {
-            let key = |event: Event<'_>| match event.kind()? {
-                Kind::ChanSent => Some((Kind::ChanSent, event.field("chan")?, event.field("seq")?)),
-                kind => Some((kind, event.field("child")?, 0)),
-            };
-            trace.events_of(&[Kind::ChanSent, Kind::TaskSpawn]).filter_map(|it| Some((key(it)?, it.id()))).collect()
-        });
-        step_of(self.log, trace.event(*givers.get(&key)?))
+    /// The send of the value that was last received before the record `moment`.
+    pub(super) fn send_event(&self, moment: Number) -> Option<EventId> {
+        let received = self.events_before(moment).find(|event| event.kind() == Some(Kind::ChanReceived))?;
+        self.sends.get_or_init(|| pair_sends(self.trace)).get(&received.id()).copied()
     }
 
-    /// The step that sent the value which was last received before the record `moment`.
+    /// The step of that send.
     pub(super) fn sender(&self, moment: Number) -> Option<Number> {
+        step_of(self.log, self.trace.event(self.send_event(moment)?))
+    }
+
+    /// If the value that was last received before the record `moment` is a committed entry, returns the step that submitted it.
+    pub(super) fn submitter(&self, moment: Number) -> Option<Option<Number>> {
+        let trace = self.trace;
         let received = self.events_before(moment).find(|event| event.kind() == Some(Kind::ChanReceived))?;
-        self.giver((Kind::ChanSent, received.field("chan")?, received.field("seq")?))
+        let entry = |event: Event<'r>, step: &str| {
+            let args = event.field::<MapRef<'_>>("args").filter(|_| event.field("service") == Some(step))?;
+            Some((trace.peers().scope(event.peer()?), args.get("index")?.to_string(), args.get("digest")?.to_string()))
+        };
+        let mut handling = self.events_after(received.id()).take_while(|it| it.kind() != Some(Kind::ChanReceived));
+        let taken = handling.find_map(|event| entry(event, "take"))?;
+        let starts = self.starts.get_or_init(|| {
+            let steps = trace.events_with_field(&[Kind::Log], "service");
+            steps.filter_map(|event| Some((entry(event, "start")?, event.id()))).collect()
+        });
+        Some(starts.get(&taken).and_then(|start| cause_of(self.log, trace.event(*start))))
+    }
+
+    fn events_after(&self, event: EventId) -> impl Iterator<Item = Event<'r>> {
+        let trace = self.trace;
+        let later = std::iter::successors(trace.next_in_line(event), |id| trace.next_in_line(*id));
+        later.take(MAX_EVENTS_BACK).map(|id| trace.event(id))
+    }
+
+    /// The steps of the task of `first` after that event, until its event `last` or its end.
+    pub(super) fn span(&self, first: EventId, last: Option<EventId>) -> Option<Span> {
+        let end = last.map_or(self.log.end(), |last| self.log.after_events(last.0 + 1));
+        let task = number_of(self.trace, self.trace.event(first).task()?)?;
+        Some(Span { task, records: self.log.after_events(first.0 + 1)..end })
+    }
+
+    pub(super) fn is_during(&self, span: &Span, event: Event<'_>) -> bool {
+        let last_record = self.log.after_events(event.id().0 + 1).saturating_sub(1);
+        span.records.contains(&last_record) && task_of(self.log, event) == Some(span.task)
+    }
+
+    /// The steps with which a service executes the entry that it takes at `event`, from one receive to the next.
+    pub(super) fn execution(&self, event: EventId) -> Option<Span> {
+        let trace = self.trace;
+        let earlier = std::iter::successors(Some(event), |id| trace.previous_in_line(*id)).take(MAX_EVENTS_BACK);
+        let received = earlier.map(|id| trace.event(id)).find(|it| it.kind() == Some(Kind::ChanReceived));
+        let is_next = |it: &Event<'_>| {
+            let is_receive = matches!(it.kind(), Some(Kind::ChanRecv | Kind::ChanReceived));
+            is_receive && it.src() == received.and_then(Event::src) || it.field("service") == Some("take")
+        };
+        let next = self.events_after(event).find(is_next).or(self.events_after(event).nth(MAX_EVENTS_BACK - 1));
+        self.span(received.map_or(event, Event::id), next.map(Event::id))
+    }
+
+    /// The steps with which a caller reacts to the end of its RPC, from the step of the call.
+    pub(super) fn reaction(&self, returned: EventId) -> Option<Span> {
+        let is_end = |it: &Event<'_>| {
+            matches!(it.kind(), Some(Kind::RpcSend | Kind::OpReturn | Kind::Sleep | Kind::CondWait | Kind::ChanRecv))
+        };
+        let end = self.events_after(returned).find(is_end);
+        let mut span = self.span(returned, end.map(Event::id))?;
+        if let Some(retry) = end.filter(|end| end.kind() == Some(Kind::RpcSend)) {
+            span.records.end = step_of(self.log, retry)?;
+        }
+        span.records.start = step_of(self.log, self.trace.event(returned))?;
+        Some(span)
     }
 
     /// The `go` statement that started the task of `step`.
     pub(super) fn spawner(&self, step: Number) -> Option<Number> {
-        self.giver((Kind::TaskSpawn, self.log.get(step)?.task(), 0))
+        let task = *self.tasks.get(&self.log.get(step)?.task())?;
+        step_of(self.log, self.trace.event(self.trace.lifetime(task).spawn?))
     }
 
     /// The RPC of the last event of this kind before the record `moment`.

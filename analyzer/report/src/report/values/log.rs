@@ -14,6 +14,8 @@ use super::program::{Program, Statement};
 pub(super) const RECORD_BYTES: usize = 48;
 /// How many records the ring holds.
 pub(super) const WINDOW: usize = 2 << 20;
+/// How many executions of a statement, or steps of a call, are looked at.
+pub(super) const MAX_STEPS: usize = 100_000;
 const VERSION: u64 = 1;
 const ADDRESS_MASK: u64 = (1 << 48) - 1;
 
@@ -241,6 +243,13 @@ impl Log {
 
     pub(super) fn steps_of_statement(&self, statement: u32, within: Range<Number>) -> &[Number] {
         between(self.steps_by_statement.get(&statement), within)
+    }
+
+    /// The last execution of `statement` in the call of `step`, before it.
+    pub(super) fn last_in_call(&self, statement: u32, step: Number) -> Option<Number> {
+        let frame = self.get(step)?.frame();
+        let mut steps = self.steps_of_statement(statement, frame..step).iter().rev().take(MAX_STEPS).copied();
+        steps.find(|it| self.get(*it).is_some_and(|it| it.frame() == frame))
     }
 
     pub(super) fn steps_of_task(&self, task: u64, within: Range<Number>) -> &[Number] {

@@ -9,9 +9,9 @@ use std::ops::Range;
 
 use peerscope_format::vocabulary::Kind;
 
-use super::branches::{MAX_STEPS, obstacle_note};
+use super::branches::obstacle_note;
 use super::costs;
-use super::log::{Number, Record};
+use super::log::{MAX_STEPS, Number, Record};
 use super::program::{Flow, FlowKind, StatementKind};
 use super::search::{Ask, Search, Trail};
 use crate::text::duration;
@@ -71,6 +71,28 @@ impl Search<'_> {
             for (id, _) in log.program.statements().filter(|(_, it)| it.targets.iter().any(|it| awaits.contains(it))) {
                 self.follow_absent(id, top..moment, None, trail.plus(costs::ABSENT_SEND), 0);
             }
+        }
+    }
+
+    /// Leads to the retry loops of the user's code that the step `top` is in.
+    pub(super) fn follow_loops(&mut self, top: Number, trail: Trail) {
+        let own = self.log.stack(top).filter(|step| !self.is_tester(*step));
+        for retry in Vec::from_iter(own.flat_map(|step| self.retries(step))) {
+            self.follow_retry(&retry, trail.with_obstacle(true));
+        }
+    }
+
+    /// Leads to the loop around `step` that has gone round most often, also in the tester.
+    pub(super) fn follow_outer_loop(&mut self, step: Number, trail: Trail) {
+        let log = self.log;
+        let rounds = log.stack(step).filter_map(|step| {
+            let is_round = |it: &Number| log.statement(*it).is_some_and(|it| it.kind == StatementKind::Round);
+            let last = log.back_in_call(step).take(MAX_STEPS).find(is_round)?;
+            let id = log.get(last).map(Record::id);
+            Some((log.back_in_call(last).take(MAX_STEPS).filter(|it| log.get(*it).map(Record::id) == id).count(), last))
+        });
+        if let Some((count, last)) = rounds.max() {
+            self.show(last, Ask::Nothing, trail, format!("went round at least {count} times"));
         }
     }
 

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::iter::successors;
 use std::ops::Range;
 
-use super::branches::{MAX_STEPS, line_from};
-use super::log::{Number, Record};
+use super::branches::line_from;
+use super::log::{MAX_STEPS, Number, Record};
 use super::program::{Flow, FlowKind, Guard, Statement, StatementKind};
 use super::search::{Ask, Search, Trail};
 

@@ -41,8 +41,8 @@ impl<'r> Search<'r> {
     pub(super) fn follow_write(&mut self, write: Number, path: &[Part<'r>], trail: Trail) {
         let Some(record) = self.log.get(write) else { return };
         let (step, Some(operand)) = (record.step(), self.log.program.operand(record.id())) else { return };
-        let is_parameter = self.log.statement(step).is_some_and(|it| it.kind == StatementKind::Enter);
-        self.decides |= operand.text.contains(['.', '[']) && !is_parameter;
+        let kind = self.log.statement(step).map(|statement| statement.kind);
+        self.decides |= operand.text.contains(['.', '[']) && kind != Some(StatementKind::Enter);
         if record.is(Kind::WriteEntry) {
             // The value may be right, and the key wrong.
             let keys = self.log.values(step).take_while(|(number, _)| *number < write);
@@ -51,6 +51,11 @@ impl<'r> Search<'r> {
         }
         match &operand.flow {
             Some(flow) if flow.kind == FlowKind::Output => self.follow_output(write, flow, path, trail),
+            // The variable of a type switch has the value that the switch has read.
+            Some(flow) if kind == Some(StatementKind::Case) && flow.kind != FlowKind::Receive => {
+                let switch = self.log.back_in_call(step).nth(1);
+                switch.inspect(|switch| self.follow(*switch, flow, path, trail));
+            }
             Some(flow) => self.follow(step, flow, path, trail),
             None => {}
         }
@@ -80,13 +85,7 @@ impl<'r> Search<'r> {
             FlowKind::Entry => self.follow_entry(step, flow, path, trail),
             FlowKind::Parameter => self.follow_parameter(step, flow.index, path, trail),
             FlowKind::Call => self.follow_call(step, flow, path, trail),
-            FlowKind::Receive => {
-                let moment = self.log.value(step, flow.operand).map_or(step, |(number, _)| number);
-                let sender = self.links.sender(moment).and_then(|it| Some((it, self.log.statement(it)?)));
-                for (sender, flow) in sender.iter().flat_map(|(step, it)| it.flows.iter().map(|flow| (*step, flow))) {
-                    self.lead(sender, Ask::Flow(flow, path.to_vec()), trail);
-                }
-            }
+            FlowKind::Receive => self.follow_receive(step, flow, path, trail),
             FlowKind::Element | FlowKind::Member => {
                 let log = self.log;
                 let start = log.statement(step).map_or(0, |round| round.start);
@@ -107,8 +106,11 @@ impl<'r> Search<'r> {
                 first.inspect(|first| self.follow_first(*first, flow, &path, trail));
             }
             FlowKind::Literal => match path.split_first() {
-                Some((Part::Field(name), rest)) => match flow.names.iter().zip(&flow.parts).find(|it| it.0 == name) {
-                    Some((_, part)) => self.follow(step, part, rest, trail),
+                Some((Part::Field(name), rest)) => match flow.names.iter().position(|it| it == name) {
+                    Some(position) => {
+                        self.line = flow.lines.get(position).map(String::as_str).or(self.line);
+                        flow.parts.get(position).inspect(|part| self.follow(step, part, rest, trail));
+                    }
                     None => self.end_at_constant(step, flow, path, trail),
                 },
                 _ => self.compute(step, flow, trail),
@@ -126,6 +128,25 @@ impl<'r> Search<'r> {
                 }
             }
             FlowKind::Compute | FlowKind::Length | FlowKind::Output => self.compute(step, flow, trail),
+        }
+    }
+
+    fn follow_receive(&mut self, step: Number, flow: &Flow, path: &[Part<'r>], trail: Trail) {
+        let log = self.log;
+        let moment = log.value(step, flow.operand).map_or(step, |(number, _)| number);
+        match (self.links.submitter(moment), path) {
+            // Raft has delivered the command as it was submitted, so its statements explain nothing.
+            (Some(Some(start)), [Part::Field("Command"), rest @ ..]) => {
+                let command = log.statement(start).and_then(|it| it.call(&["Start"])?.parts.get(1));
+                command.inspect(|command| self.lead(start, Ask::Flow(command, rest.to_vec()), trail));
+            }
+            (Some(_), _) if self.trouble.is_some() => {}
+            _ => {
+                let Some(sender) = self.links.sender(moment) else { return };
+                for flow in log.statement(sender).iter().flat_map(|it| &it.flows) {
+                    self.lead(sender, Ask::Flow(flow, path.to_vec()), trail);
+                }
+            }
         }
     }
 
@@ -200,7 +221,10 @@ impl<'r> Search<'r> {
         }
         // A task that waits after its check is still held up by the value, for as long as that does not change.
         let mut later = self.log.writes_to(record.address()..record.address() + 1, trail.until);
-        let lasts = trail.is_obstacle && trail.until > number && later.next().is_none_or(|it| it.number < number);
+        // The fields of a request are not expected to change.
+        let can_change = self.trouble.is_none() || self.log.statement(step).is_some_and(|it| it.owns(&flow.target));
+        let lasts =
+            can_change && trail.is_obstacle && trail.until > number && later.next().is_none_or(|it| it.number < number);
         // Why it did not change then matters more than where it came from.
         let written =
             self.follow_record(number, record, path, trail.plus(if lasts { costs::ORIGIN_OF_OBSTACLE } else { 0 }));
@@ -339,6 +363,10 @@ impl<'r> Search<'r> {
         };
         let write = self.log.writes_to_map(key.address(), number).find(|(_, it)| it.summary() == key.summary());
         match write {
+            // The second result says only that there is an entry.
+            Some((_, record)) if flow.index == 1 && self.trouble.is_some() => {
+                self.lead(record.step(), Ask::Itself, trail)
+            }
             Some((write, record)) => self.lead(record.step(), Ask::Write(write, path.to_vec()), trail),
             // The map may have been decoded from another one, which had the entry.
             None => {
@@ -386,24 +414,31 @@ impl<'r> Search<'r> {
                 }
                 self.lead(last, Ask::Flow(result, path.to_vec()), trail);
             }
+            // The network decides whether a reply arrives, and not the contents of the request.
+            _ if flow.name == "Call" && self.trouble.is_some() => {}
             _ => self.compute(step, flow, trail),
         }
     }
 
+    /// Whether a condition chose `step`. The case of a select has none to show.
     fn is_guarded(&self, step: Number) -> bool {
-        self.log.statement(step).is_some_and(|statement| !statement.guards.is_empty())
+        let guard = self.log.statement(step).and_then(|statement| statement.guards.last());
+        guard
+            .and_then(|guard| self.log.program.statement(guard.statement))
+            .is_some_and(|branch| branch.awaits.is_empty())
     }
 
-    fn follow_parameter(&mut self, step: Number, index: usize, path: &[Part<'r>], trail: Trail) {
+    pub(super) fn follow_parameter(&mut self, step: Number, index: usize, path: &[Part<'r>], trail: Trail) {
         let (log, Some(callee)) = (self.log, self.log.statement(step)) else { return };
         let caller = log.stack(step).nth(1);
         if caller.is_none()
             && let Some(rpc) = self.links.rpc(EventKind::RpcRecv, step)
         {
             let call = rpc.caller.and_then(|caller| Some((caller, log.statement(caller)?.call(&["Call", "Go"])?)));
-            // The receiver and the method's name precede the request.
-            if let Some((caller, request)) =
-                call.and_then(|(it, call)| Some((it, call.parts.get(2).filter(|_| index == 1)?)))
+            // The reply follows the request, and `Go` takes a channel after that.
+            let request = |call: &'r Flow| call.parts.iter().nth_back(if call.name == "Go" { 2 } else { 1 });
+            if index == 1
+                && let Some((caller, request)) = call.and_then(|(it, call)| Some((it, request(call)?)))
             {
                 self.lead(caller, Ask::Flow(request, path.to_vec()), trail);
             }

@@ -94,6 +94,8 @@ pub(super) struct Flow {
     pub(super) name: String,
     /// The fields of a literal, or those that a load passes, with `[]` for an index.
     pub(super) names: Vec<String>,
+    /// Of a literal on several lines, the `file:line` of each field.
+    pub(super) lines: Vec<String>,
     pub(super) target: String,
     pub(super) parts: Vec<Flow>,
 }

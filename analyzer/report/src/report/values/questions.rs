@@ -7,16 +7,23 @@ use peerscope_format::vocabulary::Kind;
 
 use super::costs;
 use super::log::{Number, Record};
+use super::program::Statement;
 use super::search::{Ask, Search, Trail};
 use super::{Question, Replay, links};
+use crate::course::{self, Symptom};
 use crate::detect::finding::{Class, Severity, TEST_FAILED};
+use crate::detect::registry;
 use crate::diagnose::finding::{CAUSE_UNKNOWN, TASK_PANICKED};
+use crate::diagnose::request::{self, FailedRequest, Trouble};
 use crate::facts::Facts;
-use crate::model::{EventId, Trace};
+use crate::facts::trace::failures::is_failed_assertion;
+use crate::model::{Event, EventId, Trace};
 use crate::report::{FindingNote, Report};
 
 /// How many errors without a known link to the failure are followed.
 const MAX_OTHER_ERRORS: usize = 2;
+/// How many events of a test can lie between its failed assertion and its end.
+const MAX_CLEANUP: usize = 2_000;
 
 /// Whether `finding` only says that something failed, and no rule proves why.
 #[doc(hidden)]
@@ -25,6 +32,35 @@ pub fn is_symptom(finding: &FindingNote) -> bool {
         || [TEST_FAILED, TASK_PANICKED].contains(&finding.detector)
         || finding.class != Class::Happened
         || finding.fix.starts_with(CAUSE_UNKNOWN)
+}
+
+impl FindingNote {
+    /// Whether it shows that something went wrong, but not where. A wrong history only has the lines of the clients' calls.
+    #[doc(hidden)]
+    pub fn blames_no_line(&self) -> bool {
+        self.fix.starts_with(CAUSE_UNKNOWN) || self.responsible().is_some_and(|it| it.kind == Kind::OpReturn.name())
+    }
+
+    /// Whether it is an error of a service. Such a rule shows which request or entry went wrong, but rarely the branch.
+    #[doc(hidden)]
+    pub fn is_of_service(&self) -> bool {
+        !is_symptom(self) && registry::find(self.detector).is_some_and(|detector| detector.matches("service"))
+    }
+}
+
+/// The finding that the story of a failure is about. A wrong result is often far from the request that a rule has caught.
+pub(super) fn subject<'r>(facts: &Facts<'_>, report: &'r Report) -> Option<&'r FindingNote> {
+    let groups = report.groups();
+    let mut roots = groups.iter().filter(|group| group.depth == 0).map(|group| &report.findings[group.shown]);
+    let first = roots.next()?;
+    let is_result = (first.detector == TEST_FAILED || first.blames_no_line()) && !is_wait(facts);
+    roots.find(|other| is_result && other.is_of_service()).or(Some(first))
+}
+
+/// Whether the test failed because something did not happen in time.
+fn is_wait(facts: &Facts<'_>) -> bool {
+    let symptom = facts.failures().first().map(|failure| course::classify(failure.message));
+    matches!(symptom, None | Some(Symptom::Hang | Symptom::RemovedGroup | Symptom::NoAgreement | Symptom::NoLeader))
 }
 
 /// The last witness on the responsible line. Of two executions that conflict, the second breaks the rule.
@@ -36,13 +72,23 @@ fn breach(finding: &FindingNote) -> Option<EventId> {
 
 /// The event from which the story of a failure starts, and whether it is a symptom and not a broken rule.
 pub fn start_of_failure(facts: &Facts<'_>, report: &Report) -> Option<(EventId, bool)> {
-    let root = report.groups().first().map(|group| &report.findings[group.shown])?;
+    let root = subject(facts, report)?;
     let panic = facts.panics().first().map(|it| it.said.unwrap_or(it.end));
     let failure = facts.failures().first().map(|it| it.event).into_iter().chain(panic).min();
     match is_symptom(root) {
         true => Some((failure.unwrap_or(EventId((facts.trace().len() as u32).checked_sub(1)?)), true)),
         false => Some((breach(root)?, false)),
     }
+}
+
+/// The request that the failure of `report` is about, unless a rule has blamed a line of the program.
+#[doc(hidden)]
+pub fn failed_request(facts: &Facts<'_>, report: &Report) -> Option<FailedRequest> {
+    let (event, is_symptom) = start_of_failure(facts, report)?;
+    let is_result =
+        facts.trace().event(event).kind() == Some(Kind::OpReturn) && !subject(facts, report)?.is_of_service();
+    let is_panic = facts.panics().iter().any(|panic| panic.said.unwrap_or(panic.end) == event);
+    if is_result || is_symptom && !is_panic { request::at(facts, event) } else { None }
 }
 
 /// Asks what `step` read and why it ran. Returns the record after it.
@@ -57,11 +103,19 @@ fn start(search: &mut Search<'_>, step: Number) -> Number {
     step + 1
 }
 
-/// Leads to the events that `report` cites.
-fn follow_findings(search: &mut Search<'_>, (trace, report): (&Trace, &Report), moment: Number) {
-    let (log, trail, groups) = (search.log, Trail::default(), report.groups());
-    let mut roots = groups.iter().filter(|group| group.depth == 0).map(|group| &report.findings[group.shown]);
-    let Some(first) = roots.next() else { return };
+/// If the `step` that a failure is reported at calls a helper, returns the assertion in there that failed at `failure`.
+fn in_helper(search: &Search<'_>, failure: Event<'_>, step: Number) -> Option<Number> {
+    let (log, trace) = (search.log, failure.trace());
+    let earlier = std::iter::successors(Some(failure.id()), |id| trace.previous_in_line(*id)).map(|id| trace.event(id));
+    let assertion = earlier.take(MAX_CLEANUP).find(|it| is_failed_assertion(*it) && it.src() == failure.src());
+    let stack = Vec::from_iter(log.stack(links::step_of(log, assertion.unwrap_or(failure))?));
+    let mut inside = stack.into_iter().rev().skip_while(|it| *it != step);
+    inside.find(|it| log.statement(*it).is_some_and(|it| it.calls.iter().any(|call| call.name.starts_with("Fatal"))))
+}
+
+/// Leads to the events that the finding `first` cites.
+fn follow_witnesses(search: &mut Search<'_>, (trace, first): (&Trace, &FindingNote), moment: Number) {
+    let (log, trail) = (search.log, Trail::default());
     let step_of = |event| links::cause_of(log, trace.event(event)).filter(|step| *step < moment);
     for witness in first.witnesses.iter().rev().filter(|_| !first.fix.starts_with(CAUSE_UNKNOWN)) {
         let is_operation = matches!(trace.event(EventId(witness.event)).kind(), Some(Kind::OpCall | Kind::OpReturn));
@@ -70,6 +124,14 @@ fn follow_findings(search: &mut Search<'_>, (trace, report): (&Trace, &Report), 
             search.follow_sort(step, trail.plus(costs::SORT));
         }
     }
+}
+
+/// Leads to the errors that have no proven link to the failure.
+fn follow_other_errors(search: &mut Search<'_>, (trace, report): (&Trace, &Report), moment: Number) {
+    let (log, trail, groups) = (search.log, Trail::default(), report.groups());
+    let mut roots = groups.iter().filter(|group| group.depth == 0).map(|group| &report.findings[group.shown]);
+    let Some(first) = roots.next() else { return };
+    let step_of = |event| links::cause_of(log, trace.event(event)).filter(|step| *step < moment);
     for error in roots.filter(|it| is_symptom(first) && !is_symptom(it)).take(MAX_OTHER_ERRORS) {
         if let Some(step) = breach(error).and_then(step_of) {
             search.show(step, Ask::Inputs, trail.plus(costs::OTHER_ERROR), format!("also found here: {}", error.id));
@@ -84,6 +146,7 @@ impl Replay {
         search: &mut Search<'_>,
         (facts, report): (&Facts<'_>, &Report),
         question: &Question,
+        request: Option<&FailedRequest>,
     ) -> Result<Number, String> {
         let (log, trace, trail) = (search.log, facts.trace(), Trail::default());
         let named = |step, name: &str| {
@@ -91,7 +154,7 @@ impl Replay {
             log.values(step).filter(|(_, record)| is_named(record.id())).last()
         };
         let (step, name) = match question {
-            Question::Failure => return self.ask_failure(search, facts, report),
+            Question::Failure => return self.ask_failure(search, facts, report, request),
             Question::Event(id) => {
                 let event = Some(*id).filter(|id| (id.0 as usize) < trace.len()).map(|id| trace.event(id));
                 let step = event.and_then(|event| links::cause_of(log, event));
@@ -132,9 +195,17 @@ impl Replay {
         Ok(number)
     }
 
-    fn ask_failure(&self, search: &mut Search<'_>, facts: &Facts<'_>, report: &Report) -> Result<Number, String> {
+    fn ask_failure(
+        &self,
+        search: &mut Search<'_>,
+        facts: &Facts<'_>,
+        report: &Report,
+        request: Option<&FailedRequest>,
+    ) -> Result<Number, String> {
         let (log, trail) = (search.log, Trail::default());
-        let (event, is_symptom) = start_of_failure(facts, report).ok_or("the run has no failure; ask about a line")?;
+        let ((event, is_symptom), subject) = start_of_failure(facts, report)
+            .zip(subject(facts, report))
+            .ok_or("the run has no failure; ask about a line")?;
         let (event, moment) = (facts.trace().event(event), log.after_events(event.0 + 1));
         let asserted = event.src().filter(|_| event.kind() == Some(Kind::TestEnd));
         // A run that was stopped ends at an event like any other.
@@ -145,6 +216,29 @@ impl Replay {
         let step = step.or_else(|| links::cause_of(log, event).filter(|_| is_telling));
         // A test that was stopped has no last statement.
         let step = step.filter(|step| asserted.is_none() || !log.is_open_call(*step));
+        let step = step.map(|step| in_helper(search, event, step).unwrap_or(step));
+        if let Some(request) = request {
+            search.follow_request(facts, request, moment);
+            if let Some(assertion) = step.filter(|step| request.trouble == Trouble::Result && search.is_tester(*step)) {
+                start(search, assertion);
+            }
+            search.follow_swapped_fields(moment, trail.plus(costs::SWAPPED_FIELDS));
+            follow_other_errors(search, (facts.trace(), report), moment);
+            search.follow_unfinished(moment, trail.plus(costs::RECENT_BRANCH));
+            return Ok(moment);
+        }
+        let is_lab_result = course::is_lab(facts.trace()) && subject.detector == TEST_FAILED && !is_wait(facts);
+        if subject.is_of_service() || is_lab_result {
+            search.trouble = Some(Trouble::Result);
+            let cited = subject.witnesses.iter().filter(|_| !is_lab_result);
+            let steps = cited.filter_map(|it| links::cause_of(log, facts.trace().event(EventId(it.event))));
+            search.packages.extend(steps.filter_map(|step| log.statement(step)).map(Statement::package));
+        }
+        // The call of a clerk is recorded at its first line, but the question is why it returned.
+        let step = match event.kind() {
+            Some(Kind::OpCall | Kind::OpReturn) if subject.is_of_service() => search.last_return(event).or(step),
+            _ => step,
+        };
         // A reply is recorded at its handler's first line, but the question is what the handler put in it.
         let calls = step.into_iter().flat_map(|step| log.stack(step)).filter_map(|step| log.get(step));
         let is_handler = |call: &Number| log.statement(*call).map(|it| &*it.src) == event.src();
@@ -154,16 +248,23 @@ impl Replay {
                 search.follow_reply(handler, log.leave(handler).unwrap_or(moment), &[], trail);
                 moment
             }
+            (Some(step), _) if subject.is_of_service() => {
+                search.follow_breach(step, subject.detector == "request-executed-twice");
+                moment
+            }
             (Some(step), _) => start(search, step).max(if asserted.is_some() { 0 } else { moment }),
             (None, _) => moment,
         };
         // What else was going on has little bearing on a wrong value, and none on a panic.
         if step.is_none_or(|step| search.is_tester(step)) {
-            search.follow_unfinished(moment, trail);
+            search.follow_unfinished(moment, trail.plus(if is_lab_result { costs::RECENT_BRANCH } else { 0 }));
             search.follow_dropped_result(moment, trail.plus(costs::DROPPED_RESULT));
         }
         search.follow_swapped_fields(moment, trail.plus(costs::SWAPPED_FIELDS));
-        follow_findings(search, (facts.trace(), report), moment);
+        follow_witnesses(search, (facts.trace(), subject), moment);
+        if !subject.is_of_service() {
+            follow_other_errors(search, (facts.trace(), report), moment);
+        }
         search.follow_recent(moment, trail.plus(costs::RECENT_BRANCH));
         Ok(moment)
     }

@@ -106,17 +106,9 @@ impl Story {
                 }
                 let (at_least, time) = (if is_whole { "" } else { "at least " }, duration::format(waited_ns));
                 let rounds = (places.len() == head).then(|| format!("went round {at_least}{count} times in {time}"));
-                places.push(Place {
-                    src: src.into(),
-                    excerpt: excerpts.line(src),
-                    depth: usize::from(rounds.is_none()),
-                    ts: event.ts(),
-                    peer: event.peer().map(|peer| trace.peers().name(peer).into_owned()),
-                    values: Vec::new(),
-                    notes: rounds.into_iter().chain([text]).collect(),
-                    rank: places.len(),
-                    event: Some(event.id()),
-                });
+                let (depth, rank) = (usize::from(rounds.is_none()), places.len());
+                let notes = rounds.into_iter().chain([text]).collect();
+                places.push(Place { depth, rank, ..Place::of_event(event, excerpts.line(src), notes) });
             }
         }
         places.truncate(PLACES);

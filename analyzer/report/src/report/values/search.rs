@@ -9,17 +9,18 @@ use std::collections::BinaryHeap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::contrast::{Contrast, Likeness, innermost};
 use super::costs::{self, PASSED, SHOWN};
 use super::links::Links;
 use super::log::{Log, Number};
 use super::omissions::Deviant;
-use super::program::{Flow, Statement, StatementKind};
+use super::program::{Flow, FlowKind, Statement, StatementKind};
+use crate::diagnose::request::Trouble;
 
+const MIN_CALLERS_OF_ACCESSOR: usize = 3;
 const MAX_LEADS: usize = 20_000;
 /// How many executions of one statement are followed, unless they only pass a value on.
 const MAX_VISITS: u32 = 4;
-/// One more is shown if it has a note.
-const MAX_TESTER_PLACES: usize = 1;
 
 /// Leads from a value to the part of it that matters.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -41,8 +42,12 @@ pub(super) enum Ask<'r> {
     Again(&'r Flow),
     /// Where all that it read came from.
     Inputs,
+    /// The same for a branch that is not shown.
+    Tested,
     /// Why it ran.
     Guards,
+    /// The same, for a step that is shown.
+    Itself,
     /// Why it made its call. It is shown if that depends on a branch.
     Call,
     /// Nothing; it is only shown.
@@ -107,6 +112,7 @@ impl Trail {
 /// A step that is worth showing.
 pub(super) struct Found {
     pub(super) step: Number,
+    pub(super) src: String,
     pub(super) parent: Option<usize>,
     pub(super) notes: Vec<String>,
 }
@@ -119,6 +125,8 @@ pub(super) struct Search<'r> {
     pub(super) fresh: Vec<Lead<'r>>,
     /// Whether that step does more than pass a value on.
     pub(super) decides: bool,
+    /// The line of that step that matters, if it has several.
+    pub(super) line: Option<&'r str>,
     pub(super) notes: Vec<String>,
     /// The statements whose absence has been looked into, with the object that they would have run on, and at what cost.
     missed: FxHashMap<(u32, Option<u64>), u32>,
@@ -126,16 +134,42 @@ pub(super) struct Search<'r> {
     pub(super) deviants: FxHashMap<String, Vec<Deviant<'r>>>,
     /// Whether a value was last written before the log begins.
     pub(super) is_cut_off: bool,
+    /// What is wrong with the request that the story follows, if it follows one.
+    pub(super) trouble: Option<Trouble>,
+    /// The packages that serve that request, without Raft.
+    pub(super) packages: FxHashSet<&'r str>,
+    /// What did not happen before this record has no bearing on it.
+    pub(super) since: Number,
+    pub(super) contrasts: Vec<Contrast>,
 }
 
 impl<'r> Search<'r> {
     pub(super) fn new(log: &'r Log, links: Links<'r>, is_tester: &'r dyn Fn(&str) -> bool) -> Search<'r> {
-        let (fresh, notes, missed, deviants) = Default::default();
-        Search { log, links, is_tester, fresh, decides: false, notes, missed, deviants, is_cut_off: false }
+        let (fresh, notes, missed, deviants, trouble, packages, contrasts) = Default::default();
+        Search {
+            log,
+            links,
+            is_tester,
+            fresh,
+            decides: false,
+            since: 0,
+            line: None,
+            notes,
+            missed,
+            deviants,
+            is_cut_off: false,
+            trouble,
+            packages,
+            contrasts,
+        }
     }
 
     pub(super) fn is_tester(&self, step: Number) -> bool {
-        self.log.statement(step).is_some_and(|statement| (self.is_tester)(&statement.src))
+        self.log.statement(step).is_some_and(|statement| self.is_tester_line(&statement.src))
+    }
+
+    pub(super) fn is_tester_line(&self, src: &str) -> bool {
+        (self.is_tester)(src)
     }
 
     /// Notes that the absence of statement `id` is looked into. Returns false if it already was, at no higher cost.
@@ -159,7 +193,8 @@ impl<'r> Search<'r> {
         let (mut leads, mut queue) = (Vec::<Lead<'r>>::new(), BinaryHeap::new());
         let (mut found, mut places) = (Vec::<Found>::new(), FxHashMap::<&str, usize>::default());
         let (mut seen, mut visits, mut tester_places) = (FxHashSet::default(), FxHashMap::<u32, u32>::default(), 0);
-        let (mut last, mut home) = ((0, None), None);
+        let (mut last, mut home) = ((0, None), self.trouble.map(|_| ""));
+        let mut has_own_places = false;
         while found.len() < most && leads.len() < MAX_LEADS {
             for mut lead in self.fresh.drain(..) {
                 let cost = if matches!(lead.ask, Ask::Sequel) { 0 } else { last.0 };
@@ -169,11 +204,16 @@ impl<'r> Search<'r> {
             }
             let Some(Reverse((_, index))) = queue.pop() else { break };
             let Lead { step, ask, trail, note } = leads[index].clone();
+            // A short story of a request is better than one that is filled up with unrelated branches.
+            if self.trouble.is_some() && trail.cost >= costs::RECENT_BRANCH && has_own_places {
+                break;
+            }
             let (Some(record), Some(statement)) = (self.log.get(step), self.log.statement(step)) else { continue };
             // A service's story would otherwise fill up with the lines of its Raft. The working directory's package is
             // the one under test, so coming back to it is free.
             if !trail.is_abroad
                 && !self.is_tester(step)
+                && !self.packages.contains(statement.package())
                 && ![*home.get_or_insert(statement.package()), ""].contains(&statement.package())
             {
                 leads[index].trail = Trail { is_abroad: true, ..trail.plus(costs::OTHER_PACKAGE) };
@@ -193,8 +233,10 @@ impl<'r> Search<'r> {
             self.notes = Vec::from_iter(note);
             self.examine(step, ask, trail);
             let is_tester = self.is_tester(step);
-            let known = places.get(&*statement.src).copied();
-            last = (PASSED, None);
+            let src = self.line.take().unwrap_or(&statement.src);
+            let known = places.get(src).copied();
+            // A request passes through many functions, channels and messages.
+            last = (if self.trouble.is_some() { 0 } else { PASSED }, None);
             if !self.decides {
                 continue;
             }
@@ -215,9 +257,10 @@ impl<'r> Search<'r> {
                 let is_same = is_tester || trail.parent == Some(known) || found[known].step == step;
                 let cost = if is_again { SHOWN } else { SHOWN + costs::OTHER_EXECUTION };
                 last = (if is_same { PASSED } else { cost }, Some(known));
-            } else if !is_tester || tester_places < MAX_TESTER_PLACES + usize::from(!self.notes.is_empty()) {
+            } else if !is_tester || tester_places < self.room_for_tester(statement) {
+                has_own_places |= trail.cost < costs::RECENT_BRANCH;
                 tester_places += usize::from(is_tester);
-                places.insert(&statement.src, found.len());
+                places.insert(src, found.len());
                 // What did not happen is the main question of a wait, and a side question otherwise.
                 let cost = match (trail.is_obstacle, trail.is_wait) {
                     _ if is_tester => PASSED,
@@ -225,10 +268,24 @@ impl<'r> Search<'r> {
                     _ => SHOWN,
                 };
                 last = (cost, Some(found.len()));
-                found.push(Found { step, parent: trail.parent, notes: std::mem::take(&mut self.notes) });
+                found.push(Found {
+                    step,
+                    src: src.into(),
+                    parent: trail.parent,
+                    notes: std::mem::take(&mut self.notes),
+                });
             }
         }
         found
+    }
+
+    /// A story has one place in the tester, and another for a note. That of a request says what the tester saw in its summary.
+    fn room_for_tester(&self, statement: &Statement) -> usize {
+        match self.trouble {
+            None => 1 + usize::from(!self.notes.is_empty()),
+            Some(Trouble::Repeated) => usize::from(statement.kind == StatementKind::Round && !self.notes.is_empty()),
+            Some(_) => 0,
+        }
     }
 
     /// Whether `flow` is a parameter of the plain function that `step` is in.
@@ -249,7 +306,45 @@ impl<'r> Search<'r> {
         self.log.program.statements().filter(|(_, it)| is_like(it)).count() > 1
     }
 
-    fn examine(&mut self, step: Number, ask: Ask<'r>, trail: Trail) {
+    /// Whether `step` is in a function that changes nothing and has several callers, such as one that converts an index.
+    fn is_in_accessor(&self, step: Number) -> bool {
+        let (program, Some(own)) = (&self.log.program, self.log.statement(step)) else { return false };
+        let in_package = || program.statements().map(|(_, it)| it).filter(|it| it.package() == own.package());
+        let mut body = in_package().filter(|it| it.function == own.function);
+        body.all(|it| it.targets.is_empty() || it.kind == StatementKind::Enter)
+            && in_package().filter(|it| it.call(&[&own.function]).is_some()).count() >= MIN_CALLERS_OF_ACCESSOR
+    }
+
+    /// Whether the step of a request only hands on what `ask` is about, or does what it also does for the control.
+    fn is_routine(&self, step: Number, ask: &Ask<'_>) -> bool {
+        let is_common = self.likeness(step) == Likeness::Common;
+        match ask {
+            _ if self.trouble.is_none() || !self.notes.is_empty() => false,
+            // The statements that compute a wrong result usually run for the right ones too.
+            _ if is_common && self.trouble == Some(Trouble::Unfinished) => true,
+            Ask::Write(write, _) => self.is_copy(*write),
+            Ask::Flow(..) if self.is_in_accessor(step) => true,
+            Ask::Flow(flow, _) if innermost(flow).kind == FlowKind::Call => !self.log.calls_of(step).is_empty(),
+            Ask::Flow(flow, _) => {
+                let flow = innermost(flow);
+                flow.kind == FlowKind::Load
+                    && self.log.statement(step).is_some_and(|it| !it.owns(&flow.target))
+                    && !flow.names.iter().any(|name| name == "[]")
+            }
+            _ => is_common,
+        }
+    }
+
+    fn examine(&mut self, step: Number, ask: Ask<'r>, mut trail: Trail) {
+        if let (Likeness::Parts(note), Ask::Inputs) = (self.likeness(step), &ask) {
+            self.notes.push(note);
+            self.follow_parting(self.first_parting(step), trail.plus(costs::GUARD_OF_BRANCH));
+            trail.is_obstacle |= trail.is_wait;
+        }
+        if !matches!(ask, Ask::Tested | Ask::Nothing | Ask::Sequel) {
+            self.follow_parting(self.parting_before(step), trail);
+        }
+        let is_routine = self.is_routine(step, &ask);
         match ask {
             Ask::Flow(flow, path) => {
                 // Of several returns, it matters which one was taken, except in a helper such as `min`.
@@ -267,15 +362,24 @@ impl<'r> Search<'r> {
             }
             Ask::Write(write, path) => self.follow_write(write, &path, trail),
             Ask::Inputs => self.follow_inputs(step, trail),
+            Ask::Tested => {
+                self.follow_inputs(step, trail);
+                self.decides = false;
+            }
+            Ask::Itself => self.decides = true,
             Ask::Guards => return self.follow_guards(step, trail),
             Ask::Call => {
-                self.decides = self.log.statement(step).is_some_and(|it| self.is_chosen(it));
+                self.decides = self.trouble.is_none() && self.log.statement(step).is_some_and(|it| self.is_chosen(it));
                 return self.follow_guards(step, trail);
             }
             Ask::Nothing | Ask::Sequel => return,
         }
-        if self.decides {
-            self.follow_guards(step, trail.plus(costs::GUARD));
+        if self.decides && is_routine && self.notes.is_empty() {
+            self.decides = false;
+            self.follow_guards(step, trail.plus(costs::GUARD_OF_COPY));
+        } else if self.decides {
+            let is_nested = self.trouble.is_some() && self.log.statement(step).is_some_and(Statement::is_branch);
+            self.follow_guards(step, trail.plus(if is_nested { costs::GUARD_OF_BRANCH } else { costs::GUARD }));
         }
     }
 }

@@ -80,6 +80,7 @@ impl Replay {
             notes: vec![note],
             rank,
             event: links.last_event(step),
+            step,
         };
         for size in sizes_at(trace, failure) {
             let Some((name, src)) = size.field::<&str>("field").zip(size.src()) else { continue };

@@ -9,13 +9,16 @@ use std::path::Path;
 use peerscope_format::vocabulary::Kind;
 use serde::Serialize;
 
+use super::contrast::Span;
 use super::links::Links;
 use super::log::Number;
 use super::search::{Found, Search};
-use super::{Replay, StepId, Value};
+use super::{Replay, StepId, Value, questions};
 use crate::course;
+use crate::diagnose::finding::Witness;
+use crate::diagnose::request::FailedRequest;
 use crate::facts::Facts;
-use crate::model::EventId;
+use crate::model::{Event, EventId, Trace};
 use crate::report::escape::{Escaped, clip};
 use crate::report::excerpt::Excerpts;
 use crate::report::log::describe;
@@ -24,6 +27,8 @@ use crate::report::{Report, Style, duration};
 
 /// How many places a story has, unless more are asked for.
 pub const PLACES: usize = 12;
+/// How many places of a request's story a report shows.
+const REQUEST_PLACES: usize = 6;
 const MAX_VALUES: usize = 6;
 const MAX_LOG_LINES: usize = 3;
 const MAX_INDENT: usize = 6;
@@ -68,12 +73,21 @@ pub struct Place {
     /// The last event of its task before it.
     #[serde(skip)]
     pub(crate) event: Option<EventId>,
+    /// Orders the places that follow one event.
+    #[serde(skip)]
+    pub(crate) step: Number,
 }
 
 /// The statements that led to something. It states facts, and claims no cause.
 #[derive(Clone, Debug, Default, Serialize)]
 #[non_exhaustive]
 pub struct Story {
+    /// What happened to the request that it follows, in one sentence.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub request: Option<String>,
+    /// One sentence about the Raft below the service, if that did its part for the request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub raft: Option<String>,
     /// Each place follows the one that it explains.
     pub places: Vec<Place>,
     /// The program's last log messages.
@@ -82,6 +96,9 @@ pub struct Story {
     pub continues: bool,
     /// Whether a value was last written before the recorded part of the run.
     pub incomplete: bool,
+    /// The packages that its request passed through.
+    #[serde(skip)]
+    pub(crate) packages: Vec<String>,
 }
 
 impl Replay {
@@ -96,9 +113,14 @@ impl Replay {
         root: Option<&Path>,
     ) -> Result<Story, String> {
         let (log, trace, is_lab) = (&self.log, facts.trace(), course::is_lab(facts.trace()));
-        let is_tester = |src: &str| src.contains("_test.go:") || is_lab && course::is_tester_file(src);
+        // In some folders, `server.go` is the tester's.
+        let program = trace.sources().first().and_then(|source| Path::new(&source.name).file_name()?.to_str());
+        let folder = program.and_then(|name| name.split('.').next()).unwrap_or_default();
+        let is_tester =
+            |src: &str| src.contains("_test.go:") || is_lab && course::is_tester_file(&format!("{folder}/{src}"));
         let mut search = Search::new(log, Links::new(log, trace), &is_tester);
-        let moment = self.ask(&mut search, (facts, report), question)?;
+        let request = if matches!(question, Question::Failure) { super::failed_request(facts, report) } else { None };
+        let moment = self.ask(&mut search, (facts, report), question, request.as_ref())?;
         let mut excerpts = Excerpts::new(root);
         let mut sizes = match (question, facts.failures().first()) {
             (Question::Failure, Some(failure)) => {
@@ -112,13 +134,20 @@ impl Replay {
         let mut found = search.run(places.end.saturating_add(1));
         let continues = found.len() > places.end;
         found.truncate(places.end);
+        // The story leads with the branch at which the request parts from its control.
+        let first = found.iter().take(REQUEST_PLACES / 2).position(|it| search.parts(it.step));
+        first.into_iter().for_each(|first| found[first].parent = None);
         let place = |(index, depth): (usize, usize)| {
-            let (Found { step, notes, .. }, links) = (&found[index], &search.links);
-            let super::Step { src, ts, mut values, .. } = self.step(StepId(*step));
+            let (Found { step, src, notes, .. }, links) = (&found[index], &search.links);
+            let super::Step { src: first_line, ts, mut values, .. } = self.step(StepId(*step));
+            let excerpt = excerpts.line(src);
+            if *src != first_line {
+                values.retain(|value| excerpt.as_ref().is_none_or(|line| line.contains(&value.name)));
+            }
             values.truncate(MAX_VALUES);
             Place {
-                excerpt: excerpts.line(&src),
-                src,
+                excerpt,
+                src: src.clone(),
                 depth,
                 ts,
                 peer: links.peer(*step),
@@ -126,17 +155,20 @@ impl Replay {
                 notes: notes.clone(),
                 rank: sized + index,
                 event: links.last_event(*step),
+                step: *step,
             }
         };
-        let places = in_tree_order(&found).into_iter().filter(|(index, _)| places.contains(index)).map(place);
+        let places = in_tree_order(&found, first).into_iter().filter(|(index, _)| places.contains(index)).map(place);
         let places = sizes.into_iter().chain(places).collect();
-        let end = log.get(moment.saturating_sub(1)).map_or(0, |record| record.events());
-        let messages = trace.events_of(&[Kind::Log]).filter(|it| it.id().0 < end && !it.src().is_some_and(is_tester));
-        let messages = Vec::from_iter(messages.filter(|event| event.src().is_some() && event.is_printed()));
-        let last = &messages[messages.len().saturating_sub(MAX_LOG_LINES)..];
-        let log = last.iter().map(|message| clip(describe(*message).trim_end(), 200).into_owned()).collect();
+        let spans =
+            request.as_ref().map(|it| it.followed.iter().flat_map(|it| search.spans(facts, it)).flatten().collect());
+        let log = last_messages(&search, trace, moment, spans);
+        let subject = questions::subject(facts, report).filter(|_| matches!(question, Question::Failure));
+        let title = subject.filter(|it| it.is_of_service()).map(|it| it.title.to_string());
+        let (request, raft) = request.map_or((title, None), |it| (Some(it.summary), it.health));
+        let packages = search.packages.iter().map(|package| (*package).to_owned()).collect();
         // The sizes need all packages, so a further replay without some of them would show less.
-        Ok(Story { places, log, continues, incomplete: search.is_cut_off && sized == 0 })
+        Ok(Story { request, raft, places, log, continues, packages, incomplete: search.is_cut_off && sized == 0 })
     }
 
     /// The ranges of statements that another replay can leave out, so that its log reaches further back. They are in
@@ -151,14 +183,28 @@ impl Replay {
         let has_run = |id| !self.log.steps_of_statement(id, 0..Number::MAX).is_empty();
         let others =
             packages.filter(|all| !all[0].1.package().is_empty() && all.iter().all(|it| it.1.src != first.src));
+        let others = others.filter(|all| story.packages.iter().all(|package| package != all[0].1.package()));
         others.filter(|all| all.iter().any(|it| has_run(it.0))).map(|all| (all[0].0, all[all.len() - 1].0)).collect()
     }
 }
 
-/// The indexes and depths of the places, each before those that explain it.
-fn in_tree_order(found: &[Found]) -> Vec<(usize, usize)> {
+/// The program's last log messages before the record `moment`. With `spans`, only those of a request.
+fn last_messages(search: &Search<'_>, trace: &Trace, moment: Number, spans: Option<Vec<Span>>) -> Vec<String> {
+    let end = search.log.get(moment.saturating_sub(1)).map_or(0, |record| record.events());
+    let is_own = |it: &Event<'_>| it.is_printed() && it.src().is_some_and(|src| !search.is_tester_line(src));
+    let mut messages = Vec::from_iter(trace.events_of(&[Kind::Log]).filter(|it| it.id().0 < end).filter(is_own));
+    if let Some(spans) = spans {
+        messages.retain(|message| spans.iter().any(|span| search.links.is_during(span, *message)));
+    }
+    let last = &messages[messages.len().saturating_sub(MAX_LOG_LINES)..];
+    last.iter().map(|message| clip(describe(*message).trim_end(), 200).into_owned()).collect()
+}
+
+/// The indexes and depths of the places, each before those that explain it. The root `first` comes first.
+fn in_tree_order(found: &[Found], first: Option<usize>) -> Vec<(usize, usize)> {
     let children = |parent| (0..found.len()).rev().filter(move |index| found[*index].parent == parent);
     let (mut ordered, mut stack) = (Vec::new(), Vec::from_iter(children(None).map(|index| (index, 0))));
+    stack.sort_by_key(|(index, _)| Some(*index) == first);
     while let Some((index, depth)) = stack.pop() {
         ordered.push((index, depth));
         stack.extend(children(Some(index)).map(|child| (child, depth + 1)));
@@ -167,6 +213,12 @@ fn in_tree_order(found: &[Found]) -> Vec<(usize, usize)> {
 }
 
 impl Place {
+    pub(super) fn of_event(event: Event<'_>, excerpt: Option<String>, notes: Vec<String>) -> Place {
+        let (src, ts) = (event.src().unwrap_or_default().into(), event.ts());
+        let peer = event.peer().map(|peer| event.trace().peers().name(peer).into_owned());
+        Place { src, excerpt, depth: 0, ts, peer, values: Vec::new(), notes, rank: 0, event: Some(event.id()), step: 0 }
+    }
+
     /// Its notes and values, in words.
     pub fn facts(&self) -> String {
         let values = Vec::from_iter(self.values.iter().map(Value::to_string)).join(", ");
@@ -175,13 +227,29 @@ impl Place {
 }
 
 impl Story {
+    /// The path of `request`, from the recorded events alone. Source lines are quoted from below `root`.
+    #[doc(hidden)]
+    pub fn of_request(trace: &Trace, request: FailedRequest, root: Option<&Path>) -> Story {
+        let (mut excerpts, mut places) = (Excerpts::new(root), Vec::<Place>::new());
+        for Witness { event, text } in request.steps {
+            let (event, rank) = (trace.event(event), places.len());
+            let Some(src) = event.src() else { continue };
+            match places.iter_mut().find(|place| place.src == src) {
+                Some(known) => known.notes.push(text),
+                None => places.push(Place { rank, ..Place::of_event(event, excerpts.line(src), vec![text]) }),
+            }
+        }
+        Story { request: Some(request.summary), raft: request.health, places, ..Story::default() }
+    }
+
     /// Drops the farthest places, so that the rest and the lines `shown` before it make [`PLACES`] distinct lines.
     /// Returns whether it dropped any.
     #[doc(hidden)]
     pub fn shorten(&mut self, shown: &BTreeSet<&str>) -> bool {
         let is_new = |place: &&Place| !shown.contains(&*place.src) && !place.src.contains("_test.go:");
         let ranks = BTreeSet::from_iter(self.places.iter().filter(is_new).map(|place| place.rank));
-        let Some(end) = ranks.into_iter().nth(PLACES.saturating_sub(shown.len()).max(MIN_NEW_PLACES)) else {
+        let room = PLACES.saturating_sub(shown.len()).max(MIN_NEW_PLACES);
+        let Some(end) = ranks.into_iter().nth(if self.request.is_some() { REQUEST_PLACES } else { room }) else {
             return false;
         };
         self.places.retain(|place| place.rank < end);
@@ -191,6 +259,7 @@ impl Story {
     /// Writes the places and the log messages for a terminal.
     pub fn write_text(&self, out: &mut dyn Write, style: Style) -> io::Result<()> {
         let mut pen = Pen::new(out, style);
+        self.request.iter().try_for_each(|summary| pen.line(Ink::Strong, Escaped(summary)))?;
         for place in &self.places {
             let indent = " ".repeat(2 + 2 * place.depth.min(MAX_INDENT));
             pen.put(Ink::Strong, format_args!("{indent}{}", Escaped(&place.src)))?;
@@ -203,6 +272,7 @@ impl Story {
                 format_args!("{indent}  at {}{peer}{}", duration::format(place.ts), facts.unwrap_or_default()),
             )?;
         }
+        self.raft.iter().try_for_each(|health| pen.line(Ink::Faint, format_args!("  {}", Escaped(health))))?;
         self.log
             .iter()
             .try_for_each(|message| pen.line(Ink::Faint, format_args!("  last logged: {}", Escaped(message))))?;

@@ -30,7 +30,9 @@ fn incoming(facts: &Facts<'_>, earlier: &[Step], step: &Step) -> Vec<Arrow> {
     let arrow = |(row, from): (usize, &Step)| {
         let send = facts.trace().event(from.event);
         let (kind, label) = match (from.actor, step.actor) {
-            (Some(_), Some(_)) if from.kind == step.kind => (ArrowKind::Before, "before".into()),
+            (Some(_), Some(_)) if from.kind == step.kind && from.kind != StepKind::Statement => {
+                (ArrowKind::Before, "before".into())
+            }
             (None, None) if sources.contains(&from.event) => match send.kind() {
                 Some(Kind::RpcSend | Kind::MsgSend) => (ArrowKind::Message, text::label(facts, send)),
                 Some(Kind::RpcReply) => (ArrowKind::Reply, text::label(facts, send)),

@@ -8,6 +8,7 @@ use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::registry;
 use crate::model::{Event, EventId, Trace};
 use crate::report::twin::{Cause, CauseKind, Operation, Order};
+use crate::report::values::diagram;
 use crate::report::{FindingNote, Report, WitnessNote};
 use crate::words::names::{self, MAX_TEXT, safe};
 use crate::words::plumbing::{is_injection, is_synchronization};
@@ -57,6 +58,9 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         selection.add_consequences(report, finding);
         if finding.severity == Severity::Error {
             selection.add_deciding(responsible, cause);
+        }
+        if report.groups().first().is_some_and(|first| report.findings[first.shown].id == finding.id) {
+            selection.add_statements();
         }
         events.sort_by_key(|event| (event.id() != responsible.id(), std::cmp::Reverse(event.id())));
         selection.add_context(&events);
@@ -135,7 +139,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             let is_responsible = event.id() == responsible.id();
             let kind = if is_responsible { StepKind::Responsible(number) } else { StepKind::Witness(number) };
             let mut step = Step { text: safe(&witness.text, MAX_TEXT), ..self.step(event, kind) };
-            if witness.text.contains("(term=") {
+            if witness.text.contains("(term=") || finding.detector == TEST_FAILED && witness.text.contains('=') {
                 step.fields.clear();
             }
             if number > previous + 1 {
@@ -146,6 +150,19 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             }
             previous = number;
             self.push(step);
+        }
+    }
+
+    /// Adds the places of the story of values, if the failure was replayed for one.
+    fn add_statements(&mut self) {
+        for row in diagram::load(self.trace) {
+            self.push(Step {
+                text: format!("`{}`", safe(&row.code.replace('`', "'"), text::MAX_QUOTE / 2)),
+                fields: safe(&row.facts, text::MAX_QUOTE),
+                src: Some(safe(&row.src, MAX_TEXT)),
+                actor: self.trace.event(EventId(row.event)).task(),
+                ..self.step(self.trace.event(EventId(row.event + 1)), StepKind::Statement)
+            });
         }
     }
 

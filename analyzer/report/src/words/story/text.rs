@@ -2,9 +2,9 @@
 
 use super::lanes::{Owner, task_name};
 use super::roughly;
+use crate::describe::constants::named_fields;
 use crate::facts::Facts;
 use crate::model::Event;
-use crate::report::log::constants::named_fields;
 use crate::words::event_text;
 use crate::words::names::{self, name, safe};
 use crate::words::plumbing::is_injection;

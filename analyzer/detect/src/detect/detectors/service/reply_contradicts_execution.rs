@@ -9,6 +9,7 @@ use peerscope_format::vocabulary::Kind;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::shared::{self, name, peer};
+use crate::describe::constants::named_fields;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::finding::{Finding, Object, Outcome};
 use crate::facts::Facts;
@@ -222,9 +223,9 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
 
 fn witness_reply(trace: &Trace, finding: &mut Finding, reply: Option<EventId>) {
     let Some(reply) = reply else { return };
-    let mut fields = trace.event(reply).record().fields();
-    let status =
-        fields.find(|(name, ..)| name.starts_with("Err")).map(|(.., value)| format!(" {}", shared::shown(value)));
+    let status = named_fields(trace.event(reply)).find(|(name, ..)| name.starts_with("Err"));
+    let status = status.map(|(_, _, value, name)| if name == value.to_string() { shared::shown(value) } else { name });
+    let status = status.map(|status| format!(" {status}"));
     finding.witness(reply, format!("{} replies{}", peer(trace, reply), status.unwrap_or_default()));
 }
 
@@ -249,6 +250,7 @@ fn witness_previous(facts: &Facts<'_>, finding: &mut Finding, request: &Request<
 
 #[cfg(test)]
 mod tests {
+    use crate::describe::constants::named_fields;
     use crate::detect::detectors::service::tests::variant;
 
     #[test]

@@ -1,0 +1,157 @@
+//! Tests which request a failure is about, and what is said of it.
+
+use super::*;
+use crate::testing::trace_from_jsonl;
+
+/// Builds the trace of a test, which is task 1, with the leader 0 and the follower 1.
+struct Run {
+    lines: Vec<String>,
+    ms: u64,
+    calls: u64,
+}
+
+impl Run {
+    fn new() -> Run {
+        let mut run = Run { lines: vec![r#"{"peerscope":1,"unit":"ms"}"#.into()], ms: 0, calls: 0 };
+        run.event(1, "test.begin", r#""name":"t""#);
+        run.event(2, "role", r#""peer":0,"term":1,"role":"leader""#);
+        run.event(3, "role", r#""peer":1,"term":1,"role":"follower""#);
+        run
+    }
+
+    fn event(&mut self, task: u64, kind: &str, fields: &str) {
+        self.lines.push(format!(r#"{{"ts":{},"test":"t","task":{task},"kind":"{kind}",{fields}}}"#, self.ms));
+    }
+
+    fn call(&mut self, task: u64, op: &str, fields: &str) {
+        self.event(task, "op.call", &format!(r#""client":{task},"model":"kv","op":"{op}","key":"k"{fields}"#));
+    }
+
+    fn rpc(&mut self, task: u64, method: &str, peer: u64, error: &str) {
+        self.calls += 1;
+        let (rpc, handler) = (format!(r#""rpc":{},"method":"{method}""#, self.calls), 100 + self.calls);
+        self.event(task, "rpc.send", &format!(r#"{rpc},"to":{peer},"Key":"k""#));
+        self.event(handler, "rpc.recv", &format!(r#"{rpc},"peer":{peer},"term":1"#));
+        self.ms += 100;
+        self.event(handler, "rpc.reply", &format!(r#"{rpc},"peer":{peer},"term":1,"Err":"{error}""#));
+        self.event(task, "rpc.return", &format!(r#"{rpc},"outcome":"ok""#));
+    }
+
+    fn get(&mut self, result: &str) {
+        self.call(1, "get", "");
+        self.rpc(1, "Get", 0, "OK");
+        self.event(1, "op.return", &format!(r#""client":1,"outcome":"ok","result":"{result}""#));
+    }
+
+    fn append(&mut self, value: &str, error: &str) {
+        self.call(1, "append", &format!(r#","args":"{value}""#));
+        self.rpc(1, "Append", 0, error);
+        self.event(1, "op.return", &format!(r#""client":1,"outcome":"{}""#, if error == "OK" { "ok" } else { "fail" }));
+    }
+
+    fn fail(mut self, why: &str) -> Option<FailedRequest> {
+        self.event(1, "test.end", &format!(r#""verdict":"fail","why":"{why}""#));
+        self.stop()
+    }
+
+    fn stop(self) -> Option<FailedRequest> {
+        let trace = trace_from_jsonl(&self.lines.join("\n"));
+        at(&Facts::new(&trace, &[]), EventId(trace.len() as u32 - 1))
+    }
+}
+
+#[test]
+fn a_call_that_is_refused_is_followed_to_the_leader() {
+    let mut run = Run::new();
+    run.get("");
+    run.call(1, "get", "");
+    for _ in 0..5 {
+        run.rpc(1, "Get", 0, "ErrWrongGroup");
+        (0..3).for_each(|_| run.rpc(1, "Get", 1, "ErrWrongLeader"));
+    }
+    let request = run.fail("timed out").unwrap();
+    assert_eq!(
+        request.summary,
+        r#"Get("k") has not returned after 2 s: peer 0, the leader, answers Err=ErrWrongGroup (5 times in 1.7 s)"#
+    );
+    assert!(request.steps.iter().any(|step| step.text.starts_with("peer 1 answers Err=ErrWrongLeader (15 times")));
+    assert_eq!(request.control.unwrap().1, "an earlier Get that succeeded");
+}
+
+#[test]
+fn an_answer_that_has_ceased_is_not_the_one_to_follow() {
+    let mut run = Run::new();
+    run.call(1, "get", "");
+    run.rpc(1, "Get", 0, "ErrTimeout");
+    (0..20).for_each(|_| run.rpc(1, "Get", 1, "ErrWrongLeader"));
+    assert!(run.stop().unwrap().summary.contains("peer 1 answers Err=ErrWrongLeader"));
+}
+
+#[test]
+fn of_several_open_calls_the_oldest_is_followed() {
+    let mut run = Run::new();
+    run.call(8, "put", r#","args":"a""#);
+    run.call(9, "get", "");
+    (0..20).for_each(|_| run.rpc(9, "Get", 0, "ErrBusy"));
+    assert_eq!(run.fail("timed out").unwrap().summary, r#"Put("k", "a") has not returned after 2 s"#);
+}
+
+#[test]
+fn a_wrong_result_names_the_write_that_it_lacks() {
+    let mut run = Run::new();
+    ["a", "b", "c"].into_iter().for_each(|value| run.append(value, "OK"));
+    run.get("ac");
+    let summary = run.fail("wrong value").unwrap().summary;
+    assert!(
+        summary.ends_with(r#"returns "ac", without the value of Append("k", "b"), which had succeeded"#),
+        "{summary}"
+    );
+}
+
+#[test]
+fn a_loop_of_calls_that_return_is_followed_by_the_one_that_fails() {
+    let mut run = Run::new();
+    for _ in 0..12 {
+        run.append("a", "ErrVersion");
+        run.get("");
+    }
+    let request = run.stop().unwrap();
+    assert_eq!(request.trouble, Trouble::Repeated);
+    assert!(request.summary.contains("answers Err=ErrVersion (12 times"), "{}", request.summary);
+}
+
+#[test]
+fn a_run_that_makes_progress_has_no_failed_request() {
+    let healthy = || {
+        let mut run = Run::new();
+        for value in 0..30 {
+            run.append(&value.to_string(), "OK");
+            run.get("");
+        }
+        run
+    };
+    assert!(healthy().stop().is_none());
+    let mut run = healthy();
+    run.ms += 500;
+    assert!(run.fail("wrong count").is_none());
+}
+
+#[test]
+fn a_slow_call_shows_where_its_time_went() {
+    let mut run = Run::new();
+    run.append("a", "OK");
+    let summary = run.fail("Operations completed too slowly").unwrap().summary;
+    assert!(summary.ends_with("takes 100 ms: 100 ms pass between the start of its handler and the reply"), "{summary}");
+}
+
+#[test]
+fn calls_in_real_time_are_grouped_by_their_replies() {
+    let mut run = Run::new();
+    for _ in 0..15 {
+        run.event(5, "log", r#""topic":"rpc","msg":"calls {method}","args":{"method":"GetTask"}"#);
+        run.ms += 1_000;
+        let args = r#"{"method":"GetTask","reply":{"Kind":2},"constants":{"Kind":"Wait"}}"#;
+        run.event(5, "log", &format!(r#""topic":"rpc","msg":"{{method}} returns {{reply}}","args":{args}"#));
+    }
+    assert!(run.stop().unwrap().summary.ends_with("the server answers Kind=Wait (15 times in 15 s)"));
+}

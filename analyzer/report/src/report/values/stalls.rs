@@ -1,0 +1,119 @@
+//! Where the story of a stalled Raft starts: the reply that refuses, or the statement that does not run.
+
+use std::ops::Range;
+
+use peerscope_format::vocabulary::Kind;
+
+use super::log::{Number, Record};
+use super::omissions::field_name;
+use super::program::Statement;
+use super::search::{Ask, Part, Search, Trail};
+use super::{costs, links};
+use crate::diagnose::request::{Attempt, RaftStep};
+use crate::facts::{Facts, WaitOn};
+use crate::model::{EventId, PeerId};
+
+const BLOCKED_NS: u64 = 1_000_000_000;
+
+impl<'r> Search<'r> {
+    /// Leads to the sends and locks at which tasks of `peer` have long been blocked at the record `moment`.
+    pub(super) fn follow_blocked(
+        &mut self,
+        facts: &Facts<'_>,
+        peer: PeerId,
+        moment: Number,
+        trail: Trail,
+    ) -> Option<()> {
+        let (log, trace) = (self.log, facts.trace());
+        let now = EventId(log.get(moment.checked_sub(1)?)?.events().min(trace.len() as u32).checked_sub(1)?);
+        let waits = facts.waits().begun_by(now).iter().filter(|wait| wait.covers(now));
+        for wait in waits.filter(|wait| matches!(wait.on, WaitOn::Channel { sends: true, .. } | WaitOn::Lock(_))) {
+            let (begin, is_lock) = (trace.event(wait.begin), matches!(wait.on, WaitOn::Lock(_)));
+            let waited = trace.event(now).ts().saturating_sub(begin.ts());
+            if begin.peer() == Some(peer)
+                && waited >= BLOCKED_NS
+                && let Some(step) = links::step_of(log, begin)
+            {
+                let trail = trail.plus(if is_lock { costs::WAITING_CALL } else { 0 });
+                self.show(step, Ask::Nothing, trail, "a goroutine has been blocked here for over a second".into());
+            }
+        }
+        Some(())
+    }
+
+    /// Adds the leads for the `step` that `peer` did not take within these records. `attempt` is the last request for it.
+    pub(super) fn follow_stall(
+        &mut self,
+        facts: &Facts<'_>,
+        (step, peer, within): (RaftStep, PeerId, Range<Number>),
+        attempt: Option<&Attempt>,
+        trail: Trail,
+    ) {
+        let (log, trace) = (self.log, facts.trace());
+        let is_refusal = |reply| ["success", "granted"].iter().any(|it| trace.event(reply).field(it) == Some(false));
+        let is_refused = attempt.and_then(|attempt| attempt.reply).is_some_and(is_refusal);
+        let mut is_explained = is_refused;
+        if let Some(attempt) = attempt {
+            let [handler, _, caller] = self.spans(facts, attempt);
+            let call =
+                handler.and_then(|span| span.steps(log).next()).and_then(|first| log.get(first)).map(Record::frame);
+            let lacks_entries =
+                step == RaftStep::Replication && trace.event(attempt.send).field("count") == Some(0_u64);
+            is_explained |= lacks_entries;
+            match call.and_then(|call| Some((call, log.leave(call)?))) {
+                Some((call, end)) if is_refused => self.follow_reply(call, end, &self.field(call, 2, "bool"), trail),
+                Some((call, _)) if lacks_entries => {
+                    self.follow_parameter(call, 1, &self.field(call, 1, "slice"), trail)
+                }
+                _ => {}
+            }
+            let branches = self.own_branches(caller.as_ref());
+            let parting = branches.iter().find(|branch| !is_refused && self.parts(**branch));
+            if let Some(branch) = parting.or(branches.last()) {
+                let is_callers = trace.event(attempt.send).peer() == Some(peer);
+                self.lead(*branch, Ask::Inputs, trail.plus(if is_callers && !is_refused { 0 } else { costs::CLIENT }));
+            }
+        }
+        let own =
+            trace.events_of(&[Kind::Role, Kind::LogAppend, Kind::TermChange]).filter(|it| it.peer() == Some(peer));
+        let own = Vec::from_iter(own.map(|event| event.id()));
+        let object = own.into_iter().rev().find_map(|event| self.object_at(facts, event));
+        let trail = trail.plus(if is_explained { costs::CLIENT_LOOP } else { 0 });
+        for (id, statement) in log.program.statements() {
+            if takes(statement, step, attempt.is_some()) && !self.is_tester_line(&statement.src) {
+                self.follow_absent(id, within.clone(), object, trail, 0);
+            }
+        }
+    }
+
+    /// The address and the type of the receiver of the method that recorded `event`.
+    fn object_at(&self, facts: &Facts<'_>, event: EventId) -> Option<(u64, &'r str)> {
+        let step = links::cause_of(self.log, facts.trace().event(event))?;
+        Some((self.receiver(step)?.0, &self.log.statement(step)?.receiver))
+    }
+
+    /// The path to the first field of this kind in the struct that a parameter of `call` points to.
+    fn field(&self, call: Number, parameter: usize, kind: &str) -> Vec<Part<'r>> {
+        let (log, program) = (self.log, &self.log.program);
+        let pointer = log.values(call).find(|(_, record)| self.parameter_index(*record) == Some(parameter));
+        let message = pointer.and_then(|(_, it)| program.type_of(program.type_of(it.shown_type())?.element));
+        let fields = message.iter().flat_map(|message| &message.fields);
+        let wanted = fields.filter(|field| program.type_of(field.of).is_some_and(|it| it.kind == kind));
+        wanted.take(1).map(|field| Part::Field(&field.name)).collect()
+    }
+}
+
+/// Whether `statement` can take `step`. If no request was sent for the step, that comes first.
+fn takes(statement: &Statement, step: RaftStep, has_requests: bool) -> bool {
+    let changes = |name: &str| {
+        let mut fields = statement.targets.iter().filter(|target| statement.owns(target));
+        fields.any(|target| field_name(target).to_lowercase().starts_with(name))
+    };
+    match step {
+        RaftStep::Apply => statement.targets.iter().any(|it| it.starts_with("chan ") && it.ends_with("ApplyMsg")),
+        _ if !has_requests => statement.call(&["Call"]).is_some(),
+        RaftStep::Commit => changes("commit"),
+        RaftStep::Replication => changes("log"),
+        RaftStep::Election => false,
+    }
+}

@@ -1,0 +1,40 @@
+//! Repeats a run of a search with its values recorded.
+
+use std::path::{Path, PathBuf};
+
+use crate::cli::args::launch::When;
+use crate::engine::campaign::Done;
+use crate::engine::schedules;
+use crate::runner::launcher::Launcher;
+use crate::runner::launcher::detailed::Detailed;
+use crate::runner::outcome::Outcome;
+use crate::runner::place::Place;
+use crate::runner::target::Run;
+
+/// What it takes to repeat a finished run.
+pub(crate) struct Repeat {
+    folder: PathBuf,
+    run: Run<'static>,
+    test: Option<String>,
+    others: Vec<String>,
+}
+
+impl Repeat {
+    pub(crate) fn of(done: &Done) -> Repeat {
+        // The time of the search does not limit the replay.
+        let run = Run { allowance: None, echo: false, ..done.run };
+        Repeat { folder: done.folder.clone(), run, test: done.test.clone(), others: done.others.clone() }
+    }
+
+    /// Returns the story of the run, which had this `outcome`, if that is wanted and possible.
+    pub(crate) fn in_detail(&self, outcome: &Outcome, launcher: &Launcher, values: When) -> Option<Detailed> {
+        let (path, mut plan) = (self.folder.join(schedules::SCHEDULE), None);
+        if path.is_file() {
+            let schedule = schedules::load(&path).ok()?;
+            let rules = schedules::fit(&path, &schedule, launcher.session().source_root()).ok()?;
+            plan = Some(schedules::install(&self.folder, schedule.seed, &rules).ok()?);
+        }
+        let run = Run { variables: plan.as_slice(), test: self.test.as_deref(), others: &self.others, ..self.run };
+        launcher.replay_in_detail(&Place::new(Some(&self.folder), Path::new("")).ok()?, &run, outcome, values.into())
+    }
+}

@@ -1,0 +1,44 @@
+//! Chooses the runs of a search that are repeated with their values recorded.
+
+use super::causes;
+use super::summary::{Found, Summary, Test};
+use super::text::MAX_STORIES;
+use crate::cli::args::launch::When;
+use crate::cli::results::repeat::Repeat;
+use crate::engine::judge::test::TestResult;
+use crate::runner::launcher::Launcher;
+
+/// Adds a story to each bug that the report describes in full and that needs one, and to a test that never ends.
+pub(super) fn add(summary: &mut Summary, launcher: &Launcher, values: When) {
+    let shown = causes::of(summary).into_iter().take(MAX_STORIES).map(|bug| bug.first());
+    let wanted = shown.filter(|(test, found)| matches!(values, When::Always) || needs_story(test, found));
+    let folders = Vec::from_iter(wanted.map(|(_, found)| found.run.folder.clone()));
+    for found in summary.tests.iter_mut().flat_map(|test| &mut test.failures) {
+        if folders.contains(&found.run.folder) {
+            found.results.add_story(&found.repeat, launcher, values);
+            found.run.request = found.results.story().and_then(|story| story.request.clone());
+        }
+    }
+    let tests = &summary.tests;
+    let is_unfinished = |id: &_| tests.iter().any(|test| test.id == *id && test.result == TestResult::Unfinished);
+    // Tests that never end usually share one reason, and each replay takes several seconds.
+    for stopped in summary.stopped.iter_mut().filter(|stopped| is_unfinished(&stopped.id)).take(MAX_STORIES) {
+        stopped.story = Repeat::of(&stopped.longest).in_detail(&stopped.longest.outcome, launcher, values);
+        if stopped.story.is_some() {
+            break;
+        }
+    }
+}
+
+/// A flaky test outside a lab is explained by its deciding choice.
+fn needs_story(test: &Test, found: &Found) -> bool {
+    let verdict = &found.run.verdict;
+    let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause));
+    let lacks_line = match finding.map(|(report, index)| &report.findings[index]) {
+        // A scenario has a story of its own.
+        Some(finding) if test.id.is_scenario() => !verdict.is_proved() || finding.blames_no_line(),
+        finding => !verdict.is_proved() || finding.is_some_and(|it| it.blames_no_line() || it.is_of_service()),
+    };
+    let is_script = test.id.name.is_none();
+    lacks_line && (test.is_lab || is_script || test.result == TestResult::Fails && verdict.deciding.is_none())
+}
