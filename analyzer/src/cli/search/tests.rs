@@ -32,7 +32,7 @@ fn search(target: &Fake, time: Duration) -> (u8, String) {
         Ok((Results::new(done.outcome, Tail(String::new()), Default::default(), target.session())?, done.verdict))
     };
     let summary = Summary::of(&suite, target.session(), results).ok().unwrap();
-    assert!(summary.stopped.iter().all(|runs| runs.folder.is_dir()), "a run that was cut off is kept");
+    assert!(summary.stopped.iter().all(|runs| runs.longest.folder.is_dir()), "a run that was cut off is kept");
     let mut text = Vec::new();
     super::text::write(&summary, &mut text).unwrap();
     (summary.exit().status(), String::from_utf8(text).unwrap())

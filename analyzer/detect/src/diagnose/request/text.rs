@@ -109,8 +109,12 @@ pub(super) fn steps(
         let (who, fields) = (server(facts, last.send), contents(facts.trace().event(last.send)));
         steps.push(Witness::new(last.send, format!("meanwhile {who} keeps sending {}({fields})", last.method(facts))));
     }
-    // An attempt that left no entry has no bearing on a result.
-    let relevant = answers.iter().filter(|answer| request.trouble != Trouble::Result || answer.reach == Reach::Log);
+    let relevant = answers.iter().filter(|answer| match request.trouble {
+        // An attempt that left no entry has no bearing on a result.
+        Trouble::Result => answer.reach == Reach::Log,
+        Trouble::Repeated => answer.count > 1,
+        _ => true,
+    });
     for answer in relevant.take(1 + MAX_OTHER_ANSWERS).chain(meanwhile) {
         let last = &answer.last;
         let event = last.answer().or(last.handling(facts).last().map(|event| event.id()));

@@ -250,7 +250,6 @@ fn witness_previous(facts: &Facts<'_>, finding: &mut Finding, request: &Request<
 
 #[cfg(test)]
 mod tests {
-    use crate::describe::constants::named_fields;
     use crate::detect::detectors::service::tests::variant;
 
     #[test]
