@@ -60,7 +60,7 @@ fn a_provoked_failure_leads_with_its_delay_and_has_a_schedule() {
     fs::write(stage.path("lab.go"), "func write() {\n}\n").unwrap();
     expect(&mut replay(SCRIPT), 2, &["schedule.toml: delay 1 does not fit the source"]);
     fs::write(stage.path("runs/2/schedule.toml"), "version = 9").unwrap();
-    expect(&mut replay(SCRIPT), 2, &["schedule.toml:1: schedule version 8 is newer"]);
+    expect(&mut replay(SCRIPT), 2, &["schedule.toml:1: schedule version 9 is newer"]);
 }
 
 #[test]

@@ -39,6 +39,7 @@ pub use self::files::{collect, package_of};
 use self::links::Links;
 use self::log::{Kind, Log, Number, Record};
 use self::program::StatementKind;
+pub(crate) use self::questions::subject;
 #[doc(hidden)]
 pub use self::questions::{failed_request, is_symptom, start_of_failure};
 use self::search::{Search, Trail};

@@ -34,11 +34,13 @@ pub(super) fn add(summary: &mut Summary, launcher: &Launcher, values: When) {
 fn needs_story(test: &Test, found: &Found) -> bool {
     let verdict = &found.run.verdict;
     let finding = verdict.failure.as_ref().and_then(|(cause, _)| found.results.finding(cause));
-    let lacks_line = match finding.map(|(report, index)| &report.findings[index]) {
-        // A scenario has a story of its own.
-        Some(finding) if test.id.is_scenario() => !verdict.is_proved() || finding.blames_no_line(),
-        finding => !verdict.is_proved() || finding.is_some_and(|it| it.blames_no_line() || it.is_of_service()),
-    };
+    let lacks_line = !verdict.is_proved()
+        || finding.is_some_and(|(report, index)| {
+            // An error that has no proven link to the failure comes after it.
+            let is_unexplained = report.groups().first().is_some_and(|it| report.findings[it.shown].blames_no_line());
+            // A scenario has a story of its own.
+            is_unexplained || report.findings[index].is_of_service() && !test.id.is_scenario()
+        });
     let is_script = test.id.name.is_none();
     lacks_line && (test.is_lab || is_script || test.result == TestResult::Fails && verdict.deciding.is_none())
 }

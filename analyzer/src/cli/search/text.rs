@@ -373,7 +373,7 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
             format!("{frequency}, unless Peerscope has misread the state (see `not checked`): {}", run.verdict.cause())
         }
         _ if is_named_by_finding(test, run) => {
-            let request = run.request.as_ref().map(|request| format!(": {}", clip(request, 600)));
+            let request = run.request.as_ref().map(|request| format!("; {}", clip(request, 600)));
             format!("{frequency}: {}{}", run.verdict.cause(), request.unwrap_or_default())
         }
         Some(deciding) => clip(&deciding.headline(), 600).into(),

@@ -1,12 +1,11 @@
 //! Stores the places of a story beside its replay, so that diagrams can show them without reading the log of values.
 
-use std::fs::File;
-use std::io::{self, BufReader, Read, Write};
+use std::io::{self, Write};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::Story;
+use super::{Story, files};
 use crate::model::{EventId, Trace};
 
 /// Its name in the folder of the replay.
@@ -44,8 +43,8 @@ pub(crate) fn load(trace: &Trace) -> Vec<Row> {
     let Some(path) = trace.sources().first().filter(|it| it.is_go()).map(|it| Path::new(&it.name)) else {
         return Vec::new();
     };
-    let file = File::open(path.with_file_name(FILE)).or_else(|_| File::open(path.with_file_name("values").join(FILE)));
-    let rows = file.ok().and_then(|file| serde_json::from_reader(BufReader::new(file.take(MAX_BYTES))).ok());
+    let places = [path.with_file_name(FILE), path.with_file_name("values").join(FILE)];
+    let rows = places.iter().find_map(|file| serde_json::from_slice(&files::read(file, MAX_BYTES).ok()?).ok());
     let mut rows: Vec<Row> = rows.unwrap_or_default();
     rows.retain(|row| (row.event as usize + 1) < trace.len() && trace.event(EventId(row.event)).ts() == row.event_ts);
     rows.truncate(MAX_ROWS);

@@ -18,15 +18,17 @@ pub(super) fn exist(directory: &Path) -> bool {
     directory.join(RECORDS).is_file()
 }
 
+pub(super) fn read(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(max_bytes).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
 pub(super) fn load(directory: &Path) -> Result<Log, String> {
     let blame = |name: &str, why: String| {
         format!("{}: {why}; run `peerscope test --simulate` again", directory.join(name).display())
     };
-    let read = |name: &str| {
-        let mut bytes = Vec::new();
-        let done = File::open(directory.join(name)).and_then(|file| file.take(MAX_BYTES).read_to_end(&mut bytes));
-        done.map(|_| bytes).map_err(|error| blame(name, error.to_string()))
-    };
+    let read = |name: &str| read(&directory.join(name), MAX_BYTES).map_err(|error| blame(name, error.to_string()));
     let program = Program::parse(&read(STATEMENTS)?, &String::from_utf8_lossy(&read(TYPES)?));
     Log::parse(program.map_err(|why| blame(STATEMENTS, why))?, &read(RECORDS)?).map_err(|why| blame(RECORDS, why))
 }

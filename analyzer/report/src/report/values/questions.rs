@@ -49,7 +49,7 @@ impl FindingNote {
 }
 
 /// The finding that the story of a failure is about. A wrong result is often far from the request that a rule has caught.
-pub(super) fn subject<'r>(facts: &Facts<'_>, report: &'r Report) -> Option<&'r FindingNote> {
+pub(crate) fn subject<'r>(facts: &Facts<'_>, report: &'r Report) -> Option<&'r FindingNote> {
     let groups = report.groups();
     let mut roots = groups.iter().filter(|group| group.depth == 0).map(|group| &report.findings[group.shown]);
     let first = roots.next()?;

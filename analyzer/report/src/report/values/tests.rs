@@ -9,6 +9,7 @@ use super::program::Program;
 use super::*;
 use crate::facts::Facts;
 use crate::report::{self, Options};
+use crate::words::story::{StepKind, Stories};
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/replay")
@@ -44,6 +45,27 @@ fn lines_and_variables_can_be_asked_about() {
     assert_eq!(line("shop.go:3", None).unwrap_err(), "no statement begins at shop.go:3");
     assert!(line("shop.go:24", Some("other")).unwrap_err().contains("no value of `other`"));
     assert!(ask(&trace, &replay, &Question::Event(EventId(u32::MAX))).is_err());
+}
+
+#[test]
+fn the_diagram_has_the_places_of_a_stored_story_unless_that_is_damaged() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("shop.jsonl");
+    std::fs::copy(root().join("values/shop.jsonl"), &file).unwrap();
+    let trace = crate::read::read(&[file]).unwrap().0;
+    let facts = Facts::new(&trace, &[]);
+    let report = report::check_facts(&facts, &Options::default());
+    let story = sample().1.story((&facts, &report), &Question::Failure, 0..PLACES, Some(&root())).unwrap();
+    let mut stored = Vec::new();
+    diagram::save(&story, &trace, &mut stored).unwrap();
+    let has_branch = |bytes: &[u8]| {
+        std::fs::write(folder.path().join(diagram::FILE), bytes).unwrap();
+        let drawn = Stories::new(&facts).of_finding(&report, report.groups()[0].shown, None).unwrap();
+        drawn.steps.iter().any(|step| step.kind == StepKind::Statement && step.src.as_deref() == Some("shop.go:24"))
+    };
+    assert!(has_branch(&stored));
+    assert!(!has_branch(&stored[..stored.len() / 2]));
+    assert!(!has_branch(br#"[{"event":4294967295,"event_ts":0,"src":"shop.go:24","code":"","facts":""}]"#));
 }
 
 #[test]

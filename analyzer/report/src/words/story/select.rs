@@ -8,7 +8,7 @@ use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::registry;
 use crate::model::{Event, EventId, Trace};
 use crate::report::twin::{Cause, CauseKind, Operation, Order};
-use crate::report::values::diagram;
+use crate::report::values::{self, diagram};
 use crate::report::{FindingNote, Report, WitnessNote};
 use crate::words::names::{self, MAX_TEXT, safe};
 use crate::words::plumbing::{is_injection, is_synchronization};
@@ -59,7 +59,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         if finding.severity == Severity::Error {
             selection.add_deciding(responsible, cause);
         }
-        if report.groups().first().is_some_and(|first| report.findings[first.shown].id == finding.id) {
+        if values::subject(stories.facts, report).is_some_and(|subject| subject.id == finding.id) {
             selection.add_statements();
         }
         events.sort_by_key(|event| (event.id() != responsible.id(), std::cmp::Reverse(event.id())));
