@@ -5,7 +5,6 @@ package main
 import (
 	"encoding/binary"
 	"encoding/json"
-	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -23,7 +22,7 @@ func TestValuesLeaveTheRunUnchanged(t *testing.T) {
 	}
 	for i := range events {
 		// Only the replay shows what a logged map holds.
-		if events[i]["msg"] == "<map[int]int>" && strings.HasSuffix(fmt.Sprint(again[i]["msg"]), " 9:9]") {
+		if events[i]["msg"] == "<map[int]int>" && strings.HasSuffix(again[i]["msg"], " 9:9]") {
 			again[i]["msg"] = events[i]["msg"]
 		}
 		if !reflect.DeepEqual(events[i], again[i]) {

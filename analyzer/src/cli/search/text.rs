@@ -113,6 +113,8 @@ impl Report<'_> {
         let (test, Found { run, results, .. }) = bug.first();
         let Verdict { deciding, provocation, replay, .. } = &run.verdict;
         let is_proved = is_named_by_finding(test, run);
+        let shows_choices = !is_named_by_request(test, run);
+        let deciding = if shows_choices { deciding } else { &None };
         writeln!(out, "{}", Escaped(headline(test, run)))?;
         if is_proved && let Some(cause) = deciding {
             writeln!(out, "  {}: {}", cause.kind.label(), Escaped(clip(&cause.text, 600)))?;
@@ -125,7 +127,9 @@ impl Report<'_> {
         if bug.0.len() > MAX_LINES {
             writeln!(out, "  and {} more (see --format json)", bug.0.len() - MAX_LINES)?;
         }
-        if deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 || provocation.story.is_some() {
+        let has_conditions =
+            deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 || provocation.story.is_some();
+        if has_conditions && shows_choices {
             provocation.write_conditions(
                 out,
                 "  ",
@@ -376,6 +380,9 @@ pub(super) fn headline(test: &Test, run: &Kept) -> String {
             let request = run.request.as_ref().map(|request| format!("; {}", clip(request, 600)));
             format!("{frequency}: {}{}", run.verdict.cause(), request.unwrap_or_default())
         }
+        Some(_) if is_named_by_request(test, run) => {
+            format!("{frequency}: {}", clip(run.request.as_deref().unwrap_or_default(), 600))
+        }
         Some(deciding) => clip(&deciding.headline(), 600).into(),
         None if is_own_check(test, run) => {
             let line = run.verdict.failure.as_ref().and_then(|(cause, _)| cause.finding().1);
@@ -395,6 +402,13 @@ fn is_named_by_finding(test: &Test, run: &Kept) -> bool {
     let is_vague = run.verdict.deciding.as_ref().is_none_or(|it| it.kind == CauseKind::Pause && it.order.is_none());
     let has_own_fix = run.verdict.deciding.as_ref().is_some_and(|it| !it.remedy.is_empty());
     run.verdict.is_proved() && !has_own_fix || test.is_lab && !test.id.is_scenario() && is_panic && is_vague
+}
+
+/// Whether the failed request says more than the choices of its run. A lab's tester draws its faults at random, and a
+/// solution must cope with any order of its tasks. A pause is still shown, because we have injected it.
+fn is_named_by_request(test: &Test, run: &Kept) -> bool {
+    let Verdict { deciding, paused_ns, .. } = &run.verdict;
+    test.is_lab && !test.id.is_scenario() && run.request.is_some() && deciding.is_some() && *paused_ns == 0
 }
 
 /// Whether the message of a failure is ours, and so states its cause.

@@ -44,15 +44,16 @@ pub(super) fn cause_of(log: &Log, event: Event<'_>) -> Option<Number> {
     {
         return Some(*next);
     }
-    // The calls that a panic has left have ended by the time it is recorded.
-    steps
-        .iter()
-        .rev()
-        .take(MAX_STEPS_BACK)
-        .find(is_there)
-        .copied()
-        .or_else(|| step_of(log, event))
-        .or(steps.last().copied())
+    // The calls that a panic has left have ended by the time it is recorded, and their deferred calls have run. Its line
+    // can be a case of a select, which has no step of its own.
+    let file = event.src().and_then(|src| src.rsplit_once(':')).map(|(file, _)| file);
+    let is_select = |step: &&Number| {
+        log.statement(**step).is_some_and(|it| !it.awaits.is_empty() && it.src.rsplit_once(':').map(|it| it.0) == file)
+            && log.next_in_call(**step).is_none()
+    };
+    let is_panic = event.topic() == Some("panic");
+    let found = steps.iter().rev().take(MAX_STEPS_BACK).find(|step| is_there(step) || is_panic && is_select(step));
+    found.copied().or_else(|| step_of(log, event)).or(steps.last().copied())
 }
 
 /// Returns the send of each receive. A select does not number its values, which then arrive in the order of their sends.

@@ -100,9 +100,12 @@ impl Search<'_> {
     fn follow_timer(&mut self, top: Number, trail: Trail) {
         let log = self.log;
         let waits = log.statement(top).is_some_and(|it| !it.awaits.is_empty() || it.call(&TIMERS).is_some());
+        // The method `After` only compares two times.
+        let is_timer =
+            |call: &Flow| call.name != "After" || call.parts.first().is_some_and(|it| it.kind == FlowKind::Constant);
         let is_computed = |call: &Flow| call.parts.get(1).is_some_and(|it| it.kind != FlowKind::Constant);
         let mut earlier = log.back_in_call(top).take(MAX_COMPARED).filter(|_| waits && !self.is_tester(top));
-        let call = |step| log.statement(step)?.call(&TIMERS).filter(|it| is_computed(it));
+        let call = |step| log.statement(step)?.call(&TIMERS).filter(|it| is_timer(it) && is_computed(it));
         if let Some((timer, call)) = earlier.find_map(|step| Some((step, call(step)?))) {
             let note = "its goroutine is still waiting at the failure".into();
             self.show(timer, Ask::Flow(call, Vec::new()), trail, note);

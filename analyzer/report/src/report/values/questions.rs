@@ -38,7 +38,9 @@ impl FindingNote {
     /// Whether it shows that something went wrong, but not where. A wrong history only has the lines of the clients' calls.
     #[doc(hidden)]
     pub fn blames_no_line(&self) -> bool {
-        self.fix.starts_with(CAUSE_UNKNOWN) || self.responsible().is_some_and(|it| it.kind == Kind::OpReturn.name())
+        self.fix.starts_with(CAUSE_UNKNOWN)
+            || self.detector == TEST_FAILED && self.caused_by.is_empty()
+            || self.responsible().is_some_and(|it| it.kind == Kind::OpReturn.name())
     }
 
     /// Whether it is an error of a service. Such a rule shows which request or entry went wrong, but rarely the branch.
