@@ -115,10 +115,10 @@ pub(super) struct Args {
     /// Also write a report to a file, such as junit=report.xml; can be repeated
     #[arg(long = "report", value_name = "FORMAT=FILE", value_parser = formats::report, help_heading = "Output")]
     reports: Vec<(Format, PathBuf)>,
-    /// Replay failures with their values recorded, after the search; `auto` does so in a lab or for a test that always fails, if no
-    /// detector has blamed a line
-    #[arg(long, value_name = "WHEN", value_enum, default_value = "auto", help_heading = "Output")]
-    values: When,
+    /// Replay each Go failure with its values recorded, after the search [default: those of a lab or of a test that always
+    /// fails, if no detector has blamed a line]
+    #[arg(long, value_name = "WHEN", value_enum, help_heading = "Output")]
+    values: Option<When>,
 
     #[command(flatten)]
     selection: Selection,

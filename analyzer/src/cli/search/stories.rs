@@ -8,13 +8,15 @@ use crate::cli::results::repeat::Repeat;
 use crate::engine::judge::test::TestResult;
 use crate::runner::launcher::Launcher;
 
-/// Adds a story to each bug that the report describes in full and that needs one, and to a test that never ends.
-pub(super) fn add(summary: &mut Summary, launcher: &Launcher, values: When) {
+/// Adds a story to each bug that the report describes in full and that needs one, and to a test that never ends. With
+/// `asked`, the value of `--values`, that applies to every failure.
+pub(super) fn add(summary: &mut Summary, launcher: &Launcher, asked: Option<When>) {
+    let values = asked.unwrap_or(When::Auto);
     let shown = causes::of(summary).into_iter().take(MAX_STORIES).map(|bug| bug.first());
-    let wanted = shown.filter(|(test, found)| matches!(values, When::Always) || needs_story(test, found));
+    let wanted = shown.filter(|(test, found)| needs_story(test, found));
     let folders = Vec::from_iter(wanted.map(|(_, found)| found.run.folder.clone()));
     for found in summary.tests.iter_mut().flat_map(|test| &mut test.failures) {
-        if folders.contains(&found.run.folder) {
+        if asked.is_some() || folders.contains(&found.run.folder) {
             found.results.add_story(&found.repeat, launcher, values);
             found.run.request = found.results.story().and_then(|story| story.request.clone());
         }
