@@ -82,9 +82,26 @@ impl Output {
 
     /// Sets the time of the following events, in nanoseconds since the Unix epoch or since the program started.
     pub(crate) fn set_time(&mut self, nanos: u64) {
-        let origin = *self.origin.get_or_insert(if time::is_date(nanos) { nanos } else { 0 });
+        let origin = self.origin.unwrap_or_else(|| self.start_clock(nanos));
+        self.origin = Some(origin);
         self.ts = nanos.saturating_sub(origin);
         self.exit = None;
+    }
+
+    /// Chooses the origin of `ts`, and gives the events so far the time of the `first` timestamp.
+    fn start_clock(&mut self, first: u64) -> u64 {
+        if time::is_date(first) || self.header.is_none() {
+            return first;
+        }
+        // Without a date in the header, only the times as printed align this file with others.
+        let held = self.held.map(|start| self.bytes.split_off(start));
+        let earlier = std::mem::take(&mut self.bytes);
+        self.rewrite(&earlier, |event| event["ts"] = first.into());
+        if let Some(held) = held {
+            self.hold();
+            self.rewrite(&held, |event| event["ts"] = first.into());
+        }
+        0
     }
 
     /// Writes an event, a JSON object. Adds `ts` and `line` unless it has them.
@@ -105,14 +122,21 @@ impl Output {
     pub(crate) fn release(&mut self, test: Option<&str>) {
         let (Some(start), Some(test)) = (self.held.take(), test) else { return };
         let held = self.bytes.split_off(start);
-        for line in held.split_inclusive(|byte| *byte == b'\n') {
+        self.rewrite(&held, |event| {
+            if event["test"].is_null() && event["kind"] != "test.end" {
+                event["test"] = test.into();
+            }
+        });
+    }
+
+    /// Writes the serialized `events` again, after applying `change` to each.
+    fn rewrite(&mut self, events: &[u8], change: impl Fn(&mut Value)) {
+        for line in events.split_inclusive(|byte| *byte == b'\n') {
             let Ok(mut event) = serde_json::from_slice::<Value>(line) else {
                 self.bytes.extend(line);
                 continue;
             };
-            if event["test"].is_null() && event["kind"] != "test.end" {
-                event["test"] = test.into();
-            }
+            change(&mut event);
             write_line(&mut self.bytes, &event);
         }
     }

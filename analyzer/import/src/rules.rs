@@ -12,6 +12,12 @@ use serde_json::{Map, Value};
 /// The fields that a rule can set on an event of any kind.
 const COMMON: &[&str] = &["peer", "term", "test", "cluster", "inc", "task", "src", "level", "topic", "restored"];
 
+/// The fields that the importer or the trace format sets.
+const RESERVED: &[&str] = &["kind", "ts", "sim", "line"];
+
+const EXPECTED_KIND: &str =
+    "expected an event kind such as role, vote, commit or apply, or your own with a dot, such as `2pc.decide`";
+
 /// The limits on compiled patterns, in bytes: the least that one counts as, the most for one, and the most for all.
 const MIN_SIZE: usize = 16 << 10;
 const MAX_SIZE: usize = 10 << 20;
@@ -61,7 +67,8 @@ impl RuleBudget {
 #[derive(Clone, Debug)]
 pub struct Rule {
     pattern: Regex,
-    kind: Kind,
+    /// `None` for a kind of the user's own.
+    kind: Option<Kind>,
     constants: Map<String, Value>,
 }
 
@@ -99,17 +106,17 @@ impl Rule {
             return Err(RuleError("missing `pattern`: expected a regular expression in single quotes".into()));
         };
         let pattern = budget.regex(&pattern)?;
-        let name = table.get("kind").and_then(Value::as_str);
-        let Some(kind) = name.and_then(Kind::from_name) else {
-            let problem = name.map_or("missing `kind`".into(), |name| format!("invalid `kind` `{name}`"));
-            return Err(RuleError(format!("{problem}: expected an event kind such as role, vote, commit or apply")));
+        let Some(name) = table.get("kind").and_then(Value::as_str) else {
+            return Err(RuleError(format!("missing `kind`: {EXPECTED_KIND}")));
         };
-        let known: Vec<_> = kind.fields().iter().map(|field| field.name).chain(COMMON.iter().copied()).collect();
-        let names =
-            pattern.capture_names().flatten().chain(table.keys().map(String::as_str).filter(|&key| key != "kind"));
-        if let Some(name) = { names }.find(|name| !known.contains(name)) {
-            let (kind, known) = (kind.name(), known.join(", "));
-            return Err(RuleError(format!("invalid field `{name}` for kind `{kind}`: expected one of {known}")));
+        let kind = Kind::from_name(name);
+        let keys = table.keys().map(String::as_str).filter(|&key| key != "kind");
+        let fields = pattern.capture_names().flatten().chain(keys);
+        if let Some(kind) = kind {
+            check_standard(kind, fields)?;
+        } else {
+            let topic = check_own(name, fields)?.to_owned();
+            table.entry("topic").or_insert(topic.into());
         }
         Ok(Self { pattern, kind, constants: table })
     }
@@ -121,10 +128,11 @@ impl Rule {
     /// The event that `text` stands for, if it matches.
     pub(crate) fn apply(&self, text: &str) -> Option<Map<String, Value>> {
         let captures = self.pattern.captures(text)?;
+        let fields = self.kind.map_or(&[][..], Kind::fields);
         let mut event = self.constants.clone();
         for name in self.pattern.capture_names().flatten() {
             let Some(text) = captures.name(name).map(|group| group.as_str().trim()) else { continue };
-            let value = match self.kind.fields().iter().find(|field| field.name == name).map(|field| field.ty) {
+            let value = match fields.iter().find(|field| field.name == name).map(|field| field.ty) {
                 Some(FieldType::Text) => text.into(),
                 Some(FieldType::Id) => {
                     Some(scalar(text)).filter(|id| id.is_i64() || id.is_string()).unwrap_or(text.into())
@@ -142,8 +150,39 @@ impl Rule {
 
 impl fmt::Display for Rule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}, '{}'", self.kind.name(), self.pattern)
+        write!(f, "{}, '{}'", self.constants["kind"].as_str().unwrap_or_default(), self.pattern)
     }
+}
+
+fn check_standard<'a>(kind: Kind, mut fields: impl Iterator<Item = &'a str>) -> Result<(), RuleError> {
+    let known: Vec<_> = kind.fields().iter().map(|field| field.name).chain(COMMON.iter().copied()).collect();
+    let Some(name) = fields.find(|name| !known.contains(name)) else { return Ok(()) };
+    let (kind, known) = (kind.name(), known.join(", "));
+    Err(RuleError(format!("invalid field `{name}` for kind `{kind}`: expected one of {known}")))
+}
+
+/// Checks a kind of the user's own, and returns its topic.
+fn check_own<'a>(kind: &'a str, mut fields: impl Iterator<Item = &'a str>) -> Result<&'a str, RuleError> {
+    if let Some(meant) = similar_kind(kind) {
+        return Err(RuleError(format!("invalid `kind` `{kind}`: did you mean `{meant}`?")));
+    }
+    let is_word = |part: &str| !part.is_empty() && part.chars().all(|c| c.is_alphanumeric() || "_-".contains(c));
+    let topic = match kind.split_once('.') {
+        Some((topic, _)) if kind.split('.').all(is_word) => topic,
+        _ => return Err(RuleError(format!("invalid `kind` `{kind}`: {EXPECTED_KIND}"))),
+    };
+    match fields.find(|name| RESERVED.contains(name)) {
+        Some(name) => Err(RuleError(format!("invalid field `{name}`: the name is reserved; choose another"))),
+        None => Ok(topic),
+    }
+}
+
+/// The standard kind that `name` misspells. The initial must be right, because `2pc.send` is not `rpc.send`.
+fn similar_kind(name: &str) -> Option<&'static str> {
+    let name = name.to_ascii_lowercase();
+    let kinds = Kind::ALL.iter().map(|kind| kind.name()).filter(|kind| name.starts_with(&kind[..1]));
+    let (edits, nearest) = kinds.map(|kind| (strsim::osa_distance(&name, kind), kind)).min()?;
+    (edits <= 1 + nearest.len() / 8).then_some(nearest)
 }
 
 /// Interprets printed text as JSON if it is valid, and otherwise as a string. Unwraps Rust's `Some(..)`.

@@ -141,6 +141,10 @@ fn invalid_rules_name_the_problem() {
         (json!({"pattern": "(", "kind": "role"}), "unclosed group"),
         (json!({"pattern": "a", "kind": "leader"}), "invalid `kind` `leader`"),
         (json!({"pattern": "(?<node>.)", "kind": "role"}), "invalid field `node`"),
+        (json!({"pattern": "a", "kind": "lock.aquire"}), "did you mean `lock.acquire`?"),
+        (json!({"pattern": "a", "kind": "Comit"}), "did you mean `commit`?"),
+        (json!({"pattern": "a", "kind": "2pc."}), "such as `2pc.decide`"),
+        (json!({"pattern": "(?<ts>.)", "kind": "2pc.send"}), "invalid field `ts`"),
     ] {
         assert!(rule(table).unwrap_err().to_string().contains(expected), "{expected}");
     }
@@ -235,4 +239,23 @@ fn each_failed_test_in_a_summary_of_gotestsum_is_reported_once() {
     events.retain(|event| event["kind"] == "test.end");
     let expected = json!([["TestTable/empty", "a_test.go:20: no row"], ["TestExpiry", "a_test.go:41: cached"]]);
     assert_eq!(columns(&events, &["name", "why"]), expected);
+}
+
+#[test]
+fn a_rule_makes_events_of_an_own_kind() {
+    let table = json!({"pattern": r"S(?<peer>\d+) commits (?<txn>\d+)", "kind": "2pc.decide", "commit": true});
+    let (events, _) = import_with(&FORMAT, "S1 commits 7", &[rule(table).unwrap()]);
+    let found = columns(&events, &["kind", "topic", "peer", "txn", "commit"]);
+    assert_eq!(found, json!([["2pc.decide", "2pc", 1, 7, true]]));
+}
+
+#[test]
+fn lines_before_the_first_timestamp_take_its_time() {
+    let long = format!("{}\n", "x".repeat(1 << 20));
+    for banner in ["Test (3A): initial election ...\n", "starting\n", "=== RUN   TestA\nstarting\n", &long] {
+        let (events, _) = import(&FORMAT, &format!("{banner}15:00:00.000100 S0 starts\n15:00:02.000100 S0 leads\n"));
+        let times: Vec<_> = events.iter().map(|event| event["ts"].as_u64().unwrap()).collect();
+        assert!(times.len() > 2 && times.is_sorted());
+        assert_eq!(times[times.len() - 1] - times[0], 2_000_000_000);
+    }
 }
