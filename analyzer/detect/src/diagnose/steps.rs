@@ -60,6 +60,10 @@ fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
         Some(Kind::RpcReturn) => format!("gets the result of {method}"),
         Some(Kind::OpCall) => "starts an operation".into(),
         Some(Kind::OpReturn) => "completes an operation".into(),
+        Some(Kind::LogAppend) if event.restored() => "restores its log".into(),
+        Some(Kind::Vote) if event.restored() => "restores its vote".into(),
+        Some(Kind::Snapshot) if event.restored() => "restores its snapshot".into(),
+        Some(Kind::Snapshot) if event.field("how") == Some("installed") => "installs a snapshot".into(),
         Some(Kind::LogAppend) => "appends to its log".into(),
         Some(Kind::Commit) => "commits".into(),
         Some(Kind::Apply) => "applies an entry".into(),
@@ -325,5 +329,23 @@ pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
             "if this indexes the log, first check that the index is after the snapshot ({index}) and not after the last \
              entry; a snapshot can be taken whenever the lock is released"
         );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::trace_from_jsonl;
+
+    #[test]
+    fn a_snapshot_is_described_by_its_origin() {
+        for (how, verb) in
+            [(r#""taken""#, "saves"), (r#""installed""#, "installs"), (r#""taken","restored":true"#, "restores")]
+        {
+            let trace =
+                trace_from_jsonl(&format!(r#"{{"ts":1,"peer":0,"kind":"snapshot","last_index":3,"how":{how}}}"#));
+            let text = witness(&Facts::new(&trace, &[]), trace.events().next().unwrap()).text;
+            assert!(text.starts_with(&format!("peer 0 {verb} ")), "{text}");
+        }
     }
 }

@@ -127,16 +127,13 @@ impl Report<'_> {
         if bug.0.len() > MAX_LINES {
             writeln!(out, "  and {} more (see --format json)", bug.0.len() - MAX_LINES)?;
         }
+        let is_explained = run.verdict.is_proved() || deciding.is_some() || provocation.story.is_some();
         let has_conditions =
             deciding.is_none() && provocation.needed > 0 || provocation.needed > 1 || provocation.story.is_some();
         if has_conditions && shows_choices {
-            provocation.write_conditions(
-                out,
-                "  ",
-                run.verdict.is_proved() || deciding.is_some() || provocation.story.is_some(),
-            )?;
+            provocation.write_conditions(out, "  ", is_explained)?;
         }
-        if provocation.lacked_time && deciding.is_none() && !run.verdict.is_proved() && provocation.story.is_none() {
+        if provocation.lacked_time && shows_choices && !is_explained {
             writeln!(
                 out,
                 "  The time ran out before the cause was found. Search this test alone, with a longer --for."
@@ -279,7 +276,8 @@ impl Report<'_> {
     fn write_doubts(&self, out: &mut dyn Write) -> io::Result<()> {
         let with_replay = |test: &Test, run: &Kept| {
             let replay = run.verdict.replay.as_ref().map(|it| format!("\n  replay: {}", Escaped(&it.command)));
-            format!("{}: {}{}", self.name(test), title(run), replay.unwrap_or_default())
+            let separator = if title(run).is_empty() { "" } else { ": " };
+            format!("{}{separator}{}{}", self.name(test), title(run), replay.unwrap_or_default())
         };
         let tests = || self.summary.tests.iter();
         let is_shuffled = |run: &Kept| run.verdict.deciding.as_ref().is_some_and(|it| it.kind == CauseKind::OtherTest);

@@ -50,7 +50,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 fn report(facts: &Facts<'_>, omission: &Omission<'_>) -> Finding {
     let (trace, service) = (facts.trace(), facts.service());
     let (peer, index) = (peer(trace, omission.event), omission.index);
-    let missing = &omission.missing[..omission.missing.len().min(MAX_FIELDS)];
+    // Only the first field is known to have been emptied.
+    let most = if omission.reset.is_some() { 1 } else { MAX_FIELDS };
+    let missing = &omission.missing[..omission.missing.len().min(most)];
     let fields = enumerate(&missing.iter().map(|(_, write)| format!("`{}`", write.field)).collect::<Vec<_>>());
     let step = Step::of(trace.event(omission.event));
     let text = |name| step.and_then(|step| step.get::<&str>(name));

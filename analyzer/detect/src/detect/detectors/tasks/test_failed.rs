@@ -144,11 +144,16 @@ fn describe(facts: &Facts<'_>, state: &PeerState<'_>, is_torn_down: bool) -> Str
     parts.join(", ")
 }
 
-/// The first commit of the highest index; if nothing was committed, the last election won.
+/// The first commit of the highest index, in the group that got there last; if nothing was committed, the last election
+/// won.
 fn last_progress(trace: &Trace, cluster: &[(PeerId, &PeerState<'_>)], failure: EventId) -> Option<Witness> {
-    let commits = cluster.iter().filter_map(|(_, state)| state.highest_commit);
-    let (event, what) = match commits.max_by_key(|(index, event)| (*index, Reverse(*event))) {
-        Some((index, event)) => (event, format!("commits index {index}")),
+    let mut highest = FxHashMap::default();
+    for (peer, state) in cluster {
+        let of_group = highest.entry(trace.peers().scope(*peer)).or_insert(None);
+        *of_group = state.highest_commit.map(|(index, event)| (index, Reverse(event))).max(*of_group);
+    }
+    let (event, what) = match highest.into_values().flatten().map(|(index, Reverse(event))| (event, index)).max() {
+        Some((event, index)) => (event, format!("commits index {index}")),
         None => (cluster.iter().filter_map(|(_, state)| state.elected).max()?, "becomes leader".to_owned()),
     };
     let (then, now) = (trace.event(event), trace.event(failure));
@@ -176,6 +181,19 @@ mod tests {
                 told elsewhere task-panicked"
             ));
         }
+    }
+
+    #[test]
+    fn the_last_progress_is_that_of_any_group() {
+        let trace = crate::testing::trace_from_jsonl(
+            r#"{"ts":1,"cluster":"a","peer":0,"term":1,"kind":"commit","index":9}
+            {"ts":2,"cluster":"b","peer":0,"term":1,"kind":"commit","index":2}
+            {"ts":3,"cluster":"b","peer":1,"term":1,"kind":"commit","index":2}
+            {"ts":5,"kind":"test.end","name":"t","verdict":"fail"}"#,
+        );
+        let outcome = super::run(&super::Facts::new(&trace, &[]), &Default::default());
+        let progress = outcome.findings[0].witnesses.iter().find(|it| it.text.starts_with("last progress"));
+        assert_eq!(progress.unwrap().event.0, 1);
     }
 
     #[test]
