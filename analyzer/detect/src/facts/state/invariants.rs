@@ -160,6 +160,7 @@ fn under_lock(facts: &Facts<'_>, found: &Found<'_>, hold: Hold, writes: &FxHashM
     let (trace, section) = (facts.trace(), &found.section);
     let own = |write| match hold.release {
         _ if found.restored => None,
+        Some(_) if is_ledger(facts, &hold) => Some(Place::Quiet { write: None }),
         Some(release) => Some(Place::Released { hold, release, write }),
         None => Some(Place::Amid(hold.lock)),
     };
@@ -188,6 +189,17 @@ fn under_lock(facts: &Facts<'_>, found: &Found<'_>, hold: Hold, writes: &FxHashM
         Some((hold, release)) => Place::Released { hold, release, write: Some(write) },
         None => Place::Quiet { write: Some(write) },
     })
+}
+
+/// Whether peers that exchange messages share this lock. It then guards a test's record of their states, and holding it
+/// longer would not repair their protocol.
+fn is_ledger(facts: &Facts<'_>, hold: &Hold) -> bool {
+    let sends = |peer: &PeerId| {
+        [Kind::MsgSend, Kind::RpcSend, Kind::RpcReply].iter().any(|it| facts.coverage().peer(*peer).writes(*it))
+    };
+    let holds = facts.holds().of_lock_until(hold.lock, hold.acquire).take(FARTHEST);
+    let peers = Vec::from_iter(holds.filter_map(|hold| facts.trace().event(hold.acquire).peer()));
+    peers.iter().any(|peer| *peer != peers[0]) && peers.iter().any(sends)
 }
 
 /// Whether it is certain that no task held the lock for writing at `event`.

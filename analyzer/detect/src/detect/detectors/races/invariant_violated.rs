@@ -132,6 +132,23 @@ mod tests {
     }
 
     #[test]
+    fn a_record_of_several_peers_shows_no_locking_bug() {
+        check_ended_in_task(
+            r#"
+            {"ts":1,"peer":0,"task":1,"kind":"msg.send","msg":1,"to":1}
+            {"ts":2,"peer":0,"task":1,"kind":"lock.acquire","lock":"ledger","seq":1}
+            {"ts":3,"peer":0,"task":1,"kind":"lock.release","lock":"ledger","seq":1}
+            {"ts":4,"peer":1,"task":2,"kind":"lock.acquire","lock":"ledger","seq":2}
+            {"ts":5,"peer":1,"task":2,"kind":"invariant","name":"agree","holds":false,"src":"a.rs:5"}
+            {"ts":6,"peer":1,"task":2,"kind":"lock.release","lock":"ledger","seq":2}
+
+            error invariant-violated: `agree` does not hold: task 2 of peer 1 observes the violation
+              a.rs:5 task 2 of peer 1 observes the violation
+            "#,
+        );
+    }
+
+    #[test]
     fn missing_events_are_a_gap() {
         check(
             r#"
