@@ -5,6 +5,7 @@
 //! cause analysis then determines which findings cause which.
 
 pub mod chains;
+pub mod custom;
 pub mod detector;
 #[doc(hidden)]
 pub mod detectors;
@@ -66,27 +67,31 @@ pub fn run_unless(
     let detectors: Vec<_> = DETECTORS.iter().filter(|detector| selected(detector)).collect();
     prepare(facts, &detectors, is_stopped)?;
     let outcomes = side_by_side(&detectors, is_stopped, |detector| (detector.run)(facts, thresholds))?;
-    let mut verdict = Verdict::default();
-    let mut raised = Vec::new();
-    let allowed = Allowed::of(facts.trace());
-    for (detector, mut outcome) in detectors.into_iter().zip(outcomes) {
+    let custom = side_by_side(thresholds.custom(), is_stopped, |detector| (detector.name(), detector.run(facts)))?;
+    let built_in = detectors.into_iter().zip(outcomes).map(|(detector, mut outcome)| {
         outcome.gaps.extend(filtered::gaps(facts, detector.judges_by));
         ambiguous::apply(facts, detector, &mut outcome);
         unscoped::apply(facts, detector, &mut outcome);
         inferred::apply(facts.trace(), detector.name, &mut outcome);
         go_wording::apply(facts.trace(), &mut outcome);
+        (detector.name, outcome)
+    });
+    let mut verdict = Verdict::default();
+    let mut raised = Vec::new();
+    let allowed = Allowed::of(facts.trace());
+    for (name, mut outcome) in custom.into_iter().chain(built_in) {
         if outcome.findings.is_empty() && outcome.gaps.is_empty() {
-            match (detector.idle)(facts) {
-                _ if outcome.told_elsewhere => verdict.told_elsewhere.push(detector.name),
-                Some(missing) => verdict.idle.push((detector.name, missing)),
-                None => verdict.clean.push(detector.name),
+            match registry::find(name).and_then(|detector| (detector.idle)(facts)) {
+                _ if outcome.told_elsewhere => verdict.told_elsewhere.push(name),
+                Some(missing) => verdict.idle.push((name, missing)),
+                None => verdict.clean.push(name),
             }
         }
         let found = outcome.findings.len();
-        outcome.findings.retain(|finding| !allowed.silences(facts.trace(), detector.name, finding));
+        outcome.findings.retain(|finding| !allowed.silences(facts.trace(), name, finding));
         verdict.suppressed += found - outcome.findings.len();
-        raised.extend(outcome.findings.into_iter().map(|finding| Raised { detector: detector.name, finding }));
-        verdict.gaps.extend(outcome.gaps.into_iter().map(|gap| (detector.name, gap)));
+        raised.extend(outcome.findings.into_iter().map(|finding| Raised { detector: name, finding }));
+        verdict.gaps.extend(outcome.gaps.into_iter().map(|gap| (name, gap)));
     }
     verdict.findings = linker::link(facts, raised);
     Some(verdict)

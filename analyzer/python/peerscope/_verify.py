@@ -7,7 +7,7 @@ import traceback
 import warnings
 from contextlib import redirect_stdout
 
-from . import _native, _trace
+from . import _native, _serve, _trace
 
 EPILOG = """\
 exit status:
@@ -37,12 +37,20 @@ def _parser() -> argparse.ArgumentParser:
     return parser
 
 
+def _allow_imports(invariants: list[str]) -> None:
+    """Like a script, an invariant can import the modules next to it."""
+    sys.path += [os.path.dirname(os.path.abspath(path)) for path in invariants if path.endswith(".py")]
+
+
 def main() -> int:
+    match sys.argv[1:]:
+        case ["--serve", settings, *invariants]:
+            _allow_imports(invariants)
+            return _serve.serve(settings, invariants)
     args = _parser().parse_intermixed_args()
     # The report lists the damage.
     warnings.simplefilter("ignore", _trace.TraceWarning)
-    # Like a script, an invariant can import the modules next to it.
-    sys.path += [os.path.dirname(os.path.abspath(path)) for path in args.invariants if path.endswith(".py")]
+    _allow_imports(args.invariants)
     try:
         trace = _trace.open(args.trace, settings=args.settings)
         with redirect_stdout(sys.stderr):

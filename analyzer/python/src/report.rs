@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use peerscope_analyzer::detect::registry::{self, DETECTORS};
+use peerscope_analyzer::detect::registry;
 use peerscope_analyzer::report::{self, FORMATS, Invocation, Options, Report, Style, WARNING, custom};
 use pyo3::prelude::*;
 
@@ -61,12 +61,12 @@ impl Checker {
     fn new(runs: Vec<Run>, only: Vec<String>, skip: Vec<String>, deny: Vec<String>, predict: bool) -> PyResult<Self> {
         let run = runs.first().ok_or_else(|| error("expected at least one run"))?;
         let mut names = only.iter().chain(&skip).chain(deny.iter().filter(|name| *name != WARNING));
-        if let Some(name) = names.find(|name| !registry::is_known(name)) {
+        if let Some(name) = names.find(|name| !run.settings.options.knows(name)) {
             return Err(error(registry::unknown(name)));
         }
         let options = Options { only, skip, deny, predict, source_root: Some(".".into()), ..Options::default() };
         let options = (*run.settings).clone().under(options).options;
-        if !DETECTORS.iter().any(|detector| options.selects(detector)) {
+        if !options.selects_any() {
             return Err(error("`only` and `skip` leave no detector to run"));
         }
         Ok(Checker { options, report: Report::default(), has_several_runs: runs.len() > 1 })

@@ -7,6 +7,7 @@ pub mod diff;
 #[doc(hidden)]
 pub mod html;
 pub mod report;
+pub mod rules;
 pub mod settings;
 #[doc(hidden)]
 pub mod statistics;

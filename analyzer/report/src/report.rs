@@ -46,13 +46,12 @@ pub mod verdicts;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use crate::detect::detector::{Detector, Thresholds};
 use crate::detect::finding::{Class, Severity};
-use crate::detect::registry;
 use crate::facts::Facts;
 use crate::model::{Accuracy, Source, Trace};
 use crate::read::{Problem, Progress};
 
+pub use self::build::options::{Options, WARNING};
 pub use self::build::unexpected_problems;
 pub use self::ci::Invocation;
 pub use self::groups::Group;
@@ -60,51 +59,6 @@ pub use self::json::write as write_json;
 pub use self::style::Style;
 #[doc(hidden)]
 pub use crate::text::duration;
-
-/// The entry of [`Options::deny`] that matches every warning.
-pub const WARNING: &str = "warning";
-
-/// What to check, and how.
-#[derive(Clone, Debug, Default)]
-pub struct Options {
-    /// The detectors or families to run. If empty, all run.
-    pub only: Vec<String>,
-    /// The detectors or families to skip.
-    pub skip: Vec<String>,
-    /// What fails a check in addition to errors: [`WARNING`], or any finding of a named detector.
-    pub deny: Vec<String>,
-    /// The detectors' thresholds.
-    pub thresholds: Thresholds,
-    /// Whether to search more interleavings for possible bugs.
-    pub predict: bool,
-    /// Whether to show simulated time for events that carry it.
-    pub simulated: bool,
-    /// The directory from which source lines are quoted. With `None`, no lines are quoted.
-    pub source_root: Option<PathBuf>,
-}
-
-impl Options {
-    /// Returns whether these options enable the detector.
-    pub fn selects(&self, detector: &Detector) -> bool {
-        (self.only.is_empty() || self.only.iter().any(|name| detector.matches(name))) && !self.skips(detector)
-    }
-
-    pub(crate) fn fails_on(&self, finding: &FindingNote) -> bool {
-        let is_denied = |name: &str| self.deny.iter().any(|denied| denied == name);
-        match finding.severity {
-            Severity::Error => true,
-            Severity::Warning if is_denied(WARNING) => true,
-            _ => {
-                is_denied(finding.detector)
-                    || registry::find(finding.detector).is_some_and(|it| self.deny.iter().any(|name| it.matches(name)))
-            }
-        }
-    }
-
-    fn skips(&self, detector: &Detector) -> bool {
-        !self.skip.is_empty() && detector.selectors().iter().any(|own| self.skip.iter().any(|name| name == own))
-    }
-}
 
 /// Runs the detectors on `trace`. `problems` are those returned when it was read.
 pub fn check(trace: &Trace, problems: &[Problem], options: &Options) -> Report {

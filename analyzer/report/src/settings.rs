@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io::{self, Read as _};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -14,6 +15,7 @@ use crate::facts::LEADER_ID;
 use crate::model::Trace;
 use crate::read::{self, Progress, Reading, Rule};
 use crate::report::{Options, WARNING};
+use crate::rules;
 use peerscope_format::value::Value;
 
 /// The file's name.
@@ -89,11 +91,12 @@ impl Settings {
         let mut file = std::mem::take(&mut self.options);
         // Naming a detector or family overrides the file's skip of it, or of the family that contains it.
         let contains = |skipped: &str, wanted: &str| {
-            registry::is_known(wanted)
-                && registry::DETECTORS
-                    .iter()
-                    .filter(|detector| detector.matches(wanted))
-                    .all(|detector| detector.matches(skipped))
+            skipped == wanted
+                || registry::is_known(wanted)
+                    && registry::DETECTORS
+                        .iter()
+                        .filter(|detector| detector.matches(wanted))
+                        .all(|detector| detector.matches(skipped))
         };
         file.skip.retain(|skipped| !options.only.iter().any(|wanted| contains(skipped, wanted)));
         options.skip.append(&mut file.skip);
@@ -114,7 +117,7 @@ impl Settings {
         &self.go_mapping
     }
 
-    /// The `[[rule]]` tables, which map log lines to events.
+    /// The `[[rule]]` tables that map log lines to events. The others are checked with [`Settings::options`].
     pub fn rules(&self) -> &[Rule] {
         &self.rules
     }
@@ -160,6 +163,10 @@ fn parse(text: &str) -> Result<Settings, Wrong> {
     let said = DeTable::parse(text)
         .map_err(|error| Wrong { place: error.span().unwrap_or(0..0), message: error.message().to_owned() })?;
     let mut settings = Settings::default();
+    // `skip` and `deny` can name rules.
+    if let Some(value) = said.get_ref().get("rule") {
+        rules(value, &mut settings)?;
+    }
     for (key, value) in said.get_ref() {
         let options = &mut settings.options;
         match key.get_ref().as_ref() {
@@ -167,12 +174,12 @@ fn parse(text: &str) -> Result<Settings, Wrong> {
                 DeValue::Boolean(predict) => options.predict = *predict,
                 _ => return wrong(value.span(), "invalid `predict`: expected true or false"),
             },
-            "skip" => options.skip = names(value, &[])?,
-            "deny" => options.deny = names(value, &[WARNING])?,
+            "skip" => options.skip = names(value, options, &[])?,
+            "deny" => options.deny = names(value, options, &[WARNING])?,
             "thresholds" => thresholds(value, options)?,
             "raft" => settings.leader_id = raft(value)?,
             "go" => settings.go_mapping = go(value)?,
-            "rule" => settings.rules = rules(value)?,
+            "rule" => {}
             other => {
                 let known = "expected predict, skip, deny, [thresholds], [raft], [go] or [[rule]]";
                 return wrong(key.span(), format!("unknown setting `{other}`: {known}"));
@@ -183,12 +190,12 @@ fn parse(text: &str) -> Result<Settings, Wrong> {
 }
 
 /// Parses a list of detector names. The names in `others` are accepted too.
-fn names(value: &Spanned<DeValue<'_>>, others: &[&str]) -> Result<Vec<String>, Wrong> {
+fn names(value: &Spanned<DeValue<'_>>, options: &Options, others: &[&str]) -> Result<Vec<String>, Wrong> {
     let Some(all) = value.get_ref().as_array() else {
         return wrong(value.span(), "expected a list of names: [\"...\"]");
     };
     let name = |value: &Spanned<DeValue<'_>>| match value.get_ref().as_str() {
-        Some(name) if others.contains(&name) || registry::is_known(name) => Ok(name.to_owned()),
+        Some(name) if others.contains(&name) || options.knows(name) => Ok(name.to_owned()),
         Some(name) => wrong(value.span(), registry::unknown(name)),
         None => wrong(value.span(), "expected a quoted detector name"),
     };
@@ -266,17 +273,22 @@ fn go(value: &Spanned<DeValue<'_>>) -> Result<Vec<(String, String)>, Wrong> {
     pairs.collect()
 }
 
-fn rules(value: &Spanned<DeValue<'_>>) -> Result<Vec<Rule>, Wrong> {
+fn rules(value: &Spanned<DeValue<'_>>, settings: &mut Settings) -> Result<(), Wrong> {
     const EXPECTED: &str = "invalid `rule`: expected tables that each start with [[rule]]";
     let Some(all) = value.get_ref().as_array() else { return wrong(value.span(), EXPECTED) };
     let mut budget = peerscope_import::RuleBudget::default();
-    let rule = |value| match to_json(value)? {
-        serde_json::Value::Object(table) => {
-            budget.compile(table).or_else(|error| wrong(value.span(), error.to_string()))
+    for value in all.iter() {
+        let serde_json::Value::Object(table) = to_json(value)? else { return wrong(value.span(), EXPECTED) };
+        if rules::parse::is_check(&table) {
+            let rule = rules::parse::rule(&table, &|name| settings.options.knows(name)).or_else(|invalid| {
+                wrong(value.get_ref().get(invalid.key.as_str()).unwrap_or(value).span(), invalid.message)
+            })?;
+            settings.options.thresholds.custom_mut().push(Arc::new(rule));
+        } else {
+            settings.rules.push(budget.compile(table).or_else(|error| wrong(value.span(), error.to_string()))?);
         }
-        _ => wrong(value.span(), EXPECTED),
-    };
-    all.iter().map(rule).collect()
+    }
+    Ok(())
 }
 
 fn to_json(value: &Spanned<DeValue<'_>>) -> Result<serde_json::Value, Wrong> {

@@ -2,6 +2,8 @@
 //! displays them, and [queries](crate::words::query) search them.
 
 mod event;
+pub mod field;
+pub mod filter;
 pub mod names;
 mod objects;
 pub mod operations;

@@ -1,5 +1,6 @@
 //! Option values that several commands share.
 
+mod invariants;
 pub(super) mod launch;
 pub(super) mod selection;
 
@@ -11,16 +12,23 @@ use super::Failure;
 
 #[derive(clap::Args)]
 pub(crate) struct Where {
-    /// Keep only events that match every word: `kind:K`, `peer:P`, `task:T`, `test:T`, `term:N`, `src:FILE`, a duration (`>5ms`,
-    /// `<1s`) or text
-    #[arg(long = "where", value_name = "QUERY")]
+    /// Keep only events that match every word: `kind:K`, `topic:T`, `peer:0,1`, `task:T`, `test:T`, `term:3..5`, `src:FILE`, a
+    /// comparison (`txn==7`, `index>3`), a duration (`>5ms`) or text. A leading `-` negates a word
+    #[arg(long = "where", value_name = "QUERY", allow_hyphen_values = true)]
     queries: Vec<String>,
 }
 
 impl Where {
     pub(crate) fn query(&self) -> Result<Query, Failure> {
+        if let Some(option) = self.queries.iter().find(|it| it.strip_prefix("--").is_some_and(is_option)) {
+            return Err(Failure::Usage(format!("`--where` needs a filter, but found the option `{option}`")));
+        }
         Query::parse(&self.queries.join(" ")).map(Query::with_log_text).map_err(Failure::Input)
     }
+}
+
+fn is_option(name: &str) -> bool {
+    name.starts_with(|it: char| it.is_ascii_lowercase())
 }
 
 /// An output format.

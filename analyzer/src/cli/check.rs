@@ -12,6 +12,7 @@ use peerscope_analyzer::report::twin::Flaky;
 use peerscope_analyzer::report::{FORMATS, Invocation, Report, Style, check_facts, custom, markdown};
 use peerscope_analyzer::settings::Settings;
 use peerscope_analyzer::values::{PLACES, Question};
+use peerscope_report::report::custom::kept;
 
 use super::args::selection::{self, Selection};
 use super::{Exit, Failure, input, output, progress, why};
@@ -143,7 +144,7 @@ fn check(
         invariants.extend(custom::load(file, &trace).map_err(invalid)?);
     }
     selection::validate(&settings.options, &invariants)?;
-    invariants.retain(|invariant| selection::selects(&settings.options, invariant));
+    invariants.retain(|invariant| settings.options.selects_custom(&invariant.name));
     invocation.add_passed_tests(&trace);
     let events = trace.len();
     let say = || format!("checking {events} events");
@@ -151,6 +152,12 @@ fn check(
     let facts = Facts::new(&trace, &problems);
     let mut report = progress::shown(say, || check_facts(&facts, &settings.options));
     report.add_invariants(&trace, &invariants, &settings.options).map_err(invalid)?;
+    if let Some(error) = settings.options.custom_error() {
+        return Err(Failure::Input(error));
+    }
+    if let Err(error) = kept::add(paths, &trace, &mut report, &settings.options) {
+        input::say(&[format!("ignored: {error}")]);
+    }
     flaky.iter().for_each(|flaky| flaky.explain(&mut report));
     if invocation.detail.verbose {
         crate::words::story::Stories::new(&facts).annotate(&mut report);

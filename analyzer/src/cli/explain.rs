@@ -3,9 +3,11 @@
 use std::io::Write;
 
 use peerscope_analyzer::detect::registry;
+use peerscope_analyzer::report::escape::Escaped;
 use peerscope_analyzer::report::explain;
+use peerscope_detect::detect::custom::Custom;
 
-use super::{Exit, Failure, output};
+use super::{Exit, Failure, input, output};
 
 const HELP: &str = "\
 Examples:
@@ -28,8 +30,15 @@ pub(super) struct Args {
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let mut out = output::stdout();
+    let rules = input::project_settings().options.thresholds;
     match args.subject {
-        None => explain::list(&mut out, output::style())?,
+        None => {
+            explain::list(&mut out, output::style())?;
+            rules.custom().iter().try_for_each(|rule| writeln!(out, "{}", describe(&**rule)))?;
+        }
+        Some(name) if let Some(rule) = name.split('/').next().and_then(|name| rules.find_custom(name)) => {
+            writeln!(out, "{}", describe(rule))?;
+        }
         Some(name) if name == "thresholds" => explain::thresholds(&mut out, output::style())?,
         Some(name) if registry::is_known(&name) && registry::find(&name).is_none() => {
             if args.example {
@@ -48,4 +57,8 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     }
     out.flush()?;
     Ok(Exit::Clean)
+}
+
+fn describe(rule: &dyn Custom) -> String {
+    format!("{} (a rule of this project): {}", rule.name(), Escaped(rule.summary()))
 }

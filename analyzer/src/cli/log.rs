@@ -1,5 +1,6 @@
 //! `peerscope log`: prints the events of a run as lines, or in one column per peer.
 
+use std::cell::RefCell;
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -7,6 +8,7 @@ use peerscope_analyzer::facts::Facts;
 use peerscope_analyzer::read::Reading;
 use peerscope_analyzer::report::log::{self, Filtered, Options};
 use peerscope_analyzer::words::plumbing::Plumbing;
+use peerscope_report::words::filter::{Matcher, hints};
 
 use super::args::{self, Format, Names, Where};
 use super::live::follow;
@@ -21,6 +23,7 @@ With --follow, events are not numbered. They are buffered for 50 ms to sort them
 Examples:
   peerscope log run.pscope --columns --term 3 --topic vote,role
   peerscope log run.pscope --where 'kind:lock.wait peer:2 >5ms'
+  peerscope log run.pscope --where 'topic:decide peer:0,1 txn>=7 -retry'
   peerscope log run.pscope --around 1207";
 
 /// Print the events of a run in order, as lines or in one column per peer
@@ -103,7 +106,8 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let is_filtered = !is_explicit && options.around.is_none() && matches!(args.format, Format::Text);
     let plumbing = is_filtered.then(|| Plumbing::of(&trace));
     let is_hidden = |event| plumbing.is_some_and(|plumbing| plumbing.hides(trace.event(event)));
-    let keep = |event| query.matches(&facts, event) && !is_hidden(event);
+    let matcher = RefCell::new(Matcher::new(&query, &facts, None));
+    let keep = |event| matcher.borrow_mut().matches(trace.event(event)) && !is_hidden(event);
     let selected = Filtered::new(&trace, &options, &keep);
     let mut out = output::stdout();
     match args.format {
@@ -113,7 +117,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     out.flush()?;
     let mut misses = log::misses(&trace, &options);
     if misses.is_empty() && !query.is_empty() && selected.is_empty() {
-        misses.push("no event matches the query; `peerscope log --help` describes --where".into());
+        misses.push(hints(&query, &facts, None).unwrap_or_else(|| "no event matches all filters".into()));
     }
     if plumbing.is_some() && trace.events().any(|event| is_hidden(event.id())) {
         misses.push("events of the simulator and the tester are hidden; --all shows them".into());

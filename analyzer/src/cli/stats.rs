@@ -43,6 +43,7 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     }
     let facts = Facts::new(&trace, &problems);
     let summary = Summary::new(&facts, &query, if args.sim { Clock::Simulated } else { Clock::Real });
+    input::say(peerscope_report::words::filter::hints(&query, &facts, None).as_slice());
     input::mention(&trace, &problems);
     input::mention_unpaired_rpcs(&facts);
     output::print(Exit::Clean, |out| match args.format {

@@ -8,6 +8,7 @@ mod options;
 mod plain;
 mod race;
 mod results;
+mod rules;
 mod scenarios;
 mod stopped;
 mod survey;
@@ -63,6 +64,7 @@ pub(crate) struct State {
     pub(crate) shares: Shares,
     /// What the runs could not check.
     pub(crate) gaps: BTreeSet<String>,
+    rules: rules::RuleGaps,
     /// The number of runs so far, which names their directories.
     begun: usize,
     /// By binary.
@@ -101,6 +103,7 @@ impl<'t> Suite<'t> {
             tests: Vec::new(),
             shares: Shares::new(options.time, options.workers),
             gaps: BTreeSet::new(),
+            rules: rules::RuleGaps::default(),
             surveys: BTreeMap::new(),
             open: BTreeMap::new(),
             begun: 0,
@@ -177,7 +180,8 @@ impl<'t> Suite<'t> {
     pub(crate) fn conclude(&self) -> MutexGuard<'_, State> {
         let mut state = self.state();
         state.release_held();
-        let State { tests, gaps, open, .. } = &mut *state;
+        let State { tests, gaps, open, rules, .. } = &mut *state;
+        gaps.extend(rules.gaps());
         for (folder, Open { test, .. }) in open.iter() {
             let (name, folder) = (&tests[*test].id, quoted(folder));
             gaps.insert(format!(

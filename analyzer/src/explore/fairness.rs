@@ -8,6 +8,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+#[cfg(feature = "cli")]
+use peerscope_detect::detect::custom::Timing;
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::vocabulary::Kind;
 
@@ -204,6 +206,19 @@ fn doubt_of(
         .or_else(|| rust_clock_reading(failure, delays[0], sources))
         .or(is_test_delayed.then_some(Doubt::TestDelayed))
         .or((is_assertion(failure) && delays.iter().any(is_pause)).then_some(Doubt::Paused))
+}
+
+/// The same for a violation of a project's own rule.
+#[cfg(feature = "cli")]
+pub(crate) fn doubt_of_rule(trace: &Trace, timing: Timing) -> Option<Doubt> {
+    let is_left_behind = |task| trace.lifetime(task).spawn.is_some() && trace.lifetime(task).end.is_none();
+    match timing {
+        // No task is left that could still have done it.
+        Timing::Eventually if !trace.tasks().ids().any(is_left_behind) => None,
+        Timing::Eventually | Timing::Unknown if has_delay_after_tests(trace) => Some(Doubt::Unfinished),
+        Timing::Eventually | Timing::Deadline => Some(Doubt::Paused),
+        Timing::Irrelevant | Timing::Unknown => None,
+    }
 }
 
 /// The same for the `failure` of a lab's test, after these `delays`.

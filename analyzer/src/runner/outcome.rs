@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use peerscope_detect::detect::custom::Timing;
 use peerscope_format::value::Value;
+use peerscope_report::report::custom::kept;
 
 use super::captured::Tail;
 use super::go::packages::Packages;
@@ -17,11 +19,11 @@ use super::run::Run;
 use super::simulation::refusal;
 use super::supervisor::End;
 use super::transcript::Transcript;
-use crate::detect::finding::{Severity, TEST_FAILED};
+use crate::detect::finding::{Class, Severity, TEST_FAILED};
 use crate::model::{TestId, Trace};
 use crate::report::escape::quoted;
 use crate::report::verdicts::{self, Verdict};
-use crate::report::{self, Options, Report};
+use crate::report::{self, GapNote, Options, Report};
 use crate::runner::Error;
 use crate::settings::Settings;
 use crate::vocabulary::Kind;
@@ -261,6 +263,13 @@ impl Checker {
         let mut outcome = Outcome { files, races, build_failure, has_written, is_lab, ..Outcome::new(end) };
         let add = |group| self.add(group, place, &transcript, &mut recorded, &mut outcome);
         outcome.unreadable = parallel::sequential_if(is_small, || groups.into_iter().try_for_each(add).err());
+        if let Some(error) = self.settings.options.custom_error() {
+            return Err(Error::Other(error));
+        }
+        if let ([trace], [report]) = (&outcome.traces[..], &outcome.reports[..]) {
+            kept::save(place.path(), trace, report, &self.settings.options)
+                .map_err(|it| Error::Other(it.to_string()))?;
+        }
         if outcome.unreadable.is_none() {
             self.compare(&transcript, &recorded, &mut outcome);
         }
@@ -278,6 +287,9 @@ impl Checker {
         let (mut trace, problems) = read::read(&group.files)?;
         self.settings.complete(&mut trace);
         let mut report = report::check(&trace, &problems, &self.settings.options);
+        if !matches!(outcome.end, End::Status(_)) {
+            doubt_invariants(&mut report, &self.settings.options);
+        }
         let partial = partly_recorded(&trace);
         let results = verdicts::of_tests(&trace, &report);
         for file in &group.files {
@@ -397,5 +409,17 @@ fn reword_truncation(report: &mut Report) {
     let titles = report.findings.iter_mut().map(|finding| &mut finding.title);
     for text in report.gaps.iter_mut().map(|gap| &mut gap.why).chain(titles) {
         *text = text.replace(TRUNCATED, STOPPED);
+    }
+}
+
+/// An invariant in SQL or Python cannot know that we have stopped the run before the event which it misses.
+fn doubt_invariants(report: &mut Report, options: &Options) {
+    for finding in &mut report.findings {
+        let detector = finding.detector;
+        if options.thresholds.find_custom(detector).is_some_and(|it| it.timing() == Timing::Unknown) {
+            (finding.class, finding.severity) = (Class::Suspected, Severity::Info);
+            let why = format!("invariant `{detector}`, which fails in a run that was stopped early");
+            report.gaps.push(GapNote { detector, why, advice: "", peers: Vec::new(), traces: Vec::new() });
+        }
     }
 }

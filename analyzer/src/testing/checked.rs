@@ -180,7 +180,9 @@ impl Checks {
 
 #[track_caller]
 fn known(detector: &str) -> String {
-    assert!(registry::is_known(detector), "{}", registry::unknown(detector));
+    let settings = || crate::settings::Settings::nearest(&places::package().ok()?).ok();
+    let is_known = registry::is_known(detector) || settings().is_some_and(|it| it.options.knows(detector));
+    assert!(is_known, "{}", registry::unknown(detector));
     detector.to_owned()
 }
 

@@ -215,6 +215,9 @@ impl Job {
         // A canceled check yields no report.
         if let Some(mut report) = report {
             report.add_findings_files(run.trace(), &findings, &options).map_err(|error| error.to_string())?;
+            if findings.is_empty() {
+                custom::kept::add(&paths, run.trace(), &mut report, &options).map_err(|error| error.to_string())?;
+            }
             run.explained.iter().for_each(|explained| explained.flaky.explain(&mut report));
             self.send_step(Step::Checked(Box::new(report)));
         }

@@ -1,8 +1,11 @@
 //! Defines `Detector`, the static description of a check for one kind of bug in a trace. It holds the check's name, its
 //! explanation for users, the data that it needs, its configurable thresholds and the function that runs it.
 
+use std::sync::Arc;
+
 use peerscope_format::vocabulary::Kind;
 
+use super::custom::Custom;
 use super::finding::Outcome;
 use crate::facts::Facts;
 
@@ -83,11 +86,12 @@ pub struct Threshold {
     pub reason: &'static str,
 }
 
-/// The threshold values for one check.
+/// The threshold values for one check. Those of a settings file also carry its rules.
 #[derive(Clone, Debug, Default)]
 pub struct Thresholds {
     overrides: Vec<(&'static str, u64)>,
     is_predicting: bool,
+    custom: Vec<Arc<dyn Custom>>,
 }
 
 impl Thresholds {
@@ -114,7 +118,27 @@ impl Thresholds {
     pub fn under(mut self, others: &Thresholds) -> Self {
         self.overrides.retain(|(name, _)| others.overrides.iter().all(|(other, _)| other != name));
         self.overrides.extend_from_slice(&others.overrides);
+        self.custom.retain(|own| others.find_custom(own.name()).is_none());
+        self.custom.extend_from_slice(&others.custom);
         self
+    }
+
+    /// The project's own detectors.
+    #[doc(hidden, alias = "internal")]
+    pub fn custom(&self) -> &[Arc<dyn Custom>] {
+        &self.custom
+    }
+
+    /// The same, to add or remove some.
+    #[doc(hidden, alias = "internal")]
+    pub fn custom_mut(&mut self) -> &mut Vec<Arc<dyn Custom>> {
+        &mut self.custom
+    }
+
+    /// The project's own detector with this name.
+    #[doc(hidden, alias = "internal")]
+    pub fn find_custom(&self, name: &str) -> Option<&dyn Custom> {
+        self.custom.iter().map(Arc::as_ref).find(|detector| detector.name() == name)
     }
 
     /// The value of `threshold`.

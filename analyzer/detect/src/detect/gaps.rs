@@ -31,7 +31,7 @@ pub const LOG_ENDS: &str = "anything after the log's last line, which shows no e
 pub const LOST: &str = "were lost while recording";
 
 /// The gaps for missing parts of the trace itself: damaged, lost or truncated data, and a late start of recording.
-pub(crate) fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
+pub fn missing_parts(facts: &Facts<'_>) -> Vec<Gap> {
     let coverage = facts.coverage();
     let words = Words(facts.trace());
     let of = |wanted: &dyn Fn(PeerId) -> bool| {

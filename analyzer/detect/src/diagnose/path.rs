@@ -109,6 +109,10 @@ pub(super) fn fit(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, suspect:
         return None;
     }
     let error = |fit: Option<Fit>| fit.filter(|_| suspect.is_error());
+    if suspect.family.is_empty() {
+        // A project's own rule may concern any kind of failure.
+        return error(Some(Fit::Step));
+    }
     if suspect.family == "raft/liveness" && suspect.finding.witnesses.iter().any(|it| it.event == failure.event.id()) {
         // This detector worked back from the failure itself. It ranks below a wrong step, which explains more.
         return error(Some(Fit::Effect));

@@ -2,6 +2,8 @@
 //!
 //! It resolves ids to names, finds the test phase of each finding, and quotes the source lines of its events.
 
+pub(super) mod options;
+
 use peerscope_format::vocabulary::{Body, Kind};
 use rustc_hash::FxHashSet;
 
@@ -20,7 +22,11 @@ use crate::read::{Problem, ProblemKind, Progress};
 pub(super) fn report(facts: &Facts<'_>, options: &Options, progress: &Progress) -> Option<Report> {
     let (trace, problems) = (facts.trace(), facts.problems());
     let selected = |detector: &Detector| options.selects(detector);
-    let thresholds = options.thresholds.clone().with_predictions(options.predict);
+    let mut thresholds = options.thresholds.clone().with_predictions(options.predict);
+    thresholds.custom_mut().retain(|detector| options.selects_custom(detector.name()));
+    let mut skipped = Vec::from_iter(options.thresholds.custom().iter().map(|detector| detector.name()));
+    skipped.retain(|name| options.skip.iter().any(|other| other == name));
+    skipped.extend(DETECTORS.iter().filter(|detector| options.skips(detector)).map(|detector| detector.name));
     let Verdict { findings, gaps, clean, idle, told_elsewhere, suppressed } =
         detect::run_unless(facts, &thresholds, selected, &|| progress.is_stopped())?;
     let gaps: Vec<GapNote> = gaps
@@ -41,7 +47,7 @@ pub(super) fn report(facts: &Facts<'_>, options: &Options, progress: &Progress) 
         unseen: unseen::unseen(facts.coverage(), &idle).into_iter().chain(unseen::checkable_events(trace)).collect(),
         idle,
         told_elsewhere,
-        skipped: DETECTORS.iter().filter(|detector| options.skips(detector)).map(|detector| detector.name).collect(),
+        skipped,
         suppressed: suppressed as u64,
         simulated: options.simulated,
     })

@@ -5,6 +5,7 @@
 //! program.
 
 mod file;
+pub mod kept;
 
 use std::collections::BTreeSet;
 use std::collections::{HashMap, HashSet};
@@ -12,9 +13,10 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
-pub use self::file::{is_findings_file, load, save};
+pub use self::file::{is_findings_file, load, parse, save};
 use super::escape::clip;
-use super::{FindingNote, Options, Report, build, log};
+use super::instrumentation::INSTRUMENTATION;
+use super::{FindingNote, Options, Report, WARNING, build, log};
 use crate::detect::finding::{Class, Finding, Nature, Severity, TEST_FAILED, Witness};
 use crate::detect::linker::Linked;
 use crate::detect::registry;
@@ -134,13 +136,7 @@ impl Report {
 fn validate<'a>(trace: &Trace, invariants: &'a [Invariant], mut taken: HashSet<&'a str>) -> Result<(), Error> {
     for Invariant { name, violations, .. } in invariants {
         let invalid = |why: &str| Err(Error(format!("invalid invariant `{}`: {why}", clip(name, MAX_NAME))));
-        let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
-        if name.is_empty() || name.len() > MAX_NAME || !name.bytes().all(is_legal) {
-            return invalid(&format!("expected a name of 1 to {MAX_NAME} ASCII letters, digits, `-`, `_` or `.`"));
-        }
-        if registry::find(name).is_some() || !taken.insert(name) {
-            return invalid("a detector or another invariant has this name; choose a different one");
-        }
+        check_name(name, !taken.insert(name)).or_else(|why| invalid(&why))?;
         for (number, Violation { witnesses, .. }) in (1..).zip(violations) {
             match witnesses.iter().map(|witness| witness.event.index()).max() {
                 None => return invalid(&format!("violation {number} has no witness; add at least one event")),
@@ -157,6 +153,26 @@ fn validate<'a>(trace: &Trace, invariants: &'a [Invariant], mut taken: HashSet<&
     Ok(())
 }
 
+fn check_name(name: &str, is_taken: bool) -> Result<(), String> {
+    let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+    if name.is_empty() || name.len() > MAX_NAME || !name.bytes().all(is_legal) {
+        return Err(format!("expected a name of 1 to {MAX_NAME} ASCII letters, digits, `-`, `_` or `.`"));
+    }
+    if registry::find(name).is_some() || is_taken {
+        return Err("a detector or another invariant has this name; choose a different one".into());
+    }
+    Ok(())
+}
+
+/// Returns `name` as that of a custom detector, which options can select.
+///
+/// # Errors
+/// If it is invalid or in use.
+pub fn new_name(name: &str, is_taken: &dyn Fn(&str) -> bool) -> Result<&'static str, String> {
+    let is_reserved = registry::is_known(name) || [WARNING, INSTRUMENTATION].contains(&name);
+    check_name(name, is_reserved || is_taken(name)).map(|()| intern(name))
+}
+
 /// Reports name detectors by `&'static str`, so each distinct name is leaked once.
 fn intern(name: &str) -> &'static str {
     static NAMES: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
@@ -166,7 +182,8 @@ fn intern(name: &str) -> &'static str {
     name
 }
 
-fn finding(trace: &Trace, invariant: &Invariant, violation: &Violation) -> Finding {
+/// Returns the finding for a violation whose witnesses are in `trace`.
+pub fn finding(trace: &Trace, invariant: &Invariant, violation: &Violation) -> Finding {
     let (class, nature) = match invariant.severity {
         Severity::Error => (Class::Happened, Nature::Violation),
         Severity::Warning => (Class::Happened, Nature::Habit),

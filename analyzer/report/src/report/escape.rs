@@ -25,6 +25,20 @@ impl<T: fmt::Display> fmt::Display for Escaped<T> {
     }
 }
 
+/// Removes the codes that set a terminal's colors and font. Other control codes are left for [`escape`].
+pub fn without_colors(text: String) -> String {
+    const START: &str = "\x1b[";
+    let Some((plain, rest)) = text.split_once(START) else { return text };
+    let mut plain = plain.to_owned();
+    for part in rest.split(START) {
+        match part.trim_start_matches(|it: char| it.is_ascii_digit() || matches!(it, ';' | ':')).strip_prefix('m') {
+            Some(after) => plain.push_str(after),
+            None => plain.extend([START, part]),
+        }
+    }
+    plain
+}
+
 /// Formats a path as one shell word, for a suggested command.
 pub fn quoted(path: impl AsRef<Path>) -> String {
     let mut text = Escaped(path.as_ref().display()).to_string();
@@ -60,6 +74,11 @@ mod tests {
         assert_eq!(escape("user\u{202e}nimda"), "user\\u{202e}nimda");
         assert_eq!(escape("one\ntwo\tthree\r"), "one\\ntwo\\tthree\\r");
         assert_eq!(Escaped("\x1b]0;owned\x07").to_string(), "\\u{1b}]0;owned\\u{7}");
+    }
+
+    #[test]
+    fn only_color_codes_are_removed() {
+        assert_eq!(without_colors("a \x1b[1;31mred\x1b[m \x1b[2Jm\x1b[".into()), "a red \x1b[2Jm\x1b[");
     }
 
     #[test]

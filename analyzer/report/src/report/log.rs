@@ -16,7 +16,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 pub use self::json::{follow_json, write_json};
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::escape::{clip, escape};
+use super::escape::{clip, escape, without_colors};
 use super::style::{Ink, Pen, Style};
 use super::template;
 use crate::describe::Words;
@@ -200,7 +200,7 @@ pub(crate) fn describe_with(event: Event<'_>, names: bool) -> String {
     if let Body::Log(body) = event.body()
         && let Some(msg) = body.msg
     {
-        let text = template::render(msg, body.args);
+        let text = without_colors(template::render(msg, body.args));
         return if names && event.topic() == Some("rpc") { constants::in_message(text, body.args) } else { text };
     }
     // The other fields of an injection only identify it to the search.

@@ -8,6 +8,7 @@ pub(crate) mod bands;
 mod bars;
 mod lanes;
 mod links;
+mod protocol;
 mod select;
 #[cfg(test)]
 mod tests;
@@ -22,7 +23,7 @@ pub(crate) use self::select::witnesses;
 use super::plumbing::Plumbing;
 use crate::diagnose::finding::CAUSE_UNKNOWN;
 use crate::facts::Facts;
-use crate::model::{EventId, TaskId};
+use crate::model::{Event, EventId, TaskId};
 use crate::report::twin::Cause;
 use crate::report::{Report, duration};
 
@@ -236,6 +237,13 @@ impl Step {
     pub fn sentence(&self) -> String {
         if self.fields.is_empty() { self.text.clone() } else { format!("{} ({})", self.text, self.fields) }
     }
+}
+
+/// Returns what happens in `event`, with its peer or task and the fields of its message.
+pub fn sentence(facts: &Facts<'_>, event: Event<'_>) -> String {
+    let text = text::sentence(facts, event, Lanes::new(true, &[]).owner(event));
+    let fields = text::fields(event);
+    if fields.is_empty() { text } else { format!("{text} ({fields})") }
 }
 
 /// Formats a duration with three significant digits.

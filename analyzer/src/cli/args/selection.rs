@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use peerscope_analyzer::detect::registry::{self, DETECTORS, Threshold};
+use peerscope_analyzer::detect::registry::{self, Threshold};
 use peerscope_analyzer::report::custom::Invariant;
 use peerscope_analyzer::report::{Options, WARNING};
 use peerscope_analyzer::settings::Settings;
@@ -33,6 +33,9 @@ pub(crate) struct Selection {
     /// peerscope.toml in or above the working directory]
     #[arg(long, value_name = "FILE")]
     settings: Option<PathBuf>,
+    /// Also check the invariants in this .sql or .py file, which needs the Python package. Can be repeated
+    #[arg(long, value_name = "FILE")]
+    invariants: Vec<PathBuf>,
 }
 
 impl Selection {
@@ -43,7 +46,9 @@ impl Selection {
         let lists = lists.map(|(option, names)| [option.into(), names.concat().join(",").into()]);
         let thresholds = self.threshold.iter().map(|(it, n)| ["--threshold".into(), format!("{}={n}", it.name).into()]);
         let settings = self.settings.iter().map(|path| ["--settings".into(), path.into()]);
-        lists.chain(thresholds).chain(settings).flatten().chain(self.predict.then(|| "--predict".into())).collect()
+        let invariants = self.invariants.iter().map(|path| ["--invariants".into(), path.into()]);
+        let pairs = lists.chain(thresholds).chain(settings).chain(invariants);
+        pairs.flatten().chain(self.predict.then(|| "--predict".into())).collect()
     }
 
     /// The project's settings, overridden by these options.
@@ -64,7 +69,8 @@ impl Selection {
         for (threshold, value) in self.threshold {
             options.thresholds.set(threshold, value);
         }
-        let settings = input::read_settings(self.settings)?.under(options);
+        let mut settings = input::read_settings(self.settings)?.under(options);
+        super::invariants::add(&self.invariants, &mut settings).map_err(Failure::Input)?;
         input::say(&settings.notes());
         Ok(settings)
     }
@@ -72,21 +78,17 @@ impl Selection {
 
 /// Checks that every name is a detector, a family or one of `invariants`, and that something is left to run.
 pub(crate) fn validate(options: &Options, invariants: &[Invariant]) -> Result<(), Failure> {
-    let is_known = |name: &str| registry::is_known(name) || invariants.iter().any(|it| it.name == name);
+    let is_known = |name: &str| options.knows(name) || invariants.iter().any(|it| it.name == name);
     if let Some(name) = options.only.iter().chain(&options.skip).find(|name| !is_known(name)) {
         return Err(Failure::Usage(registry::unknown(name)));
     }
     if let Some(name) = options.deny.iter().find(|name| *name != WARNING && !is_known(name)) {
         return Err(Failure::Usage(format!("{} (`--deny warning` denies all warnings)", registry::unknown(name))));
     }
-    if !DETECTORS.iter().any(|it| options.selects(it)) && !invariants.iter().any(|it| selects(options, it)) {
+    if !options.selects_any() && !invariants.iter().any(|it| options.selects_custom(&it.name)) {
         return Err(Failure::Usage("`--only` and `--skip` leave no detector to run".into()));
     }
     Ok(())
-}
-
-pub(crate) fn selects(options: &Options, Invariant { name, .. }: &Invariant) -> bool {
-    (options.only.is_empty() || options.only.contains(name)) && !options.skip.contains(name)
 }
 
 fn denied(text: &str) -> Result<Names, String> {

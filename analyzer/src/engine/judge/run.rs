@@ -120,7 +120,10 @@ impl Judge {
                 // A run is stopped as hung only if nothing can end its waits, not even the end of a delay.
                 let own = Some(finding).filter(|_| !matches!(end, End::Hung(_)));
                 let deciding = fairness::failure_before(trace, finding, &report.findings).or(own)?;
-                doubt_of(trace, deciding, twin, context.sources)
+                match options.thresholds.find_custom(deciding.detector) {
+                    Some(rule) => fairness::doubt_of_rule(trace, rule.timing()),
+                    None => doubt_of(trace, deciding, twin, context.sources),
+                }
             };
             let mut report = report.clone();
             report.findings.retain(|finding: &FindingNote| {

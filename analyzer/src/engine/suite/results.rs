@@ -31,6 +31,9 @@ impl Suite<'_> {
             neighbors.clear();
         }
         share.is_exclusive |= done.outcome.has_written;
+        if step != Step::List {
+            done.outcome.reports.iter().for_each(|report| state.rules.add(report, self.target.session().checks()));
+        }
         // Some of their tests have a result even if the run was cut off.
         match step {
             Step::Batch => self.count_batch(state, index, &done),

@@ -41,7 +41,8 @@ impl<'t> Event<'t> {
 
     /// The row of its shape in `Trace::shapes`.
     #[inline(always)]
-    pub(super) fn shape_row(self) -> u32 {
+    #[doc(hidden, alias = "internal")]
+    pub fn shape_row(self) -> u32 {
         self.shape
     }
 

@@ -3,9 +3,25 @@
 //! [`Events`] yields all events, and [`EventsOf`] only those of selected kinds. Both decode the packed columns in
 //! batches, which is faster than looking up one event at a time.
 
+use peerscope_format::shape::ResolvedShape;
+
 use super::packed::BLOCK;
 use super::present;
 use super::{Event, EventId, SourceShape, Trace};
+
+impl Trace {
+    /// The layouts of all events, by [`Event::shape_row`].
+    #[doc(hidden, alias = "internal")]
+    pub fn shapes(&self) -> impl Iterator<Item = &ResolvedShape> {
+        self.shapes.iter().map(|shape| &shape.resolved)
+    }
+
+    /// The events whose layout is wanted. `is_wanted` gets its row.
+    #[doc(hidden, alias = "internal")]
+    pub fn events_of_shapes(&self, is_wanted: impl Fn(usize) -> bool) -> EventsOf<'_> {
+        EventsOf::new(self, (0..self.shapes.len()).map(is_wanted).collect())
+    }
+}
 
 /// A double-ended iterator over the events of a trace; see [`Trace::events`].
 #[derive(Clone)]

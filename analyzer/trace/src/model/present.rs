@@ -28,9 +28,9 @@ fn number(kind: Option<Kind>) -> u8 {
     kind.map_or(UNKNOWN, |kind| kind as u8)
 }
 
-/// The bit of a kind; none for one that the vocabulary does not know.
+/// The bit of a kind. Those that the vocabulary does not know share one.
 pub(super) fn bit(kind: Option<Kind>) -> u128 {
-    kind.map_or(0, |kind| 1 << kind as u32)
+    1 << number(kind)
 }
 
 impl Present {

@@ -116,6 +116,14 @@ fn read(path: &Path, trace: &Trace) -> Result<Vec<Invariant>, String> {
     if file.fill_buf().is_ok_and(|start| start.starts_with(BYTE_ORDER_MARK)) {
         file.consume(BYTE_ORDER_MARK.len());
     }
+    parse(file, trace)
+}
+
+/// Reads the contents of a findings file.
+///
+/// # Errors
+/// As [`load`].
+pub fn parse(file: impl BufRead, trace: &Trace) -> Result<Vec<Invariant>, String> {
     let file: FileDto = serde_json::from_reader(file).map_err(|error| format!("invalid findings file: {error}"))?;
     if file.version != VERSION {
         return Err(format!("unsupported version {}: expected {VERSION}", file.version));

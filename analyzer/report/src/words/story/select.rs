@@ -3,7 +3,7 @@
 use std::iter::successors;
 
 use super::lanes::{Lanes, MAX_LANES, Owner};
-use super::{Step, StepKind, Stories, links, text};
+use super::{Step, StepKind, Stories, links, protocol, text};
 use crate::detect::finding::{Severity, TEST_FAILED};
 use crate::detect::registry;
 use crate::model::{Event, EventId, Trace};
@@ -63,6 +63,9 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             selection.add_statements();
         }
         events.sort_by_key(|event| (event.id() != responsible.id(), std::cmp::Reverse(event.id())));
+        if registry::find(finding.detector).is_none() || responsible.kind() == Some(Kind::Invariant) {
+            selection.add_protocol(&events);
+        }
         selection.add_context(&events);
         Some(selection)
     }
@@ -254,6 +257,16 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             events.extend(resumed);
         }
         self.offer(events, StepKind::Context);
+    }
+
+    /// Adds the messages and lines that led to a violation of the user's own rule.
+    fn add_protocol(&mut self, witnesses: &[Event<'t>]) {
+        self.faults(witnesses).into_iter().for_each(|fault| self.offer([fault], StepKind::Context));
+        let is_line = |event: Event<'_>| event.kind().is_none() || self.is_log_line(event);
+        for events in protocol::context(self.stories.facts, witnesses, &is_line) {
+            let is_line = matches!(self.trace.event(events[0]).kind(), None | Some(Kind::Log));
+            self.offer(events, if is_line { StepKind::Log } else { StepKind::Context });
+        }
     }
 
     /// Adds what connects the `witnesses`, which are in the order of their importance.

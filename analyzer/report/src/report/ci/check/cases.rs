@@ -99,7 +99,7 @@ pub(super) fn of<'r>(report: &'r Report, invocation: &'r Invocation) -> io::Resu
     let mut skip = |name: &'static str, why: &str| {
         cases.record(detector(name), Outcome::Skipped, why);
     };
-    let of_detectors = report.gaps.iter().filter(|gap| registry::find(gap.detector).is_some());
+    let of_detectors = report.gaps.iter().filter(|gap| invocation.options.knows(gap.detector));
     of_detectors.for_each(|gap| skip(gap.detector, &format!("not checked: {}", gap.why)));
     report.idle.iter().for_each(|(name, why)| skip(name, &format!("not applicable: {why}")));
     report.told_elsewhere.iter().for_each(|name| skip(name, "covered by other findings"));

@@ -1,0 +1,44 @@
+//! Keeps the findings of a project's own detectors in the directory of their run.
+//!
+//! Whoever opens that directory later may not have the rules, and runs no invariant unless asked to.
+
+use std::path::{Path, PathBuf};
+
+use super::{Error, Invariant, Violation, load};
+use crate::detect::finding::{Severity, Witness};
+use crate::model::{EventId, Trace};
+use crate::report::{FindingNote, Options, Report};
+
+const FILE: &str = "own.findings.json";
+
+/// Saves the errors that custom detectors have found in `trace`, if there are any.
+///
+/// # Errors
+/// If the file cannot be written.
+pub fn save(directory: &Path, trace: &Trace, report: &Report, options: &Options) -> Result<(), Error> {
+    let violation = |finding: &FindingNote| Violation {
+        message: finding.title.clone(),
+        witnesses: finding.witnesses.iter().map(|it| Witness::new(EventId(it.event), &it.text)).collect(),
+    };
+    let invariants = options.thresholds.custom().iter().filter_map(|detector| {
+        let errors =
+            report.findings.iter().filter(|it| it.detector == detector.name() && it.severity == Severity::Error);
+        let fix = errors.clone().next()?.fix.clone();
+        Some(Invariant { fix, violations: errors.map(violation).collect(), ..Invariant::new(detector.name()) })
+    });
+    let invariants = Vec::from_iter(invariants);
+    if invariants.is_empty() { Ok(()) } else { super::save(&directory.join(FILE), trace, &invariants) }
+}
+
+/// Adds the findings that are kept in `paths` to the `report` on them, unless their detectors have run again.
+///
+/// # Errors
+/// If they are unreadable, or belong to other traces.
+pub fn add(paths: &[PathBuf], trace: &Trace, report: &mut Report, options: &Options) -> Result<(), Error> {
+    for file in paths.iter().map(|path| path.join(FILE)).filter(|file| file.is_file()) {
+        let mut invariants = load(&file, trace)?;
+        invariants.retain(|it| options.selects_custom(&it.name) && options.thresholds.find_custom(&it.name).is_none());
+        report.add_invariants(trace, &invariants, options)?;
+    }
+    Ok(())
+}

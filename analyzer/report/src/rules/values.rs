@@ -1,0 +1,103 @@
+//! The forms that compare the events of one filter: `same`, `never_decreases` and `at_most`.
+//!
+//! A group has at most one violation. What follows the first is usually its consequence.
+
+use std::cmp::Ordering;
+
+use super::check::{Check, Match};
+use crate::detect::finding::Class;
+use crate::model::{Event, EventId};
+use crate::words::field;
+
+/// How many earlier events of a group are searched for a greater value, which keeps the time linear.
+const MAX_EARLIER: usize = 64;
+
+/// The event that the others of its group are compared with.
+#[derive(Default)]
+struct Reference {
+    event: Option<EventId>,
+    is_violated: bool,
+}
+
+pub(super) fn same<'a>(check: &mut Check<'a, '_>, fields: &'a [String]) {
+    check.scan(None, |check, Match { event, .. }, group: &mut Reference| {
+        let first = group.event.map(|id| event.trace().event(id));
+        let mut differs = false;
+        for name in fields {
+            let Some(value) = check.identity(event, name) else { return };
+            differs |= first.is_some_and(|first| check.identity(first, name) != Some(value));
+        }
+        match first {
+            None => group.event = Some(event.id()),
+            Some(first) if differs && !group.is_violated => {
+                group.is_violated = true;
+                check.report(Class::Happened, event, |check| {
+                    let [own, other] =
+                        [event, first].map(|it| format!("{} has {}", check.who(it), check.show(it, fields)));
+                    let both =
+                        || format!("both {} and {} have `{}`", check.who(first), check.who(event), check.rule.each);
+                    (if fields == ["peer"] { both() } else { format!("{other}, but {own}") }, vec![first])
+                });
+            }
+            Some(_) => {}
+        }
+    });
+}
+
+/// A value decreases only if the greater one happened before it.
+pub(super) fn never_decreases<'a, 't>(check: &mut Check<'a, 't>, fields: &'a [String]) {
+    let (facts, trace) = (check.facts, check.facts.trace());
+    let compare = |one: Event<'t>, other: Event<'t>| {
+        let by = |name: &String| field::get(facts, one, name)?.compare(&field::get(facts, other, name)?);
+        fields.iter().filter_map(by).find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
+    };
+    check.scan(None, |check, Match { event, .. }, (group, earlier): &mut (Reference, Vec<EventId>)| {
+        for name in fields {
+            let Some(value) = check.value(event, name) else { return };
+            if value.number().is_none() {
+                return check.skip_for(event, "have no number in", name);
+            }
+        }
+        if group.is_violated {
+            return;
+        }
+        if group.event.is_none_or(|greatest| compare(event, trace.event(greatest)).is_ge()) {
+            group.event = Some(event.id());
+        } else {
+            let mut candidates = earlier.iter().rev().take(MAX_EARLIER).chain(&group.event).map(|id| trace.event(*id));
+            match candidates.find(|it| compare(*it, event).is_gt() && facts.precedes(it.id(), event.id())) {
+                Some(greater) => {
+                    group.is_violated = true;
+                    check.report(Class::Happened, event, |check| {
+                        let [from, to] = [greater, event].map(|it| check.show(it, fields));
+                        (format!("{from} decreases to {to}"), vec![greater])
+                    });
+                }
+                None => check.skip(event, "are lower than another, in an order that the trace does not show"),
+            }
+        }
+        earlier.push(event.id());
+    });
+}
+
+pub(super) fn at_most(check: &mut Check<'_, '_>, limit: usize) {
+    /// The first events of a group are its witnesses.
+    const SHOWN: usize = 3;
+    check.scan(None, |check, Match { event, .. }, (count, first): &mut (usize, [EventId; SHOWN])| {
+        if *count == limit {
+            check.report(Class::Happened, event, |check| {
+                let how_often = match limit {
+                    0 => ", but must not".into(),
+                    1 => " more than once".into(),
+                    _ => format!(" more than {limit} times"),
+                };
+                let witnesses = first.iter().take(limit).map(|id| event.trace().event(*id));
+                (format!("`{}` happens{how_often}", check.rule.each), witnesses.collect())
+            });
+        }
+        if *count < SHOWN {
+            first[*count] = event.id();
+        }
+        *count += 1;
+    });
+}

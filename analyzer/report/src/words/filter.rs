@@ -1,0 +1,91 @@
+//! The filter language of `--where`, the viewer and rules.
+
+mod condition;
+mod hints;
+mod matcher;
+mod parse;
+#[cfg(test)]
+mod tests;
+mod texts;
+
+use std::fmt;
+
+use self::condition::Condition;
+pub use self::hints::hints;
+pub use self::matcher::Matcher;
+pub use self::texts::Texts;
+use crate::facts::Facts;
+use crate::model::{Event, EventId};
+
+/// A parsed filter. The default matches every event.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Query {
+    /// The cheapest come first. They rule out most events before any description is formatted.
+    words: Vec<Word>,
+    /// Whether text also matches the description that `peerscope log` prints.
+    has_log_text: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Word {
+    /// As it was typed.
+    source: String,
+    is_negated: bool,
+    condition: Condition,
+}
+
+impl Query {
+    /// Parses words separated by white space.
+    ///
+    /// # Errors
+    /// If a term, a range or a duration is invalid.
+    pub fn parse(text: &str) -> Result<Query, String> {
+        Ok(Query { words: parse::words(text, false)?, has_log_text: false })
+    }
+
+    /// Parses the filter of a rule, in which a comparison never matches as text. `txn=1` would match `txn=12`.
+    pub(crate) fn parse_strictly(text: &str) -> Result<Query, String> {
+        Ok(Query { words: parse::words(text, true)?, has_log_text: true })
+    }
+
+    /// Lets plain words also match the description that `peerscope log` prints.
+    #[must_use]
+    pub fn with_log_text(self) -> Query {
+        Query { has_log_text: true, ..self }
+    }
+
+    /// Whether it compares durations, which depend on later events.
+    pub fn has_duration(&self) -> bool {
+        self.words.iter().any(|word| matches!(word.condition, Condition::Lasts(..)))
+    }
+
+    /// Whether it searches the descriptions of events, which [`Texts`] makes faster.
+    #[doc(hidden, alias = "internal")]
+    pub fn has_text(&self) -> bool {
+        self.words.iter().any(|word| matches!(word.condition, Condition::Text(..)))
+    }
+
+    /// Whether it has no words.
+    pub fn is_empty(&self) -> bool {
+        self.words.is_empty()
+    }
+
+    /// Whether `event` matches every word.
+    pub fn matches(&self, facts: &Facts<'_>, event: EventId) -> bool {
+        self.words.iter().all(|word| self.accepts(word, facts, facts.trace().event(event), None))
+    }
+
+    fn accepts<'t>(&self, word: &Word, facts: &Facts<'t>, event: Event<'t>, texts: Option<&Texts>) -> bool {
+        let has_text = |text: &str| match texts.and_then(|texts| texts.of(event.id())) {
+            Some(known) if self.has_log_text => known.contains(text),
+            _ => texts::descriptions(facts, event, self.has_log_text).any(|it| it.contains(text)),
+        };
+        word.condition.holds(facts, event, &has_text) != word.is_negated
+    }
+}
+
+impl fmt::Display for Query {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&Vec::from_iter(self.words.iter().map(|word| &*word.source)).join(" "))
+    }
+}

@@ -1,0 +1,175 @@
+//! What one word of a filter requires of an event.
+
+use std::cmp::Ordering;
+use std::ops::RangeInclusive;
+
+use peerscope_format::value::{MapRef, ValueRef};
+use peerscope_format::vocabulary::Kind;
+
+use crate::facts::Facts;
+use crate::model::Event;
+use crate::words::field::{self, Scalar};
+use crate::words::names;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Condition {
+    /// Any of these values, which are in lower case.
+    Key(Key, Vec<String>),
+    Term(Vec<RangeInclusive<u64>>),
+    /// A comparison. With a text, it also matches the log lines that contain that text.
+    Field(Comparison, Option<String>),
+    /// The wait, hold or RPC that the event begins is longer or shorter than this many ns.
+    Lasts(Ordering, u64),
+    /// A part of the event's description. `name=value` also matches that argument of a log line.
+    Text(String, Option<Comparison>),
+}
+
+/// What stands before the colon of a word.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Key {
+    /// The event's kind, or a dotted prefix of it: `lock` matches all lock events.
+    Kind,
+    Topic,
+    /// The peer's name or id.
+    Peer,
+    /// A part of the task's name, or its id.
+    Task,
+    /// A part of the test's name.
+    Test,
+    /// A part of `file:line`.
+    Source,
+}
+
+pub(super) const KEYS: [(&str, Key); 6] = [
+    ("kind", Key::Kind),
+    ("topic", Key::Topic),
+    ("peer", Key::Peer),
+    ("task", Key::Task),
+    ("test", Key::Test),
+    ("src", Key::Source),
+];
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Comparison {
+    pub(super) field: String,
+    pub(super) test: Test,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Test {
+    AnyOf(Vec<Scalar<'static>>),
+    NoneOf(Vec<Scalar<'static>>),
+    /// The value is in one of these relations to a number.
+    Number([Ordering; 2], Scalar<'static>),
+    /// The same for another field.
+    Field([Ordering; 2], String),
+}
+
+impl Condition {
+    /// Ranks it by the time that it takes.
+    pub(super) fn cost(&self) -> u8 {
+        match self {
+            Condition::Key(..) | Condition::Term(_) => 0,
+            Condition::Field(..) => 1,
+            Condition::Lasts(..) => 2,
+            Condition::Text(..) => 3,
+        }
+    }
+
+    /// `has_text` searches the descriptions of `event`.
+    pub(super) fn holds<'t>(&self, facts: &Facts<'t>, event: Event<'t>, has_text: &dyn Fn(&str) -> bool) -> bool {
+        match self {
+            Condition::Key(key, values) => values.iter().any(|value| key.has(event, value)),
+            Condition::Term(ranges) => event.term().is_some_and(|term| ranges.iter().any(|it| it.contains(&term.0))),
+            Condition::Field(comparison, text) => {
+                comparison.holds(facts, event, field::get(facts, event, &comparison.field))
+                    || text.as_ref().is_some_and(|text| prints_operator(event) && has_text(text))
+            }
+            Condition::Lasts(relation, ns) => lasts(facts, event).is_some_and(|own| own.cmp(ns) == *relation),
+            Condition::Text(text, comparison) => {
+                has_text(text) || comparison.iter().any(|it| it.holds(facts, event, field::argument(event, &it.field)))
+            }
+        }
+    }
+}
+
+impl Key {
+    fn has(self, event: Event<'_>, wanted: &str) -> bool {
+        let trace = event.trace();
+        match self {
+            Key::Kind => self.accepts(event.kind_name(), wanted),
+            Key::Topic => self.accepts(field::topic(event), wanted),
+            Key::Source => event.src().is_some_and(|src| self.accepts(src, wanted)),
+            Key::Test => event.test().is_some_and(|test| self.accepts(&trace.tests().name(test), wanted)),
+            Key::Peer => event.peer().is_some_and(|peer| {
+                self.accepts(&trace.peers().name(peer), wanted)
+                    || self.accepts(&trace.peers().id(peer).to_string(), wanted)
+            }),
+            Key::Task => event.task().is_some_and(|task| {
+                trace.tasks().id(task).to_string() == wanted || self.accepts(&names::task(trace, task), wanted)
+            }),
+        }
+    }
+
+    /// Whether an event with this `value` of the key matches.
+    pub(super) fn accepts(self, value: &str, wanted: &str) -> bool {
+        match self {
+            Key::Kind => value.split_at_checked(wanted.len()).is_some_and(|(start, rest)| {
+                is_same(start, wanted) && (rest.is_empty() || rest.starts_with('.') || wanted.ends_with('.'))
+            }),
+            Key::Topic | Key::Peer => is_same(value, wanted),
+            Key::Task | Key::Test | Key::Source => value.to_lowercase().contains(wanted),
+        }
+    }
+}
+
+/// Compares without regard to case.
+fn is_same(one: &str, other: &str) -> bool {
+    if one.is_ascii() { one.eq_ignore_ascii_case(other) } else { one.to_lowercase() == other.to_lowercase() }
+}
+
+impl Comparison {
+    /// An event without the field fails every comparison.
+    fn holds<'t>(&self, facts: &Facts<'t>, event: Event<'t>, value: Option<Scalar<'_>>) -> bool {
+        let Some(value) = value else { return false };
+        let equals = |wanted: &Scalar<'_>| match (&value, wanted) {
+            (Scalar::Text(own), Scalar::Text(wanted)) => is_same(own, wanted),
+            (_, Scalar::Text(wanted)) => self.constant(event).is_some_and(|name| is_same(name, wanted)),
+            _ => value == *wanted,
+        };
+        let relates = |by: &[Ordering], other: &Scalar<'_>| value.compare(other).is_some_and(|it| by.contains(&it));
+        match &self.test {
+            Test::AnyOf(all) => all.iter().any(equals),
+            Test::NoneOf(all) => !all.iter().any(equals),
+            Test::Number(by, number) => relates(by, number),
+            Test::Field(by, name) => field::get(facts, event, name).is_some_and(|other| relates(by, &other)),
+        }
+    }
+
+    /// Returns the name of the Go constant that the field holds.
+    fn constant<'t>(&self, event: Event<'t>) -> Option<&'t str> {
+        match event.field::<MapRef<'t>>("constants")?.get(&self.field)? {
+            ValueRef::Text(name) => Some(name),
+            _ => None,
+        }
+    }
+}
+
+/// Whether `event` is a log line that may contain a comparison as text. This is much faster than formatting it.
+fn prints_operator(event: Event<'_>) -> bool {
+    event.kind() == Some(Kind::Log) && event.field::<&str>("msg").is_some_and(|text| text.contains(['<', '>', '=']))
+}
+
+/// The duration of the wait, RPC or hold that `event` begins, in ns. If it never ends, it is measured up to the end of
+/// the trace.
+fn lasts(facts: &Facts<'_>, event: Event<'_>) -> Option<u64> {
+    let trace = event.trace();
+    let wait = facts.waits().began_at(event.id()).map(|wait| wait.end);
+    let call = || {
+        let send = Some(event).filter(|event| event.kind() == Some(Kind::RpcSend))?;
+        Some(facts.rpcs().get(names::rpc_of(send)?)).filter(|rpc| !rpc.ambiguous).map(|rpc| rpc.return_)
+    };
+    let end = wait.or_else(call).or_else(|| facts.holds().began_at(event.id()).map(|hold| hold.release))?;
+    let last = || trace.events().next_back().map_or(0, |last| last.ts());
+    Some(end.map_or_else(last, |end| trace.event(end).ts()).saturating_sub(event.ts()))
+}
