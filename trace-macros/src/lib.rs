@@ -158,4 +158,5 @@ pub mod __private {
     pub use crate::recording::context::peer::{Current, InScope};
     pub use crate::recording::emit::{emit, emit_line, last_reply, records, remember_reply, set_term};
     pub use crate::recording::site::Site;
+    pub use crate::recording::site::names::{is_kind_name, is_reserved, is_standard, resembles_standard, topic_of};
 }

@@ -1,8 +1,10 @@
 //! The macros with which a program records events: log lines, Raft state changes, RPCs, test phases and invariants.
 //!
-//! Each macro names an event kind and its fields, and expands to [`__event!`] or [`__dprintf!`]. Those declare a static
+//! Each macro names an event kind and its fields, and expands to `__event!` or [`__dprintf!`]. Those declare a static
 //! description of the call site and call a function in [`crate::recording::emit`]. The arguments are evaluated only if
 //! the event will be recorded (recording is on and the filter selects the call site) or a `tracing` subscriber listens.
+
+mod event;
 
 /// Records a DPrintf line: `dprintf!([peer,] [topic,] "template", values...)`.
 ///
@@ -71,67 +73,14 @@ macro_rules! __peer {
     };
 }
 
-/// Records an event of any [`Kind`](peerscope_format::vocabulary::Kind): `event!(peer, Kind { "field": value, ... })`.
-/// Field names are checked at compile time.
-///
-/// ```
-/// let peer = peerscope::Peer::new(0);
-/// peerscope::event!(peer, Progress { "of": 2, "next": 7, "match": 6 });
-/// ```
-#[macro_export]
-macro_rules! event {
-    ($peer:expr, $kind:ident { $($name:literal: $value:expr),* $(,)? }) => {
-        $crate::__event!(($peer) $kind "debug" DEBUG $($name ($value))*)
-    };
-}
-
-/// The common expansion of all typed event macros. It first binds each value to a variable, so that it is evaluated
-/// once. Macro hygiene gives each step of the recursion a distinct `value` variable.
-#[doc(hidden)]
-#[macro_export]
-macro_rules! __event {
-    (@bind $head:tt [$($bound:tt)*] $name:literal ($value:expr) $($rest:tt)*) => {
-        $crate::__event!(@bind $head [$($bound)* ($name value ($value))] $($rest)*)
-    };
-    (
-        @bind (($($peer:expr)?) $kind:ident $(.$restored:ident)? $level:literal $LEVEL:ident)
-        [$(($name:literal $value:ident ($expr:expr)))*]
-    ) => {{
-        $(const _: () = assert!(
-            $crate::__private::Kind::$kind.has_field($name) || matches!($name.as_bytes(), b"inferred"),
-            concat!("unknown field `", $name, "` for event kind ", stringify!($kind)),
-        );)*
-        static PEERSCOPE_SITE: $crate::__private::Site = $crate::__private::Site::event(
-            $crate::__private::Kind::$kind, concat!(file!(), ":", line!()), $level, &[$($name),*],
-        )$(.$restored())?;
-        let recording = PEERSCOPE_SITE.is_recorded();
-        if recording || $crate::__mirrors!($crate::__private::Kind::$kind.target(), $LEVEL) {
-            match ($crate::__peer!($($peer)?), $(&$expr,)*) {
-                (peer, $($value,)*) => {
-                    if recording {
-                        $crate::__private::emit(&PEERSCOPE_SITE, peer, ($($value,)*));
-                    }
-                    $crate::__mirror!(
-                        (peer) $crate::__private::Kind::$kind.target(), $LEVEL, ("{}", $crate::__private::Kind::$kind.name())
-                        $(($value $name "{:?}"))*
-                    );
-                }
-            }
-        }
-    }};
-    ($peer:tt $kind:ident $(.$restored:ident)? $level:literal $LEVEL:ident $($fields:tt)*) => {
-        $crate::__event!(@bind ($peer $kind $(.$restored)? $level $LEVEL) [] $($fields)*)
-    };
-}
-
 /// Records a change of `currentTerm`: `term!(peer, self.current_term)`. Later events of the peer carry this term.
 #[macro_export]
 macro_rules! term {
-    ($peer:expr, $term:expr $(,)?) => {
+    ($peer:expr, $term:expr $(,)? $(; $($own:tt)*)?) => {
         match &$peer {
             peer => {
                 $crate::__private::set_term(peer, $term);
-                $crate::__event!((peer) TermChange "info" INFO)
+                $crate::__event!((peer) TermChange "info" INFO $(; $($own)*)?)
             }
         }
     };
@@ -141,16 +90,18 @@ macro_rules! term {
 /// `follower`, `candidate`, `leader`, `precandidate` and `learner`. An enum with `Debug` and such variants works too.
 #[macro_export]
 macro_rules! role {
-    ($peer:expr, $role:expr $(,)?) => {{
+    ($peer:expr, $role:expr $(,)? $(; $($own:tt)*)?) => {{
         #[allow(unused_imports)]
         use $crate::__private::{DebugRole as _, TypedRole as _};
-        $crate::__event!(($peer) Role "info" INFO "role" ((&$crate::__private::Role(&$role)).peerscope_role()))
+        $crate::__event!(
+            ($peer) Role "info" INFO "role" ((&$crate::__private::Role(&$role)).peerscope_role()) $(; $($own)*)?
+        )
     }};
-    ($peer:expr, $role:expr, $term:expr $(,)?) => {
+    ($peer:expr, $role:expr, $term:expr $(,)? $(; $($own:tt)*)?) => {
         match &$peer {
             peer => {
                 $crate::__private::set_term(peer, $term);
-                $crate::role!(peer, $role)
+                $crate::role!(peer, $role $(; $($own)*)?)
             }
         }
     };
@@ -159,15 +110,17 @@ macro_rules! role {
 /// Records the peer's vote in its current term: `vote!(peer, candidate)`.
 #[macro_export]
 macro_rules! vote {
-    ($peer:expr, $candidate:expr $(,)?) => { $crate::__event!(($peer) Vote "info" INFO "for" ($candidate)) };
+    ($peer:expr, $candidate:expr $(,)? $(; $($own:tt)*)?) => {
+        $crate::__event!(($peer) Vote "info" INFO "for" ($candidate) $(; $($own)*)?)
+    };
 }
 
 /// Records entries written to the log: `log_append!(peer, first_index, entries)`, where `entries` yields
 /// [`LogEntry`](crate::LogEntry) values. A large batch is split into several events.
 #[macro_export]
 macro_rules! log_append {
-    ($peer:expr, $first:expr, $entries:expr $(,)?) => {
-        $crate::__log_append!(($peer) LogAppend ($first) ($entries))
+    ($peer:expr, $first:expr, $entries:expr $(,)? $(; $($own:tt)*)?) => {
+        $crate::__log_append!(($peer) LogAppend ($first) ($entries) $(; $($own)*)?)
     };
 }
 
@@ -175,11 +128,13 @@ macro_rules! log_append {
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __log_append {
-    (($peer:expr) $kind:ident $(.$restored:ident)? ($first:expr) ($entries:expr)) => {
+    (($peer:expr) $kind:ident $(.$restored:ident)? ($first:expr) ($entries:expr) $($own:tt)*) => {
         if $crate::__private::records($crate::__private::Kind::$kind) || $crate::__mirrors!("peerscope::log", DEBUG) {
             match &$peer {
                 peer => $crate::__private::in_pieces($first, $entries, |first, entries| {
-                    $crate::__event!((peer) $kind $(.$restored)? "debug" DEBUG "first" (first) "entries" (entries))
+                    $crate::__event!(
+                        (peer) $kind $(.$restored)? "debug" DEBUG "first" (first) "entries" (entries) $($own)*
+                    )
                 }),
             }
         }
@@ -240,20 +195,26 @@ macro_rules! __restored {
 /// Records that the peer deleted a log entry and all entries after it: `log_truncate!(peer, index)`.
 #[macro_export]
 macro_rules! log_truncate {
-    ($peer:expr, $from:expr $(,)?) => { $crate::__event!(($peer) LogTruncate "debug" DEBUG "from" ($from)) };
+    ($peer:expr, $from:expr $(,)? $(; $($own:tt)*)?) => {
+        $crate::__event!(($peer) LogTruncate "debug" DEBUG "from" ($from) $(; $($own)*)?)
+    };
 }
 
 /// Records a change of `commitIndex`: `commit!(peer, index)`.
 #[macro_export]
 macro_rules! commit {
-    ($peer:expr, $index:expr $(,)?) => { $crate::__event!(($peer) Commit "debug" DEBUG "index" ($index)) };
+    ($peer:expr, $index:expr $(,)? $(; $($own:tt)*)?) => {
+        $crate::__event!(($peer) Commit "debug" DEBUG "index" ($index) $(; $($own)*)?)
+    };
 }
 
 /// Records an entry applied to the state machine: `apply!(peer, index, entry_term, digest)`.
 #[macro_export]
 macro_rules! apply {
-    ($peer:expr, $index:expr, $term:expr, $digest:expr $(,)?) => {
-        $crate::__event!(($peer) Apply "debug" DEBUG "index" ($index) "entry_term" ($term) "digest" ($digest))
+    ($peer:expr, $index:expr, $term:expr, $digest:expr $(,)? $(; $($own:tt)*)?) => {
+        $crate::__event!(
+            ($peer) Apply "debug" DEBUG "index" ($index) "entry_term" ($term) "digest" ($digest) $(; $($own)*)?
+        )
     };
 }
 
@@ -261,15 +222,17 @@ macro_rules! apply {
 /// Pass the values that were written to disk: `None` means that the saved state has no vote.
 #[macro_export]
 macro_rules! persist {
-    ($peer:expr, $term:expr, $vote:expr, $last_index:expr $(,)?) => {
+    ($peer:expr, $term:expr, $vote:expr, $last_index:expr $(,)? $(; $($own:tt)*)?) => {
         $crate::__event!(
             ($peer) Persist "debug" DEBUG "durable_term" ($term) "vote" ($vote) "last_index" ($last_index)
+            $(; $($own)*)?
         )
     };
 }
 
 /// Records an outgoing request: `rpc_send!(peer, rpc, "Method", to)`, then optional fields as `"name": value`
-/// (`msg_term`, `last_index`, `last_term`, `prev_index`, `prev_term`, `count`, `leader_commit`).
+/// (`msg_term`, `last_index`, `last_term`, `prev_index`, `prev_term`, `count`, `leader_commit`). Your own fields follow
+/// a semicolon, as in [`event!`](crate::event): `rpc_send!(peer, rpc, "Prepare", to; "txn": txn)`.
 ///
 /// The id must be unique in the run: use one counter for all peers, or `format!("{me}-{count}")`. Send it in the
 /// message, because both ends record it.
@@ -285,16 +248,21 @@ macro_rules! persist {
 /// ```
 #[macro_export]
 macro_rules! rpc_send {
-    ($peer:expr, $rpc:expr, $method:expr, $to:expr $(, $name:literal: $value:expr)* $(,)?) => {
-        $crate::__event!(($peer) RpcSend "debug" DEBUG "rpc" ($rpc) "method" ($method) "to" ($to) $($name ($value))*)
+    ($peer:expr, $rpc:expr, $method:expr, $to:expr $(, $name:literal: $value:expr)* $(,)? $(; $($own:tt)*)?) => {
+        $crate::__event!(
+            ($peer) RpcSend "debug" DEBUG "rpc" ($rpc) "method" ($method) "to" ($to) $($name ($value))* $(; $($own)*)?
+        )
     };
 }
 
 /// Records the start of a handler: `rpc_recv!(peer, rpc, "Method", from)`, then optional fields as in [`rpc_send!`].
 #[macro_export]
 macro_rules! rpc_recv {
-    ($peer:expr, $rpc:expr, $method:expr, $from:expr $(, $name:literal: $value:expr)* $(,)?) => {
-        $crate::__event!(($peer) RpcRecv "debug" DEBUG "rpc" ($rpc) "method" ($method) "from" ($from) $($name ($value))*)
+    ($peer:expr, $rpc:expr, $method:expr, $from:expr $(, $name:literal: $value:expr)* $(,)? $(; $($own:tt)*)?) => {
+        $crate::__event!(
+            ($peer) RpcRecv "debug" DEBUG "rpc" ($rpc) "method" ($method) "from" ($from) $($name ($value))*
+            $(; $($own)*)?
+        )
     };
 }
 
@@ -302,8 +270,8 @@ macro_rules! rpc_recv {
 /// `index`).
 #[macro_export]
 macro_rules! rpc_reply {
-    ($peer:expr, $rpc:expr $(, $name:literal: $value:expr)* $(,)?) => {
-        $crate::__event!(($peer) RpcReply "debug" DEBUG "rpc" ($rpc) $($name ($value))*)
+    ($peer:expr, $rpc:expr $(, $name:literal: $value:expr)* $(,)? $(; $($own:tt)*)?) => {
+        $crate::__event!(($peer) RpcReply "debug" DEBUG "rpc" ($rpc) $($name ($value))* $(; $($own)*)?)
     };
 }
 
@@ -311,10 +279,11 @@ macro_rules! rpc_reply {
 /// fields as in [`rpc_reply!`]. The thread remembers the RPC for [`reply_used!`](crate::reply_used).
 #[macro_export]
 macro_rules! rpc_return {
-    ($peer:expr, $rpc:expr, $outcome:expr $(, $name:literal: $value:expr)* $(,)?) => {
+    ($peer:expr, $rpc:expr, $outcome:expr $(, $name:literal: $value:expr)* $(,)? $(; $($own:tt)*)?) => {
         $crate::__event!(
             ($peer) RpcReturn "debug" DEBUG
             "rpc" ($crate::__private::remember_reply($rpc)) "outcome" ($outcome) $($name ($value))*
+            $(; $($own)*)?
         )
     };
 }
@@ -327,14 +296,15 @@ macro_rules! rpc_return {
 /// and the analyzer reports a coverage gap where it could mean another reply. Pass the id to close that gap.
 #[macro_export]
 macro_rules! reply_used {
-    ($peer:expr, $purpose:expr $(,)?) => {
+    ($peer:expr, $purpose:expr $(,)? $(; $($own:tt)*)?) => {
         $crate::__event!(
             ($peer) ReplyUsed "debug" DEBUG
             "rpc" ($crate::__private::last_reply()) "purpose" ($purpose) "inferred" (true)
+            $(; $($own)*)?
         )
     };
-    ($peer:expr, $rpc:expr, $purpose:expr $(,)?) => {
-        $crate::__event!(($peer) ReplyUsed "debug" DEBUG "rpc" ($rpc) "purpose" ($purpose))
+    ($peer:expr, $rpc:expr, $purpose:expr $(,)? $(; $($own:tt)*)?) => {
+        $crate::__event!(($peer) ReplyUsed "debug" DEBUG "rpc" ($rpc) "purpose" ($purpose) $(; $($own)*)?)
     };
 }
 
@@ -349,11 +319,11 @@ macro_rules! phase {
 /// Records an injected fault: `fault!(test, "disconnect", [1])`, optionally followed by a detail value.
 #[macro_export]
 macro_rules! fault {
-    ($scope:expr, $what:expr, $peers:expr $(,)?) => {
-        $crate::__event!(($scope) Fault "info" INFO "what" ($what) "peers" ($peers))
+    ($scope:expr, $what:expr, $peers:expr $(,)? $(; $($own:tt)*)?) => {
+        $crate::__event!(($scope) Fault "info" INFO "what" ($what) "peers" ($peers) $(; $($own)*)?)
     };
-    ($scope:expr, $what:expr, $peers:expr, $detail:expr $(,)?) => {
-        $crate::__event!(($scope) Fault "info" INFO "what" ($what) "peers" ($peers) "detail" ($detail))
+    ($scope:expr, $what:expr, $peers:expr, $detail:expr $(,)? $(; $($own:tt)*)?) => {
+        $crate::__event!(($scope) Fault "info" INFO "what" ($what) "peers" ($peers) "detail" ($detail) $(; $($own)*)?)
     };
 }
 

@@ -33,6 +33,8 @@ fn talks(peer: &Peer, state: &mut u64) {
     phase!(Current, "unmistakable-phase {state}");
     fault!(Current, "drop", [1, 2]);
     event!(peer, Progress { "of": 2, "next": *state });
+    event!(peer, "unmistakable-kind.decide" { "txn": *state, "by": Some(1) });
+    rpc_reply!(peer, 7; "unmistakable-field": *state);
     *state = state.wrapping_mul(3).wrapping_add(1);
 }
 

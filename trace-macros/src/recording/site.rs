@@ -4,6 +4,8 @@
 //! On first use, this is written to the trace as a *shape*, so that each record needs only the shape's id and its
 //! values. The site caches that id and the filter's decision.
 
+pub(crate) mod names;
+
 use std::panic::Location;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -13,6 +15,7 @@ use peerscope_format::value::Value;
 use peerscope_format::vocabulary::{Kind, Waiting};
 use peerscope_format::wire::FIRST_SHAPE;
 
+use self::names::{check_names, check_unique, has, suggests_outcome, topic_of};
 #[cfg(feature = "record")]
 use crate::recording::arg::Arg as _;
 use crate::recording::arg::{Args, Layout, constant, fields};
@@ -101,6 +104,8 @@ pub struct Site {
     /// A DPrintf template.
     template: Option<&'static str>,
     names: &'static [&'static str],
+    /// The name of a kind of the user's own. It is filtered and pinned like a log line, so `kind` is `Log`.
+    own_kind: Option<&'static str>,
     /// Fields with the same value in all events of the site. They are stored in the shape and take no space in a
     /// record.
     fixed: &'static [(&'static str, &'static str)],
@@ -124,6 +129,7 @@ impl Site {
             topic: None,
             template: None,
             names,
+            own_kind: None,
             fixed: &[],
             restored: false,
         }
@@ -147,9 +153,30 @@ impl Site {
             topic,
             template,
             names,
+            own_kind: None,
             fixed: &[],
             restored: false,
         }
+    }
+
+    /// The site of an event of the user's own `kind`, without fields.
+    pub const fn own(kind: &'static str, line: &'static str, level: &'static str) -> Self {
+        Site { own_kind: Some(kind), topic: Some(topic_of(kind)), ..Site::event(Kind::Log, line, level, &[]) }
+    }
+
+    /// The same site with the fields `all`: its standard ones, followed by the user's own.
+    ///
+    /// # Panics
+    /// If there are own fields, and a name is repeated.
+    pub const fn with_own(mut self, all: &'static [&'static str]) -> Self {
+        if all.len() > self.names.len() {
+            check_unique(all);
+        }
+        if matches!(self.kind, Kind::RpcReply) && suggests_outcome(all) {
+            self.fixed = &[("outcome", "ok")];
+        }
+        self.names = all;
+        self
     }
 
     /// The same site for state that was read back from disk after a restart.
@@ -184,6 +211,7 @@ impl Site {
             topic: None,
             template: None,
             names,
+            own_kind: None,
             fixed: &[],
             restored: false,
         }
@@ -416,54 +444,19 @@ impl Site {
         } else if let Some(line) = self.line {
             all.push(constant("src", line));
         }
-        if self.kind == Kind::Log {
+        if self.kind == Kind::Log && self.own_kind.is_none() {
             all.push(constant("level", self.level));
         }
         all.extend(self.topic.map(|topic| constant("topic", topic)));
         if self.restored {
             all.push(Field { name: "restored".into(), encoding: Encoding::constant(&Value::Bool(true)) });
         }
-        Shape { kind: self.kind.name().into(), fields: all.into() }
+        Shape { kind: self.own_kind.unwrap_or(self.kind.name()).into(), fields: all.into() }
     }
 }
 
 const fn signature<A: Args>(called: bool) -> u64 {
     A::SIGNATURE ^ (called as u64) << 63
-}
-
-const fn has(names: &[&str], name: &str) -> bool {
-    let mut place = 0;
-    while place < names.len() {
-        if names[place].len() == name.len() && is_same(names[place].as_bytes(), name.as_bytes()) {
-            return true;
-        }
-        place += 1;
-    }
-    false
-}
-
-/// Compares two byte strings of equal length, at compile time.
-const fn is_same(one: &[u8], other: &[u8]) -> bool {
-    let mut place = 0;
-    while place < one.len() {
-        if one[place] != other[place] {
-            return false;
-        }
-        place += 1;
-    }
-    true
-}
-
-const fn check_names(kind: Kind, names: &[&str]) {
-    let mut place = 0;
-    while place < names.len() {
-        let is_extension = matches!(
-            (kind, names[place].as_bytes()),
-            (Kind::ReplyUsed, b"inferred") | (Kind::Fault, b"point" | b"for" | b"rule" | b"nth")
-        );
-        assert!(is_extension || kind.has_field(names[place]), "unknown field for this event kind");
-        place += 1;
-    }
 }
 
 /// Rewrites `{name:?}` to `{name}` for each value that was already formatted at run time, so that a reader does not

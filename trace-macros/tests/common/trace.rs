@@ -114,7 +114,7 @@ impl Trace {
 
     /// How many events of this kind there are.
     pub(crate) fn count(&self, kind: Kind) -> usize {
-        self.events().iter().filter(|event| event.kind() == kind).count()
+        self.events().iter().filter(|event| event.record.kind() == Some(kind)).count()
     }
 
     /// Counts the occurrences of `text` in the file.

@@ -24,6 +24,7 @@ mod networks;
 mod observed;
 mod once;
 mod once_each;
+mod own;
 mod panics;
 mod ring;
 mod rw_lock;

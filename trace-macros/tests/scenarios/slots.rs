@@ -121,6 +121,7 @@ fn a_call_stays_pinned_while_the_task_logs() {
         let peer = Peer::new(1);
         rpc_send!(peer, 7, "RequestVote", 2);
         dprintf!(peer, "one may talk while one waits for an answer");
+        event!(peer, "2pc.waiting" { "txn": 7 });
         look();
     }));
     assert_eq!(kept(&trace), ["rpc.send rpc=7 method=RequestVote to=2"]);

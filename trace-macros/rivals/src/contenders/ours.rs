@@ -48,6 +48,44 @@ pub(super) const EVENTS: &[Contender] = &[
         },
     },
     Contender {
+        name: "ours: event!, own kind (3 integers)",
+        group: Group::Event,
+        targets: &[
+            Target::OfFloor(2.0, floors::RECORD),
+            Target::Bytes(16.0),
+            Target::NoAllocation,
+            Target::NoSystemCall,
+        ],
+        writes: true,
+        run: |bench| {
+            let peer = record(bench)?;
+            let _in = peer.enter();
+            Ok(bench.run(USUAL, |number| {
+                let [of, _, next, size] = integers(number);
+                event!(peer, "chain.forward" { "of": of, "next": next, "match": size });
+            }))
+        },
+    },
+    Contender {
+        name: "ours: event!, own fields (3 integers)",
+        group: Group::Event,
+        targets: &[
+            Target::OfFloor(2.0, floors::RECORD),
+            Target::Bytes(16.0),
+            Target::NoAllocation,
+            Target::NoSystemCall,
+        ],
+        writes: true,
+        run: |bench| {
+            let peer = record(bench)?;
+            let _in = peer.enter();
+            Ok(bench.run(USUAL, |number| {
+                let [of, _, next, size] = integers(number);
+                event!(peer, Progress { "of": of; "txn": next, "size": size });
+            }))
+        },
+    },
+    Contender {
         name: "ours: dprintf!, Layer installed",
         group: Group::Event,
         targets: &[Target::OfFloor(2.0, floors::RECORD), Target::NoAllocation],
