@@ -159,7 +159,11 @@ func (in *instrumenter) declaration(d *ast.FuncDecl) {
 // deferredDebugCall gives a deferred log message the line of its defer statement. The line in the stack depends on how
 // the compiler implements the function's defers, which can differ in a replay with values.
 func (in *instrumenter) deferredDebugCall(s *ast.DeferStmt) {
-	if callee := in.callee(s.Call); callee != nil && debugFunctionName.MatchString(callee.Name()) && !in.pkg.Quiet {
+	callee := in.callee(s.Call)
+	if callee == nil || in.pkg.Quiet {
+		return
+	}
+	if debugFunctionName.MatchString(callee.Name()) || isSlogLine(callee) {
 		in.Wrap(s, "defer _ps.LogFrom(nil); ", "; defer _ps.LogFrom("+in.Site(s.Pos())+")")
 	}
 }

@@ -50,6 +50,7 @@ func (p *project) patchGo(replace map[string]string) error {
 		hookFailures(goroot, files)
 		hookExamples(goroot, files)
 		hookSubtests(goroot, files)
+		hookSlog(goroot, files)
 		hookExit(goroot, minor, files)
 	}
 	std := map[string]string{}

@@ -38,7 +38,10 @@ var constantFlow = &flow{Kind: "constant"}
 // isLogging reports whether a function only prints.
 func isLogging(object types.Object) bool {
 	format, _ := debugParameters(object)
-	return format != "" || object != nil && object.Pkg() != nil && object.Pkg().Path() == "log" && strings.HasPrefix(object.Name(), "Print")
+	if format != "" || isSlogLine(object) {
+		return true
+	}
+	return object != nil && object.Pkg() != nil && object.Pkg().Path() == "log" && strings.HasPrefix(object.Name(), "Print")
 }
 
 func typeName(t types.Type) string { return strings.TrimPrefix(types.TypeString(t, nil), "*") }

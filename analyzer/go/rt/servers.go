@@ -35,7 +35,12 @@ func serverAt(address string) *netServer {
 		netServerCount.put(test, number+1)
 		scope := NewScope(g.Scope.Test, nil, "s"+strconv.Itoa(number), 0)
 		scope.isListener = true
-		netServers.put(key, &netServer{address: shortAddress(address), scope: scope, site: userSite(g)})
+		if names := peerNamesOf(scope.Test); names.areIDs {
+			scope.Peer = nil // One of its log lines will name it.
+		} else {
+			names.inferred = true
+		}
+		netServers.put(key, &netServer{address: shortAddress(address), scope: scope, site: userSite(g), isStarted: scope.Peer == nil})
 	}
 	return netServers.get(key)
 }

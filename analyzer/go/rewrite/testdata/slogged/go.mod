@@ -1,0 +1,3 @@
+module slogged
+
+go 1.21
