@@ -13,6 +13,7 @@ mod imports;
 mod invariants;
 mod machines;
 mod output;
+mod own_events;
 mod perfetto;
 mod reading;
 mod reference;

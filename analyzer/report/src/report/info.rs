@@ -66,11 +66,15 @@ impl Info {
     pub fn new(trace: &Trace, problems: &[Problem], notes: Vec<String>) -> Info {
         let facts = Facts::new(trace, problems);
         let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
-        let (mut ns, mut unix_start) = (0, None);
+        // A log's clock may count from midnight.
+        let are_logs = trace.sources().iter().all(|source| source.header.meta("imported").is_some());
+        let (mut ns, mut start) = (0, None);
         for event in trace.events() {
             *kinds.entry(event.kind_name()).or_insert(0) += 1;
             ns = ns.max(event.ts());
-            unix_start = unix_start.or(Some(event.ts()).filter(|ts| is_unix_time(*ts)));
+            if are_logs || is_unix_time(event.ts()) {
+                start.get_or_insert(event.ts());
+            }
         }
         let mut kinds: Vec<_> = kinds.into_iter().map(|(kind, count)| (kind.to_owned(), count)).collect();
         kinds.sort_by(|one, other| other.1.cmp(&one.1).then_with(|| one.0.cmp(&other.0)));
@@ -78,7 +82,7 @@ impl Info {
             traces: build::traces(trace, problems),
             headers: trace.sources().iter().map(|source| header(&source.header)).collect(),
             events: trace.len(),
-            ns: ns - unix_start.unwrap_or(0),
+            ns: ns - start.unwrap_or(0),
             peers: peers(trace),
             tests: trace.tests().ids().map(|test| trace.tests().name(test).into_owned()).collect(),
             locks: locks(trace, &facts),

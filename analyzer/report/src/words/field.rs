@@ -95,12 +95,21 @@ pub(crate) fn is_name(text: &str) -> bool {
 /// Returns the field `name` of `event`. A recorded field hides the part of the context with its name, except `peer`.
 pub(crate) fn get<'t>(facts: &Facts<'t>, event: Event<'t>, name: &str) -> Option<Scalar<'t>> {
     if let ("peer", Some(peer)) = (name, event.peer()) {
-        return Some(Scalar::of_id(event.trace().peers().id(peer)));
+        let id = event.trace().peers().id(peer);
+        return Some(logged_peer(event, id).unwrap_or_else(|| Scalar::of_id(id)));
     }
     if let Some(value) = recorded(event, name) {
         return Some(Scalar::of(value));
     }
     context(event, name).or_else(|| recorded(send_of(facts, event, name)?, name).map(Scalar::of))
+}
+
+/// A Go line's own name for a peer that is inferred from a listener. The node's lines outside its server have only that.
+fn logged_peer<'t>(event: Event<'t>, id: Id<'t>) -> Option<Scalar<'t>> {
+    let Id::Text(_) = id else { return None };
+    let name = argument(event, "peer")?;
+    let language = event.trace().source(event.source()).header.meta("language")?;
+    (*language == "go".into()).then_some(name)
 }
 
 /// Returns the named argument of a log line.

@@ -164,6 +164,14 @@ impl<'t> Event<'t> {
         &self.shape().resolved.shape.kind
     }
 
+    /// Whether its kind is the user's own: `topic.name`, outside the standard families such as `rpc.`.
+    #[doc(hidden, alias = "internal")]
+    pub fn has_own_kind(self) -> bool {
+        let name = self.kind_name();
+        let Some(dot) = name.find('.') else { return false };
+        !Kind::ALL.iter().any(|kind| kind.name().starts_with(&name[..=dot]))
+    }
+
     /// All its fields, as they were written.
     #[inline(always)]
     pub fn record(self) -> Record<'t> {

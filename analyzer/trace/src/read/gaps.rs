@@ -80,14 +80,14 @@ impl Loss {
     }
 }
 
-/// Returns a note for each kind that is not in the vocabulary. This is not a problem, because custom kinds are allowed.
-/// But no detector checks a misspelled kind, so the user should know.
+/// Returns a note for each kind that is neither standard nor of the form of the user's own. It may be misspelled.
 pub(super) fn unknown_kinds(trace: &Trace) -> Vec<String> {
-    let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut kinds = BTreeMap::new();
     for event in trace.events().filter(|event| event.kind().is_none()) {
-        *kinds.entry(event.kind_name()).or_default() += 1;
+        kinds.entry(event.kind_name()).or_insert((event, 0_u64)).1 += 1;
     }
-    let shown = kinds.iter().take(MAX_SHOWN).map(|(kind, count)| {
+    kinds.retain(|_, (first, _)| !first.has_own_kind());
+    let shown = kinds.iter().take(MAX_SHOWN).map(|(kind, (_, count))| {
         let (events, them) = if *count == 1 { ("event", "it is") } else { ("events", "they are") };
         format!("unknown event kind `{kind}` ({count} {events}); {them} shown but not checked")
     });

@@ -26,7 +26,7 @@
 //! dropped.
 //!
 //! Any other event shows that the task did not wait: taking a lock, sending another request, ending, reporting lost
-//! events, or an event of an unknown kind.
+//! events, or an event of an unknown kind. One of the user's own kinds counts as a log line.
 //!
 //! If the trace ends after a send and the task did nothing else, the wait is open. Its [`Certainty`] depends on whether
 //! other calls from the same source line (or else the same method) were waited for. That is only a hint and never
@@ -215,7 +215,10 @@ struct Walk<'t, 'r> {
 
 impl<'t> Walk<'t, '_> {
     fn event(&mut self, event: Event<'t>, task: TaskId) {
-        let kind = event.kind();
+        let mut kind = event.kind();
+        if kind.is_none() && self.tasks[task].maybe_rpc.is_some() && event.has_own_kind() {
+            kind = Some(Kind::Log);
+        }
         if kind == Some(Kind::Lost) {
             return lost_count(event).map_or((), |_| self.lose(task));
         }
