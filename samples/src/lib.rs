@@ -43,6 +43,8 @@ mod guides {
     mod recorder {}
     #[doc = include_str!("../../docs/guide/hangs.md")]
     mod hangs {}
+    #[doc = include_str!("../../docs/guide/own-protocol.md")]
+    mod own_protocol {}
     #[doc = include_str!("../../docs/guide/rust.md")]
     mod rust {}
     #[doc = include_str!("../../docs/topics/raft.md")]
